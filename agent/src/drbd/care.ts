@@ -7,15 +7,19 @@ import type { ResourceRecord } from './records.ts'
 
 const LOOK_MS = 30_000
 
-/** Begins to look; the returned function ends it. Helping waits for other work on a resource. */
+/**
+ * Begins to look; the returned function ends it, and waits for help that is under way. Helping
+ * waits for other work on a resource.
+ */
 export function takeCare(
   context: DrbdContext,
   run: (uid: string, task: () => Promise<void>) => Promise<void>,
-): () => void {
+): () => Promise<void> {
   const { records, watch, attempts, warn } = context
   const clock = createSteadyClock(context.clock)
   let history: HealthHistory = new Map()
   let timer: Timer
+  let looking: Promise<void> | undefined
   let ended = false
   const look = async () => {
     const all = records.all()
@@ -33,15 +37,16 @@ export function takeCare(
   }
   const next = () => {
     timer = clock.after(LOOK_MS, () => {
-      look()
+      looking = look()
         .catch((error) => warn(`a stuck volume could not be helped: ${errorChain(error)}`))
         .finally(() => void (ended || next()))
     })
   }
   next()
-  return () => {
+  return async () => {
     ended = true
     timer.cancel()
+    await looking
   }
 }
 

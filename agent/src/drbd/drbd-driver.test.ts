@@ -1,11 +1,11 @@
 /** What the driver does by itself, over a kernel that takes its time to tell its state. */
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Command } from '@keelson/shared/exec'
 import { createFakeClock } from '@keelson/shared/testing'
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { newRecord } from './context.ts'
 import { createDrbdDriver } from './drbd-driver.ts'
 import { openRecords } from './records.ts'
@@ -19,7 +19,7 @@ beforeEach(async () => {
 afterEach(() => rm(stateDirectory, { recursive: true }))
 
 /** A driver that has begun to follow the kernel, which has told nothing yet. */
-async function beginDriver() {
+async function beginDriver(answer: () => Promise<void> = async () => undefined) {
   const clock = createFakeClock()
   const commands: string[] = []
   const following = Promise.withResolvers<(line: string) => void>()
@@ -28,6 +28,7 @@ async function beginDriver() {
     runner: {
       async run({ file, args }: Command) {
         commands.push([file, ...args].join(' '))
+        await answer()
         return { stdout: '', stderr: '', exitCode: 0, durationMs: 0 }
       },
     },
@@ -58,4 +59,21 @@ it('lets writes go on that a killed agent held back, however late the kernel tel
   await clock.settle()
   expect(commands).toEqual(['drbdsetup resume-io 1000'])
   await stop()
+})
+
+it('does nothing any more once it is stopped, also if the time of two primaries just ends', async () => {
+  const record = { ...newRecord(configFixture()), twoPrimariesUntil: 1 }
+  await (await openRecords(stateDirectory)).save(record)
+  await writeFile(join(stateDirectory, 'data.res'), 'resource data {}\n')
+  const tool = Promise.withResolvers<void>()
+  const { clock, commands, driver, tell } = await beginDriver(() => tool.promise)
+  tell('exists -')
+  const { stop } = await driver
+  await clock.advance(1)
+  await vi.waitUntil(() => commands.length > 0)
+  const stopped = stop()
+  tool.reject(new KeelsonError('FAILED_PRECONDITION', 'both are still primary'))
+  await stopped
+  await clock.settle()
+  expect(clock.nextTimerAt()).toBeUndefined()
 })

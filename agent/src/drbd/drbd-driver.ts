@@ -129,9 +129,8 @@ function driverOf(
       }),
     suspend: (uids, leaseMs) => suspensions.begin(uids, leaseMs),
     async stop() {
-      sharing.stop()
-      endCare()
-      await suspensions.end()
+      // What it began by itself could bring up a resource that somebody takes down afterwards.
+      await Promise.all([sharing.stop(), endCare(), suspensions.end()])
       await watch.stop()
     },
   }
@@ -194,12 +193,19 @@ function watchSharing(
 ) {
   const { clock, records, warn } = context
   let timer: Timer | undefined
+  let ending: Promise<unknown> = Promise.resolve()
+  let isStopped = false
+  const endAfter = (delayMs: number) => {
+    timer?.cancel()
+    if (isStopped) return
+    timer = clock.after(delayMs, () => {
+      ending = ending.then(endAll)
+    })
+  }
   const follow = () => {
     timer?.cancel()
     const ends = records.all().flatMap(({ twoPrimariesUntil: end }) => (end > 0 ? [end] : []))
-    if (ends.length === 0) return
-    const delayMs = Math.max(0, Math.min(...ends) - clock.now())
-    timer = clock.after(delayMs, () => void endAll())
+    if (ends.length > 0) endAfter(Math.max(0, Math.min(...ends) - clock.now()))
   }
   const endAll = async () => {
     const over = records.all().filter(({ twoPrimariesUntil: end }) => end > 0 && end <= clock.now())
@@ -214,9 +220,14 @@ function watchSharing(
         failed = true
         warn(`volume ${name} may still have two primaries: ${errorChain(error)}`)
       })
-    if (failed) timer = clock.after(RETRY_MS, () => void endAll())
+    if (failed) endAfter(RETRY_MS)
     else follow()
   }
   follow()
-  return { follow, stop: () => timer?.cancel() }
+  const stop = async () => {
+    isStopped = true
+    timer?.cancel()
+    await ending
+  }
+  return { follow, stop }
 }

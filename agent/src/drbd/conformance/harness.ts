@@ -92,7 +92,10 @@ export async function reconcileUntil(pair: Pair, what: string, isTrue: () => boo
     if (isTrue()) return
     await pair.h.pause()
   }
-  throw new Error(`waited in vain: ${what}\n${describePair(pair)}`, { cause: problem })
+  throw new Error(
+    `waited in vain: ${what} (${problem ?? 'nothing failed'})\n${describePair(pair)}`,
+    { cause: problem },
+  )
 }
 
 /** Both hosts lack nothing, are connected, and their data is equal and usable. */
