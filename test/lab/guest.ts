@@ -85,7 +85,12 @@ function watch(guest: ChildProcess, { name, consolePath }: Machine) {
     ended.reject(error)
   }
   guest.once('error', end)
-  guest.once('close', () => end(new Error(`${name} ended; its last words:\n${tail}`)))
+  guest.once('close', (code, signal) => {
+    // The summary of a run shows the first lines only.
+    const why = tail.match(/^.*(?:Kernel panic|Oops|int3|BUG:|RIP:).*$/gm)?.slice(0, 3) ?? []
+    const how = [signal ?? `exit code ${code}`, ...why].join('\n')
+    end(new Error(`${name} ended: ${how}\nits last words:\n${tail}`))
+  })
   // Most guests end when nobody waits for that.
   ended.promise.catch(() => undefined)
   return { isReady: ready.promise, hasEnded: ended.promise }
