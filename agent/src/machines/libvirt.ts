@@ -1,8 +1,9 @@
 /** libvirt through virsh: a call that hangs can be ended, and nothing is linked to its library. */
 import { mkdir, unlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { KeelsonError } from '@keelson/shared/errors'
-import { type CommandRunner, followLines, type LineStream } from '@keelson/shared/exec'
+import type { KeelsonError } from '@keelson/shared/errors'
+import { followLines, type LineStream } from '@keelson/shared/exec'
+import type { Clock } from '@keelson/shared/runtime'
 import {
   type Power,
   powerOf,
@@ -11,6 +12,7 @@ import {
   readStats,
   type SeenMachine,
 } from './seen.ts'
+import { openVirsh } from './virsh.ts'
 
 /** The daemon of a host. Each call raises UNAVAILABLE when it does not answer. */
 export interface Libvirt {
@@ -44,6 +46,8 @@ export interface Libvirt {
   abortMove(name: string): Promise<void>
   /** Hands over the name of each machine that something happens to. */
   follow(onNews: (name: string) => void): Promise<LineStream>
+  /** Ends what waits for further calls. */
+  close(): void
 }
 
 /** Memory of a machine that is on its way. */
@@ -63,19 +67,16 @@ const MOVE = [
 const GUEST_TIMEOUT_MS = 5_000
 
 /** The libvirt at `uri`; `directory` is for files that virsh reads. */
-export function openLibvirt(runner: CommandRunner, uri: string, directory: string): Libvirt {
+export function openLibvirt(uri: string, directory: string, clock: Clock): Libvirt {
+  const { close, run } = openVirsh(uri, clock)
   let files = 0
-  async function virsh(
+  const virsh = (
     signal: AbortSignal | undefined,
     args: readonly string[],
     timeoutMs = TIMEOUT_MS,
-  ): Promise<string> {
-    const command = { file: 'virsh', args: ['-q', '-c', uri, ...args], timeoutMs, signal }
-    const result = await runner.run({ ...command, acceptExitCodes: [0, 1] })
-    if (result.exitCode === 0) return result.stdout
-    throw failureOf(result.stderr)
-  }
+  ) => run([args], timeoutMs, signal)
   return {
+    close,
     async virtualization(signal) {
       const text = await virsh(signal, ['domcapabilities', '--machine', 'q35'])
       return text.includes('<domain>kvm</domain>') ? 'kvm' : 'qemu'
@@ -85,13 +86,12 @@ export function openLibvirt(runner: CommandRunner, uri: string, directory: strin
       return new Map([...all].map(([name, stats]) => [name, powerOf(stats)]))
     },
     async look(name, signal) {
-      // One process for all three: on a host with many machines most of the time goes into those.
       const commands = [
-        `domstats --raw --state --block ${name}`,
-        `dumpxml ${name}`,
-        `dumpxml --inactive ${name}`,
+        ['domstats', '--raw', '--state', '--block', name],
+        ['dumpxml', name],
+        ['dumpxml', '--inactive', name],
       ]
-      const text = await virsh(signal, [commands.join('; ')]).catch((error: KeelsonError) => {
+      const text = await run(commands, TIMEOUT_MS, signal).catch((error: KeelsonError) => {
         if (error.code !== 'NOT_FOUND') throw error
       })
       if (text === undefined) return undefined
@@ -140,14 +140,4 @@ export function openLibvirt(runner: CommandRunner, uri: string, directory: strin
         },
       ),
   }
-}
-
-/** What libvirt says, without the word "error" before each line. */
-function failureOf(stderr: string): KeelsonError {
-  const lines = stderr.split('\n').map((line) => line.replace(/^error: /, '').trim())
-  const message = lines.filter((line) => line !== '').join(': ')
-  if (/failed to get domain|Domain not found/.test(message))
-    return new KeelsonError('NOT_FOUND', message)
-  const isAway = /failed to connect|no valid connection|socket is closed|end of file/i.test(message)
-  return new KeelsonError(isAway ? 'UNAVAILABLE' : 'FAILED_PRECONDITION', message)
 }

@@ -58,7 +58,7 @@ const LISTEN_AGAIN_MS = 1_000
 export function startMachines(host: MachinesHost, options: MakingOptions): Making {
   const { clock, log, onChange, rng } = options
   const { deviceDirectory, runDirectory, sysroot } = host
-  const libvirt = openLibvirt(host.runner, host.libvirtUri, runDirectory)
+  const libvirt = openLibvirt(host.libvirtUri, runDirectory, clock)
   const notebook = openNotebook(host.notesDirectory)
   const queue = createKeyedQueue(AT_ONCE)
   const abort = new AbortController()
@@ -209,6 +209,7 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
       await Promise.all([departures.stop(), arrivals.stop()])
       await loop.stop()
       await Promise.all([listening, ...[...machines.values()].map(({ work }) => work)])
+      libvirt.close()
     },
   }
 }

@@ -1,0 +1,32 @@
+/** The real virsh, with the driver that libvirt has for tests. */
+import { systemClock } from '@keelson/shared/runtime'
+import { expect, it, onTestFinished } from 'vitest'
+import { openVirsh, type VirshCommand } from './virsh.ts'
+
+function open(uri = 'test:///default') {
+  const virsh = openVirsh(uri, systemClock)
+  onTestFinished(virsh.close)
+  return (...commands: VirshCommand[]) => virsh.run(commands, 60_000)
+}
+
+it('answers one command after the other in one process, also after a refusal', async () => {
+  const run = open()
+  await run(['suspend', 'test'])
+  await expect(run(['dominfo', 'none'])).rejects.toMatchObject({ code: 'NOT_FOUND' })
+  await expect(run(['dominfo', '--none'])).rejects.toThrow("doesn't support option --none")
+  // That driver forgets everything with its process.
+  expect(await run(['domstate', 'test'], ['domid', 'test'])).toBe('paused\n1\n')
+})
+
+it('takes words as words', async () => {
+  const run = open()
+  for (const word of ["it's; destroy test", '"a" \\ #b', 'größe', 'x'.repeat(500)])
+    expect(await run(['echo', word])).toBe(word)
+  await expect(run(['echo', 'a\ndestroy test'])).rejects.toThrow('virsh cannot be told')
+})
+
+it('says that libvirt is away', async () => {
+  const run = open('qemu+unix:///system?socket=/nonexistent/libvirt-sock')
+  const away = { code: 'UNAVAILABLE', message: expect.stringContaining('failed to connect') }
+  await expect(run(['list'])).rejects.toMatchObject(away)
+})

@@ -1,0 +1,114 @@
+/**
+ * Commands of virsh. Starting it and connecting take ten times as long as most commands, so those
+ * that have answered wait for the next one. A command that hangs ends with its process.
+ */
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import { type Answer, type Dialogue, openDialogue } from '@keelson/shared/exec'
+import type { Clock, Timer } from '@keelson/shared/runtime'
+
+/** A command with its arguments. */
+export type VirshCommand = readonly string[]
+
+/** The way to one libvirt. */
+export interface Virsh {
+  /**
+   * Runs commands one after the other, and returns what they print. Raises UNAVAILABLE if libvirt
+   * does not answer, NOT_FOUND for a machine that it lacks, else what it says against one of them.
+   */
+  run(commands: readonly VirshCommand[], timeoutMs: number, signal?: AbortSignal): Promise<string>
+  /** Ends those that wait. */
+  close(): void
+}
+
+/** How long a process waits for another command. */
+const IDLE_MS = 20_000
+/** Between the marks are the answers, without the prompts and what virsh repeats of the question. */
+const [BEGIN, END, OVER] = ['<<begin>>', '<<end>>', '<<over>>'] as const
+const AWAY =
+  /failed to connect|no valid connection|socket is closed|end of file|(dis|re)connected (from|to)/i
+
+/** The libvirt at `uri`. */
+export function openVirsh(uri: string, clock: Clock): Virsh {
+  const idle = new Map<Dialogue, Timer>()
+  let isClosed = false
+
+  function leave(dialogue: Dialogue): void {
+    idle.get(dialogue)?.cancel()
+    idle.delete(dialogue)
+    dialogue.end()
+  }
+
+  /** The one that was used last, so that the others end when there is little to do. */
+  async function take(): Promise<Dialogue> {
+    for (const [dialogue, timer] of [...idle].reverse()) {
+      timer.cancel()
+      idle.delete(dialogue)
+      if (dialogue.isSound()) return dialogue
+      dialogue.end()
+    }
+    // Its line editor is to take bytes as they are, whatever root likes in his shell.
+    return openDialogue({ file: 'virsh', args: ['-q', '-c', uri], env: { INPUTRC: '/dev/null' } })
+  }
+
+  return {
+    async run(commands, timeoutMs, signal) {
+      const text = questionOf(commands)
+      const dialogue = await take()
+      const { stderr, stdout } = await dialogue
+        .ask({ text, isWhole, timeoutMs, signal })
+        .catch((error) => {
+          dialogue.end()
+          if (!isCode(error, 'UNAVAILABLE')) throw error
+          throw new KeelsonError('UNAVAILABLE', wordsOf(error.details) || error.message)
+        })
+      const complaints = stderr.split('\n').filter((line) => !line.includes(OVER))
+      const failure = failureOf(complaints)
+      if (isClosed || failure?.code === 'UNAVAILABLE') dialogue.end()
+      else {
+        const timer = clock.after(IDLE_MS, () => leave(dialogue))
+        idle.set(dialogue, timer)
+      }
+      if (failure) throw failure
+      return stdout.slice(stdout.indexOf(BEGIN) + BEGIN.length, stdout.lastIndexOf(END))
+    },
+    close() {
+      isClosed = true
+      for (const dialogue of [...idle.keys()]) leave(dialogue)
+    },
+  }
+}
+
+/** A line that virsh cannot read runs no part of itself, so the last marks have their own. */
+function questionOf(commands: readonly VirshCommand[]): string {
+  const echo = (mark: string, how = '') => `echo ${how} ${mark.replace('<<', "<''<")}`
+  const lines = [
+    [echo(BEGIN), ...commands.map((command) => command.map(quote).join(' ')), echo(END)],
+    [echo(OVER, '--err'), echo(OVER)],
+  ]
+  return lines.map((line) => `${line.join('; ')}\n`).join('')
+}
+
+function isWhole({ stderr, stdout }: Answer): boolean {
+  return stderr.endsWith(`${OVER}\n`) && stdout.includes(OVER, Math.max(0, stdout.length - 100))
+}
+
+/** To its line editor a control character would be a key. */
+function quote(word: string): string {
+  if (/\p{Cc}/u.test(word))
+    throw new KeelsonError('INVALID_ARGUMENT', `virsh cannot be told ${JSON.stringify(word)}`)
+  return /^[\w./:=+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
+}
+
+function failureOf(lines: readonly string[]): KeelsonError | undefined {
+  if (!lines.some((line) => line.startsWith('error: '))) return undefined
+  const message = wordsOf(lines)
+  if (AWAY.test(message)) return new KeelsonError('UNAVAILABLE', message)
+  const isMissing = /failed to get domain|Domain not found/.test(message)
+  return new KeelsonError(isMissing ? 'NOT_FOUND' : 'FAILED_PRECONDITION', message)
+}
+
+/** What libvirt says, without the word "error" before each line. */
+function wordsOf(lines: readonly string[]): string {
+  const words = lines.map((line) => line.replace(/^error: /, '').trim())
+  return words.filter((line) => line !== '').join(': ')
+}
