@@ -8,9 +8,9 @@ import { seededRng } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
 import type { Notes } from '../agent/src/machines/notes.ts'
 import { type Journey, readMoveOrder } from '../agent/src/machines/order.ts'
-import type { MachinePlan, Situation } from '../agent/src/machines/plan.ts'
 import { planMove } from '../agent/src/machines/plan-move.ts'
 import type { Power } from '../agent/src/machines/seen.ts'
+import type { MachinePlan, Situation } from '../agent/src/machines/situation.ts'
 import { deriveDesiredState } from '../coordinator/src/dispatch/index.ts'
 import {
   createPopulatedWorld,

@@ -1,4 +1,5 @@
 /** What of a coordinator can be reached: its API, and the metrics if somebody wants them. */
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { REVISION_HEADER } from '@keelson/shared/grpc'
@@ -22,6 +23,7 @@ import { startReadingCopies } from './reading-copies.ts'
 import type { ReadingHistory } from './readings/index.ts'
 import { addressOf, serverIdentity } from './server-identity.ts'
 import type { StateView } from './state/index.ts'
+import { openUploads } from './uploads/index.ts'
 import { authenticate, authenticateForAll } from './users.ts'
 
 /**
@@ -84,6 +86,7 @@ export async function openFront(
     },
     ...{ authority, caExpiresAt, clock, readings, rng, version },
     ask: aside.ask,
+    uploads: openUploads(join(data.path, 'images')),
     userOf: (token) => authenticate(termFor(), clock, token),
     library: await readProfileLibrary(PROFILES),
     caFingerprint: authority.fingerprint,

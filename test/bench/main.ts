@@ -6,7 +6,8 @@
  *   BASE=commit       measures that version, too, in turns, and it is the peer of every figure
  *   OUT=file.json     keeps the figures, as a list of {name, value, unit, peer, ratio, goal, met}
  *   BENCH_ONLY=a,b    only these of the suites agent, calls, apps, store, volumes, lists,
- *                     quotas, networks, machines, console, kubernetes, restart, orders
+ *                     quotas, networks, machines, many-machines, console, kubernetes, restart,
+ *                     orders
  *   BENCH_ROUNDS=3    how often each version is measured beside BASE
  *   BENCH_MS, BENCH_REST_MS, BENCH_HOSTS, BENCH_VOLUMES, BENCH_OBJECTS, BENCH_APPS
  *                     how long and how much; less beside BASE
@@ -21,7 +22,7 @@ import { addRound, checkOut, compare, ROOT, type Rounds, runSuite } from './vers
 
 const {
   BASE = '',
-  BENCH_ONLY = 'agent,calls,apps,store,volumes,lists,quotas,networks,machines,console,kubernetes,restart,orders',
+  BENCH_ONLY = 'agent,calls,apps,store,volumes,lists,quotas,networks,machines,many-machines,console,kubernetes,restart,orders',
   OUT = '',
 } = process.env
 const SUITES = BENCH_ONLY.split(',')

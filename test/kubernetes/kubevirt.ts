@@ -13,6 +13,8 @@ type Any = any
 
 const KUBEVIRT = '/apis/kubevirt.io/v1'
 const PAUSE_MS = 300
+/** Kubernetes knows whole seconds. */
+const now = () => new Date().toISOString().replace(/\.\d+/, '')
 
 /** Installs the kinds of KubeVirt and CDI, made from their own types. */
 export async function installKubeVirt({ kubectl }: ControlPlane): Promise<void> {
@@ -80,7 +82,7 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
       ...{ apiVersion: 'kubevirt.io/v1', kind: 'VirtualMachineInstance' },
       metadata: {
         name: metadata.name,
-        labels: spec.template.metadata?.labels,
+        ...spec.template.metadata,
         ownerReferences: [{ ...owner, name: metadata.name, uid: metadata.uid }],
       },
       spec: spec.template.spec,
@@ -89,16 +91,14 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
         nodeName: first?.matchFields[0].values[0] ?? 'sim-a-01',
         guestOSInfo: { name: 'stand-in' },
         interfaces: [{ name: 'default', ipAddress: '10.0.0.7', ipAddresses: ['10.0.0.7'] }],
-        phaseTransitionTimestamps: [
-          { phase: 'Running', phaseTransitionTimestamp: '2026-01-02T03:04:05Z' },
-        ],
+        phaseTransitionTimestamps: [{ phase: 'Running', phaseTransitionTimestamp: now() }],
       },
     })
   }
 
   async function playMigration(migration: Any, instance: Any): Promise<void> {
     const targetNode = migration.spec.addedNodeSelector['kubernetes.io/hostname']
-    const startTimestamp = new Date().toISOString().replace(/\.\d+/, '')
+    const startTimestamp = now()
     const path = pathOf(instance, 'virtualmachineinstances')
     const state = { startTimestamp, sourceNode: instance.status.nodeName, targetNode }
     await change(path, { status: { migrationState: state } })

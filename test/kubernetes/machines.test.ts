@@ -4,7 +4,9 @@
  */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { askerOf, liveItsLife } from '../machines/life.ts'
 import { type Program, start, until } from '../programs/index.ts'
 import { type Driver, register, startDriver } from './driver.ts'
 import { installKubeVirt, playKubeVirt } from './kubevirt.ts'
@@ -247,6 +249,18 @@ it('runs machines that were made without Kubernetes, too', async () => {
   expect(await keelson('vm', 'delete', 'plain')).toMatchObject({ code: 0 })
   await shows(/NotFound/, 'get', 'virtualmachines.kubevirt.io', 'plain', ...IN)
   await shows(/^((?!plain).)*$/s, 'get', 'persistentvolumeclaims,persistentvolumes', ...IN)
+})
+
+it('gives a machine the life that it has on hosts without Kubernetes', async () => {
+  const ask = askerOf(keelson)
+  await ask('vm create lived --cpu 1 --memory 1GiB --disk 1GiB,replicas=3')
+  await liveItsLife(ask, 'lived', async (node) => {
+    const instances = ['get', 'virtualmachineinstances', '--all-namespaces', '-o']
+    const hosts = 'jsonpath={range .items[*]}{.metadata.name} {.status.nodeName};{end}'
+    await shows(new RegExp(`lived ${node};`), ...instances, hosts)
+    // Kubernetes tells whole seconds, by which a later guest is known.
+    await delay(1_000)
+  })
 })
 
 it('plugs machines into networks of Keelson, and never beside another OVN by accident', async () => {

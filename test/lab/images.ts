@@ -7,10 +7,10 @@ const run = promisify(execFile)
 const IMAGE = fileURLToPath(new URL('image/', import.meta.url))
 
 /**
- * What is installed: the lab's own small system with the agent, the same with all that runs pods or
- * with OVN, or Debian before it has an agent.
+ * What is installed: the lab's own small system with the agent, the same with all that runs pods,
+ * with libvirt or with OVN, or Debian before it has an agent.
  */
-export type ImageKind = 'agent' | 'kubelet' | 'networks' | 'server'
+export type ImageKind = 'agent' | 'kubelet' | 'machines' | 'networks' | 'server'
 
 /** Files that every guest of a lab shares; none is ever written to. */
 export interface Images {

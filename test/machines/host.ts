@@ -3,7 +3,7 @@
  * KVM: what a user does with a machine goes all the way.
  */
 import { spawn } from 'node:child_process'
-import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, rm, symlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { parseInvocation } from '../../agent/src/config/index.ts'
 import { createLibvirtHost, makeGuestImage } from '../../agent/src/machines/testing/index.ts'
@@ -12,18 +12,18 @@ import { temporaryDirectory, until } from '../programs/index.ts'
 
 /** A cluster of one host that runs machines. */
 export interface GuestCluster extends EndToEnd {
-  /** Makes a machine that boots; returns when its host says that it runs. */
+  /** Makes a machine of an image from a file; returns when its host says that it runs. */
   boot(name: string): Promise<void>
 }
 
 /** Starts it; its machines have no links, and its libvirt is no other's. */
-export async function startGuestCluster(): Promise<GuestCluster> {
+export async function startGuestCluster(agentFlags: readonly string[] = []): Promise<GuestCluster> {
   const temporary = await temporaryDirectory()
   const place = (name: string) => join(temporary.path, name)
   const links = spawn('setpriv', ['--pdeathsig', 'KILL', 'unshare', '--net', 'sleep', 'infinity'])
   const libvirt = await createLibvirtHost(place('libvirt'), links.pid!)
   const flags = ['--libvirt-uri', libvirt.uri, '--device-dir', place('devices')]
-  const cluster = await startEndToEnd(undefined, flags)
+  const cluster = await startEndToEnd(undefined, [...flags, ...agentFlags])
   const consoles = await shareRun(join(cluster.directory, 'agent'), place('libvirt/run'))
   await mkdir(place('image'))
   const image = makeGuestImage(place('image'))
@@ -37,9 +37,8 @@ export async function startGuestCluster(): Promise<GuestCluster> {
   return {
     ...cluster,
     async boot(name) {
-      await keelson(`volume create ${name}-root --size 32MiB`)
-      await writeFile(join(place('devices'), `${name}-root`), await readFile(image))
-      await keelson(`vm create ${name} --cpu 1 --memory 128MiB --volume ${name}-root,ro`)
+      await keelson(`image create guest --from ${image}`)
+      await keelson(`vm create ${name} --cpu 1 --memory 128MiB --image guest`)
       await until(`machine ${name}`, async () => {
         const { json } = await keelson(`vm show ${name} -o json`)
         return json().virtualMachine.status.phase === 'VIRTUAL_MACHINE_PHASE_RUNNING' || undefined

@@ -1,5 +1,6 @@
 /** Somebody sits down at a guest that runs, from a terminal and from a pipe. */
 import { spawn } from 'node:child_process'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
@@ -65,4 +66,16 @@ it('shows the screen, and ends with the machine', async () => {
   await expect.poll(shown, PATIENCE).toMatch(/Machine web has stopped\..*ended with 0/s)
   const late = await cluster.keelson('vm', 'screen', 'web')
   expect(late.stderr).toContain('it has a console while it runs')
+})
+
+it('gets the same image again from the same file, and the coordinator lets go of it', async () => {
+  const files = () => readdir(join(cluster.directory, 'coordinator/images'))
+  const [sum] = await files()
+  const from = ['--from', join(cluster.directory, 'coordinator/images', sum!)]
+  const create = (...more: string[]) => cluster.keelson('image', 'create', 'guest', ...more)
+  expect(await create(...from, '--sha256', sum!.toUpperCase())).toMatchObject({ code: 0 })
+  expect((await create(...from, '--sha256', '0'.repeat(64))).stderr).toMatch('another checksum')
+  expect((await create('--from', 'none.qcow2')).stderr).toMatch('nor a file that can be read')
+  expect(await cluster.keelson('image', 'delete', 'guest')).toMatchObject({ code: 0 })
+  expect(await files()).toEqual([])
 })

@@ -141,6 +141,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   CreateVirtualMachine: { name: 'next', spec: machine, dryRun },
   BatchCreateVirtualMachines: { requests: [{ name: 'next', spec: machine, dryRun }] },
   UpdateVirtualMachine: { name: 'web', setLabels: { a: 'b' }, dryRun },
+  PowerVirtualMachine: { name: 'web', action: 'POWER_ACTION_RESTART', dryRun },
   MoveVirtualMachine: { name: 'web', dryRun },
   DeleteVirtualMachine: { name: 'web', dryRun },
   ReportVirtualMachine: { name: 'none' },

@@ -33,6 +33,7 @@ const TOOLS = [
   ['virsh', 'libvirt-clients', GUESTS],
   ['qemu-system-x86_64', 'qemu-system-x86', GUESTS],
   ['qemu-img', 'qemu-utils', ['agent/src/images', ...GUESTS]],
+  ['swtpm_setup', 'swtpm-tools', ['agent/src/machines']],
   ['syslinux', 'syslinux', GUESTS],
   ['etcd', 'etcd-server', ['coordinator', 'test/chaos', 'test/e2e', 'test/kubernetes']],
   ['chromium', 'chromium', ['test/console']],

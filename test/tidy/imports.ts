@@ -45,6 +45,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   kinds: ['placement', 'state'],
   commit: ['kinds', 'state', 'store'],
   readings: ['state'],
+  uploads: [],
   layer: [],
   dispatch: ['commit', 'kinds', 'readings', 'state'],
   controllers: ['commit', 'dispatch', 'kinds', 'readings', 'state'],
@@ -53,7 +54,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   aside: ['placement', 'state'],
   api: [
     ...['aside', 'commit', 'controllers', 'dispatch', 'findings', 'kinds', 'placement', 'state'],
-    ...['layer', 'readings', 'store'],
+    ...['layer', 'readings', 'store', 'uploads'],
   ],
 }
 

@@ -101,6 +101,8 @@ export function createAgent(parts: AgentParts): Agent {
   const steady = createSteadyClock(clock)
   let readAt: number | undefined
   let session: Session | undefined
+  /** The session that has brought the document, by its number. */
+  let toldBy: number | undefined
 
   const reconciler = startReconciler({
     driver,
@@ -110,6 +112,10 @@ export function createAgent(parts: AgentParts): Agent {
     disks: parts.disks,
     makers: parts.makers,
     desired: ledger.current,
+    isCurrent() {
+      const status = session?.status()
+      return status?.state === 'Active' && status.sessions === toldBy
+    },
     recordMade: ledger.recordMade,
     clock,
     rng,
@@ -126,7 +132,9 @@ export function createAgent(parts: AgentParts): Agent {
     },
     ledgerGeneration: () => ledger.current()?.generation ?? 0,
     async store(desired) {
+      const teller = session?.status().sessions
       await ledger.store(desired)
+      toldBy = teller
       log.debug({ generation: desired.generation }, 'desired document stored')
       reconciler.trigger()
     },

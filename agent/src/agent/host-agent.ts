@@ -141,7 +141,7 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
     }),
     makers: makingOf({
       ...{ node, sysroot, servers, runner, clock, rng, dataDirectory, deviceDirectory },
-      ...{ libvirtUri, machinesDirectory, networksDirectory },
+      ...{ libvirtUri, machinesDirectory, networksDirectory, readUpload: transport.readUpload },
       clusterId: () => ledger.current()?.clusterId ?? '',
     }),
     transport,

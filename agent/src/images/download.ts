@@ -1,4 +1,4 @@
-/** Gets a file by HTTP, and believes nothing but its checksum. */
+/** Gets a file by HTTP or from the coordinator, and believes nothing but its checksum. */
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { open, statfs } from 'node:fs/promises'
@@ -7,10 +7,13 @@ import { get as getSecure } from 'node:https'
 import { dirname } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
+import type { RoomHost } from '../reconcile/index.ts'
 
 /** What is to be got. */
 export interface Download {
+  /** Empty for a file that the coordinator has. */
   readonly url: string
+  readonly readUpload: RoomHost['readUpload']
   /** SHA-256 or SHA-512 in lower-case hexadecimal. */
   readonly checksum: string
   readonly path: string
@@ -34,7 +37,8 @@ const STEP_PERCENT = 10
  * another checksum, and RESOURCE_EXHAUSTED if there is no room.
  */
 export async function download(wanted: Download): Promise<void> {
-  const { checksum, onProgress, path, signal, url } = wanted
+  const { checksum, onProgress, path, signal } = wanted
+  const url = wanted.url || 'the uploaded file'
   const stall = new AbortController()
   const watch = setTimeout(() => stall.abort(), STALL_MS)
   const either = AbortSignal.any([signal, stall.signal])
@@ -43,11 +47,10 @@ export async function download(wanted: Download): Promise<void> {
   let bytes = 0
   let told = 0
   try {
-    const response = await ask(new URL(url), either)
-    const total = Number(response.headers['content-length'] ?? 0)
+    const { parts, totalBytes: total } = await begin(wanted, either)
     checkRoom(total, room)
     await using file = await open(path, 'w', 0o600)
-    for await (const part of response) {
+    for await (const part of parts) {
       watch.refresh()
       hash.update(part)
       await file.writeFile(part)
@@ -74,6 +77,30 @@ export async function download(wanted: Download): Promise<void> {
   throw new KeelsonError('DATA_LOSS', `${url} has another checksum: ${found}`, {
     details: [`asked for ${checksum}`, `${bytes} bytes were read`],
   })
+}
+
+/** The parts of the file in their order; its size is 0 if nobody tells. */
+async function begin(
+  { checksum, readUpload, url }: Download,
+  signal: AbortSignal,
+): Promise<{ readonly totalBytes: number; readonly parts: AsyncIterable<Uint8Array> }> {
+  if (url !== '') {
+    const response = await ask(new URL(url), signal)
+    return { totalBytes: Number(response.headers['content-length'] ?? 0), parts: response }
+  }
+  const first = await readUpload(checksum, 0, signal)
+  async function* parts() {
+    let offsetBytes = 0
+    for (
+      let { data } = first;
+      data.length > 0;
+      { data } = await readUpload(checksum, offsetBytes, signal)
+    ) {
+      offsetBytes += data.length
+      yield data
+    }
+  }
+  return { totalBytes: first.sizeBytes, parts: parts() }
 }
 
 /**

@@ -16,17 +16,17 @@ const KEPT_MS = 3_600_000
 const SWEEP_MS = 60_000
 
 /** What images need of a real host. */
-type ImagesRoom = Pick<RoomHost, 'dataDirectory' | 'deviceDirectory' | 'runner'>
+type ImagesRoom = Pick<RoomHost, 'dataDirectory' | 'deviceDirectory' | 'readUpload' | 'runner'>
 
 /** Makes images on a real host. */
-export function startImages({ dataDirectory, deviceDirectory, runner }: ImagesRoom): StartMaking {
+export function startImages({ dataDirectory, ...room }: ImagesRoom): StartMaking {
   return (options) => {
     const { clock, log } = options
     const shelf = openImageShelf(join(dataDirectory, 'images'))
     let isAble = false
     let named: ReadonlySet<string> = new Set()
     let timer: Timer | undefined
-    const host = { runner, clock, shelf, deviceDirectory, isAble: () => isAble }
+    const host = { ...room, clock, shelf, isAble: () => isAble }
     const making = oneByOne(() => imageMaker(host))(options)
 
     async function tend(): Promise<void> {

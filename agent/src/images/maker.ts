@@ -7,7 +7,13 @@ import { dirname, join } from 'node:path'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock } from '@keelson/shared/runtime'
-import { describeError, type Maker, type MakerCall, type SeenItem } from '../reconcile/index.ts'
+import {
+  describeError,
+  type Maker,
+  type MakerCall,
+  type RoomHost,
+  type SeenItem,
+} from '../reconcile/index.ts'
 import { findHolders } from '../storage/index.ts'
 import { download } from './download.ts'
 import { HEAD_BYTES, type ImageFacts, inspectImage } from './inspect.ts'
@@ -18,7 +24,7 @@ import { type ImageSpec, type ImageStatus, type ImageVolume, readImageSpec } fro
 export const KIND = 'image'
 
 /** What images are made with. */
-export interface ImagesHost {
+export interface ImagesHost extends Pick<RoomHost, 'readUpload'> {
   readonly runner: CommandRunner
   readonly clock: Clock
   readonly shelf: ImageShelf
@@ -85,18 +91,19 @@ function statusOf({ facts, written }: Notes): ImageStatus {
 }
 
 async function fetchImage(
-  { clock, runner, shelf }: ImagesHost,
+  host: ImagesHost,
   uid: string,
   spec: ImageSpec,
   call: MakerCall,
 ): Promise<void> {
+  const { clock, shelf } = host
   const { checksum } = spec
   const path = `${shelf.pathOf(uid)}.part`
   const known = (await shelf.read()).get(uid)
   const { refusal: _, ...before } = known?.checksum === checksum ? known : { checksum, written: [] }
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })
   try {
-    const facts = await getFile(runner, path, spec, call)
+    const facts = await getFile(host, path, spec, call)
     await rename(path, shelf.pathOf(uid))
     await shelf.write(uid, { ...before, facts })
   } catch (error) {
@@ -111,14 +118,14 @@ async function fetchImage(
 
 /** Gets the file and looks at it; raises DATA_LOSS or INVALID_ARGUMENT if it is not the image. */
 async function getFile(
-  runner: CommandRunner,
+  { readUpload, runner }: ImagesHost,
   path: string,
   { checksum, url }: ImageSpec,
   { onProgress, signal }: MakerCall,
 ): Promise<ImageFacts> {
   onProgress('being downloaded')
   const onPercent = (percent: number) => onProgress(`being downloaded: ${percent} %`)
-  await download({ url, checksum, path, signal, onProgress: onPercent })
+  await download({ url, readUpload, checksum, path, signal, onProgress: onPercent })
   onProgress('being checked')
   const facts = await readFacts(path)
   if (facts.format === 'qcow2') await checkImage(runner, path, signal)

@@ -10,6 +10,7 @@ export interface ImageVolume {
 
 /** What a host is to do with an image: get it, check it, and write it to its volumes. */
 export interface ImageSpec {
+  /** Empty for a file that the coordinator has. */
   readonly url: string
   /** SHA-256 or SHA-512 of the file in hexadecimal; its length tells which. */
   readonly checksum: string
@@ -34,8 +35,7 @@ export function readImageSpec(spec: object): ImageSpec {
   const { sha256, sha512, url, volumes } = spec as ImageSpec & Readonly<Record<string, string>>
   const checksum = sha512 || sha256 || ''
   const isSound =
-    URL.canParse(url) &&
-    /^https?:/.test(url) &&
+    (url === '' || (URL.canParse(url) && /^https?:/.test(url))) &&
     /^([\da-f]{64}){1,2}$/.test(checksum) &&
     Array.isArray(volumes) &&
     volumes.every(({ name, uid }) => VOLUME.test(name) && UID.test(uid))

@@ -70,7 +70,8 @@ it('adds up disks and interfaces, and leaves caches out', () => {
     ...['net.0.rx.bytes=7', 'net.1.rx.bytes=1', 'net.1.tx.bytes=2', 'block.0.path=/dev/a=b'],
   ]
   const text = `Domain: '${UID}'\n  ${lines.join('\n  ')}\n\nDomain: 'other'\n  state.state=1\n`
-  expect(readMachines(text)).toEqual([
+  expect(readMachines("Domain: 'by-hand'\n  state.state=1\n").foreignMachines).toBe('by-hand')
+  expect(readMachines(text).machines).toEqual([
     {
       ...{ uid: UID, cpuSeconds: 90.5, memoryBytes: 2_097_152, guestMemoryBytes: 409_600 },
       ...{ diskReadBytes: 15, diskWrittenBytes: 0, diskReads: 0, diskWrites: 7 },

@@ -22,7 +22,10 @@ const GROUPS = ['--state', '--cpu-total', '--balloon', '--block', '--interface']
 /** Ours are called by their uids. */
 const UID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 /** The number of libvirt's state "running". */
-const RUNNING = 1
+const RUNNING = '1'
+/** Machines of others that are named. */
+const MOST_FOREIGN = 20
+const LONGEST_NAME = 63
 const KIB = 1_024
 
 /** The use of machines that the libvirt at `uri` runs. */
@@ -42,7 +45,7 @@ export function createMachineUse(runner: CommandRunner, uri: string, clock: Cloc
         try {
           const answer = await runner.run({ ...command, ...(signal && { signal }) })
           if (answer.exitCode === 0)
-            latest = { collectedAt: clock.now(), machines: readMachines(answer.stdout) }
+            latest = { collectedAt: clock.now(), ...readMachines(answer.stdout) }
           else
             problem = answer.stderr
               .trim()
@@ -59,12 +62,14 @@ export function createMachineUse(runner: CommandRunner, uri: string, clock: Cloc
   }
 }
 
-/** Our machines that run, from what `domstats --raw` prints. */
-export function readMachines(text: string): readonly MachineReading[] {
-  return [...readStats(text)].flatMap(([uid, stats]) => {
-    const isOurs = UID.test(uid) && Number(stats.get('state.state')) === RUNNING
-    return isOurs ? readMachine(uid, stats) : []
-  })
+/** The machines that run, from what `domstats --raw` prints. */
+export function readMachines(text: string): Omit<MachineReadings, 'collectedAt'> {
+  const running = [...readStats(text)].filter(([, stats]) => stats.get('state.state') === RUNNING)
+  const foreign = running.flatMap(([name]) => (UID.test(name) ? [] : name.slice(0, LONGEST_NAME)))
+  return {
+    machines: running.flatMap(([uid, stats]) => (UID.test(uid) ? readMachine(uid, stats) : [])),
+    ...(foreign.length > 0 && { foreignMachines: foreign.slice(0, MOST_FOREIGN).join(', ') }),
+  }
 }
 
 function readMachine(uid: string, stats: ReadonlyMap<string, string>): MachineReading {

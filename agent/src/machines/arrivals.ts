@@ -15,9 +15,10 @@ import { linkOf } from './domain.ts'
 import { createGate } from './gate.ts'
 import type { Libvirt } from './libvirt.ts'
 import { type Notebook, readBootId } from './notes.ts'
-import type { MoveOrder } from './order.ts'
+import type { MoveOrder, Readiness } from './order.ts'
 import { findKernelBridges, type Plugs } from './plugs.ts'
-import type { MachineSpec } from './spec.ts'
+import { type MachineSpec, volumesOf } from './spec.ts'
+import { readSizes } from './volumes.ts'
 
 /** What arrivals need. */
 export interface ArrivalsOptions {
@@ -87,7 +88,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
   }
 
   /** Has everything ready that the guest finds here. */
-  async function makeReady({ order, spec, uid }: Guest): Promise<void> {
+  async function makeReady({ order, spec, uid }: Guest): Promise<Readiness> {
     const [seen, notes] = await Promise.all([libvirt.look(uid, signal.signal), notebook.read(uid)])
     if (notes.arrival?.takenAt !== undefined)
       throw new KeelsonError('ALREADY_EXISTS', 'it runs here already')
@@ -107,17 +108,19 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
     const own = spec.interfaces.filter(({ bridge }) => !bridges.has(bridge))
     await plugs.plug(own, signal.signal)
     await notebook.write(uid, { arrival: { from: order.peer.node }, links: own.map(linkOf) })
+    return { sizesBytes: Object.fromEntries(await readSizes(volumesOf(spec), options)) }
   }
 
   /** From now on the guest is this host's. It stands still until then: nothing is asked twice. */
-  async function take({ order, uid }: Guest): Promise<void> {
+  async function take({ order, spec, uid }: Guest): Promise<undefined> {
     const before = await notebook.read(uid)
     if (!before.arrival) throw new KeelsonError('NOT_FOUND', 'its guest is not here')
     if (before.arrival.takenAt !== undefined) return
     const { startedAt = clock.now() } = order
+    const { starts = 0 } = spec
     const arrival = { ...before.arrival, takenAt: clock.now() }
     const bootId = await readBootId(sysroot)
-    await notebook.write(uid, { ...before, bootId, startedAt, ends: 0, arrival })
+    await notebook.write(uid, { ...before, bootId, startedAt, starts, ends: 0, arrival })
     await libvirt.call(signal.signal, 'resume', uid).catch(async (error) => {
       const seen = await libvirt.look(uid, signal.signal)
       // One that is there is resumed like every machine that has arrived.
@@ -163,12 +166,15 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
             [...guests.values()].find(({ order }) => order.peer.node === node)?.order.peer.uid,
           async answer(node, path) {
             const [guest, word] = guestOf(node, path)
-            const words: Record<string, typeof take> = { expect: makeReady, take }
+            const words: Record<string, (guest: Guest) => Promise<object | undefined>> = {
+              expect: makeReady,
+              take,
+            }
             const act = words[word]
             if (!act) throw new KeelsonError('UNIMPLEMENTED', `nobody here knows "${word}"`)
-            await run(guest.uid, () => act(guest))
+            const answer = await run(guest.uid, () => act(guest))
             onNews(guest.uid)
-            return {}
+            return answer ?? {}
           },
           connect: async (node, path) => connect(guestOf(node, path)[0]),
         })

@@ -7,14 +7,14 @@
 import { once } from 'node:events'
 import { chmod, mkdir, rm } from 'node:fs/promises'
 import { createServer } from 'node:net'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
 import { backoffMs, type Clock, createKeyedQueue, type Rng, sleep } from '@keelson/shared/runtime'
 import { ask, connectTo, joinStreams, type Neighbour, type Proof } from '../neighbours/index.ts'
 import type { Libvirt } from './libvirt.ts'
 import type { Notebook } from './notes.ts'
-import type { Journey } from './order.ts'
+import type { Journey, Readiness } from './order.ts'
 import { isAway } from './plan-move.ts'
 import type { SeenMachine } from './seen.ts'
 
@@ -64,7 +64,7 @@ const AT_ONCE = 2
 const READY_MS = 600_000
 /** How long the other host may be silent to whom nothing is left but the word. */
 const WORD_MS = 120_000
-const RETRY = { initialMs: 250, maximumMs: 10_000 }
+const RETRY = { initialMs: 50, maximumMs: 2_000 }
 const PROGRESS_MS = 1_000
 
 /** Departures of this host. */
@@ -86,14 +86,13 @@ export function createDepartures(options: DeparturesOptions): Departures {
     word: 'expect' | 'take',
     signal: AbortSignal,
     isOver: (error: KeelsonError, sinceMs: number) => boolean,
-  ): Promise<void> {
+  ): Promise<unknown> {
     const { peer } = departure
     const begin = clock.now()
     for (let failures = 1; ; failures++)
       try {
         const call = { proof: await proof(), clock, signal }
-        await ask(peer, `/machines/${uid}/${word}`, call)
-        return
+        return await ask(peer, `/machines/${uid}/${word}`, call)
       } catch (error) {
         signal.throwIfAborted()
         const refusal = KeelsonError.from(error)
@@ -167,7 +166,8 @@ export function createDepartures(options: DeparturesOptions): Departures {
     if (!isAway(seen)) {
       if (seen?.power.is !== 'Running') return forget(uid)
       const isOver = (_: KeelsonError, sinceMs: number) => sinceMs > READY_MS
-      await persuade(uid, departure, 'expect', recall.signal, isOver)
+      const readiness = await persuade(uid, departure, 'expect', recall.signal, isOver)
+      checkSizes(seen, readiness as Readiness)
       const notes = await notebook.read(uid)
       await notebook.write(uid, { ...notes, leaving: peer, links: seen.links })
       tell(uid, departure, { is: 'UnderWay', message: `leaves for ${peer.node} in its turn` })
@@ -232,5 +232,16 @@ export function createDepartures(options: DeparturesOptions): Departures {
       end.abort(new KeelsonError('CANCELLED', 'the agent stops'))
       await Promise.all([...departures.values()].map(({ done }) => done))
     },
+  }
+}
+
+/** QEMU would not notice, and the guest would write past the end of its disk. */
+function checkSizes({ disks }: SeenMachine, { sizesBytes = {} }: Readiness): void {
+  for (const { device, sizeBytes = 0 } of disks) {
+    const volume = basename(device)
+    const thereBytes = sizesBytes[volume] ?? sizeBytes
+    if (thereBytes >= sizeBytes) continue
+    const sizes = `${thereBytes} bytes there, and ${sizeBytes} here`
+    throw new KeelsonError('FAILED_PRECONDITION', `volume ${volume} has ${sizes}`)
   }
 }

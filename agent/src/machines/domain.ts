@@ -42,6 +42,17 @@ export interface DomainDisk {
 
 /** For disks and the machine's own devices. None can be added while it runs. */
 const PORTS = 20
+/** What can change while it runs is compared with the guest itself, and is in no mark. */
+const WHILE_RUNNING = { vcpus: 1, memoryBytes: 0, interfaces: [] } as const
+/** A guest can grow to so many times what it began with: each place that is kept costs it some. */
+const GROWTH = 4
+const MOST_GROWN_VCPUS = 128
+/**
+ * Memory grows within these sizes: a smaller guest would lose 64 MiB to buffers for addresses above
+ * 4 GiB, and QEMU's processors address 1 TiB.
+ */
+const GROWING_BYTES = { least: 2 ** 30, most: 2 ** 39 }
+const MEMORY_SLOTS = 16
 /** Of seeds, which stand apart: Linux does not look for what comes after a place that is empty. */
 const SEED_TARGET = 'sdo'
 const SEED_ADDRESS = "<address type='drive' controller='0' bus='0' target='1' unit='0'/>"
@@ -74,8 +85,9 @@ export function renderDomain(
     ...(disk.seed ? [renderSeed(disk.seed, host)] : []),
   ])
   const title = `<title>${escapeXml(spec.name)}</title>`
-  const compute = digest(host.virtualization, ...body)
-  const definition = digest(compute, title, String(stopSeconds), ...plugs)
+  const fixed = renderBody(uid, { ...spec, ...WHILE_RUNNING }, host)
+  const compute = digest(host.virtualization, ...fixed)
+  const definition = digest(compute, title, String(stopSeconds), ...body, ...plugs)
   const mark = { definition, compute, stopSeconds }
   const xml = [
     `<domain type='${host.virtualization}'>`,
@@ -158,18 +170,22 @@ function renderBody(
   const cpuset = cpuIds.length > 0 ? ` cpuset='${cpuIds.join()}'` : ''
   const pins = cpuIds.length === vcpus ? cpuIds : []
   const cpu =
-    cpuModel === 'host-model'
-      ? "mode='host-model'>"
+    cpuModel === 'host-model' || cpuModel === 'host-passthrough'
+      ? `mode='${cpuModel}'>`
       : `mode='custom' match='exact'><model fallback='forbid'>${escapeXml(cpuModel)}</model>`
   const pages = `<hugepages><page size='${hugepageSizeBytes / 1024}' unit='KiB'/></hugepages>`
+  const mostVcpus =
+    cpuIds.length > 0 ? vcpus : Math.max(vcpus, Math.min(GROWTH * vcpus, MOST_GROWN_VCPUS))
+  const [growth, cells] = renderGrowth(spec, mostVcpus)
   const head = [
+    growth,
     `<memory unit='b'>${memoryBytes}</memory>`,
     hugepageSizeBytes > 0 ? `<memoryBacking>${pages}</memoryBacking>` : '',
-    `<vcpu placement='static'${cpuset}>${vcpus}</vcpu><iothreads>1</iothreads>`,
+    `<vcpu placement='static'${cpuset} current='${vcpus}'>${mostVcpus}</vcpu><iothreads>1</iothreads>`,
     `<cputune>${pins.map((id, index) => `<vcpupin vcpu='${index}' cpuset='${id}'/>`).join('')}`,
     `</cputune>${renderFirmware(spec)}`,
     '<features><acpi/><apic/></features>',
-    `<cpu ${cpu}<topology sockets='1' dies='1' cores='${vcpus}' threads='1'/></cpu>`,
+    `<cpu ${cpu}<topology sockets='1' dies='1' cores='${mostVcpus}' threads='1'/>${cells}</cpu>`,
     "<clock offset='utc'/><on_poweroff>destroy</on_poweroff><on_reboot>restart</on_reboot>",
     '<on_crash>destroy</on_crash>',
   ]
@@ -179,8 +195,9 @@ function renderBody(
     "<controller type='pci' model='pcie-root-port'/>".repeat(
       PORTS + interfaces.length + devices.length,
     ),
-    ...interfaces.map((one) => renderInterface(one, kernelBridges.has(one.bridge))),
+    ...interfaces.map((one) => renderInterface(one, kernelBridges)),
     ...devices.map(renderDevice),
+    spec.hasTpm ? "<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>" : '',
     `<serial type='unix'><source mode='bind' path='${console}'/></serial>`,
     "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>",
     "<video><model type='vga'/></video><panic model='isa'/>",
@@ -188,6 +205,26 @@ function renderBody(
     "<rng model='virtio'><backend model='random'>/dev/urandom</backend></rng>",
   ]
   return [head.join(''), all.join('')]
+}
+
+/** Room for more memory, and the NUMA node that it is plugged into; empty where there is none. */
+function renderGrowth(
+  { hugepageSizeBytes, memoryBytes }: MachineSpec,
+  mostVcpus: number,
+): readonly [string, string] {
+  const mostBytes = Math.min(GROWTH * memoryBytes, GROWING_BYTES.most)
+  if (hugepageSizeBytes > 0 || memoryBytes < GROWING_BYTES.least || mostBytes <= memoryBytes)
+    return ['', '']
+  return [
+    `<maxMemory slots='${MEMORY_SLOTS}' unit='b'>${mostBytes}</maxMemory>`,
+    `<numa><cell id='0' cpus='0-${mostVcpus - 1}' memory='${memoryBytes}' unit='b'/></numa>`,
+  ]
+}
+
+/** The element of more memory. */
+export function renderMemory(sizeBytes: number): string {
+  const target = `<target><size unit='b'>${sizeBytes}</size><node>0</node></target>`
+  return `<memory model='dimm'>${target}</memory>`
 }
 
 /** libvirt finds the files of UEFI, and keeps the variables of each machine on its host. */
@@ -206,13 +243,20 @@ export function linkOf({ macAddress }: InterfaceSpec): string {
   return `vm${macAddress.replaceAll(':', '').toLowerCase()}`
 }
 
-function renderInterface(one: InterfaceSpec, isKernelBridge: boolean): string {
+/** What libvirt calls a network card: another one whenever anything about it differs. */
+export function aliasOf({ bridge, macAddress, mtuBytes, port }: InterfaceSpec): string {
+  return `ua-${digest(macAddress.toLowerCase(), bridge, port, String(mtuBytes))}`
+}
+
+/** The element of a network card. */
+export function renderInterface(one: InterfaceSpec, kernelBridges: ReadonlySet<string>): string {
   const { bridge, macAddress, mtuBytes } = one
-  const place = isKernelBridge
+  const place = kernelBridges.has(bridge)
     ? `type='bridge'><source bridge='${escapeXml(bridge)}'/>`
     : "type='ethernet'>"
   return [
     `<interface ${place}<mac address='${escapeXml(macAddress)}'/><target dev='${linkOf(one)}'/>`,
+    `<alias name='${aliasOf(one)}'/>`,
     `<model type='virtio'/>${mtuBytes > 0 ? `<mtu size='${mtuBytes}'/>` : ''}</interface>`,
   ].join('')
 }

@@ -3,19 +3,25 @@ import { errorChain } from '@keelson/shared/errors'
 import type { DesiredItem } from '@keelson/shared/model'
 import type { Fate } from '../reconcile/index.ts'
 import { type MoveOrder, readMoveOrder } from './order.ts'
-import type { MachinePlan, MachineState } from './plan.ts'
+import type { MachinePlan, MachineState } from './situation.ts'
 import { type MachineSpec, readMachineSpec } from './spec.ts'
 
 /** The kind of all items that are machines. */
 export const KIND = 'machine'
 /** What agents say that can move machines while they run, whether there is a libvirt or not. */
 export const MOVES = 'machine-move'
+/** What agents say that end machines whose volumes have lost their majority. */
+export const WATCHDOG = 'machine-watchdog'
+/** What hosts say that can give machines a TPM. */
+export const TPM = 'tpm'
 
 /** What is told of a machine beside phase and message. */
 export interface MachineStatus {
   readonly state: MachineState
   /** When the guest began to run, in epoch milliseconds; absent while it does not. */
   readonly startedAt?: number
+  /** Of the record whose spec this is about, once nothing is left to be done for that. */
+  readonly generation?: number
   /** The host that has taken its guest over. */
   readonly movedTo?: string
   /** The move that has failed, by its id. */
@@ -33,6 +39,8 @@ export type Wish =
       readonly spec: MachineSpec | undefined
       /** Undefined if it stays where it is. */
       readonly order?: MoveOrder | undefined
+      /** It is to go from all hosts, so that none can have a claim to it. */
+      readonly isDeleted?: boolean
       readonly refusal?: undefined
     }
   | { readonly refusal: string }
@@ -44,7 +52,7 @@ const UID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/
 export function readWish({ intent, spec, uid }: DesiredItem): Wish {
   if (!UID.test(uid))
     return { refusal: `machine refused: its uid ${JSON.stringify(uid)} is no UUID` }
-  if (intent === 'Absent') return { spec: undefined }
+  if (intent === 'Absent') return { spec: undefined, isDeleted: 'isDeleted' in spec }
   try {
     return { spec: readMachineSpec(spec), order: readMoveOrder(spec) }
   } catch (error) {
@@ -59,7 +67,7 @@ export function plainFate(phase: Fate['phase'], state: MachineState, message: st
 
 /** How a machine fares by its plan. */
 export function fateOf(
-  { gaveUp, message, movedTo, phase, state }: MachinePlan,
+  { gaveUp, message, movedTo, phase, state, step }: MachinePlan,
   spec: MachineSpec | undefined,
   startedAt: number | undefined,
   addresses: ReadonlyMap<string, readonly string[]>,
@@ -72,6 +80,7 @@ export function fateOf(
   })
   const since = state === 'Running' && startedAt !== undefined ? { startedAt } : {}
   const moved = { ...(movedTo !== undefined && { movedTo }), ...(gaveUp && { gaveUp }) }
-  const status: MachineStatus = { state, ...since, ...moved, addresses: own }
+  const done = !step && spec?.generation !== undefined && { generation: spec.generation }
+  const status: MachineStatus = { state, ...since, ...moved, ...done, addresses: own }
   return { phase, message, status }
 }

@@ -15,7 +15,8 @@ export const machines: HostRoom = {
     const notesDirectory = join(dataDirectory, 'machines')
     const switchSocket = join(host.sysroot, 'run/openvswitch/db.sock')
     const places = { notesDirectory, switchSocket, identityDirectory: dataDirectory }
-    const parts = { ...host, ...places, runDirectory: machinesDirectory }
+    const libvirtDirectory = join(host.sysroot, 'var/lib/libvirt')
+    const parts = { ...host, ...places, libvirtDirectory, runDirectory: machinesDirectory }
     return (options) => startMachines(parts, options)
   },
   simulate: () => simulateMachines,

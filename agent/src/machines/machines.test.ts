@@ -27,7 +27,7 @@ const absent = (uid: string): DesiredItem => ({
 describe('machines', () => {
   let host: TestHost
   const state = (uid: string) => host.told(uid)?.status as object
-  const counted = () => Number(host.readVolume('data').replaceAll('\0', ''))
+  const counted = () => Number.parseInt(host.readVolume('data'), 10) || 0
   const goesOn = (after = counted()) => expect.poll(counted).toBeGreaterThan(after)
 
   const port = { name: 'eth0', macAddress: '02:00:00:00:00:01', bridge: 'br0', port: 'web-eth0' }
@@ -96,10 +96,50 @@ describe('machines', () => {
     await expect.poll(() => host.told(web)).toMatchObject({ phase: 'Ready' })
     expect(await written).toContain('1+0 records out')
 
-    host.want(machine(web, { ...linked, vcpus: 2 }))
+    host.want(machine(web, { ...linked, vcpus: 5 }))
     const later = { phase: 'Ready', message: expect.stringContaining('at the next start') }
     await expect.poll(() => host.told(web)).toMatchObject(later)
     expect(await host.ask(web, 'disk extra; echo none')).toBe('none')
+  })
+
+  it('get processors and network cards while they run, and lose cards', async () => {
+    const second = { ...port, name: 'eth1', macAddress: '02:00:00:00:00:02', mtuBytes: 0 }
+    const cards = () => expect.poll(() => host.ask(web, 'echo $(cat /sys/class/net/eth*/address)'))
+    const ports = () => host.vswitch.vsctl('list-ports', 'br0').trim().split('\n')
+    const before = state(web)
+    host.want(machine(web, { vcpus: 2, interfaces: [...linked.interfaces, second] }))
+    await cards().toBe('02:00:00:00:00:01 02:00:00:00:00:02')
+    expect(ports()).toEqual([link, 'vm020000000002'])
+    await expect.poll(() => host.ask(web, 'cat /sys/devices/system/cpu/present')).toBe('0-1')
+    host.want(machine(web, { ...linked, vcpus: 2 }))
+    await cards().toBe('02:00:00:00:00:01')
+    expect(ports()).toEqual([link])
+    await expect.poll(() => host.told(web)).toMatchObject({ phase: 'Ready', status: before })
+    expect(host.told(web)?.message).not.toContain('at the next start')
+  })
+
+  it('write what they have for a snapshot, and go on whatever becomes of the agent', async () => {
+    const files: DiskSpec = { name: 'files', volume: 'files', bus: 'Virtio', isReadOnly: false }
+    host.makeVolume('files', { sizeBytes: 4 * MIB })
+    host.want(machine(web, { ...linked, disks: [boot, data, files] }))
+    await expect.poll(() => host.ask(web, 'disk files')).toMatch('/dev/vd')
+    const make = 'mke2fs $(disk files) >/dev/null; mkdir /files; mount $(disk files) /files'
+    await host.ask(web, make, 60_000)
+    for (const [round, end] of [() => undefined, host.killAgent].entries()) {
+      const text = `not synced in round ${round}`
+      const isWritten = () => host.readVolume('files').includes(text)
+      await host.ask(web, `rm -f /went-on; echo ${text} >/files/text`, 60_000)
+      expect(isWritten()).toBe(false)
+      host.tell({ still: ['files'] })
+      await expect.poll(() => host.told(web), { timeout: 60_000 }).toBeDefined()
+      expect(isWritten()).toBe(true)
+      await host.ask(web, '(touch /files/more /went-on &)')
+      expect(await host.ask(web, 'ls /went-on 2>/dev/null || echo still', 60_000)).toBe('still')
+      await end()
+      host.tell({ still: [] })
+      await expect.poll(() => host.ask(web, 'ls /went-on 2>/dev/null')).toContain('went-on')
+    }
+    await host.ask(web, 'umount /files', 60_000)
   })
 
   it('are left paused by who paused them', async () => {
@@ -164,6 +204,58 @@ describe('machines', () => {
     const since = () => (state(web) as { startedAt?: number }).startedAt
     await expect.poll(since).toBeGreaterThan(killedAt)
     expect(host.libvirt.virsh('domstate', web)).toContain('running')
+  })
+
+  it('start by priority after a boot, and only with the consent of others', async () => {
+    const [first, last] = [uidOf(5), uidOf(6)]
+    const wanted = [
+      machine(last, { disks: [], stopSeconds: 0 }),
+      machine(first, {
+        name: 'db',
+        priority: 1,
+        stopSeconds: 0,
+        disks: [{ ...data, volume: 'db' }],
+      }),
+    ]
+    host.makeVolume('db', { sizeBytes: MIB })
+    await host.killAgent()
+    host.tell({ items: wanted, isHeard: false, standings: { db: { consent: 'Unknown' } } })
+    await expect.poll(() => host.told(first)?.message).toMatch('may run elsewhere by now')
+    await expect.poll(() => host.told(last)?.message).toMatch('starts after db')
+    host.tell({ standings: { db: { consent: 'Given' } } })
+    await expect.poll(() => state(last)).toMatchObject({ state: 'Running' })
+    const scores = () => [first, last].map((uid) => host.libvirt.scoreOf(uid))
+    await expect.poll(scores).toEqual([100, 1_000])
+    host.tell({ items: [absent(first), absent(last)], isHeard: true })
+    for (const uid of [first, last])
+      await expect.poll(() => host.told(uid)).toMatchObject({ phase: 'Absent' })
+  })
+
+  it('get memory while they run, and find in their TPM what they left there', async () => {
+    const sealed = uidOf(7)
+    const tpm = { ...data, volume: 'tpm', bus: 'Firmware' as never }
+    const own = { memoryBytes: 1_024 * MIB, hasTpm: true, disks: [boot, tpm] }
+    const ask = (command: string) => host.ask(sealed, command, 60_000)
+    const start = async () => {
+      host.want(machine(sealed, own))
+      await expect.poll(() => host.ask(sealed, 'uname'), { timeout: 120_000 }).toBe('Linux')
+    }
+    host.makeVolume('tpm', { sizeBytes: 4 * MIB })
+    await start()
+    const memoryKib = async () => Number(await ask("awk '/MemTotal/ { print $2 }' /proc/meminfo"))
+    const before = await memoryKib()
+    host.want(machine(sealed, { ...own, memoryBytes: 1_280 * MIB }))
+    await expect.poll(memoryKib).toBe(before + 256 * 1_024)
+
+    expect(await ask('tpm define && tpm write && tpm read')).toContain('keel')
+    // Nothing of it is left on the host, as on another one.
+    host.want(absent(sealed))
+    await expect.poll(() => host.told(sealed)).toMatchObject({ phase: 'Absent' })
+    expect(host.libvirt.run('ls', '/var/lib/libvirt/swtpm')).toBe('')
+    await start()
+    expect(await ask('tpm read')).toContain('keel')
+    host.want(absent(sealed))
+    await expect.poll(() => host.told(sealed)).toMatchObject({ phase: 'Absent' })
   })
 
   it('go when they should, and those of others stay', async () => {

@@ -10,21 +10,28 @@ import { createIdentityStore } from '../identity/index.ts'
 import type { Making, MakingOptions } from '../reconcile/index.ts'
 import { createArrivals, type Expected } from './arrivals.ts'
 import { createDepartures } from './departures.ts'
-import { KIND, MOVES, plainFate, readWish } from './fates.ts'
+import { KIND, MOVES, plainFate, readWish, TPM, WATCHDOG } from './fates.ts'
+import { openFirmware } from './firmware.ts'
+import { createFreezer } from './freezer.ts'
 import { openLibvirt } from './libvirt.ts'
 import { openNotebook } from './notes.ts'
 import { openPlugs } from './plugs.ts'
+import { createRights, specOf } from './rights.ts'
 import type { Power } from './seen.ts'
-import { readSizes } from './volumes.ts'
+import { createTending } from './tending.ts'
 import { type Machine, workOn } from './worker.ts'
 
 /** What machines are made with. */
 export interface MachinesHost {
+  /** Its name. */
+  readonly node: string
   readonly runner: CommandRunner
   /** Root of the host's files; "/" but for tests. */
   readonly sysroot: string
   /** Where virsh finds its daemon. */
   readonly libvirtUri: string
+  /** What libvirt keeps of machines: /var/lib/libvirt. */
+  readonly libvirtDirectory: string
   /** Socket of the database of Open vSwitch. */
   readonly switchSocket: string
   /** Where the devices of volumes are. */
@@ -46,7 +53,7 @@ interface Tended extends Machine {
 /** Machines that are worked on at the same time. */
 const AT_ONCE = 4
 /** Longest time between two looks from afar. */
-const PERIOD_MS = 5_000
+const PERIOD_MS = 30_000
 /** How often libvirt is asked whether it can run machines. */
 const ASK_MS = 60_000
 const BACKOFF = { initialMs: 500, maximumMs: 15_000 }
@@ -81,12 +88,21 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
   const departures = createDepartures({ ...parts, directory: runDirectory })
   const arrivals = createArrivals({
     ...{ ...parts, libvirtUri: host.libvirtUri, deviceDirectory, consoleDirectory: runDirectory },
-    run: (uid, task) => queue.run(uid, task),
+    run: queue.run,
     warn: (error) => log.warn({ err: error }, 'a machine does not arrive'),
   })
-  const worker = { ...options, ...parts, arrivals, departures, runner: host.runner, isCurrent }
+  const firmware = openFirmware(host)
+  const freezer = createFreezer({ ...parts, log, signal: abort.signal, run: queue.run })
+  const rights = createRights(machines, options.cluster, clock)
+  const tending = createTending(machines, { ...parts, firmware })
+  const rooms = { arrivals, departures, firmware, freezer, rights }
+  const worker = { ...options, ...parts, ...rooms, runner: host.runner, isCurrent }
+  const notice = () => {
+    for (const uid of rights.refresh()) onNews(uid)
+  }
   /** Undefined while there is no libvirt that can run machines. */
   let virtualization: 'kvm' | 'qemu' | undefined
+  let hasTpm = false
   /** When libvirt was last asked for that, in epoch milliseconds. */
   let askedAt = 0
   let listening: Promise<void> | undefined
@@ -145,6 +161,7 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
       })
     if (clock.now() - askedAt >= ASK_MS) {
       virtualization = await libvirt.virtualization(signal)
+      hasTpm = (await findTool('swtpm_setup')) !== undefined
       askedAt = clock.now()
     }
     if (machines.size === 0) return
@@ -154,11 +171,11 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
       const { item, wish } = machine
       if (wish.refusal !== undefined) refuse(machine, wish.refusal, states.get(item.uid))
       if (machine.work || wish.refusal !== undefined) continue
-      const sizes = await readSizes(wish.spec?.disks ?? [], { deviceDirectory, sysroot })
-      const sight = JSON.stringify([states.get(item.uid), ...sizes])
+      const sight = JSON.stringify([states.get(item.uid)])
       if (machine.hasNews || sight !== machine.sight || clock.now() >= machine.nextAt)
         work(machine, sight)
     }
+    await tending.follow()
     const waits = [...machines.values()].filter(({ wish, work }) => !work && !wish.refusal)
     const soonestMs = Math.min(...waits.map(({ nextAt }) => nextAt)) - clock.now()
     if (soonestMs < PERIOD_MS) timer = clock.after(Math.max(0, soonestMs), () => loop.trigger())
@@ -188,6 +205,7 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
       const news = own.filter((item) => !sameData(machines.get(item.uid)?.item, item))
       for (const item of news) machines.set(item.uid, renew(machines.get(item.uid), item))
       if (news.length === 0) return
+      notice()
       arrivals.expect([...machines.values()].flatMap(expectedOf))
       for (const { item, wish } of machines.values())
         if (wish.refusal === undefined) {
@@ -201,10 +219,18 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
       [...machines].flatMap(([uid, { fate }]): ObservedItem[] =>
         fate ? [{ kind: KIND, uid, ...fate }] : [],
       ),
-    kinds: () => [...(virtualization ? [KIND] : []), MOVES],
+    kinds: () => [...(virtualization ? [KIND] : []), MOVES, WATCHDOG, ...(hasTpm ? [TPM] : [])],
+    notice,
+    quiesce(volumes) {
+      const users = [...machines].filter(([, { wish }]) =>
+        specOf(wish)?.disks.some((disk) => !disk.isReadOnly && volumes.includes(disk.volume)),
+      )
+      return freezer.hold(users.map(([uid]) => uid))
+    },
     async stop() {
       abort.abort(new KeelsonError('CANCELLED', 'the agent stops'))
       timer?.cancel()
+      tending.stop()
       events?.stop()
       await Promise.all([departures.stop(), arrivals.stop()])
       await loop.stop()

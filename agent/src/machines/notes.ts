@@ -13,6 +13,12 @@ export interface Notes {
   readonly bootId?: string
   /** Absent while it is not meant to run. */
   readonly startedAt?: number
+  /** `starts` of its spec when it started. */
+  readonly starts?: number
+  /** Its guest was asked to hold its file systems still. */
+  readonly isFrozen?: boolean
+  /** Where its TPM and UEFI are kept, and their stamp when they were written there last. */
+  readonly firmware?: { readonly volume: string; readonly stamp: string }
   /** The process that it is. */
   readonly pid?: number
   /** How it ended by itself, until it starts again. */

@@ -1,5 +1,5 @@
-/** Whether the kernel has killed a machine because memory was short, which libvirt cannot tell. */
-import { readdir, readFile } from 'node:fs/promises'
+/** Whom the kernel kills when memory is short, and whether it has, which libvirt cannot tell. */
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { CommandRunner } from '@keelson/shared/exec'
 
@@ -12,6 +12,26 @@ export async function findProcess(uid: string, sysroot: string): Promise<number 
     if (line.includes(`\0guest=${uid},`)) return Number(name)
   }
   return undefined
+}
+
+/** The kernel kills the highest; a step of 1,000 outweighs all the memory that a process has. */
+const LEAST_SCORE = 100
+const MOST_SCORE = 1_000
+
+/**
+ * Scores for the kernel by priority, evenly apart and all above those of the host's own programs:
+ * a guest can be started again by them, and not the other way round.
+ */
+export function scoresOf(priorities: readonly number[]): ReadonlyMap<number, number> {
+  const levels = [...new Set(priorities)].sort((a, b) => b - a)
+  const step = (MOST_SCORE - LEAST_SCORE) / Math.max(1, levels.length - 1)
+  return new Map(levels.map((level, rank) => [level, Math.round(LEAST_SCORE + rank * step)]))
+}
+
+/** Tells the kernel the score of a process; one that has ended needs none. */
+export async function setScore(pid: number, score: number, sysroot: string): Promise<void> {
+  const file = join(sysroot, 'proc', String(pid), 'oom_score_adj')
+  await writeFile(file, String(score), { flag: 'r+' }).catch(() => undefined)
 }
 
 /** Whether the kernel says so of this process. */

@@ -30,6 +30,12 @@ export interface Journey {
   readonly message: string
 }
 
+/** What a host says that is ready for a guest. */
+export interface Readiness {
+  /** Sizes of the machine's volumes there, by name; absent from agents that do not tell. */
+  readonly sizesBytes?: Readonly<Record<string, number>>
+}
+
 /** Reads it from the spec of an item; undefined if there is none. Raises INVALID_ARGUMENT. */
 export function readMoveOrder(spec: object): MoveOrder | undefined {
   const { move } = spec as { readonly move?: unknown }

@@ -8,12 +8,13 @@ import { seedPath } from '../seeds/index.ts'
 import type { Departures } from './departures.ts'
 import { faultOf } from './disks.ts'
 import { LONG_RUN_MS } from './ends.ts'
+import type { Firmware } from './firmware.ts'
 import type { Libvirt } from './libvirt.ts'
 import type { Notebook, Notes } from './notes.ts'
 import { findProcess, wasKilledForMemory } from './oom.ts'
-import type { MachineStep, Situation } from './plan.ts'
 import type { Plugs } from './plugs.ts'
 import type { Power } from './seen.ts'
+import type { MachineStep, Situation } from './situation.ts'
 import type { InterfaceSpec } from './spec.ts'
 import { whyClosed } from './volumes.ts'
 
@@ -24,6 +25,7 @@ export interface PerformOptions {
   readonly clock: Clock
   readonly plugs: Plugs
   readonly departures: Departures
+  readonly firmware: Firmware
   readonly runner: CommandRunner
   /** Root of the host's files; "/" but for tests. */
   readonly sysroot: string
@@ -35,15 +37,25 @@ const RESUME_MS = 500
 /** Carries out a step of the plan for `situation`. Raises what is against it. */
 export async function performStep(
   step: MachineStep,
-  { bootId, host, notes, seen, uid, wanted }: Situation,
-  { clock, departures, libvirt, notebook, plugs, runner, sysroot }: PerformOptions,
+  { bootId, firmwareStamp = '', host, notes, right, seen, uid, wanted }: Situation,
+  { clock, departures, firmware, libvirt, notebook, plugs, runner, sysroot }: PerformOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const note = (next: Notes) => notebook.write(uid, next)
-  const noteStart = async (startedAt: number) => {
+  const noteStart = async (startedAt: number, starts = wanted?.starts ?? 0) => {
     const pid = await findProcess(uid, sysroot)
-    return note({ bootId, startedAt, ends: notes.ends ?? 0, ...(pid && { pid }) })
+    return note({ bootId, startedAt, starts, ends: notes.ends ?? 0, ...(pid && { pid }) })
   }
+  /** What a guest has written to its TPM last, unless it may have gone on elsewhere since. */
+  const saveFirmware = async () => {
+    const { stamp, volume } = notes.firmware ?? {}
+    const isOwn = notes.bootId === bootId && !notes.leaving && right?.consent !== 'Refused'
+    if (!volume || !isOwn || stamp === (await firmware.stampOf(uid))) return
+    const disk = { volume, isReadOnly: false }
+    if ((await whyClosed(disk, host.deviceDirectory)) === undefined)
+      await firmware.save(uid, volume)
+  }
+  const isOurs = ({ bridge }: InterfaceSpec) => !host.kernelBridges.has(bridge)
   /** What counts is the state: libvirt also refuses what it has just done. */
   const power = (command: 'start' | 'destroy', result: Power['is']) =>
     libvirt.call(signal, command, uid).catch(async (error) => {
@@ -56,6 +68,7 @@ export async function performStep(
       return libvirt.give(signal, step.xml, ['define'])
     case 'Undefine': {
       const extras = ['--managed-save', '--snapshots-metadata', '--checkpoints-metadata', '--nvram']
+      await saveFirmware()
       await plugs.unplug(seen?.links ?? [], signal)
       await libvirt.call(signal, 'undefine', uid, ...extras)
       // Users write passwords into what the guest was told.
@@ -69,7 +82,7 @@ export async function performStep(
         if (why !== undefined) throw new KeelsonError('UNAVAILABLE', message)
       }
       await mkdir(host.consoleDirectory, { recursive: true, mode: 0o700 })
-      const isOurs = ({ bridge }: InterfaceSpec) => !host.kernelBridges.has(bridge)
+      if (wanted?.firmwareVolume) await firmware.restore(uid, wanted.firmwareVolume)
       await plugs.plug((wanted?.interfaces ?? []).filter(isOurs), signal)
       await power('start', 'Running')
       return noteStart(clock.now())
@@ -80,12 +93,28 @@ export async function performStep(
       return libvirt.askToStop(uid, signal)
     case 'SwitchOff':
       return power('destroy', 'Off')
+    case 'Abandon':
+      await note({ ...notes, ended: { at: now, why: step.why, isFailure: true } })
+      return power('destroy', 'Off')
+    case 'Thaw':
+      await libvirt.call(signal, 'domfsthaw', uid).catch((error) => {
+        // A guest that has started anew has no agent at first, and holds nothing.
+        if (seen?.hasAgent) throw error
+      })
+      return note({ ...notes, isFrozen: false })
+    case 'SaveFirmware': {
+      const volume = wanted!.firmwareVolume!
+      await firmware.save(uid, volume)
+      return note({ ...notes, firmware: { volume, stamp: firmwareStamp } })
+    }
     case 'Forget':
+      await saveFirmware()
       await plugs.unplug(seen?.links ?? notes.links ?? [], signal)
       return notebook.remove(uid)
     case 'NoteStart': {
       const isSame = notes.bootId === bootId && notes.ended === undefined
-      return noteStart((isSame ? notes.startedAt : undefined) ?? now)
+      const isKnown = isSame && notes.startedAt !== undefined
+      return isKnown ? noteStart(notes.startedAt, notes.starts ?? 0) : noteStart(now)
     }
     case 'NoteEnd': {
       const { isFailure } = step
@@ -107,6 +136,7 @@ export async function performStep(
       throw new KeelsonError('UNAVAILABLE', faultOf(after, wanted?.disks ?? [], host))
     }
     case 'Plug':
+    case 'AddMemory':
       return libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
     case 'Unplug': {
       await libvirt.give(signal, step.xml, ['detach-device', uid], ['--live'])
@@ -118,5 +148,19 @@ export async function performStep(
     }
     case 'Resize':
       return libvirt.call(signal, 'blockresize', uid, step.target, `${step.sizeBytes}B`)
+    case 'AddProcessors':
+      return libvirt.call(signal, 'setvcpus', uid, String(step.vcpus), '--live')
+    case 'PlugCard':
+      await plugs.plug([step.card].filter(isOurs), signal)
+      return libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
+    case 'UnplugCard': {
+      const { link, macAddress, type } = step.card
+      // First: what is not to reach a network any more does not, whatever the guest does.
+      if (type === 'ethernet') await plugs.unplug([link], signal)
+      await libvirt.give(signal, step.xml, ['detach-device', uid], ['--live'])
+      const after = await libvirt.look(uid, signal)
+      if (!after?.cards.some((card) => card.macAddress === macAddress)) return
+      throw new KeelsonError('UNAVAILABLE', `the guest has not let go of card ${macAddress} yet`)
+    }
   }
 }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { type MoveOrder, readMoveOrder } from './order.ts'
-import type { Situation } from './plan.ts'
 import { planMove } from './plan-move.ts'
 import type { Power } from './seen.ts'
+import type { Situation } from './situation.ts'
 
 const NOW = 1_000_000
 const peer = { node: 'n2', uid: 'uid-n2', address: '192.0.2.2' }

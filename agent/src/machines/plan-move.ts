@@ -3,8 +3,9 @@
  * until its libvirt has nothing of the guest any more and it has said so, the new one after that.
  * Whatever the new one has before is a copy, which is thrown away if that word does not come.
  */
-import type { MachinePlan, Situation } from './plan.ts'
+
 import type { SeenMachine } from './seen.ts'
+import type { MachinePlan, Situation } from './situation.ts'
 
 /** A coordinator has so long to learn of a guest that arrived while it was called back. */
 const TAKEN_MS = 600_000
@@ -40,7 +41,8 @@ function planCopy({ isComing, notes, now, order, seen }: Situation): MachinePlan
 }
 
 /** The guest is this host's, and not every document may know that yet. */
-function planTaken({ notes, now, order, seen, wanted }: Situation): MachinePlan | undefined {
+function planTaken(situation: Situation): MachinePlan | undefined {
+  const { isDeleted, notes, now, order, seen, wanted } = situation
   const power = seen?.power.is
   if (power === 'Paused') return { ...say('Arriving', ''), step: { type: 'TakeOver' } }
   const running: MachinePlan = { phase: 'Ready', state: 'Running', message: '' }
@@ -48,11 +50,11 @@ function planTaken({ notes, now, order, seen, wanted }: Situation): MachinePlan 
   const isOn = power !== undefined && power !== 'Off'
   if (wanted) return isOn ? { ...running, step: { type: 'NoteStart' } } : undefined
   const nextAt = (notes.arrival?.takenAt ?? 0) + TAKEN_MS
-  if (!isOn || now >= nextAt) return undefined
+  if (!isOn || isDeleted || now >= nextAt) return undefined
   return { ...running, message: `has come from ${notes.arrival?.from}`, nextAt }
 }
 
-function planLeaving({ journey, notes, order, seen }: Situation): MachinePlan | undefined {
+function planLeaving({ isHeld, journey, notes, order, seen }: Situation): MachinePlan | undefined {
   const { leaving } = notes
   if (journey?.is === 'UnderWay') return moving(journey.message)
   if (seen && seen.power.is !== 'Off') {
@@ -64,6 +66,7 @@ function planLeaving({ journey, notes, order, seen }: Situation): MachinePlan | 
     const { id, peer } = order
     if (journey?.is === 'GivenUp')
       return { phase: 'Ready', state: 'Running', message: journey.message, gaveUp: id }
+    if (isHeld) return moving('waits for a snapshot')
     return { ...moving(`on its way to ${peer.node}`), step: { type: 'Depart', peer, id } }
   }
   const hasLeft = leaving !== undefined && isAway(seen)

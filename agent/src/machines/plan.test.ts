@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { renderDomain } from './domain.ts'
 import type { Notes } from './notes.ts'
-import { tellsOfKill } from './oom.ts'
-import { planMachine, type Situation } from './plan.ts'
+import { scoresOf, tellsOfKill } from './oom.ts'
+import { planMachine, planThaw } from './plan.ts'
+import { planWatchdog } from './plan-right.ts'
 import type { End, Power } from './seen.ts'
+import type { Situation } from './situation.ts'
 import { type MachineSpec, readMachineSpec } from './spec.ts'
 
 const uid = '00000000-0000-4000-8000-000000000001'
@@ -19,15 +21,22 @@ const host = {
 const NOW = 1_000_000
 
 /** The plan for a machine that libvirt has as it should be. */
-function plan(power: Power, notes: Notes, change: Partial<MachineSpec> = {}) {
+function plan(
+  power: Power,
+  notes: Notes,
+  change: Partial<MachineSpec> = {},
+  more: Partial<Situation> = {},
+) {
   const wanted = { ...spec, ...change }
   const { mark } = renderDomain(uid, wanted, [], host)
   const { compute } = mark
-  const seen = { power, mark, compute, disks: [], faults: new Map(), links: [], hasAgent: false }
+  const size = { vcpus: 1, mostVcpus: 4, memoryBytes: 2 ** 27, mostMemoryBytes: 2 ** 29 }
+  const devices = { disks: [], cards: [], faults: new Map(), links: [], hasAgent: false }
+  const seen = { power, mark, compute, size, ...devices }
   const situation: Situation = {
-    ...{ uid, wanted, seen, notes, bootId: 'boot-2', now: NOW, volumes: new Map(), host },
+    ...{ uid, wanted, seen, notes, bootId: 'boot-2', now: NOW, volumes: new Map(), host, ...more },
   }
-  return planMachine(situation)
+  return planWatchdog(situation) ?? planThaw(situation) ?? planMachine(situation)
 }
 const off = (why: End): Power => ({ is: 'Off', why })
 const ended = (why: string, isFailure: boolean, ends = 1): Notes => ({
@@ -75,6 +84,74 @@ it('asks a guest to shut down until its time is over', () => {
   expect(stop(NOW - 5_000, NOW - 5_000)).toMatchObject({ nextAt: NOW + 5_000 })
   expect(stop(NOW - 15_000, NOW - 10_000).step).toEqual({ type: 'AskToStop' })
   expect(stop(NOW - 30_000, NOW - 1_000).step).toEqual({ type: 'SwitchOff' })
+})
+
+const ON: Power = { is: 'Running' }
+const STARTED: Notes = { bootId: 'boot-2', startedAt: 1, starts: 2 }
+
+it('makes way for a start that was asked for since, also where it would stay off', () => {
+  const steps = (starts: number) => [
+    plan(ON, STARTED, { starts }).step?.type,
+    plan(off('Unknown'), { ...ended('why', false), starts: 2 }, { starts, restarts: 'Never' }).step
+      ?.type,
+  ]
+  expect(steps(3)).toEqual(['AskToStop', 'Start'])
+  // The second is what a coordinator says that knows of no starts.
+  for (const starts of [2, 0]) expect(steps(starts)).toEqual([undefined, undefined])
+})
+
+it.each([
+  [{ vcpus: 4 }, 'AddProcessors'],
+  [{ vcpus: 5 }, undefined],
+  [{ memoryBytes: 2 ** 29 }, 'AddMemory'],
+  [{ memoryBytes: 2 ** 27 + 2 ** 20 }, undefined],
+  [{ memoryBytes: 2 ** 30 }, undefined],
+  [{ memoryBytes: 2 ** 26 }, undefined],
+])('gets %j while it runs by the step %s', (change, type) => {
+  const { message, step } = plan(ON, STARTED, change)
+  expect([step?.type, message.includes('at the next start')]).toEqual([type, type === undefined])
+})
+
+describe('the right to a machine', () => {
+  const alone = { isHeard: false, consent: 'Unknown', volume: 'root' } as const
+  const refused = { ...alone, consent: 'Refused', refusedSince: NOW - 30_000 } as const
+
+  it.each([
+    [alone, 'boot-1', 'may run elsewhere by now'],
+    [alone, 'boot-2', ''],
+    [{ ...alone, isHeard: true }, 'boot-1', ''],
+    [{ ...alone, consent: 'Given' }, 'boot-1', ''],
+    [{ ...alone, consent: 'Given', after: 'db' }, 'boot-1', 'starts after db'],
+    [{ ...refused, isHeard: true }, 'boot-2', 'waits until volume root has a majority'],
+  ] as const)('%j, last run in %s: waits with "%s"', (right, bootId, why) => {
+    const { message, step } = plan(off('Unknown'), { bootId }, {}, { right })
+    expect([message.slice(0, why.length), step?.type]).toEqual([why, why ? undefined : 'Start'])
+  })
+
+  it.each([
+    [refused, 'Abandon'],
+    [{ ...refused, refusedSince: NOW - 29_999 }, undefined],
+    [{ ...refused, isHeard: true }, undefined],
+    [alone, undefined],
+  ] as const)('%j does this to its guest: %s', (right, type) => {
+    expect(plan(ON, STARTED, {}, { right }).step?.type).toBe(type)
+  })
+
+  it('does not wait for a guest to shut down that cannot write', () => {
+    const right = { ...refused, isHeard: true }
+    expect(plan(ON, STARTED, { isRunning: false }, { right }).step?.type).toBe('SwitchOff')
+  })
+})
+
+it('lets a guest go on that nobody holds still any more', () => {
+  const frozen = { ...STARTED, isFrozen: true }
+  const steps = [true, false].map((isHeld) => plan(ON, frozen, {}, { isHeld }).step?.type)
+  expect(steps).toEqual([undefined, 'Thaw'])
+})
+
+it('has the lowest priority killed first, and every guest before the agent', () => {
+  expect([...scoresOf([0, 1_000_000, -3, 0])].flat()).toEqual([1_000_000, 100, 0, 550, -3, 1_000])
+  expect([...scoresOf([0])]).toEqual([[0, 100]])
 })
 
 it('knows from the log of the kernel who was killed for memory', () => {

@@ -20,6 +20,25 @@ export interface SeenDisk extends DomainDisk {
   readonly sizeBytes: number | undefined
 }
 
+/** A network card. */
+export interface SeenCard {
+  /** In libvirt's words: "bridge" for one that it has plugged in by itself. */
+  readonly type: string
+  readonly macAddress: string
+  /** Empty for those of agents that gave none. */
+  readonly alias: string
+  readonly link: string
+}
+
+/** Processors and memory that a guest has, and can get while it runs. */
+export interface SeenSize {
+  readonly vcpus: number
+  readonly mostVcpus: number
+  readonly memoryBytes: number
+  /** Its memory if it cannot get more. */
+  readonly mostMemoryBytes: number
+}
+
 /** A machine that libvirt has. */
 export interface SeenMachine {
   readonly power: Power
@@ -29,6 +48,9 @@ export interface SeenMachine {
   readonly compute: string | undefined
   /** Of what runs, or of the definition while it is off. */
   readonly disks: readonly SeenDisk[]
+  /** The same. */
+  readonly cards: readonly SeenCard[]
+  readonly size: SeenSize
   /** What is wrong with disks that paused it, by target. */
   readonly faults: ReadonlyMap<string, string>
   /** Links that Open vSwitch was told of. */
@@ -86,16 +108,39 @@ export function readMachine(
     const device = unescapeXml(/<source dev='([^']*)'/.exec(element)?.[1] ?? '')
     return { device, target, bus, sizeBytes: sizes.get(target) }
   })
+  const cards = cardsOf(live)
+  const plugged = [...cards, ...cardsOf(defined)].filter(({ type }) => type === 'ethernet')
   return {
     power: powerOf(stats),
     mark: markOf(defined),
     compute: markOf(live)?.compute,
     disks,
     faults: new Map(errors.split('\n').map((line) => line.split(': ', 2) as [string, string])),
-    links: [...defined.matchAll(/<interface type='ethernet'>[\s\S]*?<target dev='([^']*)'/g)].map(
-      ([, link]) => link!,
-    ),
+    cards,
+    size: sizeOf(live),
+    links: [...new Set(plugged.map(({ link }) => link))],
     hasAgent: /name='org\.qemu\.guest_agent\.0' state='connected'/.test(live),
+  }
+}
+
+function cardsOf(xml: string): readonly SeenCard[] {
+  return [...xml.matchAll(/<interface type='(\w+)'[\s\S]*?<\/interface>/g)].map(([card, type]) => {
+    const field = (pattern: RegExp) => pattern.exec(card)?.[1] ?? ''
+    return {
+      ...{ type: type!, macAddress: field(/<mac address='([^']*)'/) },
+      ...{ alias: field(/<alias name='(ua-[^']*)'/), link: field(/<target dev='([^']*)'/) },
+    }
+  })
+}
+
+function sizeOf(xml: string): SeenSize {
+  const number = (pattern: RegExp) => Number(pattern.exec(xml)?.[1] ?? 0)
+  const mostVcpus = number(/<vcpu [^>]*>(\d+)</)
+  const memoryBytes = 1_024 * number(/<memory unit='KiB'>(\d+)</)
+  const hasSlot = number(/<maxMemory slots='(\d+)'/) >= xml.split("<memory model='dimm'").length
+  return {
+    ...{ vcpus: number(/<vcpu [^>]*current='(\d+)'/) || mostVcpus, mostVcpus, memoryBytes },
+    mostMemoryBytes: hasSlot ? 1_024 * number(/<maxMemory [^>]*>(\d+)</) : memoryBytes,
   }
 }
 

@@ -5,7 +5,9 @@
 import type { DesiredItem } from '@keelson/shared/model'
 import type { Timer } from '@keelson/shared/runtime'
 import type { Fate, StartMaking } from '../reconcile/index.ts'
-import { KIND, MOVES, plainFate, readWish } from './fates.ts'
+import { KIND, MOVES, plainFate, readWish, TPM } from './fates.ts'
+import { specOf } from './rights.ts'
+import type { MachineSpec } from './spec.ts'
 
 /** How long the memory of a guest is on its way. */
 const MOVE_MS = 5_000
@@ -16,11 +18,14 @@ export const simulateMachines: StartMaking = ({ clock, onChange }) => {
   const startedAt = new Map<string, number>()
   /** When guests that come from other hosts are here, in epoch milliseconds. */
   const arrivesAt = new Map<string, number>()
+  /** `starts` of their specs when they started. */
+  const starts = new Map<string, number>()
   const timers = new Set<Timer>()
 
   function running(uid: string, since: number, state = 'Running', message = ''): Fate {
     startedAt.set(uid, startedAt.get(uid) ?? since)
-    const status = { state, startedAt: startedAt.get(uid), addresses: [] }
+    const { generation } = wanted.get(uid)!.spec as MachineSpec
+    const status = { state, startedAt: startedAt.get(uid), generation, addresses: [] }
     return { phase: 'Ready', message, status }
   }
 
@@ -55,7 +60,9 @@ export const simulateMachines: StartMaking = ({ clock, onChange }) => {
         timers.add(timer)
       }
       const isOff = wish.refusal === undefined && !wish.spec?.isRunning && !order
-      if (isOff) startedAt.delete(item.uid)
+      const asked = specOf(wish)?.starts ?? 0
+      if (isOff || asked > (starts.get(item.uid) ?? asked)) startedAt.delete(item.uid)
+      starts.set(item.uid, asked)
     }
   }
 
@@ -68,7 +75,7 @@ export const simulateMachines: StartMaking = ({ clock, onChange }) => {
       if (isNews) onChange()
     },
     observed: () => [...wanted].map(([uid, item]) => ({ kind: KIND, uid, ...fateOf(item) })),
-    kinds: () => [KIND, MOVES],
+    kinds: () => [KIND, MOVES, TPM],
     async stop() {
       for (const timer of timers) timer.cancel()
     },

@@ -60,6 +60,21 @@ export interface MachineSpec {
   readonly interfaces: readonly InterfaceSpec[]
   /** How long it may take to shut down before it is switched off. */
   readonly stopSeconds: number
+  /** How often somebody has asked for a start: a guest of an earlier one makes way. Absent is 0. */
+  readonly starts?: number
+  /** The higher starts first after a boot, and is the last to be killed for memory. Absent is 0. */
+  readonly priority?: number
+  /** Of its record, to be told back. */
+  readonly generation?: number
+  readonly hasTpm?: boolean
+  /** Name of the volume that keeps what TPM and UEFI remember; absent leaves that on this host. */
+  readonly firmwareVolume?: string
+}
+
+/** Seeds and what firmware remembers are told as disks: agents that do not know them refuse. */
+interface ToldDisk extends Omit<DiskSpec, 'bus' | 'seed'> {
+  readonly bus: DiskBus | 'Firmware'
+  readonly files: SeedFiles | undefined
 }
 
 type Check = (value: unknown) => boolean
@@ -79,6 +94,10 @@ const whole =
   (least: number, most = Number.MAX_SAFE_INTEGER): Check =>
   (value) =>
     Number.isSafeInteger(value) && Number(value) >= least && Number(value) <= most
+const optional =
+  (check: Check): Check =>
+  (value) =>
+    value === undefined || check(value)
 const listOf =
   (check: Check): Check =>
   (value) =>
@@ -86,8 +105,7 @@ const listOf =
 
 /** XML has no way to write most control characters. */
 const LABEL = text(/^\P{Cc}{1,253}$/u)
-
-const MACHINE: Checks<Required<MachineSpec>> = {
+const MACHINE: Checks<Required<Omit<MachineSpec, 'firmwareVolume'>>> = {
   name: LABEL,
   isRunning: isSwitch,
   restarts: oneOf('Always', 'OnFailure', 'Never'),
@@ -101,11 +119,15 @@ const MACHINE: Checks<Required<MachineSpec>> = {
   disks: Array.isArray,
   interfaces: Array.isArray,
   stopSeconds: whole(0, 86_400),
+  starts: optional(whole(0)),
+  priority: optional(Number.isSafeInteger),
+  generation: optional(whole(0)),
+  hasTpm: optional(isSwitch),
 }
-const DISK: Checks<Omit<DiskSpec, 'seed'> & { readonly files: SeedFiles | undefined }> = {
+const DISK: Checks<ToldDisk> = {
   name: LABEL,
   volume: text(/^[a-z\d][a-z\d._-]{0,252}$/i),
-  bus: oneOf('Virtio', 'Scsi', 'Sata'),
+  bus: oneOf('Virtio', 'Scsi', 'Sata', 'Firmware'),
   isReadOnly: isSwitch,
   files: (value) =>
     value === undefined ||
@@ -123,24 +145,29 @@ const INTERFACE: Checks<InterfaceSpec> = {
 
 /** Reads the spec of an item. Raises INVALID_ARGUMENT that says where it is wrong. */
 export function readMachineSpec(spec: object): MachineSpec {
-  const { firmware, ...machine } = readFields('', MACHINE, spec)
-  const disks = readDisks(machine.disks)
+  const machine = readFields('', MACHINE, spec)
+  const told = machine.disks.map((disk, index) => readFields(`disks[${index}].`, DISK, disk))
+  const firmwareVolume = told.find(({ bus }) => bus === 'Firmware')?.volume
   const interfaces = machine.interfaces.map((one, index) =>
     readFields(`interfaces[${index}].`, INTERFACE, one),
   )
-  const volumes = disks.map(({ volume }) => volume)
+  const volumes = told.map(({ volume }) => volume)
   const twice = volumes.find((volume, index) => volumes.indexOf(volume) !== index)
   if (twice !== undefined) throw refusal(`volume ${twice} is two of its disks`)
-  return { ...machine, ...(firmware && { firmware }), disks, interfaces }
+  return {
+    ...machine,
+    ...(firmwareVolume && { firmwareVolume }),
+    disks: guestDisks(told),
+    interfaces,
+  }
 }
 
 /** The disks with volumes; the one with files goes with the first of them. */
-function readDisks(all: MachineSpec['disks']): readonly DiskSpec[] {
-  const disks = all.map((disk, index) => readFields(`disks[${index}].`, DISK, disk))
+function guestDisks(disks: readonly ToldDisk[]): readonly DiskSpec[] {
   const seeds = disks.flatMap(({ files, volume }) => (files ? { name: volume, files } : []))
   return disks
-    .filter(({ files }) => files === undefined)
-    .map(({ files: _, ...disk }, index) => ({
+    .flatMap(({ bus, files, ...disk }) => (files || bus === 'Firmware' ? [] : { ...disk, bus }))
+    .map((disk, index) => ({
       ...disk,
       ...(index === 0 && seeds[0] && { seed: seeds[0] }),
     }))
@@ -152,7 +179,13 @@ function readFields<T>(place: string, checks: Checks<T>, value: unknown): T {
   const wrong = keys.find((key) => !checks[key](fields[key]))
   if (wrong !== undefined)
     throw refusal(`${place}${wrong} ${JSON.stringify(fields[wrong]) ?? 'is missing,'} is wrong`)
-  return Object.fromEntries(keys.map((key) => [key, fields[key]])) as T
+  const given = keys.filter((key) => fields[key] !== undefined)
+  return Object.fromEntries(given.map((key) => [key, fields[key]])) as T
+}
+
+/** Names of all volumes that it needs. */
+export function volumesOf({ disks, firmwareVolume }: MachineSpec): readonly string[] {
+  return [...disks.map(({ volume }) => volume), ...(firmwareVolume ? [firmwareVolume] : [])]
 }
 
 function refusal(problem: string): KeelsonError {

@@ -22,7 +22,7 @@ export interface Virsh {
 
 /** How long a process waits for another command. */
 const IDLE_MS = 20_000
-/** Between the marks are the answers, without the prompts and what virsh repeats of the question. */
+/** Between the marks are the answers, without prompts and what virsh repeats of the question. */
 const [BEGIN, END, OVER] = ['<<begin>>', '<<end>>', '<<over>>'] as const
 const AWAY =
   /failed to connect|no valid connection|socket is closed|end of file|(dis|re)connected (from|to)/i

@@ -11,11 +11,11 @@ const SECTOR_BYTES = 512
 
 /** Sizes in bytes of the devices that are there, by volume. */
 export async function readSizes(
-  disks: readonly DiskSpec[],
+  volumes: readonly string[],
   { deviceDirectory, sysroot }: { readonly deviceDirectory: string; readonly sysroot: string },
 ): Promise<ReadonlyMap<string, number>> {
   const sizes = await Promise.all(
-    disks.map(async ({ volume }) => {
+    volumes.map(async (volume) => {
       const size = await sizeOf(join(deviceDirectory, volume), sysroot)
       return size > 0 ? ([[volume, size]] as const) : []
     }),
@@ -39,7 +39,7 @@ async function sizeOf(device: string, sysroot: string): Promise<number> {
  * with it is made anew.
  */
 export async function whyClosed(
-  { isReadOnly, seed, volume }: DiskSpec,
+  { isReadOnly, seed, volume }: Pick<DiskSpec, 'isReadOnly' | 'seed' | 'volume'>,
   deviceDirectory: string,
 ): Promise<string | undefined> {
   try {

@@ -6,11 +6,16 @@ import { describeError, type Fate, type MakingOptions } from '../reconcile/index
 import type { Arrivals } from './arrivals.ts'
 import type { DomainHost } from './domain.ts'
 import { fateOf, KIND, plainFate, type Wish } from './fates.ts'
+import type { Freezer } from './freezer.ts'
 import { readBootId } from './notes.ts'
 import { type PerformOptions, performStep } from './perform.ts'
-import { type MachineStep, planMachine, type Situation } from './plan.ts'
+import { planMachine, planThaw } from './plan.ts'
 import { planMove } from './plan-move.ts'
+import { planWatchdog } from './plan-right.ts'
 import { findKernelBridges } from './plugs.ts'
+import type { Rights } from './rights.ts'
+import type { MachineStep, Situation } from './situation.ts'
+import { volumesOf } from './spec.ts'
 import { readSizes } from './volumes.ts'
 
 /** A machine that is wanted, or is to go. */
@@ -32,12 +37,16 @@ export type Places = Omit<DomainHost, 'kernelBridges'>
 /** What machines are worked on with. */
 export interface WorkerOptions extends PerformOptions, MakingOptions {
   readonly arrivals: Arrivals
+  readonly freezer: Freezer
+  readonly rights: Rights
   /** Whether a machine is still the one that is meant by its uid. */
   readonly isCurrent: (machine: Machine) => boolean
 }
 
-/** Longest time between two looks. */
-const LOOK_MS = 60_000
+/** Longest time between two looks; libvirt tells of what happens in between. */
+const LOOK_MS = 600_000
+/** The same for a guest with an agent, which tells of no new address, and for one that waits. */
+const ASK_MS = 120_000
 /** A guest agent that has just come up knows no addresses yet. */
 const ADDRESSES_MS = 5_000
 /** Steps that one machine may need in one go, and how long it is left alone after more. */
@@ -47,7 +56,8 @@ const RETRY = { initialMs: 1_000, maximumMs: 30_000 }
 /** Steps after which it fares as before. */
 const QUIET: ReadonlySet<MachineStep['type']> = new Set([
   ...(['Define', 'Depart', 'Forget', 'NoteEnd', 'NoteStart', 'Plug', 'Resize'] as const),
-  'Unplug',
+  ...(['AddMemory', 'AddProcessors', 'PlugCard', 'Unplug', 'UnplugCard'] as const),
+  ...(['SaveFirmware', 'Thaw'] as const),
 ])
 
 /** Works on a machine; what fails is told, and tried again after a growing pause. */
@@ -94,9 +104,18 @@ async function bring(
     machine.hasNews = false
     const situation = await lookAt(item.uid, wish, places, options, signal)
     const { notes, now, seen } = situation
-    const plan = planMove(situation) ?? planMachine(situation)
+    const plan =
+      planWatchdog(situation) ??
+      planThaw(situation) ??
+      planMove(situation) ??
+      planMachine(situation)
     const { step } = plan
     const isAsked = !step && plan.state === 'Running' && seen?.hasAgent === true
+    // One that is held still says nothing, and fares as before.
+    if (isAsked && notes.isFrozen && situation.isHeld) {
+      machine.nextAt = now + ASK_MS
+      return
+    }
     const addresses = isAsked ? await libvirt.addresses(item.uid, signal) : new Map()
     // Something else is wanted by now.
     if (machine.item !== item) continue
@@ -104,7 +123,8 @@ async function bring(
     if (!step || (machine.failures === 0 && !QUIET.has(step.type)))
       tell(machine, fateOf(plan, wish.spec, notes.startedAt, addresses), options)
     if (!step) {
-      const waitMs = isAsked && addresses.size === 0 ? ADDRESSES_MS : LOOK_MS
+      const usualMs = isAsked || plan.phase === 'Pending' ? ASK_MS : LOOK_MS
+      const waitMs = isAsked && addresses.size === 0 ? ADDRESSES_MS : usualMs
       machine.nextAt = Math.min(plan.nextAt ?? Number.POSITIVE_INFINITY, now + waitMs)
       return
     }
@@ -116,22 +136,38 @@ async function bring(
 
 async function lookAt(
   uid: string,
-  { order, spec: wanted }: Exclude<Wish, { readonly refusal: string }>,
+  { isDeleted, order, spec: wanted }: Exclude<Wish, { readonly refusal: string }>,
   places: Places,
-  { arrivals, clock, departures, libvirt, notebook, sysroot }: WorkerOptions,
+  options: WorkerOptions,
   signal: AbortSignal,
 ): Promise<Situation> {
+  const { arrivals, clock, departures, firmware, libvirt, notebook, sysroot } = options
   const { deviceDirectory } = places
-  const [seen, notes, bootId, volumes, kernelBridges] = await Promise.all([
+  const [seen, notes, bootId, volumes, kernelBridges, firmwareStamp] = await Promise.all([
     libvirt.look(uid, signal),
     notebook.read(uid),
     readBootId(sysroot),
-    readSizes(wanted?.disks ?? [], { deviceDirectory, sysroot }),
+    readSizes(wanted ? volumesOf(wanted) : [], { deviceDirectory, sysroot }),
     findKernelBridges(wanted?.interfaces ?? [], sysroot),
+    wanted?.firmwareVolume && firmware.stampOf(uid),
   ])
   const journey = departures.journeyOf(uid, order?.role === 'Leaves' ? order.id : '')
   const move = { order, journey, isComing: arrivals.isComing(uid) }
   const host = { ...places, kernelBridges }
   const now = clock.now()
-  return { uid, wanted, ...move, seen, notes, bootId, volumes, now, host }
+  const others = { right: options.rights.of(uid), isHeld: options.freezer.holds(uid) }
+  return {
+    uid,
+    wanted,
+    isDeleted,
+    ...move,
+    ...others,
+    firmwareStamp,
+    seen,
+    notes,
+    bootId,
+    volumes,
+    now,
+    host,
+  }
 }

@@ -14,6 +14,7 @@ import {
 } from '@keelson/shared/runtime'
 import { RETRY } from './executor.ts'
 import type { CreateMaker, Fate, MakerHost, SeenItem } from './maker.ts'
+import type { Standing } from './standing.ts'
 import { describeError } from './survey.ts'
 
 /** Makes the things of some kinds. */
@@ -24,6 +25,13 @@ export interface Making {
   observed(): readonly ObservedItem[]
   /** Kinds that can be made on this host at this moment. */
   kinds(): readonly string[]
+  /** Volumes may stand otherwise. */
+  notice?(): void
+  /**
+   * Has those who use these volumes write what they have, and no more until the function that it
+   * returns is called, or some seconds have passed. Never raises: who cannot be asked goes on.
+   */
+  quiesce?(volumes: readonly string[]): Promise<() => void>
   /** Aborts what is under way. What is there stays. */
   stop(): Promise<void>
 }
@@ -35,6 +43,16 @@ export interface MakingOptions {
   readonly log: Pick<Logger, 'debug' | 'info' | 'warn'>
   /** Something fares differently. */
   readonly onChange: () => void
+  /** Absent where there is no cluster around: nothing is against anything then. */
+  readonly cluster?: Surroundings
+}
+
+/** What a host knows of the cluster around it at this moment. */
+export interface Surroundings {
+  /** Whether a coordinator is there, and the last offer is what it says. */
+  isHeard(): boolean
+  /** The volumes of this host, by name. */
+  standings(): ReadonlyMap<string, Standing>
 }
 
 /** Starts to make things of some kinds. */
@@ -54,6 +72,12 @@ export interface RoomHost extends MakerHost {
   readonly deviceDirectory: string
   /** Where virsh finds libvirt. */
   readonly libvirtUri: string
+  /** A piece of the file that the coordinator has of an image, with the size of all of it. */
+  readonly readUpload: (
+    sha256: string,
+    offsetBytes: number,
+    signal: AbortSignal,
+  ) => Promise<{ readonly data: Uint8Array; readonly sizeBytes: number }>
 }
 
 /** Kinds that belong together and are made as a whole, as the room `makers` registers them. */
@@ -83,7 +107,10 @@ const REPEAT_MS = 5_000
 const PERIOD_MS = 15_000
 
 /** Starts everything that makes things on a host, as one. */
-export function startMaking(starts: readonly StartMaking[], options: MakingOptions): Making {
+export function startMaking(
+  starts: readonly StartMaking[],
+  options: MakingOptions,
+): Required<Making> {
   const parts = starts.map((start) => start(options))
   return {
     offer(wanted) {
@@ -91,6 +118,15 @@ export function startMaking(starts: readonly StartMaking[], options: MakingOptio
     },
     observed: () => parts.flatMap(({ observed }) => observed()),
     kinds: () => parts.flatMap(({ kinds }) => kinds()),
+    notice() {
+      for (const { notice } of parts) notice?.()
+    },
+    async quiesce(volumes) {
+      const releases = await Promise.all(parts.map(({ quiesce }) => quiesce?.(volumes)))
+      return () => {
+        for (const release of releases) release?.()
+      }
+    },
     async stop() {
       await Promise.all(parts.map(({ stop }) => stop()))
     },

@@ -28,7 +28,9 @@ import { type StartMaking, startMaking } from './making.ts'
 import { performStep, type StepTools } from './perform.ts'
 import { configOf, madeBy, type Plan, plan, stepsOf } from './plan.ts'
 import type { Abilities, Planned } from './plan-context.ts'
+import { performQuietly, suspendQuietly } from './quiet.ts'
 import { createRecorder } from './recorder.ts'
+import { standingsOf } from './standing.ts'
 import { type ItemKey, isMaking, isStorageStep, type Step } from './step.ts'
 import { createSurvey, describeError, LOW_AGE_MS } from './survey.ts'
 
@@ -41,6 +43,8 @@ export interface ReconcilerOptions extends StepTools {
   readonly makers?: readonly StartMaking[] | undefined
   /** The document to carry out, read anew with each pass; undefined touches nothing. */
   readonly desired: () => DesiredState | undefined
+  /** Whether a coordinator is there and has told that document; absent for always. */
+  readonly isCurrent?: () => boolean
   /** Marks items `provisioned` in the document, on the disk when the promise resolves. */
   readonly recordMade: (items: readonly MadeItem[]) => Promise<void>
   readonly clock: Clock
@@ -79,17 +83,25 @@ const RECLAIM_MS = 60_000
 
 /** Starts to reconcile; the first pass begins at once. */
 export function startReconciler(options: ReconcilerOptions): Reconciler {
-  const { abilities, driver, log, replication, rng } = options
+  const { abilities, driver, isCurrent = () => true, log, replication, rng } = options
   // What failed before the host's clock was set back is not to wait for that long.
   const clock = createSteadyClock(options.clock)
   const book = createItemBook()
   const filesystems = new Map<string, string>()
   const reclaimedAt = new Map<string, number>()
   let lookedOnce = false
+  let isOfferCurrent = false
   let retry: Timer | undefined
   let soon: Timer | undefined
   let again: Timer | undefined
 
+  const cluster = {
+    isHeard: () => isOfferCurrent && isCurrent(),
+    standings: () => standingsOf(options.desired(), book.replicas),
+  }
+  const makingOptions = { clock, cluster, rng, log, onChange: replanSoon }
+  const making = startMaking(options.makers ?? [], makingOptions)
+  const quiet = { quiesce: making.quiesce, desired: options.desired }
   const survey = createSurvey({
     driver,
     clock,
@@ -99,7 +111,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   const executor = createExecutor({
     clock,
     rng,
-    perform: (step, call) => performStep(options, step, call),
+    perform: (step, call) => performQuietly(step, () => performStep(options, step, call), quiet),
     onSettled,
     onProgress: replan,
   })
@@ -111,7 +123,10 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     onSettled: replanSoon,
   })
 
-  const holder = createHolder({ replication, clock, onChange: replan })
+  const holder = createHolder({
+    replication: replication && suspendQuietly(replication, quiet),
+    ...{ clock, onChange: replan },
+  })
   const diskTasks = createDiskTasks({
     tools: options.disks ?? NO_DISK_TOOLS,
     // The coordinator says until when.
@@ -119,8 +134,6 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     log,
     onChange: replanSoon,
   })
-
-  const making = startMaking(options.makers ?? [], { clock, rng, log, onChange: replanSoon })
 
   function onSettled(step: Step, outcome: StepOutcome): void {
     if (step.type === 'Reclaim') reclaimedAt.set(step.pool.uid, clock.now())
@@ -153,6 +166,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     const desired = options.desired()
     // Networks do not wait for pools.
     making.offer(desired?.items ?? [])
+    isOfferCurrent = isCurrent()
     if (!lookedOnce) return
     if (desired === undefined) {
       report(undefined, 0)
@@ -191,7 +205,9 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       diskTasks: planned ? diskTasks.observed() : [],
       items: making.observed(),
     }
-    if (book.update(shown)) options.onChange()
+    if (!book.update(shown)) return
+    making.notice()
+    options.onChange()
   }
 
   function reclaimDue(desired: DesiredState): ReadonlySet<string> {

@@ -13,6 +13,7 @@ import type { FakeReplicationNetwork } from '../drbd/index.ts'
 import { createCredentials, createIdentityStore } from '../identity/index.ts'
 import { createMemoryLedger, openFileLedger } from '../ledger/index.ts'
 import { simulatedMaking } from '../makers/index.ts'
+import type { StartMaking } from '../reconcile/index.ts'
 import type { SessionTransport } from '../session/index.ts'
 import {
   createFakeDisk,
@@ -50,6 +51,8 @@ export interface SimulatedHostOptions extends HostName {
   readonly address: string
   /** Lets only so many hosts connect at once. */
   readonly doors: KeyedQueue
+  /** What makes machines and networks; by default they are simulated, too. */
+  readonly makers?: readonly StartMaking[]
 }
 
 /** How a simulated host is. */
@@ -200,7 +203,7 @@ async function switchOn(
     }),
     abilities: { poolKinds: new Set(['FILE', 'FILE_THIN']), replication: true },
     disks: inventDiskTools(inventory, createTaskNotes(join(directory, 'disk-tasks'), clock)),
-    makers: simulatedMaking({ node: name, links: linksOf(inventory) }),
+    makers: options.makers ?? simulatedMaking({ node: name, links: linksOf(inventory) }),
     consoles: inventConsoles(() => ledger.current()?.items ?? [], { clock, node: name }),
     transport: throughDoors(transport, options.doors, name),
     inventory(onChange) {

@@ -5,10 +5,12 @@ import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
   type CertificateSource,
   type Channel,
+  callUnary,
   createChannel,
   openSession,
 } from '@keelson/shared/grpc'
 import type { KeyPairPem } from '@keelson/shared/pki'
+import type { RoomHost } from '../reconcile/index.ts'
 import type { SessionLink, SessionTransport } from '../session/index.ts'
 
 /** What the transport shows when it connects. */
@@ -25,7 +27,7 @@ export interface GrpcTransportOptions {
 }
 
 /** A transport, and how to give its connections up. */
-export interface GrpcTransport extends SessionTransport {
+export interface GrpcTransport extends SessionTransport, Pick<RoomHost, 'readUpload'> {
   close(): void
 }
 
@@ -75,6 +77,12 @@ export function createGrpcTransport({ servers, credentials }: GrpcTransportOptio
       } catch (error) {
         throw noted(error)
       }
+    },
+    async readUpload(sha256, offsetBytes, signal) {
+      const way = channelFor(await credentials.source(signal))
+      const request = { sha256, offsetBytes: BigInt(offsetBytes) }
+      const piece = await callUnary(way, AgentServiceService.readImageFile, request, { signal })
+      return { data: piece.data, sizeBytes: Number(piece.sizeBytes) }
     },
     close() {
       channel?.close()

@@ -1,7 +1,7 @@
 /** What emptying a host or a disk does, and waiting for it. */
 import type { DrainBlocker, DrainStep } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { type Column, describe, size, timestamp, type View } from '../output/index.ts'
+import { type Column, describe, duration, size, timestamp, type View } from '../output/index.ts'
 import type { Session } from '../verb/index.ts'
 import { waitForOperation } from './operation/index.ts'
 
@@ -14,6 +14,8 @@ export interface Drain {
   /** Of a dry run that can be carried out as it is. */
   readonly planId?: string | undefined
   readonly expiresAt?: Date | undefined
+  readonly durationMs?: bigint | undefined
+  readonly durationAssumed?: boolean | undefined
 }
 
 /** The moves and what cannot leave, for a subject such as "node/n1". */
@@ -30,6 +32,10 @@ export function drainView(subject: string, drain: Drain, json: unknown, dryRun: 
       const what = steps.length === 0 ? 'nothing to move' : `${steps.length} to move`
       const bytes = copyBytes === 0n ? '' : `, ${size(copyBytes)} to copy`
       to.line(`${subject}: ${what}${bytes}${operation === '' ? '' : ` (${operation})`}`)
+      if (drain.durationMs !== undefined) {
+        const basis = drain.durationAssumed ? 'at assumed speeds' : 'as moves took lately'
+        to.line(`That takes about ${duration(Number(drain.durationMs))}, ${basis}.`)
+      }
       if (dryRun) to.line('Dry run: nothing was changed.')
       if (planId !== undefined)
         to.line(`--plan ${planId} carries out exactly this, until ${timestamp(expiresAt)}.`)

@@ -5,6 +5,9 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import {
   type ApprovedPlan,
   adoptedProfiles,
+  type DrainPace,
+  type DrainPlan,
+  drainTime,
   nodes,
   type ProfileLibrary,
   whyNotReboot,
@@ -17,7 +20,7 @@ import { createPlanBook, type Kept, type PlanBook } from './plan-book.ts'
 import { drainAnswer } from './present.ts'
 import { left, resourceHandlers } from './resource.ts'
 import { summaryHandlers } from './summary.ts'
-import type { CurrentTerm } from './term.ts'
+import type { CurrentTerm, Term } from './term.ts'
 
 /** What a program says of pods is for people, and stays short. */
 const MAXIMUM_MESSAGE_LENGTH = 200
@@ -88,7 +91,8 @@ export function nodeHandlers(
         ...{ node: name, concurrency, dryRun, bandwidthBytesPerSecond: bandwidth },
         ...(approved && { approved }),
       })
-      const answer = drainAnswer(outcome, dryRun)
+      const pace = { concurrency, bandwidthBytesPerSecond: bandwidth }
+      const answer = { ...drainAnswer(outcome, dryRun), ...timeOf(term, outcome.drain, pace) }
       if (!dryRun || !outcome.drain) return answer
       const plan = { ...outcome.drain, id: `drain-${uid.slice(0, 8)}`, node: name }
       const { expiresAt, id } = approved ?? drains.keep(plan, now)
@@ -121,6 +125,12 @@ export function nodeHandlers(
     ...summaryHandlers(current),
     ...hardwareHandlers(current),
   }
+}
+
+/** How long a drain takes, as the answer says it. */
+function timeOf({ pipeline }: Term, drain: DrainPlan | undefined, pace: DrainPace) {
+  const { durationMs, isAssumed } = drainTime(pipeline.state, drain?.moves ?? [], pace)
+  return durationMs > 0 && { durationMs: int64.write(durationMs), durationAssumed: isAssumed }
 }
 
 /** How a host would be emptied, as it was shown. */

@@ -29,6 +29,7 @@ import { withDurableAbsence } from './durable.ts'
 import { eventHandlers } from './events.ts'
 import { hardwareProfileHandlers } from './hardware-profiles.ts'
 import { type Health, serveHealth } from './health.ts'
+import { type ImageApiOptions, imageFileHandlers, imageHandlers } from './images.ts'
 import { labelHandlers } from './labels.ts'
 import { layerHandlers } from './layer.ts'
 import { networkHandlers } from './networks.ts'
@@ -55,6 +56,7 @@ const FOR_USERS = '/keelson.v1.'
 export interface ApiOptions
   extends Omit<ClusterApiOptions, 'methodsOf'>,
     AgentApiOptions,
+    ImageApiOptions,
     ReadingApiOptions {
   /** Hardware profiles to choose from. */
   readonly library: ProfileLibrary
@@ -63,12 +65,11 @@ export interface ApiOptions
 }
 
 /** Services of kinds that have more methods than all resources have, by the kind's message. */
-function ownHandlers(
-  { current, library }: ApiOptions,
-  { getReadings }: ReturnType<typeof readingHandlers>,
-) {
+function ownHandlers(options: ApiOptions, { getReadings }: ReturnType<typeof readingHandlers>) {
+  const { current, library } = options
   return {
     HardwareProfile: hardwareProfileHandlers(current, library),
+    Image: imageHandlers(options),
     Network: networkHandlers(current),
     Node: { ...nodeHandlers(current, library), getReadings },
     Operation: operationHandlers(current),
@@ -118,7 +119,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   serve(EventServiceService, eventHandlers(current))
   serve(ClusterServiceService, clusterHandlers({ ...options, methodsOf }))
   serve(EnrollmentServiceService, enrollmentHandlers(options))
-  serve(AgentServiceService, agentHandlers(current))
+  serve(AgentServiceService, { ...agentHandlers(current), ...imageFileHandlers(options) })
   serve(LayerServiceService, layerHandlers(current))
   serveReflection(held)
   return serveHealth(held)

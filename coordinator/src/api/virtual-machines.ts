@@ -10,6 +10,7 @@ import {
   int64,
   kubernetesObjectCodec,
   placementReportCodec,
+  powerActionCodec,
   required,
   runPolicyCodec,
   virtualMachineSpecCodec,
@@ -20,6 +21,7 @@ import type { PlacementReport } from '@keelson/shared/model'
 import type { Committed } from '../commit/index.ts'
 import {
   type CommandOf,
+  completeMachineSpec,
   createVirtualMachineCommand,
   findMachine,
   notPlaceable,
@@ -66,6 +68,15 @@ export function virtualMachineHandlers(
       }
     },
 
+    async powerVirtualMachine({ action, dryRun, name, seenStarts }, context) {
+      const { submit, term } = changing(current, context)
+      const committed = await submit('PowerVirtualMachine', {
+        ...{ name, dryRun, action: powerActionCodec.read(action, 'action') },
+        ...(seenStarts !== undefined && { seenStarts }),
+      })
+      return { virtualMachine: left(term, virtualMachines, name, committed) }
+    },
+
     async moveVirtualMachine(request, context) {
       const { submit, term } = changing(current, context)
       const committed = await submit('MoveVirtualMachine', request)
@@ -105,11 +116,12 @@ export function virtualMachineHandlers(
 }
 
 function creation(
-  { admission }: Term,
+  { admission, pipeline }: Term,
   actor: string,
   request: CreateVirtualMachineRequest,
 ): CommandOf<'CreateVirtualMachine'> {
-  const spec = required(virtualMachineSpecCodec).read(request.spec, 'spec')
+  const asked = required(virtualMachineSpecCodec).read(request.spec, 'spec')
+  const spec = completeMachineSpec(pipeline.state, request.name, asked)
   return createVirtualMachineCommand(admission, actor, { ...request, ...originOf(request) }, spec)
 }
 
@@ -119,18 +131,19 @@ function originOf({ kubernetes }: { readonly kubernetes?: KubernetesObject | und
 }
 
 function change(
-  { admission }: Term,
+  { admission, pipeline }: Term,
   actor: string,
   request: UpdateVirtualMachineRequest,
 ): CommandOf<'UpdateVirtualMachine'> {
   const { dryRun, name, removeLabels, runPolicy, setLabels, spec } = request
+  const asked = spec && virtualMachineSpecCodec.read(spec, 'spec')
   return updateVirtualMachineCommand(admission, actor, {
     ...{ name, setLabels, removeLabels, dryRun },
     expectedResourceVersion: int64.read(
       request.expectedResourceVersion,
       'expected_resource_version',
     ),
-    ...(spec && { spec: virtualMachineSpecCodec.read(spec, 'spec') }),
+    ...(asked && { spec: completeMachineSpec(pipeline.state, name, asked) }),
     ...(runPolicy !== undefined && { runPolicy: runPolicyCodec.read(runPolicy, 'run_policy') }),
     ...originOf(request),
   })

@@ -98,6 +98,9 @@ const REST = 9
 /** Kinds of records whose change can change a verdict on hardware; hosts have their own line. */
 const JUDGED_KINDS: ReadonlySet<string> = new Set(['inventory', 'hardwareProfile', 'pool'])
 
+/** Kinds of records that say how far the moves of a rebalance are. */
+const MOVED_KINDS: ReadonlySet<string> = new Set(['rebalance', 'virtualMachine', 'volume'])
+
 /** Kinds of records that say what hosts carry. */
 const CARRIED_KINDS: ReadonlySet<string> = new Set([
   ...['loadBalancer', 'network', 'node', 'router', 'securityGroup', 'virtualMachine'],
@@ -147,7 +150,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     start('readings', READINGS_PERIOD_MS, () => keepReadings(options)),
   ]
   const unsubscribe = pipeline.feed.subscribe(({ changes }) => {
-    if (changes.some(({ kind }) => kind === 'rebalance' || kind === 'volume')) rebalance.trigger()
+    if (changes.some(({ kind }) => MOVED_KINDS.has(kind))) rebalance.trigger()
     if (changes.some(({ kind, value }) => CARRIED_KINDS.has(kind) || isLetGo(kind, value)))
       carriers.trigger()
     if (changes.some(({ kind }) => kind === 'settings')) resyncs.trigger()

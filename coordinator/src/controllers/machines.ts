@@ -1,12 +1,20 @@
 import { KeelsonError } from '@keelson/shared/errors'
+import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
-import { type Admission, hasStalePhase, strandedMachines } from '../kinds/index.ts'
+import {
+  type Admission,
+  hasStalePhase,
+  OUTVOTED_MS,
+  outvotedMachines,
+  strandedMachines,
+} from '../kinds/index.ts'
 import { takeTurns } from './turns.ts'
 
 /** What the controller needs. */
 export interface MachineParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
+  readonly clock: Clock
 }
 
 const ACTOR = 'controller/machine-state'
@@ -20,14 +28,20 @@ const SEARCHES_PER_PASS = 500
 
 /**
  * Phases follow hosts at once. Judging rules takes longer, so machines take turns. Those that an
- * engine ran on a host that is off get another one, for the engine to start them there.
+ * engine ran on a host that is off, or outvoted for long, get another one to start on.
  */
-export function machineKeeper({ admission, pipeline }: MachineParts): () => Promise<void> {
+export function machineKeeper({ admission, clock, pipeline }: MachineParts): () => Promise<void> {
   const { state } = pipeline
   const inTurn = takeTurns<string>(MACHINES_PER_PASS)
   const searching = takeTurns<string>(SEARCHES_PER_PASS)
+  const steady = createSteadyClock(clock)
+  /** Since when machines are outvoted; a coordinator that starts counts anew. */
+  let since = new Map<string, number>()
   return async () => {
     for (const name of searching(strandedMachines(state))) await findPlace(name)
+    const now = steady.now()
+    since = new Map(outvotedMachines(state).map((name) => [name, since.get(name) ?? now]))
+    for (const [name, at] of since) if (now - at >= OUTVOTED_MS) await findPlace(name, true)
     const names = state.virtualMachines.sortedIds()
     const judged = inTurn(names)
     const stale = names.filter((name) => hasStalePhase(state, name))
@@ -41,9 +55,10 @@ export function machineKeeper({ admission, pipeline }: MachineParts): () => Prom
   }
 
   /** Leaves it as it is if there is no place: there may be one at the next pass. */
-  async function findPlace(name: string): Promise<void> {
+  async function findPlace(name: string, isOutvoted = false): Promise<void> {
     try {
-      await pipeline.submit(admission.plain('MoveVirtualMachine', ACTOR, { name, toNode: '' }))
+      const move = { name, toNode: '', isOutvoted }
+      await pipeline.submit(admission.plain('MoveVirtualMachine', ACTOR, move))
     } catch (error) {
       const { code } = KeelsonError.from(error)
       if (code !== 'RESOURCE_EXHAUSTED' && code !== 'FAILED_PRECONDITION') throw error

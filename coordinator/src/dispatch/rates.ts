@@ -28,7 +28,7 @@ export function continueReadings(
 
 function machinesWithRates(
   before: MachineReadings | undefined,
-  { collectedAt, machines }: MachineReadings,
+  { collectedAt, machines, ...rest }: MachineReadings,
 ): MachineReadings {
   // Read no more often than told of: the same numbers may come twice.
   if (before?.collectedAt === collectedAt) return before
@@ -46,7 +46,7 @@ function machinesWithRates(
     }
     return { ...one, ...(rates && { rates }) }
   })
-  return { collectedAt, machines: all }
+  return { collectedAt, machines: all, ...rest }
 }
 
 function portsWithRates(

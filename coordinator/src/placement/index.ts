@@ -11,6 +11,7 @@ export * from './policy/index.ts'
 export {
   type CompiledMachine,
   type CompiledVolume,
+  commonModel,
   compileMachine,
   compileVolume,
   idOf,

@@ -7,11 +7,13 @@
 import { KeelsonError, NEWER_RECORDS } from '@keelson/shared/errors'
 import type {
   Bridge,
+  Image,
   NetworkSpec,
   Operation,
   RouterSpec,
   TenantSpec,
   UserToken,
+  VirtualMachine,
   VirtualMachineSpec,
   VolumeSpec,
 } from '@keelson/shared/model'
@@ -225,6 +227,21 @@ const CHANGES: readonly FormChange[] = [
       if (compute?.firmware !== undefined) throw notYet('machine with UEFI')
       if (cloudInit !== undefined) throw notYet('machine that cloud-init is told of')
       if (image !== undefined) throw notYet('volume that begins with an image')
+      return value
+    },
+  },
+  {
+    kinds: ['virtualMachine', 'image'],
+    upgrade: (value) => value,
+    // Who does not know them would stop the guest, and could not show or serve the others.
+    downgrade(value, kind) {
+      if (kind === 'image') {
+        if ((value as Image).spec.url === '') throw notYet('image from a file')
+        return value
+      }
+      const { spec, status } = value as VirtualMachine
+      if (status.poweredOn) throw notYet('machine that is started by hand')
+      if (spec.disks.some(({ bus }) => bus === 'Firmware')) throw notYet('machine with a TPM')
       return value
     },
   },

@@ -5,6 +5,7 @@
  *         [--networks lan,office=10.2.0.9]
  *     vm update web --policy Halted        vm move web --to a2        vm delete web
  *     vm report web Running a1 --ip eth0=10.0.0.1 --message no-agent   vm report web gone
+ *     vm power web Restart [--seen 0]      vm move web --outvoted
  *     policy guarantee rack=Enforce        standbys assign
  *
  * `--role kubernetes` asks as the Kubernetes layer does, `--object shop/web` names its object.
@@ -14,6 +15,7 @@ import type {
   EvictionPolicy,
   GuaranteeMode,
   NewVolume,
+  PowerAction,
   Role,
   RunPolicy,
   VirtualMachineDisk,
@@ -54,7 +56,13 @@ export const MACHINE_VERBS: Readonly<Record<string, Verb>> = {
       name,
       toNode: flag('to') ?? '',
       allowRestart: has('allow-restart'),
+      isOutvoted: has('outvoted'),
       dryRun: has('dry-run'),
+    }),
+  'vm power': (world, { flag }, [name = '', action]) =>
+    submit(world, 'PowerVirtualMachine', name, {
+      ...{ name, action: action as PowerAction },
+      ...(flag('seen') !== undefined && { seenStarts: Number(flag('seen')) }),
     }),
   'vm delete': (world, command, [name = '']) =>
     submit(world, 'DeleteVirtualMachine', name, {

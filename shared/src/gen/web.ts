@@ -517,6 +517,11 @@ export const createImage: Method<{ readonly name?: string; readonly spec?: objec
   answer: () => CreateImageResponseShape,
 }
 
+export const uploadImageFile: Method<{ readonly sha256?: string; readonly sizeBytes?: number; readonly offsetBytes?: number; readonly data?: string }, UploadImageFileResponse> = {
+  path: '/keelson.v1.ImageService/UploadImageFile',
+  answer: () => UploadImageFileResponseShape,
+}
+
 export const listImages: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListImagesResponse> = {
   path: '/keelson.v1.ImageService/ListImages',
   answer: () => ListImagesResponseShape,
@@ -825,6 +830,11 @@ export const watchVirtualMachines: Method<{ readonly labelSelector?: string; rea
 export const updateVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly runPolicy?: model.RunPolicy; readonly dryRun?: boolean; readonly kubernetes?: object }, UpdateVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/UpdateVirtualMachine',
   answer: () => UpdateVirtualMachineResponseShape,
+}
+
+export const powerVirtualMachine: Method<{ readonly name?: string; readonly action?: model.PowerAction; readonly seenStarts?: number; readonly dryRun?: boolean }, PowerVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/PowerVirtualMachine',
+  answer: () => PowerVirtualMachineResponseShape,
 }
 
 export const moveVirtualMachine: Method<{ readonly name?: string; readonly toNode?: string; readonly allowRestart?: boolean; readonly dryRun?: boolean }, MoveVirtualMachineResponse> = {
@@ -1247,6 +1257,8 @@ export interface DrainNodeResponse {
   readonly copyBytes: number
   readonly planId?: string
   readonly expiresAt?: number
+  readonly durationMs?: number
+  readonly durationAssumed?: boolean
 }
 
 export interface ReportEvictionResponse {
@@ -1358,6 +1370,10 @@ export interface DeleteHardwareProfileResponse {
 
 export interface CreateImageResponse {
   readonly image?: model.Image
+}
+
+export interface UploadImageFileResponse {
+  readonly receivedBytes: number
 }
 
 export interface ListImagesResponse {
@@ -1668,6 +1684,10 @@ export interface WatchVirtualMachinesResponse {
 export interface UpdateVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly placementReport?: model.PlacementReport
+}
+
+export interface PowerVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
 }
 
 export interface MoveVirtualMachineResponse {
@@ -3169,6 +3189,7 @@ const PortRatesShape: Shape = {
 const MachineReadingsShape: Shape = {
   collectedAt: TIME,
   machines: [() => MachineReadingShape],
+  foreignMachines: { maybe: '' },
 }
 
 const MachineReadingShape: Shape = {
@@ -3236,6 +3257,8 @@ const DrainNodeResponseShape: Shape = {
   copyBytes: 0,
   planId: { maybe: '' },
   expiresAt: { maybe: TIME },
+  durationMs: { maybe: 0 },
+  durationAssumed: { maybe: false },
 }
 
 const DrainStepShape: Shape = {
@@ -3416,6 +3439,10 @@ const ImageCopyShape: Shape = {
   volume: '',
   written: false,
   message: '',
+}
+
+const UploadImageFileResponseShape: Shape = {
+  receivedBytes: 0,
 }
 
 const ListImagesResponseShape: Shape = {
@@ -4170,6 +4197,8 @@ const VirtualMachineStatusShape: Shape = {
   standbyNode: '',
   lastNode: { maybe: '' },
   engine: { maybe: () => EngineReportShape },
+  starts: { maybe: 0 },
+  poweredOn: { maybe: false },
 }
 
 const HostReservationShape: Shape = {
@@ -4218,6 +4247,7 @@ const EngineReportShape: Shape = {
   message: '',
   startedAt: { maybe: TIME },
   addresses: [() => GuestAddressesShape],
+  observedGeneration: { maybe: 0 },
 }
 
 const GuestAddressesShape: Shape = {
@@ -4256,6 +4286,10 @@ const WatchVirtualMachinesResponseShape: Shape = {
 const UpdateVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   placementReport: { maybe: () => PlacementReportShape },
+}
+
+const PowerVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
 }
 
 const MoveVirtualMachineResponseShape: Shape = {

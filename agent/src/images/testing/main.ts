@@ -10,6 +10,7 @@ const directory = process.argv[2]!
 const host = {
   ...{ runner: createLocalRunner(), dataDirectory: join(directory, 'data') },
   deviceDirectory: join(directory, 'devices'),
+  readUpload: () => Promise.reject(new Error('nothing was uploaded')),
 }
 const making = startImages(host)({
   ...{

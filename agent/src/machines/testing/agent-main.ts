@@ -6,28 +6,48 @@ import { createLocalRunner } from '@keelson/shared/exec'
 import { createLogger } from '@keelson/shared/logging'
 import { sameData } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
+import type { Surroundings } from '../../reconcile/index.ts'
 import { type MachinesHost, startMachines } from '../machines.ts'
-import type { Document, Told } from './machines-host.ts'
+import type { Document, Told } from './agent.ts'
 
 const host = JSON.parse(process.argv[2]!) as Omit<MachinesHost, 'runner'>
 const level = process.env.KEELSON_LOG_LEVEL === 'debug' ? 'debug' : 'silent'
 const log = createLogger({ process: 'agent', level })
+let document: Document | undefined
+/** Number of the newest document that is in force. */
+let number = 0
+let said: Told | undefined
+let release: (() => void) | undefined
+
+const cluster: Surroundings = {
+  isHeard: () => document?.isHeard ?? false,
+  standings() {
+    const usual = { consent: 'Given', isUsable: true, sizeBytes: 0 } as const
+    const all = Object.entries(document?.standings ?? {})
+    return new Map(all.map(([name, standing]) => [name, { ...usual, ...standing }]))
+  },
+}
 const making = startMachines(
   { ...host, runner: createLocalRunner() },
-  { clock: systemClock, rng: seededRng(1), log, onChange: () => undefined },
+  { clock: systemClock, rng: seededRng(1), log, cluster, onChange: () => setImmediate(tell) },
 )
-let document = 0
-let said: Told | undefined
-setInterval(() => {
-  const told = { document, observed: making.observed(), kinds: making.kinds() }
+
+function tell(): void {
+  const told = { document: number, observed: making.observed(), kinds: making.kinds() }
   if (said && sameData(said, told)) return
   said = told
   log.debug({ ...told }, 'told')
   process.send?.(told)
-}, 20)
-process.on('message', (message) => {
-  const { items, number } = message as Document
-  document = number
-  making.offer(items)
+}
+
+setInterval(tell, 200)
+process.on('message', async (message: Document) => {
+  document = message
+  making.offer(message.items)
+  making.notice?.()
+  release?.()
+  release = message.still.length > 0 ? await making.quiesce?.(message.still) : undefined
+  number = Math.max(number, message.number)
+  tell()
 })
 process.on('disconnect', () => process.exit())

@@ -38,6 +38,7 @@ beforeAll(async () => {
   images = startImages({
     ...{ runner: createLocalRunner(), dataDirectory: directory },
     deviceDirectory: join(directory, 'devices'),
+    readUpload: () => Promise.reject(new Error('nothing was uploaded')),
   })({
     ...{ clock: systemClock, rng: seededRng(1), onChange: () => undefined },
     log: createLogger({ process: 'agent', level: 'silent' }),

@@ -41,9 +41,21 @@ while :; do setsid cttyhack sh; done
 const DISK = `#!/bin/sh
 for d in /sys/block/vd*; do [ "$(cat $d/serial)" != "$1" ] || echo /dev/\${d##*/}; done
 `
+/** Keeps the word "keel" at a place in the TPM; by messages of TPM 2.0 in hexadecimal. */
+const TPM = `#!/bin/sh
+owner=40000001 place=01500016 password=00000009400000090000000000
+case $1 in
+  define) command=0000012a$owner$password'0000000e'$place'000b0002000200000004' ;;
+  write) command=00000137$owner$place$password'00046b65656c0000' ;;
+  read) command=0000014e$owner$place$password'00040000' ;;
+esac
+exec 3<>/dev/tpm0
+printf '8002%08x%s' $((6 + \${#command} / 2)) $command | xxd -r -p | dd bs=99 iflag=fullblock >&3 2>/dev/null
+dd bs=99 count=1 <&3 2>/dev/null | tr -dc a-z; echo
+`
 const POWER_OFF = '#!/bin/sh\nsync; poweroff -f\n'
 const BOOT = 'DEFAULT linux\nLABEL linux\nKERNEL vmlinuz\nINITRD initrd\nAPPEND '
-const ARGUMENTS = 'console=ttyS0 quiet no_timer_check tsc=unstable\n'
+const ARGUMENTS = 'console=ttyS0 quiet no_timer_check tsc=unstable memhp_default_state=online\n'
 
 /** Debian has a busybox that needs libraries, and one that does not. */
 const UNPACK = `
@@ -77,6 +89,7 @@ export function makeGuestImage(directory: string): string {
   for (const [path, text] of [
     [join(root, 'init'), INIT],
     [join(root, 'bin/disk'), DISK],
+    [join(root, 'bin/tpm'), TPM],
     [join(button, '00000080'), POWER_OFF],
     // As the guest agent calls it.
     [join(root, 'sbin/shutdown'), POWER_OFF],

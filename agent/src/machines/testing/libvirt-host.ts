@@ -25,6 +25,8 @@ export interface LibvirtHost {
   killDaemon(): void
   /** As `kill -9` of the process that is a machine. */
   killMachine(name: string): void
+  /** How soon the kernel kills it when memory is short. */
+  scoreOf(name: string): number
   stop(): Promise<void>
 }
 
@@ -33,6 +35,8 @@ group = "root"
 security_driver = "none"
 namespaces = []
 stdio_handler = "file"
+swtpm_user = "root"
+swtpm_group = "root"
 `
 
 /**
@@ -43,6 +47,8 @@ const FIRST = `
 awk '$1 ~ "^/dev/" && $2 != "/" { print $2 }' /proc/mounts | xargs -r umount -l 2>/dev/null
 mkdir -p /etc/libvirt /var/lib/libvirt /var/log/libvirt /var/cache/libvirt
 mount --bind etc /etc/libvirt
+mount -t tmpfs tmpfs /var/log && mkdir /var/log/libvirt
+[ ! -d /var/lib/swtpm-localca ] || mount -t tmpfs tmpfs /var/lib/swtpm-localca
 for name in lib log cache; do mount --bind $name /var/$name/libvirt; done
 for file in passwd group; do mount --bind etc/$file /etc/$file; done
 mount --bind run /run
@@ -106,6 +112,8 @@ export async function createLibvirtHost(
     startDaemon: () => void run('libvirtd', '--daemon'),
     killDaemon: () => kill('/run/libvirtd.pid'),
     killMachine: (name) => kill(`/run/libvirt/qemu/${name}.pid`),
+    scoreOf: (name) =>
+      Number(run('sh', '-c', `cat /proc/$(cat /run/libvirt/qemu/${name}.pid)/oom_score_adj`)),
     async stop() {
       const ended = once(holder, 'exit')
       holder.kill('SIGKILL')

@@ -1,11 +1,11 @@
 /** A host with libvirt, volumes on loop devices, and an agent that can be killed. */
-import { type ChildProcess, execFileSync, fork } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import {
   copyFileSync,
   mkdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   truncateSync,
   writeFileSync,
@@ -13,27 +13,12 @@ import {
 import { createConnection } from 'node:net'
 import { join } from 'node:path'
 import { toolPath } from '@keelson/shared/exec'
-import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
 import { createTestSwitch, type TestSwitch } from '../../bridges/switch-fixture.ts'
-import type { MachinesHost } from '../machines.ts'
+import { createTestAgent, type TestAgent } from './agent.ts'
 import { createLibvirtHost, type LibvirtHost } from './libvirt-host.ts'
 
-/** What an agent is to carry out. */
-export interface Document {
-  readonly number: number
-  readonly items: readonly DesiredItem[]
-}
-
-/** What an agent tells. */
-export interface Told {
-  /** Number of the newest document that it has. */
-  readonly document: number
-  readonly observed: readonly ObservedItem[]
-  readonly kinds: readonly string[]
-}
-
 /** A host whose machines have volumes. */
-export interface TestHost {
+export interface TestHost extends TestAgent {
   readonly libvirt: LibvirtHost
   /** Open vSwitch, which runs on the same host. */
   readonly vswitch: TestSwitch
@@ -43,21 +28,13 @@ export interface TestHost {
   /** Makes a volume whose pool has only so much room, or gives more room to it. */
   makeThinVolume(name: string, sizeBytes: number, roomBytes: number): void
   giveRoom(name: string, roomBytes: number): void
-  /** The first line of a volume. */
+  /** All that is on a volume. */
   readVolume(name: string): string
-  /** Gives the agent a document, and starts it if it does not run. */
-  want(...items: readonly DesiredItem[]): void
-  /** What the agent says of a machine since it has the newest document. */
-  told(uid: string): ObservedItem | undefined
-  kinds(): readonly string[]
-  /** As `kill -9`. */
-  killAgent(): Promise<void>
   /** Runs a command on the serial console of a machine; returns what it prints. */
   ask(uid: string, command: string, patienceMs?: number): Promise<string>
   stop(): Promise<void>
 }
 
-const NOTHING: Told = { document: 0, observed: [], kinds: [] }
 const ANSWER_MS = 2_000
 
 /** A host without machines; `directory` is its own. */
@@ -69,37 +46,30 @@ export async function createTestHost(directory: string): Promise<TestHost> {
   vswitch.vsctl('--no-wait', 'init')
   await vswitch.start('daemon')
   const libvirt = await createLibvirtHost(place('libvirt'), vswitch.pid)
-  const host: Omit<MachinesHost, 'runner'> = {
+  const agent = createTestAgent({
+    ...{ node: 'n1', libvirtDirectory: place('libvirt/lib') },
     ...{ sysroot: '/', libvirtUri: libvirt.uri, deviceDirectory: place('devices') },
     ...{ notesDirectory: place('notes'), runDirectory: place('run') },
     switchSocket: vswitch.socket,
-  }
+  })
   const env = { ...process.env, PATH: toolPath() }
   const losetup = (...args: string[]) =>
     execFileSync('losetup', args, { env, encoding: 'utf8' }).trim()
   const loops = new Map<string, string>()
   const pools: string[] = []
   const mount = (...args: string[]) => void execFileSync('mount', args, { env })
-  let agent: ChildProcess | undefined
-  let document = 0
-  let told = NOTHING
+  const tellOf = (name: string, file: string) =>
+    agent.tell({ standings: { [name]: { sizeBytes: statSync(file).size } } })
 
   function attach(name: string, file: string): void {
     const device = losetup('--find', '--show', file)
     loops.set(name, device)
     symlinkSync(device, place('devices', name))
-  }
-
-  async function killAgent(): Promise<void> {
-    const ended = agent && once(agent, 'exit')
-    agent?.kill('SIGKILL')
-    await ended
-    agent = undefined
-    told = NOTHING
+    tellOf(name, file)
   }
 
   return {
-    ...{ libvirt, vswitch },
+    ...{ ...agent, libvirt, vswitch },
     makeVolume(name, content) {
       const file = place('volumes', name)
       if (typeof content === 'string') copyFileSync(content, file)
@@ -121,21 +91,9 @@ export async function createTestHost(directory: string): Promise<TestHost> {
     growVolume(name, sizeBytes) {
       truncateSync(place('volumes', name), sizeBytes)
       losetup('--set-capacity', loops.get(name)!)
+      tellOf(name, place('volumes', name))
     },
-    readVolume: (name) => readFileSync(place('volumes', name), 'utf8').split('\n', 1)[0]!,
-    want(...items) {
-      agent ??= fork(join(import.meta.dirname, 'agent-main.ts'), [JSON.stringify(host)], {
-        execArgv: [],
-        env,
-      }).on('message', (message) => {
-        told = message as Told
-      })
-      agent.send({ number: ++document, items } satisfies Document)
-    },
-    told: (uid) =>
-      told.document === document ? told.observed.find((item) => item.uid === uid) : undefined,
-    kinds: () => told.kinds,
-    killAgent,
+    readVolume: (name) => readFileSync(place('volumes', name), 'latin1'),
     async ask(uid, command, patienceMs = ANSWER_MS) {
       const socket = createConnection(place('run', `${uid}.console`)).setEncoding('utf8')
       socket.setTimeout(patienceMs, () => socket.destroy())
@@ -153,7 +111,7 @@ export async function createTestHost(directory: string): Promise<TestHost> {
       return /\nBEGIN(.*)\nEND/s.exec(text)?.[1]?.trim() ?? ''
     },
     async stop() {
-      await killAgent()
+      await agent.killAgent()
       await libvirt.stop()
       await vswitch.stop()
       for (const device of loops.values()) losetup('--detach', device)

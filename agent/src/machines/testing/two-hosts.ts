@@ -3,8 +3,7 @@
  * killed and a certificate; both reach the same volumes, as over DRBD. The guest counts on a disk,
  * so that two that run, or one that goes on from an earlier moment, show from outside.
  */
-import { type ChildProcess, execFileSync, fork } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import {
   copyFileSync,
   mkdirSync,
@@ -27,10 +26,9 @@ import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { createTestSwitch, type TestSwitch } from '../../bridges/switch-fixture.ts'
 import { createIdentityStore } from '../../identity/index.ts'
 import type { Neighbour } from '../../neighbours/index.ts'
-import type { MachinesHost } from '../machines.ts'
+import { createTestAgent } from './agent.ts'
 import { makeGuestImage } from './guest-image.ts'
 import { createLibvirtHost, type LibvirtHost } from './libvirt-host.ts'
-import type { Told } from './machines-host.ts'
 
 /** One of the hosts. */
 export interface MovingHost {
@@ -101,45 +99,23 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
     await vswitch.start('daemon')
     vswitch.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
     const libvirt = await createLibvirtHost(join(root, 'libvirt'), vswitch.pid)
-    const parts: Omit<MachinesHost, 'runner'> = {
+    const agent = createTestAgent({
+      ...{ node, libvirtDirectory: join(root, 'libvirt/lib') },
       ...{ sysroot: '/', libvirtUri: libvirt.uri, deviceDirectory: place('devices') },
       ...{ notesDirectory: join(root, 'notes'), runDirectory: join(root, 'run') },
       ...{ switchSocket: vswitch.socket, identityDirectory: root },
-    }
-    let agent: ChildProcess | undefined
-    let document = 0
-    let wanted: readonly DesiredItem[] = []
-    let said: Told | undefined
-    const want = (...items: readonly DesiredItem[]) => {
-      wanted = items
-      const main = join(import.meta.dirname, 'agent-main.ts')
-      agent ??= fork(main, [JSON.stringify(parts)], { execArgv: [], env }).on(
-        'message',
-        (message) => {
-          said = message as Told
-        },
-      )
-      agent.send({ number: ++document, items })
-    }
+    })
     return {
-      ...{ libvirt, vswitch, want },
+      ...{ libvirt, vswitch, want: agent.want, killAgent: agent.killAgent },
       place: { node, uid: `uid-${node}`, address: `${subnet}.${number}` },
-      told: () =>
-        said?.document === document ? said.observed.find((item) => item.uid === uid) : undefined,
-      async killAgent() {
-        const ended = agent && once(agent, 'exit')
-        agent?.kill('SIGKILL')
-        await ended
-        agent = undefined
-        said = undefined
-      },
+      told: () => agent.told(uid),
       revive() {
         try {
           libvirt.virsh('version')
         } catch {
           libvirt.startDaemon()
         }
-        if (!agent) want(...wanted)
+        agent.tell({})
       },
       state() {
         try {

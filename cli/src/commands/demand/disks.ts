@@ -14,6 +14,8 @@ export interface DiskWanted {
 export interface VolumeWanted {
   readonly volume: string
   readonly readOnly: boolean
+  /** The guest sees a CD, for which it needs no driver. */
+  readonly isCd: boolean
 }
 
 /** Disks in the order of the guest: new ones first. */
@@ -24,13 +26,17 @@ export const diskFlags = {
     parseDisk,
   ),
   volume: repeated(
-    'name[,ro]',
-    'disk with a volume that exists, ro to read it only; may be repeated',
+    'name[,ro|cd]',
+    'disk with a volume that exists, ro to read it only, cd for a CD; may be repeated',
     (value): VolumeWanted => {
       const [volume = '', mode, ...rest] = value.split(',')
-      if (rest.length > 0 || (mode !== undefined && mode !== 'ro'))
-        throw usageError(`"${value}" is not name or name,ro`)
-      return { volume: checkName('volume', volume), readOnly: mode === 'ro' }
+      if (rest.length > 0 || ![undefined, 'ro', 'cd'].includes(mode))
+        throw usageError(`"${value}" is not name or name,ro or name,cd`)
+      return {
+        volume: checkName('volume', volume),
+        readOnly: mode !== undefined,
+        isCd: mode === 'cd',
+      }
     },
     { complete: 'volume' },
   ),
@@ -50,8 +56,9 @@ export function disksOf(
       return { name: called, source: { $case: 'newVolume', value }, bus, readOnly: false }
     }),
     ...used.map(
-      ({ volume, readOnly }): VirtualMachineDisk => ({
-        ...{ name: volume, source: { $case: 'volume', value: volume }, bus, readOnly },
+      ({ isCd, volume, readOnly }): VirtualMachineDisk => ({
+        ...{ name: volume, source: { $case: 'volume', value: volume }, readOnly },
+        bus: isCd ? DiskBus.DISK_BUS_SATA : bus,
       }),
     ),
   ]

@@ -11,6 +11,7 @@ import {
   waiting,
 } from '../../verb/index.ts'
 import { imageKind } from './kind.ts'
+import { uploadFile } from './upload.ts'
 import { waitForImage } from './wait.ts'
 
 /** `image create`. */
@@ -19,11 +20,14 @@ export const create = defineVerb({
   summary: 'get an image that disks of machines can begin with',
   description:
     'A host gets the file, compares its checksum and looks at what is in it: qcow2, or a raw ' +
-    'disk. Pools get a copy when a volume there begins with it, so the address has to stay. ' +
+    'disk. Pools get a copy when a volume there begins with it, so the address has to stay; ' +
+    'a file of yours is sent to the coordinator, which keeps it. ' +
     'The same name with the same parameters is the same image.',
   args: { name: argument('name of the image') },
   flags: {
-    from: required(text('url', 'where hosts get it, by HTTP or HTTPS')),
+    from: required(
+      text('url|file', 'where hosts get it by HTTP or HTTPS, or a file here', { complete: 'file' }),
+    ),
     sha256: text('sum', 'SHA-256 of the file, which its publisher names'),
     sha512: text('sum', 'the same as SHA-512'),
     label: labels('labels of the image; may be repeated'),
@@ -33,22 +37,23 @@ export const create = defineVerb({
   examples: [
     'image create debian-13 --from https://mirror.example/debian-13.qcow2 --sha512 $SUM',
     'image create debian-13 --from http://10.0.0.9/debian.raw --sha256 $SUM --no-wait',
+    'image create own --from ./own.qcow2',
   ],
   async run({ args: { name }, flags, session }) {
-    const { dryRun, from: url, label, sha256 = '', sha512 = '' } = flags
-    if (!/^https?:/i.test(url))
-      throw usageError(
-        `--from ${url} is not http://… or https://…`,
-        'hosts get a file of yours when you serve it: python3 -m http.server in its directory',
-      )
-    if ((sha256 === '') === (sha512 === ''))
+    const { dryRun, from, label, sha256 = '', sha512 = '' } = flags
+    const isAddress = /^https?:/i.test(from)
+    if (isAddress && (sha256 === '') === (sha512 === ''))
       throw usageError(
         'one of --sha256 and --sha512 is needed',
-        `curl -L ${url} | sha256sum tells it`,
+        `curl -L ${from} | sha256sum tells it`,
       )
+    const upload = () => uploadFile(session, { path: from, sha256, sha512 }, dryRun)
+    const spec = isAddress
+      ? { url: from, sha256, sha512 }
+      : { url: '', sha256: await upload(), sha512: '' }
     const client = await session.client()
     const response = await client.call(ImageServiceService.createImage, {
-      ...{ name, dryRun, labels: { ...label }, spec: { url, sha256, sha512 } },
+      ...{ name, dryRun, labels: { ...label }, spec },
     })
     if (dryRun) {
       const json = CreateImageResponse.toJSON(response)

@@ -1,5 +1,4 @@
 import {
-  type HardwareInventory,
   ListStoragePoolsRequest,
   type Node,
   NodeServiceService,
@@ -19,7 +18,9 @@ export async function describeNode(session: Session, node: Node) {
   const client = await session.client()
   const name = nodeKind.id(node)
   const pools = await poolsOf(name, client)
-  const summary = hardwareSummary(await hardwareOf(name, client))
+  const { hardware, readings } = (await hardwareOf(name, client)) ?? {}
+  const summary = hardwareSummary(hardware)
+  const foreign = readings?.machines?.foreignMachines
   return (to: Description, nowMs: number): void => {
     nodeKind.describe(node, to, nowMs)
     to.section('Pools:', (inner) => {
@@ -27,6 +28,10 @@ export async function describeNode(session: Session, node: Node) {
       for (const trouble of pools.flatMap(troublesOf)) inner.line(trouble, 'warning')
     })
     to.section('Hardware:', (inner) => inner.line(summary))
+    if (foreign !== undefined)
+      to.section('Machines of others, which are left alone and not counted:', (inner) =>
+        inner.line(foreign, 'warning'),
+      )
   }
 }
 
@@ -44,7 +49,7 @@ async function poolsOf(node: string, client: Client): Promise<readonly StoragePo
 }
 
 /** A host that has not reported its hardware is worth showing all the same. */
-async function hardwareOf(node: string, client: Client): Promise<HardwareInventory | undefined> {
+function hardwareOf(node: string, client: Client) {
   const request = { node, sections: ['system', 'cpu', 'memory', 'disks', 'nics'] }
-  return (await ifFound(client.call(NodeServiceService.getNodeHardware, request)))?.hardware
+  return ifFound(client.call(NodeServiceService.getNodeHardware, request))
 }

@@ -68,7 +68,12 @@ export const create = defineVerb({
   flags: {
     ...computeFlags,
     firmware: choice(['bios', 'uefi', 'uefi-secure-boot'], 'what the guest starts from (bios)'),
-    tpm: toggle('it has a TPM'),
+    tpm: toggle('it has a TPM, whose memory goes where the machine goes'),
+    cpuModel: text(
+      'name',
+      'CPU that the guest sees; baseline for the newest that all its hosts have',
+    ),
+    priority: wholeNumber('number', 'the higher gets room and starts first (0)', [0, 2 ** 31 - 1]),
     ...imageDiskFlags,
     volume: diskFlags.volume,
     network,
@@ -91,6 +96,7 @@ export const create = defineVerb({
     'vm create web --disk 40GiB,image=debian-13 --cpu 4 --memory 8GiB --user-data web.yaml',
     'vm create db --cpu 2 --memory 4GiB --volume data --network lan=10.1.0.5 --network public',
     'vm create gpu --cpu 8 --memory 32GiB --device 10de:1eb8=2 --node-selector tier=gold',
+    'vm create win --cpu 4 --memory 8GiB --firmware uefi-secure-boot --tpm --disk 80GiB --volume setup,cd',
     'vm create web --file web.yaml --dry-run',
   ],
   async run({ args: { name }, flags, session }) {
@@ -119,6 +125,8 @@ interface SpecValues extends ComputeValues, RuleValues {
   readonly image: string | undefined
   readonly firmware: keyof typeof FIRMWARE | undefined
   readonly tpm: boolean
+  readonly cpuModel: string | undefined
+  readonly priority: number | undefined
   readonly volume: readonly VolumeWanted[]
   readonly network: readonly InterfaceWanted[]
   readonly sshKey: readonly string[]
@@ -147,6 +155,7 @@ async function specOf(session: Session, flags: SpecValues): Promise<VirtualMachi
       flags,
     ),
     rules: rulesOf(flags, base.rules),
+    priority: flags.priority ?? base.priority,
     disks,
     interfaces: [...interfaces, ...interfacesOf(flags.network, interfaces)],
     volumeLocality: flags.locality ? localityOf(flags.locality) : base.volumeLocality,
@@ -161,9 +170,12 @@ function withSize(flags: SpecValues, base: ComputeDemand | undefined): SpecValue
   return { ...flags, cpu, memory: flags.memory ?? (base?.memoryBytes || USUAL.memory) }
 }
 
-function withHardware(compute: ComputeDemand, { firmware, tpm }: SpecValues): ComputeDemand {
+function withHardware(
+  compute: ComputeDemand,
+  { cpuModel, firmware, tpm }: SpecValues,
+): ComputeDemand {
   return {
-    ...{ ...compute, tpm: tpm || compute.tpm },
+    ...{ ...compute, tpm: tpm || compute.tpm, cpuModel: cpuModel ?? compute.cpuModel },
     firmware: firmware ? FIRMWARE[firmware] : compute.firmware,
   }
 }

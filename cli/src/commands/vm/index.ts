@@ -8,7 +8,7 @@ import { console } from './console.ts'
 import { create } from './create.ts'
 import { vmKind } from './kind.ts'
 import { move } from './move.ts'
-import { start, stop } from './run-policy.ts'
+import { restart, start, stop } from './run-policy.ts'
 import { screen } from './screen.ts'
 import { top } from './top.ts'
 import { update } from './update.ts'
@@ -49,7 +49,7 @@ export const vm = defineNoun(
     manifest: { spec: 'completed', makes: volumesMade },
   },
   [
-    ...[create, update, start, stop, move, console, screen, top],
+    ...[create, update, start, stop, restart, move, console, screen, top],
     readingsVerb({ kind: vmKind, example: 'web' }),
   ],
 )

@@ -1,18 +1,33 @@
 import {
+  PowerAction,
+  PowerVirtualMachineResponse,
   RunPolicy,
   UpdateVirtualMachineRequest,
   UpdateVirtualMachineResponse,
+  type VirtualMachine,
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
-import { outcomeView, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, type Verb } from '../../verb/index.ts'
+import { outcomeView, present, rowView } from '../../resource/index.ts'
+import {
+  argument,
+  defineVerb,
+  mutating,
+  type Session,
+  type Verb,
+  waiting,
+} from '../../verb/index.ts'
 import { vmKind } from './kind.ts'
+import { waitForRestart } from './wait.ts'
+
+const { getVirtualMachine, powerVirtualMachine, updateVirtualMachine } =
+  VirtualMachineServiceService
+const NAME = { name: argument('name of the machine', 'vm') }
 
 /** `vm start`. */
 export const start = running({
   name: 'start',
   summary: 'let a machine run, on the host it had before if it can be',
-  runPolicy: RunPolicy.RUN_POLICY_ALWAYS,
+  ...{ runPolicy: RunPolicy.RUN_POLICY_ALWAYS, action: PowerAction.POWER_ACTION_START },
   outcome: 'would be started',
 })
 
@@ -20,32 +35,87 @@ export const start = running({
 export const stop = running({
   name: 'stop',
   summary: 'halt a machine: it keeps its volumes, and holds no CPU, memory or device',
-  runPolicy: RunPolicy.RUN_POLICY_HALTED,
+  ...{ runPolicy: RunPolicy.RUN_POLICY_HALTED, action: PowerAction.POWER_ACTION_STOP },
   outcome: 'would be stopped',
+})
+
+/** `vm restart`. */
+export const restart = defineVerb({
+  name: 'restart',
+  summary: 'shut a machine down and start it again where it is',
+  description:
+    'The guest is asked first, and switched off if it does not hear. It starts as its spec is by ' +
+    'now, with all that waited for the next start.',
+  args: NAME,
+  flags: { ...mutating, ...waiting },
+  examples: ['vm restart web', 'vm restart web --no-wait'],
+  async run({ args: { name }, flags: { dryRun, wait }, session }) {
+    const asked = await power(
+      session,
+      await read(session, name),
+      PowerAction.POWER_ACTION_RESTART,
+      dryRun,
+    )
+    const virtualMachine = wait && !dryRun ? await waitForRestart(session, asked) : asked
+    const json = PowerVirtualMachineResponse.toJSON({ virtualMachine })
+    await session.print(
+      dryRun
+        ? outcomeView(`vm/${name}`, 'would be restarted', json)
+        : rowView(vmKind, virtualMachine, json),
+    )
+  },
 })
 
 function running(verb: {
   readonly name: string
   readonly summary: string
   readonly runPolicy: RunPolicy
+  /** For a machine that is left to people. */
+  readonly action: PowerAction
   readonly outcome: string
 }): Verb {
-  const { outcome, runPolicy } = verb
+  const { action, outcome, runPolicy } = verb
   return defineVerb({
     name: verb.name,
     summary: verb.summary,
-    args: { name: argument('name of the machine', 'vm') },
+    description: 'One with the run policy Manual that its host runs keeps its policy and its room.',
+    args: NAME,
     flags: mutating,
     examples: [`vm ${verb.name} web`, `vm ${verb.name} web --dry-run`],
     async run({ args: { name }, flags: { dryRun }, session }) {
       const client = await session.client()
-      const response = await client.call(
-        VirtualMachineServiceService.updateVirtualMachine,
-        UpdateVirtualMachineRequest.fromPartial({ name, runPolicy, dryRun }),
-      )
+      const before = await read(session, name)
+      const request = UpdateVirtualMachineRequest.fromPartial({ name, runPolicy, dryRun })
+      const response = isByHand(before)
+        ? {
+            virtualMachine: await power(session, before, action, dryRun),
+            placementReport: undefined,
+          }
+        : await client.call(updateVirtualMachine, request)
       const json = UpdateVirtualMachineResponse.toJSON(response)
       if (dryRun) return session.print(outcomeView(`vm/${name}`, outcome, json))
       await session.print(rowView(vmKind, response.virtualMachine, json))
     },
   })
+}
+
+function isByHand({ spec, status }: VirtualMachine): boolean {
+  return spec?.runPolicy === RunPolicy.RUN_POLICY_MANUAL && status?.engine?.name === 'libvirt'
+}
+
+async function read(session: Session, name: string): Promise<VirtualMachine> {
+  const { virtualMachine } = await (await session.client()).call(getVirtualMachine, { name })
+  return present(virtualMachine, `machine "${name}"`)
+}
+
+async function power(
+  session: Session,
+  { meta, status }: VirtualMachine,
+  action: PowerAction,
+  dryRun: boolean,
+): Promise<VirtualMachine> {
+  const name = meta?.name ?? ''
+  const request = { name, action, dryRun, seenStarts: status?.starts ?? 0 }
+  const { virtualMachine } = await (await session.client()).call(powerVirtualMachine, request)
+  return present(virtualMachine, `machine "${name}"`)
 }

@@ -13,6 +13,7 @@ import {
   defineVerb,
   labels,
   mutating,
+  type Session,
   sizeBytes,
   text,
   texts,
@@ -29,6 +30,7 @@ import {
 import { placementView } from '../volume/index.ts'
 import { vmKind } from './kind.ts'
 import { readSpec } from './spec-file.ts'
+import { waitForChange } from './wait.ts'
 
 const RUN_POLICIES = {
   always: RunPolicy.RUN_POLICY_ALWAYS,
@@ -43,7 +45,8 @@ export const update = defineVerb({
   name: 'update',
   summary: 'change labels, compute, disks, networks, rules and when a machine runs',
   description:
-    'A machine keeps its place: what it gets more has to fit there. A changed rule moves ' +
+    'A machine keeps its place: what it gets more has to fit there. Disks, networks, and more ' +
+    'CPUs and memory reach a guest that its host runs at once if they can. A changed rule moves ' +
     'nothing; the condition Compliant tells. --file replaces the whole spec, and may be what ' +
     'vm show -o yaml has printed. Refused if somebody else changed the machine in between.',
   args: { name: argument('name of the machine', 'vm') },
@@ -98,15 +101,31 @@ export const update = defineVerb({
         read?.resourceVersion || (machine.meta?.resourceVersion ?? 0n)
     }
     const response = await client.call(updateVirtualMachine, request)
+    if (!flags.dryRun) return tellChange(session, response, changesSpec)
     const json = UpdateVirtualMachineResponse.toJSON(response)
     const report = response.placementReport
-    if (!flags.dryRun) return session.print(rowView(vmKind, response.virtualMachine, json))
     const subject = `vm/${name}`
     await session.print(
       report ? placementView(subject, { json, report }) : outcomeView(subject, 'would fit', json),
     )
   },
 })
+
+/** Shows the machine, and what of the change its guest does not have before its next start. */
+async function tellChange(
+  session: Session,
+  response: UpdateVirtualMachineResponse,
+  changesSpec: boolean,
+): Promise<void> {
+  const asked = present(response.virtualMachine, 'machine')
+  const virtualMachine = changesSpec ? await waitForChange(session, asked) : asked
+  const json = UpdateVirtualMachineResponse.toJSON({ ...response, virtualMachine })
+  await session.print(rowView(vmKind, virtualMachine, json))
+  const { meta, status } = virtualMachine
+  const remarks = status?.engine?.message.split('; ') ?? []
+  const later = remarks.find((remark) => remark.endsWith('at the next start'))
+  if (changesSpec && later) session.progress.note(`${later}: keelson vm restart ${meta?.name}`)
+}
 
 function changed(
   spec: VirtualMachineSpec,

@@ -1,25 +1,64 @@
 import { type VirtualMachine, VirtualMachinePhase } from '@keelson/shared/api'
+import { isCode } from '@keelson/shared/errors'
 import { waiterFor } from '../../noun/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { machinePhase, vmKind } from './kind.ts'
 
 const { VIRTUAL_MACHINE_PHASE_RUNNING, VIRTUAL_MACHINE_PHASE_STOPPED } = VirtualMachinePhase
 
-const waitForEngine = waiterFor({
-  resource: 'VirtualMachine',
-  kind: vmKind,
-  isReady({ status }) {
-    const phase = status?.phase
-    return phase === VIRTUAL_MACHINE_PHASE_RUNNING || phase === VIRTUAL_MACHINE_PHASE_STOPPED
-  },
-  standing(machine) {
-    const { message = '', name = '' } = machine.status?.engine ?? {}
-    return {
-      summary: machinePhase(machine),
-      troubles: message === '' ? [] : [`${name} says: ${message}`],
-    }
-  },
-})
+/** Waits until something is true of a machine, and says meanwhile what its engine does. */
+function waitUntil(isReady: (machine: VirtualMachine) => boolean) {
+  return waiterFor({
+    ...{ resource: 'VirtualMachine', kind: vmKind, isReady },
+    standing(machine) {
+      const { message = '', name = '' } = machine.status?.engine ?? {}
+      return {
+        summary: machinePhase(machine),
+        troubles: message === '' ? [] : [`${name} says: ${message}`],
+      }
+    },
+  })
+}
+
+const waitForEngine = waitUntil(
+  ({ status }) =>
+    status?.phase === VIRTUAL_MACHINE_PHASE_RUNNING ||
+    status?.phase === VIRTUAL_MACHINE_PHASE_STOPPED,
+)
+
+/** A guest has two minutes to shut down. */
+const RESTART_MS = 180_000
+/** So long a change waits for the word of the host. */
+const CHANGE_MS = 10_000
+
+/** Waits until a later guest runs than the one of this machine. Raises as `waitFor` does. */
+export function waitForRestart(session: Session, machine: VirtualMachine): Promise<VirtualMachine> {
+  const startOf = ({ status }: VirtualMachine) => status?.startedAt?.getTime()
+  const isBack = (now: VirtualMachine) =>
+    now.status?.phase === VIRTUAL_MACHINE_PHASE_RUNNING && startOf(now) !== startOf(machine)
+  const timeoutMs = session.givenTimeoutMs ?? RESTART_MS
+  return waitUntil(isBack)({ ...session, timeoutMs }, machine, 'ready')
+}
+
+/**
+ * The machine when its host has done what it can of a change to a guest that runs; as it is if
+ * there is no such guest, or its host takes long.
+ */
+export async function waitForChange(
+  session: Session,
+  machine: VirtualMachine,
+): Promise<VirtualMachine> {
+  const { meta, status } = machine
+  const doneOf = (one: VirtualMachine) => one.status?.engine?.observedGeneration
+  if (status?.phase !== VIRTUAL_MACHINE_PHASE_RUNNING || doneOf(machine) === undefined)
+    return machine
+  const isDone = (now: VirtualMachine) => (doneOf(now) ?? 0n) >= (meta?.generation ?? 0n)
+  const timeoutMs = Math.min(session.timeoutMs, CHANGE_MS)
+  return waitUntil(isDone)({ ...session, timeoutMs }, machine, 'ready').catch((error) => {
+    if (isCode(error, 'CANCELLED')) throw error
+    return machine
+  })
+}
 
 /**
  * Waits until a machine runs, or is gone; returns its last state. Where no engine runs it there is

@@ -15,7 +15,7 @@ import { checkLimits } from '../../placement/index.ts'
 import type { RebalanceRecord, StateView } from '../../state/index.ts'
 import { admin, reader } from '../access.ts'
 import { createPlanBook } from '../plan-book.ts'
-import type { CurrentTerm } from '../term.ts'
+import type { CurrentTerm, Term } from '../term.ts'
 
 type Handlers = Required<ServiceHandlers<typeof PlacementServiceService>>
 
@@ -56,13 +56,16 @@ export function rebalanceHandlers(
   return {
     async planRebalance(request, context) {
       reader(context)
-      const { admission, pipeline } = current(context)
+      const term = current(context)
+      const { admission, pipeline } = term
       const { now, uid } = admission.stamp('reader')
+      const objective = rebalanceObjectiveCodec.read(request.objective, 'objective')
       const { answer: planned } = await ask(
         pipeline.state,
         'rebalance',
         {
-          objective: rebalanceObjectiveCodec.read(request.objective, 'objective'),
+          objective,
+          ...(objective === 'Load' && { loads: loadsOf(term) }),
           budgetBytes: int64.read(request.budgetBytes, 'budget_bytes'),
           maximumMoves: Math.min(request.maxMoves || MAXIMUM_MOVES, MAXIMUM_MOVES),
           labelSelector: request.labelSelector,
@@ -120,4 +123,14 @@ function presented(state: StateView, record: RebalanceRecord, now: number): Reba
     return { ...status, message }
   })
   return { ...record, moves }
+}
+
+/** Thousandths of processors that machines keep busy, as their hosts have told last. */
+function loadsOf({ dispatcher, pipeline: { state } }: Term): Record<string, number> {
+  const loads = [...state.virtualMachines.values()].flatMap(({ meta, status }) => {
+    const told = dispatcher.presence(status.node)?.readings?.machines?.machines
+    const rates = told?.find(({ uid }) => uid === meta.uid)?.rates
+    return rates ? [[meta.name, Math.round(rates.cpus * 1_000)] as const] : []
+  })
+  return Object.fromEntries(loads)
 }

@@ -217,6 +217,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
     },
   ],
   UpdateVirtualMachine: ({ machine }) => [{ name: machine, setLabels: { a: 'b' }, dryRun }],
+  PowerVirtualMachine: ({ machine }) => [{ name: machine, action: 'POWER_ACTION_RESTART', dryRun }],
   DeleteVirtualMachine: ({ machine }) => [{ name: machine, dryRun }],
   UpdateLabels: ({ machine, snapshot, volume }) =>
     Object.entries({ snapshot, vm: machine, volume }).map(([kind, name]) => ({

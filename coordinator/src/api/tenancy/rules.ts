@@ -88,6 +88,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   GetImage: SEEN,
   WatchImages: SEEN,
   CreateImage: 'closed',
+  UploadImageFile: 'closed',
   DeleteImage: 'closed',
 
   // Machines.
@@ -97,6 +98,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   GetVirtualMachine: SEEN,
   WatchVirtualMachines: SEEN,
   UpdateVirtualMachine: held(changedMachine),
+  PowerVirtualMachine: held(ownMachine),
   DeleteVirtualMachine: held(ownMachine),
   MoveVirtualMachine: 'closed',
   OpenConsole: held(ownConsole),
@@ -255,6 +257,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   Enroll: 'open',
   RenewCertificate: 'closed',
   Session: 'closed',
+  ReadImageFile: 'closed',
   ListReadingFiles: 'closed',
   ReadReadingFile: 'closed',
   ServerReflectionInfo: 'open',

@@ -86,7 +86,8 @@ export const carriedItems: HostSide = {
       .flatMap((id): readonly DesiredItem[] => {
         const { isLeaving, kind, name, uid } = state.table('hostItem').get(id)!
         const told = isLeaving ? undefined : SORTS[kind].toldOf(state, name, node)
-        return told?.items ?? [{ kind, uid, intent: 'Absent', spec: {} }]
+        if (told) return told.items
+        return [{ kind, uid, intent: 'Absent', spec: SORTS[kind].partingOf?.(state, name) ?? {} }]
       }),
   record(draft, node, item: ObservedItem) {
     const items = draft.state.table('hostItem')

@@ -22,6 +22,8 @@ export interface HostItem extends Carried {
   readonly told: string
   /** Another host that may have it: it is not started here as long as that is so. */
   readonly heldBy?: string
+  /** The host is silent and has ended it, or at least cannot write to its volumes. */
+  readonly isOutvoted?: true
   readonly phase: 'Pending' | 'Ready' | 'Failed'
   readonly message: string
 }

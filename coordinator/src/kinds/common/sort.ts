@@ -18,6 +18,8 @@ export interface Sort {
   hostsOf(state: StateView, name: string): readonly string[]
   /** What a host that has it is told; undefined for what is not there. */
   toldOf(state: StateView, name: string, node: string): Told | undefined
+  /** What a host is told that has to let go of it, beside that. */
+  partingOf?(state: StateView, name: string): object
   /** A host gets it, and may begin with it at once. */
   given?(draft: Draft, item: HostItem): void
   /** A host says how it fares; `item` is how it fared before. */

@@ -23,7 +23,12 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
   }
   draft.put('image', name, { ...(before ?? { meta: newMeta(name, labels, stamp), spec }), status })
   draft.touchNode(node)
-  draft.event('Normal', 'ImageCreated', `image/${name}`, `${node} gets it from ${spec.url}`)
+  draft.event(
+    'Normal',
+    'ImageCreated',
+    `image/${name}`,
+    `${node} gets it from ${spec.url || 'the coordinator'}`,
+  )
   return draft.decision({ name })
 }
 

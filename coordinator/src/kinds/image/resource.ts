@@ -27,6 +27,8 @@ export const images = defineResource({
 
 /** The spec in one of the ways it can be written; INVALID_ARGUMENT with the path of the field. */
 export function admitImageSpec({ sha256, sha512, url }: ImageSpec): ImageSpec {
+  if (url === '' && sha256 !== '' && sha512 === '')
+    return { url, sha256: admitSum('spec.sha256', sha256, 64), sha512 }
   const parsed = URL.canParse(url) ? new URL(url) : undefined
   if (!parsed || !/^https?:$/.test(parsed.protocol) || url.length > MOST_CHARACTERS)
     refuseField('spec.url', 'is not like "https://example.com/debian-13.qcow2"')

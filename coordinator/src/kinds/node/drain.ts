@@ -22,8 +22,8 @@ import { endDrain } from '../rebalance/life.ts'
 import { putRebalance } from '../rebalance/progress.ts'
 import { MAXIMUM_MOVES } from '../rebalance/rebalance.ts'
 import { anywhere, planDrain, whatChanged } from './drain-plan.ts'
+import { DEFAULT_CONCURRENCY } from './drain-time.ts'
 
-const DEFAULT_CONCURRENCY = 2
 /** Moves in one domain are limited by those of its hosts. */
 const NO_LIMIT = 1_000_000
 

@@ -1,10 +1,10 @@
 /** What maintenance of several hosts would be, asked before it begins: nothing is changed. */
-import { isDiskful, type Operation, type Replica } from '@keelson/shared/model'
+import { isDiskful, type Replica } from '@keelson/shared/model'
 import type { ClusterState, StateView } from '../../state/index.ts'
 import type { Stamp } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
-import { nameOf } from '../rebalance/next-moves.ts'
 import { closed, emptyTrial } from './drain-plan.ts'
+import { drainTime, median } from './drain-time.ts'
 import { whyNotReboot } from './reboot-check.ts'
 import { createTrial } from './trial.ts'
 
@@ -42,16 +42,15 @@ export function* planMaintenance(
 ): Generator<MaintenanceStep, void> {
   const nodes = [...new Set(wish.nodes)]
   for (const node of nodes) findNode(state, node)
-  const history = { bytesPerMs: copyRate(state), awayMs: absences(state) }
+  const history = { awayMs: absences(state) }
   const trial = createTrial(state)
   yield* wish.isDrain
-    ? planDrains(trial, stamp, nodes, history)
+    ? planDrains(trial, stamp, nodes, state)
     : planAbsences(trial, { ...wish, nodes }, history)
 }
 
 /** How such things went lately; what is not known is undefined. */
 interface History {
-  readonly bytesPerMs: number | undefined
   /** For how long a host was away when it rebooted. */
   readonly awayMs: (node: string) => number | undefined
 }
@@ -61,7 +60,7 @@ function* planDrains(
   trial: ClusterState,
   stamp: Stamp,
   nodes: readonly string[],
-  { bytesPerMs }: History,
+  before: StateView,
 ): Generator<MaintenanceStep, void> {
   const writes = nodes.map((node) => closed(trial, { node }))
   trial.apply(writes, trial.revision)
@@ -70,10 +69,10 @@ function* planDrains(
       yield { ...NOTHING, nodes: [node], reasons: [`${node} is offline: it cannot be asked`] }
       continue
     }
-    const { blockers, copiedBytes } = emptyTrial(trial, stamp, { node })
+    const { blockers, copiedBytes, moves } = emptyTrial(trial, stamp, { node })
     const reasons = blockers.map(({ reason, subject }) => `${subject} cannot leave: ${reason}`)
-    const durationMs = copiedBytes === 0 ? 0 : bytesPerMs && copiedBytes / bytesPerMs
-    const known = durationMs === undefined ? {} : { durationMs }
+    const { durationMs, isAssumed } = drainTime(before, moves, {})
+    const known = isAssumed ? {} : { durationMs }
     yield { ...NOTHING, nodes: [node], reasons, copiedBytes, ...known }
   }
 }
@@ -143,18 +142,4 @@ function absences(state: StateView): History['awayMs'] {
   }
   const usual = median([...took.values()])
   return (node) => took.get(`node/${node}`) ?? usual
-}
-
-/** Bytes for each millisecond that replicas took to move lately. */
-function copyRate(state: StateView): number | undefined {
-  const rateOf = ({ finishedAt, kind, meta, phase, subject }: Operation) => {
-    const volume = state.volumes.get(nameOf({ subject }))
-    if (kind !== 'VolumeMove' || phase !== 'Succeeded' || finishedAt === undefined) return []
-    return volume ? volume.spec.sizeBytes / Math.max(1, finishedAt - meta.createdAt) : []
-  }
-  return median([...state.operations.values()].flatMap(rateOf))
-}
-
-function median(values: readonly number[]): number | undefined {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)]
 }

@@ -121,6 +121,9 @@ function admitDisks(
     disks.map(({ name }) => name),
   )
   checkUnique('spec.disks', admitted.map(volumeOf))
+  const firmware = disks.filter(({ bus }) => bus === 'Firmware')
+  if (firmware.length > 1 || firmware[0]?.readOnly)
+    refuseField('spec.disks', 'one disk has the bus FIRMWARE at most, and it is written to')
   const made = disks.filter(({ source }) => source.type === 'NewVolume')
   if (made.length > MOST_NEW_VOLUMES)
     refuseField(

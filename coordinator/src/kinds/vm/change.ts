@@ -19,6 +19,7 @@ import { canGo, endDeletion } from './delete.ts'
 import { tellCosts } from './move.ts'
 import { isOnHost, machinePhase, wantsPlace } from './phase.ts'
 import { placeAgain, refuseMachine, withoutPlace, withPlace, withTruth } from './place.ts'
+import { withPower } from './power.ts'
 import { roomWithGuest } from './room.ts'
 import { checkAttachable, completeDisks, diskStatuses } from './volumes.ts'
 
@@ -50,7 +51,7 @@ export function decideUpdateVirtualMachine(
     meta: { ...meta, labels, generation, ...(kubernetes && { kubernetes }) },
     spec,
     status: {
-      ...before.status,
+      ...withPower(before, spec),
       disks: diskStatuses(spec),
       interfaces: withObserved(
         plugIn(draft, owner, spec.interfaces, before.status.interfaces),

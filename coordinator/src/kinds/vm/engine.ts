@@ -6,7 +6,10 @@ import type {
   VirtualMachinePhase,
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
+import { offWord } from '../common/lookup.ts'
+import { LIBVIRT } from './libvirt.ts'
 import { whyNotLive } from './live.ts'
+import { OUTVOTED_MS, whyNotOutvoted } from './outvoted.ts'
 
 type Found = Omit<Condition, 'lastTransitionAt'>
 
@@ -28,15 +31,26 @@ export function engineConditions(
     reason: why?.reason ?? 'Migratable',
     message: why?.message ?? '',
   }
-  return [readyCondition(engine, node, phase), ...(node === '' ? [] : [migratable])]
+  const ready = phase === 'Unknown' ? unknown(state, machine) : readyCondition(engine, node, phase)
+  return [ready, ...(node === '' ? [] : [migratable])]
 }
 
 const READY: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migrating'])
 
+/** Says what a machine waits for whose host is silent, where that is up to Keelson. */
+function unknown(state: StateView, machine: VirtualMachine): Found {
+  const { engine, node } = machine.status
+  const isOpen = engine?.name === LIBVIRT && offWord(state.nodes.get(node)) === undefined
+  const why = isOpen ? whyNotOutvoted(state, machine) : undefined
+  const waits = why
+    ? ` and may still run it: ${why}; if it is off: keelson node confirm-off ${node}`
+    : `, and outvoted: after ${OUTVOTED_MS / 1_000} s of that another host may have it`
+  const message = `${node} is offline${isOpen ? waits : ''}`
+  return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
+}
+
 function readyCondition(engine: EngineReport, node: string, phase: VirtualMachinePhase): Found {
   const type = 'Ready'
-  if (phase === 'Unknown')
-    return { type, status: 'Unknown', reason: 'NodeOffline', message: `${node} is offline` }
   const isElsewhere = engine.node !== '' && engine.node !== node && engine.phase === 'Running'
   const elsewhere = isElsewhere ? `${engine.name} says that it runs on ${engine.node}` : ''
   const status = READY.has(phase) ? 'True' : 'False'

@@ -117,8 +117,8 @@ function findHolder(state: StateView, { name, node }: HostItem): string | undefi
 
 /** Whether a host was told of a machine, has not let go of it, and may be on. */
 function holds(state: StateView, name: string, node: string): boolean {
-  const isThere = state.table('hostItem').has(hostItemId(node, { kind: 'machine', name }))
-  return isThere && offWord(state.nodes.get(node)) === undefined
+  const item = state.table('hostItem').get(hostItemId(node, { kind: 'machine', name }))
+  return item !== undefined && !item.isOutvoted && offWord(state.nodes.get(node)) === undefined
 }
 
 function rememberHolder(draft: Draft, { kind, name, node }: HostItem): void {
@@ -127,10 +127,11 @@ function rememberHolder(draft: Draft, { kind, name, node }: HostItem): void {
   const id = hostItemId(node, { kind, name })
   const item = draft.get('hostItem', id)
   if (!machine || !item) return
-  const { heldBy: before, ...rest } = item
+  const { heldBy: before, isOutvoted, ...rest } = item
   const target = liveTarget(state, machine)
   const heldBy = target === undefined || target === node ? findHolder(state, item) : target
-  if (heldBy !== before) draft.put('hostItem', id, { ...rest, ...(heldBy && { heldBy }) })
+  if (heldBy !== before || isOutvoted)
+    draft.put('hostItem', id, { ...rest, ...(heldBy && { heldBy }) })
 }
 
 /**

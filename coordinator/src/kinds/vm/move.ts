@@ -13,12 +13,14 @@ import { demandOfMachine, type MachinePlacement, machineWarnings } from '../../p
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { hostItemId } from '../common/host-item.ts'
 import { elsewhere, type Life } from '../common/life.ts'
 import { findMachine, findNode, isOnline, offWord, stillDeleting } from '../common/lookup.ts'
 import { endOperation, runningOperation, startOperation } from '../common/operation.ts'
 import { notPlaceable } from '../common/refuse.ts'
 import { tellWarnings } from '../common/warn.ts'
 import { unfitHosts, whyNotLive } from './live.ts'
+import { OUTVOTED_MS, whyNotOutvoted } from './outvoted.ts'
 import { hasGuest, isRunThere, wantsPlace } from './phase.ts'
 import { placeAgain, placeThere, refuseMachine, withPlace, withTruth } from './place.ts'
 import { roomWithGuest } from './room.ts'
@@ -43,16 +45,30 @@ export function decideMoveVirtualMachine(
  * Machines that an engine is to start on another host: theirs is off for certain, or had to be
  * forgotten when there was no room. What has the highest priority comes first.
  */
-export function strandedMachines({ nodes, virtualMachines }: StateView): readonly string[] {
-  const isStranded = ({ meta, spec, status }: VirtualMachine) =>
+export function strandedMachines(state: StateView): readonly string[] {
+  return movable(
+    state,
+    ({ status }) => status.node === '' || offWord(state.nodes.get(status.node)) !== undefined,
+  )
+}
+
+/** Machines whose silent host is outvoted at this moment, in the same order. */
+export function outvotedMachines(state: StateView): readonly string[] {
+  return movable(
+    state,
+    (machine) => machine.status.phase === 'Unknown' && !whyNotOutvoted(state, machine),
+  )
+}
+
+function movable(state: StateView, isMeant: (machine: VirtualMachine) => boolean): string[] {
+  const mayMove = ({ meta, spec, status }: VirtualMachine) =>
     status.engine !== undefined &&
     wantsPlace(spec) &&
     meta.deletionRequestedAt === undefined &&
     !spec.rules.pinned &&
-    spec.evictionPolicy !== 'Block' &&
-    (status.node === '' || offWord(nodes.get(status.node)) !== undefined)
-  return [...virtualMachines.values()]
-    .filter(isStranded)
+    spec.evictionPolicy !== 'Block'
+  return [...state.virtualMachines.values()]
+    .filter((machine) => mayMove(machine) && isMeant(machine))
     .sort((a, b) => b.spec.priority - a.spec.priority)
     .map(({ meta }) => meta.name)
 }
@@ -62,13 +78,16 @@ type Asked = Omit<CommandOf<'MoveVirtualMachine'>, 'type'>
 /** The same within a greater decision; a refusal comes before the first write. */
 export function moveMachine(
   draft: Draft,
-  { allowRestart = false, dryRun = false, name, stamp, toNode }: Asked,
+  asked: Asked,
 ): { readonly operation?: string; readonly report: PlacementReport } {
+  const { allowRestart = false, dryRun = false, name, stamp, toNode } = asked
   const { state } = draft
   const machine = findMachine(state, name)
   const { node } = machine.status
-  refuseToMove(state, machine, toNode)
-  const isRun = isRunThere(machine) && offWord(state.nodes.get(node)) === undefined
+  const isOutvoted = asked.isOutvoted === true && !whyNotOutvoted(state, machine)
+  const isEnded = isOutvoted || offWord(state.nodes.get(node)) !== undefined
+  refuseToMove(machine, toNode, isEnded)
+  const isRun = isRunThere(machine) && !isEnded
   const obstacle = isRun ? whyNotLive(state, machine) : undefined
   if (obstacle && !allowRestart) refuseLive(name, `: ${obstacle.message}`)
   const unfit = isRun && !obstacle ? unfitHosts(state, machine) : NONE
@@ -76,6 +95,7 @@ export function moveMachine(
   if (placement.node === '') throw notPlaceable(placement.report)
   const way = `from ${node} to ${placement.node}`
   if (!isRun) {
+    if (isOutvoted) noteOutvoted(draft, machine)
     draft.put('virtualMachine', name, withPlace(state, machine, placement, stamp.now))
     if (node === '')
       draft.event('Normal', 'VirtualMachinePlaced', `vm/${name}`, `placed on ${placement.node}`)
@@ -86,6 +106,15 @@ export function moveMachine(
   draft.event('Normal', 'VirtualMachineMigrating', `vm/${name}`, way)
   const operation = startOperation(draft, 'VirtualMachineMove', `vm/${name}`, `on its way ${way}`)
   return { operation, report: tellCosts(draft, machine, placement) }
+}
+
+/** Its next host does not wait until this one has let go. */
+function noteOutvoted(draft: Draft, { meta: { name }, status: { node } }: VirtualMachine): void {
+  const id = hostItemId(node, { kind: 'machine', name })
+  const item = draft.get('hostItem', id)
+  if (item) draft.put('hostItem', id, { ...item, isOutvoted: true })
+  const message = `${node} is silent, and has lacked the majority of its volumes for ${OUTVOTED_MS / 1_000} s`
+  draft.event('Warning', 'VirtualMachineOutvoted', `vm/${name}`, message)
 }
 
 const NONE: ReadonlyMap<string, string> = new Map()
@@ -120,8 +149,9 @@ function placeElsewhere(
   const live = place(unfit.keys())
   if (unfit.size === 0 || (live.node !== '' && !unfit.has(live.node))) return live
   const any = place([])
-  if (any.node !== '' && !allowRestart)
-    refuseLive(machine.meta.name, ` to ${any.node}: ${unfit.get(any.node)}`)
+  // One of the others may have been needed as its standby only.
+  const why = unfit.get(any.node)
+  if (why !== undefined && !allowRestart) refuseLive(machine.meta.name, ` to ${any.node}: ${why}`)
   return any
 }
 
@@ -137,9 +167,9 @@ export function tellCosts(
 }
 
 function refuseToMove(
-  state: StateView,
   { meta, spec, status }: VirtualMachine,
   toNode: string,
+  isEnded: boolean,
 ): void {
   const refuse = (problem: string, ...details: string[]) =>
     refuseMachine(meta.name, problem, ...details)
@@ -151,7 +181,7 @@ function refuseToMove(
     refuse(
       node === '' ? 'has no place to move from: it does not run' : `is being stopped on ${node}`,
     )
-  if (status.phase === 'Unknown' && !offWord(state.nodes.get(node)))
+  if (status.phase === 'Unknown' && !isEnded)
     refuse(
       `is on ${node}, which is offline: it may still run there`,
       `if ${node} is off for certain: keelson node confirm-off ${node}`,

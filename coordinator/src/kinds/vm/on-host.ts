@@ -4,6 +4,7 @@
  */
 import type {
   EngineReport,
+  Node,
   ObservedItem,
   RunPolicy,
   VirtualMachine,
@@ -43,6 +44,10 @@ export const machineSort: Sort = {
     return node !== '' && isRunByAgent(state, machine) ? [node] : []
   },
   toldOf: toldOfMachine,
+  partingOf(state, name) {
+    const meta = state.virtualMachines.get(name)?.meta
+    return !meta || meta.deletionRequestedAt !== undefined ? { isDeleted: true } : {}
+  },
   given(draft, { name, node }) {
     const machine = draft.get('virtualMachine', name)
     if (!machine || machine.status.engine) return
@@ -64,22 +69,17 @@ export const machineSort: Sort = {
 }
 
 /** FAILED_PRECONDITION for what the engine that would run a new machine does not do. */
-export function checkEngine(state: StateView, { cloudInit, compute }: VirtualMachineSpec): void {
-  if (isKubernetesEngine(state)) {
-    if (cloudInit || compute.firmware)
-      forbid(
-        'Kubernetes runs the machines of this cluster: a VMInstance has cloud-init and firmware',
-      )
-    return
-  }
-  const isRunByAgents = [...state.nodes.values()].some(({ status }) =>
-    status.capabilities.includes(CAPABILITY),
-  )
-  if (isRunByAgents && compute.tpm)
-    forbid(
-      'machines run by libvirt get no TPM: what it keeps stays on one host',
-      'a guest that starts on another one could not open the disks that it has sealed',
-    )
+export function checkEngine(state: StateView, spec: VirtualMachineSpec): void {
+  const { cloudInit, compute, disks } = spec
+  const isOurs = cloudInit || compute.firmware || disks.some(({ bus }) => bus === 'Firmware')
+  if (isOurs && isKubernetesEngine(state))
+    forbid('Kubernetes runs the machines of this cluster: a VMInstance has cloud-init and firmware')
+}
+
+/** Whether agents run the machines that are made from now on. */
+export function isAgentEngine(state: StateView): boolean {
+  const canRun = ({ status }: Node) => status.capabilities.includes(CAPABILITY)
+  return !isKubernetesEngine(state) && [...state.nodes.values()].some(canRun)
 }
 
 /** Whether machines of this cluster are KubeVirt's, as far as they are made from now on. */
@@ -96,7 +96,7 @@ function isRunByAgent(state: StateView, { meta, status }: VirtualMachine): boole
 }
 
 function isToRun({ meta, spec, status }: VirtualMachine): boolean {
-  const isWanted = wantsPlace(spec) && spec.runPolicy !== 'Manual'
+  const isWanted = wantsPlace(spec) && (spec.runPolicy !== 'Manual' || status.poweredOn === true)
   // One that is on its way stops here before it starts there.
   return isWanted && status.targetNode === '' && meta.deletionRequestedAt === undefined
 }
@@ -105,7 +105,7 @@ function toldOfMachine(state: StateView, name: string, node: string): Told | und
   const machine = state.virtualMachines.get(name)
   if (!machine) return undefined
   const { meta, spec, status } = machine
-  const { cpuModel, firmware, memoryBytes, vcpus } = spec.compute
+  const { cpuModel, firmware, memoryBytes, tpm, vcpus } = spec.compute
   const { devices = [], hugepageSizeBytes = 0, numaNodes = [] } = status.reserved ?? {}
   const volumes = new Map(status.disks.map((disk) => [disk.name, disk.volume]))
   const files = seedOf(state, machine)
@@ -129,6 +129,10 @@ function toldOfMachine(state: StateView, name: string, node: string): Told | und
       return { name: nic, macAddress, bridge, port: own ? `${meta.uid}-${nic}` : '', mtuBytes }
     }),
     stopSeconds: STOP_SECONDS,
+    generation: meta.generation,
+    ...(status.starts !== undefined && { starts: status.starts }),
+    ...(spec.priority !== 0 && { priority: spec.priority }),
+    ...(tpm && { hasTpm: true }),
   }
   return toldWith(meta.uid, [{ kind: 'machine', uid: meta.uid, intent: 'Present', spec: wanted }])
 }
@@ -137,15 +141,17 @@ function toldOfMachine(state: StateView, name: string, node: string): Told | und
 interface Seen {
   readonly state?: 'Starting' | 'Running' | 'Stopping' | 'Stopped' | 'Failed'
   readonly startedAt?: number
+  readonly generation?: number
   readonly addresses?: EngineReport['addresses']
 }
 
 function reportOf({ message, phase: fate, status }: ObservedItem, node: string): EngineReport {
-  const { addresses = [], startedAt, state } = status as Seen
+  const { addresses = [], generation, startedAt, state } = status as Seen
   const phase = state ?? (fate === 'Failed' ? 'Failed' : 'Starting')
   const where = phase === 'Stopped' || phase === 'Failed' ? '' : node
   const since = startedAt === undefined ? {} : { startedAt }
-  return { name: LIBVIRT, phase, node: where, message, addresses, ...since }
+  const done = Number.isSafeInteger(generation) && { observedGeneration: generation! }
+  return { name: LIBVIRT, phase, node: where, message, addresses, ...since, ...done }
 }
 
 /** Volumes that a host has to be given before a machine can run there. */

@@ -50,7 +50,7 @@ export function isStopped(state: StateView, volume: Volume, node: string): boole
  * Whether a lost host cannot write, and others have all that it has: it lacks a majority, and no
  * write counted before it was there.
  */
-function hasWrittenAll(state: StateView, volume: Volume, node: string): boolean {
+export function hasWrittenAll(state: StateView, volume: Volume, node: string): boolean {
   const policy = state.classes.get(volume.spec.storageClass)?.spec.replication
   return policy?.protocol !== 'A' && lacksMajority(state, volume, node)
 }

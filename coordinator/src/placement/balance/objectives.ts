@@ -1,14 +1,21 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RebalanceObjective } from '@keelson/shared/model'
-import type { Fleet } from '../fleet/index.ts'
-import { capacityObjective, type Objective, SPREAD } from '../rebalance/index.ts'
+import { CPU, type Fleet } from '../fleet/index.ts'
+import { capacityObjective, loadObjective, type Objective, SPREAD } from '../rebalance/index.ts'
 import type { FleetView } from '../view/index.ts'
+
+/** Processors that machines keep busy, in thousandths, by name. */
+export type Loads = ReadonlyMap<string, number>
 
 /**
  * What an objective means for this cluster. Hosts that take nothing new do not count. Raises
  * FAILED_PRECONDITION for what nobody measures.
  */
-export function objectiveOf(view: FleetView, objective: RebalanceObjective): Objective {
+export function objectiveOf(
+  view: FleetView,
+  objective: RebalanceObjective,
+  loads: Loads,
+): Objective {
   const excluded = Uint8Array.from(view.nodes, (node) =>
     node?.status.phase === 'Online' && node.spec.schedulable ? 0 : 1,
   )
@@ -18,7 +25,9 @@ export function objectiveOf(view: FleetView, objective: RebalanceObjective): Obj
     case 'Capacity':
       return { ...capacityObjective(usualNeeds(view.fleet)), excluded }
     case 'Load':
-      throw unmeasured('the load of machines is not measured: nothing runs them yet')
+      if (loads.size === 0)
+        throw unmeasured('the load of machines is not measured: no host tells of one that it runs')
+      return { ...loadObjective(loads, view.fleet.columns[CPU]!.capacity), excluded }
     case 'Wear':
       throw unmeasured('the wear of disks does not guide moves yet')
   }

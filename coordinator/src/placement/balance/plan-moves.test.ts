@@ -126,6 +126,22 @@ describe('a plan for the cluster as it is', () => {
     expect(subjects).not.toContain('volume/v1')
   })
 
+  it('parts the machines that are busy, by what is measured', () => {
+    const { state } = lopsided({ sizes: [], classes: [], machines: 4, areRun: true })
+    const hostOf = (name: string) => state.virtualMachines.get(name)!.status.node
+    const busy = ['m0', 'm1', 'm2', 'm3']
+      .filter((name) => hostOf(name) === hostOf('m0'))
+      .slice(0, 2)
+    const loads = Object.fromEntries(busy.map((name) => [name, 1_500]))
+    const { moves } = planMoves(state, { ...SPREAD, objective: 'Load', loads })
+    const ends = busy.map(
+      (name) => moves.findLast(({ subject }) => subject === `vm/${name}`)?.toNode ?? hostOf(name),
+    )
+    expect([busy.length, new Set(ends).size]).toEqual([2, 2])
+    const reasons = moves.map(({ reason }) => reason).join()
+    expect(reasons).toMatch(/of its processor time taken, .*: 1.5 CPUs of it go over/)
+  })
+
   it('migrates guests, and stops none', () => {
     const few = { sizes: [], classes: [], machines: 4, areRun: true }
     const machinesOf = (draw: Draw) =>

@@ -6,11 +6,11 @@ import {
   type RebalancePlan,
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import type { Fleet } from '../fleet/index.ts'
+import { CPU, type Fleet } from '../fleet/index.ts'
 import { applyMove, type PlannedMove, planRebalance } from '../rebalance/index.ts'
 import { type FleetView, fleetView } from '../view/index.ts'
 import { moveRules, pinned } from './move-rules.ts'
-import { objectiveOf } from './objectives.ts'
+import { type Loads, objectiveOf } from './objectives.ts'
 import { planRepairs, type Repair } from './repairs.ts'
 
 /** What to plan. */
@@ -23,6 +23,8 @@ export interface PlanRequest {
   /** Kubernetes selector of the hosts that take part; empty for all. */
   readonly labelSelector: string
   readonly seed: number
+  /** For the objective Load: thousandths of processors that machines keep busy, by name. */
+  readonly loads?: Readonly<Record<string, number>>
 }
 
 /** Places the search looks at for each machine and volume. */
@@ -45,15 +47,16 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
   const hosts = hostsTakingPart(view, request.labelSelector)
   const budgetBytes = request.budgetBytes || Number.POSITIVE_INFINITY
   const { maximumMoves, objective, seed } = request
+  const loads = new Map(Object.entries(request.loads ?? {}))
   const repairs = planRepairs(view, fleet, { budgetBytes, maximumMoves, hosts })
   const spentBytes = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
   const { after, before, moves } = planRebalance(fleet, moveRules(view), {
-    ...{ objective: objectiveOf(view, objective), hosts, seed },
+    ...{ objective: objectiveOf(view, objective, loads), hosts, seed },
     maximumMoves: maximumMoves - repairs.length,
     evaluations: evaluationsFor(fleet.machines.size + fleet.volumes.size),
     ...(request.budgetBytes > 0 && { budgetBytes: budgetBytes - spentBytes }),
   })
-  const told = tellMoves(view, now, [...repairs, ...moves])
+  const told = tellMoves(view, now, [...repairs, ...moves], loads)
   const copiedBytes = told.reduce((sum, move) => sum + move.copiedBytes, 0)
   return {
     objective,
@@ -95,12 +98,13 @@ function tellMoves(
   view: FleetView,
   fleet: Fleet,
   planned: readonly (PlannedMove | Repair)[],
+  loads: Loads,
 ): Move[] {
   const shadow = fleet.clone()
   const told: Move[] = []
   for (const move of planned) {
     if (move.kind !== 'Standby') {
-      const one = tellMove(view, shadow, move)
+      const one = tellMove(view, shadow, move, loads)
       told.push({ ...one, number: told.length + 1, after: requirements(view.state, told, one) })
     }
     applyMove(shadow, move)
@@ -112,6 +116,7 @@ function tellMove(
   { state }: FleetView,
   fleet: Fleet,
   planned: PlannedMove | Repair,
+  loads: Loads,
 ): Omit<Move, 'number' | 'after'> {
   const { copiedBytes, fromHost, fromPool, gain, kind, memoryBytes, subject, toHost, toPool } =
     planned
@@ -136,7 +141,10 @@ function tellMove(
     ...{ kind: live ? 'Migrate' : 'Restart', fromNode, toNode, fromPool: '', toPool: '', gain },
     subject: `vm/${subject}`,
     copiedBytes: live ? memoryBytes : 0,
-    reason: `${compare(memoryShare(fleet), 'memory')}: ${formatSize(memoryBytes)} go over`,
+    reason:
+      loads.size > 0
+        ? `${compare(busyShare(fleet, loads), 'processor time')}: ${(loads.get(subject) ?? 0) / 1_000} CPUs of it go over`
+        : `${compare(memoryShare(fleet), 'memory')}: ${formatSize(memoryBytes)} go over`,
   }
 }
 
@@ -144,6 +152,14 @@ function storageShare({ poolCapacity, poolPromised, poolsOf }: Fleet): (host: nu
   return (host) => {
     const sum = (of: Float64Array) => poolsOf(host).reduce((bytes, pool) => bytes + of[pool]!, 0)
     return sum(poolPromised) / sum(poolCapacity)
+  }
+}
+
+function busyShare({ columns, machines }: Fleet, loads: Loads): (host: number) => number {
+  return (host) => {
+    let millis = 0
+    for (const [name, load] of loads) if (machines.get(name)?.host === host) millis += load
+    return millis / columns[CPU]!.capacity[host]!
   }
 }
 

@@ -12,6 +12,7 @@ const ICELAKE = [...SKYLAKE, 'avx512_vnni', 'vaes', 'gfni']
 const ZEN = ['avx2', 'bmi2', 'sha_ni', 'rdseed', 'clzero']
 const ZEN_3 = [...ZEN, 'rdpid', 'wbnoinvd', 'vaes', 'vpclmulqdq', 'pku']
 
+/** Those of a maker from the oldest to the newest. */
 const MODELS: Readonly<Record<string, CpuModel>> = {
   Nehalem: { vendor: 'GenuineIntel', flags: ['ssse3', 'sse4_2', 'popcnt'] },
   Haswell: { vendor: 'GenuineIntel', flags: HASWELL },
@@ -44,6 +45,17 @@ export function modelObstacle(model: string, host: CpuKnowledge): string | null 
     return `CPU is from ${host.vendor}, ${model} is from ${known.vendor}`
   const missing = known.flags.filter((flag) => !host.flags?.has(flag))
   return missing.length > 0 ? `CPU lacks ${missing.join(', ')} of ${model}` : null
+}
+
+/** Models with instructions that newer microcode has switched off; they have a variant without. */
+const WITH_TSX = /^(Haswell|Broadwell|Cascadelake|Icelake|Skylake)/
+
+/** The newest model that all these hosts can be; undefined if there is none. */
+export function commonModel(hosts: readonly CpuKnowledge[]): string | undefined {
+  const fits = (model: string) => hosts.every((host) => modelObstacle(model, host) === null)
+  const model = hosts.length > 0 ? Object.keys(MODELS).findLast(fits) : undefined
+  if (model === undefined || !WITH_TSX.test(model)) return model
+  return `${model}-noTSX${model === 'Skylake-Server' ? '-IBRS' : ''}`
 }
 
 /** Features of `wanted` the host lacks; undefined if its features are not known. */

@@ -4,15 +4,25 @@ import { MACHINE } from '../../cluster/index.ts'
 import { OURS } from '../published/index.ts'
 import { devicesOf, podNetwork, sizeOf } from './domain.ts'
 import type { Guest } from './guest.ts'
-import type { EngineMachine } from './objects.ts'
+import type { EngineMachine, Instance } from './objects.ts'
 import { runStrategyOf } from './strategy.ts'
+
+/** Annotation that an instance has from its machine: which start it is of. */
+const STARTS = 'keelson.io/starts'
+
+/** Whether a restart was asked for since an instance was made, which the next one would be of. */
+export function isOfEarlierStart({ metadata }: Instance, { spec }: EngineMachine): boolean {
+  const startsOf = (annotations?: Readonly<Record<string, string>>) =>
+    Number(annotations?.[STARTS] ?? 0)
+  return startsOf(metadata.annotations) < startsOf(spec.template.metadata?.annotations)
+}
 
 /**
  * The object for KubeVirt. `nodes` are those of Kubernetes where it may run, the one where it
  * belongs first; without any it does not run.
  */
 export function engineMachine(
-  { meta, spec }: VirtualMachine,
+  { meta, spec, status }: VirtualMachine,
   guest: Guest,
   nodes: readonly string[],
 ): EngineMachine {
@@ -33,8 +43,11 @@ export function engineMachine(
       template: {
         metadata: {
           labels,
-          // A machine on the network of pods moves, too; there it gets another address.
-          annotations: { 'kubevirt.io/allow-pod-bridge-network-live-migration': 'true' },
+          annotations: {
+            // A machine on the network of pods moves, too; there it gets another address.
+            'kubevirt.io/allow-pod-bridge-network-live-migration': 'true',
+            ...(status?.starts && { [STARTS]: String(status.starts) }),
+          },
         },
         spec: {
           ...(nodes.length > 0 && { affinity: { nodeAffinity: affinityTo(nodes) } }),

@@ -32,7 +32,10 @@ export interface EngineCondition {
 export interface EngineMachine extends KubeObject {
   readonly spec: {
     readonly runStrategy?: string
-    readonly template: { readonly metadata?: object; readonly spec: InstanceSpec }
+    readonly template: {
+      readonly metadata?: Pick<KubeObject['metadata'], 'annotations' | 'labels'>
+      readonly spec: InstanceSpec
+    }
     readonly [field: string]: unknown
   }
   readonly status?: {

@@ -8,10 +8,10 @@ import { createApplier } from './apply.ts'
 import { askingProblem } from './domain.ts'
 import { engineIn } from './engine.ts'
 import type { Guest } from './guest.ts'
-import { engineMachine } from './machine.ts'
+import { engineMachine, isOfEarlierStart } from './machine.ts'
 import { createMover } from './move.ts'
 import { engineKey, isTheirs } from './names.ts'
-import { type EngineMachine, type Instance, VIRTUAL_MACHINES } from './objects.ts'
+import { type EngineMachine, INSTANCES, type Instance, VIRTUAL_MACHINES } from './objects.ts'
 import { placesIn } from './places.ts'
 import { plainGuests } from './plain.ts'
 import { createPlugs } from './plugs.ts'
@@ -90,6 +90,15 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
     // Said before it is true: from then on the machine is not forgotten before KubeVirt lets go.
     if (!machine.status!.engine) await tell({ ...scene, seen: wanted }, '')
     await apply(VIRTUAL_MACHINES, wanted, seen)
+    const { instance } = scene
+    // KubeVirt shuts it down, and makes another one.
+    if (
+      seen &&
+      instance &&
+      !instance.metadata.deletionTimestamp &&
+      isOfEarlierStart(instance, seen)
+    )
+      await world.api.remove(INSTANCES, instance)
     return machine.status!.engine && lead({ ...scene, seen: seen ?? wanted })
   }
 

@@ -552,6 +552,7 @@ export const machineReadingCodec = to.record<pb.MachineReading, model.MachineRea
 export const machineReadingsCodec = to.record<pb.MachineReadings, model.MachineReadings>({
   collectedAt: to.time,
   machines: to.list(machineReadingCodec),
+  foreignMachines: to.optional(to.text),
 })
 
 export const hardwareReadingsCodec = to.record<pb.HardwareReadings, model.HardwareReadings>({

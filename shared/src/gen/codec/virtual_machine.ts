@@ -13,7 +13,9 @@ export const evictionPolicyCodec = to.defaulting(to.oneOf<pb.EvictionPolicy, mod
 
 export const virtualMachinePhaseCodec = to.oneOf<pb.VirtualMachinePhase, model.VirtualMachinePhase>({ 1: 'Pending', 2: 'Starting', 3: 'Running', 4: 'Migrating', 5: 'Stopping', 6: 'Stopped', 7: 'Failed', 8: 'Unknown', 9: 'Deleting' })
 
-export const diskBusCodec = to.defaulting(to.oneOf<pb.DiskBus, model.DiskBus>({ 1: 'Virtio', 2: 'Scsi', 3: 'Sata' }), 0, 'Virtio')
+export const diskBusCodec = to.defaulting(to.oneOf<pb.DiskBus, model.DiskBus>({ 1: 'Virtio', 2: 'Scsi', 3: 'Sata', 4: 'Firmware' }), 0, 'Virtio')
+
+export const powerActionCodec = to.oneOf<pb.PowerAction, model.PowerAction>({ 1: 'Start', 2: 'Stop', 3: 'Restart' })
 
 export const newVolumeCodec = to.record<pb.NewVolume, model.NewVolume>({
   name: to.text,
@@ -104,6 +106,7 @@ export const engineReportCodec = to.record<pb.EngineReport, model.EngineReport>(
   message: to.text,
   startedAt: to.optional(to.time),
   addresses: to.list(guestAddressesCodec),
+  observedGeneration: to.optional(to.int64),
 })
 
 export const virtualMachineStatusCodec = to.record<pb.VirtualMachineStatus, model.VirtualMachineStatus>({
@@ -119,6 +122,8 @@ export const virtualMachineStatusCodec = to.record<pb.VirtualMachineStatus, mode
   standbyNode: to.text,
   lastNode: to.unless('', to.text),
   engine: to.optional(engineReportCodec),
+  starts: to.optional(to.number),
+  poweredOn: to.optional(to.bool),
 })
 
 export const virtualMachineCodec = to.record<pb.VirtualMachine, model.VirtualMachine>({

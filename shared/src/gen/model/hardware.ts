@@ -1005,6 +1005,11 @@ export interface MachineReadings {
   readonly collectedAt: number
   /** Those that run. */
   readonly machines: readonly MachineReading[]
+  /**
+   * Names of machines that somebody else runs in the libvirt of the host, separated by commas; at most
+   * 20. Absent if there are none.
+   */
+  readonly foreignMachines?: string
 }
 
 /** What moves by itself. Sent with heartbeats, kept in memory only. */

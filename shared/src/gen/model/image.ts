@@ -6,7 +6,10 @@ export type ImagePhase = 'Pending' | 'Ready' | 'Failed' | 'Deleting'
 
 /** What is wanted of an image. It stays as created. */
 export interface ImageSpec {
-  /** Where hosts get it, by HTTP or HTTPS: qcow2, or a raw disk. Without user and password. */
+  /**
+   * Where hosts get it, by HTTP or HTTPS: qcow2, or a raw disk. Without user and password. Empty
+   * for a file that was uploaded, which sha256 names.
+   */
   readonly url: string
   /** SHA-256 of the file in hexadecimal; empty if sha512 tells it. No host uses another file. */
   readonly sha256: string

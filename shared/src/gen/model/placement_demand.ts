@@ -65,7 +65,8 @@ export interface ComputeDemand {
   readonly devices: readonly DeviceDemand[]
   /**
    * CPU model: "host-model", "host-passthrough" or a name such as "EPYC-Milan"; empty means
-   * "host-model".
+   * "host-model". A machine that is created with "baseline" gets the name of the newest model that all
+   * hosts can be on which it may live.
    */
   readonly cpuModel: string
   /** CPU features the host must have, such as "avx512f". */

@@ -13,7 +13,10 @@ export type EvictionPolicy = 'Migrate' | 'MigrateOrRestart' | 'Restart' | 'Block
 export type VirtualMachinePhase = 'Pending' | 'Starting' | 'Running' | 'Migrating' | 'Stopping' | 'Stopped' | 'Failed' | 'Unknown' | 'Deleting'
 
 /** How a guest reaches a disk. */
-export type DiskBus = 'Virtio' | 'Scsi' | 'Sata'
+export type DiskBus = 'Virtio' | 'Scsi' | 'Sata' | 'Firmware'
+
+/** What is done to the guest of a machine. */
+export type PowerAction = 'Start' | 'Stop' | 'Restart'
 
 /** A volume made together with a machine. */
 export interface NewVolume {
@@ -66,7 +69,10 @@ export interface CloudInit {
 export interface VirtualMachineSpec {
   /** When it runs. */
   readonly runPolicy: RunPolicy
-  /** CPU, memory and devices of the guest. A change takes effect at the next start. */
+  /**
+   * CPU, memory and devices of the guest. A change takes effect at the next start; with libvirt
+   * more CPUs and memory come at once where the guest has room for them.
+   */
   readonly compute: ComputeDemand
   /** Where it may live, and beside what. A change moves nothing by itself; "Compliant" tells. */
   readonly rules: PlacementRules
@@ -186,6 +192,8 @@ export interface EngineReport {
   readonly startedAt?: number
   /** Addresses the guest says it has. */
   readonly addresses: readonly GuestAddresses[]
+  /** meta.generation of which it has done all that can be done now; absent if it does not tell. */
+  readonly observedGeneration?: number
 }
 
 /** Where a machine is and how it fares. */
@@ -217,6 +225,10 @@ export interface VirtualMachineStatus {
   readonly lastNode?: string
   /** What the engine that runs it last said; absent if none does. */
   readonly engine?: EngineReport
+  /** How often a start was asked for after the first one; a guest of an earlier start makes way. */
+  readonly starts?: number
+  /** Whether it was started by hand, and not stopped since; only with the run policy MANUAL. */
+  readonly poweredOn?: boolean
 }
 
 /**

@@ -2198,6 +2198,11 @@ export interface MachineReadings {
     | undefined;
   /** Those that run. */
   machines: MachineReading[];
+  /**
+   * Names of machines that somebody else runs in the libvirt of the host, separated by commas; at most
+   * 20. Absent if there are none.
+   */
+  foreignMachines?: string | undefined;
 }
 
 /** What one machine uses. Counters are since it was started. */
@@ -11095,7 +11100,7 @@ export const PortRates: MessageFns<PortRates> = {
 };
 
 function createBaseMachineReadings(): MachineReadings {
-  return { collectedAt: undefined, machines: [] };
+  return { collectedAt: undefined, machines: [], foreignMachines: undefined };
 }
 
 export const MachineReadings: MessageFns<MachineReadings> = {
@@ -11105,6 +11110,9 @@ export const MachineReadings: MessageFns<MachineReadings> = {
     }
     for (const v of message.machines) {
       MachineReading.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.foreignMachines !== undefined) {
+      writer.uint32(26).string(message.foreignMachines);
     }
     return writer;
   },
@@ -11138,6 +11146,14 @@ export const MachineReadings: MessageFns<MachineReadings> = {
             message.machines.push(MachineReading.decode(reader, reader.uint32()));
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.foreignMachines = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -11160,6 +11176,11 @@ export const MachineReadings: MessageFns<MachineReadings> = {
       machines: globalThis.Array.isArray(object?.machines)
         ? object.machines.map((e: any) => MachineReading.fromJSON(e))
         : [],
+      foreignMachines: isSet(object.foreignMachines)
+        ? globalThis.String(object.foreignMachines)
+        : isSet(object.foreign_machines)
+        ? globalThis.String(object.foreign_machines)
+        : undefined,
     };
   },
 
@@ -11171,6 +11192,9 @@ export const MachineReadings: MessageFns<MachineReadings> = {
     if (message.machines?.length) {
       obj.machines = message.machines.map((e) => MachineReading.toJSON(e));
     }
+    if (message.foreignMachines !== undefined) {
+      obj.foreignMachines = message.foreignMachines;
+    }
     return obj;
   },
 
@@ -11181,6 +11205,7 @@ export const MachineReadings: MessageFns<MachineReadings> = {
     const message = createBaseMachineReadings();
     message.collectedAt = object.collectedAt ?? undefined;
     message.machines = object.machines?.map((e) => MachineReading.fromPartial(e)) || [];
+    message.foreignMachines = object.foreignMachines ?? undefined;
     return message;
   },
 };

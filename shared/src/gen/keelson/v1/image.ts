@@ -115,7 +115,10 @@ export interface Image {
 
 /** What is wanted of an image. It stays as created. */
 export interface ImageSpec {
-  /** Where hosts get it, by HTTP or HTTPS: qcow2, or a raw disk. Without user and password. */
+  /**
+   * Where hosts get it, by HTTP or HTTPS: qcow2, or a raw disk. Without user and password. Empty
+   * for a file that was uploaded, which sha256 names.
+   */
   url: string;
   /** SHA-256 of the file in hexadecimal; empty if sha512 tells it. No host uses another file. */
   sha256: string;
@@ -172,6 +175,24 @@ export interface CreateImageRequest_LabelsEntry {
 export interface CreateImageResponse {
   /** The image as created, or as it was if it existed with the same parameters. */
   image: Image | undefined;
+}
+
+/** A piece of a file. */
+export interface UploadImageFileRequest {
+  /** SHA-256 of the whole file, in lower-case hexadecimal. */
+  sha256: string;
+  /** Size of the whole file. */
+  sizeBytes: bigint;
+  /** Where the piece begins; one that does not follow what is there is not taken. */
+  offsetBytes: bigint;
+  /** The piece; empty only asks. */
+  data: Buffer;
+}
+
+/** How far the file is. */
+export interface UploadImageFileResponse {
+  /** Where the next piece begins; size_bytes when all is there and checked. */
+  receivedBytes: bigint;
 }
 
 /** Filter and page of a listing. */
@@ -1022,6 +1043,217 @@ export const CreateImageResponse: MessageFns<CreateImageResponse> = {
   fromPartial<I extends Exact<DeepPartial<CreateImageResponse>, I>>(object: I): CreateImageResponse {
     const message = createBaseCreateImageResponse();
     message.image = (object.image !== undefined && object.image !== null) ? Image.fromPartial(object.image) : undefined;
+    return message;
+  },
+};
+
+function createBaseUploadImageFileRequest(): UploadImageFileRequest {
+  return { sha256: "", sizeBytes: 0n, offsetBytes: 0n, data: Buffer.alloc(0) };
+}
+
+export const UploadImageFileRequest: MessageFns<UploadImageFileRequest> = {
+  encode(message: UploadImageFileRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sha256 !== "") {
+      writer.uint32(10).string(message.sha256);
+    }
+    if (message.sizeBytes !== 0n) {
+      if (BigInt.asUintN(64, message.sizeBytes) !== message.sizeBytes) {
+        throw new globalThis.Error("value provided for field message.sizeBytes of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.sizeBytes);
+    }
+    if (message.offsetBytes !== 0n) {
+      if (BigInt.asUintN(64, message.offsetBytes) !== message.offsetBytes) {
+        throw new globalThis.Error("value provided for field message.offsetBytes of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.offsetBytes);
+    }
+    if (message.data.length !== 0) {
+      writer.uint32(34).bytes(message.data);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UploadImageFileRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUploadImageFileRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sha256 = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.sizeBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.offsetBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.data = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UploadImageFileRequest {
+    return {
+      sha256: isSet(object.sha256) ? globalThis.String(object.sha256) : "",
+      sizeBytes: isSet(object.sizeBytes)
+        ? BigInt(object.sizeBytes)
+        : isSet(object.size_bytes)
+        ? BigInt(object.size_bytes)
+        : 0n,
+      offsetBytes: isSet(object.offsetBytes)
+        ? BigInt(object.offsetBytes)
+        : isSet(object.offset_bytes)
+        ? BigInt(object.offset_bytes)
+        : 0n,
+      data: isSet(object.data) ? Buffer.from(bytesFromBase64(object.data)) : Buffer.alloc(0),
+    };
+  },
+
+  toJSON(message: UploadImageFileRequest): unknown {
+    const obj: any = {};
+    if (message.sha256 !== "") {
+      obj.sha256 = message.sha256;
+    }
+    if (message.sizeBytes !== 0n) {
+      obj.sizeBytes = message.sizeBytes.toString();
+    }
+    if (message.offsetBytes !== 0n) {
+      obj.offsetBytes = message.offsetBytes.toString();
+    }
+    if (message.data.length !== 0) {
+      obj.data = base64FromBytes(message.data);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<UploadImageFileRequest>, I>>(base?: I): UploadImageFileRequest {
+    return UploadImageFileRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UploadImageFileRequest>, I>>(object: I): UploadImageFileRequest {
+    const message = createBaseUploadImageFileRequest();
+    message.sha256 = object.sha256 ?? "";
+    message.sizeBytes = (object.sizeBytes !== undefined && object.sizeBytes !== null) ? BigInt(object.sizeBytes) : 0n;
+    message.offsetBytes = (object.offsetBytes !== undefined && object.offsetBytes !== null)
+      ? BigInt(object.offsetBytes)
+      : 0n;
+    message.data = object.data ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseUploadImageFileResponse(): UploadImageFileResponse {
+  return { receivedBytes: 0n };
+}
+
+export const UploadImageFileResponse: MessageFns<UploadImageFileResponse> = {
+  encode(message: UploadImageFileResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.receivedBytes !== 0n) {
+      if (BigInt.asUintN(64, message.receivedBytes) !== message.receivedBytes) {
+        throw new globalThis.Error("value provided for field message.receivedBytes of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.receivedBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UploadImageFileResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUploadImageFileResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.receivedBytes = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UploadImageFileResponse {
+    return {
+      receivedBytes: isSet(object.receivedBytes)
+        ? BigInt(object.receivedBytes)
+        : isSet(object.received_bytes)
+        ? BigInt(object.received_bytes)
+        : 0n,
+    };
+  },
+
+  toJSON(message: UploadImageFileResponse): unknown {
+    const obj: any = {};
+    if (message.receivedBytes !== 0n) {
+      obj.receivedBytes = message.receivedBytes.toString();
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<UploadImageFileResponse>, I>>(base?: I): UploadImageFileResponse {
+    return UploadImageFileResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UploadImageFileResponse>, I>>(object: I): UploadImageFileResponse {
+    const message = createBaseUploadImageFileResponse();
+    message.receivedBytes = (object.receivedBytes !== undefined && object.receivedBytes !== null)
+      ? BigInt(object.receivedBytes)
+      : 0n;
     return message;
   },
 };
@@ -1890,6 +2122,22 @@ export const ImageServiceService = {
     responseSerialize: (value: CreateImageResponse): Buffer => Buffer.from(CreateImageResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateImageResponse => CreateImageResponse.decode(value),
   },
+  /**
+   * Takes a piece of a file for an image without url. The coordinator that leads keeps it as long as an
+   * image names it, else for a day. DATA_LOSS if the whole has another checksum, RESOURCE_EXHAUSTED if
+   * there is no room for it.
+   */
+  uploadImageFile: {
+    path: "/keelson.v1.ImageService/UploadImageFile" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: UploadImageFileRequest): Buffer =>
+      Buffer.from(UploadImageFileRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): UploadImageFileRequest => UploadImageFileRequest.decode(value),
+    responseSerialize: (value: UploadImageFileResponse): Buffer =>
+      Buffer.from(UploadImageFileResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): UploadImageFileResponse => UploadImageFileResponse.decode(value),
+  },
   /** Lists images in order of name. */
   listImages: {
     path: "/keelson.v1.ImageService/ListImages" as const,
@@ -1941,6 +2189,12 @@ export interface ImageServiceServer extends UntypedServiceImplementation {
    * others.
    */
   createImage: handleUnaryCall<CreateImageRequest, CreateImageResponse>;
+  /**
+   * Takes a piece of a file for an image without url. The coordinator that leads keeps it as long as an
+   * image names it, else for a day. DATA_LOSS if the whole has another checksum, RESOURCE_EXHAUSTED if
+   * there is no room for it.
+   */
+  uploadImageFile: handleUnaryCall<UploadImageFileRequest, UploadImageFileResponse>;
   /** Lists images in order of name. */
   listImages: handleUnaryCall<ListImagesRequest, ListImagesResponse>;
   /** Returns one image; NOT_FOUND if there is none of that name. */
@@ -1973,6 +2227,26 @@ export interface ImageServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateImageResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Takes a piece of a file for an image without url. The coordinator that leads keeps it as long as an
+   * image names it, else for a day. DATA_LOSS if the whole has another checksum, RESOURCE_EXHAUSTED if
+   * there is no room for it.
+   */
+  uploadImageFile(
+    request: UploadImageFileRequest,
+    callback: (error: ServiceError | null, response: UploadImageFileResponse) => void,
+  ): ClientUnaryCall;
+  uploadImageFile(
+    request: UploadImageFileRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: UploadImageFileResponse) => void,
+  ): ClientUnaryCall;
+  uploadImageFile(
+    request: UploadImageFileRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: UploadImageFileResponse) => void,
   ): ClientUnaryCall;
   /** Lists images in order of name. */
   listImages(
@@ -2042,6 +2316,14 @@ export const ImageServiceClient = makeGenericClientConstructor(
   service: typeof ImageServiceService;
   serviceName: string;
 };
+
+function bytesFromBase64(b64: string): Uint8Array {
+  return Uint8Array.from(globalThis.Buffer.from(b64, "base64"));
+}
+
+function base64FromBytes(arr: Uint8Array): string {
+  return globalThis.Buffer.from(arr).toString("base64");
+}
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 

@@ -391,7 +391,15 @@ export interface DrainNodeResponse {
     | string
     | undefined;
   /** Of a dry run: when the coordinator forgets the plan. */
-  expiresAt?: Date | undefined;
+  expiresAt?:
+    | Date
+    | undefined;
+  /** How long the moves will take, in milliseconds; absent if there are none. */
+  durationMs?:
+    | bigint
+    | undefined;
+  /** Whether that rests on assumed speeds, because nothing of a sort has moved lately. */
+  durationAssumed?: boolean | undefined;
 }
 
 /** One thing that leaves a host. */
@@ -3160,7 +3168,16 @@ export const ReportPodUseResponse: MessageFns<ReportPodUseResponse> = {
 };
 
 function createBaseDrainNodeResponse(): DrainNodeResponse {
-  return { operation: "", steps: [], blockers: [], copyBytes: 0n, planId: undefined, expiresAt: undefined };
+  return {
+    operation: "",
+    steps: [],
+    blockers: [],
+    copyBytes: 0n,
+    planId: undefined,
+    expiresAt: undefined,
+    durationMs: undefined,
+    durationAssumed: undefined,
+  };
 }
 
 export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
@@ -3185,6 +3202,15 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
     }
     if (message.expiresAt !== undefined) {
       Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(50).fork()).join();
+    }
+    if (message.durationMs !== undefined) {
+      if (BigInt.asUintN(64, message.durationMs) !== message.durationMs) {
+        throw new globalThis.Error("value provided for field message.durationMs of type uint64 too large");
+      }
+      writer.uint32(56).uint64(message.durationMs);
+    }
+    if (message.durationAssumed !== undefined) {
+      writer.uint32(64).bool(message.durationAssumed);
     }
     return writer;
   },
@@ -3250,6 +3276,22 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
             message.expiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.durationMs = reader.uint64() as bigint;
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.durationAssumed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3284,6 +3326,16 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
         : isSet(object.expires_at)
         ? fromJsonTimestamp(object.expires_at)
         : undefined,
+      durationMs: isSet(object.durationMs)
+        ? BigInt(object.durationMs)
+        : isSet(object.duration_ms)
+        ? BigInt(object.duration_ms)
+        : undefined,
+      durationAssumed: isSet(object.durationAssumed)
+        ? globalThis.Boolean(object.durationAssumed)
+        : isSet(object.duration_assumed)
+        ? globalThis.Boolean(object.duration_assumed)
+        : undefined,
     };
   },
 
@@ -3307,6 +3359,12 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
     if (message.expiresAt !== undefined) {
       obj.expiresAt = message.expiresAt.toISOString();
     }
+    if (message.durationMs !== undefined) {
+      obj.durationMs = message.durationMs.toString();
+    }
+    if (message.durationAssumed !== undefined) {
+      obj.durationAssumed = message.durationAssumed;
+    }
     return obj;
   },
 
@@ -3321,6 +3379,10 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
     message.copyBytes = (object.copyBytes !== undefined && object.copyBytes !== null) ? BigInt(object.copyBytes) : 0n;
     message.planId = object.planId ?? undefined;
     message.expiresAt = object.expiresAt ?? undefined;
+    message.durationMs = (object.durationMs !== undefined && object.durationMs !== null)
+      ? BigInt(object.durationMs)
+      : undefined;
+    message.durationAssumed = object.durationAssumed ?? undefined;
     return message;
   },
 };

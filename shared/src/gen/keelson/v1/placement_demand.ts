@@ -499,7 +499,8 @@ export interface ComputeDemand {
   devices: DeviceDemand[];
   /**
    * CPU model: "host-model", "host-passthrough" or a name such as "EPYC-Milan"; empty means
-   * "host-model".
+   * "host-model". A machine that is created with "baseline" gets the name of the newest model that all
+   * hosts can be on which it may live.
    */
   cpuModel: string;
   /** CPU features the host must have, such as "avx512f". */

@@ -306,6 +306,11 @@ export const DiskBus = {
   DISK_BUS_SCSI: 2,
   /** DISK_BUS_SATA - SATA. */
   DISK_BUS_SATA: 3,
+  /**
+   * DISK_BUS_FIRMWARE - None that the guest sees: hosts keep there what its TPM and UEFI remember. A machine with a TPM
+   * that libvirt runs gets one by itself.
+   */
+  DISK_BUS_FIRMWARE: 4,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -316,6 +321,7 @@ export namespace DiskBus {
   export type DISK_BUS_VIRTIO = typeof DiskBus.DISK_BUS_VIRTIO;
   export type DISK_BUS_SCSI = typeof DiskBus.DISK_BUS_SCSI;
   export type DISK_BUS_SATA = typeof DiskBus.DISK_BUS_SATA;
+  export type DISK_BUS_FIRMWARE = typeof DiskBus.DISK_BUS_FIRMWARE;
   export type UNRECOGNIZED = typeof DiskBus.UNRECOGNIZED;
 }
 
@@ -333,6 +339,9 @@ export function diskBusFromJSON(object: any): DiskBus {
     case 3:
     case "DISK_BUS_SATA":
       return DiskBus.DISK_BUS_SATA;
+    case 4:
+    case "DISK_BUS_FIRMWARE":
+      return DiskBus.DISK_BUS_FIRMWARE;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -350,7 +359,69 @@ export function diskBusToJSON(object: DiskBus): string {
       return "DISK_BUS_SCSI";
     case DiskBus.DISK_BUS_SATA:
       return "DISK_BUS_SATA";
+    case DiskBus.DISK_BUS_FIRMWARE:
+      return "DISK_BUS_FIRMWARE";
     case DiskBus.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
+/** What is done to the guest of a machine. */
+export const PowerAction = {
+  /** POWER_ACTION_UNSPECIFIED - Not set. */
+  POWER_ACTION_UNSPECIFIED: 0,
+  /** POWER_ACTION_START - It starts, unless it runs. */
+  POWER_ACTION_START: 1,
+  /** POWER_ACTION_STOP - It is asked to shut down, and switched off if it does not. */
+  POWER_ACTION_STOP: 2,
+  /** POWER_ACTION_RESTART - It stops if it runs, and starts as its spec is by now. */
+  POWER_ACTION_RESTART: 3,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type PowerAction = typeof PowerAction[keyof typeof PowerAction];
+
+export namespace PowerAction {
+  export type POWER_ACTION_UNSPECIFIED = typeof PowerAction.POWER_ACTION_UNSPECIFIED;
+  export type POWER_ACTION_START = typeof PowerAction.POWER_ACTION_START;
+  export type POWER_ACTION_STOP = typeof PowerAction.POWER_ACTION_STOP;
+  export type POWER_ACTION_RESTART = typeof PowerAction.POWER_ACTION_RESTART;
+  export type UNRECOGNIZED = typeof PowerAction.UNRECOGNIZED;
+}
+
+export function powerActionFromJSON(object: any): PowerAction {
+  switch (object) {
+    case 0:
+    case "POWER_ACTION_UNSPECIFIED":
+      return PowerAction.POWER_ACTION_UNSPECIFIED;
+    case 1:
+    case "POWER_ACTION_START":
+      return PowerAction.POWER_ACTION_START;
+    case 2:
+    case "POWER_ACTION_STOP":
+      return PowerAction.POWER_ACTION_STOP;
+    case 3:
+    case "POWER_ACTION_RESTART":
+      return PowerAction.POWER_ACTION_RESTART;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return PowerAction.UNRECOGNIZED;
+  }
+}
+
+export function powerActionToJSON(object: PowerAction): string {
+  switch (object) {
+    case PowerAction.POWER_ACTION_UNSPECIFIED:
+      return "POWER_ACTION_UNSPECIFIED";
+    case PowerAction.POWER_ACTION_START:
+      return "POWER_ACTION_START";
+    case PowerAction.POWER_ACTION_STOP:
+      return "POWER_ACTION_STOP";
+    case PowerAction.POWER_ACTION_RESTART:
+      return "POWER_ACTION_RESTART";
+    case PowerAction.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
   }
@@ -377,7 +448,10 @@ export interface VirtualMachine {
 export interface VirtualMachineSpec {
   /** When it runs. */
   runPolicy: RunPolicy;
-  /** CPU, memory and devices of the guest. A change takes effect at the next start. */
+  /**
+   * CPU, memory and devices of the guest. A change takes effect at the next start; with libvirt
+   * more CPUs and memory come at once where the guest has room for them.
+   */
   compute:
     | ComputeDemand
     | undefined;
@@ -492,7 +566,15 @@ export interface VirtualMachineStatus {
   /** Host it had before it was halted, where it goes again if it can; empty if it never had one. */
   lastNode: string;
   /** What the engine that runs it last said; absent if none does. */
-  engine?: EngineReport | undefined;
+  engine?:
+    | EngineReport
+    | undefined;
+  /** How often a start was asked for after the first one; a guest of an earlier start makes way. */
+  starts?:
+    | number
+    | undefined;
+  /** Whether it was started by hand, and not stopped since; only with the run policy MANUAL. */
+  poweredOn?: boolean | undefined;
 }
 
 /** What an engine says about a machine that it runs. */
@@ -514,6 +596,8 @@ export interface EngineReport {
     | undefined;
   /** Addresses the guest says it has. */
   addresses: GuestAddresses[];
+  /** meta.generation of which it has done all that can be done now; absent if it does not tell. */
+  observedGeneration?: bigint | undefined;
 }
 
 /** Addresses of one interface. */
@@ -778,6 +862,29 @@ export interface UpdateVirtualMachineResponse {
     | undefined;
   /** Why it is where it is; absent if nothing was placed. */
   placementReport: PlacementReport | undefined;
+}
+
+/** A guest to start or to stop. */
+export interface PowerVirtualMachineRequest {
+  /** Name of the machine. */
+  name: string;
+  /** What is done. */
+  action: PowerAction;
+  /**
+   * status.starts as it was read: if it is higher by now nothing is started, so that the request can
+   * be repeated. Absent does not check.
+   */
+  seenStarts?:
+    | number
+    | undefined;
+  /** Only check what would happen. */
+  dryRun: boolean;
+}
+
+/** The machine, whose engine follows. */
+export interface PowerVirtualMachineResponse {
+  /** The machine. */
+  virtualMachine: VirtualMachine | undefined;
 }
 
 /** A machine to move. */
@@ -1701,6 +1808,8 @@ function createBaseVirtualMachineStatus(): VirtualMachineStatus {
     standbyNode: "",
     lastNode: "",
     engine: undefined,
+    starts: undefined,
+    poweredOn: undefined,
   };
 }
 
@@ -1741,6 +1850,12 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     }
     if (message.engine !== undefined) {
       EngineReport.encode(message.engine, writer.uint32(98).fork()).join();
+    }
+    if (message.starts !== undefined) {
+      writer.uint32(104).uint32(message.starts);
+    }
+    if (message.poweredOn !== undefined) {
+      writer.uint32(112).bool(message.poweredOn);
     }
     return writer;
   },
@@ -1854,6 +1969,22 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
             message.engine = EngineReport.decode(reader, reader.uint32());
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.starts = reader.uint32();
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.poweredOn = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1906,6 +2037,12 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
         ? globalThis.String(object.last_node)
         : "",
       engine: isSet(object.engine) ? EngineReport.fromJSON(object.engine) : undefined,
+      starts: isSet(object.starts) ? globalThis.Number(object.starts) : undefined,
+      poweredOn: isSet(object.poweredOn)
+        ? globalThis.Boolean(object.poweredOn)
+        : isSet(object.powered_on)
+        ? globalThis.Boolean(object.powered_on)
+        : undefined,
     };
   },
 
@@ -1947,6 +2084,12 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     if (message.engine !== undefined) {
       obj.engine = EngineReport.toJSON(message.engine);
     }
+    if (message.starts !== undefined) {
+      obj.starts = Math.round(message.starts);
+    }
+    if (message.poweredOn !== undefined) {
+      obj.poweredOn = message.poweredOn;
+    }
     return obj;
   },
 
@@ -1973,12 +2116,22 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     message.engine = (object.engine !== undefined && object.engine !== null)
       ? EngineReport.fromPartial(object.engine)
       : undefined;
+    message.starts = object.starts ?? undefined;
+    message.poweredOn = object.poweredOn ?? undefined;
     return message;
   },
 };
 
 function createBaseEngineReport(): EngineReport {
-  return { name: "", phase: 0, node: "", message: "", startedAt: undefined, addresses: [] };
+  return {
+    name: "",
+    phase: 0,
+    node: "",
+    message: "",
+    startedAt: undefined,
+    addresses: [],
+    observedGeneration: undefined,
+  };
 }
 
 export const EngineReport: MessageFns<EngineReport> = {
@@ -2000,6 +2153,12 @@ export const EngineReport: MessageFns<EngineReport> = {
     }
     for (const v of message.addresses) {
       GuestAddresses.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.observedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.observedGeneration) !== message.observedGeneration) {
+        throw new globalThis.Error("value provided for field message.observedGeneration of type uint64 too large");
+      }
+      writer.uint32(56).uint64(message.observedGeneration);
     }
     return writer;
   },
@@ -2065,6 +2224,14 @@ export const EngineReport: MessageFns<EngineReport> = {
             message.addresses.push(GuestAddresses.decode(reader, reader.uint32()));
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.observedGeneration = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2091,6 +2258,11 @@ export const EngineReport: MessageFns<EngineReport> = {
       addresses: globalThis.Array.isArray(object?.addresses)
         ? object.addresses.map((e: any) => GuestAddresses.fromJSON(e))
         : [],
+      observedGeneration: isSet(object.observedGeneration)
+        ? BigInt(object.observedGeneration)
+        : isSet(object.observed_generation)
+        ? BigInt(object.observed_generation)
+        : undefined,
     };
   },
 
@@ -2114,6 +2286,9 @@ export const EngineReport: MessageFns<EngineReport> = {
     if (message.addresses?.length) {
       obj.addresses = message.addresses.map((e) => GuestAddresses.toJSON(e));
     }
+    if (message.observedGeneration !== undefined) {
+      obj.observedGeneration = message.observedGeneration.toString();
+    }
     return obj;
   },
 
@@ -2128,6 +2303,9 @@ export const EngineReport: MessageFns<EngineReport> = {
     message.message = object.message ?? "";
     message.startedAt = object.startedAt ?? undefined;
     message.addresses = object.addresses?.map((e) => GuestAddresses.fromPartial(e)) || [];
+    message.observedGeneration = (object.observedGeneration !== undefined && object.observedGeneration !== null)
+      ? BigInt(object.observedGeneration)
+      : undefined;
     return message;
   },
 };
@@ -4852,6 +5030,206 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
   },
 };
 
+function createBasePowerVirtualMachineRequest(): PowerVirtualMachineRequest {
+  return { name: "", action: 0, seenStarts: undefined, dryRun: false };
+}
+
+export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> = {
+  encode(message: PowerVirtualMachineRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.action !== 0) {
+      writer.uint32(16).int32(message.action);
+    }
+    if (message.seenStarts !== undefined) {
+      writer.uint32(24).uint32(message.seenStarts);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(32).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PowerVirtualMachineRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePowerVirtualMachineRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.action = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.seenStarts = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PowerVirtualMachineRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      action: isSet(object.action) ? powerActionFromJSON(object.action) : 0,
+      seenStarts: isSet(object.seenStarts)
+        ? globalThis.Number(object.seenStarts)
+        : isSet(object.seen_starts)
+        ? globalThis.Number(object.seen_starts)
+        : undefined,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: PowerVirtualMachineRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.action !== 0) {
+      obj.action = powerActionToJSON(message.action);
+    }
+    if (message.seenStarts !== undefined) {
+      obj.seenStarts = Math.round(message.seenStarts);
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<PowerVirtualMachineRequest>, I>>(base?: I): PowerVirtualMachineRequest {
+    return PowerVirtualMachineRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PowerVirtualMachineRequest>, I>>(object: I): PowerVirtualMachineRequest {
+    const message = createBasePowerVirtualMachineRequest();
+    message.name = object.name ?? "";
+    message.action = object.action ?? 0;
+    message.seenStarts = object.seenStarts ?? undefined;
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBasePowerVirtualMachineResponse(): PowerVirtualMachineResponse {
+  return { virtualMachine: undefined };
+}
+
+export const PowerVirtualMachineResponse: MessageFns<PowerVirtualMachineResponse> = {
+  encode(message: PowerVirtualMachineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.virtualMachine !== undefined) {
+      VirtualMachine.encode(message.virtualMachine, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PowerVirtualMachineResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePowerVirtualMachineResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.virtualMachine = VirtualMachine.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PowerVirtualMachineResponse {
+    return {
+      virtualMachine: isSet(object.virtualMachine)
+        ? VirtualMachine.fromJSON(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? VirtualMachine.fromJSON(object.virtual_machine)
+        : undefined,
+    };
+  },
+
+  toJSON(message: PowerVirtualMachineResponse): unknown {
+    const obj: any = {};
+    if (message.virtualMachine !== undefined) {
+      obj.virtualMachine = VirtualMachine.toJSON(message.virtualMachine);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<PowerVirtualMachineResponse>, I>>(base?: I): PowerVirtualMachineResponse {
+    return PowerVirtualMachineResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PowerVirtualMachineResponse>, I>>(object: I): PowerVirtualMachineResponse {
+    const message = createBasePowerVirtualMachineResponse();
+    message.virtualMachine = (object.virtualMachine !== undefined && object.virtualMachine !== null)
+      ? VirtualMachine.fromPartial(object.virtualMachine)
+      : undefined;
+    return message;
+  },
+};
+
 function createBaseMoveVirtualMachineRequest(): MoveVirtualMachineRequest {
   return { name: "", toNode: "", allowRestart: false, dryRun: false };
 }
@@ -5556,6 +5934,21 @@ export const VirtualMachineServiceService = {
       Buffer.from(UpdateVirtualMachineResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UpdateVirtualMachineResponse => UpdateVirtualMachineResponse.decode(value),
   },
+  /**
+   * Restarts a machine, or starts or stops one whose run policy is MANUAL; it keeps its place and its
+   * policy. FAILED_PRECONDITION if it has no place, is on its way, or its engine does not do that.
+   */
+  powerVirtualMachine: {
+    path: "/keelson.v1.VirtualMachineService/PowerVirtualMachine" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PowerVirtualMachineRequest): Buffer =>
+      Buffer.from(PowerVirtualMachineRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PowerVirtualMachineRequest => PowerVirtualMachineRequest.decode(value),
+    responseSerialize: (value: PowerVirtualMachineResponse): Buffer =>
+      Buffer.from(PowerVirtualMachineResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PowerVirtualMachineResponse => PowerVirtualMachineResponse.decode(value),
+  },
   /** Moves a machine to another host: live if it runs. FAILED_PRECONDITION when it cannot migrate. */
   moveVirtualMachine: {
     path: "/keelson.v1.VirtualMachineService/MoveVirtualMachine" as const,
@@ -5620,6 +6013,11 @@ export interface VirtualMachineServiceServer extends UntypedServiceImplementatio
    * PlacementReport when a change does not fit.
    */
   updateVirtualMachine: handleUnaryCall<UpdateVirtualMachineRequest, UpdateVirtualMachineResponse>;
+  /**
+   * Restarts a machine, or starts or stops one whose run policy is MANUAL; it keeps its place and its
+   * policy. FAILED_PRECONDITION if it has no place, is on its way, or its engine does not do that.
+   */
+  powerVirtualMachine: handleUnaryCall<PowerVirtualMachineRequest, PowerVirtualMachineResponse>;
   /** Moves a machine to another host: live if it runs. FAILED_PRECONDITION when it cannot migrate. */
   moveVirtualMachine: handleUnaryCall<MoveVirtualMachineRequest, MoveVirtualMachineResponse>;
   /**
@@ -5731,6 +6129,25 @@ export interface VirtualMachineServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UpdateVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Restarts a machine, or starts or stops one whose run policy is MANUAL; it keeps its place and its
+   * policy. FAILED_PRECONDITION if it has no place, is on its way, or its engine does not do that.
+   */
+  powerVirtualMachine(
+    request: PowerVirtualMachineRequest,
+    callback: (error: ServiceError | null, response: PowerVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  powerVirtualMachine(
+    request: PowerVirtualMachineRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: PowerVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  powerVirtualMachine(
+    request: PowerVirtualMachineRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: PowerVirtualMachineResponse) => void,
   ): ClientUnaryCall;
   /** Moves a machine to another host: live if it runs. FAILED_PRECONDITION when it cannot migrate. */
   moveVirtualMachine(

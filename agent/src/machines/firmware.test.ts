@@ -1,0 +1,60 @@
+import { mkdir, mkdtemp, open, readFile, rm, truncate, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { openFirmware } from './firmware.ts'
+
+const uid = '00000000-0000-4000-8000-000000000001'
+let directory: string
+beforeEach(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'keelson-firmware-'))
+  await writeFile(join(directory, 'state'), '')
+  await truncate(join(directory, 'state'), 2 ** 22)
+})
+afterEach(() => rm(directory, { recursive: true }))
+
+function hostOf(node: string) {
+  const libvirtDirectory = join(directory, node)
+  const firmware = openFirmware({ node, libvirtDirectory, deviceDirectory: directory })
+  const path = join(libvirtDirectory, 'swtpm', uid, 'tpm2/tpm2-00.permall')
+  const remember = async (text: string) => {
+    await mkdir(dirname(path), { recursive: true })
+    await writeFile(path, text)
+  }
+  return {
+    remember,
+    save: (text: string) => remember(text).then(() => firmware.save(uid, 'state')),
+    async start() {
+      await firmware.restore(uid, 'state')
+      return readFile(path, 'utf8').catch(() => 'nothing')
+    },
+  }
+}
+
+async function tear(place: number): Promise<void> {
+  await using file = await open(join(directory, 'state'), 'r+')
+  await file.write('torn', place * 2 ** 21 + 100)
+}
+
+it('is what the last host wrote, or what this one has if that was the last', async () => {
+  const [n1, n2] = [hostOf('n1'), hostOf('n2')]
+  expect(await n1.start()).toBe('nothing')
+  await n1.save('one')
+  await n1.remember('not saved before the power was lost')
+  expect(await n1.start()).toBe('not saved before the power was lost')
+  expect(await n2.start()).toBe('one')
+  await n2.save('two')
+  expect(await n1.start()).toBe('two')
+})
+
+it('is the one before after a torn write, and never made anew once it was whole', async () => {
+  const [n1, n2] = [hostOf('n1'), hostOf('n2')]
+  await n1.save('first')
+  await tear(0)
+  expect(await n2.start()).toBe('nothing')
+  for (const text of ['one', 'two', 'three']) await n1.save(text)
+  await tear(0)
+  expect(await n2.start()).toBe('two')
+  await tear(1)
+  await expect(n2.start()).rejects.toMatchObject({ code: 'DATA_LOSS' })
+})

@@ -1,0 +1,36 @@
+/**
+ * Whether this host may run a machine by what it knows alone. Pure. A document says what held when
+ * it came: while no coordinator is heard, the other hosts of its volumes are asked in its place.
+ */
+import type { MachinePlan, Right, Situation } from './situation.ts'
+
+/** So long a guest outlives the loss of its majority. Coordinators wait twice as long. */
+export const WATCHDOG_MS = 30_000
+const LOOK_AGAIN_MS = 1_000
+
+/** Ends a guest that the others may be about to start elsewhere; undefined if there is none. */
+export function planWatchdog({ now, right, seen }: Situation): MachinePlan | undefined {
+  if (right?.refusedSince === undefined || !seen?.mark || seen.power.is === 'Off') return undefined
+  const message = `volume ${right.volume} has no majority on its host`
+  const plan = { phase: 'Pending', state: 'Running', message } as const
+  if (right.isHeard) return undefined
+  if (now < right.refusedSince + WATCHDOG_MS) return { ...plan, nextAt: now + LOOK_AGAIN_MS }
+  const why = `switched off after ${WATCHDOG_MS / 1_000} s without coordinator and majority`
+  return { ...plan, step: { type: 'Abandon', why } }
+}
+
+/** How a machine waits that is off and may not start yet; undefined if it may. */
+export function planWait({ bootId, notes, now, right }: Situation): MachinePlan | undefined {
+  const message = right && whyNotYet(right, notes.bootId !== bootId)
+  if (message === undefined) return undefined
+  return { phase: 'Pending', state: 'Starting', message, nextAt: now + LOOK_AGAIN_MS }
+}
+
+function whyNotYet({ after, consent, isHeard, volume }: Right, isFirst: boolean) {
+  if (consent === 'Refused') return `waits until volume ${volume} has a majority on its host`
+  if (!isFirst) return undefined
+  // While this host was off, somebody may have said so and had it started elsewhere.
+  if (consent === 'Unknown' && !isHeard)
+    return `may run elsewhere by now: waits for a coordinator, or the other hosts of volume ${volume}`
+  return after && `starts after ${after}, whose priority is higher`
+}

@@ -1,0 +1,47 @@
+/** What users of volumes on this host have to know of them. Pure. */
+import {
+  type DesiredReplica,
+  type DesiredState,
+  isLinked,
+  type ObservedReplica,
+} from '@keelson/shared/model'
+
+/**
+ * What the other hosts of a volume say to its use here. "Given" also where there are none;
+ * "Refused" where a majority is needed and this host has none.
+ */
+export type Consent = 'Given' | 'Unknown' | 'Refused'
+
+/** How a volume stands on this host. */
+export interface Standing {
+  readonly consent: Consent
+  /** Whether it may be written here now. */
+  readonly isUsable: boolean
+  readonly sizeBytes: number
+}
+
+/** The volumes of a document by name; `observed` is by uid. */
+export function standingsOf(
+  desired: DesiredState | undefined,
+  observed: ReadonlyMap<string, ObservedReplica>,
+): ReadonlyMap<string, Standing> {
+  const present = desired?.replicas.filter(({ intent }) => intent === 'Present') ?? []
+  return new Map(
+    present.map((wanted) => {
+      const seen = observed.get(wanted.volumeUid)
+      const isUsable = wanted.replication
+        ? seen?.replication?.role === 'Primary'
+        : seen?.phase === 'Ready'
+      const consent = consentOf(wanted, seen)
+      return [wanted.volume, { consent, isUsable, sizeBytes: seen?.sizeBytes ?? 0 }]
+    }),
+  )
+}
+
+function consentOf({ replication }: DesiredReplica, seen: ObservedReplica | undefined): Consent {
+  if (!replication) return 'Given'
+  const { peers = [], quorum } = seen?.replication ?? {}
+  if (replication.quorum && quorum !== undefined) return quorum ? 'Given' : 'Refused'
+  const linked = new Set(peers.filter(isLinked).map(({ node }) => node))
+  return replication.peers.every(({ node }) => linked.has(node)) ? 'Given' : 'Unknown'
+}

@@ -1,0 +1,81 @@
+/** How long the moves of a drain will take, by how long such moves took lately. */
+import type { Move, Operation } from '@keelson/shared/model'
+import type { StateView } from '../../state/index.ts'
+import { nameOf } from '../rebalance/next-moves.ts'
+import { isRunThere } from '../vm/phase.ts'
+
+/** An estimate. */
+export interface DrainTime {
+  readonly durationMs: number
+  /** Nothing of a sort that has to move did so lately, so that its speed is assumed. */
+  readonly isAssumed: boolean
+}
+
+/** What limits a drain; 0 is the usual number of moves, and no limit of bandwidth. */
+export interface DrainPace {
+  readonly concurrency?: number
+  readonly bandwidthBytesPerSecond?: number
+}
+
+/** Moves of a drain that are under way at once, unless told. */
+export const DEFAULT_CONCURRENCY = 2
+
+/** What a move costs whatever its size, in bytes that could be copied meanwhile. */
+const FIXED_BYTES = { VirtualMachineMove: 2 ** 31, VolumeMove: 2 ** 28 } as const
+/** Two moves that share 10 Gbit/s, and what disks take beside their work. */
+const ASSUMED_BYTES_PER_MS = { VirtualMachineMove: 500_000, VolumeMove: 100_000 } as const
+/** Of each sort so many of the newest count. */
+const SAMPLES = 20
+
+type Sort = keyof typeof FIXED_BYTES
+
+/** Plays the moves in their order, each as soon as there is a turn for it. */
+export function drainTime(state: StateView, moves: readonly Move[], pace: DrainPace): DrainTime {
+  const rates = {
+    VirtualMachineMove: rateOf(state, 'VirtualMachineMove'),
+    VolumeMove: rateOf(state, 'VolumeMove'),
+  }
+  const turns: number[] = Array(
+    Math.min(moves.length, pace.concurrency || DEFAULT_CONCURRENCY),
+  ).fill(0)
+  const ends = new Map<number, number>()
+  let isAssumed = false
+  let copiedBytes = 0
+  for (const move of moves) {
+    const sort: Sort = move.kind === 'Replica' ? 'VolumeMove' : 'VirtualMachineMove'
+    const machine = sort === 'VolumeMove' ? undefined : state.virtualMachines.get(nameOf(move))
+    // Without a guest only its record goes.
+    if (machine && !isRunThere(machine)) continue
+    const bytes = machine?.spec.compute.memoryBytes ?? move.copiedBytes
+    const turn = turns.indexOf(Math.min(...turns))
+    const paidMs = machine ? 0 : (1_000 * copiedBytes) / (pace.bandwidthBytesPerSecond || Infinity)
+    const begin = Math.max(turns[turn]!, paidMs, ...move.after.map((one) => ends.get(one) ?? 0))
+    turns[turn] = begin + (bytes + FIXED_BYTES[sort]) / (rates[sort] ?? ASSUMED_BYTES_PER_MS[sort])
+    ends.set(move.number, turns[turn])
+    isAssumed ||= rates[sort] === undefined
+    if (!machine) copiedBytes += bytes
+  }
+  return { durationMs: Math.round(Math.max(0, ...turns)), isAssumed }
+}
+
+/** Bytes for each millisecond that such moves took lately; undefined if there were none. */
+function rateOf(state: StateView, sort: Sort): number | undefined {
+  const sampleOf = ({ finishedAt, kind, meta, phase, subject }: Operation) => {
+    if (kind !== sort || phase !== 'Succeeded' || finishedAt === undefined) return []
+    const name = nameOf({ subject })
+    const bytes =
+      sort === 'VolumeMove'
+        ? state.volumes.get(name)?.spec.sizeBytes
+        : state.virtualMachines.get(name)?.spec.compute.memoryBytes
+    const tookMs = Math.max(1, finishedAt - meta.createdAt)
+    return bytes === undefined ? [] : { finishedAt, rate: (bytes + FIXED_BYTES[sort]) / tookMs }
+  }
+  const samples = [...state.operations.values()].flatMap(sampleOf)
+  const newest = samples.sort((a, b) => b.finishedAt - a.finishedAt).slice(0, SAMPLES)
+  return median(newest.map(({ rate }) => rate))
+}
+
+/** The one in the middle; undefined of none. */
+export function median(values: readonly number[]): number | undefined {
+  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)]
+}

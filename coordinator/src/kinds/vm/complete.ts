@@ -1,0 +1,103 @@
+/** What a machine gets that nobody has written into its spec, by what the cluster is. */
+import {
+  parseSelector,
+  type VirtualMachineDisk,
+  type VirtualMachineSpec,
+  type VolumeSpec,
+} from '@keelson/shared/model'
+import { commonModel, fleetView } from '../../placement/index.ts'
+import type { StateView } from '../../state/index.ts'
+import { findVolume } from '../common/lookup.ts'
+import { forbid } from '../common/refuse.ts'
+import { LIBVIRT } from './libvirt.ts'
+import { isAgentEngine } from './on-host.ts'
+
+/** The CPU model that stands for the newest one that all its hosts can be. */
+const BASELINE = 'baseline'
+const FIRMWARE_BYTES = 2 ** 22
+
+/**
+ * The spec with a CPU model for "baseline", and with a disk for what a TPM remembers. A machine
+ * that is there keeps what it got, so that a request can be repeated. FAILED_PRECONDITION where
+ * there is no such model, or no such disk can be had.
+ */
+export function completeMachineSpec(
+  state: StateView,
+  name: string,
+  spec: VirtualMachineSpec,
+): VirtualMachineSpec {
+  const existing = state.virtualMachines.get(name)
+  const { compute, disks } = spec
+  const had = existing?.spec.compute.cpuModel
+  const isNamed = had !== undefined && !had.startsWith('host-')
+  const cpuModel =
+    compute.cpuModel !== BASELINE ? compute.cpuModel : isNamed ? had : baselineOf(state, spec)
+  const completed = { ...spec, compute: { ...compute, cpuModel } }
+  if (!compute.tpm || disks.some(isFirmware)) return completed
+  if (!existing)
+    return isAgentEngine(state) ? withDisk(completed, firmwareDisk(state, spec)) : completed
+  const own = existing.spec.disks.find(isFirmware)
+  if (!own && !existing.spec.compute.tpm && existing.status.engine?.name === LIBVIRT)
+    forbid(
+      `machine "${name}" has no disk for what a TPM remembers`,
+      'create a volume of 4MiB, and add it to the spec as a disk with the bus FIRMWARE',
+    )
+  return own ? withDisk(completed, own) : completed
+}
+
+const isFirmware = ({ bus }: VirtualMachineDisk) => bus === 'Firmware'
+
+function withDisk(spec: VirtualMachineSpec, disk: VirtualMachineDisk): VirtualMachineSpec {
+  return { ...spec, disks: [...spec.disks, disk] }
+}
+
+/** It is kept as its first disk is: the machine can start wherever that can be used. */
+function firmwareDisk(
+  state: StateView,
+  { disks: [first] }: VirtualMachineSpec,
+): VirtualMachineDisk {
+  const source = first?.source
+  const like: Partial<VolumeSpec> =
+    source?.type === 'Volume'
+      ? findVolume(state, source.volume).spec
+      : (source?.newVolume.spec ?? {})
+  const { nodes = [], pool = '', replicas = 0, storageClass = '' } = like
+  const spec = {
+    sizeBytes: FIRMWARE_BYTES,
+    nodes,
+    pool,
+    replicas,
+    storageClass,
+    sourceSnapshot: '',
+  }
+  // What the TPM has sealed on a volume that stays is of no use without it.
+  const keep = source !== undefined && (source.type === 'Volume' || source.newVolume.keep)
+  const newVolume = { name: '', keep, spec }
+  return {
+    name: 'firmware',
+    source: { type: 'NewVolume', newVolume },
+    bus: 'Firmware',
+    readOnly: false,
+  }
+}
+
+/** Hosts that are away or closed count, too: they come back. */
+function baselineOf(state: StateView, { rules }: VirtualMachineSpec): string {
+  const { excludedNodes, nodes, nodeSelector } = rules
+  const selects = parseSelector(nodeSelector)
+  const { facts, fleet } = fleetView(state)
+  const hosts = [...state.nodes.values()].flatMap(({ meta: { labels, name } }) => {
+    const isNamed = nodes.length === 0 || nodes.includes(name)
+    if (!isNamed || excludedNodes.includes(name) || !selects(labels)) return []
+    const { cpuFlags: flags, cpuVendor: vendor } = facts(fleet.hostRow(name))
+    return flags ? { labels, flags, vendor } : []
+  })
+  const model = commonModel(hosts)
+  if (model !== undefined) return model
+  const vendors = [...new Set(hosts.flatMap(({ vendor }) => vendor ?? []))].sort().join(' and ')
+  return forbid(
+    `no CPU model is common to the ${hosts.length} hosts that the machine may live on`,
+    ...(vendors === '' ? [] : [`their CPUs are from ${vendors}`]),
+    'choose hosts of one maker with --node-selector',
+  )
+}

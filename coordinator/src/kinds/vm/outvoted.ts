@@ -1,0 +1,33 @@
+/**
+ * Machines on a silent host that can start elsewhere without a word from anybody: the host lacks
+ * the majority of every volume that they write to, and its agent ends such guests by itself.
+ */
+import type { VirtualMachine } from '@keelson/shared/model'
+import type { StateView } from '../../state/index.ts'
+import { hasWrittenAll } from '../volume/users.ts'
+import { volumeOf } from '../volume/writers.ts'
+import { LIBVIRT } from './libvirt.ts'
+
+/** What agents call it when they end guests that have lost their majority. */
+const CAPABILITY = 'machine-watchdog'
+
+/** So long it has to be outvoted: twice the time after which its host ends it. */
+export const OUTVOTED_MS = 60_000
+
+/** Why its silent host may go on running it; undefined if that is outvoted at this moment. */
+export function whyNotOutvoted(
+  state: StateView,
+  { spec, status }: VirtualMachine,
+): string | undefined {
+  const { engine, node } = status
+  const capabilities = state.nodes.get(node)?.status.capabilities ?? []
+  if (engine?.name !== LIBVIRT || !capabilities.includes(CAPABILITY))
+    return `${node} does not end machines by itself`
+  const written = spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
+  if (written.length === 0) return 'it writes to no volume that could be taken from it'
+  const open = written.find((name) => {
+    const volume = state.volumes.get(name)
+    return !volume || !hasWrittenAll(state, volume, node)
+  })
+  return open && `no majority of volume ${open} is known to be elsewhere`
+}

@@ -1,0 +1,68 @@
+/** Guests that are started, stopped and restarted while their machines keep place and policy. */
+import type { VirtualMachine, VirtualMachineSpec } from '@keelson/shared/model'
+import type { StateView } from '../../state/index.ts'
+import type { CommandOf } from '../common/command.ts'
+import { createDraft, type Decision } from '../common/draft.ts'
+import { refuseElsewhere } from '../common/elsewhere.ts'
+import { findMachine, stillDeleting } from '../common/lookup.ts'
+import { LIBVIRT } from './libvirt.ts'
+import { hasGuest, wantsPlace } from './phase.ts'
+import { refuseMachine, withTruth } from './place.ts'
+
+type Asked = CommandOf<'PowerVirtualMachine'>
+
+/** Tells its engine; writes nothing for what is so already. */
+export function decidePowerVirtualMachine(state: StateView, command: Asked): Decision {
+  const { action, name, seenStarts, stamp } = command
+  const machine = findMachine(state, name)
+  refusePower(machine, command)
+  const draft = createDraft(state, stamp)
+  const { poweredOn = false, starts = 0 } = machine.status
+  const isDone = {
+    Start: poweredOn && hasGuest(machine),
+    Stop: !poweredOn,
+    Restart: starts > (seenStarts ?? starts),
+  }
+  if (isDone[action]) return draft.decision({ name })
+  const status = {
+    ...machine.status,
+    ...(machine.spec.runPolicy === 'Manual' && { poweredOn: action !== 'Stop' }),
+    ...(action !== 'Stop' && { starts: starts + 1 }),
+  }
+  draft.put('virtualMachine', name, withTruth(state, { ...machine, status }, stamp.now))
+  draft.event('Normal', `VirtualMachine${action}Asked`, `vm/${name}`, `on ${status.node}`)
+  return draft.decision({ name })
+}
+
+function refusePower({ meta, spec, status }: VirtualMachine, { action, stamp }: Asked): void {
+  const { name } = meta
+  const { engine, node, targetNode } = status
+  const verb = action.toLowerCase()
+  if (meta.deletionRequestedAt !== undefined) stillDeleting('machine', name)
+  refuseElsewhere('machine', meta, stamp, 'edit')
+  if (!wantsPlace(spec)) refuseMachine(name, 'is halted', `keelson vm start ${name}`)
+  if (action !== 'Restart' && spec.runPolicy !== 'Manual')
+    refuseMachine(name, `has the run policy ${spec.runPolicy}`, `keelson vm ${verb} ${name}`)
+  if (!engine || node === '') refuseMachine(name, 'has no host that runs it')
+  if (targetNode !== '')
+    refuseMachine(name, `is on its way from ${node} to ${targetNode}`, 'wait until it has arrived')
+  // The others are not started again by KubeVirt when their guest is taken away.
+  if (engine.name !== LIBVIRT && spec.runPolicy !== 'Always')
+    refuseMachine(name, `is ${spec.runPolicy} in ${engine.name}`, `"virtctl ${verb}" does it`)
+}
+
+/**
+ * The status of a machine that gets another spec. A stop and a start may reach its host as one
+ * document, so the start is counted; a guest that is left to people from now on goes on.
+ */
+export function withPower(
+  before: VirtualMachine,
+  { runPolicy }: VirtualMachineSpec,
+): VirtualMachine['status'] {
+  if (runPolicy === before.spec.runPolicy) return before.status
+  const { poweredOn: _, ...status } = before.status
+  if (status.engine?.name !== LIBVIRT) return status
+  if (wantsPlace(before.spec))
+    return runPolicy === 'Manual' && hasGuest(before) ? { ...status, poweredOn: true } : status
+  return { ...status, starts: (status.starts ?? 0) + 1 }
+}

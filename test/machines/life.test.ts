@@ -1,0 +1,83 @@
+/** A real guest under the real coordinator. It counts on its disk, and never backwards. */
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { makeGuestImage } from '../../agent/src/machines/testing/index.ts'
+import { type GuestHosts, startGuestHosts } from './hosts.ts'
+import { liveItsLife, untilPhase } from './life.ts'
+
+let cluster: GuestHosts
+let watch: NodeJS.Timeout
+const setbacks: string[] = []
+
+const counted = () => cluster.countOn('data')
+const guests = () => [...cluster.hosts].flatMap(([name, host]) => host.running().map(() => name))
+
+/** The guest counts on, and on that host alone. */
+async function countsOn(node: string): Promise<void> {
+  const before = counted()
+  await expect.poll(counted, { timeout: 120_000 }).toBeGreaterThan(before)
+  expect(guests()).toEqual([node])
+}
+
+beforeAll(async () => {
+  cluster = await startGuestHosts(3)
+  const { ask, directory, makeDevice } = cluster
+  mkdirSync(join(directory, 'image'))
+  makeDevice('boot', makeGuestImage(join(directory, 'image')))
+  makeDevice('data', { sizeBytes: 2 ** 20 })
+  let last = 0
+  watch = setInterval(() => {
+    const now = counted()
+    if (now < last) setbacks.push(`${now} after ${last}`)
+    last = now
+  }, 20)
+  const guarantees = [{ losses: 1, mode: 'GUARANTEE_MODE_ENFORCE' }]
+  writeFileSync(
+    join(directory, 'policy'),
+    JSON.stringify({ scope: 'POLICY_SCOPE_CLUSTER', guarantees }),
+  )
+  await ask(`placement policy set --file ${join(directory, 'policy')}`)
+  for (const name of ['boot', 'data']) await ask(`volume create ${name} --size 32MiB --replicas 3`)
+  await ask('vm create web --cpu 1 --memory 128MiB --volume boot,ro --volume data')
+})
+afterEach(() => expect(setbacks).toEqual([]))
+afterAll(async () => {
+  clearInterval(watch)
+  await cluster?.[Symbol.asyncDispose]()
+})
+
+it('is back at its standby when its host is lost, and the host gives it up', async () => {
+  const { ask, hosts } = cluster
+  const { node, standbyNode } = await untilPhase(ask, 'web', 'RUNNING', (one) => one.standbyNode)
+  await countsOn(node)
+  await hosts.get(node)!.powerCut()
+  const lostAt = Date.now()
+  await untilPhase(ask, 'web', 'RUNNING', (status) => status.node !== node)
+  process.stderr.write(`back after ${Date.now() - lostAt} ms\n`)
+  await countsOn(standbyNode)
+  // Its document still says that it is to run it.
+  await hosts.get(node)!.boot()
+  const reasons = async () => JSON.stringify(await ask('event list'))
+  expect(await reasons()).toContain('VirtualMachineOutvoted')
+  await expect.poll(reasons, { timeout: 60_000, interval: 1_000 }).toContain('NodeRebooted')
+  await countsOn(standbyNode)
+})
+
+it('is started and stopped by hand, and keeps its place', async () => {
+  const { ask } = cluster
+  await ask('vm update web --run-policy manual')
+  const { node } = await untilPhase(ask, 'web', 'RUNNING')
+  await ask('vm stop web')
+  expect(await untilPhase(ask, 'web', 'STOPPED')).toMatchObject({ node, poweredOn: false })
+  expect(guests()).toEqual([])
+  await ask('vm start web')
+  await countsOn(node)
+  const { virtualMachine } = await ask('vm update web --run-policy always --memory 256MiB')
+  expect(virtualMachine.status.engine.message).toContain('at the next start')
+})
+
+it('lives the life of all machines', async () => {
+  await liveItsLife(cluster.ask, 'web', countsOn)
+  expect(guests()).toEqual([])
+})
