@@ -23,6 +23,7 @@ export async function startGuestCluster(agentFlags: readonly string[] = []): Pro
   const links = spawn('setpriv', ['--pdeathsig', 'KILL', 'unshare', '--net', 'sleep', 'infinity'])
   const libvirt = await createLibvirtHost(place('libvirt'), links.pid!)
   const flags = ['--libvirt-uri', libvirt.uri, '--device-dir', place('devices')]
+  flags.push('--label', 'machine.keelson.io/emulation=true')
   const cluster = await startEndToEnd(undefined, [...flags, ...agentFlags])
   const consoles = await shareRun(join(cluster.directory, 'agent'), place('libvirt/run'))
   await mkdir(place('image'))

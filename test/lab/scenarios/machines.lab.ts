@@ -30,7 +30,8 @@ describe('a guest on two hosts with DRBD', () => {
     // A host keeps 1 GiB and a processor for itself.
     const size = { memoryMiB: 2048, shape: () => ['-smp', '2'] }
     lab = started.use(await startLab({ name: 'machines', image: 'machines', hosts: 2, ...size }))
-    cluster = started.use(await startLabCluster(lab))
+    const agentFlags = ['--label', 'machine.keelson.io/emulation=true']
+    cluster = started.use(await startLabCluster(lab, { agentFlags }))
     for (const host of lab.hosts) {
       const { name } = host
       await ask(

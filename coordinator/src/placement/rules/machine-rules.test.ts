@@ -77,6 +77,21 @@ const cases: readonly [
     'hypervisor: node cannot run machines (no KVM)',
   ],
   [
+    'a host with libvirt and without KVM',
+    (scene) => scene.host('n1', 'a', { status: { capabilities: ['machine'] } }),
+    {},
+    'hypervisor: node has no KVM, and emulates guests only with the label machine.keelson.io/emulation=true',
+  ],
+  [
+    'a host that may emulate',
+    (scene) => {
+      const labels = { 'machine.keelson.io/emulation': 'true' }
+      scene.host('n1', 'a', { labels, status: { capabilities: ['machine'] } })
+    },
+    {},
+    '',
+  ],
+  [
     'KVM seen in the inventory',
     (scene) => {
       scene.host('n1', 'a', { status: { capabilities: [] } })

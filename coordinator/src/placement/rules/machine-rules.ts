@@ -19,15 +19,23 @@ export function standingMachineRules(view: FleetView, demand: VirtualMachineDema
       check: (host) =>
         view.capacityKnown(host) ? null : 'node has not said how much CPU and memory it has',
     },
-    {
-      name: 'hypervisor',
-      check: (host) => (view.facts(host).kvm ? null : 'node cannot run machines (no KVM)'),
-    },
+    { name: 'hypervisor', check: (host) => whyNoHypervisor(view, host) },
     ...processorRules(view, compute),
     ...extraRules(view, compute),
     ...networks.map((network) => networkRule(view, network)),
     ...networkReservations.flatMap((part) => (part.bitsPerSecond > 0 ? linkRule(view, part) : [])),
   ]
+}
+
+/** Label of hosts whose libvirt may emulate guests, which is ten times slower than KVM. */
+const EMULATION_LABEL = 'machine.keelson.io/emulation'
+
+function whyNoHypervisor({ facts, nodes }: FleetView, host: number): string | null {
+  if (facts(host).kvm) return null
+  const { meta, status } = nodes[host] ?? {}
+  if (!status?.capabilities.includes('machine')) return 'node cannot run machines (no KVM)'
+  if (meta?.labels[EMULATION_LABEL] === 'true') return null
+  return `node has no KVM, and emulates guests only with the label ${EMULATION_LABEL}=true`
 }
 
 function processorRules(view: FleetView, compute: ComputeDemand): Rule[] {
