@@ -123,6 +123,9 @@ function configure(place: Place): boolean {
     fabric.groups.set(group.uid, group)
     group.members.set(kernel.node, member)
   }
+  const isShared = member.primary && connectedTo(group, member).some((other) => other.primary)
+  if (isShared && !situation.twoPrimaries)
+    throw new KeelsonError('FAILED_PRECONDITION', 'two primaries are not forbidden while there are')
   if (member.volume !== volume) {
     // A disk that comes or goes is another state of the data: all connections begin anew.
     for (const link of linksOf(group, member)) dropLink(fabric, group, link)

@@ -175,7 +175,9 @@ it('gives way to another primary when the time of two is over', () => {
   // Its configuration cannot change before that: the module refuses it.
   expect(step({ configHash: 'another' })).toBe('yield')
   expect(step({ twoPrimaries: true })).toBe(undefined)
-  expect(step({ isDue: () => false })).toBe(undefined)
+  expect(step({ configHash: 'another', isDue: () => false })).toBe(undefined)
+  const left = situation(both, { primary: false }, { configHash: 'another' })
+  expect(findLack(left)?.step).toBe('demote')
 })
 
 describe('what is remembered', () => {

@@ -53,8 +53,8 @@ export function findLack(situation: Situation): Lack | undefined {
   const { config, kernel } = situation
   if (config.replication.parked)
     return kernel && { step: 'takeDown', text: 'is parked, but still up' }
+  if (isOverstay(situation)) return findWrongRole(situation) ?? findYield(situation)
   return (
-    findOverstay(situation) ??
     findMissing(situation) ??
     findUnremembered(situation) ??
     findWrongRole(situation) ??
@@ -66,14 +66,15 @@ export function findLack(situation: Situation): Lack | undefined {
   )
 }
 
-/**
- * Two hosts are primary, and their time is over. Whoever does not use the device gives way, so that
- * one is left also while no coordinator can say which: DRBD keeps both as long as both are primary.
- */
-function findOverstay({ config, isDue, kernel, twoPrimaries }: Situation): Lack | undefined {
-  const isAlone = !kernel?.peers.some((peer) => peer.role === 'Primary')
-  if (kernel?.role !== 'Primary' || isAlone || twoPrimaries) return undefined
-  if (!config.replication.primary || !isDue('yield')) return undefined
+/** Two hosts are primary, and their time is over: DRBD takes no configuration until one is left. */
+function isOverstay({ kernel, twoPrimaries }: Situation): boolean {
+  const isBeside = kernel?.peers.some((peer) => peer.role === 'Primary') === true
+  return kernel?.role === 'Primary' && isBeside && !twoPrimaries
+}
+
+/** Whoever does not use the device gives way, so that one is left also without a coordinator. */
+function findYield({ isDue }: Situation): Lack | undefined {
+  if (!isDue('yield')) return undefined
   return { step: 'yield', text: 'is primary beside another host, whose time together is over' }
 }
 

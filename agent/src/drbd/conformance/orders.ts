@@ -31,6 +31,23 @@ export function describeOrders(current: () => Pair): void {
       expect(stateOf(pair, 0).role).toBe('Secondary')
     })
 
+    it('is given up by a host that learns at once that its turn and the time of two are over', async () => {
+      const pair = current()
+      const shared = { twoPrimariesUntil: pair.h.now() + 600_000, primary: true }
+      want(pair, 0, {}, { primary: true })
+      await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+      want(pair, 0, {}, shared)
+      want(pair, 1, {}, shared)
+      const isPrimary = (host: 0 | 1) => stateOf(pair, host).role === 'Primary'
+      await reconcileUntil(pair, 'both primary', () => isPrimary(0) && isPrimary(1))
+      const release = await pair.h.hosts[1].hold(stateOf(pair, 1))
+      want(pair, 0, {}, { twoPrimariesUntil: 0, primary: false })
+      want(pair, 1, {}, { twoPrimariesUntil: 0 })
+      await reconcileUntil(pair, 'one is left', () => !isPrimary(0) && isHealthy(pair))
+      expect(isPrimary(1)).toBe(true)
+      await release()
+    })
+
     it('is left to whoever uses it when the time of two is over, whatever they are told', async () => {
       const pair = current()
       want(pair, 0, {}, { primary: true })
