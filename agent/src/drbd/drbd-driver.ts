@@ -127,6 +127,7 @@ function driverOf(
         await awaitAccount(context, signal)
         await removeRecorded(context, record, signal)
       }),
+    catchUp: watch.refresh,
     suspend: (uids, leaseMs) => suspensions.begin(uids, leaseMs),
     async stop() {
       // What it began by itself could bring up a resource that somebody takes down afterwards.

@@ -83,6 +83,9 @@ export interface ReplicationDriver {
    */
   list(): ReadonlyMap<string, ResourceState> | undefined
 
+  /** Resolves when `list` shows all that the kernel knew at the call. */
+  catchUp(): Promise<void>
+
   /**
    * What `ensureResource` would do, in words that follow the resource's name, such as "it is not
    * connected to n2"; undefined when there is nothing to do. Pure: compares with `list()`.

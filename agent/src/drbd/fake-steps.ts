@@ -22,7 +22,7 @@ import { beginGeneration, dirtTowards, makeMetadata, readMetadata } from './fake
 import { dropLink, leave, settle } from './fake-settle.ts'
 import { beginVerify, compareEnds } from './fake-sync.ts'
 import { dataBytes } from './metadata.ts'
-import { findNews, isTakenAsIs, type Situation, type StepName } from './plan.ts'
+import { findNews, hasNothingToLose, isTakenAsIs, type Situation, type StepName } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 
 /** A resource while something is done to it. */
@@ -56,7 +56,7 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   yield: giveWay,
   promote: (place) => setPrimary(place, true),
   discard: (place) => reconnect(place, true),
-  connect: (place) => reconnect(place, false),
+  connect: (place) => reconnect(place, hasNothingToLose(place.situation)),
   disconnect: () => true,
   firstSync,
   resize,
@@ -171,6 +171,7 @@ function setPrimary(place: Place, primary: boolean): boolean {
     data.state = 'UpToDate'
   }
   member.primary = primary
+  if (primary) member.discard.clear()
   member.missed.clear()
   // Whoever was cut off from this primary alone can catch up with the others now.
   if (!primary) for (const link of group.links) if (link.up) compareEnds(group, link, false)

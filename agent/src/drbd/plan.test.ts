@@ -180,6 +180,13 @@ it('gives way to another primary when the time of two is over', () => {
   expect(findLack(left)?.step).toBe('demote')
 })
 
+it('takes no role on a lease while it hears nobody', () => {
+  const step = (state: string) =>
+    findLack(situation(state, { primary: true }, { twoPrimaries: true }))?.step
+  expect(step('Secondary UpToDate; Connecting')).toBe(undefined)
+  expect(step('Secondary UpToDate; Connected Established Primary UpToDate')).toBe('promote')
+})
+
 describe('what is remembered', () => {
   const news = (state: string, wanted: Wanted, record: Partial<ResourceRecord> = {}) =>
     findNews(situation(state, wanted, { record: { ...RECORD, ...record } }))
@@ -206,7 +213,7 @@ describe('what is remembered', () => {
     expect(news(HEALTHY, { verifyToken: 'one' })).toBe(undefined)
   })
   it('two hosts may write for longer than was said first', () => {
-    const shared = { twoPrimariesUntil: 1_000 }
+    const shared = { twoPrimariesUntil: 1_000, wasShared: true }
     expect(news(HEALTHY, { twoPrimariesUntil: 9_000 }, shared)).toMatchObject({
       twoPrimariesUntil: 9_000,
     })

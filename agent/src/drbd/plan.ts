@@ -104,10 +104,10 @@ export function findNews(situation: Situation): Partial<ResourceRecord> | undefi
     verifyToken: verifyToken === '' || isCompared ? verifyToken : record.verifyToken,
     // Another end of the time is no other configuration; that there is none any more is one.
     twoPrimariesUntil: sharedUntil > 0 ? (twoPrimariesUntil ?? sharedUntil) : 0,
+    wasShared: sharedUntil > 0 || (record.wasShared === true && !isInTouch(situation)),
   }
-  const isNew = (Object.keys(news) as (keyof typeof news)[]).some(
-    (key) => news[key] !== record[key],
-  )
+  const known = { wasShared: false, ...record }
+  const isNew = (Object.keys(news) as (keyof typeof news)[]).some((key) => news[key] !== known[key])
   return isNew ? news : undefined
 }
 
@@ -147,6 +147,18 @@ function findUnconnected(situation: Situation): Lack | undefined {
   return { step: 'connect', text: `has given up its connection to ${names}` }
 }
 
+/**
+ * Two primaries that lose each other have gone apart for DRBD, also if one of them has written
+ * nothing. That one follows the other without being told. Needs the kernel's numbers of this
+ * moment.
+ */
+export function hasNothingToLose(situation: Pick<Situation, 'config' | 'kernel' | 'record'>) {
+  const { config, kernel, record } = situation
+  const { primary, useOldData } = config.replication
+  if (!record?.wasShared || primary || useOldData || kernel?.role !== 'Secondary') return false
+  return kernel.peers.length === 1 && kernel.peers[0]!.outOfSyncBytes === 0
+}
+
 /** Only where no host can have data yet: all are there, and none has ever been in use. */
 function findFirstSync({ config, record, kernel }: Situation): Lack | undefined {
   if (config.replication.firstSync === undefined) return undefined
@@ -179,7 +191,9 @@ function findRole(situation: Situation): Lack | undefined {
     isTakenAsIs(situation) ||
     peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
   const isTaken = peers.some((peer) => peer.role === 'Primary') && !twoPrimaries
-  if (!hasData || isTaken || device?.quorum === false || !isDue('promote')) return undefined
+  // While two may write, a host that hears nobody cannot know that its data is the newest.
+  const isUnsure = (twoPrimaries && !peers.some(isLinked)) || device?.quorum === false
+  if (!hasData || isTaken || isUnsure || !isDue('promote')) return undefined
   return { step: 'promote', text: 'is not primary' }
 }
 

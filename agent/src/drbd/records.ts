@@ -29,6 +29,8 @@ export interface ResourceRecord {
   readonly discarded: boolean
   /** Until when two hosts may be primary, epoch milliseconds; 0 if they may not. */
   readonly twoPrimariesUntil: number
+  /** Two hosts may be primary, or might when they were last in touch. */
+  readonly wasShared?: boolean
 }
 
 /** The records of this host. */

@@ -6,7 +6,7 @@ import { adjust } from './adjust.ts'
 import { configure, takeDown } from './configure.ts'
 import { attemptOf, type Subject } from './context.ts'
 import { makeMetadata } from './make-metadata.ts'
-import { findNews, isTakenAsIs, type StepName } from './plan.ts'
+import { findNews, hasNothingToLose, isTakenAsIs, type StepName } from './plan.ts'
 import { checkPort } from './port.ts'
 
 /** Does one step; resolves when its effect is seen, or when others have to do their part first. */
@@ -115,15 +115,18 @@ async function linkDevice({ context, config }: Subject): Promise<void> {
 }
 
 async function connect(subject: Subject): Promise<boolean> {
+  const { config, context, kernel, record } = subject
   // One that has given up all its connections does not listen any more.
-  if (isStandingAlone(subject.kernel())) await checkPort(subject.config)
+  if (isStandingAlone(kernel())) await checkPort(config)
+  if (record().wasShared) await context.watch.refresh()
+  if (hasNothingToLose({ config, kernel: kernel(), record: record() })) return discard(subject)
   // Connects what is not connected, and leaves the others as they are.
-  await adjust(subject.context, subject.config.name, subject.signal)
+  await adjust(context, config.name, subject.signal)
   // A connection that is refused again ends within a moment of having been made.
   return subject.settle((kernel) => !!kernel?.peers.length && kernel.peers.every(isLinked))
 }
 
-/** Gives up what was written here since the hosts went apart, as the operator said. */
+/** Gives up what was written here since the hosts went apart. */
 async function discard(subject: Subject): Promise<boolean> {
   const { config, kernel } = subject
   if (kernel()?.role === 'Primary') {

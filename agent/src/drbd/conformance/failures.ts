@@ -46,6 +46,26 @@ export function describeFailures(current: () => Pair): void {
       expect(await second.read(stateOf(pair, 1), 0, 5)).toBe('first')
     })
 
+    it('comes together by itself after two primaries were parted of which one has written', async () => {
+      const pair = await startedPair(current())
+      const [first, second] = pair.h.hosts
+      const shared = { twoPrimariesUntil: pair.h.now() + 600_000, primary: true }
+      for (const host of [0, 1] as const) want(pair, host, {}, shared)
+      await reconcileUntil(pair, 'both primary', () => stateOf(pair, 1).role === 'Primary')
+      await pair.h.setNetwork(false)
+      const isApart = (host: 0 | 1) => stateOf(pair, host).peers[0]?.disk === 'DUnknown'
+      await reconcileUntil(pair, 'noticed', () => isApart(0) && isApart(1))
+      await first.write(stateOf(pair, 0), 0, 'first')
+      // The one that has written is not in use either: it must not be the one that follows.
+      for (const host of [0, 1] as const)
+        want(pair, host, {}, { twoPrimariesUntil: 0, primary: false })
+      await reconcileUntil(pair, 'let go', () => stateOf(pair, 1).role === 'Secondary')
+      await pair.h.setNetwork(true)
+      await reconcileUntil(pair, 'together', () => isHealthy(pair))
+      await moveTo(pair, 1)
+      expect(await second.read(stateOf(pair, 1), 0, 5)).toBe('first')
+    })
+
     it('takes a new replica in place of another, and copies to it only', async () => {
       const pair = await startedPair(current())
       const [first, second] = pair.h.hosts
