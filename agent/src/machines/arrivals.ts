@@ -130,6 +130,12 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
     })
   }
 
+  /** Asked by a host that may have said its word before, and would not say it now. */
+  async function taken({ uid }: Guest): Promise<undefined> {
+    if ((await notebook.read(uid)).arrival?.takenAt === undefined)
+      throw new KeelsonError('NOT_FOUND', 'its guest does not run here')
+  }
+
   async function connect(guest: Guest): Promise<Duplex> {
     const { arrival } = await notebook.read(guest.uid)
     if (guest.isOver || arrival?.takenAt !== undefined)
@@ -169,6 +175,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
             const words: Record<string, (guest: Guest) => Promise<object | undefined>> = {
               expect: makeReady,
               take,
+              taken,
             }
             const act = words[word]
             if (!act) throw new KeelsonError('UNIMPLEMENTED', `nobody here knows "${word}"`)

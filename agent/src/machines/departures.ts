@@ -27,6 +27,8 @@ export interface DeparturesOptions {
   /** Where sockets are made. */
   readonly directory: string
   readonly proof: () => Promise<Proof>
+  /** A volume of a machine whose writes do not reach that host at this moment, if there is one. */
+  readonly findApart: (uid: string, node: string) => Promise<string | undefined>
   /** A machine is further on its way, or back. */
   readonly onNews: (uid: string) => void
 }
@@ -83,7 +85,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
   async function persuade(
     uid: string,
     departure: Departure,
-    word: 'expect' | 'take',
+    word: 'expect' | 'take' | 'taken',
     signal: AbortSignal,
     isOver: (error: KeelsonError, sinceMs: number) => boolean,
   ): Promise<unknown> {
@@ -135,6 +137,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
     const giveUp = () => void libvirt.abortMove(uid).catch(() => undefined)
     recall.signal.addEventListener('abort', giveUp)
     try {
+      await checkTogether(uid, departure)
       recall.signal.throwIfAborted()
       await libvirt.move(uid, path, end.signal)
     } finally {
@@ -149,6 +152,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
     const follow = async () => {
       for (;;) {
         await sleep(clock, PROGRESS_MS, ended.signal)
+        await checkTogether(uid, departure).catch((error) => departure.recall.abort(error))
         const job = await libvirt.moveProgress(uid, ended.signal).catch(() => undefined)
         if (!job) continue
         const percent = Math.floor((100 * job.doneBytes) / Math.max(1, job.totalBytes))
@@ -158,6 +162,13 @@ export function createDepartures(options: DeparturesOptions): Departures {
     }
     follow().catch(() => undefined)
     return { stop: () => ended.abort() }
+  }
+
+  /** A guest must find on its new host all that it has written. */
+  async function checkTogether(uid: string, { peer: { node } }: Departure): Promise<void> {
+    const volume = await options.findApart(uid, node)
+    if (volume !== undefined)
+      throw new KeelsonError('FAILED_PRECONDITION', `volume ${volume} is not connected to ${node}`)
   }
 
   async function travel(uid: string, departure: Departure): Promise<void> {
@@ -178,13 +189,15 @@ export function createDepartures(options: DeparturesOptions): Departures {
           (error) => error,
         )
       // libvirt may also have ended its part, and not have been heard.
-      if (failure !== undefined && !isAway(await look(uid))) throw failure
+      if (failure !== undefined && !isAway(await look(uid))) throw recall.signal.reason ?? failure
     }
     const isOver = ({ code }: KeelsonError, sinceMs: number) =>
       code === 'NOT_FOUND' || sinceMs > WORD_MS
     const signal = AbortSignal.any([end.signal, departure.free.signal])
     try {
-      await persuade(uid, departure, 'take', signal, isOver)
+      // Its last writes may be here alone: then it does not go on there, unless it has already.
+      const isApart = (await options.findApart(uid, peer.node)) !== undefined
+      await persuade(uid, departure, isApart ? 'taken' : 'take', signal, isOver)
     } catch (cause) {
       // Should it run there all the same, the coordinator lets nobody else start it.
       throw new KeelsonError('NOT_FOUND', `${peer.node} does not have it`, { cause })

@@ -18,6 +18,7 @@ import { openNotebook } from './notes.ts'
 import { openPlugs } from './plugs.ts'
 import { createRights, specOf } from './rights.ts'
 import type { Power } from './seen.ts'
+import { volumesOf } from './spec.ts'
 import { createTending } from './tending.ts'
 import { type Machine, workOn } from './worker.ts'
 
@@ -85,7 +86,13 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
     throw new KeelsonError('FAILED_PRECONDITION', 'this host has not joined a cluster')
   }
   const parts = { clock, libvirt, notebook, onNews, plugs, proof, rng, sysroot }
-  const departures = createDepartures({ ...parts, directory: runDirectory })
+  const departures = createDepartures({
+    ...{ ...parts, directory: runDirectory },
+    async findApart(uid, node) {
+      const spec = specOf(machines.get(uid)?.wish)
+      return spec && options.cluster?.findApart(volumesOf(spec), node)
+    },
+  })
   const arrivals = createArrivals({
     ...{ ...parts, libvirtUri: host.libvirtUri, deviceDirectory, consoleDirectory: runDirectory },
     run: queue.run,

@@ -105,6 +105,18 @@ describe('a guest', () => {
     expect(two.setbacks).toEqual([])
   })
 
+  it('stays when what it writes does not reach the other host', async () => {
+    const [to, from] = two.hosts
+    const before = from.state()
+    from.tell({ apart: ['data'] })
+    send(from, to)
+    const why = `did not get to ${to.place.node}: volume data is not connected to ${to.place.node}`
+    await expect.poll(() => from.told()?.message, { timeout: 60_000 }).toBe(why)
+    from.tell({ apart: [] })
+    expect(await follow(from, to)).toBe(from)
+    expect(from.state()).toBe(before)
+  })
+
   const faults: readonly (readonly [string, (from: MovingHost, to: MovingHost) => unknown])[] = [
     ['the old agent', (from) => from.killAgent()],
     ['the libvirt that it gets to', (_, to) => to.libvirt.killDaemon()],

@@ -10,6 +10,9 @@ import { hostBehind, type Proof, tlsOptionsOf } from './proof.ts'
 /** The port of every host; only who is expected finds it open. */
 export const NEIGHBOUR_PORT = 6092
 
+/** After this the kernel asks whether a visitor is still there. */
+const SILENT_MS = 5_000
+
 /** What a host lets others do. */
 export interface DoorOptions {
   readonly address: string
@@ -44,6 +47,8 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
   const server = createServer({
     ...tlsOptionsOf(proof),
     ...{ requestCert: true, rejectUnauthorized: true },
+    // A visitor that has gone while the network was cut would be waited for for ever.
+    ...{ keepAlive: true, keepAliveInitialDelay: SILENT_MS },
   })
   server.on('secureConnection', (socket) => {
     visitors.add(socket)

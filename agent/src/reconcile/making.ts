@@ -53,6 +53,8 @@ export interface Surroundings {
   isHeard(): boolean
   /** The volumes of this host, by name. */
   standings(): ReadonlyMap<string, Standing>
+  /** One of these volumes whose writes do not reach that host at this very moment, if any. */
+  findApart(volumes: readonly string[], node: string): Promise<string | undefined>
 }
 
 /** Starts to make things of some kinds. */

@@ -30,7 +30,7 @@ import { configOf, madeBy, type Plan, plan, stepsOf } from './plan.ts'
 import type { Abilities, Planned } from './plan-context.ts'
 import { performQuietly, suspendQuietly } from './quiet.ts'
 import { createRecorder } from './recorder.ts'
-import { standingsOf } from './standing.ts'
+import { findApart, standingsOf } from './standing.ts'
 import { type ItemKey, isMaking, isStorageStep, type Step } from './step.ts'
 import { createSurvey, describeError, LOW_AGE_MS } from './survey.ts'
 
@@ -98,6 +98,8 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   const cluster = {
     isHeard: () => isOfferCurrent && isCurrent(),
     standings: () => standingsOf(options.desired(), book.replicas),
+    findApart: (volumes: readonly string[], node: string) =>
+      findApart(options.desired(), replication, volumes, node),
   }
   const makingOptions = { clock, cluster, rng, log, onChange: replanSoon }
   const making = startMaking(options.makers ?? [], makingOptions)

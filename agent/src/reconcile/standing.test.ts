@@ -1,6 +1,6 @@
 import type { DesiredState, ObservedReplica } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { standingsOf } from './standing.ts'
+import { findApart, standingsOf } from './standing.ts'
 
 const peers = [{ node: 'n2' }, { node: 'n3' }]
 const linked = (node: string) => ({ node, connection: 'Connected', replication: 'Established' })
@@ -17,4 +17,20 @@ it.each([
   const observed = new Map([['a', { replication: seen } as unknown as ObservedReplica]])
   const standings = standingsOf({ replicas: [replica] } as unknown as DesiredState, observed)
   expect(standings.get('root')?.consent).toBe(consent)
+})
+
+it('asks the kernel anew whether writes reach a host', async () => {
+  const replicas = [{ volume: 'local' }, { volume: 'root', volumeUid: 'a', replication: { peers } }]
+  let seen = [linked('n2'), linked('n3')]
+  const driver = {
+    catchUp: async () => {
+      seen = [linked('n2'), { ...linked('n3'), connection: 'Connecting' }]
+    },
+    list: () => new Map([['a', { peers: seen } as never]]),
+  }
+  const apart = (volumes: readonly string[], node: string) =>
+    findApart({ replicas } as unknown as DesiredState, driver, volumes, node)
+  expect(await apart(['local', 'root'], 'n3')).toBe('root')
+  expect(await apart(['local', 'root'], 'n2')).toBeUndefined()
+  expect(await apart(['local'], 'n3')).toBeUndefined()
 })

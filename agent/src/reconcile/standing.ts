@@ -1,10 +1,11 @@
-/** What users of volumes on this host have to know of them. Pure. */
+/** What users of volumes on this host have to know of them. */
 import {
   type DesiredReplica,
   type DesiredState,
   isLinked,
   type ObservedReplica,
 } from '@keelson/shared/model'
+import type { ReplicationDriver } from '../drbd/index.ts'
 
 /**
  * What the other hosts of a volume say to its use here. "Given" also where there are none;
@@ -44,4 +45,20 @@ function consentOf({ replication }: DesiredReplica, seen: ObservedReplica | unde
   if (replication.quorum && quorum !== undefined) return quorum ? 'Given' : 'Refused'
   const linked = new Set(peers.filter(isLinked).map(({ node }) => node))
   return replication.peers.every(({ node }) => linked.has(node)) ? 'Given' : 'Unknown'
+}
+
+/** A replicated one of `volumes` that is not connected to `node`, as the kernel says now. */
+export async function findApart(
+  desired: DesiredState | undefined,
+  driver: Pick<ReplicationDriver, 'catchUp' | 'list'> | undefined,
+  volumes: readonly string[],
+  node: string,
+): Promise<string | undefined> {
+  const asked = desired?.replicas.filter((one) => one.replication && volumes.includes(one.volume))
+  if (!asked?.length) return undefined
+  await driver?.catchUp()
+  const seen = driver?.list()
+  const reaches = ({ volumeUid }: DesiredReplica) =>
+    seen?.get(volumeUid)?.peers.some((peer) => peer.node === node && isLinked(peer))
+  return asked.find((one) => !reaches(one))?.volume
 }

@@ -21,6 +21,7 @@ let release: (() => void) | undefined
 
 const cluster: Surroundings = {
   isHeard: () => document?.isHeard ?? false,
+  findApart: async (volumes) => volumes.find((name) => document?.apart?.includes(name)),
   standings() {
     const usual = { consent: 'Given', isUsable: true, sizeBytes: 0 } as const
     const all = Object.entries(document?.standings ?? {})

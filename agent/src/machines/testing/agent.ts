@@ -14,6 +14,8 @@ export interface Document {
   readonly isHeard: boolean
   /** By volume; those that are not in it have nothing against anything. */
   readonly standings: Readonly<Record<string, Partial<Standing>>>
+  /** Volumes whose writes reach no other host. */
+  readonly apart?: readonly string[]
   /** Volumes of which a snapshot is being taken. */
   readonly still: readonly string[]
 }

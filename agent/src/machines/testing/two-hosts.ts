@@ -26,7 +26,7 @@ import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { createTestSwitch, type TestSwitch } from '../../bridges/switch-fixture.ts'
 import { createIdentityStore } from '../../identity/index.ts'
 import type { Neighbour } from '../../neighbours/index.ts'
-import { createTestAgent } from './agent.ts'
+import { createTestAgent, type TestAgent } from './agent.ts'
 import { makeGuestImage } from './guest-image.ts'
 import { createLibvirtHost, type LibvirtHost } from './libvirt-host.ts'
 
@@ -38,6 +38,7 @@ export interface MovingHost {
   readonly vswitch: TestSwitch
   /** Gives the agent a document, and starts it if it does not run. */
   want(...items: readonly DesiredItem[]): void
+  readonly tell: TestAgent['tell']
   /** What the agent says of the machine since it has the newest document. */
   told(): ObservedItem | undefined
   /** As `kill -9`. */
@@ -106,7 +107,7 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
       ...{ switchSocket: vswitch.socket, identityDirectory: root },
     })
     return {
-      ...{ libvirt, vswitch, want: agent.want, killAgent: agent.killAgent },
+      ...{ libvirt, vswitch, want: agent.want, tell: agent.tell, killAgent: agent.killAgent },
       place: { node, uid: `uid-${node}`, address: `${subnet}.${number}` },
       told: () => agent.told(uid),
       revive() {
