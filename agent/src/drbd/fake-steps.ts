@@ -18,11 +18,17 @@ import {
   peerOf,
   reachableFrom,
 } from './fake-group.ts'
-import { beginGeneration, dirtTowards, makeMetadata, readMetadata } from './fake-metadata.ts'
+import {
+  beginGeneration,
+  dirtBytes,
+  dirtTowards,
+  makeMetadata,
+  readMetadata,
+} from './fake-metadata.ts'
 import { dropLink, leave, settle } from './fake-settle.ts'
 import { beginVerify, compareEnds } from './fake-sync.ts'
 import { dataBytes } from './metadata.ts'
-import { findNews, hasNothingToLose, isTakenAsIs, type Situation, type StepName } from './plan.ts'
+import { findNews, isTakenAsIs, mayFollow, type Situation, type StepName } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 
 /** A resource while something is done to it. */
@@ -56,7 +62,7 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   yield: giveWay,
   promote: (place) => setPrimary(place, true),
   discard: (place) => reconnect(place, true),
-  connect: (place) => reconnect(place, hasNothingToLose(place.situation)),
+  connect: (place) => reconnect(place, mayFollow(place.situation) && isUnwritten(place)),
   disconnect: () => true,
   firstSync,
   resize,
@@ -181,6 +187,11 @@ function setPrimary(place: Place, primary: boolean): boolean {
 
 function giveWay(place: Place): boolean {
   return !memberOf(place).open && setPrimary(place, false)
+}
+
+function isUnwritten(place: Place): boolean {
+  const dirt = dataOf(memberOf(place))?.dirt
+  return dirt !== undefined && [...dirt.values()].every((one) => dirtBytes(one) === 0)
 }
 
 function reconnect(place: Place, discards: boolean): boolean {

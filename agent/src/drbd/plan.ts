@@ -149,14 +149,16 @@ function findUnconnected(situation: Situation): Lack | undefined {
 
 /**
  * Two primaries that lose each other have gone apart for DRBD, also if one of them has written
- * nothing. That one follows the other without being told. Needs the kernel's numbers of this
- * moment.
+ * nothing. Such a one follows the other without being told; this says whether it would.
  */
-export function hasNothingToLose(situation: Pick<Situation, 'config' | 'kernel' | 'record'>) {
-  const { config, kernel, record } = situation
-  const { primary, useOldData } = config.replication
-  if (!record?.wasShared || primary || useOldData || kernel?.role !== 'Secondary') return false
-  return kernel.peers.length === 1 && kernel.peers[0]!.outOfSyncBytes === 0
+export function mayFollow({
+  config,
+  kernel,
+  record,
+}: Pick<Situation, 'config' | 'kernel' | 'record'>) {
+  const { peers, primary, useOldData } = config.replication
+  const isIdle = !primary && kernel?.role === 'Secondary'
+  return record?.wasShared === true && isIdle && !useOldData && peers.length === 1
 }
 
 /** Only where no host can have data yet: all are there, and none has ever been in use. */

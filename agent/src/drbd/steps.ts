@@ -6,7 +6,7 @@ import { adjust } from './adjust.ts'
 import { configure, takeDown } from './configure.ts'
 import { attemptOf, type Subject } from './context.ts'
 import { makeMetadata } from './make-metadata.ts'
-import { findNews, hasNothingToLose, isTakenAsIs, type StepName } from './plan.ts'
+import { findNews, isTakenAsIs, mayFollow, type StepName } from './plan.ts'
 import { checkPort } from './port.ts'
 
 /** Does one step; resolves when its effect is seen, or when others have to do their part first. */
@@ -118,12 +118,20 @@ async function connect(subject: Subject): Promise<boolean> {
   const { config, context, kernel, record } = subject
   // One that has given up all its connections does not listen any more.
   if (isStandingAlone(kernel())) await checkPort(config)
-  if (record().wasShared) await context.watch.refresh()
-  if (hasNothingToLose({ config, kernel: kernel(), record: record() })) return discard(subject)
+  if (mayFollow({ config, kernel: kernel(), record: record() }) && (await isUnwritten(subject)))
+    return discard(subject)
   // Connects what is not connected, and leaves the others as they are.
   await adjust(context, config.name, subject.signal)
   // A connection that is refused again ends within a moment of having been made.
   return subject.settle((kernel) => !!kernel?.peers.length && kernel.peers.every(isLinked))
+}
+
+/** Whether nothing differs from the one peer; events do not tell once they stand alone. */
+async function isUnwritten({ config, context, signal }: Subject): Promise<boolean> {
+  const now = await context.tools.setup(['events2', '--now', '--statistics', config.name], {
+    signal,
+  })
+  return now.match(/(?<= out-of-sync:)\d+/g)?.join() === '0'
 }
 
 /** Gives up what was written here since the hosts went apart. */
