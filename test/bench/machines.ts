@@ -41,6 +41,7 @@ const nothing = (): Found => ({ own: [], byHand: [] })
 export async function benchMachines(note: Note): Promise<void> {
   installTools(['agent/src/machines', 'test/bench/machines'])
   const [starts, moves, gaps] = [nothing(), nothing(), nothing()]
+  const tunnelledMs: number[] = []
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'))
   const two = await createTwoHosts(directory, UID)
   try {
@@ -63,8 +64,9 @@ export async function benchMachines(note: Note): Promise<void> {
       const socket = join(directory, `migration-${round}`)
       moves.byHand.push(await timeOf(async () => moveByHand(from, to, socket)))
       gaps.byHand.push(await gapOf(two))
-      to.libvirt.virsh('destroy', BY_HAND)
-      to.libvirt.virsh('undefine', BY_HAND)
+      tunnelledMs.push(await timeOf(async () => tunnelByHand(to, from)))
+      from.libvirt.virsh('destroy', BY_HAND)
+      from.libvirt.virsh('undefine', BY_HAND)
     }
   } finally {
     await two.stop()
@@ -72,6 +74,7 @@ export async function benchMachines(note: Note): Promise<void> {
   const rows = [
     ['start to the first line of the guest', starts],
     ['move to another host', moves],
+    ['move, beside one through a tunnel', { ...moves, byHand: tunnelledMs }],
     ['longest pause of a guest that moves', gaps],
   ] as const
   for (const [name, { byHand, own }] of rows)
@@ -121,10 +124,16 @@ async function moveByAgent(from: MovingHost, to: MovingHost, round: number): Pro
   await until('the guest arrives', async () => stateOf(to) === 'Running' || undefined)
 }
 
+const LIVE = ['--live', '--persistent', '--undefinesource', '--unsafe']
+
+/** The way of agents, without encryption: the only one that needs no port of QEMU's. */
+function tunnelByHand(from: MovingHost, to: MovingHost): void {
+  from.libvirt.virsh('migrate', ...LIVE, '--p2p', '--tunnelled', BY_HAND, to.libvirt.uri)
+}
+
 function moveByHand(from: MovingHost, to: MovingHost, socket: string): void {
-  const ways = ['--live', '--persistent', '--undefinesource', '--unsafe']
   const [target, uri] = [to.libvirt.uri, `unix://${socket}`]
-  from.libvirt.virsh('migrate', ...ways, BY_HAND, target, '--migrateuri', uri)
+  from.libvirt.virsh('migrate', ...LIVE, BY_HAND, target, '--migrateuri', uri)
 }
 
 /** One that has just come is removed only once its new host is told that it stays. */
