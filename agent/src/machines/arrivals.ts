@@ -201,14 +201,11 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
         guest.isOver = !named.has(uid)
         if (guest.isOver && !isComing(uid)) guests.delete(uid)
       }
-      for (const one of machines)
-        guests.set(one.uid, {
-          ways: 0,
-          quietSince: 0,
-          ...guests.get(one.uid),
-          ...one,
-          isOver: false,
-        })
+      for (const one of machines) {
+        // Ways that are open count themselves in this very record.
+        const guest = guests.get(one.uid) ?? { ways: 0, quietSince: 0 }
+        guests.set(one.uid, Object.assign(guest, one, { isOver: false }))
+      }
       void setDoor([...guests.values()][0]?.order.address ?? '')
     },
     async stop() {

@@ -95,6 +95,9 @@ describe('a guest', () => {
     send(from, to)
     await expect.poll(() => to.state(), { timeout: 60_000, interval: 20 }).not.toBe('')
     const before = from.state()
+    // It is announced once more while it is on its way, as when its lease is made longer.
+    const again = { role: 'Arrives', peer: from.place, address: to.place.address, until: 2 ** 50 }
+    to.want(present({ isRunning: false, move: again }))
     to.want(absent)
     from.want(present({ move: { role: 'Waits', peer: { node: to.place.node } } }))
     await expect.poll(() => to.told(), { timeout: 60_000 }).toMatchObject({ phase: 'Absent' })
