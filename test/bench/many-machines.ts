@@ -29,7 +29,7 @@ async function benchDrain(note: Note): Promise<void> {
   await using cluster = await startGuestHosts(2)
   const { ask } = cluster
   await ask('node cordon n2')
-  await ask(`vm create web ${SMALL} --cpu-model Nehalem --count ${DRAINED}`)
+  await ask(`vm create web ${SMALL} --count ${DRAINED}`)
   await untilRunning(ask, DRAINED)
   await ask('node uncordon n2')
   // The first has no moves to go by.

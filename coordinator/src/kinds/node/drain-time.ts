@@ -21,7 +21,7 @@ export interface DrainPace {
 export const DEFAULT_CONCURRENCY = 2
 
 /** What a move costs whatever its size, in bytes that could be copied meanwhile. */
-const FIXED_BYTES = { VirtualMachineMove: 2 ** 31, VolumeMove: 2 ** 28 } as const
+const FIXED_BYTES = { VirtualMachineMove: 2 ** 30, VolumeMove: 2 ** 28 } as const
 /** Two moves that share 10 Gbit/s, and what disks take beside their work. */
 const ASSUMED_BYTES_PER_MS = { VirtualMachineMove: 500_000, VolumeMove: 100_000 } as const
 /** Of each sort so many of the newest count. */
