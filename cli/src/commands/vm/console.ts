@@ -3,6 +3,7 @@ import { isCode } from '@keelson/shared/errors'
 import type { Client } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { argument, defineVerb, streamEnd } from '../../verb/index.ts'
+import { waitForStart } from './wait.ts'
 
 /** Ctrl-], as telnet and virsh have it. */
 const LEAVE = 0x1d
@@ -18,7 +19,8 @@ export const console = defineVerb({
     'Shows what it prints, and types what you type; Ctrl-] leaves. A login appears when you press ' +
     'Enter. One can be there at a time: whoever comes later takes over. What comes from a pipe is ' +
     'typed, too, and the command ends when the machine has been silent for 2 seconds after that. ' +
-    'With nothing to type it shows what is printed until the machine stops.',
+    'With nothing to type it shows what is printed until the machine stops. A machine that is ' +
+    'being started is waited for.',
   args: { name: argument('name of the machine', 'vm') },
   flags: {},
   examples: [
@@ -30,6 +32,7 @@ export const console = defineVerb({
     const { progress, terminal } = session
     const { keys, stdout } = terminal
     if (!keys) throw usageError('there is no keyboard here')
+    await waitForStart(session, name)
     const client = await session.client()
     const abort = new AbortController()
     const leave = () => abort.abort()

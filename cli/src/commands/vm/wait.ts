@@ -1,4 +1,8 @@
-import { type VirtualMachine, VirtualMachinePhase } from '@keelson/shared/api'
+import {
+  type VirtualMachine,
+  VirtualMachinePhase,
+  VirtualMachineServiceService,
+} from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import { waiterFor } from '../../noun/index.ts'
 import type { Session } from '../../verb/index.ts'
@@ -30,6 +34,24 @@ const waitForEngine = waitUntil(
 const RESTART_MS = 180_000
 /** So long a change waits for the word of the host. */
 const CHANGE_MS = 10_000
+
+/** The copy of an image may come first. */
+const START_MS = 600_000
+
+/** Waits while its host starts a machine; what is against the name is left to the next call. */
+export async function waitForStart(session: Session, name: string): Promise<void> {
+  const client = await session.client()
+  const machine = await client.call(VirtualMachineServiceService.getVirtualMachine, { name }).then(
+    ({ virtualMachine }) => virtualMachine,
+    () => undefined,
+  )
+  const isOver = ({ status }: VirtualMachine) =>
+    status?.engine?.name !== 'libvirt' ||
+    status.phase !== VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_STARTING
+  if (!machine || isOver(machine)) return
+  const timeoutMs = session.givenTimeoutMs ?? START_MS
+  await waitUntil(isOver)({ ...session, timeoutMs }, machine, 'ready')
+}
 
 /** Waits until a later guest runs than the one of this machine. Raises as `waitFor` does. */
 export function waitForRestart(session: Session, machine: VirtualMachine): Promise<VirtualMachine> {
