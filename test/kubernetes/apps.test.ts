@@ -188,17 +188,18 @@ it('limits the pods of an app to the rules of its security group', async () => {
 
 it('makes policies of Cilium as soon as that is the network, as Cozystack does', async () => {
   const { apply } = driver.kubernetes
-  await apply(groupOf('plain-cnp-e2e', 'db', { ingress: INGRESS }))
-  await shows(/securitygroup-plain-cnp-e2e/, 'get', 'netpol', ...IN)
+  await shows(/securitygroup-sg-e2e/, 'get', 'netpol', ...IN)
   await kubectl('apply', '--server-side', '-f', await ciliumKind('ciliumnetworkpolicies'))
   await shows(/^ciliumnetworkpolicies/m, 'api-resources', '--api-group', 'cilium.io', '-o', 'name')
   const other = { endpointSelector: { matchLabels: { app: 'untouched' } }, ingress: [{}] }
   const theirs = { ...{ apiVersion: 'cilium.io/v2', kind: 'CiliumNetworkPolicy' }, spec: other }
+  // Before its group: that might else be the first to take the name.
   await apply({ ...theirs, metadata: { name: 'plain-cnp-e2e', namespace: SPACE } })
   const egress = [{ toFQDNs: [{ matchPattern: '*.example.org' }], toCIDR: ['10.0.0.0/8'] }]
   await apply(
     groupOf('sg-e2e', 'db', { ingress: INGRESS, egress }),
     groupOf('sg-frontend-e2e', 'db'),
+    groupOf('plain-cnp-e2e', 'db', { ingress: INGRESS }),
   )
   const selector = ['-o', 'jsonpath={.spec.endpointSelector.matchLabels}'] as const
   const own = /^{"securitygroup.sdn.cozystack.io\/sg-e2e":""}$/
