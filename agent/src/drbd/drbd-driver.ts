@@ -26,7 +26,7 @@ import { STEPS } from './steps.ts'
 import { createSuspensions } from './suspend.ts'
 import { createDrbdTools } from './tools.ts'
 import { checkAbilities, findRefusal } from './versions.ts'
-import { watchKernel } from './watch.ts'
+import { readResource, watchKernel } from './watch.ts'
 
 /** What the driver needs. */
 export interface DrbdDriverOptions {
@@ -127,7 +127,12 @@ function driverOf(
         await awaitAccount(context, signal)
         await removeRecorded(context, record, signal)
       }),
-    catchUp: watch.refresh,
+    async read(uid) {
+      const record = records.get(uid)
+      const isUp = record !== undefined && watch.find(record.name) !== undefined
+      const kernel = isUp ? await readResource(context.tools, record.name) : undefined
+      return record && listResources({ ...context, watch: { find: () => kernel } }).get(uid)
+    },
     suspend: (uids, leaseMs) => suspensions.begin(uids, leaseMs),
     async stop() {
       // What it began by itself could bring up a resource that somebody takes down afterwards.

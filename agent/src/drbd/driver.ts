@@ -83,8 +83,8 @@ export interface ReplicationDriver {
    */
   list(): ReadonlyMap<string, ResourceState> | undefined
 
-  /** Resolves when `list` shows all that the kernel knew at the call. */
-  catchUp(): Promise<void>
+  /** One resource as the kernel says at this moment, which `list` may lag behind. */
+  read(uid: string): Promise<ResourceState | undefined>
 
   /**
    * What `ensureResource` would do, in words that follow the resource's name, such as "it is not

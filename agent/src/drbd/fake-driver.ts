@@ -74,7 +74,7 @@ export function createFakeDriver(
         if (member) takeDown({ fabric, group }, member)
         kernel.records.delete(uid)
       }),
-    catchUp: () => Promise.resolve(),
+    read: async (uid) => listOf(fabric, kernel).get(uid),
     async suspend(uids, leaseMs) {
       const about = { method: 'suspend', uid: uids[0] ?? '' } as const
       const releases = await call(about, () =>

@@ -6,7 +6,7 @@
 import { errorChain, type KeelsonError } from '@keelson/shared/errors'
 import type { LineStream } from '@keelson/shared/exec'
 import type { Clock, Timer } from '@keelson/shared/runtime'
-import { parseEvent } from './events.ts'
+import { type DrbdEvent, parseEvent } from './events.ts'
 import { createKernelState, type KernelResource, type KernelState } from './kernel-state.ts'
 import type { DrbdTools } from './tools.ts'
 
@@ -39,6 +39,21 @@ export interface WatchOptions {
 const NEWS_MS = 50
 const RESTART_MS = 1_000
 const REFRESH_MS = 2_000
+
+/** What the kernel says of a resource at this moment, whatever events are still on their way. */
+export async function readResource(
+  tools: DrbdTools,
+  name: string,
+): Promise<KernelResource | undefined> {
+  const state = createKernelState()
+  const output = await tools.setup(['events2', '--now', '--statistics', name])
+  for (const event of eventsIn(output)) state.apply(event)
+  return state.find(name)
+}
+
+function eventsIn(output: string): readonly DrbdEvent[] {
+  return output.split('\n').flatMap((line) => (line === '' ? [] : (parseEvent(line) ?? [])))
+}
 
 /** Begins to follow. */
 export function watchKernel(options: WatchOptions): KernelWatch {
@@ -95,10 +110,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     const own = state
     const output = await tools.setup(['events2', '--now', '--statistics'])
     if (own !== state || !own.isComplete()) return
-    for (const line of output.split('\n')) {
-      const event = line === '' ? undefined : parseEvent(line)
-      if (event !== undefined) own.applyNumbers(event)
-    }
+    for (const event of eventsIn(output)) own.applyNumbers(event)
     notify()
   }
   const isCopying = () =>

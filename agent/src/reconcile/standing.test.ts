@@ -21,13 +21,8 @@ it.each([
 
 it('asks the kernel anew whether writes reach a host', async () => {
   const replicas = [{ volume: 'local' }, { volume: 'root', volumeUid: 'a', replication: { peers } }]
-  let seen = [linked('n2'), linked('n3')]
-  const driver = {
-    catchUp: async () => {
-      seen = [linked('n2'), { ...linked('n3'), connection: 'Connecting' }]
-    },
-    list: () => new Map([['a', { peers: seen } as never]]),
-  }
+  const seen = [linked('n2'), { ...linked('n3'), connection: 'Connecting' }]
+  const driver = { read: async () => ({ peers: seen }) as never }
   const apart = (volumes: readonly string[], node: string) =>
     findApart({ replicas } as unknown as DesiredState, driver, volumes, node)
   expect(await apart(['local', 'root'], 'n3')).toBe('root')

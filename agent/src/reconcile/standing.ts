@@ -50,15 +50,12 @@ function consentOf({ replication }: DesiredReplica, seen: ObservedReplica | unde
 /** A replicated one of `volumes` that is not connected to `node`, as the kernel says now. */
 export async function findApart(
   desired: DesiredState | undefined,
-  driver: Pick<ReplicationDriver, 'catchUp' | 'list'> | undefined,
+  driver: Pick<ReplicationDriver, 'read'> | undefined,
   volumes: readonly string[],
   node: string,
 ): Promise<string | undefined> {
   const asked = desired?.replicas.filter((one) => one.replication && volumes.includes(one.volume))
-  if (!asked?.length) return undefined
-  await driver?.catchUp()
-  const seen = driver?.list()
-  const reaches = ({ volumeUid }: DesiredReplica) =>
-    seen?.get(volumeUid)?.peers.some((peer) => peer.node === node && isLinked(peer))
-  return asked.find((one) => !reaches(one))?.volume
+  const seen = await Promise.all((asked ?? []).map(({ volumeUid }) => driver?.read(volumeUid)))
+  const reaches = (at: number) => seen[at]?.peers.some((one) => one.node === node && isLinked(one))
+  return asked?.find((_, at) => !reaches(at))?.volume
 }

@@ -1,4 +1,5 @@
 /** A replicated volume when hosts lose each other, go apart, or are replaced. */
+import { isLinked } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { expectError } from '../../storage/conformance/harness.ts'
 import { isHealthy, MIB, type Pair, reconcileUntil, stateOf, TEXT, want } from './harness.ts'
@@ -14,8 +15,12 @@ export function describeFailures(current: () => Pair): void {
       await reconcileUntil(pair, 'noticed', () => stateOf(pair, 0).peers[0]?.disk === 'DUnknown')
       await first.write(stateOf(pair, 0), MIB, TEXT)
       expect(stateOf(pair, 0)).toMatchObject({ role: 'Primary', disk: 'UpToDate' })
+      const isReached = async () =>
+        (await first.driver.read(stateOf(pair, 0).uid))?.peers.map(isLinked)
+      expect(await isReached()).toEqual([false])
       await pair.h.setNetwork(true)
       await reconcileUntil(pair, 'healed', () => isHealthy(pair))
+      expect(await isReached()).toEqual([true])
       await moveTo(pair, 1)
       for (const offset of [4096, MIB])
         expect(await second.read(stateOf(pair, 1), offset, TEXT.length)).toBe(TEXT)
