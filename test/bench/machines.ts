@@ -2,17 +2,26 @@
  * What it costs to have machines started and moved by agents, beside the same done by hand with
  * virsh: with real guests, which are emulated where there is no KVM.
  */
+import { execFile } from 'node:child_process'
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { createTwoHosts, type MovingHost, type TwoHosts } from '@keelson/agent/machines/testing'
 import type { DesiredItem } from '@keelson/shared/model'
+import {
+  createAuthority,
+  issueCoordinatorClient,
+  issueServerCertificate,
+  loadAuthority,
+} from '@keelson/shared/pki'
+import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { until } from '../programs/index.ts'
 import { installTools } from '../suites/packages.ts'
 import type { Note } from './figures.ts'
 import { median } from './measure.ts'
 
-const ROUNDS = 3
+const ROUNDS = 5
 const UID = '00000000-0000-4000-8000-0000000000be'
 /** Agents leave alone what does not carry their mark. */
 const BY_HAND = '00000000-0000-4000-8000-0000000000bf'
@@ -41,10 +50,11 @@ const nothing = (): Found => ({ own: [], byHand: [] })
 export async function benchMachines(note: Note): Promise<void> {
   installTools(['agent/src/machines', 'test/bench/machines'])
   const [starts, moves, gaps] = [nothing(), nothing(), nothing()]
-  const tunnelledMs: number[] = []
+  const plainMs: number[] = []
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'))
   const two = await createTwoHosts(directory, UID)
   try {
+    await giveCertificates(two)
     // Agents run long before machines come.
     for (const host of two.hosts) host.want(GONE)
     for (const host of two.hosts) await isGone(host)
@@ -62,9 +72,9 @@ export async function benchMachines(note: Note): Promise<void> {
       starts.byHand.push(await timeOf(() => startByHand(two, xml)))
       await gapOf(two)
       const socket = join(directory, `migration-${round}`)
-      moves.byHand.push(await timeOf(async () => moveByHand(from, to, socket)))
+      moves.byHand.push(await timeOf(() => moveByHand(from, to, socket, ENCRYPTED)))
       gaps.byHand.push(await gapOf(two))
-      tunnelledMs.push(await timeOf(async () => tunnelByHand(to, from)))
+      plainMs.push(await timeOf(() => moveByHand(to, from, `${socket}-back`, [])))
       from.libvirt.virsh('destroy', BY_HAND)
       from.libvirt.virsh('undefine', BY_HAND)
     }
@@ -74,7 +84,6 @@ export async function benchMachines(note: Note): Promise<void> {
   const rows = [
     ['start to the first line of the guest', starts],
     ['move to another host', moves],
-    ['move, beside one through a tunnel', { ...moves, byHand: tunnelledMs }],
     ['longest pause of a guest that moves', gaps],
   ] as const
   for (const [name, { byHand, own }] of rows)
@@ -82,6 +91,8 @@ export async function benchMachines(note: Note): Promise<void> {
       ...{ name: `machines: ${name}`, value: median(own), unit: 'ms', peer: median(byHand) },
       ...{ better: 'lower', goal: 1.2 },
     })
+  const name = 'machines: move, beside one that is not encrypted'
+  note({ name, value: median(moves.own), unit: 'ms', peer: median(plainMs), better: 'lower' })
 }
 
 async function timeOf(work: () => Promise<unknown>): Promise<number> {
@@ -126,14 +137,30 @@ async function moveByAgent(from: MovingHost, to: MovingHost, round: number): Pro
 
 const LIVE = ['--live', '--persistent', '--undefinesource', '--unsafe']
 
-/** The way of agents, without encryption: the only one that needs no port of QEMU's. */
-function tunnelByHand(from: MovingHost, to: MovingHost): void {
-  from.libvirt.virsh('migrate', ...LIVE, '--p2p', '--tunnelled', BY_HAND, to.libvirt.uri)
+const ENCRYPTED = ['--tls', '--tls-destination', 'qemu']
+
+/** From one QEMU straight to the other. The guest is watched meanwhile. */
+function moveByHand(from: MovingHost, to: MovingHost, socket: string, how: readonly string[]) {
+  const args = [...LIVE, ...how, BY_HAND, to.libvirt.uri, '--migrateuri', `unix://${socket}`]
+  return promisify(execFile)('virsh', ['-q', '-c', from.libvirt.uri, 'migrate', ...args])
 }
 
-function moveByHand(from: MovingHost, to: MovingHost, socket: string): void {
-  const [target, uri] = [to.libvirt.uri, `unix://${socket}`]
-  from.libvirt.virsh('migrate', ...LIVE, BY_HAND, target, '--migrateuri', uri)
+/** What QEMU needs to encrypt a move by itself. */
+async function giveCertificates({ hosts }: TwoHosts): Promise<void> {
+  const [parts, validForMs] = [{ clock: systemClock, rng: systemRng }, 3_600_000]
+  const authority = await loadAuthority(await createAuthority({ name: 'qemu', ...parts }), parts)
+  const names = { commonName: 'qemu', dnsNames: ['qemu'], ipAddresses: [] }
+  const pairs = {
+    server: await issueServerCertificate(authority, { ...names, validForMs }),
+    client: await issueCoordinatorClient(authority, 'bench', validForMs),
+  }
+  for (const { libvirt } of hosts) {
+    libvirt.write('ca-cert.pem', authority.certificatePem)
+    for (const [side, { certificatePem, privateKeyPem }] of Object.entries(pairs)) {
+      libvirt.write(`${side}-cert.pem`, certificatePem)
+      libvirt.write(`${side}-key.pem`, privateKeyPem)
+    }
+  }
 }
 
 /** One that has just come is removed only once its new host is told that it stays. */

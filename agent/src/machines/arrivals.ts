@@ -7,18 +7,17 @@ import { constants } from 'node:fs'
 import { access, mkdir, open } from 'node:fs/promises'
 import { createConnection } from 'node:net'
 import { join } from 'node:path'
-import { Duplex } from 'node:stream'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
-import { type Door, openDoor, type Proof } from '../neighbours/index.ts'
+import { type Door, openDoor, type Passage, type Proof } from '../neighbours/index.ts'
 import { linkOf } from './domain.ts'
-import { createGate } from './gate.ts'
 import type { Libvirt } from './libvirt.ts'
 import { type Notebook, readBootId } from './notes.ts'
 import type { MoveOrder, Readiness } from './order.ts'
 import { findKernelBridges, type Plugs } from './plugs.ts'
 import { type MachineSpec, volumesOf } from './spec.ts'
 import { readSizes } from './volumes.ts'
+import { createGate } from './wire.ts'
 
 /** What arrivals need. */
 export interface ArrivalsOptions {
@@ -50,6 +49,8 @@ export interface Arrivals {
   expect(machines: readonly Expected[]): void
   /** Whether another host copies its guest to this one, or may still have a word to say of it. */
   isComing(uid: string): boolean
+  /** Whether it is copied at this moment; the end of that is news. */
+  isCopied(uid: string): boolean
   stop(): Promise<void>
 }
 
@@ -136,7 +137,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
       throw new KeelsonError('NOT_FOUND', 'its guest does not run here')
   }
 
-  async function connect(guest: Guest): Promise<Duplex> {
+  async function connect(guest: Guest): Promise<Passage> {
     const { arrival } = await notebook.read(guest.uid)
     if (guest.isOver || arrival?.takenAt !== undefined)
       throw new KeelsonError('FAILED_PRECONDITION', 'it is not to come any more')
@@ -146,16 +147,8 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
       guest.ways--
       guest.quietSince = clock.now()
       onNews(guest.uid)
-      way.destroy()
     })
-    const gate = createGate()
-    gate.on('error', (error) => {
-      warn(error)
-      socket.destroy()
-    })
-    gate.pipe(socket)
-    const way = Duplex.from({ readable: socket, writable: gate })
-    return way
+    return { stream: socket, look: createGate() }
   }
 
   async function setDoor(next: string): Promise<void> {
@@ -195,6 +188,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
 
   return {
     isComing,
+    isCopied: (uid) => (guests.get(uid)?.ways ?? 0) > 0,
     expect(machines) {
       const named = new Set(machines.map(({ uid }) => uid))
       for (const [uid, guest] of guests) {

@@ -4,19 +4,18 @@
  * nothing is left of it here: a connection that breaks in the last moment would else leave two.
  */
 
-import { once } from 'node:events'
-import { chmod, mkdir, rm } from 'node:fs/promises'
-import { createServer } from 'node:net'
 import { basename, join } from 'node:path'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
 import { backoffMs, type Clock, createKeyedQueue, type Rng, sleep } from '@keelson/shared/runtime'
-import { ask, connectTo, joinStreams, type Neighbour, type Proof } from '../neighbours/index.ts'
+import { ask, connectTo, type Neighbour, type Proof } from '../neighbours/index.ts'
 import type { Libvirt } from './libvirt.ts'
 import type { Notebook } from './notes.ts'
 import type { Journey, Readiness } from './order.ts'
 import { isAway } from './plan-move.ts'
+import { isProcessOf } from './process.ts'
 import type { SeenMachine } from './seen.ts'
+import { openWay } from './way.ts'
 
 /** What departures need. */
 export interface DeparturesOptions {
@@ -26,6 +25,8 @@ export interface DeparturesOptions {
   readonly rng: Rng
   /** Where sockets are made. */
   readonly directory: string
+  /** Root of the host's files; "/" but for tests. */
+  readonly sysroot: string
   readonly proof: () => Promise<Proof>
   /** A volume of a machine whose writes do not reach that host at this moment, if there is one. */
   readonly findApart: (uid: string, node: string) => Promise<string | undefined>
@@ -39,6 +40,8 @@ export interface Departures {
   begin(uid: string, peer: Neighbour, id: string): void
   /** How the move with that id goes, or another one that has not ended; undefined for none. */
   journeyOf(uid: string, id: string): Journey | undefined
+  /** Whether it is copied at this moment; the end of that is news. */
+  isCopied(uid: string): boolean
   /**
    * Nothing but the move with that id is wanted any more. What has left already comes back only if
    * the other host lets go of it.
@@ -68,12 +71,15 @@ const READY_MS = 600_000
 const WORD_MS = 120_000
 const RETRY = { initialMs: 50, maximumMs: 2_000 }
 const PROGRESS_MS = 1_000
+/** How often and how long it is looked whether the process of a guest that has left is gone. */
+const END = { everyMs: 4, mostMs: 1_000 }
 
 /** Departures of this host. */
 export function createDepartures(options: DeparturesOptions): Departures {
-  const { clock, directory, libvirt, notebook, onNews, proof, rng } = options
+  const { clock, directory, libvirt, notebook, onNews, proof, rng, sysroot } = options
   const departures = new Map<string, Departure>()
   const queue = createKeyedQueue(AT_ONCE)
+  const copied = new Set<string>()
   const end = new AbortController()
 
   function tell(uid: string, departure: Departure, journey: Journey): void {
@@ -118,41 +124,61 @@ export function createDepartures(options: DeparturesOptions): Departures {
   async function copy(uid: string, departure: Departure): Promise<void> {
     const { peer, recall } = departure
     const path = join(directory, `${uid}.way`)
-    const way = createServer(async (socket) => {
-      socket.on('error', () => undefined)
-      try {
-        const call = { proof: await proof(), clock, signal: end.signal }
-        const there = await connectTo(peer, `/machines/${uid}/libvirt`, call)
-        joinStreams(socket, there)
-      } catch {
-        socket.destroy()
-      }
+    const { pid } = await notebook.read(uid)
+    const isKnown = pid !== undefined && (await isProcessOf(uid, pid, sysroot))
+    let handing: Promise<void> | undefined
+    const connect = async () =>
+      connectTo(peer, `/machines/${uid}/libvirt`, {
+        proof: await proof(),
+        clock,
+        signal: end.signal,
+      })
+    const way = await openWay(path, connect, () => {
+      // Whatever fails here is done once more when libvirt has answered.
+      if (isKnown) handing ??= handOver(uid, pid, peer).catch(() => undefined)
     })
-    await mkdir(directory, { recursive: true, mode: 0o700 })
-    await rm(path, { force: true })
-    await once(way.listen(path), 'listening')
-    await chmod(path, 0o600)
     const watch = watchProgress(uid, departure)
     // Only libvirt can end it in such a way that the guest goes on here.
     const giveUp = () => void libvirt.abortMove(uid).catch(() => undefined)
     recall.signal.addEventListener('abort', giveUp)
     try {
-      await checkTogether(uid, departure)
+      await checkTogether(uid, peer)
       recall.signal.throwIfAborted()
+      copied.add(uid)
       await libvirt.move(uid, path, end.signal)
     } finally {
+      copied.delete(uid)
       recall.signal.removeEventListener('abort', giveUp)
       watch.stop()
       way.close()
+      await handing
     }
   }
+
+  /**
+   * The guest is whole over there, and stands still. libvirt notices the end of its process here
+   * only after 200 ms: the word is given as soon as the kernel shows it.
+   */
+  async function handOver(uid: string, pid: number, peer: Neighbour): Promise<void> {
+    const call = { proof: await proof(), clock, signal: end.signal }
+    await ask(peer, `/machines/${uid}/take`, call, async () => {
+      for (let waitedMs = 0; await isProcessOf(uid, pid, sysroot); waitedMs += END.everyMs) {
+        if (waitedMs >= END.mostMs) throw new KeelsonError('ABORTED', 'its process goes on')
+        await sleep(clock, END.everyMs, end.signal)
+      }
+      const noted = notebook.write(uid, { ...(await notebook.read(uid)), hasLeft: true })
+      await Promise.all([checkTogether(uid, peer), noted])
+    })
+  }
+
+  const hasLeft = async (uid: string) => isAway(await look(uid), await notebook.read(uid))
 
   function watchProgress(uid: string, departure: Departure) {
     const ended = new AbortController()
     const follow = async () => {
       for (;;) {
         await sleep(clock, PROGRESS_MS, ended.signal)
-        await checkTogether(uid, departure).catch((error) => departure.recall.abort(error))
+        await checkTogether(uid, departure.peer).catch((error) => departure.recall.abort(error))
         const job = await libvirt.moveProgress(uid, ended.signal).catch(() => undefined)
         if (!job) continue
         const percent = Math.floor((100 * job.doneBytes) / Math.max(1, job.totalBytes))
@@ -165,7 +191,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
   }
 
   /** A guest must find on its new host all that it has written. */
-  async function checkTogether(uid: string, { peer: { node } }: Departure): Promise<void> {
+  async function checkTogether(uid: string, { node }: Neighbour): Promise<void> {
     const volume = await options.findApart(uid, node)
     if (volume !== undefined)
       throw new KeelsonError('FAILED_PRECONDITION', `volume ${volume} is not connected to ${node}`)
@@ -174,7 +200,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
   async function travel(uid: string, departure: Departure): Promise<void> {
     const { peer, recall } = departure
     const seen = await look(uid)
-    if (!isAway(seen)) {
+    if (!isAway(seen, await notebook.read(uid))) {
       if (seen?.power.is !== 'Running') return forget(uid)
       const isOver = (_: KeelsonError, sinceMs: number) => sinceMs > READY_MS
       const readiness = await persuade(uid, departure, 'expect', recall.signal, isOver)
@@ -189,7 +215,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
           (error) => error,
         )
       // libvirt may also have ended its part, and not have been heard.
-      if (failure !== undefined && !isAway(await look(uid))) throw recall.signal.reason ?? failure
+      if (failure !== undefined && !(await hasLeft(uid))) throw recall.signal.reason ?? failure
     }
     const isOver = ({ code }: KeelsonError, sinceMs: number) =>
       code === 'NOT_FOUND' || sinceMs > WORD_MS
@@ -238,6 +264,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
         ? departure.journey
         : undefined
     },
+    isCopied: (uid) => copied.has(uid),
     callBack,
     release: (uid) => departures.get(uid)?.free.abort(new KeelsonError('CANCELLED', 'released')),
     async stop() {

@@ -147,7 +147,10 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
   /** Hears of machines as long as the agent runs. */
   async function listen(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      events = await libvirt.follow(onNews)
+      events = await libvirt.follow((uid) => {
+        // A look would wait for the copy, and make the pause of the guest longer.
+        if (!arrivals.isCopied(uid) && !departures.isCopied(uid)) onNews(uid)
+      })
       if (signal.aborted) events.stop()
       log.debug({ err: await events.ended }, 'libvirt is not heard any more')
       await sleep(clock, LISTEN_AGAIN_MS, signal)

@@ -120,6 +120,19 @@ describe('a guest', () => {
     expect(from.state()).toBe(before)
   })
 
+  it('does not go on where its last writes have not arrived', async () => {
+    const [to, from] = two.hosts
+    from.tell({ apartOnceGone: ['data'] })
+    send(from, to)
+    await expect.poll(() => stateOf(from), { timeout: 200_000 }).toBe('Stopped')
+    expect(to.state()).toMatch(/^paused/)
+    to.want(absent)
+    await expect.poll(() => to.told(), { timeout: 60_000 }).toMatchObject({ phase: 'Absent' })
+    from.tell({ apartOnceGone: [], items: [present()] })
+    await goesOn()
+    expect(two.setbacks).toEqual([])
+  })
+
   const faults: readonly (readonly [string, (from: MovingHost, to: MovingHost) => unknown])[] = [
     ['the old agent', (from) => from.killAgent()],
     ['the libvirt that it gets to', (_, to) => to.libvirt.killDaemon()],

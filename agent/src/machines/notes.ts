@@ -29,6 +29,8 @@ export interface Notes {
   readonly asked?: { readonly firstAt: number; readonly lastAt: number }
   /** The host that its guest was on its way to when it was last seen here. */
   readonly leaving?: Neighbour
+  /** That host has all of the guest, and its process here has ended, whatever libvirt knows. */
+  readonly hasLeft?: boolean
   /**
    * A guest that came from another host: `takenAt` is when that one said that nothing is left of it
    * there. What has come before may run on over there, and is no more than a copy.

@@ -1,18 +1,7 @@
 /** Whom the kernel kills when memory is short, and whether it has, which libvirt cannot tell. */
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { CommandRunner } from '@keelson/shared/exec'
-
-/** Process that is a machine; undefined if there is none. */
-export async function findProcess(uid: string, sysroot: string): Promise<number | undefined> {
-  const directory = join(sysroot, 'proc')
-  for (const name of await readdir(directory)) {
-    if (!/^\d+$/.test(name)) continue
-    const line = await readFile(join(directory, name, 'cmdline'), 'utf8').catch(() => '')
-    if (line.includes(`\0guest=${uid},`)) return Number(name)
-  }
-  return undefined
-}
 
 /** The kernel kills the highest; a step of 1,000 outweighs all the memory that a process has. */
 const LEAST_SCORE = 100

@@ -45,6 +45,10 @@ describe('the old host', () => {
     ['gives its word', undefined, { order: leaves, notes: left }, 'Depart'],
     ['gives it for one that libvirt keeps', moved, { order: leaves, notes: left }, 'Depart'],
     ['gives it when called back too late', undefined, { order: waits, notes: left }, 'Depart'],
+    [
+      'gives it for one whose end libvirt has missed',
+      ...([crashed, { order: leaves, notes: { ...left, hasLeft: true } }, 'Depart'] as const),
+    ],
     ['gives none for one that crashed', crashed, { order: leaves, notes: left }, 'Stopped'],
     ['waits for the other host', crashed, { order: waits }, 'Starting'],
     ['waits for one that it never had', undefined, { order: waits }, 'Starting'],

@@ -4,6 +4,7 @@
  * Whatever the new one has before is a copy, which is thrown away if that word does not come.
  */
 
+import type { Notes } from './notes.ts'
 import type { SeenMachine } from './seen.ts'
 import type { MachinePlan, Situation } from './situation.ts'
 
@@ -69,7 +70,7 @@ function planLeaving({ isHeld, journey, notes, order, seen }: Situation): Machin
     if (isHeld) return moving('waits for a snapshot')
     return { ...moving(`on its way to ${peer.node}`), step: { type: 'Depart', peer, id } }
   }
-  const hasLeft = leaving !== undefined && isAway(seen)
+  const hasLeft = leaving !== undefined && isAway(seen, notes)
   if (!order) return hasLeft ? { ...say('Starting', ''), step: { type: 'Forget' } } : undefined
   // A whole guest is on the other host, and waits for a word.
   if (hasLeft && journey?.is === 'Arrived')
@@ -86,8 +87,8 @@ function planLeaving({ isHeld, journey, notes, order, seen }: Situation): Machin
 }
 
 /** Whether its guest has left this host: libvirt forgets such machines, sooner or later. */
-export function isAway(seen: SeenMachine | undefined): boolean {
-  return seen === undefined || (seen.power.is === 'Off' && seen.power.why === 'Moved')
+export function isAway(seen: SeenMachine | undefined, { hasLeft = false }: Notes): boolean {
+  return seen === undefined || (seen.power.is === 'Off' && (seen.power.why === 'Moved' || hasLeft))
 }
 
 function moving(message: string): MachinePlan {

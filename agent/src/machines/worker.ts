@@ -116,6 +116,9 @@ async function bring(
       machine.nextAt = now + ASK_MS
       return
     }
+    // That it runs is told at once: a guest that has just arrived takes its time to answer.
+    if (isAsked && notes.arrival && machine.item === item && machine.fate?.phase !== 'Ready')
+      tell(machine, fateOf(plan, wish.spec, notes.startedAt, new Map()), options)
     const addresses = isAsked ? await libvirt.addresses(item.uid, signal) : new Map()
     // Something else is wanted by now.
     if (machine.item !== item) continue

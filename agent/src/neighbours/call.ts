@@ -27,10 +27,18 @@ export interface CallOptions {
 
 const ANSWER_MS = 30_000
 
-/** Asks a host to do what is at that path. Raises what it says, or UNAVAILABLE. */
-export async function ask(to: Neighbour, path: string, options: CallOptions): Promise<unknown> {
+/**
+ * Asks a host to do what is at that path. Raises what it says, or UNAVAILABLE. `first` runs when
+ * the connection stands; nothing is asked if it raises.
+ */
+export async function ask(
+  to: Neighbour,
+  path: string,
+  options: CallOptions,
+  first?: () => Promise<void>,
+): Promise<unknown> {
   const signal = AbortSignal.any([options.signal, AbortSignal.timeout(ANSWER_MS)])
-  const response = await send(to, { path, method: 'POST', signal }, options)
+  const response = await send(to, { path, method: 'POST', signal }, options, first)
   if (!(response instanceof IncomingMessage))
     throw new KeelsonError('INTERNAL', 'an answer is no stream')
   return JSON.parse(await text(response))
@@ -52,6 +60,7 @@ async function send(
   to: Neighbour,
   request: RequestOptions,
   { clock, proof }: CallOptions,
+  first?: () => Promise<void>,
 ): Promise<IncomingMessage | Duplex> {
   const { address: host, node, uid } = to
   const port = NEIGHBOUR_PORT
@@ -67,6 +76,9 @@ async function send(
     const found = hostBehind(socket, proof, clock, (name) => (name === node ? uid : undefined))
     if (found !== node)
       throw new KeelsonError('UNAUTHENTICATED', `${found} answers at the address of ${node}`)
+    await first?.()
+    // What has ended meanwhile tells of nothing any more.
+    if (socket.destroyed) throw new Error('the connection has ended')
     const answered = Promise.race([
       once(call, 'response') as Promise<[IncomingMessage]>,
       once(call, 'upgrade').then(([, stream, head]) => {

@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream'
 import type { TLSSocket } from 'node:tls'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
+import { joinStreams, type Look } from './join.ts'
 import { hostBehind, type Proof, tlsOptionsOf } from './proof.ts'
 
 /** The port of every host; only who is expected finds it open. */
@@ -23,7 +24,13 @@ export interface DoorOptions {
   /** Does what `node` asks for; what it raises is told. */
   readonly answer: (node: string, path: string) => Promise<object>
   /** Connects `node` with what is at that path; raises if it may not. */
-  readonly connect: (node: string, path: string) => Promise<Duplex>
+  readonly connect: (node: string, path: string) => Promise<Passage>
+}
+
+/** What a visitor is connected with, and who sees what he says to it. */
+export interface Passage {
+  readonly stream: Duplex
+  readonly look?: Look
 }
 
 /** An open door. */
@@ -64,12 +71,12 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
   server.on('upgrade', async (request, socket, head) => {
     socket.on('error', () => undefined)
     try {
-      const inner = await options.connect(visitorOf(socket), request.url ?? '')
+      const { look, stream } = await options.connect(visitorOf(socket), request.url ?? '')
       socket.write(
         'HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: raw\r\n\r\n',
       )
       if (head.length > 0) socket.unshift(head)
-      joinStreams(socket, inner)
+      joinStreams(socket, stream, look)
       return
     } catch (error) {
       const { body, status } = refusalOf(error)
@@ -93,13 +100,6 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
       await closed
     },
   }
-}
-
-/** Has two streams be one; either ends with the other. */
-export function joinStreams(one: Duplex, other: Duplex): void {
-  one.on('error', () => undefined).once('close', () => other.destroy())
-  other.on('error', () => undefined).once('close', () => one.destroy())
-  one.pipe(other).pipe(one)
 }
 
 function refusalOf(error: unknown) {

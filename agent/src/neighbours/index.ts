@@ -4,4 +4,5 @@
  */
 export * from './call.ts'
 export * from './door.ts'
+export * from './join.ts'
 export type { Proof } from './proof.ts'

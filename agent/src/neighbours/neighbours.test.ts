@@ -41,7 +41,12 @@ describe('hosts of a cluster', () => {
         if (path.endsWith('/take')) return { node, path }
         throw new KeelsonError('NOT_FOUND', 'its guest is not here')
       },
-      connect: async () => new PassThrough(),
+      connect: async () => ({
+        stream: new PassThrough(),
+        look(chunk) {
+          if (chunk.includes('forbidden')) throw new Error('not here')
+        },
+      }),
     })
   })
   afterAll(() => door.close())
@@ -51,9 +56,24 @@ describe('hosts of a cluster', () => {
     const call = { proof: await proofOf('n1'), clock, signal }
     const refusal = { code: 'NOT_FOUND', message: 'n2: its guest is not here' }
     await expect(ask(n2, '/machines/web/other', call)).rejects.toMatchObject(refusal)
+    const never = () => Promise.reject(new KeelsonError('ABORTED', 'not after all'))
+    await expect(ask(n2, '/machines/web/take', call, never)).rejects.toThrow('not after all')
     const way = await connectTo(n2, '/machines/web/libvirt', call)
     way.end('there and back')
     expect(await text(way)).toBe('there and back')
+  })
+
+  it('pass on more than is read ahead, and nothing that is forbidden', async () => {
+    const call = { proof: await proofOf('n1'), clock, signal }
+    const way = await connectTo(n2, '/machines/web/libvirt', call)
+    const much = 'memory'.repeat(2 ** 20)
+    way.write(much)
+    let back = ''
+    for await (const chunk of way) {
+      back += chunk
+      if (back.length === much.length) way.write('forbidden')
+    }
+    expect(back === much).toBe(true)
   })
 
   it.each([

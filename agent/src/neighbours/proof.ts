@@ -17,6 +17,8 @@ export function tlsOptionsOf({ authorityPem, certificatePem, privateKeyPem }: Pr
   return {
     ...{ ca: authorityPem, cert: certificatePem, key: privateKeyPem },
     minVersion: 'TLSv1.3',
+    // The fastest, for the memory of guests.
+    ciphers: 'TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384',
   } as const
 }
 

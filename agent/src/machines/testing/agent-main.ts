@@ -8,6 +8,8 @@ import { sameData } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
 import type { Surroundings } from '../../reconcile/index.ts'
 import { type MachinesHost, startMachines } from '../machines.ts'
+import { openNotebook } from '../notes.ts'
+import { isProcessOf } from '../process.ts'
 import type { Document, Told } from './agent.ts'
 
 const host = JSON.parse(process.argv[2]!) as Omit<MachinesHost, 'runner'>
@@ -21,7 +23,13 @@ let release: (() => void) | undefined
 
 const cluster: Surroundings = {
   isHeard: () => document?.isHeard ?? false,
-  findApart: async (volumes) => volumes.find((name) => document?.apart?.includes(name)),
+  async findApart(volumes) {
+    const { apart = [], apartOnceGone = [], items = [] } = document ?? {}
+    const uid = items[0]?.uid ?? ''
+    const { pid } = await openNotebook(host.notesDirectory).read(uid)
+    const isGone = pid !== undefined && !(await isProcessOf(uid, pid, host.sysroot))
+    return volumes.find((name) => apart.includes(name) || (isGone && apartOnceGone.includes(name)))
+  },
   standings() {
     const usual = { consent: 'Given', isUsable: true, sizeBytes: 0 } as const
     const all = Object.entries(document?.standings ?? {})

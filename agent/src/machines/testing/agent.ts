@@ -16,6 +16,8 @@ export interface Document {
   readonly standings: Readonly<Record<string, Partial<Standing>>>
   /** Volumes whose writes reach no other host. */
   readonly apart?: readonly string[]
+  /** The same, from when a guest that leaves has ended here. */
+  readonly apartOnceGone?: readonly string[]
   /** Volumes of which a snapshot is being taken. */
   readonly still: readonly string[]
 }

@@ -17,6 +17,8 @@ export interface LibvirtHost {
   run(file: string, ...args: readonly string[]): string
   /** Runs virsh; returns what it prints. */
   virsh(...args: readonly string[]): string
+  /** Puts a file among the settings of libvirt, where it also looks for certificates. */
+  write(name: string, text: string): void
   /** Has libvirt know a machine. */
   define(xml: string): void
   /** Starts libvirtd; returns when it answers. */
@@ -37,6 +39,7 @@ namespaces = []
 stdio_handler = "file"
 swtpm_user = "root"
 swtpm_group = "root"
+migrate_tls_x509_cert_dir = "/etc/libvirt"
 `
 
 /**
@@ -104,7 +107,7 @@ export async function createLibvirtHost(
       ...{ env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'], timeout: 60_000 },
     })
   const host: LibvirtHost = {
-    ...{ uri, run, virsh },
+    ...{ uri, run, virsh, write },
     define(xml) {
       write('machine.xml', xml)
       virsh('define', join(directory, 'etc/machine.xml'))

@@ -5,9 +5,11 @@
  */
 import { execFileSync } from 'node:child_process'
 import {
+  closeSync,
   copyFileSync,
   mkdirSync,
-  readFileSync,
+  openSync,
+  readSync,
   rmSync,
   symlinkSync,
   truncateSync,
@@ -129,8 +131,11 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
   }
 
   const hosts = [await createHost('n1', 1), await createHost('n2', 2)] as const
-  const counted = () =>
-    Number(readFileSync(place('data'), 'utf8').split('\n', 1)[0]!.replaceAll('\0', ''))
+  const [data, line] = [openSync(place('data'), 'r'), Buffer.alloc(32)]
+  const counted = () => {
+    readSync(data, line, { position: 0 })
+    return Number(line.toString().split('\n', 1)[0]!.replaceAll('\0', ''))
+  }
   const setbacks: string[] = []
   let [last, since, gapMs] = [0, Date.now(), 0]
   const watch = setInterval(() => {
@@ -150,6 +155,7 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
     },
     async stop() {
       clearInterval(watch)
+      closeSync(data)
       for (const host of hosts) {
         await host.killAgent()
         await host.libvirt.stop()

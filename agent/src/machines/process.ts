@@ -1,0 +1,20 @@
+/** The process of the host that is a machine. */
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+
+/** Its id; undefined if there is none. */
+export async function findProcess(uid: string, sysroot: string): Promise<number | undefined> {
+  const pids = (await readdir(join(sysroot, 'proc'))).map(Number).filter(Number.isInteger)
+  for (const pid of pids) if (await isProcessOf(uid, pid, sysroot).catch(() => false)) return pid
+  return undefined
+}
+
+/** Whether it has this id; not any more once it has begun to exit. Raises if nobody can tell. */
+export async function isProcessOf(uid: string, pid: number, sysroot: string): Promise<boolean> {
+  const file = join(sysroot, 'proc', String(pid), 'cmdline')
+  const line = await readFile(file, 'utf8').catch((error) => {
+    if (error.code === 'ENOENT' || error.code === 'ESRCH') return ''
+    throw error
+  })
+  return line.includes(`\0guest=${uid},`)
+}

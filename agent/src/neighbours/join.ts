@@ -1,0 +1,34 @@
+/** Two streams as one, fast enough for the memory of a guest. */
+import type { Duplex } from 'node:stream'
+
+/** Sees each piece before it is passed on; what it raises ends both streams. */
+export type Look = (chunk: Buffer) => void
+
+/** So much is read ahead of a side that is slower. */
+const AHEAD_BYTES = 2 ** 20
+
+/** Has two streams be one; either ends with the other. `look` sees what comes from `far`. */
+export function joinStreams(far: Duplex, near: Duplex, look?: Look): void {
+  pump(far, near, look)
+  pump(near, far)
+}
+
+/** TLS hands over 16 KiB at a time: what has come in one turn goes on in one write. */
+function pump(from: Duplex, to: Duplex, look?: Look): void {
+  from.on('error', () => undefined).once('close', () => to.destroy())
+  from.once('end', () => to.end())
+  to.on('drain', () => from.resume())
+  from.on('data', (chunk: Buffer) => {
+    try {
+      look?.(chunk)
+    } catch (error) {
+      from.destroy()
+      return void to.destroy(error as Error)
+    }
+    if (to.writableCorked === 0) {
+      to.cork()
+      setImmediate(() => to.uncork())
+    }
+    if (!to.write(chunk) && to.writableLength > AHEAD_BYTES) from.pause()
+  })
+}
