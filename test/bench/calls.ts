@@ -46,15 +46,6 @@ export async function compareCalls(
   return trees.map((_, at) => found.filter((_, index) => index % trees.length === at))
 }
 
-/** Empty calls a second of a bare server, to hold others to. */
-export async function emptyRate(concurrency: number): Promise<number> {
-  let perSecond = 0
-  await withServers([join(ROOT, BARE)], async ([peer]) => {
-    ;({ perSecond } = await peer!.rate(concurrency))
-  })
-  return perSecond
-}
-
 /** Medians of small batches in turns; who is first changes. */
 async function costs(
   servers: readonly EmptyServer[],

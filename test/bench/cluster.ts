@@ -1,6 +1,7 @@
 /** A real coordinator and a real simulated-host process, as the measurements need them. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import {
   ClusterServiceService,
   CreateVolumeRequest,
@@ -21,6 +22,7 @@ import {
 } from '../programs/index.ts'
 import type { Note } from './figures.ts'
 import { rate } from './measure.ts'
+import { type PauseWatch, watchPauses } from './pauses.ts'
 
 /** A cluster under measurement. */
 export interface BenchCluster extends AsyncDisposable {
@@ -33,6 +35,9 @@ export interface BenchCluster extends AsyncDisposable {
   memoryMib(): Promise<number>
   /** User and system time so far, in seconds. */
   cpuSeconds(): Promise<{ readonly coordinator: number; readonly hosts: number }>
+  /** Processor time of the thread that decides, in seconds. */
+  threadSeconds(): Promise<number>
+  readonly longestPause: PauseWatch['longest']
   /** Waits until every volume is made and the processes rest. */
   quiet(): Promise<void>
   /** Measures listing, restart and memory with about `volumes` volumes. */
@@ -45,20 +50,29 @@ export function createVolume(name: string): CreateVolumeRequest {
   return CreateVolumeRequest.fromPartial({ name, spec })
 }
 
+/** Asking costs the coordinator, too. */
+const ASK_MS = 50
+let clusters = 0
+
 /** Starts a coordinator and `hosts` simulated hosts with a pool each. */
 export async function startCluster(hosts: number): Promise<BenchCluster> {
   const temporary = await temporaryDirectory()
   const directory = temporary.path
-  const port = 30_000 + (process.pid % 10_000)
+  const port = 30_000 + (process.pid % 2_000) * 4 + (clusters++ % 4)
+  const pauses = watchPauses(directory)
   const contextFile = join(directory, 'config.yaml')
   const run = () =>
-    start('keelson-coordinator', [
-      'run',
-      ...['--data', join(directory, 'coordinator')],
-      ...['--listen', `127.0.0.1:${port}`],
-      ...['--cli-context', contextFile],
-      ...['--log-level', 'warn'],
-    ])
+    start(
+      'keelson-coordinator',
+      [
+        'run',
+        ...['--data', join(directory, 'coordinator')],
+        ...['--listen', `127.0.0.1:${port}`],
+        ...['--cli-context', contextFile],
+        ...['--log-level', 'warn'],
+      ],
+      pauses.environment,
+    )
   let coordinator = run()
   const { server, authority, token } = await access(contextFile)
   const client = connect(server, authority, token)
@@ -99,7 +113,8 @@ export async function startCluster(hosts: number): Promise<BenchCluster> {
       'every volume to be made',
       async () => {
         const counts = (await answers())?.counts
-        return counts && counts.volumes === (counts['volumes.ready'] ?? 0n) ? true : undefined
+        if (counts && (counts.volumes ?? 0n) === (counts['volumes.ready'] ?? 0n)) return true
+        return delay(ASK_MS, undefined)
       },
       300_000,
     )
@@ -114,6 +129,8 @@ export async function startCluster(hosts: number): Promise<BenchCluster> {
       coordinator: await coordinator.cpuSeconds(),
       hosts: await sim.cpuSeconds(),
     }),
+    threadSeconds: () => coordinator.threadSeconds(),
+    longestPause: pauses.longest,
     memoryMib: async () => (await coordinator.residentBytes()) / 2 ** 20,
     async report(volumes, note) {
       await fill(client, volumes, quiet, answers)

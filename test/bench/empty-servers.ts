@@ -19,6 +19,9 @@ export interface EmptyServer {
   rate(concurrency: number): Promise<Rate>
   /** For each call, of a small batch: on a busy machine only turns as short as that are fair. */
   cpuMicroseconds(concurrency: number): Promise<number>
+  /** Processor time of its first thread so far, in seconds. */
+  threadSeconds(): Promise<number>
+  call(): Promise<unknown>
 }
 
 /** Runs `measure` with a server for each script, given by its whole path. */
@@ -40,6 +43,7 @@ export async function withServers(
     for (const { port } of running) await until('the empty server', () => isOpen(port))
     await measure(
       running.map(({ call, program }) => ({
+        ...{ call, threadSeconds: program.threadSeconds },
         rate: (concurrency) => rate(concurrency, RUN_MS, call),
         async cpuMicroseconds(concurrency) {
           const before = await cpuMicrosecondsOf(program.pid)

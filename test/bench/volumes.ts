@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { openLmdbStore } from '@keelson/coordinator/store'
 import { VolumeServiceService } from '@keelson/shared/api'
 import { temporaryDirectory } from '../programs/index.ts'
-import { emptyRate } from './calls.ts'
 import { createVolume, startCluster } from './cluster.ts'
 import type { Note } from './figures.ts'
 import { CONCURRENCY, RUN_MS, rate } from './measure.ts'
@@ -34,15 +33,13 @@ export async function benchStore(note: Note): Promise<void> {
   await store.close()
 }
 
-/** A coordinator with simulated hosts; the peer of its creates are calls that do nothing. */
+/** A coordinator with simulated hosts. */
 export async function benchVolumes(note: Note): Promise<void> {
-  const peer = await emptyRate(128)
   await using cluster = await startCluster(HOSTS)
   const { client } = cluster
   const less = { better: 'lower' } as const
   const memoryMib = await cluster.memoryMib()
   note({ name: `coordinator with ${HOSTS} hosts`, value: memoryMib, unit: 'MiB', ...less })
-  let unary = 0
   for (const concurrency of CONCURRENCY) {
     const before = await cluster.cpuSeconds()
     let created = 0
@@ -51,22 +48,13 @@ export async function benchVolumes(note: Note): Promise<void> {
       const request = createVolume(`u${concurrency}-${index}`)
       return client.call(VolumeServiceService.createVolume, request)
     })
-    unary = perSecond
     const name = `volume creates, ${concurrency} at once`
-    note({ name, value: perSecond, ...MORE, ...(concurrency === 128 && { peer, goal: 0.6 }) })
+    note({ name, value: perSecond, ...MORE })
     note({ name: `${name}, p99`, value: p99Ms, unit: 'ms', ...less })
     await cluster.quiet()
     const after = await cluster.cpuSeconds()
     const each = ((after.coordinator - before.coordinator) * 1e6) / created
     note({ name: `${name}, CPU of the coordinator`, value: each, unit: 'µs', ...less })
   }
-  const batches = await rate(4, RUN_MS, (index) =>
-    client.call(VolumeServiceService.batchCreateVolumes, {
-      requests: Array.from({ length: 64 }, (_, at) => createVolume(`b${index}-${at}`)),
-    }),
-  )
-  const batched = { name: 'volumes in batches of 64', value: batches.perSecond * 64 }
-  note({ ...batched, peer: unary, goal: 5, ...MORE })
-  await cluster.quiet()
   if (VOLUMES > 0) await cluster.report(VOLUMES, note)
 }

@@ -23,6 +23,8 @@ export interface Program {
   readonly pid: number
   /** User and system time so far, in seconds. */
   cpuSeconds(): Promise<number>
+  /** The same of its first thread alone. */
+  threadSeconds(): Promise<number>
   /** Resident memory in bytes. */
   residentBytes(): Promise<number>
   readonly running: boolean
@@ -44,12 +46,19 @@ export async function temporaryDirectory(): Promise<TemporaryDirectory> {
 }
 
 /** Starts a program of the repository's root, a TypeScript file, or what is at an absolute path. */
-export function start(command: string, args: readonly string[]): Program {
+export function start(
+  command: string,
+  args: readonly string[],
+  environment: Readonly<Record<string, string>> = {},
+): Program {
   const script = command.endsWith('.ts')
   const child = spawn(
     script ? process.execPath : resolve(ROOT, command),
     script ? [join(ROOT, command), ...args] : [...args],
-    { stdio: ['ignore', 'ignore', process.env.TEST_LOG ? 'inherit' : 'ignore'] },
+    {
+      env: { ...process.env, ...environment },
+      stdio: ['ignore', 'ignore', process.env.TEST_LOG ? 'inherit' : 'ignore'],
+    },
   )
   return program(child)
 }
@@ -67,6 +76,8 @@ function program(child: ChildProcess): Program {
       const fields = (await readFile(`/proc/${pid}/stat`, 'utf8')).split(') ')[1]?.split(' ') ?? []
       return (Number(fields[11]) + Number(fields[12])) / 100
     },
+    threadSeconds: async () =>
+      Number.parseInt(await readFile(`/proc/${pid}/task/${pid}/schedstat`, 'utf8'), 10) / 1e9,
     async residentBytes() {
       const status = await readFile(`/proc/${pid}/status`, 'utf8')
       return Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) * 1024

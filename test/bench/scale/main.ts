@@ -1,15 +1,13 @@
 /**
- * `make bench-scale`: two coordinators on an etcd with 1,000, 3,000 and 10,000 hosts, ten times as
- * many volumes and machines, and a session from every host.
+ * Two coordinators on an etcd with 10,000 hosts, ten times as many volumes and machines, and a
+ * session from every host.
  */
 import { fork } from 'node:child_process'
-import { cpus, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { createEtcdClient } from '@keelson/coordinator/store'
 import { ClusterServiceService } from '@keelson/shared/api'
-import { formatSize } from '@keelson/shared/model'
 import { createAuthority, createUserToken } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { openEtcdStore } from '../../../coordinator/src/store/etcd.ts'
@@ -22,11 +20,12 @@ import {
   temporaryDirectory,
   until,
 } from '../../programs/index.ts'
-import { print, printGoal } from '../measure.ts'
+import type { Note } from '../figures.ts'
+import { watchPauses } from '../pauses.ts'
 import type { SessionsOrder, SessionsReport } from './sessions.ts'
 import { largeCluster } from './state.ts'
 
-const SIZES = (process.env.BENCH_HOSTS ?? '1000,3000,10000').split(',').map(Number)
+const SIZES = (process.env.BENCH_HOSTS ?? '10000').split(',').map(Number)
 /** Hosts that one process of clients has. */
 const HOSTS_PER_PROCESS = 5_000
 const WATCHED_MS = Number(process.env.BENCH_MS ?? 20_000)
@@ -34,11 +33,18 @@ const WATCHED_MS = Number(process.env.BENCH_MS ?? 20_000)
 const BATCH = 100
 const parts = { clock: systemClock, rng: systemRng }
 
-print('machine', `${cpus()[0]?.model} × ${cpus().length}, ${Math.round(totalmem() / 2 ** 30)} GiB`)
-for (const hosts of SIZES) await measure(hosts)
+const SOONER = { unit: 'ms', better: 'lower' } as const
+const FEWER = { unit: '', better: 'lower' } as const
 
-async function measure(hosts: number): Promise<void> {
-  print(`\n${hosts} hosts, ${hosts * 10} volumes, ${hosts * 10} machines`, '')
+/** Measures clusters of each size. */
+export async function benchHosts(note: Note): Promise<void> {
+  for (const hosts of SIZES) {
+    const size = `${hosts.toLocaleString('en-US')} hosts`
+    await measure(hosts, (measured) => note({ ...measured, name: `${size}: ${measured.name}` }))
+  }
+}
+
+async function measure(hosts: number, note: Note): Promise<void> {
   await using directory = await temporaryDirectory()
   await using etcd = await startEtcd('--quota-backend-bytes', String(6 * 2 ** 30))
   const clusterId = systemRng.uuid()
@@ -46,17 +52,22 @@ async function measure(hosts: number): Promise<void> {
   const { id, secretHash, text } = createUserToken(systemRng)
   const token = { id, secretSha256: secretHash }
   const readMs = await fill(etcd.endpoint, hosts, { clusterId, authority, token })
-  print('etcd alone, reading all records', seconds(readMs))
+  note({ name: 'etcd alone, reading all records', value: readMs, ...SOONER })
+  const pauses = watchPauses(directory.path)
 
   const base = 21_000 + (process.pid % 1_000) * 4
   const ports = [base, base + 1]
   const coordinators: Program[] = []
   const clients = ports.map((port) => connect(`127.0.0.1:${port}`, authority.certificatePem, text))
   const serve = (index: number) => {
-    coordinators[index] = start('keelson-coordinator', [
-      ...['run', '--data', join(directory.path, String(index)), '--log-level', 'warn'],
-      ...['--listen', `127.0.0.1:${ports[index]}`, '--store', `etcd://${etcd.endpoint}`],
-    ])
+    coordinators[index] = start(
+      'keelson-coordinator',
+      [
+        ...['run', '--data', join(directory.path, String(index)), '--log-level', 'warn'],
+        ...['--listen', `127.0.0.1:${ports[index]}`, '--store', `etcd://${etcd.endpoint}`],
+      ],
+      pauses.environment,
+    )
   }
   // Made first: hosts that are not back soon after a start are offline.
   const sessions = await makeSessions(hosts, { clusterId, authority, ports })
@@ -65,16 +76,18 @@ async function measure(hosts: number): Promise<void> {
     serve(0)
     await until('the first coordinator', () => statusOf(clients[0]!), 300_000)
     const coldMs = performance.now() - began - readMs
-    printGoal("cold start beyond etcd's reading", seconds(coldMs), coldMs <= 10_000, '≤ 10 s')
-    printMemory('  resident, no host connected', await coordinators[0]!.residentBytes())
+    note({ name: 'cold start, beyond the reading of etcd', value: coldMs, goal: 6_000, ...SOONER })
+    note(await memoryOf(coordinators[0]!, 'memory before any is connected'))
+    const dialled = Date.now()
     sessions.dial()
-    print('all hosts connected after', seconds(await sessions.connected()))
-    await measureRest(coordinators[0]!)
+    note({ name: 'all dial at once', value: await sessions.connected(), goal: 60_000, ...SOONER })
+    note({ name: 'attempts made twice', value: sessions.attempts() - hosts, goal: 0, ...FEWER })
+    await measureRest(coordinators[0]!, note)
+    note(await pauses.longest('while they dial and rest', dialled))
     serve(1)
     await until('a warm standby', () => isWarm(clients[0]!, ports[1]!), 300_000)
     await coordinators[0]!.stop('SIGKILL')
-    await measureTakeover(clients[1]!, sessions)
-    printMemory('  resident afterwards', await coordinators[1]!.residentBytes())
+    await measureTakeover(clients[1]!, sessions, note)
   } finally {
     sessions.stop()
     for (const client of clients) client.close()
@@ -97,32 +110,41 @@ async function isWarm(client: PlainClient, port: number): Promise<true | undefin
 }
 
 /** What sessions cost that have nothing to say but that they are there. */
-async function measureRest(coordinator: Program): Promise<void> {
+async function measureRest(coordinator: Program, note: Note): Promise<void> {
   await delay(10_000)
   const before = await coordinator.cpuSeconds()
   await delay(WATCHED_MS)
   const share = ((await coordinator.cpuSeconds()) - before) / (WATCHED_MS / 1_000)
-  printGoal('coordinator at rest, of a core', share.toFixed(2), share <= 0.5, '≤ 0.5')
-  const resident = await coordinator.residentBytes()
-  printGoal('  resident', formatSize(resident), resident <= 1.5 * 2 ** 30, '≤ 1.5 GiB')
+  note({ name: 'at rest, of a core', value: share * 100, unit: '%', better: 'lower', goal: 50 })
+  note({ ...(await memoryOf(coordinator, 'memory with all connected')), goal: 1_536 })
+}
+
+async function memoryOf(coordinator: Program, name: string) {
+  const value = (await coordinator.residentBytes()) / 2 ** 20
+  return { name, value, unit: 'MiB', better: 'lower' } as const
 }
 
 /** From the death of the leader on: when can be written, and when all hosts are back. */
-async function measureTakeover(next: PlainClient, sessions: Sessions): Promise<void> {
+async function measureTakeover(next: PlainClient, sessions: Sessions, note: Note): Promise<void> {
   const killed = performance.now()
   const request = { validForSeconds: 1, uses: 1, node: '' }
   const write = () =>
     next.call(ClusterServiceService.createJoinToken, request).catch(() => undefined)
   await until('the standby to take over', write, 120_000)
   const takeoverMs = performance.now() - killed
-  printGoal('kill -9 to the next write', seconds(takeoverMs), takeoverMs <= 5_000, '≤ 5 s')
+  note({
+    name: 'kill -9 of the leader to the next write',
+    value: takeoverMs,
+    goal: 5_000,
+    ...SOONER,
+  })
   await sessions.connected()
   const stormMs = performance.now() - killed
-  printGoal('  all hosts connected again', seconds(stormMs), stormMs <= 60_000, '≤ 60 s')
+  note({ name: 'the same, to all connected again', value: stormMs, goal: 60_000, ...SOONER })
   // Whoever is judged is judged by then.
   await delay(15_000)
   const judged = (await statusOf(next))?.counts['nodes.offline'] ?? 0n
-  printGoal('  hosts wrongly offline', String(judged), judged === 0n, '0')
+  note({ name: 'wrongly judged offline', value: Number(judged), goal: 0, ...FEWER })
 }
 
 /** Writes the cluster into etcd; resolves to how long it takes to read it back. */
@@ -145,10 +167,8 @@ async function fill(
   await flush()
   await last
   const began = performance.now()
-  let records = 0
-  for await (const page of store.range('')) records += page.records.length
+  for await (const _ of store.range(''));
   const readMs = performance.now() - began
-  print('records', String(records))
   await store.close()
   client.close()
   return readMs
@@ -157,6 +177,8 @@ async function fill(
 /** The hosts of all processes. */
 interface Sessions {
   dial(): void
+  /** How often they have dialled. */
+  attempts(): number
   /** Resolves when all are connected, to how long that took. */
   connected(): Promise<number>
   stop(): void
@@ -188,6 +210,7 @@ async function makeSessions(
     dial() {
       for (const child of children) child.send('dial')
     },
+    attempts: () => reports.reduce((sum, { attempts }) => sum + attempts, 0),
     async connected() {
       const began = performance.now()
       // What was said before is old.
@@ -196,7 +219,7 @@ async function makeSessions(
         'every host to be connected',
         () =>
           reports.reduce((sum, { connected }) => sum + connected, 0) === hosts ? true : undefined,
-        600_000,
+        300_000,
       )
       return performance.now() - began
     },
@@ -204,12 +227,4 @@ async function makeSessions(
       for (const child of children) child.kill('SIGKILL')
     },
   }
-}
-
-function printMemory(name: string, bytes: number): void {
-  printGoal(name, formatSize(bytes), bytes <= 2 ** 30, '≤ 1 GiB')
-}
-
-function seconds(ms: number): string {
-  return `${(ms / 1_000).toFixed(1)} s`
 }

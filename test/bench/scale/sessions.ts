@@ -32,6 +32,7 @@ export interface SessionsReport {
   readonly ready: boolean
   /** Hosts whose session was welcomed. */
   readonly connected: number
+  readonly attempts: number
 }
 
 const { path, requestSerialize, responseDeserialize } = AgentServiceService.session
@@ -47,8 +48,13 @@ const publicKey = new Uint8Array(
 )
 const hosts: Awaited<ReturnType<typeof createHost>>[] = []
 for (let index = order.from; index < order.to; index++) hosts.push(await createHost(index))
+let attempts = 0
 const tell = () =>
-  process.send!({ ready: true, connected: hosts.filter((host) => host.isActive()).length })
+  process.send!({
+    ready: true,
+    attempts,
+    connected: hosts.filter((host) => host.isActive()).length,
+  })
 tell()
 process.once('message', () => {
   for (const host of hosts) host.start()
@@ -92,6 +98,7 @@ async function createHost(index: number) {
     machine.failed(Date.now(), 'UNAVAILABLE')
   }
   function dial(): void {
+    attempts++
     context ??= createSecureContext({
       ca: order.authority.certificatePem,
       cert,

@@ -1,0 +1,109 @@
+/** What a create costs beside a call that does nothing, and beside many volumes on its host. */
+import { join } from 'node:path'
+import { VolumeServiceService } from '@keelson/shared/api'
+import { type BenchCluster, createVolume, startCluster } from './cluster.ts'
+import { BARE, withServers } from './empty-servers.ts'
+import type { Note } from './figures.ts'
+import { median } from './measure.ts'
+import { ROOT } from './versions.ts'
+
+const ROUNDS = 3
+const CALLERS = 128
+const BATCH = 64
+/** Volumes of a round. */
+const MANY = 64 * BATCH
+const BESIDE = Number(process.env.BENCH_VOLUMES ?? 20_000)
+const NEW = 1_000
+
+/** 100 hosts; empty calls, single creates and batches take turns. */
+export async function benchCreates(note: Note): Promise<void> {
+  await using cluster = await startCluster(100)
+  const { client } = cluster
+  const found: Record<'emptyUs' | 'createUs' | 'single' | 'batched', number>[] = []
+  const began = Date.now()
+  await withServers([join(ROOT, BARE)], async ([peer]) => {
+    // The first round warms both.
+    for (let round = 0; round <= ROUNDS; round++) {
+      const emptyUs = await costUs(peer!, () => repeat(MANY, CALLERS, peer!.call))
+      let single = 0
+      const createUs = await costUs(cluster, async () => {
+        single = await createEach(cluster, `s${round}`, MANY)
+        await cluster.quiet()
+      })
+      const batches = await repeat(MANY / BATCH, 4, (index) => {
+        const names = Array.from({ length: BATCH }, (_, at) => `b${round}-${index}-${at}`)
+        const requests = names.map(createVolume)
+        return client.call(VolumeServiceService.batchCreateVolumes, { requests })
+      })
+      await cluster.quiet()
+      if (round > 0) found.push({ emptyUs, createUs, single, batched: batches * BATCH })
+    }
+  })
+  const of = (key: keyof (typeof found)[number]) => median(found.map((round) => round[key]))
+  note({
+    name: 'a create until its host has made it, deciding thread, beside an empty call',
+    ...{ value: of('createUs'), peer: of('emptyUs'), unit: 'µs', better: 'lower', goal: 1 / 0.45 },
+  })
+  note({
+    name: 'volumes in batches of 64, beside single ones',
+    ...{ value: of('batched'), peer: of('single'), unit: '/s', better: 'higher', goal: 5 },
+  })
+  note(await cluster.longestPause('creates', began))
+}
+
+/** Two clusters of 30 hosts in turns; what a round makes is deleted after it. */
+export async function benchManyVolumes(note: Note): Promise<void> {
+  await using empty = await startCluster(30)
+  await using full = await startCluster(30)
+  await full.fill(BESIDE)
+  const [emptyMs, fullMs]: [number[], number[]] = [[], []]
+  const since = Date.now()
+  for (let round = -ROUNDS; round < ROUNDS; round++) {
+    const tookMs = await readyAfterMs(empty)
+    // Filling has warmed the other one.
+    if (round < 0) continue
+    emptyMs.push(tookMs)
+    fullMs.push(await readyAfterMs(full))
+  }
+  note({
+    name: `1,000 new volumes ready, beside ${BESIDE.toLocaleString('en-US')} and beside none`,
+    ...{ value: median(fullMs), peer: median(emptyMs), unit: 'ms', better: 'lower', goal: 1.3 },
+  })
+  note(await full.longestPause('many volumes', since))
+}
+
+async function readyAfterMs(cluster: BenchCluster): Promise<number> {
+  const began = performance.now()
+  await createEach(cluster, 'new', NEW)
+  await cluster.quiet()
+  const tookMs = performance.now() - began
+  await repeat(NEW, CALLERS, (index) =>
+    cluster.client.call(VolumeServiceService.deleteVolume, { name: `new-${index}`, dryRun: false }),
+  )
+  await cluster.quiet()
+  return tookMs
+}
+
+function createEach({ client }: BenchCluster, prefix: string, count: number): Promise<number> {
+  return repeat(count, CALLERS, (index) =>
+    client.call(VolumeServiceService.createVolume, createVolume(`${prefix}-${index}`)),
+  )
+}
+
+/** Makes `count` calls; resolves to how many that were in a second. */
+async function repeat(count: number, callers: number, call: (index: number) => Promise<unknown>) {
+  const began = performance.now()
+  let next = 0
+  const caller = async () => {
+    while (next < count) await call(next++)
+  }
+  await Promise.all(Array.from({ length: callers }, caller))
+  return (count * 1_000) / (performance.now() - began)
+}
+
+/** What each of a round's calls costs the first thread of a server. */
+async function costUs(server: Pick<BenchCluster, 'threadSeconds'>, work: () => Promise<unknown>) {
+  const before = await server.threadSeconds()
+  await work()
+  return (((await server.threadSeconds()) - before) * 1e6) / MANY
+}

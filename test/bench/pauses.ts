@@ -1,0 +1,27 @@
+/** How long a coordinator's thread is busy without a look at its timers. */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Measured } from './figures.ts'
+
+/** Watches the programs that are started with `environment`. */
+export interface PauseWatch {
+  readonly environment: Readonly<Record<string, string>>
+  /** The longest since a moment in epoch milliseconds; shorter ones than 20 ms are not seen. */
+  longest(during: string, since: number): Promise<Measured>
+}
+
+/** A watch whose notes are in `directory`. */
+export function watchPauses(directory: string): PauseWatch {
+  const file = join(directory, 'pauses')
+  const preload = new URL('./pause-watch.ts', import.meta.url)
+  return {
+    environment: { BENCH_PAUSES: file, NODE_OPTIONS: `--import=${preload}` },
+    async longest(during, since) {
+      const lines = (await readFile(file, 'utf8').catch(() => '')).split('\n')
+      const pauses = lines.map((line) => line.split(' ').map(Number)).filter(([at]) => at! > since)
+      const value = pauses.reduce((most, [, ms = 0]) => Math.max(most, ms), 20)
+      const name = `longest pause of the coordinator, ${during}`
+      return { name, value, unit: 'ms', better: 'lower', goal: 100 }
+    },
+  }
+}
