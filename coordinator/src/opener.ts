@@ -36,6 +36,7 @@ export async function openerOf(parts: CoordinatorParts): Promise<Opener> {
     clock: createSteadyClock(clock),
     rng,
     name,
+    etcd: options.etcd,
     version: parts.version,
     recordForm: RECORD_FORMS.newest,
     checkRecords: (get) => checkForms(get),

@@ -11,6 +11,7 @@ import {
   checkForms,
   createAdmission,
   createPipeline,
+  inTurns,
   loadState,
   type Pipeline,
 } from './commit/index.ts'
@@ -18,6 +19,7 @@ import { startControllers } from './controllers/index.ts'
 import { createDispatcher } from './dispatch/index.ts'
 import type { Admission } from './kinds/index.ts'
 import { createLayers } from './layer/index.ts'
+import { followState, prepareView } from './placement/index.ts'
 import type { ReadingHistory } from './readings/index.ts'
 import { type AuthorityRecord, RECORD_FORMS, type RecordForms } from './state/index.ts'
 import type { OwnedStore, Store } from './store/index.ts'
@@ -107,6 +109,9 @@ export async function inTerm<T>(
     await sleep(clock, WAITING_MS)
   }
 }
+
+/** The view of so many volumes and machines is built at once, when it is first asked for. */
+const FEW = 1_000
 
 /** A term that lived this long was a good one. */
 const LONG_TERM_MS = 60_000
@@ -210,6 +215,7 @@ async function startTerm(
   try {
     await checkForms(store.get, forms)
     const state = await loadState(store, forms)
+    if (state.volumes.size + state.virtualMachines.size > FEW) await inTurns(prepareView(state))
     const admission = createAdmission({ clock, rng })
     const { checked } = options
     const pipeline = createPipeline({
@@ -217,6 +223,7 @@ async function startTerm(
       // Before that it is this function that fails, and its caller who tries again.
       onFailure: (error) => hasBegun && onFailure(error),
     })
+    pipeline.feed.subscribe(() => followState(state))
     if (!state.cluster.has('info')) await initialize(options, pipeline, admission, store)
     lost?.throwIfAborted()
     const dispatcher = createDispatcher({

@@ -18,6 +18,7 @@ const MODULES: Readonly<Record<string, string>> = {
   kubernetes: 'kubernetes/src/main.ts',
   'health-probe': 'coordinator/src/health-probe.ts',
   worker: 'coordinator/src/aside/worker.ts',
+  'etcd-lease-thread': 'coordinator/src/store/etcd-lease-thread.ts',
   'lmdb-thread': 'coordinator/src/store/lmdb-thread.ts',
 }
 
@@ -102,7 +103,12 @@ async function buildFiles(
 ): Promise<void> {
   for (const [name, input] of Object.entries(files)) {
     const file = join(directory, `${name}.cjs`)
-    await build({ input, external }, { file, format: 'cjs', codeSplitting: false })
+    // An agent keeps its text in memory. Names stay, for the sake of stack traces.
+    const minify = { compress: true, mangle: false }
+    await build({ input, external }, { file, format: 'cjs', codeSplitting: false, minify })
+    // One character beyond Latin-1 would make every one take two bytes there.
+    const escaped = (one: string) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/[^\0-\x7f]/g, escaped))
   }
 }
 

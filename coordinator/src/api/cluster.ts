@@ -6,7 +6,7 @@ import { clusterStatusCodec, violationCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
 import { findingsOf } from '../findings/index.ts'
-import { checkInvariants, type StateView, storedForms } from '../state/index.ts'
+import { checkInvariants, createTally, type StateView, storedForms } from '../state/index.ts'
 import { writeBackup } from '../store/index.ts'
 import { admin, reader } from './access.ts'
 import { changeHandlers } from './changes.ts'
@@ -119,6 +119,10 @@ export function clusterHandlers(
   }
 }
 
+const byPhase = createTally(
+  ({ status }: { readonly status: { readonly phase: string } }) => status.phase,
+)
+
 function counts(state: StateView): Record<string, number> {
   const result: Record<string, number> = {
     nodes: state.nodes.size,
@@ -126,12 +130,8 @@ function counts(state: StateView): Record<string, number> {
     volumes: state.volumes.size,
     snapshots: state.snapshots.size,
   }
-  const add = (key: string) => {
-    result[key] = (result[key] ?? 0) + 1
-  }
-  for (const { status } of state.nodes.values()) add(`nodes.${status.phase.toLowerCase()}`)
-  for (const { status } of state.pools.values()) add(`pools.${status.phase.toLowerCase()}`)
-  for (const { status } of state.volumes.values()) add(`volumes.${status.phase.toLowerCase()}`)
-  for (const { status } of state.snapshots.values()) add(`snapshots.${status.phase.toLowerCase()}`)
+  for (const kind of ['nodes', 'pools', 'volumes', 'snapshots'] as const)
+    for (const [phase, count] of byPhase(state[kind]))
+      result[`${kind}.${phase.toLowerCase()}`] = count
   return result
 }

@@ -59,6 +59,8 @@ export interface Pipeline {
   readonly state: StateView
   readonly feed: Feed
   readonly forms: RecordForms
+  /** Whether what is derived of the state is checked, too; for tests and simulation. */
+  readonly checked?: boolean
   /**
    * Decides and commits. Resolves when durable. Raises what the decision raises, RESOURCE_EXHAUSTED
    * when the store's disk is full, UNAVAILABLE when the store failed: then the command may or may
@@ -147,6 +149,7 @@ export function createPipeline(options: PipelineOptions): Pipeline {
     state,
     feed,
     forms,
+    checked: options.checked,
     settled,
     async submit(command) {
       if (failure) refuse()
@@ -192,13 +195,14 @@ export async function checkForms(get: Store['get'], forms = RECORD_FORMS): Promi
  */
 export async function loadState(store: Store, forms = RECORD_FORMS): Promise<ClusterState> {
   const loading = createLoading(forms)
-  // A large state takes seconds, and the lease to lead has to be renewed meanwhile.
-  const inTurns = async (steps: Iterable<unknown>) => {
-    for (const _ of steps) await new Promise<void>((resolve) => setImmediate(resolve))
-  }
   for await (const page of store.range('')) await inTurns(loading.add(page))
   await inTurns(loading.finish())
   return loading.state
+}
+
+/** A large state takes seconds, and the lease to lead has to be renewed meanwhile. */
+export async function inTurns(steps: Iterable<unknown>): Promise<void> {
+  for (const _ of steps) await new Promise<void>((resolve) => setImmediate(resolve))
 }
 
 /** The state of which a page has all records. Raises as `loadState` does. */

@@ -1,6 +1,8 @@
+import type { Volume } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, expiredAttachment } from '../kinds/index.ts'
+import { createSelection } from '../state/index.ts'
 
 /** What the controller needs. */
 export interface AttachmentParts {
@@ -12,11 +14,15 @@ export interface AttachmentParts {
 /** Volumes per transaction; each writes itself, an event, and the documents of its hosts. */
 const VOLUMES_PER_COMMAND = 8
 
+const shared = createSelection(({ status: { attachments = [] } }: Volume) =>
+  attachments.some(({ expiresAt }) => expiresAt !== undefined),
+)
+
 /** Ends second attachments whose time is over. */
 export async function expireAttachments(parts: AttachmentParts): Promise<void> {
   const { admission, clock, pipeline } = parts
   const names: string[] = []
-  for (const volume of pipeline.state.volumes.values())
+  for (const volume of shared(pipeline.state.volumes))
     if (expiredAttachment(volume, clock.now())) names.push(volume.meta.name)
   for (let i = 0; i < names.length; i += VOLUMES_PER_COMMAND)
     await pipeline.submit(

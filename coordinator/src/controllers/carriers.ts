@@ -12,7 +12,7 @@ import {
   volumesToShare,
   waitingMachines,
 } from '../kinds/index.ts'
-import { takeTurns } from './turns.ts'
+import { findInTurns, takeTurns } from './turns.ts'
 
 const ACTOR = 'controller/carriers'
 /** Hosts in one transaction: each is a record, and the number of its document. */
@@ -65,7 +65,11 @@ export function carrierKeeper({
     const things = [...machines].map((name): Carried => ({ kind: 'machine', name }))
     // What hosts have been told may change what there is to tell.
     for (let round = 0; round < MOST_ROUNDS; round++) {
-      const untold = untoldOf(state, [...all('network'), ...all('router'), ...things])
+      const untold = await findInTurns(
+        clock,
+        [...all('network'), ...all('router'), ...things],
+        (some) => untoldOf(state, some),
+      )
       const carriers = [...untold, ...unwantedItems(state)]
       if (carriers.length === 0) return
       for (let i = 0; i < carriers.length && !signal.aborted; i += HOSTS_PER_COMMAND)

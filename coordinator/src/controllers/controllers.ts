@@ -40,6 +40,7 @@ import { createFormKeeper, type RecordFormParts } from './record-forms.ts'
 import { createResyncKeeper, type ResyncKeeper } from './resyncs.ts'
 import { standbyKeeper } from './standbys.ts'
 import { countUse, isNobodys, makeTenants } from './tenants.ts'
+import { createThrottle } from './throttle.ts'
 import { volumeKeeper } from './volume-state.ts'
 
 /** What controllers need. */
@@ -95,6 +96,9 @@ const READINGS_PERIOD_MS = 10_000
  */
 const REST = 9
 
+/** Hosts that come and go are looked after at once, and then no more often than this. */
+const HOSTS_MS = 200
+
 /** Kinds of records whose change can change a verdict on hardware; hosts have their own line. */
 const JUDGED_KINDS: ReadonlySet<string> = new Set(['inventory', 'hardwareProfile', 'pool'])
 
@@ -103,7 +107,7 @@ const MOVED_KINDS: ReadonlySet<string> = new Set(['rebalance', 'virtualMachine',
 
 /** Kinds of records that say what hosts carry. */
 const CARRIED_KINDS: ReadonlySet<string> = new Set([
-  ...['loadBalancer', 'network', 'node', 'router', 'securityGroup', 'virtualMachine'],
+  ...['loadBalancer', 'network', 'router', 'securityGroup', 'virtualMachine'],
 ])
 
 /** Starts all controllers. */
@@ -121,7 +125,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     })
   const volumePhase = start('volume-phase', 5_000, volumeKeeper(options), REST)
   const machineState = start('machine-state', 10_000, machineKeeper(options), REST)
-  const hardware = start('hardware', 10_000, hardwareJudge(options))
+  const hardware = start('hardware', 10_000, hardwareJudge(options), REST)
   const standbys = start('standbys', 10_000, standbyKeeper(options), REST)
   const rebalance = start('rebalance', 5_000, (signal) => advanceRebalances(options, signal))
   const healing = start('healing', 10_000, healer(options), REST)
@@ -149,19 +153,19 @@ export function startControllers(options: ControllerOptions): Controllers {
     start('record-forms', RECORD_FORMS_PERIOD_MS, createFormKeeper(options)),
     start('readings', READINGS_PERIOD_MS, () => keepReadings(options)),
   ]
+  const onHosts = createThrottle(clock, HOSTS_MS, () => {
+    for (const loop of [carriers, standbys, hardware, volumePhase, healing, machineState])
+      loop.trigger()
+  })
   const unsubscribe = pipeline.feed.subscribe(({ changes }) => {
     if (changes.some(({ kind }) => MOVED_KINDS.has(kind))) rebalance.trigger()
     if (changes.some(({ kind, value }) => CARRIED_KINDS.has(kind) || isLetGo(kind, value)))
       carriers.trigger()
     if (changes.some(({ kind }) => kind === 'settings')) resyncs.trigger()
     if (changes.some(({ value }) => isNobodys(pipeline.state, value))) tenants.trigger()
-    if (changes.some(({ kind }) => kind === 'policy' || kind === 'node')) standbys.trigger()
+    if (changes.some(({ kind }) => kind === 'policy')) standbys.trigger()
     if (changes.some(({ kind }) => JUDGED_KINDS.has(kind))) hardware.trigger()
-    if (!changes.some((change) => change.kind === 'node')) return
-    hardware.trigger()
-    volumePhase.trigger()
-    healing.trigger()
-    machineState.trigger()
+    if (changes.some(({ kind }) => kind === 'node')) onHosts.ask()
   })
   return {
     resyncs: keeper.list,
@@ -178,6 +182,7 @@ export function startControllers(options: ControllerOptions): Controllers {
       }),
     async stop() {
       unsubscribe()
+      onHosts.stop()
       await Promise.all(loops.map((loop) => loop.stop()))
     },
   }

@@ -29,7 +29,7 @@ it('hosts are judged when they or their profile change, and nothing is written o
   const report = (gib: number) =>
     pipeline.submit(admission.plain('RecordInventory', node, { node, sections: [memory(gib)] }))
   const profile = (gib: number) => ({ expect: { 'memory.installedBytes': `${gib}GiB` } })
-  const pass = hardwareJudge({ admission, pipeline })
+  const pass = hardwareJudge({ admission, clock: createFakeClock(), pipeline })
   const judged = async () => {
     await pass()
     const before = state.revision

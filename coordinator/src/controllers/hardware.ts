@@ -1,10 +1,13 @@
+import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, changedHosts, isMisjudged, isPoolMisjudged } from '../kinds/index.ts'
+import { findInTurns } from './turns.ts'
 
 /** What the controller needs. */
 export interface HardwareParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
+  readonly clock: Clock
 }
 
 const ACTOR = 'controller/hardware'
@@ -16,7 +19,7 @@ const JUDGED_PER_COMMAND = 40
  * Compares hosts with their profiles, and looks at the disks below their pools. The first pass
  * looks at all of them, later ones at those that changed since, or whose profile did.
  */
-export function hardwareJudge({ admission, pipeline }: HardwareParts): () => Promise<void> {
+export function hardwareJudge({ admission, clock, pipeline }: HardwareParts): () => Promise<void> {
   const { state } = pipeline
   let judgedUpTo: number | undefined
   return async () => {
@@ -24,7 +27,9 @@ export function hardwareJudge({ admission, pipeline }: HardwareParts): () => Pro
     const changes = judgedUpTo === undefined ? undefined : state.journal.since(judgedUpTo)
     const changed = changes?.flatMap((change) => changedHosts(state, change))
     const hosts = [...new Set(changed ?? state.nodes.sortedIds())]
-    const misjudged = hosts.filter((name) => isMisjudged(state, name))
+    const misjudged = await findInTurns(clock, hosts, (some) =>
+      some.filter((name) => isMisjudged(state, name)),
+    )
     for (let i = 0; i < misjudged.length; i += JUDGED_PER_COMMAND)
       await pipeline.submit(
         admission.plain('JudgeHardware', ACTOR, {

@@ -1,4 +1,5 @@
 import { KeelsonError } from '@keelson/shared/errors'
+import type { VirtualMachine } from '@keelson/shared/model'
 import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import {
@@ -8,7 +9,8 @@ import {
   outvotedMachines,
   strandedMachines,
 } from '../kinds/index.ts'
-import { takeTurns } from './turns.ts'
+import { createSelection, type StateView } from '../state/index.ts'
+import { findInTurns, takeTurns } from './turns.ts'
 
 /** What the controller needs. */
 export interface MachineParts {
@@ -37,6 +39,7 @@ export function machineKeeper({ admission, clock, pipeline }: MachineParts): () 
   const steady = createSteadyClock(clock)
   /** Since when machines are outvoted; a coordinator that starts counts anew. */
   let since = new Map<string, number>()
+  let lookedUpTo: number | undefined
   return async () => {
     for (const name of searching(strandedMachines(state))) await findPlace(name)
     const now = steady.now()
@@ -44,7 +47,10 @@ export function machineKeeper({ admission, clock, pipeline }: MachineParts): () 
     for (const [name, at] of since) if (now - at >= OUTVOTED_MS) await findPlace(name, true)
     const names = state.virtualMachines.sortedIds()
     const judged = inTurn(names)
-    const stale = names.filter((name) => hasStalePhase(state, name))
+    const { position } = state.journal
+    const stale = await findInTurns(clock, touchedSince(state, lookedUpTo) ?? names, (some) =>
+      some.filter((name) => hasStalePhase(state, name)),
+    )
     const all = [...new Set([...stale, ...judged])]
     for (let i = 0; i < all.length; i += MACHINES_PER_COMMAND)
       await pipeline.submit(
@@ -52,6 +58,7 @@ export function machineKeeper({ admission, clock, pipeline }: MachineParts): () 
           machines: all.slice(i, i + MACHINES_PER_COMMAND),
         }),
       )
+    lookedUpTo = position
   }
 
   /** Leaves it as it is if there is no place: there may be one at the next pass. */
@@ -65,3 +72,19 @@ export function machineKeeper({ admission, clock, pipeline }: MachineParts): () 
     }
   }
 }
+
+/** Machines whose phase may have changed since a position of the journal; undefined for all. */
+function touchedSince(
+  state: StateView,
+  position: number | undefined,
+): readonly string[] | undefined {
+  const changes = position === undefined ? undefined : state.journal.since(position)
+  const touched = changes?.flatMap(({ id, kind }) => {
+    if (kind === 'node') return [...state.hosts.machinesOn(id)]
+    return kind === 'virtualMachine' ? [id] : []
+  })
+  // These wait for their volumes.
+  return touched && [...touched, ...going(state.virtualMachines).map(({ meta }) => meta.name)]
+}
+
+const going = createSelection(({ meta }: VirtualMachine) => meta.deletionRequestedAt !== undefined)

@@ -1,7 +1,11 @@
 /** Writes that a host has to hold back while snapshots of one moment are taken. */
-import { contentUidOf, type DesiredHold } from '@keelson/shared/model'
+import { contentUidOf, type DesiredHold, type Snapshot } from '@keelson/shared/model'
 import { HOLD_LEASE_MS, hostsOfWriters } from '../kinds/index.ts'
-import type { StateView } from '../state/index.ts'
+import { createSelection, type StateView } from '../state/index.ts'
+
+const underWay = createSelection(
+  ({ status: { moment } }: Snapshot) => moment !== undefined && moment.stage !== 'Taken',
+)
 
 /**
  * Holds of the host, also those it is to let go of: until the moment is known to be one, or what
@@ -9,7 +13,8 @@ import type { StateView } from '../state/index.ts'
  */
 export function desiredHolds(state: StateView, node: string): DesiredHold[] {
   const holds = new Map<string, DesiredHold>()
-  for (const name of [...state.hosts.volumesOn(node)].sort()) {
+  const names = new Set(underWay(state.snapshots).map(({ spec }) => spec.volume))
+  for (const name of [...names].filter((one) => state.hosts.volumesOn(node).has(one)).sort()) {
     const volume = state.volumes.get(name)!
     if (!hostsOfWriters(volume).includes(node)) continue
     for (const id of [...state.hosts.snapshotsOf(name)].sort()) {

@@ -21,6 +21,14 @@ import { desiredReplication } from './desired-replication.ts'
 
 /** Everything the host should be, from the state. Pure; looks only at what stands on the host. */
 export function deriveDesiredState(state: StateView, node: string): DesiredState {
+  const replicas = [...state.hosts.volumesOn(node)]
+    .sort()
+    .flatMap((name) => replicaOn(state, state.volumes.get(name)!, node) ?? [])
+  return { ...desiredBesideReplicas(state, node), replicas }
+}
+
+/** The same without any replica. */
+export function desiredBesideReplicas(state: StateView, node: string): DesiredState {
   const cluster = state.cluster.get('info')
   assert(cluster, 'the cluster has an id before any host')
   const holds = desiredHolds(state, node)
@@ -31,7 +39,7 @@ export function deriveDesiredState(state: StateView, node: string): DesiredState
     node,
     generation: state.generations.get(node)?.generation ?? 0,
     pools: desiredPools(state, node),
-    replicas: desiredReplicas(state, node),
+    replicas: [],
     snapshots: desiredSnapshots(state, node),
     ...(holds.length > 0 && { holds }),
     ...(diskTasks.length > 0 && { diskTasks }),
@@ -62,15 +70,20 @@ function desiredPools(state: StateView, node: string): DesiredPool[] {
   })
 }
 
-function desiredReplicas(state: StateView, node: string): DesiredReplica[] {
-  const result: DesiredReplica[] = []
-  for (const name of [...state.hosts.volumesOn(node)].sort()) {
-    const volume = state.volumes.get(name)!
-    const replica = volume.status.replicas.find((candidate) => candidate.node === node)
-    if (replica && !waitsForSource(state, volume, replica))
-      result.push(desiredReplica(state, volume, replica))
-  }
-  return result
+/** What a host is told of a volume; undefined for nothing, or nothing yet. */
+export function replicaOn(
+  state: StateView,
+  volume: Volume,
+  node: string,
+): DesiredReplica | undefined {
+  const replica = volume.status.replicas.find((candidate) => candidate.node === node)
+  if (!replica || waitsForSource(state, volume, replica)) return undefined
+  return desiredReplica(state, volume, replica)
+}
+
+/** Whether it has begun: snapshots, operations and other hosts' pools have no say any more. */
+export function isSettled({ status: { initialized, replicas } }: Volume): boolean {
+  return replicas.every((one) => wasMade(one) && (initialized || one.drbdNodeId === undefined))
 }
 
 /** Whether the snapshot that the replica is to be a copy of is still being taken. */

@@ -4,10 +4,10 @@
  * together in the next. What travels is the difference to the one before, if the agent takes that.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import { type DesiredState, deltaBetween, type Snapshot } from '@keelson/shared/model'
+import type { Snapshot } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Change, Pipeline } from '../commit/index.ts'
-import { deriveDesiredState } from './desired-state.ts'
+import { createDocumentKeeper } from './document-keeper.ts'
 import { createPacer } from './pacer.ts'
 import { endSession, type Session, send } from './session.ts'
 
@@ -27,10 +27,15 @@ const STORE_TIMEOUT_MS = 10_000
 
 /** Follows what is committed, and keeps the hosts of `sessions` up to date. */
 export function createDocuments(
-  { feed, settled, state }: Pipeline,
+  { checked = false, feed, settled, state }: Pipeline,
   clock: Clock,
   sessions: ReadonlyMap<string, Session>,
 ): Documents {
+  const keeper = createDocumentKeeper({
+    checked,
+    state,
+    sentTo: (node) => sessions.get(node)?.sent,
+  })
   const pacer = createPacer({
     clock,
     perSecond: DOCUMENTS_PER_SECOND,
@@ -71,13 +76,16 @@ export function createDocuments(
     // A timer for this document would hold back the next one.
     session.timer?.cancel()
     session.timer = undefined
-    const desired = deriveDesiredState(state, session.link.node)
-    session.sentGeneration = desired.generation
+    // What is remembered is that of the newest session.
+    if (session.over || sessions.get(session.link.node) !== session) return
+    const { message, sent } = keeper.next(session.link.node)
+    if (session.takesDeltas) session.sent = sent
+    session.sentGeneration = sent.rest.generation
     session.sentAt = clock.now()
     // The state may be ahead of the store. A host must never act on what a failed store then
     // forgets, so the document leaves only when all it was derived from is durable.
     settled().then(
-      () => sendDocument(session, desired),
+      () => send(session, message),
       (error) => endSession(session, KeelsonError.from(error)),
     )
   }
@@ -92,14 +100,6 @@ export function createDocuments(
       pacer.stop()
     },
   }
-}
-
-function sendDocument(session: Session, desired: DesiredState): void {
-  if (session.over) return
-  const { sent } = session
-  if (session.takesDeltas) session.sent = desired
-  if (sent) send(session, { type: 'delta', delta: deltaBetween(sent, desired) })
-  else send(session, { type: 'desired', desired })
 }
 
 /** Whether writes wait for the documents that go with this: they take no turns. */

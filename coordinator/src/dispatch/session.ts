@@ -1,12 +1,8 @@
 /** One agent's session, as the parts of dispatch know it. */
 import { KeelsonError } from '@keelson/shared/errors'
-import type {
-  CoordinatorMessage,
-  DesiredState,
-  HardwareReadings,
-  Hello,
-} from '@keelson/shared/model'
+import type { CoordinatorMessage, HardwareReadings, Hello } from '@keelson/shared/model'
 import type { Timer } from '@keelson/shared/runtime'
+import type { SentDocument } from './document-keeper.ts'
 
 /** The transport of one session, as dispatch needs it. */
 export interface AgentLink {
@@ -37,7 +33,7 @@ export interface Session {
   readonly opensConsoles: boolean
   readonly capturesScreens: boolean
   /** The document last sent, while the next one may come soon. */
-  sent: DesiredState | undefined
+  sent: SentDocument | undefined
   /** Generation last sent; 0 before the first. */
   sentGeneration: number
   sentAt: number

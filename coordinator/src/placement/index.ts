@@ -31,7 +31,9 @@ export {
   demandOfVolume,
   type FleetView,
   fleetView,
+  followState,
   networkReservations,
+  prepareView,
   promisableBytes,
   reservationFor,
 } from './view/index.ts'

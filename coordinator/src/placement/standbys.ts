@@ -1,6 +1,6 @@
 /** Standbys of machines that have a place: which are missing, wrong, or kept for nobody. */
 import type { VirtualMachine } from '@keelson/shared/model'
-import type { StateView } from '../state/index.ts'
+import { createSelection, type StateView } from '../state/index.ts'
 import { canStandBy } from './choose/index.ts'
 import type { Fleet, PlacedMachine } from './fleet/index.ts'
 import {
@@ -15,7 +15,7 @@ import {
   type PlacedRules,
 } from './guarantee/index.ts'
 import { crossingLabels } from './keep-guarantees.ts'
-import { guaranteedLabels } from './policy/index.ts'
+import { guaranteedLabels, machineGuarantees } from './policy/index.ts'
 import { standbyMode } from './rules/index.ts'
 import { demandOfMachine, type FleetView, fleetView } from './view/index.ts'
 import { placedRules } from './whatif/index.ts'
@@ -25,6 +25,8 @@ export interface StandbyChange {
   readonly machine: string
   readonly standbyNode: string
 }
+
+const withStandby = createSelection(({ status }: VirtualMachine) => status.standbyNode !== '')
 
 /** Whether an enforced guarantee covers a machine where it is. */
 export function isCovered(state: StateView, machine: VirtualMachine): boolean {
@@ -38,10 +40,11 @@ export function isCovered(state: StateView, machine: VirtualMachine): boolean {
  * be done; then a machine that is covered and has none is one for which there is no room.
  */
 export function planStandbys(state: StateView): readonly StandbyChange[] {
+  const isKept = [...machineGuarantees(state).values()]
+    .flat()
+    .some(({ mode }) => mode === 'Enforce')
+  if (!isKept && withStandby(state.virtualMachines).length === 0) return []
   const view = fleetView(state)
-  const { columns, machines } = view.fleet
-  const kept = columns.some(({ standby }) => standby)
-  if (!kept && [...machines.values()].every(({ standby }) => standby < 0)) return []
   const rules = enforcedRules(view)
   const fleet = view.fleet.clone()
   const changes: StandbyChange[] = []

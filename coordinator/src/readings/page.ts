@@ -89,11 +89,11 @@ export const lineOf = (of: string, changes: Changes): Line => ({
 export async function packPage(at: number, lines: readonly Line[]): Promise<Buffer> {
   const characters = sum(lines.map(({ text }) => text.length))
   const count = Math.min(MOST_PARTS, Math.ceil(characters / PART_CHARACTERS))
-  const texts = Array.from({ length: count }, () => '')
-  for (const { hash, text } of lines) texts[hash % count] += text
+  const byPart = Map.groupBy(lines, ({ hash }) => hash % count)
   const parts: Buffer[] = []
   // One after the other: the threads that do this also serve the store.
-  for (const text of texts) parts.push(await pack(text))
+  for (let part = 0; part < count; part++)
+    parts.push(await pack((byPart.get(part) ?? []).map(({ text }) => text).join('')))
   const lengths = parts.map(({ length }) => length)
   const head = JSON.stringify({ at, parts: lengths, crc: checksumOf(at, lengths) })
   return Buffer.concat([Buffer.from(`${head}\n`), ...parts])

@@ -3,7 +3,7 @@
  * periods have intervals, and a slot keeps the last value that came in its time: a host takes the
  * same memory however long and however often it reports.
  */
-import { type HardwareReadings, readingName, readingValues } from '@keelson/shared/model'
+import { eachReading, type HardwareReadings } from '@keelson/shared/model'
 
 /** How far back readings go, and how close they are. */
 export interface ReadingPeriod {
@@ -35,13 +35,24 @@ export interface ReadingLog {
   forget(node: string): void
 }
 
-/** The same reading in each of the periods; NaN where no value came. */
-type Rings = readonly Float32Array[]
+/** Where the slots of each period begin among the rows of a host, and how many rows it has. */
+const FIRST_ROWS = READING_PERIODS.map((_, period) => sumOfSlots(READING_PERIODS.slice(0, period)))
+const ROWS = sumOfSlots(READING_PERIODS)
 
+function sumOfSlots(periods: readonly ReadingPeriod[]): number {
+  return periods.reduce((sum, { slots }) => sum + slots, 0)
+}
+
+/** One table, since an array for each reading would take twice as much as its numbers. */
 interface Host {
-  /** Number of the newest interval, for each period. */
-  newest: readonly number[]
-  readonly series: Map<string, Rings>
+  /** Of each reading, by its name. */
+  readonly columns: Map<string, number>
+  /** Number of the interval that each row is of; 0 for one that was never used. */
+  readonly intervals: Int32Array
+  /** Row after row; NaN where no value came. */
+  values: Float32Array
+  /** When its newest readings came, in epoch milliseconds. */
+  at: number
 }
 
 /** Values of each reading by their time, as series in order of name. */
@@ -61,35 +72,37 @@ export function createReadingLog(): ReadingLog {
   const hosts = new Map<string, Host>()
   return {
     add(node, at, { machines: _machines, ports: _ports, ...readings }) {
-      const host = hosts.get(node) ?? { newest: READING_PERIODS.map(() => 0), series: new Map() }
-      hosts.set(node, host)
-      const newest = READING_PERIODS.map(({ intervalMs }) => Math.floor(at / intervalMs))
+      const known = hosts.get(node)
       // The clock may have been set back: what is newer than now would never go.
-      if (newest.some((number, period) => number < host.newest[period]!)) host.series.clear()
-      advance(host, newest)
-      for (const reading of readingValues(readings)) {
-        const name = readingName(reading)
-        const rings = host.series.get(name) ?? emptyRings()
-        if (!host.series.has(name) && host.series.size >= MOST_SERIES) continue
-        host.series.set(name, rings)
-        for (const [period, ring] of rings.entries())
-          ring[newest[period]! % ring.length] = reading.value
+      const isSetBack = intervalOf(at, 0) < intervalOf(known?.at ?? 0, 0)
+      const host = known && !isSetBack ? known : newHost()
+      hosts.set(node, host)
+      if (intervalOf(at, -1) !== intervalOf(host.at, -1)) rearrange(host, namesLeft(host, at))
+      host.at = at
+      const rows = READING_PERIODS.map((_, period) => rowFor(host, period, intervalOf(at, period)))
+      const put = (name: string, value: number) => {
+        const column = host.columns.get(name)
+        if (column === undefined) return false
+        for (const row of rows) host.values[row * host.columns.size + column] = value
+        return true
       }
+      const others = new Map<string, number>()
+      eachReading(readings, (name, value) => put(name, value) || others.set(name, value))
+      if (others.size === 0 || host.columns.size === MOST_SERIES) return
+      rearrange(host, [...host.columns.keys(), ...others.keys()].slice(0, MOST_SERIES))
+      for (const [name, value] of others) put(name, value)
     },
     read(node, now, period) {
       const host = hosts.get(node)
-      const index = READING_PERIODS.indexOf(period)
-      const { intervalMs, slots } = period
-      const last = host?.newest[index] ?? 0
-      const first = Math.max(last, Math.floor(now / intervalMs)) - slots + 1
-      return [...(host?.series ?? [])]
-        .map(([name, rings]) => {
-          const points = []
-          for (let number = first; number <= last; number++) {
-            const value = rings[index]![number % slots]!
-            if (!Number.isNaN(value)) points.push({ at: number * intervalMs, value })
-          }
-          return { name, points }
+      if (!host) return []
+      const rows = rowsOf(host, READING_PERIODS.indexOf(period), Math.max(now, host.at))
+      return [...host.columns]
+        .map(([name, column]) => {
+          const points = rows.map((row) => ({
+            at: host.intervals[row]! * period.intervalMs,
+            value: host.values[row * host.columns.size + column]!,
+          }))
+          return { name, points: points.filter(({ value }) => !Number.isNaN(value)) }
         })
         .filter(({ points }) => points.length > 0)
         .toSorted((a, b) => (a.name < b.name ? -1 : 1))
@@ -98,20 +111,56 @@ export function createReadingLog(): ReadingLog {
   }
 }
 
-function emptyRings(): Rings {
-  return READING_PERIODS.map(({ slots }) => new Float32Array(slots).fill(Number.NaN))
+function newHost(): Host {
+  return { columns: new Map(), intervals: new Int32Array(ROWS), values: new Float32Array(0), at: 0 }
 }
 
-/** Empties the slots of the intervals that began since, and drops what has no value left. */
-function advance(host: Host, newest: readonly number[]): void {
-  newest.forEach((number, period) => {
-    const { slots } = READING_PERIODS[period]!
-    const from = Math.max(host.newest[period]!, number - slots)
-    for (let empty = from + 1; empty <= number; empty++)
-      for (const rings of host.series.values()) rings[period]![empty % slots] = Number.NaN
-  })
-  if (newest.at(-1) !== host.newest.at(-1))
-    for (const [name, rings] of host.series)
-      if (rings.every((ring) => ring.every(Number.isNaN))) host.series.delete(name)
-  host.newest = newest
+function intervalOf(at: number, period: number): number {
+  return Math.floor(at / READING_PERIODS.at(period)!.intervalMs)
+}
+
+function rowOf(period: number, interval: number): number {
+  return FIRST_ROWS[period]! + (interval % READING_PERIODS[period]!.slots)
+}
+
+/** The row of an interval; what it had of an earlier one is gone. */
+function rowFor({ columns, intervals, values }: Host, period: number, interval: number): number {
+  const row = rowOf(period, interval)
+  if (intervals[row] !== interval)
+    values.fill(Number.NaN, row * columns.size, (row + 1) * columns.size)
+  intervals[row] = interval
+  return row
+}
+
+/** The rows that a period has from `now` back, the oldest first. */
+function rowsOf({ intervals }: Host, period: number, now: number): readonly number[] {
+  const { slots } = READING_PERIODS[period]!
+  const first = intervalOf(now, period) - slots + 1
+  return Array.from({ length: slots }, (_, index) => first + index)
+    .filter((interval) => interval > 0 && intervals[rowOf(period, interval)] === interval)
+    .map((interval) => rowOf(period, interval))
+}
+
+/** Readings that still have a value in the longest period. */
+function namesLeft(host: Host, now: number): readonly string[] {
+  const { columns, values } = host
+  const rows = rowsOf(host, READING_PERIODS.length - 1, now)
+  const hasValue = (column: number) =>
+    rows.some((row) => !Number.isNaN(values[row * columns.size + column]))
+  return [...columns].flatMap(([name, column]) => (hasValue(column) ? name : []))
+}
+
+/** Gives a host these readings, which are more or fewer than it has, or the same. */
+function rearrange(host: Host, names: readonly string[]): void {
+  const { columns, intervals, values } = host
+  if (names.length === columns.size) return
+  const from = names.map((name) => columns.get(name))
+  host.values = new Float32Array(ROWS * names.length)
+  for (const [row, interval] of intervals.entries())
+    if (interval > 0)
+      for (const [column, old] of from.entries())
+        host.values[row * names.length + column] =
+          old === undefined ? Number.NaN : values[row * columns.size + old]!
+  columns.clear()
+  for (const [column, name] of names.entries()) columns.set(name, column)
 }

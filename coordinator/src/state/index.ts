@@ -9,6 +9,7 @@ export * from './quorum.ts'
 export * from './record-forms.ts'
 export * from './records.ts'
 export * from './replicating.ts'
+export * from './selections.ts'
 export { createTable, lowerBound, type ReadonlyTable } from './table.ts'
 export {
   idleIn,

@@ -78,7 +78,7 @@ export function createRecordForms(changes: readonly FormChange[]): RecordForms {
   const between = (from: number, to: number) =>
     changes.slice(from - 1, to - 1).filter((change) => 'kinds' in change)
   const concerning = (kind: RecordKind, from: number, to: number) =>
-    between(from, to).filter(({ kinds }) => kinds.includes(kind))
+    from === to ? [] : between(from, to).filter(({ kinds }) => kinds.includes(kind))
   const bornIn = new Map(
     changes.flatMap((change, index) =>
       'adds' in change ? change.adds.map((kind) => [kind, index + 2] as const) : [],
@@ -97,8 +97,8 @@ export function createRecordForms(changes: readonly FormChange[]): RecordForms {
       return `{"v":${form},"r":${JSON.stringify(old)}}`
     },
     decode<K extends RecordKind>(kind: K, id: string, text: string) {
-      const { r, v } = parse(recordKey(kind, id), text)
       const key = recordKey(kind, id)
+      const { r, v } = parse(key, text)
       if (typeof v !== 'number' || typeof r !== 'object')
         throw new KeelsonError('DATA_LOSS', `record ${key} has no form, or nothing else`)
       if (v > newest)

@@ -11,7 +11,12 @@ export interface ReadonlyTable<T> {
   idsWithPrefix(prefix: string): readonly string[]
   /** A set that gets the ids of what is put or removed from now on; who asks empties it. */
   follow?(): Set<string>
+  /** Tells of every write from now on. */
+  listen?(listener: Listener<T>): void
 }
+
+/** Hears of a record that comes, changes or goes. */
+type Listener<T> = (id: string, before: T | undefined, now: T | undefined) => void
 
 /** The records of one kind. */
 export interface Table<T> extends ReadonlyTable<T> {
@@ -23,7 +28,7 @@ export interface Table<T> extends ReadonlyTable<T> {
 export function createTable<T>(): Table<T> {
   const rows = new Map<string, T>()
   const ids = createIds()
-  const followers: Set<string>[] = []
+  const listeners: Listener<T>[] = []
   return {
     get: (id) => rows.get(id),
     has: (id) => rows.has(id),
@@ -42,16 +47,18 @@ export function createTable<T>(): Table<T> {
     },
     follow() {
       const changed = new Set<string>()
-      followers.push(changed)
+      listeners.push((id) => changed.add(id))
       return changed
     },
+    listen: (listener) => void listeners.push(listener),
     set(id, value) {
-      for (const changed of followers) changed.add(id)
+      const before = rows.get(id)
+      for (const listener of listeners) listener(id, before, value)
       if (value === undefined) {
         if (rows.delete(id)) ids.remove(id)
         return
       }
-      if (!rows.has(id)) ids.add(id)
+      if (before === undefined) ids.add(id)
       rows.set(id, value)
     },
   }

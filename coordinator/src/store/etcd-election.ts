@@ -6,7 +6,8 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { KVService, LeaseService, WatchService } from '@keelson/shared/etcd-api'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
-import { type EtcdClient, isPassing } from './etcd-client.ts'
+import { type EtcdClient, type EtcdOptions, isPassing } from './etcd-client.ts'
+import { isRenewed, startLeaseThread, untilRead } from './etcd-lease.ts'
 import { compareVersion, putStep, rangeRequest, readStep, recordRead } from './etcd-transactions.ts'
 
 /** What a coordinator stands for election with. */
@@ -17,6 +18,8 @@ export interface ElectionOptions {
   readonly name: string
   /** How long a leader that says nothing stays leader; etcd takes 2 s at least, and whole ones. */
   readonly leaseMs?: number
+  /** How a thread reaches etcd that renews the lease, too; there is none unless told. */
+  readonly etcd?: EtcdOptions
   /** Asked each time before it stands; what it raises ends the campaign. */
   readonly checkRight?: () => Promise<void>
   /** Told whom this one waits for. */
@@ -105,27 +108,30 @@ function hold(
     readonly resign: () => Promise<void>
   },
 ): Leadership {
-  const { askedAt, clock, leaseMs, resign } = options
+  const { askedAt, clock, etcd, leaseMs, resign } = options
   const lost = new AbortController()
   const ended = new AbortController()
   // Etcd counts from when it heard us, which is later; so this side is always the first to know.
   let validUntil = askedAt + leaseMs
+  const thread = etcd && startLeaseThread({ etcd, lease, leaseMs })
+  const leftMs = () => Math.max(validUntil - clock.now(), thread ? leaseMs - thread.ageMs() : 0)
   const renew = async () => {
     while (!ended.signal.aborted && !lost.signal.aborted) {
       await sleep(clock, leaseMs / 4, ended.signal)
+      thread?.beat()
       const sentAt = clock.now()
       if (await isRenewed(client, lease, leaseMs / 4, ended.signal)) validUntil = sentAt + leaseMs
     }
   }
   const watch = async () => {
     while (!ended.signal.aborted) {
-      if (clock.now() >= validUntil) await untilRead()
-      const left = validUntil - clock.now()
+      if (leftMs() <= 0) await untilRead()
+      const left = leftMs()
       if (left <= 0) {
         lost.abort(
           new KeelsonError('UNAVAILABLE', `the lease to lead was lost after ${leaseMs} ms`),
         )
-        return
+        return thread?.stop()
       }
       await sleep(clock, left, ended.signal)
     }
@@ -134,40 +140,12 @@ function hold(
   watch().catch(() => undefined)
   return {
     lost: lost.signal,
-    isHeld: () => clock.now() < validUntil,
+    isHeld: () => clock.now() < validUntil || leftMs() > 0,
     async resign() {
       ended.abort()
-      await resign()
+      await Promise.all([thread?.stop(), resign()])
     },
   }
-}
-
-async function isRenewed(
-  client: EtcdClient,
-  ID: bigint,
-  timeoutMs: number,
-  signal: AbortSignal,
-): Promise<boolean> {
-  const late = new AbortController()
-  const timer = setTimeout(() => untilRead().then(() => late.abort()), timeoutMs)
-  const either = AbortSignal.any([signal, late.signal])
-  try {
-    for await (const { TTL } of client.follow(LeaseService.leaseKeepAlive, { ID }, either))
-      return TTL > 0n
-  } catch {
-    // The next try, or the end of the lease, follows soon.
-  } finally {
-    clearTimeout(timer)
-  }
-  return false
-}
-
-/**
- * After a busy time, as when thousands of hosts come back at once, timers fire before what has
- * arrived meanwhile is read. An answer that is there must not count as late.
- */
-async function untilRead(): Promise<void> {
-  for (let turn = 0; turn < 3; turn++) await new Promise<void>((resolve) => setImmediate(resolve))
 }
 
 /**

@@ -4,7 +4,7 @@
  * answer was lost.
  */
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
-import { KVService, type TxnRequest } from '@keelson/shared/etcd-api'
+import { KVService, type RangeResponse, type TxnRequest } from '@keelson/shared/etcd-api'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import { type EtcdClient, isPassing } from './etcd-client.ts'
 import { listMembers } from './etcd-members.ts'
@@ -33,7 +33,7 @@ export interface EtcdStoreOptions {
   readonly rng: Rng
   /** How long a commit is tried while etcd has no leader, or is not reached; 15 s unless told. */
   readonly patienceMs?: number
-  /** Most records on a page of `range`. Default 1000. */
+  /** Most records on a page of `range`; as many as have 8 MiB unless told. */
   readonly pageRecords?: number
   /** Whether nobody else may write from now on, even before the first commit. */
   readonly takeOver?: boolean
@@ -41,11 +41,15 @@ export interface EtcdStoreOptions {
   readonly recall?: (revision: number) => Promise<Page | undefined>
 }
 
+/** For every page etcd counts all records that follow, so that small pages take minutes. */
+const PAGE_BYTES = 8 * 2 ** 20
+const [FIRST_ON_A_PAGE, MOST_ON_A_PAGE] = [1_000, 16_000]
+const LARGE_PAGE = { timeoutMs: 10_000 }
 const RETRY = { initialMs: 20, maximumMs: 500 }
 
 /** Opens the store that is there, or an empty one. Raises what etcd says if it cannot be read. */
 export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOptions): Promise<Store> {
-  const { clock, rng, patienceMs = 15_000, pageRecords = 1000 } = options
+  const { clock, rng, patienceMs = 15_000, pageRecords = MOST_ON_A_PAGE } = options
   const layout = layoutOf(client.prefix)
   const ended = new AbortController()
   const own = rng.hex(16)
@@ -117,8 +121,8 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     }
   }
 
-  const rangeOf = (...asked: Parameters<typeof rangeRequest>) =>
-    insist(() => client.call(KVService.range, rangeRequest(...asked)))
+  const rangeOf = (key: string, change: Parameters<typeof rangeRequest>[1] = {}, limits = {}) =>
+    insist(() => client.call(KVService.range, rangeRequest(key, change), limits))
 
   function assertOpen(): void {
     if (ended.signal.aborted) throw ended.signal.reason
@@ -143,24 +147,31 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
       if (prefix === '' && known?.revision === queue.revision) return yield known
       const { at, writer: then } = await insist(() => readWriter(client, layout))
       const { revision } = then
-      let key = layout.records + prefix
-      const rangeEnd = endOf(key)
-      let limit = pageRecords
-      for (;;) {
-        assertOpen()
-        const change = { rangeEnd, limit: BigInt(limit), revision: BigInt(at) }
-        const answer = await rangeOf(key, change).catch((error) => {
+      const rangeEnd = endOf(layout.records + prefix)
+      const read = (key: string, limit: number): Promise<RangeResponse> =>
+        rangeOf(
+          key,
+          { rangeEnd, limit: BigInt(limit), revision: BigInt(at) },
+          limit > FIRST_ON_A_PAGE ? LARGE_PAGE : {},
+        ).catch((error) => {
           if (isCode(error, 'OUT_OF_RANGE')) throw compacted(revision, error)
           // Records are small, but for a few; a page of those alone is too large for one answer.
           if (limit === 1 || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
-          limit = Math.ceil(limit / 8)
+          return read(key, Math.ceil(limit / 8))
         })
-        if (answer === undefined) continue
-        yield { revision, records: answer.kvs.map((record) => recordOf(record, layout)) }
-        const last = answer.kvs.at(-1)
-        if (!answer.more || last === undefined) return
-        // The shortest key that comes after it.
-        key = `${last.key.toString('latin1')}\0`
+      let next: Promise<RangeResponse> | undefined
+      next = read(layout.records + prefix, Math.min(pageRecords, FIRST_ON_A_PAGE))
+      while (next) {
+        const page: RangeResponse = await next
+        const { kvs } = page
+        assertOpen()
+        const last = page.more ? kvs.at(-1) : undefined
+        const sizeBytes = kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
+        const limit = Math.min(pageRecords, Math.ceil((PAGE_BYTES * kvs.length) / sizeBytes))
+        // From the shortest key that comes after it, while this page is taken in.
+        next = last && read(`${last.key.toString('latin1')}\0`, limit)
+        next?.catch(() => undefined)
+        yield { revision, records: kvs.map((record) => recordOf(record, layout)) }
       }
     },
     watch(prefix, fromRevision, signal) {

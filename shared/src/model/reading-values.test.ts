@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { HardwareReadings } from '../gen/model/index.ts'
 import { NO_READINGS } from './hardware-readings.ts'
-import { readingName, readingValues } from './reading-values.ts'
+import { eachReading, readingValues } from './reading-values.ts'
 
 it('finds every number of the readings, under the name it has there', () => {
   const readings: HardwareReadings = {
@@ -15,7 +15,9 @@ it('finds every number of the readings, under the name it has there', () => {
     disks: [{ uid: 'serial:X:1', collectedAt: 1, mediaErrors: 4 }],
     gaps: [{ path: 'load', reason: 'none' }],
   }
-  const found = readingValues(readings).map((one) => [readingName(one), one.value])
+  const found = new Map<string, number>()
+  eachReading(readings, (name, value) => found.set(name, value))
+  expect(readingValues(readings).map(({ value }) => value)).toEqual([...found.values()])
   expect(Object.fromEntries(found)).toEqual({
     'memory.freeBytes': 7,
     'clock.synchronized': 1,

@@ -20,27 +20,46 @@ const MOST_ENTRIES = 64
 
 /** Every number of the readings; yes and no are 1 and 0. */
 export function readingValues(readings: HardwareReadings): readonly ReadingValue[] {
-  const { gaps: _gaps, node: _node, ...values } = readings
-  return fieldsOf(Object.entries(values), [])
-}
-
-/** "links[eth0].carrierChanges". */
-export function readingName({ path }: ReadingValue): string {
-  return path.map(({ field, key }) => (key === undefined ? field : `${field}[${key}]`)).join('.')
-}
-
-function fieldsOf(fields: readonly [string, unknown][], above: readonly ReadingStep[]) {
-  return fields.flatMap(([field, value]): readonly ReadingValue[] => {
-    // When something was read is no reading.
-    if (field === 'collectedAt') return []
-    const path = [...above, { field }]
-    if (typeof value === 'number') return [{ path, value }]
-    if (typeof value === 'boolean') return [{ path, value: value ? 1 : 0 }]
-    if (Array.isArray(value))
-      return value.slice(0, MOST_ENTRIES).flatMap((entry: object) => {
-        const [first, ...others] = Object.entries(entry)
-        return first ? fieldsOf(others, [...above, { field, key: String(first[1]) }]) : []
-      })
-    return typeof value === 'object' && value !== null ? fieldsOf(Object.entries(value), path) : []
+  const values: ReadingValue[] = []
+  walk<readonly ReadingStep[]>(readings, [], {
+    step: (above, field, key) => [...above, key === undefined ? { field } : { field, key }],
+    visit: (path, value) => values.push({ path, value }),
   })
+  return values
+}
+
+/** The same numbers by names such as "links[eth0].carrierChanges". */
+export function eachReading(readings: HardwareReadings, visit: Walk<string>['visit']): void {
+  walk(readings, '', { step: nameBelow, visit })
+}
+
+function nameBelow(above: string, field: string, key?: string): string {
+  const name = above === '' ? field : `${above}.${field}`
+  return key === undefined ? name : `${name}[${key}]`
+}
+
+/** How a way to a number is written down, and who is told of the number. */
+interface Walk<Path> {
+  readonly step: (above: Path, field: string, key?: string) => Path
+  readonly visit: (path: Path, value: number) => void
+}
+
+function walk<Path>(readings: HardwareReadings, top: Path, { step, visit }: Walk<Path>): void {
+  function enter(fields: Readonly<Record<string, unknown>>, above: Path, skipped: string): void {
+    for (const field in fields) {
+      // When something was read is no reading.
+      if (field !== skipped && field !== 'collectedAt') take(fields[field], above, field)
+    }
+  }
+  function take(value: unknown, above: Path, field: string): void {
+    if (typeof value === 'number' || typeof value === 'boolean') visit(step(above, field), +value)
+    else if (Array.isArray(value))
+      for (const entry of value.slice(0, MOST_ENTRIES)) {
+        const [first] = Object.keys(entry)
+        if (first !== undefined) enter(entry, step(above, field, String(entry[first])), first)
+      }
+    else if (typeof value === 'object' && value !== null)
+      enter(value as never, step(above, field), '')
+  }
+  enter(readings as never, top, 'gaps')
 }

@@ -7,7 +7,7 @@
  * replicas, what is going on already, what is done sooner.
  */
 import { isDiskful, type Replica, type Resync, type Volume } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
+import { createSelection, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision } from '../common/draft.ts'
 import { findVolume, stillDeleting } from '../common/lookup.ts'
@@ -38,7 +38,7 @@ const VOLUMES_PER_COMMAND = 12
 export function resyncQueue(state: StateView): readonly QueuedCopy[] {
   const { resyncPaused, resyncsPerNode } = replicationSettings(state)
   const busy = new Map<string, number>()
-  const copies = [...state.volumes.values()].flatMap((volume) => copiesInto(state, volume))
+  const copies = behind(state.volumes).flatMap((volume) => copiesInto(state, volume))
   return copies.sort(compare).map((copy) => {
     const { isRunning, isWaiting, volume, wholeReplicas: _, ...told } = copy
     const ends = [copy.fromNode, copy.toNode]
@@ -54,6 +54,11 @@ export function resyncQueue(state: StateView): readonly QueuedCopy[] {
     }
   })
 }
+
+const behind = createSelection(({ status }: Volume) =>
+  status.replicas.some((one) => one.phase !== 'Ready' && one.replication !== undefined),
+)
+const withWaiting = createSelection(({ status }: Volume) => !!status.resyncWaitingNodes?.length)
 
 /** What hosts say they copy into their replicas; an offline one cannot be told to wait. */
 function copiesInto(state: StateView, volume: Volume): readonly Copy[] {
@@ -104,11 +109,11 @@ export function staleTurns(state: StateView): ReadonlyMap<string, readonly strin
     const nodes = waiting.get(volume) ?? []
     waiting.set(volume, hasTurn ? nodes : [...nodes, toNode].sort())
   }
-  for (const { meta, status } of state.volumes.values()) {
-    const { resyncWaitingNodes = [] } = status
-    const wanted = waiting.get(meta.name) ?? []
-    if (wanted.join() === resyncWaitingNodes.join()) waiting.delete(meta.name)
-    else waiting.set(meta.name, wanted)
+  for (const { meta } of withWaiting(state.volumes))
+    waiting.set(meta.name, waiting.get(meta.name) ?? [])
+  for (const [name, wanted] of waiting) {
+    const { resyncWaitingNodes = [] } = state.volumes.get(name)!.status
+    if (wanted.join() === resyncWaitingNodes.join()) waiting.delete(name)
   }
   return waiting
 }

@@ -36,8 +36,9 @@ export function withStatus(
   volume: Volume,
   changes: { readonly [K in keyof VolumeStatus]?: VolumeStatus[K] | undefined },
 ): Volume {
-  const fields = Object.entries({ ...volume.status, ...changes })
-  const status = Object.fromEntries(fields.filter(([, value]) => value !== undefined))
+  const all: Record<string, unknown> = { ...volume.status, ...changes }
+  const status: Record<string, unknown> = {}
+  for (const field in all) if (all[field] !== undefined) status[field] = all[field]
   return { ...volume, status: status as unknown as VolumeStatus }
 }
 
@@ -60,7 +61,9 @@ export function withActualSize(volume: Volume): Volume {
   const sizes = countedReplicas(volume)
     .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
     .map((replica) => replica.sizeBytes)
-  return sizes.length === 0 ? volume : withStatus(volume, { actualSizeBytes: Math.min(...sizes) })
+  const actualSizeBytes = Math.min(...sizes)
+  const isNews = sizes.length > 0 && actualSizeBytes !== volume.status.actualSizeBytes
+  return isNews ? withStatus(volume, { actualSizeBytes }) : volume
 }
 
 /** The documents of all hosts that know of the volume change. */

@@ -5,12 +5,13 @@
  */
 import {
   type EngineReport,
+  type Node,
   type PlacementReport,
   subjectName,
   type VirtualMachine,
 } from '@keelson/shared/model'
 import { demandOfMachine, type MachinePlacement, machineWarnings } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
+import { createSelection, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { hostItemId } from '../common/host-item.ts'
@@ -46,30 +47,38 @@ export function decideMoveVirtualMachine(
  * forgotten when there was no room. What has the highest priority comes first.
  */
 export function strandedMachines(state: StateView): readonly string[] {
-  return movable(
-    state,
-    ({ status }) => status.node === '' || offWord(state.nodes.get(status.node)) !== undefined,
+  const onOffHosts = off(state.nodes).flatMap(({ meta: { name: node } }) =>
+    [...state.hosts.machinesOn(node)]
+      .map((name) => state.virtualMachines.get(name)!)
+      .filter(({ status }) => status.node === node),
   )
+  return movable([...hostless(state.virtualMachines), ...onOffHosts])
 }
 
 /** Machines whose silent host is outvoted at this moment, in the same order. */
 export function outvotedMachines(state: StateView): readonly string[] {
-  return movable(
-    state,
-    (machine) => machine.status.phase === 'Unknown' && !whyNotOutvoted(state, machine),
-  )
+  const silent = unknown(state.virtualMachines).filter(mayMove)
+  return movable(silent.filter((machine) => !whyNotOutvoted(state, machine)))
 }
 
-function movable(state: StateView, isMeant: (machine: VirtualMachine) => boolean): string[] {
-  const mayMove = ({ meta, spec, status }: VirtualMachine) =>
+const off = createSelection((node: Node) => offWord(node) !== undefined)
+const hostless = createSelection(({ status }: VirtualMachine) => status.node === '')
+const unknown = createSelection(({ status }: VirtualMachine) => status.phase === 'Unknown')
+
+function mayMove({ meta, spec, status }: VirtualMachine): boolean {
+  return (
     status.engine !== undefined &&
     wantsPlace(spec) &&
     meta.deletionRequestedAt === undefined &&
     !spec.rules.pinned &&
     spec.evictionPolicy !== 'Block'
-  return [...state.virtualMachines.values()]
-    .filter((machine) => mayMove(machine) && isMeant(machine))
-    .sort((a, b) => b.spec.priority - a.spec.priority)
+  )
+}
+
+function movable(machines: readonly VirtualMachine[]): string[] {
+  return machines
+    .filter(mayMove)
+    .sort((a, b) => b.spec.priority - a.spec.priority || (a.meta.name < b.meta.name ? -1 : 1))
     .map(({ meta }) => meta.name)
 }
 

@@ -5,7 +5,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isDiskful, type Node, plural, setCondition, type Volume } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
+import { createSelection, createTally, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { found } from '../common/lookup.ts'
@@ -23,7 +23,7 @@ import { replicationSettings } from '../replication/settings.ts'
 /** Hosts that have been silent for so long that what was on them is replaced. */
 export function lostNodes(state: StateView, now: number): readonly Node[] {
   if (!replicationSettings(state).heal) return []
-  return [...state.nodes.values()].filter(
+  return offline(state.nodes).filter(
     ({ meta }) => meta.deletionRequestedAt === undefined && isGoneForLong(state, meta.name, now),
   )
 }
@@ -31,10 +31,10 @@ export function lostNodes(state: StateView, now: number): readonly Node[] {
 /** Why nothing is replaced at present; undefined if it is. */
 export function whyNotHealing(state: StateView): string | undefined {
   const { healMaximumOfflinePercent: most } = replicationSettings(state)
-  const all = [...state.nodes.values()].filter(({ status }) => status.phase !== 'Pending')
-  const offline = all.filter(({ status }) => status.phase === 'Offline').length
-  if (offline * 100 <= all.length * most) return undefined
-  return `${offline} of ${all.length} hosts are offline, more than ${most} %`
+  const counts = byPhase(state.nodes)
+  const [all, away] = [state.nodes.size - (counts.get('Pending') ?? 0), counts.get('Offline') ?? 0]
+  if (away * 100 <= all * most) return undefined
+  return `${away} of ${all} hosts are offline, more than ${most} %`
 }
 
 /** Whether the host has not been told yet what is done about it. */
@@ -106,8 +106,12 @@ function isLeaving({ status }: Volume, node: string): boolean {
  * beside an even number, because a copy has taken its place or no host was there for it.
  */
 export function shortVolumes(state: StateView): readonly string[] {
-  return [...state.volumes.values()].filter(isShort).map(({ meta }) => meta.name)
+  return short(state.volumes).map(({ meta }) => meta.name)
 }
+
+const short = createSelection(isShort)
+const offline = createSelection(({ status }: Node) => status.phase === 'Offline')
+const byPhase = createTally(({ status }: Node) => status.phase)
 
 function isShort(volume: Volume): boolean {
   const { move, phase, rollback } = volume.status

@@ -127,6 +127,11 @@ export interface Fleet {
   setPoolCapacity(pool: number, capacityBytes: number): void
   /** A fleet of its own that begins as this one is. */
   clone(): Fleet
+  /**
+   * Takes the place of this one, with all that is placed: the same rows and labels, described with
+   * other sizes. Whoever changes a description also sets the capacity.
+   */
+  describedAs(rows: Pick<FleetOptions, 'hosts' | 'pools'>): Fleet
 }
 
 /** A fleet with these hosts and pools and nothing placed. */
@@ -245,6 +250,7 @@ function fleetOf(contents: Contents): Fleet {
       poolCapacity[pool] = capacityBytes
       touch(poolHost[pool]!)
     },
+    describedAs: (rows) => fleetOf({ ...contents, options: { ...options, ...rows } }),
     clone: () =>
       fleetOf({
         options,

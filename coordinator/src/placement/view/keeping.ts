@@ -25,8 +25,11 @@ export interface Kept extends Structure {
   readonly bound: Set<string>
 }
 
-/** Takes in every record of the state. */
-export function takeEverything(structure: Structure): Kept {
+/** Records taken in between two turns of others: some milliseconds. */
+const AT_ONCE = 2_000
+
+/** Takes in every record of the state, in steps between which the state must not change. */
+export function* takeEverything(structure: Structure): Generator<void, Kept> {
   const { hostNames, pools, state } = structure
   const kept: Kept = {
     ...structure,
@@ -38,10 +41,16 @@ export function takeEverything(structure: Structure): Kept {
     bound: new Set(),
   }
   for (let row = 0; row < hostNames.length; row++) takeTaints(kept, row)
-  for (const name of state.volumes.sortedIds()) takeVolume(kept, name)
-  for (const name of state.snapshots.sortedIds()) takeSnapshot(kept, name)
+  function* takeAll(names: readonly string[], takeOne: (kept: Kept, name: string) => void) {
+    for (let index = 0; index < names.length; index++) {
+      if (index % AT_ONCE === 0) yield
+      takeOne(kept, names[index]!)
+    }
+  }
+  yield* takeAll(state.volumes.sortedIds(), takeVolume)
+  yield* takeAll(state.snapshots.sortedIds(), takeSnapshot)
   for (let row = 0; row < pools.length; row++) takePool(kept, row)
-  for (const name of state.virtualMachines.sortedIds()) takeMachine(kept, name)
+  yield* takeAll(state.virtualMachines.sortedIds(), takeMachine)
   return kept
 }
 

@@ -1,7 +1,7 @@
 /** What a view is built on: rows of hosts and pools, columns, labels, sizes. */
 import type { Candidate, Change, StateView } from '../../state/index.ts'
 import { poolId } from '../../state/index.ts'
-import { createFleet, type Fleet, type HostInput } from '../fleet/index.ts'
+import { createFleet, type Fleet, type HostInput, type PoolInput } from '../fleet/index.ts'
 import { machineGuarantees } from '../policy/index.ts'
 import { type HostFacts, machineCapacity, readHostFacts } from './host-facts.ts'
 import { type LinkColumns, readHostWays, withLinks } from './link-columns.ts'
@@ -19,7 +19,7 @@ export interface Structure {
   /** By host row. */
   readonly facts: HostFacts[]
   /** What each host has for machines but for its links, by row; undefined if it has not said. */
-  readonly capacities: readonly (Readonly<Record<string, number>> | undefined)[]
+  readonly capacities: (Readonly<Record<string, number>> | undefined)[]
   readonly links: LinkColumns
 }
 
@@ -99,7 +99,7 @@ function compare(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0
 }
 
-/** Whether a change leaves rows, columns, sizes, labels and policies as they are. */
+/** Whether a change leaves rows, columns, labels and policies as they are. */
 export function keepsStructure(structure: Structure, { kind, id }: Change): boolean {
   const { fleet, pools, poolRows, state } = structure
   switch (kind) {
@@ -109,18 +109,16 @@ export function keepsStructure(structure: Structure, { kind, id }: Change): bool
       const row = fleet.hostRow(id)
       const node = state.nodes.get(id)
       if (row < 0 || !node || !equal(fleet.hosts[row]!.labels, node.meta.labels)) return false
-      return keepsCapacity(structure, row, structure.facts[row]!)
+      return keepsColumns(structure, row)
     }
     case 'inventory': {
       const row = fleet.hostRow(hostOfSection(id))
       if (row < 0) return true
-      if (id.endsWith('/nics') && !keepsLinks(structure, row)) return false
-      return keepsCapacity(structure, row, readHostFacts(state, hostOfSection(id)))
+      return (!id.endsWith('/nics') || keepsLinks(structure, row)) && keepsColumns(structure, row)
     }
     case 'pool': {
       const row = poolRows.get(id)
-      if (row === undefined || state.hosts.candidate(id) !== pools[row]) return false
-      return nominalBytes(pools[row]!) === fleet.pools[row]!.capacityBytes
+      return row !== undefined && state.hosts.candidate(id) === pools[row]
     }
     case 'network':
       return keepsWay(structure, id)
@@ -133,14 +131,47 @@ export function keepsStructure(structure: Structure, { kind, id }: Change): bool
   }
 }
 
-function keepsCapacity(
-  { capacities, hostNames, state }: Structure,
-  row: number,
-  facts: HostFacts,
-): boolean {
-  const before = capacities[row]
-  const now = machineCapacity(state.nodes.get(hostNames[row]!), facts)
-  return (before === undefined) === (now === undefined) && equal(before ?? {}, now ?? {})
+function capacityNow({ hostNames, state }: Structure, row: number) {
+  const name = hostNames[row]!
+  return machineCapacity(state.nodes.get(name), readHostFacts(state, name))
+}
+
+/** A column that a host loses may be one that no other has. */
+function keepsColumns(structure: Structure, row: number): boolean {
+  const [before = {}, now = {}] = [structure.capacities[row], capacityNow(structure, row)]
+  return (
+    Object.keys(before).every((column) => column in now) &&
+    Object.keys(now).every((column) => structure.fleet.columnRow(column) >= 0)
+  )
+}
+
+/**
+ * The fleet with the sizes that hosts and pools have after changes that keep the structure; the
+ * very same if none has another. Costs a look at every row, not at what is placed.
+ */
+export function resized(structure: Structure, changes: readonly Change[]): Fleet {
+  const { capacities, fleet, poolRows } = structure
+  let [hosts, pools]: [HostInput[]?, PoolInput[]?] = []
+  for (const { id, kind } of changes) {
+    if (kind === 'pool') {
+      const row = poolRows.get(id)!
+      const capacityBytes = nominalBytes(structure.pools[row]!)
+      if (capacityBytes === fleet.pools[row]!.capacityBytes) continue
+      pools ??= [...fleet.pools]
+      pools[row] = { ...pools[row]!, capacityBytes }
+    }
+    if (kind !== 'node' && kind !== 'inventory') continue
+    const row = fleet.hostRow(kind === 'node' ? id : hostOfSection(id))
+    const now = row < 0 ? undefined : capacityNow(structure, row)
+    if (!now || equal(capacities[row] ?? {}, now)) continue
+    capacities[row] = now
+    hosts ??= [...fleet.hosts]
+    hosts[row] = { ...hosts[row]!, capacity: { ...hosts[row]!.capacity, ...now } }
+    for (const [column, amount] of Object.entries(now))
+      fleet.setCapacity(row, fleet.columnRow(column), amount)
+  }
+  if (!hosts && !pools) return fleet
+  return fleet.describedAs({ hosts: hosts ?? fleet.hosts, pools: pools ?? fleet.pools })
 }
 
 function keepsLinks({ hostNames, links, state }: Structure, row: number): boolean {

@@ -98,7 +98,7 @@ describe('a view', () => {
     expectSame(scene.state)
   })
 
-  it('stays when the total of a pool wavers, and is made anew when it has grown', () => {
+  it('stays when the total of a pool wavers, and keeps what is placed when it has grown', () => {
     const scene = createScene()
     scene.host('n1', 'a')
     const view = fleetView(scene.state)
@@ -107,6 +107,7 @@ describe('a view', () => {
     expect([...view.fleet.poolCapacity]).toEqual([100.5 * GIB])
     scene.pool('n1', 'p', 150)
     expect(fleetView(scene.state)).not.toBe(view)
+    expect(fleetView(scene.state).fleet.volumes).toBe(view.fleet.volumes)
     expectSame(scene.state)
   })
 

@@ -4,10 +4,10 @@ import { type Chooser, createChooser } from '../choose/index.ts'
 import type { Fleet } from '../fleet/index.ts'
 import { type EffectivePolicy, effectivePolicy, type PolicySubject } from '../policy/index.ts'
 import type { HostFacts } from './host-facts.ts'
-import { take, takeEverything } from './keeping.ts'
+import { type Kept, take, takeEverything } from './keeping.ts'
 import type { LinkColumns } from './link-columns.ts'
 import { createMaskCache, type MaskCache } from './masks.ts'
-import { keepsStructure, readStructure } from './structure.ts'
+import { keepsStructure, readStructure, resized } from './structure.ts'
 
 /** The cluster as placement sees it. It follows its state; ask `fleetView` for it each time. */
 export interface FleetView {
@@ -44,9 +44,17 @@ export interface FleetView {
 
 /** A view with what keeps it. */
 interface KeptView extends FleetView {
-  /** Takes in what changed; false if hosts, pools, labels or policies are others now. */
-  catchUp(): boolean
+  /** Changes of the state that it has not taken in. */
+  behind(): number
+  /**
+   * Takes in what changed. Gives another view if sizes have, and none if hosts, pools, labels or
+   * policies are others now.
+   */
+  catchUp(): KeptView | undefined
 }
+
+/** A view is caught up when it is so far behind, long before the journal forgets. */
+const MOST_BEHIND = 1_024
 
 const views = new WeakMap<StateView, KeptView>()
 
@@ -55,9 +63,7 @@ const views = new WeakMap<StateView, KeptView>()
  * what changed.
  */
 export function fleetView(state: StateView): FleetView {
-  const known = views.get(state)
-  if (known?.catchUp()) return known
-  const view = createView(state)
+  const view = views.get(state)?.catchUp() ?? createView(state)
   views.set(state, view)
   return view
 }
@@ -67,17 +73,38 @@ export function createFleetView(state: StateView): FleetView {
   return createView(state)
 }
 
+/** Builds the view of a state that stays as it is meanwhile, in steps of some milliseconds. */
+export function* prepareView(state: StateView): Generator<void, void> {
+  views.set(state, viewOf(yield* takeEverything(readStructure(state))))
+}
+
+/** Keeps the view from falling behind the journal, which would have it built anew. Builds none. */
+export function followState(state: StateView): void {
+  const known = views.get(state)
+  if (!known || known.behind() < MOST_BEHIND) return
+  const view = known.catchUp()
+  if (view) views.set(state, view)
+  else views.delete(state)
+}
+
 function createView(state: StateView): KeptView {
-  const kept = takeEverything(readStructure(state))
+  const steps = takeEverything(readStructure(state))
+  for (;;) {
+    const { done, value } = steps.next()
+    if (done) return viewOf(value)
+  }
+}
+
+function viewOf(kept: Kept): KeptView {
   const { bound, capacities, facts, fleet, hostChanges, links, nodes, poolChanges, poolRows } = kept
-  const { pools, tainted } = kept
+  const { pools, state, tainted } = kept
   let position = state.journal.position
   const policies = new Map<string, EffectivePolicy>()
   const choosers = new Map<string, Chooser>()
   const sharedDomains = new Map<string, Int32Array>()
   let modules: Int32Array | undefined
   let areModulesKnown = false
-  return {
+  const view: KeptView = {
     state,
     fleet,
     nodes,
@@ -114,17 +141,20 @@ function createView(state: StateView): KeptView {
     },
     hostMasks: createMaskCache(fleet.hostCount, hostChanges),
     poolMasks: createMaskCache(fleet.poolCount, poolChanges),
+    behind: () => state.journal.position - position,
     catchUp() {
       const { journal } = state
-      if (journal.position === position) return true
+      if (journal.position === position) return view
       const changes = journal.since(position)
-      if (!changes?.every((change) => keepsStructure(kept, change))) return false
+      if (!changes?.every((change) => keepsStructure(kept, change))) return undefined
       position = journal.position
       for (const change of changes) take(kept, change)
       if (changes.some(({ kind }) => kind === 'node')) areModulesKnown = false
-      return true
+      const next = resized(kept, changes)
+      return next === fleet ? view : viewOf({ ...kept, fleet: next })
     },
   }
+  return view
 }
 
 function modulesOf(

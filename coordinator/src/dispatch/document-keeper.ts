@@ -1,0 +1,118 @@
+/**
+ * The documents that hosts were sent last, so that the next one costs what has changed: a host may
+ * have thousands of replicas, of which one is new.
+ */
+import { assert } from '@keelson/shared/errors'
+import {
+  type CoordinatorMessage,
+  type DesiredReplica,
+  type DesiredState,
+  deltaBetween,
+  sameData,
+} from '@keelson/shared/model'
+import type { RecordKind, StateView } from '../state/index.ts'
+import { deriveDesiredState, desiredBesideReplicas, isSettled, replicaOn } from './desired-state.ts'
+
+/** What a session remembers of its last document. */
+export interface SentDocument {
+  /** Without its replicas. */
+  rest: DesiredState
+  /** By name of the volume; undefined for one that the host is not told of yet. */
+  readonly replicas: Map<string, DesiredReplica | undefined>
+  /** Volumes that may say something else by now. */
+  stale: Set<string>
+}
+
+/** Makes documents of a state. */
+export interface DocumentKeeper {
+  /** The next document of a host, whole if none was sent before, and what to remember of it. */
+  next(node: string): { readonly message: CoordinatorMessage; readonly sent: SentDocument }
+}
+
+/** Kinds of records that a settled replica is made of, besides its volume and its pool. */
+const SHARED_KINDS: ReadonlySet<RecordKind> = new Set(['authority', 'class', 'node'])
+
+/** What the keeper needs. */
+export interface KeeperOptions {
+  readonly state: StateView
+  /** Holds every document to one that is derived whole. */
+  readonly checked: boolean
+  readonly sentTo: (node: string) => SentDocument | undefined
+}
+
+/** A keeper that follows the journal of its state. */
+export function createDocumentKeeper({ checked, sentTo, state }: KeeperOptions): DocumentKeeper {
+  let position = state.journal.position
+  /** Grows whenever any replica may have changed. */
+  let era = 0
+  const eras = new WeakMap<SentDocument, number>()
+
+  function catchUp(): void {
+    const changes = state.journal.since(position)
+    position = state.journal.position
+    if (!changes || changes.some(({ kind }) => SHARED_KINDS.has(kind))) era++
+    for (const { id, kind } of changes ?? [])
+      if (kind === 'volume')
+        for (const { node } of state.volumes.get(id)?.status.replicas ?? [])
+          sentTo(node)?.stale.add(id)
+  }
+
+  /** Names of the volumes that have to be looked at. */
+  function staleOf(sent: SentDocument, rest: DesiredState): ReadonlySet<string> {
+    const { replicas, stale } = sent
+    const present = state.hosts.volumesOn(rest.node)
+    if (eras.get(sent) !== era || !sameData(sent.rest.pools, rest.pools))
+      return new Set([...replicas.keys(), ...present])
+    const come = [...stale].filter((name) => present.has(name) && !replicas.has(name))
+    // Who has left a host does not name it any more.
+    if (replicas.size + come.length > present.size)
+      for (const name of replicas.keys()) if (!present.has(name)) stale.add(name)
+    return stale
+  }
+
+  /** Brings `sent` up to date; the replicas of these volumes as they were, and as they are. */
+  function renew(sent: SentDocument, node: string, names: Iterable<string>) {
+    const [before, now]: [DesiredReplica[], DesiredReplica[]] = [[], []]
+    const present = state.hosts.volumesOn(node)
+    const sorted = [...names].sort()
+    sent.stale = new Set()
+    for (const name of sorted) {
+      const known = sent.replicas.get(name)
+      if (known) before.push(known)
+      const volume = present.has(name) ? state.volumes.get(name) : undefined
+      const replica = volume && replicaOn(state, volume, node)
+      if (replica) now.push(replica)
+      if (volume) sent.replicas.set(name, replica)
+      else sent.replicas.delete(name)
+      if (volume && !isSettled(volume)) sent.stale.add(name)
+    }
+    return { before, now }
+  }
+
+  return {
+    next(node) {
+      catchUp()
+      const rest = desiredBesideReplicas(state, node)
+      const known = sentTo(node)
+      const sent = known ?? { rest, replicas: new Map(), stale: new Set() }
+      const { before, now } = renew(sent, node, staleOf(sent, rest))
+      const [base, desired] = [
+        { ...sent.rest, replicas: before },
+        { ...rest, replicas: now },
+      ]
+      sent.rest = rest
+      eras.set(sent, era)
+      if (checked) assertWhole(state, sent)
+      const message: CoordinatorMessage = known
+        ? { type: 'delta', delta: deltaBetween(base, desired) }
+        : { type: 'desired', desired }
+      return { message, sent }
+    },
+  }
+}
+
+function assertWhole(state: StateView, { replicas, rest: { node } }: SentDocument): void {
+  const kept = [...replicas.keys()].sort().flatMap((name) => replicas.get(name) ?? [])
+  const { replicas: derived } = deriveDesiredState(state, node)
+  assert(sameData(kept, derived), `the kept document of ${node} has missed a change`)
+}

@@ -1,0 +1,53 @@
+/**
+ * The few records of a large table that something has to be done about, and sums over all of them.
+ * Each is made by one look at all records, when it is first asked for, and kept up to date since.
+ */
+import type { ReadonlyTable } from './table.ts'
+
+/** Makes a function that gives the records which pass `test`, in the order of their ids. */
+export function createSelection<T>(
+  test: (record: T) => boolean,
+): (table: ReadonlyTable<T>) => readonly T[] {
+  const chosenOf = createSummary<T, Map<string, T>>(
+    () => new Map(),
+    (chosen, id, record, sign) => {
+      if (sign < 0) chosen.delete(id)
+      else if (test(record)) chosen.set(id, record)
+    },
+  )
+  return (table) => [...chosenOf(table)].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, one]) => one)
+}
+
+/** Makes a function that gives how many records there are with each key. */
+export function createTally<T>(
+  keyOf: (record: T) => string,
+): (table: ReadonlyTable<T>) => ReadonlyMap<string, number> {
+  return createSummary<T, Map<string, number>>(
+    () => new Map(),
+    (counts, _, record, sign) => {
+      const key = keyOf(record)
+      const count = (counts.get(key) ?? 0) + sign
+      if (count > 0) counts.set(key, count)
+      else counts.delete(key)
+    },
+  )
+}
+
+function createSummary<T, S>(
+  empty: () => S,
+  take: (summary: S, id: string, record: T, sign: 1 | -1) => void,
+): (table: ReadonlyTable<T>) => S {
+  const known = new WeakMap<ReadonlyTable<T>, S>()
+  return (table) => {
+    if (known.has(table)) return known.get(table)!
+    const summary = empty()
+    for (const [id, record] of table.entries()) take(summary, id, record, 1)
+    if (!table.listen) return summary
+    table.listen((id, before, now) => {
+      if (before !== undefined) take(summary, id, before, -1)
+      if (now !== undefined) take(summary, id, now, 1)
+    })
+    known.set(table, summary)
+    return summary
+  }
+}
