@@ -11,7 +11,7 @@ const longest = { next: () => 1 }
  * whenever it asked to; the transcript has one line per event and per action.
  */
 function play(script: string): string {
-  const machine = createConnectionMachine(longest)
+  const machine = createConnectionMachine(longest, { connectTimeoutMs: 30_000 })
   const lines: string[] = []
   const note = (now: number, what: string) => {
     const wake = machine.wakeAt()

@@ -22,7 +22,10 @@ export interface ConnectionLimits {
   readonly backoff?: BackoffOptions
   /** Wait after an answer that another try soon will not change. Default 30 s. */
   readonly slowRetryMs?: number
-  /** From the beginning of a try to the coordinator's welcome. Default 30 s. */
+  /**
+   * From the beginning of a try to the coordinator's welcome. Default 2 min: thousands of hosts
+   * may be ahead of this one, and a coordinator that hangs is noticed by the transport.
+   */
   readonly connectTimeoutMs?: number
 }
 
@@ -74,7 +77,7 @@ export function createConnectionMachine(
 ): ConnectionMachine {
   const backoff = limits.backoff ?? { initialMs: 200, maximumMs: 5_000 }
   const slowRetryMs = limits.slowRetryMs ?? 30_000
-  const connectTimeoutMs = limits.connectTimeoutMs ?? 30_000
+  const connectTimeoutMs = limits.connectTimeoutMs ?? 120_000
   let state: ConnectionState = 'Void'
   let wakeAt: number | undefined
   let enteredAt = 0

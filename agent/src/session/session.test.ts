@@ -339,7 +339,7 @@ describe('a session', () => {
 
   it('gives a connection up that is never welcomed', async () => {
     const { clock, session, peers } = setup()
-    await clock.advance(29_999)
+    await clock.advance(119_999)
     expect(peers).toHaveLength(1)
     expect(peers[0]?.signal.aborted).toBe(false)
     await clock.advance(1_000)

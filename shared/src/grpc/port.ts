@@ -14,6 +14,7 @@ import {
 import { KeelsonError } from '../errors/index.ts'
 import type { CertificateSource } from './certificates.ts'
 import type { Keepalive } from './limits.ts'
+import { createTurns } from './turns.ts'
 
 /** What a port needs. */
 export interface PortOptions {
@@ -40,11 +41,15 @@ export interface Port {
 /** What a client speaks that does not say: it is no client of gRPC. */
 const UNSAID = 'http/1.1'
 
+/** Connections that wait in the kernel: as many as `net.core.somaxconn` allows. */
+const BACKLOG = 65_535
+
 /** Makes a port. */
 export function createPort(options: PortOptions): Port {
   const { certificates, contextFor, keepalive, listen, protocols } = options
   const listeners: ReturnType<typeof createListener>[] = []
   const connections = new Set<Socket>()
+  const inTurn = createTurns()
   let closing = false
   const tls = createServer({
     ALPNProtocols: Object.keys(protocols),
@@ -58,23 +63,27 @@ export function createPort(options: PortOptions): Port {
   tls.on('secureConnection', (connection) => {
     // Whoever has a call on a connection that breaks learns of it from the call.
     connection.on('error', () => undefined)
-    const take = closing ? undefined : protocols[connection.alpnProtocol || UNSAID]
-    if (take) take(connection)
-    else connection.end()
+    const take = () => {
+      const protocol = closing ? undefined : protocols[connection.alpnProtocol || UNSAID]
+      if (protocol && !connection.destroyed) protocol(connection)
+      else connection.end()
+    }
+    inTurn(take, true)
   })
 
   /** Listens on one address; the handshakes of all are the work of one server. */
   function listenOn(host: string, port: number): Promise<number> {
     const { promise, resolve, reject } = Promise.withResolvers<number>()
     const alive = { keepAlive: true, keepAliveInitialDelay: keepalive.idleMs }
-    const listener = createListener({ noDelay: true, ...alive }, (socket) => {
+    const listener = createListener({ noDelay: true, pauseOnConnect: true, ...alive }, (socket) => {
       connections.add(socket)
       socket.on('close', () => connections.delete(socket))
-      tls.emit('connection', socket)
+      socket.on('error', () => undefined)
+      inTurn(() => socket.destroyed || tls.emit('connection', socket), false)
     })
     // Later errors are of one connection, such as one file too many: the others go on.
     listener.on('error', reject)
-    listener.listen({ host, port }, () => {
+    listener.listen({ host, port, backlog: BACKLOG }, () => {
       listeners.push(listener)
       resolve((listener.address() as AddressInfo).port)
     })

@@ -89,7 +89,7 @@ export function createServer(options: ServerOptions): Server {
   const calls = createCalls(options)
   const handlers = createHandlers(calls, reports)
   const methods = new Map<string, ServedMethod>()
-  const server = new grpc.Server(transportLimits(options))
+  const server = new grpc.Server({ ...transportLimits(options), 'grpc.enable_channelz': 0 })
   const limits = { keepalive, maxMessageBytes }
   const listener = options.web?.({ calls, limits, methods, ...(reports && { reports }) })
   const web = listener && createWeb(listener, server)

@@ -52,7 +52,7 @@ export function identityOf(
   clock: Clock,
   recordOf: (node: string) => NodeRecord | undefined = () => undefined,
 ): NodeIdentity {
-  const certificate = parse(certificateDer)
+  const certificate = parseOnce(certificateDer)
   const names = certificate.subjectAltName ?? ''
   const node = names.slice(names.lastIndexOf('/') + 1)
   // The authority writes exactly one name. Comparing the whole text leaves no room for a second.
@@ -78,7 +78,7 @@ export function isOfCoordinator(
   clusterId: string,
   clock: Clock,
 ): boolean {
-  const certificate = parse(certificateDer)
+  const certificate = parseOnce(certificateDer)
   if (certificate.subjectAltName !== `URI:${coordinatorUri(clusterId)}`) return false
   checkClient(certificate, clock)
   return true
@@ -136,6 +136,15 @@ export function authorityFingerprint(certificate: string | X509Certificate): str
   return createHash('sha256')
     .update(publicKey.export({ type: 'spki', format: 'der' }))
     .digest('hex')
+}
+
+let last: { readonly der: Uint8Array; readonly certificate: X509Certificate } | undefined
+
+/** A caller's certificate is asked several things in a row, and takes 0.2 ms to read. */
+function parseOnce(der: Uint8Array): X509Certificate {
+  if (!last || Buffer.compare(last.der, der) !== 0)
+    last = { der: Uint8Array.from(der), certificate: parse(der) }
+  return last.certificate
 }
 
 function parse(certificate: string | Uint8Array): X509Certificate {
