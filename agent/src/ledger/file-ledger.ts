@@ -103,20 +103,26 @@ export async function readLedgerFile(path: string): Promise<LedgerReading> {
       { details: ['a newer agent wrote it: install that one again'] },
     )
   const { desired } = record
-  if (desired === undefined || hashOf(desired) !== record.sha256)
+  if (desired === undefined || hashOf(JSON.stringify(desired)) !== record.sha256)
     return { kind: 'Damaged', problem: 'its checksum does not match' }
   return { kind: 'Sound', desired }
 }
 
 function textOf(desired: DesiredState): string {
   const { clusterId, generation } = desired
-  const sha256 = hashOf(desired)
-  const record: LedgerRecord = { version: VERSION, clusterId, generation, sha256, desired }
-  return `${JSON.stringify(record)}\n`
+  // Written once, for it may have thousands of replicas.
+  const text = JSON.stringify(desired)
+  const head: Omit<LedgerRecord, 'desired'> = {
+    version: VERSION,
+    clusterId,
+    generation,
+    sha256: hashOf(text),
+  }
+  return `${JSON.stringify(head).slice(0, -1)},"desired":${text}}\n`
 }
 
-function hashOf(desired: DesiredState): string {
-  return createHash('sha256').update(JSON.stringify(desired)).digest('hex')
+function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex')
 }
 
 async function putAside(path: string, problem: string): Promise<KeelsonError> {

@@ -63,7 +63,7 @@ export function successorOf(
   node: string,
 ): DesiredState {
   checkSuccessor(stored, next, node)
-  return stored === undefined ? next : withMade(next, madeIn(stored))
+  return stored === undefined ? next : withMade(next, madeIn(stored, next))
 }
 
 /** The document with these items marked `provisioned`; the very same one if they all are. */
@@ -81,11 +81,20 @@ export function withMade(document: DesiredState, made: readonly MadeItem[]): Des
 }
 
 /** An item that is to go may come back under its uid, and is then made from the beginning. */
-function madeIn({ replicas, snapshots }: DesiredState): MadeItem[] {
-  return [...replicas, ...snapshots]
-    .filter(({ intent, provisioned }) => intent === 'Present' && provisioned)
+function madeIn(stored: DesiredState, next: DesiredState): MadeItem[] {
+  const pick = ({ replicas, snapshots }: DesiredState, isMarked: boolean) =>
+    [...replicas, ...snapshots].filter(
+      ({ intent, provisioned }) => intent === 'Present' && Boolean(provisioned) === isMarked,
+    )
+  const unmarked = new Set(pick(next, false).map(uidOf))
+  if (unmarked.size === 0) return []
+  return pick(stored, true)
+    .filter((item) => unmarked.has(uidOf(item)))
     .map(itemOf)
 }
+
+const uidOf = (item: DesiredReplica | DesiredSnapshot) =>
+  'role' in item ? item.volumeUid : item.uid
 
 function itemOf(wanted: DesiredReplica | DesiredSnapshot): MadeItem {
   const { poolUid } = wanted

@@ -66,6 +66,9 @@ export function createItemBook(): ItemBook {
   }
 }
 
+/** What each item of a book was made of last: of thousands nearly all come again as they were. */
+const sources = new WeakMap<object, object>()
+
 function replaceAll<T extends { readonly message: string }>(
   map: Map<string, T>,
   items: readonly T[],
@@ -73,18 +76,20 @@ function replaceAll<T extends { readonly message: string }>(
   steady: (before: T, now: T) => T,
 ): boolean {
   let changed = false
-  const named = new Set<string>()
   for (const item of items) {
     const uid = uidOf(item)
-    named.add(uid)
     const before = map.get(uid)
-    if (sameData(before, item)) continue
+    if (before && sources.get(before) === item) continue
     const bounded = { ...item, message: cut(item.message) }
     const now = before === undefined ? bounded : steady(before, bounded)
-    if (sameData(before, now)) continue
+    const isNews = !sameData(before, now)
+    sources.set(isNews ? now : before!, item)
+    if (!isNews) continue
     map.set(uid, now)
     changed = true
   }
+  if (map.size === items.length) return changed
+  const named = new Set(items.map(uidOf))
   for (const uid of map.keys())
     if (!named.has(uid)) {
       map.delete(uid)

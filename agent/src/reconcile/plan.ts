@@ -19,7 +19,7 @@ import type {
 import type { MadeItem } from '../ledger/index.ts'
 import type { PoolConfig } from '../storage/driver.ts'
 import type { Abilities, PlanContext, Planned, PlanPool, ReplicationView } from './plan-context.ts'
-import { planReplica } from './plan-replica.ts'
+import { type AtRest, planUnlessAtRest } from './plan-rest.ts'
 import { planSnapshot } from './plan-snapshot.ts'
 import { NO_ROOM, roomOf } from './pool-room.ts'
 import type { ItemKey, Reclaim, Step } from './step.ts'
@@ -41,6 +41,8 @@ export interface PlanInputs {
   readonly replication?: ReplicationView | undefined
   /** File systems known to be on volumes that were to get one, by uid. */
   readonly filesystems?: ReadonlyMap<string, string>
+  /** Kept from plan to plan, it saves time and changes nothing. */
+  readonly atRest?: AtRest
 }
 
 /** Plans the host. */
@@ -50,7 +52,12 @@ export function plan(
   abilities: Abilities,
   inputs: PlanInputs = {},
 ): Plan {
-  const { reclaimDue = new Set(), replication, filesystems = new Map() } = inputs
+  const {
+    atRest = new WeakMap(),
+    reclaimDue = new Set(),
+    replication,
+    filesystems = new Map(),
+  } = inputs
   const pools = new Map(
     desired.pools.map((pool): [string, PlanPool] => {
       const { intent, uid } = pool
@@ -69,7 +76,7 @@ export function plan(
   return {
     generation: desired.generation,
     pools: desired.pools.map((pool) => planPool(context, pool)),
-    replicas: desired.replicas.map((replica) => planReplica(context, replica)),
+    replicas: desired.replicas.map((replica) => planUnlessAtRest(context, replica, atRest)),
     snapshots: desired.snapshots.map((snapshot) => planSnapshot(context, snapshot)),
     reclaims: desired.pools.flatMap((pool) => planReclaim(context, pool, reclaimDue)),
   }
@@ -87,7 +94,7 @@ function listedOnce(replication: ReplicationView): ReplicationView {
 
 /** What is there and is to be recorded before it is reported. */
 export function madeBy({ replicas, snapshots }: Plan): MadeItem[] {
-  return [...replicas, ...snapshots].flatMap(({ made }) => made ?? [])
+  return [...replicas, ...snapshots].filter(({ made }) => made).map(({ made }) => made!)
 }
 
 /**
@@ -95,7 +102,9 @@ export function madeBy({ replicas, snapshots }: Plan): MadeItem[] {
  * then what brings existing volumes to their users; what makes new things last.
  */
 export function stepsOf({ pools, replicas, snapshots, reclaims }: Plan): Step[] {
-  const steps = [...pools, ...replicas, ...snapshots].flatMap(({ step }) => step ?? [])
+  const steps = [...pools, ...replicas, ...snapshots]
+    .filter(({ step }) => step)
+    .map(({ step }) => step!)
   const inOrder = [...steps, ...reclaims].map((step, index) => ({
     step,
     index,
@@ -213,7 +222,10 @@ function heldIn(listing: PoolListing): number {
 /** Everything in the pool that no document names. */
 function orphansOf(desired: DesiredState, pool: DesiredPool, listing: PoolListing): string[] {
   const here = ({ poolUid }: { readonly poolUid: string }) => poolUid === pool.uid
-  const replicas = new Set(desired.replicas.filter(here).map(({ volumeUid }) => volumeUid))
+  const own = desired.replicas.filter(here)
+  const listed = own.filter(({ volumeUid }) => listing.volumes.has(volumeUid)).length
+  const isAllNamed = listed === listing.volumes.size && listing.missing.size === 0
+  const replicas = new Set(isAllNamed ? [] : own.map(({ volumeUid }) => volumeUid))
   const snapshots = new Set(desired.snapshots.filter(here).map(({ uid }) => uid))
   const unknown = (
     kind: string,
@@ -224,7 +236,7 @@ function orphansOf(desired: DesiredState, pool: DesiredPool, listing: PoolListin
       .filter(({ uid }) => !known.has(uid))
       .map(({ uid, name }) => `${kind} ${name} (${uid})`)
   return [
-    ...unknown('volume', listing.volumes.values(), replicas),
+    ...(isAllNamed ? [] : unknown('volume', listing.volumes.values(), replicas)),
     ...unknown('snapshot', listing.snapshots.values(), snapshots),
     ...[...listing.missing]
       .filter((uid) => !replicas.has(uid))

@@ -28,6 +28,7 @@ import { type StartMaking, startMaking } from './making.ts'
 import { performStep, type StepTools } from './perform.ts'
 import { configOf, madeBy, type Plan, plan, stepsOf } from './plan.ts'
 import type { Abilities, Planned } from './plan-context.ts'
+import type { AtRest } from './plan-rest.ts'
 import { performQuietly, suspendQuietly } from './quiet.ts'
 import { createRecorder } from './recorder.ts'
 import { findApart, standingsOf } from './standing.ts'
@@ -88,6 +89,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   const clock = createSteadyClock(options.clock)
   const book = createItemBook()
   const filesystems = new Map<string, string>()
+  const atRest: AtRest = new WeakMap()
   const reclaimedAt = new Map<string, number>()
   let lookedOnce = false
   let isOfferCurrent = false
@@ -178,8 +180,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     diskTasks.offer(desired.diskTasks ?? [])
     const planned = plan(desired, survey.view(), abilities, {
       reclaimDue: reclaimDue(desired),
-      replication,
-      filesystems,
+      ...{ atRest, filesystems, replication },
     })
     cancelUnwanted(desired, executor)
     const uncertain = [...planned.pools, ...planned.replicas, ...planned.snapshots]
@@ -238,11 +239,12 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       const desired = options.desired()
       // A new document is carried out with what is known; looking at the pools can take a while.
       replan()
-      await survey.refresh((desired?.pools ?? []).map((pool) => configOf(desired!, pool)))
+      const pools = (desired?.pools ?? []).map((pool) => configOf(desired!, pool))
+      const hasLooked = await survey.refresh(pools)
       if (signal.aborted) return
       const first = !lookedOnce
       lookedOnce = true
-      replan()
+      if (first || hasLooked) replan()
       again?.cancel()
       if (survey.hasLow()) again = clock.after(LOW_AGE_MS, () => loop.trigger())
       if (first) options.onChange()
@@ -297,9 +299,10 @@ function show<T extends Reported>(
   { executor, unrecorded }: { executor: Executor; unrecorded: KeelsonError | undefined },
   before: ReadonlyMap<string, T>,
 ): T {
+  const running = executor.running(item)
+  if (!(step || uncertain || made || running)) return observed
   const uid = item.slice(item.indexOf('/') + 1)
   if (uncertain) return before.get(uid) ?? observed
-  const running = executor.running(item)
   // Never confirm that something is gone while it may still be in the making.
   if (step === undefined && running && observed.phase === 'Absent')
     return { ...observed, phase: 'Pending', message: 'being stopped' }

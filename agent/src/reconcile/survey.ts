@@ -19,8 +19,11 @@ import type { HostView, PoolListing, PoolView } from './view.ts'
 
 /** Sees to it that there is a view of the host. */
 export interface Survey {
-  /** Looks at the pools that need it; resolves when they have answered, or had time enough. */
-  refresh(pools: readonly PoolConfig[]): Promise<void>
+  /**
+   * Looks at the pools that need it; resolves when they have answered, or had time enough: to false
+   * if there was nothing to look at or to forget.
+   */
+  refresh(pools: readonly PoolConfig[]): Promise<boolean>
   view(): HostView
   /** Takes in what a step brought about. */
   settled(step: StorageStep, outcome: StepOutcome): void
@@ -139,8 +142,11 @@ export function createSurvey(options: SurveyOptions): Survey {
   return {
     async refresh(pools) {
       const named = new Set(pools.map(({ uid }) => uid))
-      for (const uid of records.keys()) if (!named.has(uid)) records.delete(uid)
+      const gone = [...records.keys()].filter((uid) => !named.has(uid))
+      for (const uid of gone) records.delete(uid)
+      const isDue = [...named].map(recordOf).some((record) => record.look || needsLook(record))
       await Promise.all(pools.map((pool) => answered(pool, recordOf(pool.uid))))
+      return isDue || gone.length > 0
     },
     view() {
       const seen = [...records].flatMap(([uid, { view }]) => (view ? [[uid, view] as const] : []))

@@ -24,7 +24,7 @@ export interface Outbox {
 export function createOutbox(content: SessionContent, welcome: Welcome): Outbox {
   const sentSections = new Map<string, string>()
   const digests = new WeakMap<HardwareSection, string>()
-  const sentItems = new Map<string, object>()
+  const sentItems: SentItems = new Map(LISTS.map((list) => [list, new Map()]))
   let sentGeneration = content.hello().ledgerGeneration
   let sentApplied: number | undefined
   let beatDue = false
@@ -87,20 +87,22 @@ function digestOf({ meta }: HardwareSection): string {
 
 const LISTS = ['pools', 'replicas', 'snapshots', 'holds', 'diskTasks', 'items'] as const
 
+/** By list and uid. */
+type SentItems = ReadonlyMap<string, Map<string, object>>
+
 /** What is not as it was sent; lists without news are left out where they may be. */
-function changesOf(items: ObservedItems, sent: Map<string, object>): ObservedLists {
-  const named = new Set<string>()
+function changesOf(items: ObservedItems, sentItems: SentItems): ObservedLists {
   const changed = LISTS.map((list) => {
-    const news = [...items[list]].filter(([uid, item]) => {
-      const key = `${list}/${uid}`
-      named.add(key)
-      if (sent.get(key) === item) return false
-      sent.set(key, item)
-      return true
+    const [now, sent] = [items[list], sentItems.get(list)!]
+    const news: object[] = []
+    now.forEach((item, uid) => {
+      if (sent.get(uid) === item) return
+      sent.set(uid, item)
+      news.push(item)
     })
-    return [list, news.map(([, item]) => item)] as const
+    if (sent.size > now.size) for (const uid of sent.keys()) if (!now.has(uid)) sent.delete(uid)
+    return [list, news] as const
   })
-  for (const key of sent.keys()) if (!named.has(key)) sent.delete(key)
   const news = Object.fromEntries(changed.filter(([, list]) => list.length > 0))
   return { pools: [], replicas: [], snapshots: [], ...news }
 }
