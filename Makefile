@@ -97,10 +97,10 @@ bench-placement: node_modules/.installed ## Measure placement beside Ganeti's ht
 	node test/bench/placement/main.ts
 
 bench-ha: node_modules/.installed ## Measure three coordinators beside etcd itself
-	node test/bench/coordinators.ts
+	BENCH_ONLY=coordinators node test/bench/main.ts
 
-bench-scale: node_modules/.installed ## Measure 1,000 to 10,000 hosts with their sessions [BENCH_HOSTS=n,…]
-	node test/bench/scale/main.ts
+bench-scale: node_modules/.installed ## Measure 10,000 hosts with their sessions [BENCH_HOSTS=n,…]
+	BENCH_ONLY=hosts node test/bench/main.ts
 
 bench-storage: node_modules/.installed ## Measure replicated volumes beside bare commands, in the lab [BENCH_FULL=1]
-	node test/lab/bench/main.ts
+	BENCH_ONLY=storage node test/bench/main.ts

@@ -1,14 +1,18 @@
 /** What the agent of this very host costs: time to the first report, memory and CPU at rest. */
+import { execFileSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClusterServiceService, NodeServiceService } from '@keelson/shared/api'
 import { access, connect, start, temporaryDirectory, until } from '../programs/index.ts'
 import type { Note } from './figures.ts'
+import { median } from './measure.ts'
+import { ROOT } from './versions.ts'
 
 const SECTIONS = 8
+const STARTS = 5
 const REST_MS = Number(process.env.BENCH_REST_MS ?? 45_000)
 
-/** Measures a real agent with a real coordinator. */
+/** Measures the executable that hosts run, with a real coordinator. */
 export async function benchAgent(note: Note): Promise<void> {
   await using temporary = await temporaryDirectory()
   const directory = temporary.path
@@ -33,8 +37,9 @@ export async function benchAgent(note: Note): Promise<void> {
     node: '',
   })
   await writeFile(join(directory, 'token'), joinToken.token, { mode: 0o600 })
+  const packed = execFileSync(join(ROOT, 'deploy/pack-agent'), { encoding: 'utf8' }).trim()
   const run = (node: string) =>
-    start('keelson-agent', [
+    start(packed, [
       'run',
       ...['--data', join(directory, node), '--server', server, '--node', node],
       ...['--join-token-file', join(directory, 'token'), '--log-level', 'warn'],
@@ -44,17 +49,19 @@ export async function benchAgent(note: Note): Promise<void> {
       ({ hardware }) => ((hardware?.sections.length ?? 0) >= SECTIONS ? true : undefined),
       () => undefined,
     )
-  // The first start on a machine strips types; what counts for an operator is every start after it.
-  const first = run('warm')
-  await until('the first start', hardwareOf('warm'))
-  await first.stop()
-  const began = performance.now()
+  const startsMs: number[] = []
+  for (let round = 0; round < STARTS; round++) {
+    const began = performance.now()
+    const early = run(`start-${round}`)
+    await until('the first report', hardwareOf(`start-${round}`))
+    startsMs.push(performance.now() - began)
+    await early.stop()
+  }
   const agent = run('bench')
   await until('the first report', hardwareOf('bench'))
-  const firstMs = performance.now() - began
   const less = { better: 'lower' } as const
   const name = 'agent start to full hardware report'
-  note({ name, value: firstMs, unit: 'ms', goal: 1_000, ...less })
+  note({ name, value: median(startsMs), unit: 'ms', goal: 400, ...less })
   await new Promise((resolve) => setTimeout(resolve, 10_000))
   const [cpu, revision] = [await agent.cpuSeconds(), (await status())!.revision]
   await new Promise((resolve) => setTimeout(resolve, REST_MS))
@@ -62,7 +69,7 @@ export async function benchAgent(note: Note): Promise<void> {
   const residentMib = (await agent.residentBytes()) / 2 ** 20
   const caused = Number((await status())!.revision - revision)
   note({ name: 'agent at rest, CPU', value: percent, unit: '%', goal: 0.5, ...less })
-  note({ name: 'agent at rest, memory', value: residentMib, unit: 'MiB', goal: 90, ...less })
+  note({ name: 'agent at rest, memory', value: residentMib, unit: 'MiB', goal: 72, ...less })
   note({ name: 'agent at rest, transactions caused', value: caused, unit: '', ...less })
   client.close()
   await agent.stop()

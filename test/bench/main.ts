@@ -5,9 +5,7 @@
  *
  *   BASE=commit       measures that version, too, in turns, and it is the peer of every figure
  *   OUT=file.json     keeps the figures, as a list of {name, value, unit, peer, ratio, goal, met}
- *   BENCH_ONLY=a,b    only these of the suites agent, calls, apps, store, volumes, lists,
- *                     quotas, networks, machines, many-machines, console, kubernetes, restart,
- *                     orders
+ *   BENCH_ONLY=a,b    only these suites, of `USUAL` and storage
  *   BENCH_ROUNDS=3    how often each version is measured beside BASE
  *   BENCH_MS, BENCH_REST_MS, BENCH_HOSTS, BENCH_VOLUMES, BENCH_OBJECTS, BENCH_APPS
  *                     how long and how much; less beside BASE
@@ -20,12 +18,14 @@ import { type Figure, figureOf, printFigures, short } from './figures.ts'
 import { print } from './measure.ts'
 import { addRound, checkOut, compare, ROOT, type Rounds, runSuite } from './versions.ts'
 
-const {
-  BASE = '',
-  BENCH_ONLY = 'agent,calls,apps,store,volumes,lists,quotas,networks,machines,many-machines,console,kubernetes,restart,orders',
-  OUT = '',
-} = process.env
-const SUITES = BENCH_ONLY.split(',')
+/** All but storage, which takes half an hour by itself where hosts are emulated. */
+const USUAL = [
+  ...['agent', 'calls', 'store', 'creates', 'many-volumes', 'volumes', 'coordinators', 'hosts'],
+  ...['decisions', 'packing', 'apps', 'lists', 'quotas', 'networks', 'machines', 'many-machines'],
+  ...['console', 'kubernetes', 'restart', 'orders'],
+]
+const { BASE = '', BENCH_ONLY, OUT = '' } = process.env
+const SUITES = BENCH_ONLY?.split(',') ?? USUAL
 const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 3)
 /** Two versions in several rounds take their time: each of them has less to do. */
 const LESS = {

@@ -47,19 +47,7 @@ export function median(values: readonly number[]): number {
   return (sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2
 }
 
-/** "12,345/s  p50 1.23 ms  p99 4.56 ms" */
-export function formatRate({ perSecond, p50Ms, p99Ms }: Rate): string {
-  const count = Math.round(perSecond).toLocaleString('en-US').padStart(8)
-  const [p50, p99] = [p50Ms, p99Ms].map((ms) => ms.toFixed(2).padStart(7))
-  return `${count}/s   p50 ${p50} ms   p99 ${p99} ms`
-}
-
 /** One line of the report. */
 export function print(name: string, value: string): void {
   process.stdout.write(`${name.padEnd(52)} ${value}\n`)
-}
-
-/** A ratio with its goal and whether it is met. */
-export function printGoal(name: string, value: string, met: boolean, goal: string): void {
-  print(name, `${value.padEnd(14)} goal ${goal.padEnd(12)} ${met ? 'met' : 'MISSED'}`)
 }

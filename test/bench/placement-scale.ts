@@ -11,7 +11,8 @@ import {
   createChooser,
 } from '../../coordinator/src/placement/choose/index.ts'
 import type { Fleet, MachineRequest } from '../../coordinator/src/placement/fleet/index.ts'
-import { print } from './measure.ts'
+import type { Note } from './figures.ts'
+import { median, print } from './measure.ts'
 import {
   createBenchFleet,
   createChance,
@@ -78,6 +79,14 @@ const WORKLOADS: readonly Workload[] = [
     before: 3,
   },
 ]
+
+/** The one of these figures that `make bench` holds to a goal. */
+export async function benchDecisions(note: Note): Promise<void> {
+  const rounds = Array.from({ length: 5 }, () => measureSpeed(WORKLOADS[1]!, 5_000, 15_000))
+  const value = median(rounds.map(({ perSecond }) => perSecond))
+  const name = 'joint decisions, 5,000 hosts, 48 shapes, one thread'
+  note({ name, value, unit: '/s', better: 'higher', goal: 100_000 })
+}
 
 /** Measures and prints all of it. */
 export function benchPlacementScale({ decisions, hostCounts }: PlacementScaleOptions): void {

@@ -41,7 +41,7 @@ export async function checkOut(commit: string): Promise<TemporaryDirectory> {
   const directory = await temporaryDirectory()
   git('clone', '--quiet', '--shared', '--no-checkout', ROOT, directory.path)
   git('-C', directory.path, 'checkout', '--quiet', '--detach', id)
-  for (const room of ['test/bench', 'test/programs']) {
+  for (const room of ['test/bench', 'test/lab/bench', 'test/programs']) {
     await rm(join(directory.path, room), { recursive: true, force: true })
     await cp(join(ROOT, room), join(directory.path, room), { recursive: true })
   }

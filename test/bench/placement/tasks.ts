@@ -80,7 +80,8 @@ const FEASIBLE: readonly [nodes: number, memShare: number, large: number][] = [
   [40, 0.5, 60],
 ]
 
-function fragmentationCases(contender: PlacementContender): Case[] {
+/** Large machines after small ones. */
+export function fragmentationCases(contender: PlacementContender): Case[] {
   return FEASIBLE.map(([n, memShare, feasible]): Case => {
     const name = `empty-${n} at ${memShare * 100} %`
     const goal = { feasible, share: 0.95 }
@@ -136,7 +137,11 @@ const HBAL_ENDS: ReadonlyMap<string, { readonly score: number; readonly copiedGi
     ['newnodes-80', { score: 1.82757, copiedGib: 21920 }],
   ])
 
-function rebalanceCases(contender: PlacementContender, options: TaskOptions): Case[] {
+/** Rebalances beside those of hbal. */
+export function rebalanceCases(
+  contender: PlacementContender,
+  options: Pick<TaskOptions, 'full' | 'hbalSeconds'>,
+): Case[] {
   const { full, hbalSeconds } = options
   const seconds = new Map([
     [40, 5],

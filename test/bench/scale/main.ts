@@ -104,6 +104,8 @@ function statusOf(client: PlainClient) {
 
 /** Whether the coordinator at a port has all records at hand; undefined while it has not. */
 async function isWarm(client: PlainClient, port: number): Promise<true | undefined> {
+  // To answer, etcd counts all its keys.
+  await delay(1_000)
   const { coordinators = [], revision } = (await statusOf(client)) ?? {}
   const standby = coordinators.find(({ address }) => address.endsWith(`:${port}`))
   return standby !== undefined && standby.revision === revision ? true : undefined

@@ -6,7 +6,8 @@
 
 import { createPublicKey } from 'node:crypto'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
-import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
+import { setPriority } from 'node:os'
+import { connect as connectTls, createSecureContext } from 'node:tls'
 import { createConnectionMachine } from '@keelson/agent/session'
 import { inventHardware } from '@keelson/agent/sim'
 import { helloOf, observedPool, observedReplica, reportOf } from '@keelson/coordinator/testing'
@@ -15,7 +16,7 @@ import { agentMessageCodec, coordinatorMessageCodec } from '@keelson/shared/code
 import type { AgentMessage, DesiredState } from '@keelson/shared/model'
 import { createSigningRequest, type KeyPairPem, loadAuthority, nodeUri } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
-import { hostName } from './state.ts'
+import { hostName, modelOf, POOL_SIZE } from './state.ts'
 
 /** What a process is forked with, as JSON in its first argument. */
 export interface SessionsOrder {
@@ -38,8 +39,10 @@ export interface SessionsReport {
 const { path, requestSerialize, responseDeserialize } = AgentServiceService.session
 /** Readings go along with a heartbeat this often: about a kilobyte. */
 const READINGS_EVERY_MS = 10_000
-const TICK_MS = 25
+const TICK_MS = 100
 
+// Real hosts take no processor from the coordinator and etcd.
+setPriority(10)
 const order = JSON.parse(process.argv[2]!) as SessionsOrder
 const authority = await loadAuthority(order.authority, { clock: systemClock, rng: systemRng })
 const { privateKeyPem } = createSigningRequest('everybody')
@@ -74,8 +77,9 @@ async function createHost(index: number) {
     names: [{ type: 'url', value: nodeUri(order.clusterId, node) }],
     validForMs: 3_600_000,
   })
-  const { cpuCount, memoryBytes, readings } = inventHardware(node, Date.now())
-  let context: SecureContext | undefined
+  const { cpuCount, memoryBytes, readings } = inventHardware(modelOf(index), Date.now())
+  const ca = order.authority.certificatePem
+  const secureContext = createSecureContext({ ca, cert, key: privateKeyPem })
   let session: ClientHttp2Session | undefined
   let stream: ClientHttp2Stream | undefined
   let server = 0
@@ -99,13 +103,7 @@ async function createHost(index: number) {
   }
   function dial(): void {
     attempts++
-    context ??= createSecureContext({
-      ca: order.authority.certificatePem,
-      cert,
-      key: privateKeyPem,
-    })
     const port = order.ports[server % order.ports.length]!
-    const secureContext = context
     const checkServerIdentity = () => undefined
     const own = connect(`https://127.0.0.1:${port}`, {
       createConnection: () =>
@@ -161,11 +159,10 @@ async function createHost(index: number) {
 
 /** Everything is as it was told, and as it was reported before. */
 function reportOn({ generation, pools, replicas }: DesiredState) {
-  const size = { totalBytes: 8 * 2 ** 30, freeBytes: 8 * 2 ** 30 }
   return reportOf({
     appliedGeneration: generation,
     full: true,
-    pools: pools.map(({ uid }) => observedPool(uid, size)),
+    pools: pools.map(({ uid }) => observedPool(uid, POOL_SIZE)),
     replicas: replicas.map(({ sizeBytes, volume, volumeUid }) =>
       observedReplica(volumeUid, {
         ...{ sizeBytes, devicePath: `/dev/keelson/${volume}`, kernelDevice: '/dev/loop0' },

@@ -23,6 +23,9 @@ const RACK = 40
 const GIB = 2 ** 30
 const TOKEN = { id: 'bench', secretSha256: 'x' }
 
+/** What every pool says of itself. */
+export const POOL_SIZE = { totalBytes: 100 * GIB, freeBytes: 100 * GIB }
+
 /** Name of a host. */
 export const hostName = (index: number) => `h${String(index).padStart(5, '0')}`
 
@@ -47,7 +50,7 @@ export function* largeCluster(
       const value = state.table(kind).get(id)
       const record: [string, string] = [
         recordKey(kind, id),
-        RECORD_FORMS.encode({ kind, value }, 1),
+        RECORD_FORMS.encode({ kind, value }, RECORD_FORMS.newest),
       ]
       const model = /^h\d{5}/.exec(id)
       if (model) own[Number(model[0].slice(1))]!.push(record)
@@ -70,6 +73,8 @@ export function* largeCluster(
 const UUID = /[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}/g
 /** Hosts that differ in more than their name. */
 const MODELS = 16
+/** The host whose hardware another one has. */
+export const modelOf = (index: number) => hostName(index % MODELS)
 const range = (count: number) => Array.from({ length: count }, (_, index) => index)
 const rackOf = (index: number) => `r${Math.floor(index / RACK)}`
 
@@ -85,6 +90,7 @@ function decideModels(
     if (writes.length > 0) state.apply(writes, state.revision + 1)
   }
   run('InitializeCluster', { clusterId, authority })
+  run('SetRecordForms', { forms: { oldest: RECORD_FORMS.newest, written: RECORD_FORMS.newest } })
   run('CreateUserToken', { ...token, user: 'admin', role: 'admin' })
   run('CreateJoinToken', { ...TOKEN, expiresAt: Number.MAX_SAFE_INTEGER, node: '' })
   for (const index of range(MODELS)) {
@@ -97,7 +103,9 @@ function decideModels(
     run('RecordInventory', { node, sections: inventory.sections })
     const pool = { node, kind: 'FILE_THIN', path: '/srv/p', overcommitPercent: 1_000 }
     run('CreatePool', { name: 'p', labels: {}, spec: pool })
-    run('RecordObserved', { node, observed: faithfulReport(state, node) })
+    const report = faithfulReport(state, node)
+    const pools = report.pools.map((one) => ({ ...one, ...POOL_SIZE }))
+    run('RecordObserved', { node, observed: { ...report, pools } })
     for (const number of range(volumesPerHost)) {
       const spec = { sizeBytes: GIB, storageClass: '', pool: '', replicas: 1, sourceSnapshot: '' }
       run('CreateVolume', {

@@ -1,13 +1,12 @@
 /**
- * `make bench-storage`: what Keelson adds to the storage tools of a host. Real kernels in a lab,
- * and beside each number the bare commands in the same hosts and the same run. On emulated hosts
- * only the ratios mean anything.
+ * What Keelson adds to the storage tools of a host. Real kernels in a lab, and beside each number
+ * the bare commands in the same hosts and the same run. On emulated hosts only ratios count.
  */
-import { cpus, totalmem } from 'node:os'
-import { print, printGoal } from '../../bench/measure.ts'
-import { access, connect } from '../../programs/index.ts'
-import { startLabCluster } from '../cluster.ts'
-import { startLab } from '../index.ts'
+import type { Note } from '../../bench/figures.ts'
+import { median } from '../../bench/measure.ts'
+import { access, connect, type PlainClient } from '../../programs/index.ts'
+import { type LabCluster, startLabCluster } from '../cluster.ts'
+import { type Lab, startLab } from '../index.ts'
 import { bootByHand, bootWithAgent } from './after-boot.ts'
 import { createByHand, prepareByHand, removeByHand } from './by-hand.ts'
 import { measurePauses, measurePausesByHand } from './pause.ts'
@@ -20,30 +19,34 @@ const AFTER_BOOT = isFull ? 100 : 20
 const SNAPSHOTS = 10
 /** Number of the volume made by hand whose writes are paused. */
 const BY_HAND = 900
+const SOONER = { unit: 'ms', better: 'lower' } as const
 
-await using lab = await startLab({ name: 'bench-storage', hosts: 2 })
-print('machine', `${cpus()[0]?.model} × ${cpus().length}, ${Math.round(totalmem() / 2 ** 30)} GiB`)
-print('hosts', `${lab.hosts.length}, ${lab.accelerator}`)
+interface Bench {
+  readonly lab: Lab
+  readonly cluster: LabCluster
+  readonly client: PlainClient
+  readonly note: Note
+}
 
-await using cluster = await startLabCluster(lab)
-const { server, authority, token } = await access(cluster.config)
-const client = connect(server, authority, token)
-const [n1] = lab.hosts
-for (const { name, disk } of lab.hosts)
-  await cluster.ask(
-    ...['pool', 'create', 'fast', '--node', name, '--kind', 'LVM_THIN'],
-    ...['--disks', disk('d1'), '--timeout', '5m'],
-  )
-await prepareByHand(lab)
-
-const single = await benchSingle()
-await benchMany()
-await benchBoot()
-await benchPauses()
-client.close()
+/** Measures replicated volumes on two hosts. */
+export async function benchStorage(note: Note): Promise<void> {
+  await using lab = await startLab({ name: 'bench-storage', hosts: 2 })
+  await using cluster = await startLabCluster(lab)
+  const { server, authority, token } = await access(cluster.config)
+  const client = connect(server, authority, token)
+  for (const { name, disk } of lab.hosts)
+    await cluster.ask(
+      ...['pool', 'create', 'fast', '--node', name, '--kind', 'LVM_THIN'],
+      ...['--disks', disk('d1'), '--timeout', '5m'],
+    )
+  await prepareByHand(lab)
+  for (const measure of [benchSingle, benchMany, benchBoot, benchPauses])
+    await measure({ client, cluster, lab, note })
+  client.close()
+}
 
 /** One volume after another, in turns with the same by hand. */
-async function benchSingle(): Promise<number> {
+async function benchSingle({ client, lab, note }: Bench): Promise<void> {
   const ours: number[] = []
   const byHand: number[] = []
   // The first round warms what is compiled and cached, on both sides.
@@ -53,50 +56,45 @@ async function benchSingle(): Promise<number> {
     await removeByHand(lab, [round])
     await deleteVolumes(client, [`single-${round}`])
   }
-  const [own, hand] = [median(ours.slice(1)), median(byHand.slice(1))]
-  print('one volume of 2 replicas by hand', spread(byHand.slice(1)))
-  print('the same by Keelson, until reported equal', spread(ours.slice(1)))
-  printRatio('  ratio of the medians', own / hand, 1.5)
-  // Whatever else the machine does only ever makes a round slower.
-  const fastest = Math.min(...ours.slice(1)) / Math.min(...byHand.slice(1))
-  printRatio('  ratio of the fastest', fastest, 1.5)
-  return own
+  const [value, peer] = [median(ours.slice(1)), median(byHand.slice(1))]
+  note({ name: 'one volume until both replicas are equal', value, peer, goal: 1.5, ...SOONER })
 }
 
-async function benchMany(): Promise<void> {
+async function benchMany({ client, lab, note }: Bench): Promise<void> {
   const numbers = Array.from({ length: AT_ONCE }, (_, index) => 100 + index)
-  const byHand = await timed(() => createByHand(lab, numbers))
+  const peer = await timed(() => createByHand(lab, numbers))
   await removeByHand(lab, numbers)
-  const ours = await timed(() => createVolumes(client, numbers.map(nameOf)))
-  print(`${AT_ONCE} volumes by hand, in a loop on each host`, seconds(byHand))
-  print(`${AT_ONCE} volumes by Keelson, ordered at once`, seconds(ours))
-  printRatio('  ratio', ours / byHand, 1.5)
-  print('  for each, in parts of a single one', `${(ours / AT_ONCE / single).toFixed(2)}`)
+  const value = await timed(() => createVolumes(client, numbers.map(nameOf)))
+  note({ name: `${AT_ONCE} replicated volumes at once`, value, peer, goal: 1.5, ...SOONER })
 }
 
-async function benchBoot(): Promise<void> {
+async function benchBoot({ client, cluster, lab, note }: Bench): Promise<void> {
   const more = Array.from({ length: AFTER_BOOT - AT_ONCE }, (_, index) => 500 + index)
   if (more.length > 0) await createVolumes(client, more.map(nameOf))
-  const byHand = await bootByHand(n1!, AFTER_BOOT)
-  const ours = await bootWithAgent(cluster, n1!, AFTER_BOOT)
-  print(`${AFTER_BOOT} volumes up after a boot, by hand`, seconds(byHand))
-  print('the same by the agent, from its start', seconds(ours))
-  printRatio('  ratio', ours / byHand, 1.3)
+  const peer = await bootByHand(lab.hosts[0]!, AFTER_BOOT)
+  const value = await bootWithAgent(cluster, lab.hosts[0]!, AFTER_BOOT)
+  note({
+    name: `${AFTER_BOOT} replicated volumes up after a boot`,
+    value,
+    peer,
+    goal: 1,
+    ...SOONER,
+  })
 }
 
-async function benchPauses(): Promise<void> {
-  await cluster.untilNode(n1!.name, 'ONLINE')
+async function benchPauses({ client, cluster, lab, note }: Bench): Promise<void> {
+  const host = lab.hosts[0]!
+  await cluster.untilNode(host.name, 'ONLINE')
   await createByHand(lab, [BY_HAND])
-  const byHand = await measurePausesByHand(lab, n1!, BY_HAND, SNAPSHOTS)
-  print(`pause of writes by a snapshot by hand, median of ${SNAPSHOTS}`, `${median(byHand)} ms`)
-  const all = await measurePauses(client, n1!, nameOf(100), SNAPSHOTS)
+  const byHand = median(await measurePausesByHand(lab, host, BY_HAND, SNAPSHOTS))
+  note({ name: 'pause of writes by a snapshot by hand', value: byHand, ...SOONER })
+  const all = await measurePauses(client, host, nameOf(100), SNAPSHOTS)
   const pauses = all.filter((pause) => pause !== undefined)
-  print('snapshots given up, as writes would have waited too long', `${all.length - pauses.length}`)
+  const name = `of ${SNAPSHOTS} snapshots given up, as writes would have waited too long`
+  note({ name, value: all.length - pauses.length, unit: '', better: 'lower' })
   if (pauses.length === 0) return
-  print(`the same by Keelson, median of ${pauses.length}`, `${median(pauses)} ms`)
-  print('  longest', `${Math.max(...pauses)} ms`)
-  const added = median(pauses) - median(byHand)
-  printGoal('  added by Keelson', `${added} ms`, added <= 1_000, '≤ 1 s')
+  const value = median(pauses) - byHand
+  note({ name: 'pause of writes by a snapshot, beyond by hand', value, goal: 500, ...SOONER })
 }
 
 function nameOf(number: number): string {
@@ -107,21 +105,4 @@ async function timed(act: () => Promise<unknown>): Promise<number> {
   const began = performance.now()
   await act()
   return performance.now() - began
-}
-
-function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b)
-  return sorted[Math.floor(sorted.length / 2)] ?? 0
-}
-
-function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(1)} s`
-}
-
-function spread(values: readonly number[]): string {
-  return `${seconds(median(values))} (${values.map(seconds).join(', ')})`
-}
-
-function printRatio(name: string, ratio: number, most: number): void {
-  printGoal(name, `${ratio.toFixed(2)} ×`, ratio <= most, `≤ ${most} ×`)
 }
