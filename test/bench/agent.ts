@@ -38,6 +38,9 @@ export async function benchAgent(note: Note): Promise<void> {
   })
   await writeFile(join(directory, 'token'), joinToken.token, { mode: 0o600 })
   const packed = execFileSync(join(ROOT, 'deploy/pack-agent'), { encoding: 'utf8' }).trim()
+  // As after a boot: of a file that has just been written the kernel maps far more than is used.
+  execFileSync('sync', [packed])
+  execFileSync('dd', [`if=${packed}`, 'iflag=nocache', 'count=0', 'status=none'])
   const run = (node: string) =>
     start(packed, [
       'run',
