@@ -1,5 +1,4 @@
 /** keelson-coordinator: the composition root. */
-import { setFlagsFromString } from 'node:v8'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { adoptTransportLog } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
@@ -53,9 +52,6 @@ function exitCodeOf({ code, reason }: KeelsonError): number {
 }
 
 async function run(options: RunOptions): Promise<void> {
-  // Or the collector walks the whole state after every 64 MiB of buffers, that is all the time.
-  if (process.versions.v8.startsWith('13.'))
-    setFlagsFromString('--external-memory-accounted-in-global-limit')
   const log = createLogger({
     process: 'coordinator',
     level: options.logLevel,

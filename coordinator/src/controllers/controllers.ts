@@ -31,6 +31,7 @@ import { carrierKeeper } from './carriers.ts'
 import { careForDisks } from './disks.ts'
 import { hardwareJudge } from './hardware.ts'
 import { healer } from './healing.ts'
+import { LIVENESS_PERIOD_MS, type LivenessParts, nodeJudge } from './liveness.ts'
 import { forgetPools } from './lost-pools.ts'
 import { machineKeeper } from './machines.ts'
 import { operationKeeper } from './operations.ts'
@@ -44,14 +45,8 @@ import { createThrottle } from './throttle.ts'
 import { volumeKeeper } from './volume-state.ts'
 
 /** What controllers need. */
-export interface ControllerOptions extends RecordFormParts, ReadingKeeperParts {
+export interface ControllerOptions extends LivenessParts, RecordFormParts, ReadingKeeperParts {
   readonly rng: Rng
-  /** Ends the session of a host that was judged offline. */
-  readonly expel: (node: string) => void
-  /** A host silent for longer is offline. */
-  readonly livenessTimeoutMs: number
-  /** Hosts get this long to come back after a start before any is judged. */
-  readonly startGraceMs: number
   readonly keepEvents: number
   readonly keepOperations: number
   readonly onError: (controller: string, error: KeelsonError) => void
@@ -64,10 +59,6 @@ export interface Controllers {
   readonly resyncs: ResyncKeeper['list']
   stop(): Promise<void>
 }
-
-const LIVENESS_PERIOD_MS = 1_000
-/** A look that comes this much after the one before was held up by the coordinator itself. */
-const STALL_MS = 3 * LIVENESS_PERIOD_MS
 
 /** Writes may be waiting for a host that is gone. */
 const OPERATIONS_PERIOD_MS = 1_000
@@ -191,48 +182,6 @@ export function startControllers(options: ControllerOptions): Controllers {
 /** A host has let go of something: another one may wait for that. */
 function isLetGo(kind: string, value: unknown): boolean {
   return kind === 'hostItem' && value === undefined
-}
-
-/**
- * Judges hosts by their silence. While the coordinator itself stood still, heartbeats waited to be
- * read: that silence was its own, so after a stall every host is listened to anew.
- */
-function nodeJudge(options: ControllerOptions): () => Promise<void> {
-  const { pipeline, admission, clock, presence, livenessTimeoutMs } = options
-  let startedAt = clock.now()
-  let listeningSince = startedAt
-  let lookedAt = startedAt
-  return async () => {
-    const now = clock.now()
-    // It stood still, or somebody set the clock: the time between did not pass for the hosts.
-    if (now < lookedAt || now - lookedAt > STALL_MS) {
-      startedAt += now - lookedAt
-      listeningSince = now
-    }
-    lookedAt = now
-    if (now - startedAt < options.startGraceMs) return
-    const seenAt = (node: string) => presence(node)?.lastSeenAt ?? startedAt
-    // All at one moment: while one verdict is written down the others go on talking.
-    const silent = [...pipeline.state.nodes.values()].flatMap(({ meta: { name }, status }) => {
-      if (status.phase !== 'Online') return []
-      const lastSeenAt = seenAt(name)
-      const silentMs = now - Math.max(lastSeenAt > now ? 0 : lastSeenAt, listeningSince)
-      return silentMs > livenessTimeoutMs ? [{ name, lastSeenAt, silentMs }] : []
-    })
-    for (const { name, lastSeenAt, silentMs } of silent) {
-      if (seenAt(name) !== lastSeenAt) continue
-      await pipeline.submit(
-        admission.plain('SetNodePhase', 'controller/node-liveness', {
-          node: name,
-          phase: 'Offline',
-          reason: `no heartbeat for ${(silentMs / 1000).toFixed(1)} s`,
-        }),
-      )
-      // Only a hello makes a host online again; a session that was merely slow must say a new one.
-      options.expel(name)
-    }
-    lookedAt = clock.now()
-  }
 }
 
 async function pruneHistory(options: ControllerOptions, signal: AbortSignal): Promise<void> {

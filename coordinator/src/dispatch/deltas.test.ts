@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { faithfulReport } from '../testing/index.ts'
 import { deriveDesiredState } from './desired-state.ts'
+import { createDocumentKeeper, type SentDocument } from './document-keeper.ts'
 import { type FakeAgent, start } from './fixture.ts'
 
 describe('an agent that takes deltas', () => {
@@ -20,6 +22,25 @@ describe('an agent that takes deltas', () => {
       delta: { next: { pools: [], replicas: [{ volume: 'v3' }] }, unnamed: [] },
     })
     expect(agent.document()).toEqual(deriveDesiredState(pipeline.state, 'n0'))
+  })
+
+  it('is told of a new volume without a look at those that are made', async () => {
+    using cluster = await start()
+    const { clock, create, pipeline } = cluster
+    const { state } = pipeline
+    const agent = cluster.connect('n0')
+    await agent.hello()
+    for (const name of ['v1', 'v2']) await create(name, 'n0')
+    const reported = agent.say({ type: 'observed', observed: faithfulReport(state, 'n0') })
+    await Promise.all([reported, clock.advance(100)])
+    let sent: SentDocument | undefined
+    const keeper = createDocumentKeeper({ state, checked: true, sentTo: () => sent })
+    sent = keeper.next('n0').sent
+    const before = sent.replicas.get('v1')
+    await create('v3', 'n0')
+    const delta = { next: { replicas: [{ volume: 'v3' }] } }
+    expect(keeper.next('n0').message).toMatchObject({ delta })
+    expect(sent.replicas.get('v1')).toBe(before)
   })
 
   it('gets it whole again on a new session, and after a long rest', async () => {

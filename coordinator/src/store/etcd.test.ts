@@ -1,12 +1,13 @@
-import { KVService } from '@keelson/shared/etcd-api'
+import { KVService, LeaseService } from '@keelson/shared/etcd-api'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { storeConformance } from './conformance.ts'
 import { openEtcdStore } from './etcd.ts'
 import { createEtcdClient, type EtcdClient } from './etcd-client.ts'
-import { campaign } from './etcd-election.ts'
+import { campaign, findLeader } from './etcd-election.ts'
 import { openEtcdFixture, startEtcd, type TestEtcd } from './etcd-fixture.ts'
 import { shareStore } from './etcd-leading.ts'
+import { startLeaseThread } from './etcd-lease.ts'
 import { readAll, type Store, type Transaction } from './store.ts'
 
 let etcd: TestEtcd
@@ -95,6 +96,37 @@ describe('a coordinator that stands by', () => {
     // A second reading is a real one.
     expect(await readAll(store, '')).toEqual({ records, revision })
     await store.close()
+  })
+})
+
+describe('a leader whose own thread is held up', () => {
+  it('keeps its lease by another thread', async () => {
+    const client = await connect()
+    const thread = { endpoints: [etcd.endpoint], prefix: client.prefix }
+    // Its own renewals never get through, and the other thread has time to start.
+    const mute: EtcdClient = {
+      ...client,
+      follow() {
+        throw new Error('held up')
+      },
+    }
+    const { signal } = new AbortController()
+    const leaseMs = 6_000
+    const leading = await campaign(mute, { ...parts, name: 'busy', etcd: thread, leaseMs }, signal)
+    await new Promise((resolve) => setTimeout(resolve, leaseMs + 1_000))
+    expect([leading.isHeld(), await findLeader(client)]).toEqual([true, 'busy'])
+    await leading.resign()
+  })
+
+  it('loses it when it gives no sign of life', async () => {
+    const client = await connect()
+    const { ID: lease } = await client.call(LeaseService.leaseGrant, { TTL: 600n, ID: 0n })
+    const thread = startLeaseThread({ etcd: { endpoints: [etcd.endpoint] }, lease, leaseMs: 400 })
+    const beats = setInterval(thread.beat, 50)
+    await expect.poll(thread.ageMs, { timeout: 60_000 }).toBeLessThan(60_000)
+    clearInterval(beats)
+    await expect.poll(thread.ageMs, { timeout: 60_000 }).toBeGreaterThan(2_000)
+    await thread.stop()
   })
 })
 

@@ -1,0 +1,75 @@
+import type { Clock } from '@keelson/shared/runtime'
+import type { Pipeline } from '../commit/index.ts'
+import type { Admission, Presence } from '../kinds/index.ts'
+
+/** What the controller needs. */
+export interface LivenessParts {
+  readonly pipeline: Pipeline
+  readonly admission: Admission
+  readonly clock: Clock
+  readonly presence: (node: string) => Presence | undefined
+  /** Ends the session of a host that was judged offline. */
+  readonly expel: (node: string) => void
+  /** A host silent for longer is offline. */
+  readonly livenessTimeoutMs: number
+  /** Hosts get this long to come back after a start before any is judged. */
+  readonly startGraceMs: number
+}
+
+/** Between two looks. */
+export const LIVENESS_PERIOD_MS = 1_000
+/** A look that comes this much after the one before was held up by the coordinator itself. */
+const STALL_MS = 3 * LIVENESS_PERIOD_MS
+/** While so many are heard for the first time between two looks, others are still to be let in. */
+const CROWD = 20
+
+/**
+ * Judges hosts by their silence. While the coordinator itself stood still, heartbeats waited to be
+ * read: that silence was its own, so after a stall every host is listened to anew.
+ */
+export function nodeJudge(options: LivenessParts): () => Promise<void> {
+  const { pipeline, admission, clock, presence, livenessTimeoutMs } = options
+  let startedAt = clock.now()
+  let listeningSince = startedAt
+  let lookedAt = startedAt
+  let unheardBefore = 0
+  let crowdedAt = Number.NEGATIVE_INFINITY
+  return async () => {
+    const now = clock.now()
+    // It stood still, or somebody set the clock: the time between did not pass for the hosts.
+    if (now < lookedAt || now - lookedAt > STALL_MS) {
+      startedAt += now - lookedAt
+      listeningSince = now
+    }
+    lookedAt = now
+    const online = [...pipeline.state.nodes.values()].filter(
+      ({ status }) => status.phase === 'Online',
+    )
+    const unheard = online.filter(({ meta }) => !presence(meta.name)).length
+    if (unheardBefore - unheard >= CROWD) crowdedAt = now
+    unheardBefore = unheard
+    if (now - startedAt < options.startGraceMs) return
+    const seenAt = (node: string) => presence(node)?.lastSeenAt ?? startedAt
+    // All at one moment: while one verdict is written down the others go on talking.
+    const silent = online.flatMap(({ meta: { name } }) => {
+      // It may be waiting for its turn behind thousands of others.
+      if (!presence(name) && Math.abs(now - crowdedAt) < livenessTimeoutMs) return []
+      const lastSeenAt = seenAt(name)
+      const silentMs = now - Math.max(lastSeenAt > now ? 0 : lastSeenAt, listeningSince)
+      return silentMs > livenessTimeoutMs ? [{ name, lastSeenAt, silentMs }] : []
+    })
+    for (const { name, lastSeenAt, silentMs } of silent) {
+      if (seenAt(name) !== lastSeenAt) continue
+      await pipeline.submit(
+        admission.plain('SetNodePhase', 'controller/node-liveness', {
+          node: name,
+          phase: 'Offline',
+          reason: `no heartbeat for ${(silentMs / 1000).toFixed(1)} s`,
+        }),
+      )
+      // Only a hello makes a host online again; a session that was merely slow must say a new one.
+      options.expel(name)
+    }
+    lookedAt = clock.now()
+  }
+}

@@ -1,0 +1,15 @@
+import { createFakeClock } from '@keelson/shared/testing'
+import { expect, it } from 'vitest'
+import { createThrottle } from './throttle.ts'
+
+it('acts at once, and once more for all who ask while it rests', async () => {
+  const clock = createFakeClock()
+  const began = clock.now()
+  const acts: number[] = []
+  const { ask } = createThrottle(clock, 200, () => acts.push(clock.now() - began))
+  for (const waitMs of [10, 10, 1_000, 1_000]) {
+    ask()
+    await clock.advance(waitMs)
+  }
+  expect(acts).toEqual([0, 200, 1_020])
+})
