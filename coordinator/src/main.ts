@@ -1,4 +1,5 @@
 /** keelson-coordinator: the composition root. */
+import { setFlagsFromString } from 'node:v8'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { adoptTransportLog } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
@@ -51,7 +52,18 @@ function exitCodeOf({ code, reason }: KeelsonError): number {
   return code === 'INVALID_ARGUMENT' ? 2 : 1
 }
 
+/**
+ * V8 13 walks the whole state after every 64 MiB of buffers: while hosts dial, every two seconds.
+ * Told to count them with the heap, it would let that grow fourfold.
+ */
+function tuneCollector(): void {
+  if (!process.versions.v8.startsWith('13.')) return
+  setFlagsFromString('--external-memory-accounted-in-global-limit')
+  setFlagsFromString('--heap-growing-percent=30')
+}
+
 async function run(options: RunOptions): Promise<void> {
+  tuneCollector()
   const log = createLogger({
     process: 'coordinator',
     level: options.logLevel,

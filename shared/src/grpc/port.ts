@@ -44,6 +44,9 @@ const UNSAID = 'http/1.1'
 /** Connections that wait in the kernel: as many as `net.core.somaxconn` allows. */
 const BACKLOG = 65_535
 
+/** Who has said nothing for so long is given up, as is a handshake that takes as long. */
+const SILENT_MS = 120_000
+
 /** Makes a port. */
 export function createPort(options: PortOptions): Port {
   const { certificates, contextFor, keepalive, listen, protocols } = options
@@ -75,11 +78,17 @@ export function createPort(options: PortOptions): Port {
   function listenOn(host: string, port: number): Promise<number> {
     const { promise, resolve, reject } = Promise.withResolvers<number>()
     const alive = { keepAlive: true, keepAliveInitialDelay: keepalive.idleMs }
-    const listener = createListener({ noDelay: true, pauseOnConnect: true, ...alive }, (socket) => {
+    const listener = createListener({ noDelay: true, ...alive }, (socket) => {
       connections.add(socket)
       socket.on('close', () => connections.delete(socket))
       socket.on('error', () => undefined)
-      inTurn(() => socket.destroyed || tls.emit('connection', socket), false)
+      socket.setTimeout(SILENT_MS, () => socket.destroy())
+      // Its turn begins with its first word, or the words of thousands would be taken at once.
+      socket.once('readable', () => {
+        socket.setTimeout(0)
+        if (socket.readableLength === 0) socket.destroy()
+        else inTurn(() => socket.destroyed || tls.emit('connection', socket), false)
+      })
     })
     // Later errors are of one connection, such as one file too many: the others go on.
     listener.on('error', reject)

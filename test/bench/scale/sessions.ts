@@ -40,6 +40,8 @@ const { path, requestSerialize, responseDeserialize } = AgentServiceService.sess
 /** Readings go along with a heartbeat this often: about a kilobyte. */
 const READINGS_EVERY_MS = 10_000
 const TICK_MS = 100
+/** One process stands for thousands of processors: those that are connected must get turns. */
+const DIALS_PER_TICK = 250
 
 // Real hosts take no processor from the coordinator and etcd.
 setPriority(10)
@@ -52,6 +54,7 @@ const publicKey = new Uint8Array(
 const hosts: Awaited<ReturnType<typeof createHost>>[] = []
 for (let index = order.from; index < order.to; index++) hosts.push(await createHost(index))
 let attempts = 0
+let dialsLeft = 0
 const tell = () =>
   process.send!({
     ready: true,
@@ -62,6 +65,7 @@ tell()
 process.once('message', () => {
   for (const host of hosts) host.start()
   setInterval(() => {
+    dialsLeft = DIALS_PER_TICK
     for (const host of hosts) host.run()
   }, TICK_MS)
   setInterval(tell, 250)
@@ -103,6 +107,7 @@ async function createHost(index: number) {
   }
   function dial(): void {
     attempts++
+    dialsLeft--
     const port = order.ports[server % order.ports.length]!
     const checkServerIdentity = () => undefined
     const own = connect(`https://127.0.0.1:${port}`, {
@@ -145,6 +150,7 @@ async function createHost(index: number) {
     isActive: () => machine.state() === 'Active',
     start: () => machine.start(Date.now()),
     run(): void {
+      if (dialsLeft <= 0 && machine.state() === 'Backoff') return
       const now = Date.now()
       const action = machine.run(now)
       if (action === 'Connect') dial()
