@@ -8,7 +8,7 @@ import { ClusterServiceService, VolumeServiceService } from '@keelson/shared/api
 import { KVService } from '@keelson/shared/etcd-api'
 import { callUnary } from '@keelson/shared/grpc'
 import { type ChaosCluster, startChaosCluster } from '../chaos/cluster.ts'
-import { temporaryDirectory } from '../programs/index.ts'
+import { temporaryDirectory, until } from '../programs/index.ts'
 import { createVolume } from './cluster.ts'
 import type { Note } from './figures.ts'
 import { median, RUN_MS, rate } from './measure.ts'
@@ -86,7 +86,11 @@ async function measureFailovers(cluster: ChaosCluster): Promise<readonly number[
   for (let round = 0; round < FAILOVERS; round++) {
     const restart = await (await cluster.leader())!.kill()
     const began = performance.now()
-    await callUnary(cluster.channel, VolumeServiceService.createVolume, createVolume(`f${round}`))
+    const request = createVolume(`f${round}`)
+    // The first try may still go to the one that is dead.
+    await until('the next write', () =>
+      callUnary(cluster.channel, VolumeServiceService.createVolume, request).catch(() => undefined),
+    )
     tookMs.push(performance.now() - began)
     restart()
     // The next one to take over is up, and stands by, before this one goes.
