@@ -29,7 +29,13 @@ const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void
 }
 
 const found: Measured[] = []
-const measure = await SUITES[process.argv[2] ?? '']!()
+const [, , name = ''] = process.argv
+if (!Object.hasOwn(SUITES, name)) {
+  const known = Object.keys(SUITES).sort().join(', ')
+  process.stderr.write(`error: there is no suite "${name}"; there are ${known}\n`)
+  process.exit(2)
+}
+const measure = await SUITES[name]!()
 await measure((measured) => {
   found.push(measured)
   process.stderr.write(`  ${measured.name}: ${short(measured.value)} ${measured.unit}\n`)
