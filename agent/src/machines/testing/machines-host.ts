@@ -57,6 +57,7 @@ export async function createTestHost(directory: string): Promise<TestHost> {
     execFileSync('losetup', args, { env, encoding: 'utf8' }).trim()
   const loops = new Map<string, string>()
   const pools: string[] = []
+  let questions = 0
   const mount = (...args: string[]) => void execFileSync('mount', args, { env })
   const tellOf = (name: string, file: string) =>
     agent.tell({ standings: { [name]: { sizeBytes: statSync(file).size } } })
@@ -98,17 +99,20 @@ export async function createTestHost(directory: string): Promise<TestHost> {
       const socket = createConnection(place('run', `${uid}.console`)).setEncoding('utf8')
       socket.setTimeout(patienceMs, () => socket.destroy())
       let text = ''
-      // The console shows the command as well, where the words are in two pieces.
-      socket.write(`echo BE''GIN; ${command}; echo EN''D\n`)
+      // A guest also answers what was asked before and given up, so each question has its marks.
+      // The console shows the command as well, where they are in two pieces.
+      const mark = `${questions++}.`
+      socket.write(`echo BE''GIN${mark}; ${command}; echo EN''D${mark}\n`)
       try {
         for await (const part of socket) {
           text += part
-          if (text.includes('\nEND')) break
+          if (text.includes(`\nEND${mark}`)) break
         }
       } catch {
         // Nobody listens yet.
       }
-      return /\nBEGIN(.*)\nEND/s.exec(text)?.[1]?.trim() ?? ''
+      const [, answer = ''] = text.split(`\nBEGIN${mark}`)
+      return answer.slice(0, Math.max(0, answer.indexOf(`\nEND${mark}`))).trim()
     },
     async stop() {
       await agent.killAgent()
