@@ -75,6 +75,25 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     args: readonly string[],
     timeoutMs = TIMEOUT_MS,
   ) => run([args], timeoutMs, signal)
+
+  async function look(name: string, signal: AbortSignal): Promise<SeenMachine> {
+    const commands = [
+      ['domstats', '--raw', '--state', name],
+      ['dumpxml', name],
+      ['dumpxml', '--inactive', name],
+    ]
+    const text = await run(commands, TIMEOUT_MS, signal)
+    const [state = '', live = '', defined = ''] = text.split(/^<domain /m)
+    const statsOf = (numbers: string) => readStats(numbers).get(name) ?? new Map()
+    const power = powerOf(statsOf(state))
+    const pausedBy = power.is === 'Paused' ? power.by : undefined
+    // Of a copy whose old host has gone silent, libvirt would wait 30 s for the sizes of disks.
+    const disks =
+      pausedBy === 'Libvirt' ? '' : await virsh(signal, ['domstats', '--raw', '--block', name])
+    const errors = pausedBy === 'Disk' ? await virsh(signal, ['domblkerror', name]) : ''
+    return readMachine(new Map([...statsOf(state), ...statsOf(disks)]), live, defined, errors)
+  }
+
   return {
     close,
     async virtualization(signal) {
@@ -85,23 +104,11 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       const all = readStats(await virsh(signal, ['domstats', '--raw', '--state']))
       return new Map([...all].map(([name, stats]) => [name, powerOf(stats)]))
     },
-    async look(name, signal) {
-      const commands = [
-        ['domstats', '--raw', '--state', '--block', name],
-        ['dumpxml', name],
-        ['dumpxml', '--inactive', name],
-      ]
-      const text = await run(commands, TIMEOUT_MS, signal).catch((error: KeelsonError) => {
+    look: (name, signal) =>
+      look(name, signal).catch((error: KeelsonError) => {
         if (error.code !== 'NOT_FOUND') throw error
-      })
-      if (text === undefined) return undefined
-      const [numbers = '', live = '', defined = ''] = text.split(/^<domain /m)
-      const stats = readStats(numbers).get(name) ?? new Map()
-      const power = powerOf(stats)
-      const isFaulty = power.is === 'Paused' && power.by === 'Disk'
-      const errors = isFaulty ? await virsh(signal, ['domblkerror', name]) : ''
-      return readMachine(stats, live, defined, errors)
-    },
+        return undefined
+      }),
     async addresses(name, signal) {
       const args = ['guestinfo', name, '--interface']
       return readAddresses(await virsh(signal, args, GUEST_TIMEOUT_MS).catch(() => ''))
