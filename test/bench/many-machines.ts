@@ -53,14 +53,17 @@ async function benchDrain(note: Note): Promise<void> {
       ...LESS,
     })
     const { operations } = await ask('operation list --all')
-    const begun = (operations as { kind: string; subject: string; meta: { name: string } }[])
+    const begun = (operations as { kind: string; subject: string; meta: { createdAt: string } }[])
       .filter(({ kind }) => kind === 'OPERATION_KIND_VIRTUAL_MACHINE_MOVE')
-      .toSorted((a, b) => a.meta.name.localeCompare(b.meta.name, 'en', { numeric: true }))
+      .map(({ meta, subject }) => [subject, Date.parse(meta.createdAt)] as const)
+      .toSorted(([, a], [, b]) => a - b)
       .slice(-DRAINED)
-    const wrong = begun.filter(({ subject }, index) => subject !== steps[index]?.subject).length
+    const begins = new Map(begun)
+    const times = (steps as { subject: string }[]).map(({ subject }) => begins.get(subject) ?? NaN)
+    const inOrder = times.filter((time, index) => time >= (times[index - 1] ?? 0)).length
     note({
       name: `${name}, out of order`,
-      value: wrong + DRAINED - begun.length,
+      value: DRAINED - inOrder,
       unit: '',
       goal: 0,
       ...LESS,
