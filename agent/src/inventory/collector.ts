@@ -155,7 +155,7 @@ export function createCollector(options: CollectorOptions): Collector {
 /** What guests of the host use of its switch and its libvirt. */
 function createGuestUse({ clock, libvirtUri, runner }: CollectorOptions, reader: SysReader) {
   const ports = createPortCounters(reader, clock)
-  const machines = runner && libvirtUri ? createMachineUse(runner, libvirtUri, clock) : undefined
+  const machines = runner && libvirtUri ? createMachineUse(libvirtUri, clock) : undefined
   const gap = (path: string, reason: string | undefined) => (reason ? [{ path, reason }] : [])
   return {
     probes: [ports.probe, ...(machines ? [machines.probe] : [])],

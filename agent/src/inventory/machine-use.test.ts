@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createLocalRunner } from '@keelson/shared/exec'
 import { systemClock } from '@keelson/shared/runtime'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { createLibvirtHost, type LibvirtHost } from '../machines/testing/index.ts'
 import { createCollector } from './collector.ts'
 import { createMachineUse, readMachines } from './machine-use.ts'
@@ -32,7 +32,8 @@ afterAll(async () => {
 })
 
 it('tells of machines of ours that run', async () => {
-  const use = createMachineUse(runner, host.uri, systemClock)
+  const use = createMachineUse(host.uri, systemClock)
+  onTestFinished(use.probe.close!)
   await use.probe.ask()
   expect(use.current()?.machines).toEqual([])
   for (const name of [UID, 'of-somebody-else']) host.virsh('start', name)
@@ -54,12 +55,14 @@ it('tells of machines of ours that run', async () => {
   const collector = createCollector({
     ...{ sysroot: directory, clock: systemClock, runner, libvirtUri: host.uri },
   })
-  await collector.probes.find(({ name }) => name === use.probe.name)?.ask()
+  const probe = collector.probes.find(({ name }) => name === use.probe.name)!
+  onTestFinished(probe.close!)
+  await probe.ask()
   expect(collector.readings('n1').machines?.machines).toMatchObject([{ uid: UID }])
   host.killDaemon()
   await use.probe.ask()
   expect(use.current()).toBeUndefined()
-  expect(use.problem()).toMatch(/connect|socket/i)
+  expect(use.problem()).toMatch(/connect|socket|end of file/i)
 })
 
 it('adds up disks and interfaces, and leaves caches out', () => {

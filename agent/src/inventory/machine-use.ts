@@ -1,9 +1,9 @@
 /** What machines use, as libvirt counts it: one call for all of them. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { type CommandRunner, findTool } from '@keelson/shared/exec'
+import { findTool } from '@keelson/shared/exec'
 import type { MachineReading, MachineReadings } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import { readStats } from '../machines/index.ts'
+import { openVirsh, readStats } from '../machines/index.ts'
 import type { Probe } from './health/index.ts'
 import { compact } from './parse.ts'
 
@@ -19,6 +19,8 @@ export interface MachineUse {
 const PERIOD_MS = 15_000
 const TIMEOUT_MS = 10_000
 const GROUPS = ['--state', '--cpu-total', '--balloon', '--block', '--interface']
+/** With --nowait one machine that is busy does not hold up the numbers of all others. */
+const COMMAND = ['domstats', '--raw', '--nowait', ...GROUPS]
 /** Ours are called by their uids. */
 const UID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 /** The number of libvirt's state "running". */
@@ -29,28 +31,20 @@ const LONGEST_NAME = 63
 const KIB = 1_024
 
 /** The use of machines that the libvirt at `uri` runs. */
-export function createMachineUse(runner: CommandRunner, uri: string, clock: Clock): MachineUse {
+export function createMachineUse(uri: string, clock: Clock): MachineUse {
+  const virsh = openVirsh(uri, clock)
   let latest: MachineReadings | undefined
   let problem: string | undefined
   return {
     probe: {
-      ...{ name: 'use of machines', periodMs: PERIOD_MS, tells: [] },
+      ...{ name: 'use of machines', periodMs: PERIOD_MS, tells: [], close: virsh.close },
       async ask(signal) {
         latest = undefined
         problem = undefined
         if ((await findTool('virsh')) === undefined) return
-        // With --nowait one machine that is busy does not hold up the numbers of all others.
-        const args = ['-q', '-c', uri, 'domstats', '--raw', '--nowait', ...GROUPS]
-        const command = { file: 'virsh', args, timeoutMs: TIMEOUT_MS, acceptExitCodes: [0, 1] }
         try {
-          const answer = await runner.run({ ...command, ...(signal && { signal }) })
-          if (answer.exitCode === 0)
-            latest = { collectedAt: clock.now(), ...readMachines(answer.stdout) }
-          else
-            problem = answer.stderr
-              .trim()
-              .replaceAll(/^error: /gm, '')
-              .replaceAll('\n', ': ')
+          const text = await virsh.run([COMMAND], TIMEOUT_MS, signal)
+          latest = { collectedAt: clock.now(), ...readMachines(text) }
         } catch (error) {
           signal?.throwIfAborted()
           problem = KeelsonError.from(error).message

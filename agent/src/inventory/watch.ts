@@ -157,6 +157,7 @@ export function startInventory(options: InventoryOptions): InventoryWatch {
       settling?.cancel()
       await loop.stop()
       await Promise.all(probes.map((probe) => probe.stop()))
+      for (const probe of collector.probes) probe.close?.()
     },
   }
 }

@@ -8,6 +8,7 @@ import { startMachines } from './machines.ts'
 import { simulateMachines } from './simulated.ts'
 
 export { readStats } from './seen.ts'
+export { openVirsh } from './virsh.ts'
 
 /** The kind "machine". */
 export const machines: HostRoom = {

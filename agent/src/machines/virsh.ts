@@ -20,8 +20,8 @@ export interface Virsh {
   close(): void
 }
 
-/** How long a process waits for another command. */
-const IDLE_MS = 20_000
+/** How long a process waits for another command: longer than a host at rest between two. */
+const IDLE_MS = 45_000
 /** Between the marks are the answers, without prompts and what virsh repeats of the question. */
 const [BEGIN, END, OVER] = ['<<begin>>', '<<end>>', '<<over>>'] as const
 const AWAY =

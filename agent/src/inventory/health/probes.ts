@@ -23,6 +23,8 @@ export interface Probe {
   readonly tells: readonly SectionName[]
   /** Asks, and keeps the answer; raises only the reason of an aborted signal. */
   ask(signal?: AbortSignal): Promise<void>
+  /** Ends a tool that waits for the next question. */
+  close?(): void
 }
 
 /** What tools told last. */
