@@ -1,5 +1,6 @@
 import type { Choice, Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
 import { createCosts, fromSteps } from './cost.ts'
+import { poolsFound } from './replicas.ts'
 import { createSearchContext, search } from './search.ts'
 import { createShapeCache } from './shape.ts'
 import { type ChooseWeights, weightsAlone } from './weights.ts'
@@ -43,7 +44,7 @@ export function createChooser(
       const [view] = cacheAlone.get(alone(request, seed)).volumes
       view!.begin(seed)
       if (view!.complete([], Infinity) === Infinity) return null
-      return Array.from(view!.found, (host) => view!.pools[host]!)
+      return poolsFound(view!)
     },
   }
 }

@@ -161,9 +161,10 @@ function blockedPools(
   amounts: readonly Amount[],
   host: number,
 ): number {
-  const { poolCapacity, poolPromised } = fleet
+  const { poolCapacity, poolPromised, poolRows, poolStarts } = fleet
   let blocked = 0
-  for (const pool of fleet.poolsOf(host)) {
+  for (let at = poolStarts[host]!; at < poolStarts[host + 1]!; at++) {
+    const pool = poolRows[at]!
     if (rarity[pool] === 0 || !(poolCapacity[pool]! > 0)) continue
     blocked += rarity[pool]! * Math.max(0, 1 - poolPromised[pool]! / poolCapacity[pool]!)
   }
@@ -201,10 +202,11 @@ function bind(
   pool: number,
 ): number {
   if (!(sizeBytes > 0)) return 0
-  const { poolCapacity, poolPromised } = fleet
+  const { poolCapacity, poolPromised, poolRows, poolStarts } = fleet
   const host = fleet.poolHost[pool]!
   let left = 0
-  for (const one of fleet.poolsOf(host)) left += poolCapacity[one]! - poolPromised[one]!
+  for (let at = poolStarts[host]!; at < poolStarts[host + 1]!; at++)
+    left += poolCapacity[poolRows[at]!]! - poolPromised[poolRows[at]!]!
   const share = sizeBytes / usual
   const idle = Math.max(0, free(memory, host)) / memory.usual
   return share * Math.min(MOST_BOUND, idle / Math.max(share, left / usual))

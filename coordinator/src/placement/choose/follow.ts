@@ -1,19 +1,12 @@
 import type { Fleet } from '../fleet/index.ts'
 
-/**
- * A function that brings something kept by host up to date: all hosts the first time or when too
- * much has changed, otherwise those that changed since the last call.
- */
-export function createFollower(fleet: Fleet, price: (host: number) => void, all: () => void) {
-  const { changes, hostCount } = fleet
-  let next = -1
+/** A function that brings something up to date: `update` gets the hosts that changed meanwhile. */
+export function createFollower({ changes }: Fleet, update: (hosts: Int32Array) => void) {
+  let seen = -1
   return (): void => {
-    const { count } = changes
-    const missed = count - next
-    if (missed === 0) return
-    if (next < 0 || missed > changes.kept || missed > hostCount) all()
-    else for (let change = next; change < count; change++) price(changes.host(change))
-    next = count
+    if (seen === changes.count) return
+    update(changes.since(seen))
+    seen = changes.count
   }
 }
 

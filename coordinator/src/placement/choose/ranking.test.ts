@@ -41,7 +41,8 @@ describe('a ranking', () => {
 
   it('adds costs up row by row', () => {
     const ranking = createRanking(3)
-    ranking.fillSum([Float64Array.of(1, 5, 2), Float64Array.of(9, 1, Infinity)])
+    const terms = [Float64Array.of(1, 5, 2), Float64Array.of(9, 1, Infinity)]
+    ranking.setSums(terms, Int32Array.of(0, 1, 2))
     expect(orderOf(ranking, 0)).toEqual([1, 0])
   })
 })

@@ -1,18 +1,18 @@
 /**
  * Rows in the order of their costs, without sorting them. Rows stand in blocks that know their
- * least cost, so that a changed row costs one look at its block, and the first few rows of the
- * order cost one look at every block. Most decisions need only the first few.
+ * least cost, so that the first few rows of the order cost one look at every block; most decisions
+ * need no more. A block whose cheapest row gets dearer is gone through only when it might be next.
  */
 
 /** Costs of all rows and the order they give. */
 export interface Ranking {
-  /** Cost by row, Infinity for rows that are out of question. Written by `set` and `fill` only. */
+  /** Cost by row, Infinity for rows that are out of question. Only the ranking writes it. */
   readonly costs: Float64Array
   set(row: number, cost: number): void
   /** Sets every row. */
   fill(costOf: (row: number) => number): void
-  /** Sets every row to the sum of these costs. */
-  fillSum(terms: readonly Float64Array[]): void
+  /** Sets some rows to the sum of these costs. */
+  setSums(terms: readonly Float64Array[], rows: Int32Array): void
   /** Begins to go through the rows; the seed says which of equal rows come first. */
   begin(seed: number): void
   /** Row at a place of the order, 0 being the cheapest; -1 beyond the last that is possible. */
@@ -26,6 +26,8 @@ export function createRanking(count: number): Ranking {
   const blocks = Math.ceil(count / BLOCK)
   const costs = new Float64Array(blocks * BLOCK).fill(Infinity)
   const least = new Float64Array(blocks).fill(Infinity)
+  /** 1 where no row may be as cheap as `least` any more. */
+  const doubts = new Uint8Array(blocks)
   /** Cost of the next row that each block gives, and its turn within the block. */
   const coming = new Float64Array(blocks)
   const turns = new Int32Array(blocks)
@@ -72,6 +74,12 @@ export function createRanking(count: number): Ranking {
     let cost = Infinity
     for (let turn = 0, block = firstBlock; turn < blocks; turn++, block++) {
       if (block === blocks) block = 0
+      if (!(coming[block]! < cost)) continue
+      if (doubts[block] === 1) {
+        doubts[block] = 0
+        least[block] = leastOf(block)
+        coming[block] = least[block]!
+      }
       if (coming[block]! < cost) {
         cost = coming[block]!
         cheapest = block
@@ -80,27 +88,27 @@ export function createRanking(count: number): Ranking {
     return cheapest
   }
 
-  function findLeast(): void {
-    for (let block = 0; block < blocks; block++) least[block] = leastOf(block)
+  function set(row: number, cost: number): void {
+    const block = (row / BLOCK) | 0
+    if (cost < least[block]!) least[block] = cost
+    else if (costs[row] === least[block]) doubts[block] = 1
+    costs[row] = cost
   }
 
   return {
     costs,
-    set(row, cost) {
-      const block = Math.floor(row / BLOCK)
-      const before = costs[row]!
-      costs[row] = cost
-      if (cost <= least[block]!) least[block] = cost
-      else if (before === least[block]) least[block] = leastOf(block)
-    },
+    set,
     fill(costOf) {
-      for (let row = 0; row < count; row++) costs[row] = costOf(row)
-      findLeast()
+      least.fill(Infinity)
+      for (let row = 0; row < count; row++) set(row, costOf(row))
     },
-    fillSum([first, ...others]) {
-      costs.set(first!.subarray(0, count))
-      for (const term of others) for (let row = 0; row < count; row++) costs[row]! += term[row]!
-      findLeast()
+    setSums(terms, rows) {
+      for (let i = 0; i < rows.length; i++) {
+        const row = rows[i]!
+        let sum = 0
+        for (let term = 0; term < terms.length; term++) sum += terms[term]![row]!
+        set(row, sum)
+      }
     },
     begin(seed) {
       coming.set(least)

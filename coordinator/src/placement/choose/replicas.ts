@@ -32,6 +32,13 @@ export interface VolumeView {
   readonly found: Int32Array
 }
 
+/** The pools of the hosts that a view has found last. */
+export function poolsFound({ found, pools }: VolumeView): number[] {
+  const rows: number[] = []
+  for (let i = 0; i < found.length; i++) rows.push(pools[found[i]!]!)
+  return rows
+}
+
 /** Cost of one replica too many in a domain that should have been another. */
 export interface SoftCosts {
   readonly spread: number
@@ -95,7 +102,8 @@ function viewOf(contents: ViewContents): VolumeView {
     if (known) return known
     best = Infinity
     search(0, forced.length, 0, 0)
-    const rows = best < Infinity ? Array.from(found.subarray(forced.length)) : []
+    const rows: number[] = []
+    for (let i = forced.length; best < Infinity && i < replicas; i++) rows.push(found[i]!)
     const company = { cost: best, rows }
     companies.set(key, company)
     return company
@@ -106,7 +114,7 @@ function viewOf(contents: ViewContents): VolumeView {
     found,
     copy(without) {
       const ranking = createRanking(pools.length)
-      ranking.fillSum([hosts.costs])
+      ranking.fill((host) => hosts.costs[host]!)
       return viewOf({ ...contents, hosts: ranking, pools: pools.slice(), without })
     },
     begin(seed) {

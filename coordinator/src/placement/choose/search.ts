@@ -6,7 +6,7 @@
 import type { Choice, Fleet, MachineRequest } from '../fleet/index.ts'
 import type { Costs } from './cost.ts'
 import { createRanking, type Ranking } from './ranking.ts'
-import type { VolumeView } from './replicas.ts'
+import { poolsFound, type VolumeView } from './replicas.ts'
 import { type Shape, viewWithout } from './shape.ts'
 
 /** What a search works on. */
@@ -220,7 +220,7 @@ function placeVolumes(
   for (const view of views) {
     cost += placeVolume(search, view, host, standby, limit - cost)
     if (cost >= limit) return null
-    pools.push(Array.from(view.found, (row) => view.pools[row]!))
+    pools.push(poolsFound(view))
   }
   const overfull = views.length > 1 ? overfullPool(search.context.fleet, views, pools) : -1
   if (overfull < 0) return { pools, cost }

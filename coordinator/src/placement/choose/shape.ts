@@ -44,12 +44,12 @@ function createMachinePart(fleet: Fleet, costs: Costs, request: MachineRequest):
   const { amounts, hosts, standby } = request
   const kept = standby !== 'None'
   const keeping = new Float64Array(kept ? fleet.hostCount : 0)
-  function price(host: number): void {
-    running[host] = costs.machine(request, host)
-    if (kept) keeping[host] = hosts?.[host] === 0 ? Infinity : costs.standby(amounts, host, -1)
-  }
-  const refresh = createFollower(fleet, price, () => {
-    for (let host = 0; host < fleet.hostCount; host++) price(host)
+  const refresh = createFollower(fleet, (changed) => {
+    for (let i = 0; i < changed.length; i++) {
+      const host = changed[i]!
+      running[host] = costs.machine(request, host)
+      if (kept) keeping[host] = hosts?.[host] === 0 ? Infinity : costs.standby(amounts, host, -1)
+    }
   })
   return { running, keeping, refresh }
 }
@@ -57,12 +57,11 @@ function createMachinePart(fleet: Fleet, costs: Costs, request: MachineRequest):
 function createVolumePart(fleet: Fleet, costs: Costs, request: VolumeRequest): VolumePart {
   const hosts = createRanking(fleet.hostCount)
   const pools = new Int32Array(fleet.hostCount)
-  const priceOf = (host: number) => priceReplica(fleet, costs, { pools, request }, host)
-  const refresh = createFollower(
-    fleet,
-    (host) => hosts.set(host, priceOf(host)),
-    () => hosts.fill(priceOf),
-  )
+  const view = { pools, request, without: undefined }
+  const refresh = createFollower(fleet, (changed) => {
+    for (let i = 0; i < changed.length; i++)
+      hosts.set(changed[i]!, priceReplica(fleet, costs, view, changed[i]!))
+  })
   return { hosts, pools, refresh }
 }
 
@@ -70,12 +69,14 @@ function createVolumePart(fleet: Fleet, costs: Costs, request: VolumeRequest): V
 function priceReplica(
   fleet: Fleet,
   costs: Costs,
-  view: Pick<VolumeView, 'pools' | 'request'> & Partial<Pick<VolumeView, 'without'>>,
+  view: Pick<VolumeView, 'pools' | 'request' | 'without'>,
   host: number,
 ): number {
   let cheapest = Infinity
   view.pools[host] = -1
-  for (const pool of fleet.poolsOf(host)) {
+  const { poolRows, poolStarts } = fleet
+  for (let at = poolStarts[host]!; at < poolStarts[host + 1]!; at++) {
+    const pool = poolRows[at]!
     const cost = view.without?.has(pool) ? Infinity : costs.replica(view.request, pool)
     if (cost >= cheapest) continue
     cheapest = cost
@@ -112,32 +113,20 @@ function createShape(
   const standbys = createRanking(kept ? hostCount : 0)
   const near = request.standby === 'Replica'
   const replicas = volumes.map(({ hosts }) => hosts.costs)
-  const crowded = (host: number) => !holdsAll(fleet, request.volumes, host)
 
-  /** With two volumes or more, a host may have room for each and not for all. */
-  function update(ranking: Ranking, terms: readonly Float64Array[], host: number): void {
-    let sum = 0
-    for (let i = 0; i < terms.length; i++) sum += terms[i]![host]!
-    ranking.set(host, terms.length > 2 && crowded(host) ? Infinity : sum)
-  }
-  function fill(ranking: Ranking, terms: readonly Float64Array[]): void {
-    ranking.fillSum(terms)
+  function update(ranking: Ranking, terms: readonly Float64Array[], changed: Int32Array): void {
+    ranking.setSums(terms, changed)
+    // With two volumes or more, a host may have room for each and not for all.
     if (terms.length < 3) return
-    for (let host = 0; host < hostCount; host++) if (crowded(host)) ranking.set(host, Infinity)
+    for (const host of changed)
+      if (!holdsAll(fleet, request.volumes, host)) ranking.set(host, Infinity)
   }
   const running = [machine.running, ...replicas]
   const keeping = near ? [machine.keeping, ...replicas] : [machine.keeping]
-  const refresh = createFollower(
-    fleet,
-    (host) => {
-      update(together, running, host)
-      if (kept) update(standbys, keeping, host)
-    },
-    () => {
-      fill(together, running)
-      if (kept) fill(standbys, keeping)
-    },
-  )
+  const refresh = createFollower(fleet, (changed) => {
+    update(together, running, changed)
+    if (kept) update(standbys, keeping, changed)
+  })
   return { machine: machine.running, volumes, together, standbys, refresh }
 }
 

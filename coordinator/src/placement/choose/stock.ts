@@ -118,15 +118,16 @@ export function brokenHoles(stock: Stock, host: number, amount: number): number 
   const { largest } = stock
   if (amount <= 0 || largest === 0) return 0
   const before = free(stock, host)
-  let broken = 0
-  for (let hole = largest; hole >= amount; hole /= 2) {
-    const between = hole * Math.SQRT1_2
-    broken += brokenOf(hole, before, amount)
-    if (between >= amount) broken += brokenOf(between, before, amount)
-  }
-  return broken / largest
+  const after = before - amount
+  const between = largest * Math.SQRT1_2
+  const halves = brokenOf(before / largest, after / largest, amount / largest)
+  return halves + Math.SQRT1_2 * brokenOf(before / between, after / between, amount / between)
 }
 
-function brokenOf(hole: number, before: number, amount: number): number {
-  return (Math.floor(before / hole) - Math.floor((before - amount) / hole)) * hole
+/** Of the holes 1, ½, ¼, … down to the amount; all in the size of the largest. */
+function brokenOf(before: number, after: number, amount: number): number {
+  let broken = 0
+  for (let hole = 1, count = 1; hole >= amount; hole *= 0.5, count *= 2)
+    broken += (Math.floor(before * count) - Math.floor(after * count)) * hole
+  return broken
 }

@@ -1,28 +1,45 @@
-/** Rows whose numbers changed, in the order of the changes; a row may come several times. */
+/** Rows whose numbers changed, for whoever keeps something by host. */
 export interface HostChanges {
   /** Changes so far. */
   readonly count: number
-  /** Changes that can still be read: those from `count - kept` on. */
-  readonly kept: number
-  /** Row of a change. */
-  host(change: number): number
+  /**
+   * Rows that changed after there were so many changes, each once; all rows for -1, and for who is
+   * too far behind. They hold until the next call.
+   */
+  since(count: number): Int32Array
 }
 
-/** Changes that are kept; whoever is further behind looks at every row instead. */
+/** Changes that are kept. */
 const KEPT_CHANGES = 4096
 
 /** Changes of a fleet that nothing has happened to; its owner adds to them. */
-export function createChanges(): HostChanges & { add(host: number): void } {
-  const rows = new Int32Array(KEPT_CHANGES)
-  let count = 0
-  return {
-    get count() {
-      return count
+export function createChanges(hostCount: number): HostChanges & { add(host: number): void } {
+  const kept = new Int32Array(KEPT_CHANGES)
+  /** Where the last change of each row is kept. */
+  const places = new Uint16Array(hostCount)
+  let rows: { readonly all: Int32Array; readonly some: Int32Array } | undefined
+  const changes = {
+    count: 0,
+    since(first: number): Int32Array {
+      rows ??= {
+        all: new Int32Array(hostCount).map((_, row) => row),
+        some: new Int32Array(hostCount),
+      }
+      const { count } = changes
+      if (first < 0 || count - first > KEPT_CHANGES) return rows.all
+      const { some } = rows
+      let length = 0
+      for (let change = first; change < count; change++) {
+        const place = change % KEPT_CHANGES
+        if (places[kept[place]!] === place) some[length++] = kept[place]!
+      }
+      return some.subarray(0, length)
     },
-    kept: KEPT_CHANGES,
-    host: (change) => rows[change % KEPT_CHANGES]!,
-    add(host) {
-      rows[count++ % KEPT_CHANGES] = host
+    add(host: number): void {
+      const place = changes.count++ % KEPT_CHANGES
+      kept[place] = host
+      places[host] = place
     },
   }
+  return changes
 }

@@ -91,16 +91,15 @@ describe('a fleet', () => {
     const fleet = createFleet(OPTIONS)
     change(fleet)
     const { changes, hostVersion } = fleet
-    const told = Array.from({ length: changes.count }, (_, index) => changes.host(index))
-    expect(told).toEqual(rows)
+    expect([...changes.since(0)]).toEqual(rows)
     expect([...hostVersion.keys()].filter((row) => hostVersion[row]! > 0)).toEqual(rows)
   })
 
-  it('forgets old changes, and says so', () => {
+  it('tells of a row once, and of all rows to who is far behind', () => {
     const fleet = createFleet(OPTIONS)
-    const many = fleet.changes.kept + 10
-    for (let i = 0; i < many; i++) fleet.setCapacity(i % 4, 0, i)
-    expect(fleet.changes.count).toBe(many)
-    for (let i = many - fleet.changes.kept; i < many; i++) expect(fleet.changes.host(i)).toBe(i % 4)
+    for (let i = 0; i < 5_000; i++) fleet.setCapacity(i % 2, 0, i)
+    expect([...fleet.changes.since(4_999)]).toEqual([1])
+    expect([...fleet.changes.since(1_000)]).toEqual([0, 1])
+    for (const seen of [-1, 0]) expect([...fleet.changes.since(seen)]).toEqual([0, 1, 2, 3])
   })
 })

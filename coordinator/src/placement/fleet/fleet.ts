@@ -104,6 +104,9 @@ export interface Fleet {
   readonly poolPromised: Float64Array
   /** Rows of the pools of a host. */
   poolsOf(host: number): readonly number[]
+  /** The same of all hosts in a row, for loops that must be quick: a host's begin at its start. */
+  readonly poolRows: Int32Array
+  readonly poolStarts: Int32Array
   /** Domain of each host by a node label, -1 for hosts without it; "" makes every host its own. */
   domainsOf(label: string): Int32Array
   /** Node label of the failure domains that room is kept for; empty for single hosts. */
@@ -175,9 +178,12 @@ function fleetOf(contents: Contents): Fleet {
   const poolHost = Int32Array.from(pools, ({ host }) => host)
   const poolsByHost: number[][] = hosts.map(() => [])
   for (const [row, { host }] of pools.entries()) poolsByHost[host]!.push(row)
+  const poolStarts = new Int32Array(hosts.length + 1)
+  for (const [host, rows] of poolsByHost.entries())
+    poolStarts[host + 1] = poolStarts[host]! + rows.length
   const domains = createDomains(hosts)
   const lossDomains = lossDomainsOf(domains(options.lossLabel))
-  const changes = createChanges()
+  const changes = createChanges(hosts.length)
 
   function touch(host: number): void {
     hostVersion[host]!++
@@ -213,6 +219,8 @@ function fleetOf(contents: Contents): Fleet {
     poolCapacity,
     poolPromised,
     poolsOf: (host) => poolsByHost[host]!,
+    poolRows: Int32Array.from(poolsByHost.flat()),
+    poolStarts,
     domainsOf: domains,
     lossLabel: options.lossLabel,
     lossDomains,
