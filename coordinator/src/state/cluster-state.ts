@@ -38,6 +38,7 @@ import type {
   RecordTypes,
   Write,
 } from './records.ts'
+import { createFactSharing } from './shared-facts.ts'
 import { createTable, type ReadonlyTable, type Table } from './table.ts'
 import { createTenantIndex, type TenantIndex } from './tenant-index.ts'
 
@@ -106,6 +107,7 @@ export function createClusterState(): ClusterState {
   const tenancy = createTenantIndex()
   const plugged = createNetworkIndex()
   const journal = createJournal()
+  const shareFacts = createFactSharing()
   const running = new Map<string, string>()
   let revision = 0
   let lastEventSequence = 0
@@ -118,8 +120,11 @@ export function createClusterState(): ClusterState {
 
   function applyOne(write: Write, atRevision: number): void {
     const { id, kind } = write
-    const stamped = withVersion(write, atRevision)
     const before = tables[kind].get(id)
+    const stamped =
+      write.kind === 'inventory'
+        ? { ...write, value: shareFacts(write.value, before as HardwareSection | undefined) }
+        : withVersion(write, atRevision)
     if (isIndexed(stamped)) hosts.replace(stamped, before)
     tenancy.replace(stamped, before)
     plugged.replace(stamped)
