@@ -1,7 +1,7 @@
 /** How a coordinator comes to its store, and what it remembers of one that others lead. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { createSteadyClock } from '@keelson/shared/runtime'
-import { checkForms } from './commit/index.ts'
+import { checkForms, stateCopier } from './commit/index.ts'
 import type { CoordinatorParts } from './parts.ts'
 import { createRecall, type Recall } from './recalled.ts'
 import { addressOf } from './server-identity.ts'
@@ -39,6 +39,7 @@ export async function openerOf(parts: CoordinatorParts): Promise<Opener> {
     etcd: options.etcd,
     version: parts.version,
     recordForm: RECORD_FORMS.newest,
+    copier: stateCopier(),
     checkRecords: (get) => checkForms(get),
     onWaiting(name) {
       leader = name

@@ -5,39 +5,30 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { Term } from './api/index.ts'
-import { createAdmission, createFeed, stateOf } from './commit/index.ts'
+import { createAdmission, createFeed } from './commit/index.ts'
 import { createReadingLog } from './readings/index.ts'
-import { RECORD_FORMS } from './state/index.ts'
-import type { Page, SharedStore } from './store/index.ts'
+import { RECORD_FORMS, type StateView } from './state/index.ts'
+import type { SharedStore } from './store/index.ts'
 
 /** The term that a coordinator remembers; undefined if it leads, or knows nothing. */
 export type Recall = () => Term | undefined
 
-/** Making a state of all records takes seconds in a large cluster. */
-const FRESH_MS = 5_000
-
-/** Remembers for a coordinator that shares a store; records are read when somebody asks. */
+/** Remembers for a coordinator that shares a store. */
 export function createRecall(
-  shared: Pick<SharedStore, 'recall' | 'status'>,
+  shared: Pick<SharedStore<StateView>, 'recall' | 'status'>,
   parts: { readonly clock: Clock; readonly rng: Rng },
 ): Recall {
-  const { clock } = parts
-  let known: { readonly page: Page; readonly term: Term; readonly since: number } | undefined
   return () => {
-    const page = shared.recall()
-    if (page === undefined) known = undefined
-    else if (known === undefined || (known.page !== page && known.since + FRESH_MS < clock.now()))
-      known = { page, term: recalledTerm(page, shared.status, parts), since: clock.now() }
-    return known?.term
+    const state = shared.recall()
+    return state && recalledTerm(state, shared.status, parts)
   }
 }
 
 function recalledTerm(
-  page: Page,
+  state: StateView,
   status: SharedStore['status'],
   { clock, rng }: { readonly clock: Clock; readonly rng: Rng },
 ): Term {
-  const state = stateOf(page)
   const feed = createFeed(state.revision, 0)
   feed.end(noLeader())
   const refuse = (): never => {
@@ -57,7 +48,7 @@ function recalledTerm(
       stop: async () => undefined,
     },
     store: {
-      revision: page.revision,
+      revision: state.revision,
       status,
       commit: refuseLater,
       get: refuseLater,

@@ -21,7 +21,12 @@ import type { Admission } from './kinds/index.ts'
 import { createLayers } from './layer/index.ts'
 import { followState, prepareView } from './placement/index.ts'
 import type { ReadingHistory } from './readings/index.ts'
-import { type AuthorityRecord, RECORD_FORMS, type RecordForms } from './state/index.ts'
+import {
+  type AuthorityRecord,
+  type ClusterState,
+  RECORD_FORMS,
+  type RecordForms,
+} from './state/index.ts'
 import type { OwnedStore, Store } from './store/index.ts'
 
 /** How long things may take. */
@@ -50,7 +55,7 @@ export const DEFAULT_LIMITS: TermLimits = {
 }
 
 /** A store, and how long it is this coordinator's; without the rest it is for good. */
-export type TermStore = Pick<OwnedStore, 'store'> & Partial<OwnedStore>
+export type TermStore = Pick<OwnedStore, 'store'> & Partial<OwnedStore<ClusterState>>
 
 /** What terms need. */
 export interface TermsOptions {
@@ -210,11 +215,11 @@ async function startTerm(
   signal: AbortSignal,
 ): Promise<RunningTerm> {
   const { clock, rng, forms = RECORD_FORMS, log, limits } = options
-  const { isHeld = () => true, lost, store } = await options.openStore(signal)
+  const { copy, isHeld = () => true, lost, store } = await options.openStore(signal)
   let hasBegun = false
   try {
     await checkForms(store.get, forms)
-    const state = await loadState(store, forms)
+    const state = copy ?? (await loadState(store, forms))
     if (state.volumes.size + state.virtualMachines.size > FEW) await inTurns(prepareView(state))
     const admission = createAdmission({ clock, rng })
     const { checked } = options

@@ -5,7 +5,7 @@
 import { createLogger } from '@keelson/shared/logging'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { checkForms } from './commit/index.ts'
+import { checkForms, stateCopier } from './commit/index.ts'
 import { createClassCommand, updateReplicationSettingsCommand } from './kinds/index.ts'
 import { createRecordForms, type RecordForms } from './state/index.ts'
 import { startEtcd, type TestEtcd } from './store/etcd-fixture.ts'
@@ -40,13 +40,14 @@ const parts = { clock: systemClock, rng: systemRng }
 function start(name: string, forms: RecordForms): Promise<Terms> {
   const checkRecords = (get: Parameters<typeof checkForms>[0]) => checkForms(get, forms)
   const options = { ...parts, name, version: '', recordForm: forms.newest, checkRecords }
+  const copier = stateCopier(forms)
   return startTerms({
     ...parts,
     log: createLogger({ process: 'coordinator', write: () => undefined }),
     limits: { ...DEFAULT_LIMITS, formSettleMs: SETTLE_MS },
     checked: true,
     forms,
-    openStore: (signal) => shareStore(client, options).lead(signal),
+    openStore: (signal) => shareStore(client, { ...options, copier }).lead(signal),
     createAuthority: async () => ({ certificatePem: 'certificate', privateKeyPem: 'private' }),
   })
 }

@@ -3,8 +3,15 @@ import { createFakeClock } from '@keelson/shared/testing'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type Command, decide } from '../kinds/index.ts'
-import { type ClusterState, createClusterState } from '../state/index.ts'
 import {
+  type ClusterState,
+  checkInvariants,
+  createClusterState,
+  RECORD_FORMS,
+  recordKey,
+} from '../state/index.ts'
+import {
+  type Change,
   createMemoryDisk,
   type MemoryDisk,
   type MemoryFaults,
@@ -13,6 +20,7 @@ import {
 import {
   type Action,
   commandsOf,
+  createPopulatedWorld,
   createStamps,
   fingerprint,
   initializeCluster,
@@ -23,7 +31,8 @@ import {
   walks,
 } from '../testing/index.ts'
 import type { Commit } from './feed.ts'
-import { type Committed, createPipeline, loadState, type Pipeline } from './pipeline.ts'
+import { loadState, stateCopier } from './loading.ts'
+import { type Committed, createPipeline, type Pipeline } from './pipeline.ts'
 
 interface Bench {
   readonly pipeline: Pipeline
@@ -361,6 +370,7 @@ interface Ending {
   readonly history: ReadonlyMap<number, string>
   /** Revisions that somebody was told of. */
   readonly acknowledged: readonly number[]
+  readonly published: readonly Commit[]
 }
 
 /** Takes a walk through a pipeline whose store crashes at the `crashAt`th transaction. */
@@ -380,6 +390,8 @@ async function walkUntilCrash(
   const scene: Scene = { state, ...createStamps() }
   const parts = { store, state, checked: false, onFailure: () => undefined }
   const pipeline = createPipeline(parts)
+  const published: Commit[] = []
+  pipeline.feed.subscribe((commit) => published.push(commit))
   const history = new Map([[0, fingerprint(state)]])
   const replies: Promise<Committed | undefined>[] = []
   async function submitAll(commands: Iterable<Command>): Promise<void> {
@@ -396,7 +408,7 @@ async function walkUntilCrash(
   for (const action of actions) await submitAll(commandsOf(scene, action))
   const acknowledged = (await Promise.all(replies)).flatMap((reply) => reply?.revision ?? [])
   disk.crash()
-  return { disk, state, stamps: scene, history, acknowledged }
+  return { disk, state, stamps: scene, history, acknowledged, published }
 }
 
 describe('after a crash at any moment of any walk', () => {
@@ -427,6 +439,44 @@ describe('after a crash at any moment of any walk', () => {
       }),
       runs(40),
     )
+  })
+})
+
+describe('a state that follows the store', () => {
+  it('is that of the leader, although it hears only the last word on each record', async () => {
+    const together = fc.integer({ min: 1, max: 30 })
+    await fc.assert(
+      fc.asyncProperty(walks(60), together, async (actions, most) => {
+        const { history, published, state } = await walkUntilCrash(actions, 0, 'afterCommit')
+        const copy = createClusterState()
+        const heard = new Map<string, Change>()
+        for (const { changes, revision } of published) {
+          for (const write of changes) {
+            const key = recordKey(write.kind, write.id)
+            const value = write.value && RECORD_FORMS.encode(write, RECORD_FORMS.newest)
+            heard.set(key, { key, revision, value })
+          }
+          if (revision % most > 0 && revision < state.revision) continue
+          stateCopier().follow(copy, [...heard.values()], revision)
+          heard.clear()
+          expect(fingerprint(copy)).toBe(history.get(revision))
+          expect(checkInvariants(copy)).toEqual([])
+        }
+        expect(copy.revision).toBe(state.revision)
+      }),
+      runs(20),
+    )
+  })
+
+  it('takes a name for another thing when its uid is another', () => {
+    const { state } = createPopulatedWorld()
+    const id = state.pools.sortedIds()[0]!
+    const [pool, { hash }] = [state.pools.get(id)!, state.hosts.candidate(id)!]
+    const other = { ...pool, meta: { ...pool.meta, uid: 'another' } }
+    const value = RECORD_FORMS.encode({ kind: 'pool', value: other }, RECORD_FORMS.newest)
+    const revision = state.revision + 1
+    stateCopier().follow(state, [{ key: `pool/${id}`, value, revision }], revision)
+    expect(state.hosts.candidate(id)!.hash).not.toBe(hash)
   })
 })
 

@@ -19,8 +19,6 @@ import {
 import {
   type ClusterState,
   checkInvariants,
-  createClusterState,
-  parseRecordKey,
   RECORD_FORMS,
   type RecordForms,
   type RecordKind,
@@ -30,7 +28,7 @@ import {
   storedForms,
   type Write,
 } from '../state/index.ts'
-import { checkTransaction, type Operation, type Page, type Store } from '../store/index.ts'
+import { checkTransaction, type Operation, type Store } from '../store/index.ts'
 import { type Change, createFeed, type Feed } from './feed.ts'
 
 /** A command that took effect, or would have. */
@@ -179,66 +177,6 @@ export function createPipeline(options: PipelineOptions): Pipeline {
       failure ??= new KeelsonError('UNAVAILABLE', 'the coordinator is stopping')
       await last.catch(() => undefined)
       feed.end(failure)
-    },
-  }
-}
-
-/** Raises FAILED_PRECONDITION, reason `newer-records`, if this version cannot read a store. */
-export async function checkForms(get: Store['get'], forms = RECORD_FORMS): Promise<void> {
-  const info = await get(recordKey('cluster', 'info'))
-  if (info) forms.decode('cluster', 'info', info.value)
-}
-
-/**
- * Loads the whole state from a store. Names the first record that cannot be read: it is damaged
- * (DATA_LOSS), or newer than this version (FAILED_PRECONDITION).
- */
-export async function loadState(store: Store, forms = RECORD_FORMS): Promise<ClusterState> {
-  const loading = createLoading(forms)
-  for await (const page of store.range('')) await inTurns(loading.add(page))
-  await inTurns(loading.finish())
-  return loading.state
-}
-
-/** A large state takes seconds, and the lease to lead has to be renewed meanwhile. */
-export async function inTurns(steps: Iterable<unknown>): Promise<void> {
-  for (const _ of steps) await new Promise<void>((resolve) => setImmediate(resolve))
-}
-
-/** The state of which a page has all records. Raises as `loadState` does. */
-export function stateOf(page: Page, forms = RECORD_FORMS): ClusterState {
-  const loading = createLoading(forms)
-  Array.from(loading.add(page))
-  Array.from(loading.finish())
-  return loading.state
-}
-
-/** Records read between two turns of others: some milliseconds. */
-const RECORDS_AT_ONCE = 1_000
-
-function createLoading(forms: RecordForms) {
-  const state = createClusterState()
-  const pending: { readonly write: Write; readonly revision: number }[] = []
-  let revision = 0
-  return {
-    state,
-    *add(page: Page) {
-      revision = page.revision
-      for (const [index, { key, modRevision, value }] of page.records.entries()) {
-        if (index % RECORDS_AT_ONCE === RECORDS_AT_ONCE - 1) yield
-        const { kind, id } = parseRecordKey(key)
-        const write = { kind, id, value: forms.decode(kind, id, value) } as Write
-        // Nodes and pools come before what refers to them, whatever the order of keys.
-        if (kind === 'volume' || kind === 'snapshot') pending.push({ write, revision: modRevision })
-        else state.apply([write], modRevision)
-      }
-    },
-    *finish() {
-      for (const [index, item] of pending.entries()) {
-        if (index % RECORDS_AT_ONCE === RECORDS_AT_ONCE - 1) yield
-        state.apply([item.write], item.revision)
-      }
-      state.apply([], revision)
     },
   }
 }

@@ -7,12 +7,14 @@ import { openEtcdStore } from './etcd.ts'
 import { type EtcdClient, letAlone } from './etcd-client.ts'
 import { announce, listCoordinators } from './etcd-coordinators.ts'
 import { campaign, type ElectionOptions, type Leadership } from './etcd-election.ts'
-import { type Replica, startReplica } from './etcd-replica.ts'
-import type { Page, Store, StoreStatus } from './store.ts'
+import { type Copier, type Replica, startReplica } from './etcd-replica.ts'
+import type { Store, StoreStatus } from './store.ts'
 
 /** A store that its owner may lose. */
-export interface OwnedStore {
+export interface OwnedStore<T = unknown> {
   readonly store: Store
+  /** All that it has, if that was at hand. */
+  readonly copy: T | undefined
   /** Aborts when somebody else may own the store from now on. */
   readonly lost: AbortSignal
   /** Whether nobody else can own it yet. */
@@ -20,7 +22,9 @@ export interface OwnedStore {
 }
 
 /** How a coordinator stands for election, and takes over. */
-export type LeadingOptions = ElectionOptions & {
+export type LeadingOptions<T = unknown> = ElectionOptions & {
+  /** Keeps a copy while another one leads; without it there is none. */
+  readonly copier?: Copier<T>
   readonly version: string
   /** Newest form of records that it can read and write; the first unless told. */
   readonly recordForm?: number
@@ -36,29 +40,32 @@ export type LeadingOptions = ElectionOptions & {
 const HISTORY_MS = 300_000
 
 /** A store that several coordinators share, as one of them has it. */
-export interface SharedStore {
+export interface SharedStore<T = unknown> {
   /**
    * Waits until this coordinator leads, and takes the store over. Others see that it is there.
    * Closing the store lets others lead.
    */
-  lead(signal: AbortSignal): Promise<OwnedStore>
+  lead(signal: AbortSignal): Promise<OwnedStore<T>>
   /** All records as they were last heard of, while this coordinator does not lead. */
-  recall(): Page | undefined
+  recall(): T | undefined
   /** Facts about the store as the members tell them that can be reached. */
   status(): Promise<StoreStatus>
 }
 
 /** Takes part in leading a store; nothing happens before `lead`. */
-export function shareStore(client: EtcdClient, options: LeadingOptions): SharedStore {
-  const { clock, name: address, recordForm = 1, version } = options
-  let replica: Replica | undefined
+export function shareStore<T>(client: EtcdClient, options: LeadingOptions<T>): SharedStore<T> {
+  const { clock, copier, name: address, recordForm = 1, version } = options
+  let replica: Replica<T> | undefined
+  const keepCopy = () => {
+    replica ??= copier && startReplica(client, copier, options)
+  }
 
   async function takeOver(
     { isHeld, lost }: Leadership,
     leave: () => Promise<void>,
-  ): Promise<OwnedStore> {
-    const recall = async (revision: number) => replica?.take(revision)
-    const store = await openEtcdStore(client, { ...options, takeOver: true, recall })
+  ): Promise<OwnedStore<T>> {
+    const store = await openEtcdStore(client, { ...options, takeOver: true })
+    const copy = await replica?.take(store.revision)
     if (!options.restores) await checkRestored(store)
     const history = keepShort(store, options)
     const { close, status } = store
@@ -68,7 +75,7 @@ export function shareStore(client: EtcdClient, options: LeadingOptions): SharedS
       await close()
       await leave()
     }
-    return { store, lost, isHeld }
+    return { store, copy, lost, isHeld }
   }
 
   return {
@@ -83,7 +90,7 @@ export function shareStore(client: EtcdClient, options: LeadingOptions): SharedS
     },
     async lead(signal) {
       const gone = new AbortController()
-      let owned: OwnedStore | undefined
+      let owned: OwnedStore<T> | undefined
       let leadership: Leadership | undefined
       const revision = () => owned?.store.revision ?? replica?.revision ?? 0
       announce(
@@ -100,11 +107,11 @@ export function shareStore(client: EtcdClient, options: LeadingOptions): SharedS
         ...options,
         checkRight: () => checkStore(client, options),
         onWaiting(leader) {
-          replica ??= startReplica(client, options)
+          keepCopy()
           options.onWaiting?.(leader)
         },
         onTrouble(error) {
-          replica ??= startReplica(client, options)
+          keepCopy()
           options.onTrouble?.(error)
         },
       }

@@ -7,19 +7,26 @@ import { openEtcdStore } from './etcd.ts'
 import { type EtcdClient, letAlone } from './etcd-client.ts'
 import { layoutOf } from './etcd-transactions.ts'
 import { followEtcd } from './etcd-watch.ts'
-import type { KeyValue, Page } from './store.ts'
+import type { Change, Page } from './store.ts'
+
+/** What makes a copy of the records, in the form that its owner works with. */
+export interface Copier<T> {
+  load(pages: AsyncIterable<Page>): Promise<T>
+  /** Takes in what brought the store to `revision`. If it raises, the copy is made anew. */
+  follow(copy: T, changes: readonly Change[], revision: number): void
+}
 
 /** A copy that is being kept up to date. */
-export interface Replica {
+export interface Replica<T> {
   /** Revision it shows; 0 while all of it is being read. */
   readonly revision: number
-  /** The copy as it is; undefined while it is being read. */
-  read(): Page | undefined
+  /** The copy, which goes on changing; undefined while it is being read. */
+  read(): T | undefined
   /**
-   * Ends the copy, and resolves to it once it shows `revision` or a later one; to undefined if that
-   * takes too long: then the store has to be read.
+   * Ends the copying, and resolves to the copy once it shows `revision`; to undefined if that takes
+   * too long: then the store has to be read.
    */
-  take(revision: number): Promise<Page | undefined>
+  take(revision: number): Promise<T | undefined>
   close(): void
 }
 
@@ -31,16 +38,16 @@ const CATCH_UP_MS = 1_000
  * Begins to copy. What fails is tried again until the copy is closed. A single member of etcd is
  * enough, so that the copy is there when the others are not.
  */
-export function startReplica(
+export function startReplica<T>(
   etcd: EtcdClient,
+  copier: Copier<T>,
   { clock, rng }: { readonly clock: Clock; readonly rng: Rng },
-): Replica {
+): Replica<T> {
   const client = letAlone(etcd)
   const ended = new AbortController()
   const { signal } = ended
-  const records = new Map<string, KeyValue>()
+  let known: T | undefined
   let revision = 0
-  let page: Page | undefined
   let moved = Promise.withResolvers<void>()
 
   function reach(next: number): void {
@@ -49,32 +56,28 @@ export function startReplica(
     moved = Promise.withResolvers()
   }
 
-  function read(): Page | undefined {
-    if (revision === 0) return
-    if (page?.revision !== revision) page = { revision, records: sorted(records) }
-    return page
+  async function load(): Promise<{ readonly loaded: T; readonly at: number }> {
+    let at = 0
+    const store = await openEtcdStore(client, { clock, rng })
+    async function* pages() {
+      for await (const page of store.range('')) {
+        signal.throwIfAborted()
+        at = page.revision
+        yield page
+      }
+    }
+    return { loaded: await copier.load(pages()).finally(() => store.close()), at }
   }
 
   async function copy(): Promise<void> {
-    const layout = layoutOf(client.prefix)
-    let fromRevision = 0
-    const store = await openEtcdStore(client, { clock, rng })
-    try {
-      records.clear()
-      for await (const page of store.range('')) {
-        signal.throwIfAborted()
-        for (const record of page.records) records.set(record.key, record)
-        fromRevision = page.revision + 1
-      }
-    } finally {
-      await store.close()
-    }
-    reach(fromRevision - 1)
-    const options = { fromRevision, signal, layout, clock, rng }
+    const { at, loaded } = await load()
+    known = loaded
+    reach(at)
+    const options = { fromRevision: at + 1, signal, layout: layoutOf(client.prefix), clock, rng }
     for await (const commit of followEtcd(client, options)) {
-      for (const { key, revision: modRevision, value } of commit.changes)
-        if (value === undefined) records.delete(key)
-        else records.set(key, { key, modRevision, value })
+      // Who has taken the copy writes to it alone.
+      signal.throwIfAborted()
+      copier.follow(loaded, commit.changes, commit.revision)
       reach(commit.revision)
     }
   }
@@ -82,6 +85,7 @@ export function startReplica(
   async function keep(): Promise<void> {
     for (let failures = 0; !signal.aborted; ) {
       await copy().catch(() => undefined)
+      known = undefined
       revision = 0
       await sleep(clock, backoffMs(++failures, RETRY, rng), signal)
     }
@@ -92,20 +96,16 @@ export function startReplica(
     get revision() {
       return revision
     },
-    read,
+    read: () => (revision === 0 ? undefined : known),
     async take(wanted) {
       const late = sleep(clock, CATCH_UP_MS, signal).then(
         () => true,
         () => true,
       )
       while (revision < wanted) if (await Promise.race([late, moved.promise])) break
-      const page = revision >= wanted ? read() : undefined
       ended.abort()
-      return page
+      return revision === wanted ? known : undefined
     },
     close: () => ended.abort(),
   }
 }
-
-const sorted = (records: ReadonlyMap<string, KeyValue>): KeyValue[] =>
-  [...records.values()].sort((a, b) => (a.key < b.key ? -1 : 1))

@@ -1,6 +1,6 @@
-import { KVService, LeaseService } from '@keelson/shared/etcd-api'
+import { LeaseService } from '@keelson/shared/etcd-api'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { storeConformance } from './conformance.ts'
 import { openEtcdStore } from './etcd.ts'
 import { createEtcdClient, type EtcdClient } from './etcd-client.ts'
@@ -8,7 +8,8 @@ import { campaign, findLeader } from './etcd-election.ts'
 import { openEtcdFixture, startEtcd, type TestEtcd } from './etcd-fixture.ts'
 import { shareStore } from './etcd-leading.ts'
 import { startLeaseThread } from './etcd-lease.ts'
-import { readAll, type Store, type Transaction } from './store.ts'
+import type { Copier } from './etcd-replica.ts'
+import type { Store, Transaction } from './store.ts'
 
 let etcd: TestEtcd
 let clients: EtcdClient[] = []
@@ -67,8 +68,19 @@ describe('a cluster that two coordinators write to', () => {
 
 describe('a coordinator that stands by', () => {
   const { signal } = new AbortController()
+  const copier: Copier<Map<string, string | undefined>> = {
+    async load(pages) {
+      const copy = new Map<string, string>()
+      for await (const { records } of pages)
+        for (const { key, value } of records) copy.set(key, value)
+      return copy
+    },
+    follow(copy, changes) {
+      for (const { key, value } of changes) copy.set(key, value)
+    },
+  }
   const lead = (client: EtcdClient, name: string) =>
-    shareStore(client, { ...parts, name, version: '1.0.0' }).lead(signal)
+    shareStore(client, { ...parts, copier, name, version: '1.0.0' }).lead(signal)
 
   it('has all records at hand when it takes over', async () => {
     const client = await connect()
@@ -77,24 +89,19 @@ describe('a coordinator that stands by', () => {
     await first.commit(put('b'))
     const next = lead(client, 'two')
     const coordinators = async () => (await first.status()).coordinators
-    const standby = { address: 'two', version: '1.0.0' }
+    const standby = { address: 'two', version: '1.0.0', revision: 2 }
     await expect
       .poll(coordinators, { timeout: 10_000 })
       .toMatchObject([{ address: 'one' }, standby])
     await first.commit({ guards: [], operations: [{ type: 'delete', key: 'b' }] })
     await first.commit(put('a', 'new'))
     await first.close()
-    const { store } = await next
-    const call = vi.spyOn(client, 'call')
-    const { records, revision } = await readAll(store, '')
-    expect(call.mock.calls.filter(([method]) => method === KVService.range)).toEqual([])
-    call.mockRestore()
-    expect({ records, revision }).toEqual({
-      records: [{ key: 'a', value: 'new', modRevision: 4 }],
-      revision: 4,
-    })
-    // A second reading is a real one.
-    expect(await readAll(store, '')).toEqual({ records, revision })
+    const { copy, store } = await next
+    await store.commit(put('c'))
+    expect([...copy!]).toEqual([
+      ['a', 'new'],
+      ['b', undefined],
+    ])
     await store.close()
   })
 })

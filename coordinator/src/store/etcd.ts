@@ -37,8 +37,6 @@ export interface EtcdStoreOptions {
   readonly pageRecords?: number
   /** Whether nobody else may write from now on, even before the first commit. */
   readonly takeOver?: boolean
-  /** All records as of a revision, if they are at hand, so that they need not be read. */
-  readonly recall?: (revision: number) => Promise<Page | undefined>
 }
 
 /** For every page etcd counts all records that follow, so that small pages take minutes. */
@@ -62,7 +60,6 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     const found = await send(fenced(layout, writer, next, []))
     writer = found ?? next
   }
-  let recalled = await options.recall?.(writer.revision)
 
   const queue = createGroupCommit({
     // Etcd keeps the history itself.
@@ -142,9 +139,6 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     async *range(prefix): AsyncGenerator<Page> {
       checkPrefix(prefix)
       assertOpen()
-      const known = recalled
-      recalled = undefined
-      if (prefix === '' && known?.revision === queue.revision) return yield known
       const { at, writer: then } = await insist(() => readWriter(client, layout))
       const { revision } = then
       const rangeEnd = endOf(layout.records + prefix)

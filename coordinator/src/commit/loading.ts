@@ -1,0 +1,83 @@
+/** A state made of what a store has, and kept up with what another coordinator writes there. */
+import {
+  type ClusterState,
+  createClusterState,
+  parseRecordKey,
+  RECORD_FORMS,
+  type RecordForms,
+  recordKey,
+  type Write,
+} from '../state/index.ts'
+import type { Change, Copier, Page, Store } from '../store/index.ts'
+
+/** Records read between two turns of others: some milliseconds. */
+const RECORDS_AT_ONCE = 1_000
+
+/** Raises FAILED_PRECONDITION, reason `newer-records`, if this version cannot read a store. */
+export async function checkForms(get: Store['get'], forms = RECORD_FORMS): Promise<void> {
+  const info = await get(recordKey('cluster', 'info'))
+  if (info) forms.decode('cluster', 'info', info.value)
+}
+
+/**
+ * Loads the whole state from a store. Names the first record that cannot be read: it is damaged
+ * (DATA_LOSS), or newer than this version (FAILED_PRECONDITION).
+ */
+export function loadState(store: Store, forms = RECORD_FORMS): Promise<ClusterState> {
+  return stateCopier(forms).load(store.range(''))
+}
+
+/** Copies a store as a state. Raises as `loadState` does. */
+export function stateCopier(forms = RECORD_FORMS): Copier<ClusterState> {
+  return {
+    async load(pages) {
+      const state = createClusterState()
+      for await (const page of pages) await inTurns(takePage(state, page, forms))
+      return state
+    },
+    follow: (state, changes, revision) => takeChanges(state, changes, revision, forms),
+  }
+}
+
+/** A large state takes seconds, and others must get their turns meanwhile. */
+export async function inTurns(steps: Iterable<unknown>): Promise<void> {
+  for (const _ of steps) await new Promise<void>((resolve) => setImmediate(resolve))
+}
+
+function* takePage(state: ClusterState, { records, revision }: Page, forms: RecordForms) {
+  for (const [index, { key, modRevision, value }] of records.entries()) {
+    if (index % RECORDS_AT_ONCE === RECORDS_AT_ONCE - 1) yield
+    state.apply([writeOf(key, value, forms)], modRevision)
+  }
+  state.apply([], revision)
+}
+
+function takeChanges(
+  state: ClusterState,
+  changes: readonly Change[],
+  revision: number,
+  forms: RecordForms,
+): void {
+  // All are read first: what cannot be leaves no half of a transaction.
+  const writes = changes.map(({ key, value }) => writeOf(key, value, forms))
+  // Of transactions that travelled together only the last word on a record is heard, so a name may
+  // be another thing's by now.
+  const gone = writes.filter(
+    ({ id, kind, value }) => uidOf(state.table(kind).get(id)) !== uidOf(value),
+  )
+  state.apply(
+    gone.map(({ id, kind }) => ({ id, kind, value: undefined }) as Write),
+    state.revision,
+  )
+  for (const [index, write] of writes.entries()) state.apply([write], changes[index]!.revision)
+  state.apply([], revision)
+}
+
+function writeOf(key: string, text: string | undefined, forms: RecordForms): Write {
+  const { kind, id } = parseRecordKey(key)
+  return { kind, id, value: text === undefined ? undefined : forms.decode(kind, id, text) } as Write
+}
+
+function uidOf(record: object | undefined): string | undefined {
+  return (record as { readonly meta?: { readonly uid?: string } } | undefined)?.meta?.uid
+}
