@@ -13,6 +13,9 @@ export function connect(server: string, authority: string, token?: string): Plai
   const client = new grpc.Client(server, grpc.credentials.createSsl(Buffer.from(authority)), {
     'grpc.max_receive_message_length': 16 * 1024 * 1024,
     'grpc.use_local_subchannel_pool': 1,
+    // Or a server that takes 20 s to start is heard of up to 20 s later.
+    'grpc.initial_reconnect_backoff_ms': 100,
+    'grpc.max_reconnect_backoff_ms': 100,
     // The certificate names it, and TLS has no server name for a bare address.
     'grpc.ssl_target_name_override': 'localhost',
   })
