@@ -6,7 +6,7 @@ import { clusterStatusCodec, violationCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
 import { findingsOf } from '../findings/index.ts'
-import { checkInvariants, createTally, type StateView, storedForms } from '../state/index.ts'
+import { checkInvariants, countByPhase, type StateView, storedForms } from '../state/index.ts'
 import { writeBackup } from '../store/index.ts'
 import { admin, reader } from './access.ts'
 import { changeHandlers } from './changes.ts'
@@ -119,10 +119,6 @@ export function clusterHandlers(
   }
 }
 
-const byPhase = createTally(
-  ({ status }: { readonly status: { readonly phase: string } }) => status.phase,
-)
-
 function counts(state: StateView): Record<string, number> {
   const result: Record<string, number> = {
     nodes: state.nodes.size,
@@ -131,7 +127,7 @@ function counts(state: StateView): Record<string, number> {
     snapshots: state.snapshots.size,
   }
   for (const kind of ['nodes', 'pools', 'volumes', 'snapshots'] as const)
-    for (const [phase, count] of byPhase(state[kind]))
+    for (const [phase, count] of countByPhase(state[kind]))
       result[`${kind}.${phase.toLowerCase()}`] = count
   return result
 }

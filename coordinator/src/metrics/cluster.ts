@@ -9,7 +9,14 @@ import {
 } from '@keelson/shared/model'
 import type { Term } from '../api/index.ts'
 import { findingsOf } from '../findings/index.ts'
-import { type Amounts, addTo, poolId, type StateView, usedBy } from '../state/index.ts'
+import {
+  type Amounts,
+  addTo,
+  countByPhase,
+  poolId,
+  type StateView,
+  usedBy,
+} from '../state/index.ts'
 import { gauge, type Metric, type Sample } from './exposition.ts'
 import { networkMetrics } from './networks.ts'
 import { readingMetrics } from './readings.ts'
@@ -101,6 +108,10 @@ function counted<T>(things: Iterable<T>, labelsOf: (thing: T) => Record<string, 
   return [...groups.values()].map((all) => ({ labels: labelsOf(all[0]!), value: all.length }))
 }
 
+function byPhase(table: Parameters<typeof countByPhase>[0]): Sample[] {
+  return [...countByPhase(table)].map(([phase, value]) => ({ labels: { phase }, value }))
+}
+
 /** The present status of each condition. */
 function conditionSamples(labels: Record<string, string>, conditions: readonly Condition[]) {
   return conditions.map(({ status, type }): Sample => {
@@ -146,11 +157,7 @@ function nodeMetrics(
       return value === undefined ? [] : [{ labels: { node: node.meta.name }, value }]
     })
   return [
-    gauge(
-      'nodes',
-      'Hosts by phase.',
-      counted(nodes, ({ status }) => ({ phase: status.phase })),
-    ),
+    gauge('nodes', 'Hosts by phase.', byPhase(pipeline.state.nodes)),
     gauge(
       'node_online',
       'Whether the host has a session and sends heartbeats.',
@@ -196,8 +203,6 @@ function storageMetrics(state: StateView): readonly Metric[] {
       labels: { node: pool.spec.node, pool: pool.meta.name },
       value: read(pool),
     }))
-  const byPhase = (things: Iterable<{ readonly status: { readonly phase: string } }>) =>
-    counted(things, ({ status }) => ({ phase: status.phase }))
   const replicas = [...state.volumes.values()].flatMap(({ status }) => status.replicas)
   return [
     gauge(
@@ -229,14 +234,14 @@ function storageMetrics(state: StateView): readonly Metric[] {
         conditionSamples({ node: spec.node, pool: meta.name }, status.conditions),
       ),
     ),
-    gauge('volumes', 'Volumes by phase.', byPhase(state.volumes.values())),
+    gauge('volumes', 'Volumes by phase.', byPhase(state.volumes)),
     gauge(
       'replicas',
       'Replicas by phase, and by the state of their data where DRBD keeps them equal.',
       counted(replicas, ({ phase, replication }) => ({ phase, disk: replication?.disk ?? '' })),
     ),
-    gauge('snapshots', 'Snapshots by phase.', byPhase(state.snapshots.values())),
-    gauge('virtual_machines', 'Machines by phase.', byPhase(state.virtualMachines.values())),
+    gauge('snapshots', 'Snapshots by phase.', byPhase(state.snapshots)),
+    gauge('virtual_machines', 'Machines by phase.', byPhase(state.virtualMachines)),
   ]
 }
 

@@ -15,7 +15,7 @@ import {
   type PlacedRules,
 } from './guarantee/index.ts'
 import { crossingLabels } from './keep-guarantees.ts'
-import { guaranteedLabels, machineGuarantees } from './policy/index.ts'
+import { enforcedForMachines, guaranteedLabels } from './policy/index.ts'
 import { standbyMode } from './rules/index.ts'
 import { demandOfMachine, type FleetView, fleetView } from './view/index.ts'
 import { placedRules } from './whatif/index.ts'
@@ -40,9 +40,7 @@ export function isCovered(state: StateView, machine: VirtualMachine): boolean {
  * be done; then a machine that is covered and has none is one for which there is no room.
  */
 export function planStandbys(state: StateView): readonly StandbyChange[] {
-  const isKept = [...machineGuarantees(state).values()]
-    .flat()
-    .some(({ mode }) => mode === 'Enforce')
+  const isKept = enforcedForMachines(state).length > 0
   if (!isKept && withStandby(state.virtualMachines).length === 0) return []
   const view = fleetView(state)
   const rules = enforcedRules(view)

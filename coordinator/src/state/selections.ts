@@ -33,6 +33,11 @@ export function createTally<T>(
   )
 }
 
+/** How many records of a table are in each phase. */
+export const countByPhase = createTally(
+  ({ status }: { readonly status: { readonly phase: string } }) => status.phase,
+)
+
 function createSummary<T, S>(
   empty: () => S,
   take: (summary: S, id: string, record: T, sign: 1 | -1) => void,

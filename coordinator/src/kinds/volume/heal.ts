@@ -5,7 +5,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isDiskful, type Node, plural, setCondition, type Volume } from '@keelson/shared/model'
-import { createSelection, createTally, type StateView } from '../../state/index.ts'
+import { countByPhase, createSelection, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { found } from '../common/lookup.ts'
@@ -31,7 +31,7 @@ export function lostNodes(state: StateView, now: number): readonly Node[] {
 /** Why nothing is replaced at present; undefined if it is. */
 export function whyNotHealing(state: StateView): string | undefined {
   const { healMaximumOfflinePercent: most } = replicationSettings(state)
-  const counts = byPhase(state.nodes)
+  const counts = countByPhase(state.nodes)
   const [all, away] = [state.nodes.size - (counts.get('Pending') ?? 0), counts.get('Offline') ?? 0]
   if (away * 100 <= all * most) return undefined
   return `${away} of ${all} hosts are offline, more than ${most} %`
@@ -111,7 +111,6 @@ export function shortVolumes(state: StateView): readonly string[] {
 
 const short = createSelection(isShort)
 const offline = createSelection(({ status }: Node) => status.phase === 'Offline')
-const byPhase = createTally(({ status }: Node) => status.phase)
 
 function isShort(volume: Volume): boolean {
   const { move, phase, rollback } = volume.status

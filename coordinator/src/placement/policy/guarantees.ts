@@ -28,6 +28,12 @@ export function machineGuarantees(state: StateView): ReadonlyMap<string, readonl
   return found
 }
 
+/** Labels of the domains whose loss some policy enforces to be survived by machines. */
+export function enforcedForMachines(state: StateView): string[] {
+  const guarantees = [...machineGuarantees(state).values()].flat()
+  return guaranteedLabels({ guarantees }, 'Enforce')
+}
+
 /**
  * Most replicas that one failure domain may hold so that what is left has the data and more than
  * half of the votes, whether a tie-breaker stands beside them or not.

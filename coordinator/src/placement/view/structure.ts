@@ -2,7 +2,7 @@
 import type { Candidate, Change, StateView } from '../../state/index.ts'
 import { poolId } from '../../state/index.ts'
 import { createFleet, type Fleet, type HostInput, type PoolInput } from '../fleet/index.ts'
-import { machineGuarantees } from '../policy/index.ts'
+import { enforcedForMachines } from '../policy/index.ts'
 import { type HostFacts, machineCapacity, readHostFacts } from './host-facts.ts'
 import { type LinkColumns, readHostWays, withLinks } from './link-columns.ts'
 import { isMapped, wayOf } from './networks.ts'
@@ -81,10 +81,7 @@ function nominalBytes({ overcommitPercent, thin, totalBytes }: Candidate): numbe
 
 /** The coarsest failure domain whose loss some policy enforces to be survived by machines. */
 function lossCover(state: StateView, hosts: readonly HostInput[]): LossCover {
-  const labels = [...machineGuarantees(state).values()]
-    .flat()
-    .filter(({ mode }) => mode === 'Enforce')
-    .map(({ failureDomain }) => failureDomain)
+  const labels = enforcedForMachines(state)
   const domainCount = (label: string) =>
     label === '' ? hosts.length + 1 : new Set(hosts.map((host) => host.labels[label])).size
   labels.sort((a, b) => domainCount(a) - domainCount(b) || compare(a, b))
