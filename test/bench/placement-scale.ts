@@ -82,10 +82,15 @@ const WORKLOADS: readonly Workload[] = [
 
 /** The one of these figures that `make bench` holds to a goal. */
 export async function benchDecisions(note: Note): Promise<void> {
-  const rounds = Array.from({ length: 5 }, () => measureSpeed(WORKLOADS[1]!, 5_000, 15_000))
-  const value = median(rounds.map(({ perSecond }) => perSecond))
+  const rateOf = (shapes: number) => {
+    const workload = { ...WORKLOADS[1]!, shapes }
+    const rounds = Array.from({ length: 5 }, () => measureSpeed(workload, 5_000, 15_000))
+    return { value: median(rounds.map(({ perSecond }) => perSecond)), unit: '/s' }
+  }
   const name = 'joint decisions, 5,000 hosts, 48 shapes, one thread'
-  note({ name, value, unit: '/s', better: 'higher', goal: 100_000 })
+  note({ name, ...rateOf(48), better: 'higher', goal: 100_000 })
+  // What is left when no host has to be priced for other shapes: to search, and to write down.
+  note({ name: 'joint decisions, their bound: one shape', ...rateOf(1), better: 'higher' })
 }
 
 /** Measures and prints all of it. */
