@@ -4,7 +4,7 @@ import { type HardwareSection, type SectionName, sameData } from '@keelson/share
 /** The others have serial numbers or addresses in them. */
 const ALIKE: ReadonlySet<SectionName> = new Set(['cpu', 'numa', 'pci'])
 
-/** Gives the section to keep in place of `before`: an equal one, with facts that others may have. */
+/** The section to keep in place of `before`: an equal one, with facts that others may have. */
 export type ShareFacts = (
   section: HardwareSection | undefined,
   before: HardwareSection | undefined,
