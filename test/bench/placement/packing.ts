@@ -2,6 +2,7 @@
 import type { Note } from '../figures.ts'
 import { keelsonContender } from './keelson-contender.ts'
 import { requirePeers } from './peers.ts'
+import { EVEN_COUNTS } from './rebalancing.ts'
 import { fragmentationCases, rebalanceCases } from './tasks.ts'
 
 /** Large machines after small ones, and what a rebalance copies. */
@@ -14,12 +15,18 @@ export async function benchPacking(note: Note): Promise<void> {
       ...{ value, unit: '%', better: 'higher', goal: 95 },
     })
   }
-  // The ends of hbal are known where it takes minutes.
+  // The ends of hbal are known: it takes minutes to get there.
   for (const { name, run } of rebalanceCases(keelsonContender, { full: false, hbalSeconds: 0 })) {
-    const copied = (await run()).goals.find(({ what }) => what.startsWith('GiB'))
+    const { goals, notes } = await run()
+    const copied = goals.find(({ what }) => what.startsWith('GiB'))
     note({
       name: `copied by a rebalance for 99 % of hbal's gain, of its GiB, ${name}`,
       ...{ value: Number.parseFloat(copied!.reached), unit: '%', better: 'lower', goal: 40 },
+    })
+    const bound = notes.find((one) => one.startsWith(EVEN_COUNTS))!.slice(EVEN_COUNTS.length)
+    note({
+      name: `copied by a rebalance, what even counts alone take, ${name}`,
+      ...{ value: Number.parseFloat(bound), unit: '%', better: 'lower' },
     })
   }
 }

@@ -62,16 +62,18 @@ export async function rebalanceCase(
   const known = typeof peer === 'object' ? trajectory(cluster, peer.steps) : []
   const ours = contender.rebalance && measure(() => contender.rebalance!(cluster, limits))
   const points = ours ? trajectory(cluster, ours.result) : []
+  const end = endOf(peer, known, options)
   return {
     task: 'rebalance',
     case: name,
     ours: ours ? sideOf(points, ours.result, ours.cost) : {},
     peer: typeof peer === 'object' ? sideOf(known, peer.steps, peer.cost) : {},
-    goals: ours ? goalsOf(points, endOf(peer, known, options), ours.cost, options) : [],
+    goals: ours ? goalsOf(points, end, ours.cost, options) : [],
     notes: [
       `score at the start ${ganetiScore(cluster).toFixed(5)}`,
       ...(ours ? await notesOf(cluster, ours.result, points, known) : ['ours: not run']),
       ...(typeof peer === 'string' ? [`hbal: ${peer}`] : []),
+      ...(end ? [boundNote(cluster, end)] : []),
       ...(options.known ? [knownNote(options.known)] : []),
       ...(typeof peer === 'object' ? [`hbal: ${peer.note}, ${swapsOf(peer.steps)} failovers`] : []),
     ],
@@ -95,6 +97,23 @@ async function boundedHbal(cluster: GanetiCluster, { peerSeconds }: RebalanceOpt
   const run = await runHbal(cluster, most)
   const whole = run.steps.length < most
   return { ...run, whole, note: whole ? 'whole run' : `stopped after ${most} steps` }
+}
+
+/** What the note with the bound begins with; a percentage follows. */
+export const EVEN_COUNTS = "even counts of replicas alone take, of hbal's GiB: "
+
+/** Every node gives away its smallest replicas, until it has no more than its share. */
+function boundNote({ instances, nodes }: GanetiCluster, end: Point): string {
+  const share = Math.ceil((2 * instances.length) / nodes.length)
+  const givenMib = nodes.flatMap(({ name }) => {
+    const own = instances.filter(({ primary, secondary }) => [primary, secondary].includes(name))
+    return own
+      .map(({ diskMib }) => diskMib)
+      .sort((a, b) => b - a)
+      .slice(share)
+  })
+  const givenGib = givenMib.reduce((sum, mib) => sum + mib, 0) / 1_024
+  return `${EVEN_COUNTS}${((100 * givenGib) / end.copiedGib).toFixed(1)} %`
 }
 
 function knownNote({ copiedGib, score }: Point): string {

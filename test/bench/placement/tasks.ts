@@ -132,6 +132,8 @@ function evacuationCases(contender: PlacementContender, { full }: TaskOptions): 
 /** Ends of hbal 3.0.2 on these clusters; its runs take minutes to hours and are always the same. */
 const HBAL_ENDS: ReadonlyMap<string, { readonly score: number; readonly copiedGib: number }> =
   new Map([
+    ['skew-20', { score: 0.6473, copiedGib: 10000 }],
+    ['newnodes-20', { score: 0.75768, copiedGib: 3960 }],
     ['skew-40', { score: 0.96172, copiedGib: 20160 }],
     ['newnodes-40', { score: 1.05885, copiedGib: 11200 }],
     ['newnodes-80', { score: 1.82757, copiedGib: 21920 }],
@@ -153,7 +155,7 @@ export function rebalanceCases(
       const limit = seconds.get(n)
       return rebalanceCase(name, cluster, contender, {
         // A whole run takes half a minute at 20 nodes.
-        peerSeconds: n === 20 ? 120 : hbalSeconds,
+        peerSeconds: n === 20 && hbalSeconds > 0 ? 120 : hbalSeconds,
         known: HBAL_ENDS.get(name),
         goals: { ...{ gain: 0.99, copies: 0.4 }, ...(limit ? { seconds: limit } : {}) },
       })
