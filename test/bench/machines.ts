@@ -21,7 +21,7 @@ import { installTools } from '../suites/packages.ts'
 import type { Note } from './figures.ts'
 import { median } from './measure.ts'
 
-const ROUNDS = 5
+const ROUNDS = 11
 const UID = '00000000-0000-4000-8000-0000000000be'
 /** Agents leave alone what does not carry their mark. */
 const BY_HAND = '00000000-0000-4000-8000-0000000000bf'

@@ -40,7 +40,10 @@ export interface Libvirt {
    * gone here; if this raises it may be on either side.
    */
   move(name: string, socket: string, signal: AbortSignal): Promise<void>
-  /** How much of its memory has been copied; undefined if it is not on its way. */
+  /**
+   * How much of its memory has been copied; undefined if it is not on its way. Allows a longer
+   * pause to a move that gets no further.
+   */
   moveProgress(name: string, signal: AbortSignal): Promise<Progress | undefined>
   /** Has it stay. */
   abortMove(name: string): Promise<void>
@@ -63,6 +66,12 @@ const MOVE = [
   ...['--live', '--p2p', '--tunnelled', '--suspend', '--persistent', '--undefinesource'],
   ...['--auto-converge', '--abort-on-error'],
 ]
+/**
+ * A guest stands still for the last of its memory: for what can be copied in so long. One that
+ * still writes too fast for that after some rounds gets QEMU's usual time.
+ */
+const PAUSE = { firstMs: 100, rounds: 5, laterMs: 300 }
+const pauseOf = (name: string, ms: number) => ['migrate-setmaxdowntime', name, String(ms)]
 /** A guest agent that hangs is not waited for. */
 const GUEST_TIMEOUT_MS = 5_000
 
@@ -127,12 +136,15 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     },
     async move(name, socket, signal) {
       const to = `qemu+unix:///system?socket=${encodeURIComponent(socket)}`
-      await virsh(signal, ['migrate', name, to, ...MOVE], MOVE_MS)
+      const commands = [pauseOf(name, PAUSE.firstMs), ['migrate', name, to, ...MOVE]]
+      await run(commands, MOVE_MS, signal)
     },
     async moveProgress(name, signal) {
       const text = await virsh(signal, ['domjobinfo', name, '--rawstats'], GUEST_TIMEOUT_MS)
       const numberOf = (key: string) => Number(new RegExp(`\\b${key}: (\\d+)`).exec(text)?.[1])
       const [totalBytes, leftBytes] = [numberOf('memory_total'), numberOf('memory_remaining')]
+      if (numberOf('memory_iteration') >= PAUSE.rounds)
+        await virsh(signal, pauseOf(name, PAUSE.laterMs), GUEST_TIMEOUT_MS)
       return totalBytes > 0 ? { totalBytes, doneBytes: totalBytes - leftBytes } : undefined
     },
     async abortMove(name) {

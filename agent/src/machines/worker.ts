@@ -29,6 +29,8 @@ export interface Machine {
   /** When it is looked at again although nothing has happened, in epoch milliseconds. */
   nextAt: number
   failures: number
+  /** When it last came from another host, in epoch milliseconds. */
+  arrivedAt?: number | undefined
 }
 
 /** What is the same for all machines of a host. */
@@ -49,6 +51,8 @@ const LOOK_MS = 600_000
 const ASK_MS = 120_000
 /** A guest agent that has just come up knows no addresses yet. */
 const ADDRESSES_MS = 5_000
+/** A guest that has just arrived is asked nothing for so long: it has its pause to make up for. */
+const SETTLE_MS = 1_000
 /** Steps that one machine may need in one go, and how long it is left alone after more. */
 const MOST_STEPS = 20
 const REST_MS = 5_000
@@ -116,10 +120,11 @@ async function bring(
       machine.nextAt = now + ASK_MS
       return
     }
-    // That it runs is told at once: a guest that has just arrived takes its time to answer.
-    if (isAsked && notes.arrival && machine.item === item && machine.fate?.phase !== 'Ready')
-      tell(machine, fateOf(plan, wish.spec, notes.startedAt, new Map()), options)
-    const addresses = isAsked ? await libvirt.addresses(item.uid, signal) : new Map()
+    machine.arrivedAt = notes.arrival?.takenAt ?? machine.arrivedAt
+    // That it has arrived is told before it is asked anything.
+    const isUntold = notes.arrival !== undefined && machine.fate?.phase !== 'Ready'
+    const isNew = isUntold || Math.abs(now - (machine.arrivedAt ?? 0)) < SETTLE_MS
+    const addresses = isAsked && !isNew ? await libvirt.addresses(item.uid, signal) : new Map()
     // Something else is wanted by now.
     if (machine.item !== item) continue
     // What is tried again says meanwhile what was against it.
@@ -127,7 +132,8 @@ async function bring(
       tell(machine, fateOf(plan, wish.spec, notes.startedAt, addresses), options)
     if (!step) {
       const usualMs = isAsked || plan.phase === 'Pending' ? ASK_MS : LOOK_MS
-      const waitMs = isAsked && addresses.size === 0 ? ADDRESSES_MS : usualMs
+      const soonMs = isNew ? SETTLE_MS : ADDRESSES_MS
+      const waitMs = isAsked && addresses.size === 0 ? soonMs : usualMs
       machine.nextAt = Math.min(plan.nextAt ?? Number.POSITIVE_INFINITY, now + waitMs)
       return
     }
