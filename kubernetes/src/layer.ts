@@ -11,6 +11,7 @@ import {
   type KubeObject,
   keyOf,
   type ObjectKind,
+  pathOf,
 } from './api-server/index.ts'
 import type { Cluster } from './cluster/index.ts'
 import { runControllers } from './controllers/index.ts'
@@ -50,12 +51,14 @@ const PATIENCE = 5
 export async function startLayer(options: LayerOptions): Promise<void> {
   const { channel, cluster, connection, log, schedulerPort, signal, version } = options
   const common = { clock: systemClock, rng: systemRng, signal }
-  const api = createApiServer(connection, systemRng)
   const mirrors = new Map<string, Mirror<KubeObject>>()
+  const api = createApiServer(connection, systemRng, (kind, key) =>
+    mirrors.get(pathOf(kind))?.expect(key),
+  )
   const world: World = {
     ...{ api, cluster, log, now: systemClock.now },
     objects<T extends KubeObject>(kind: ObjectKind, pick?: (object: T) => T) {
-      const name = `${kind.apiVersion}/${kind.plural}`
+      const name = pathOf(kind)
       const mirror =
         mirrors.get(name) ??
         createMirror<KubeObject>({

@@ -78,8 +78,12 @@ interface Told<T> {
   readonly object: T & { readonly code?: number; readonly message?: string }
 }
 
-/** Objects over a connection. */
-export function createApiServer({ ask, lines }: Connection, rng: Rng): ApiServer {
+/** Objects over a connection; `onMade` hears of each that was applied or created. */
+export function createApiServer(
+  { ask, lines }: Connection,
+  rng: Rng,
+  onMade?: (kind: ObjectKind, key: string) => void,
+): ApiServer {
   async function* pages<T extends KubeObject>(
     path: string,
     query: Readonly<Record<string, string>>,
@@ -136,7 +140,9 @@ export function createApiServer({ ask, lines }: Connection, rng: Rng): ApiServer
       const path = pathOfKey(kind, keyOf(object))
       const body = { ...object, apiVersion: kind.apiVersion, kind: kind.kind }
       const query = { fieldManager: MANAGER, force: 'true' }
-      return ask({ ...{ method: 'PATCH', path, query, body }, type: APPLY }) as Promise<never>
+      const made = await ask({ ...{ method: 'PATCH', path, query, body }, type: APPLY })
+      onMade?.(kind, keyOf(object))
+      return made as never
     },
     async patch(kind, key, change, part) {
       const path = part ? `${pathOfKey(kind, key)}/${part}` : pathOfKey(kind, key)
@@ -148,7 +154,9 @@ export function createApiServer({ ask, lines }: Connection, rng: Rng): ApiServer
         ? `${pathOfKey(kind, keyOf(object))}/${part}`
         : pathOf(kind, object.metadata.namespace)
       const body = { apiVersion: kind.apiVersion, kind: kind.kind, ...object }
-      return ask({ method: 'POST', path, query: { fieldManager: MANAGER }, body }) as Promise<never>
+      const made = await ask({ method: 'POST', path, query: { fieldManager: MANAGER }, body })
+      if (!part) onMade?.(kind, keyOf(made as KubeObject))
+      return made as never
     },
     async write(kind, object, { isDry, onWarning }) {
       const isNew = object.metadata.resourceVersion === undefined

@@ -71,6 +71,17 @@ it('forgets what is gone when it has to list anew', async () => {
   expect(opened).toEqual([0n, 7n, 0n])
 })
 
+it('tells of what was made and removed while it did not hear', async () => {
+  const { mirror, tell } = setup()
+  const told: string[] = []
+  mirror.onChange((key) => told.push(key))
+  await tell(step(WATCH_TYPE_BOOKMARK, 7))
+  mirror.expect('brief')
+  for (const revision of [20, 30])
+    await tell(new KeelsonError('OUT_OF_RANGE', 'too old'), step(WATCH_TYPE_BOOKMARK, revision))
+  expect(told).toEqual(['brief'])
+})
+
 it('resolves when a thing is as wanted, and believes nothing that is too old', async () => {
   const { mirror, tell } = setup()
   const { signal } = new AbortController()

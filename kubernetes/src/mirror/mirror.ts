@@ -45,6 +45,8 @@ export interface Mirror<T> {
   all(): ReadonlyMap<string, T>
   /** Tells the key of whatever there is, and then of whatever is added, changed or removed. */
   onChange(listen: (key: string) => void): void
+  /** A thing was made: it is told of even if it is gone again before a broken watch lists anew. */
+  expect(key: string): void
   /**
    * The thing of this key as soon as it is as wanted; undefined stands for none. Nothing older than
    * `revision` counts. Raises the reason of the signal.
@@ -70,6 +72,8 @@ export function createMirror<T>(options: MirrorOptions<T>): Mirror<T> {
   let items = new Map<string, T>()
   /** A list that is not complete yet. */
   let coming: Map<string, T> | undefined
+  /** Made, and not heard of yet. */
+  const expected = new Set<string>()
   let revision = -1n
 
   function take({ item, resourceVersion, type }: MirrorStep<T>): void {
@@ -82,12 +86,13 @@ export function createMirror<T>(options: MirrorOptions<T>): Mirror<T> {
     let changed = key === undefined ? [] : [key]
     if (coming) {
       if (type !== WATCH_TYPE_BOOKMARK) return
-      changed = [...new Set([...items.keys(), ...coming.keys()])]
+      changed = [...new Set([...items.keys(), ...coming.keys(), ...expected])]
       items = coming
       coming = undefined
       listed.resolve()
     }
     revision = resourceVersion
+    for (const one of changed) expected.delete(one)
     for (const look of waiting) look()
     for (const one of changed) for (const listen of listeners) listen(one)
   }
@@ -116,6 +121,9 @@ export function createMirror<T>(options: MirrorOptions<T>): Mirror<T> {
     onChange(listen) {
       listeners.push(listen)
       for (const key of items.keys()) listen(key)
+    },
+    expect(key) {
+      if (!items.has(key)) expected.add(key)
     },
     until(key, since, isWanted, signal) {
       return new Promise((resolve, reject) => {
