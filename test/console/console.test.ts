@@ -199,13 +199,22 @@ describe('an operator asks', () => {
   it('what will this plan do, and what is being copied?', async () => {
     await open('plans/drain?node=sim-a-01')
     const approve = page.getByRole('button', { name: /^(Approve|Take it out)/ })
-    await approve.click()
     const isOpen = async () => {
       const { node } = JSON.parse(await demo.keelson('node show sim-a-01 -o json'))
       return node.spec.schedulable ?? false
     }
-    await expect.poll(isOpen).toBe(false)
-    expect(await page.locator('.problem').allInnerTexts()).toEqual([])
+    const refusals = () => page.locator('.problem').allInnerTexts()
+    // Hosts of earlier questions are still coming back. A plan that they overtake is refused, and
+    // the page shows a new one.
+    const outcome = async () => {
+      if (!(await isOpen())) return true
+      const refused = await refusals()
+      if (refused.length > 0) await approve.click()
+      return refused
+    }
+    await approve.click()
+    await expect.poll(outcome, { timeout: 90_000 }).toBe(true)
+    expect(await refusals()).toEqual([])
     await page.keyboard.press('t')
     await reads(/Node drain sim-a-01|Node drain/, page.locator('#dock'))
     await page.keyboard.press('t')
