@@ -1,6 +1,7 @@
 /** Starts the project's programs in a directory of their own, looks at them, and stops them. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import type { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -10,6 +11,7 @@ import { parse } from 'yaml'
 process.setMaxListeners(0)
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
+const LAST_WORDS_CHARACTERS = 400
 
 /** How to reach a coordinator. */
 export interface Access {
@@ -57,10 +59,27 @@ export function start(
     script ? [join(ROOT, command), ...args] : [...args],
     {
       env: { ...process.env, ...environment },
-      stdio: ['ignore', 'ignore', process.env.TEST_LOG ? 'inherit' : 'ignore'],
+      stdio: ['ignore', 'ignore', process.env.TEST_LOG ? 'inherit' : 'pipe'],
     },
   )
+  keepLastWords(child, command)
   return program(child)
+}
+
+/** Of the program that failed last: often the reason why something is waited for in vain. */
+let lastFailure = ''
+
+function keepLastWords(child: ChildProcess, command: string): void {
+  let said = ''
+  const errors = child.stderr as Socket | null
+  errors?.unref().on('data', (chunk) => {
+    said = `${said}${chunk}`.slice(-LAST_WORDS_CHARACTERS)
+  })
+  child.once('close', (code) => {
+    if (!code) return
+    const when = new Date().toISOString()
+    lastFailure = `; at ${when} ${command} ended with ${code}: ${said.replaceAll('\n', ' ')}`
+  })
 }
 
 function program(child: ChildProcess): Program {
@@ -111,7 +130,7 @@ export async function until<T>(
   for (;;) {
     const answer = await ask()
     if (answer !== undefined) return answer
-    if (Date.now() > deadline) throw new Error(`waited ${timeoutMs} ms for ${what}`)
+    if (Date.now() > deadline) throw new Error(`waited ${timeoutMs} ms for ${what}${lastFailure}`)
     await delay(20)
   }
 }

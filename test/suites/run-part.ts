@@ -77,18 +77,20 @@ interface VitestReport {
 
 interface VitestTest {
   readonly fullName: string
+  readonly status: string
   readonly duration?: number
   readonly failureMessages?: readonly string[]
 }
 
-/** Counts tests. A file that does not load, and a run without a report, have failed. */
+/** Counts tests. A file that fails outside of its tests counts as one, as does a missing report. */
 async function readReport(file: string, isGreen: boolean) {
   const json = await readFile(file, 'utf8').catch(() => undefined)
   if (json === undefined) return { passed: 0, failed: 1 }
   const report = JSON.parse(json) as VitestReport
   const { numPassedTests: passed, numFailedTests, numPendingTests, numTodoTests } = report
   const broken = report.testResults.filter(
-    ({ status, assertionResults }) => status === 'failed' && assertionResults.length === 0,
+    ({ status, assertionResults }) =>
+      status === 'failed' && assertionResults.every((test) => test.status !== 'failed'),
   )
   const failed = numFailedTests + broken.length
   return {
@@ -97,7 +99,11 @@ async function readReport(file: string, isGreen: boolean) {
     failed: failed === 0 && !isGreen ? 1 : failed,
     skipped: numPendingTests + numTodoTests,
     tests: [
-      ...broken.map(({ name, message }) => ({ name, durationMs: 0, failure: message })),
+      ...broken.map(({ name, message }) => ({
+        name,
+        durationMs: 0,
+        failure: message || 'a hook of a `describe` failed',
+      })),
       ...report.testResults.flatMap(({ assertionResults }) => assertionResults.map(readTest)),
     ],
   }
