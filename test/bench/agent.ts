@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClusterServiceService, NodeServiceService } from '@keelson/shared/api'
+import { freePort } from '@keelson/shared/testing'
 import { access, connect, start, temporaryDirectory, until } from '../programs/index.ts'
 import type { Note } from './figures.ts'
 import { median } from './measure.ts'
@@ -17,7 +18,7 @@ export async function benchAgent(note: Note): Promise<void> {
   await using temporary = await temporaryDirectory()
   const directory = temporary.path
   const contextFile = join(directory, 'config.yaml')
-  const port = 40_000 + (process.pid % 10_000)
+  const port = await freePort()
   const coordinator = start('keelson-coordinator', [
     'run',
     ...['--data', join(directory, 'coordinator'), '--listen', `127.0.0.1:${port}`],

@@ -11,6 +11,7 @@ import {
   StoragePoolServiceService,
   VolumeServiceService,
 } from '@keelson/shared/api'
+import { freePort } from '@keelson/shared/testing'
 import {
   access,
   connect,
@@ -52,13 +53,11 @@ export function createVolume(name: string): CreateVolumeRequest {
 
 /** Asking costs the coordinator, too. */
 const ASK_MS = 50
-let clusters = 0
-
 /** Starts a coordinator and `hosts` simulated hosts with a pool each. */
 export async function startCluster(hosts: number): Promise<BenchCluster> {
   const temporary = await temporaryDirectory()
   const directory = temporary.path
-  const port = 30_000 + (process.pid % 2_000) * 4 + (clusters++ % 4)
+  const port = await freePort()
   const pauses = watchPauses(directory)
   const contextFile = join(directory, 'config.yaml')
   const run = () =>

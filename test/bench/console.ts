@@ -16,6 +16,7 @@ import {
 } from '@keelson/shared/api'
 import { createAuthority, createUserToken } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { freePort } from '@keelson/shared/testing'
 import type { Browser, Page } from 'playwright-core'
 import { answered, newVisitor, startBrowser } from '../console/browser.ts'
 import {
@@ -120,7 +121,7 @@ async function startLargeCluster(hosts: number, volumesPerHost: number): Promise
     if (operations.push({ type: 'put', key, value }) === BATCH) await flush()
   await flush()
   await store.close()
-  const port = 30_000 + (process.pid % 10_000)
+  const port = await freePort()
   const coordinator = start('keelson-coordinator', [
     ...['run', '--data', directory.path, '--listen', `127.0.0.1:${port}`, '--log-level', 'warn'],
   ])

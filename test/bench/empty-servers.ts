@@ -4,6 +4,7 @@ import { connect as connectSocket } from 'node:net'
 import { join } from 'node:path'
 import { createAuthority, issueServerCertificate, loadAuthority } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { freePort } from '@keelson/shared/testing'
 import { connect, start, temporaryDirectory, until } from '../programs/index.ts'
 import { EMPTY } from './empty-call.ts'
 import { type Rate, RUN_MS, rate } from './measure.ts'
@@ -31,7 +32,7 @@ export async function withServers(
 ): Promise<void> {
   await using temporary = await temporaryDirectory()
   const { authority, files } = await credentials(temporary.path)
-  const firstPort = 20_000 + (process.pid % 500) * 20
+  const firstPort = await freePort(scripts.length)
   const running = scripts.map((script, index) => {
     const port = firstPort + index
     const program = start(process.execPath, [script, ...files, String(port)])

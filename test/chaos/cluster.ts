@@ -11,6 +11,7 @@ import {
   StoragePoolServiceService,
 } from '@keelson/shared/api'
 import { type Channel, callUnary, createChannel } from '@keelson/shared/grpc'
+import { freePort } from '@keelson/shared/testing'
 import { access, type Program, start, until } from '../programs/index.ts'
 import { mountDisk } from './disk.ts'
 import { type Cut, type Link, openLink } from './link.ts'
@@ -65,8 +66,7 @@ export async function startChaosCluster(
   directory: string,
   { breakable = false } = {},
 ): Promise<ChaosCluster> {
-  // Below the ports that the kernel gives out by itself.
-  const base = 20_000 + (process.pid % 1_200) * 10
+  const base = await freePort(9)
   const clientPort = (index: number) => base + index
   const peerUrl = (index: number) => `http://127.0.0.1:${base + 3 + index}`
   const serverPort = (index: number) => base + 6 + index

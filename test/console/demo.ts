@@ -3,9 +3,12 @@ import { execFile, execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { freePort } from '@keelson/shared/testing'
 import { start, temporaryDirectory, until } from '../programs/index.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
+/** The demo offers metrics this far above its port. */
+const METRICS_OFFSET = 30
 const HOSTS = 24
 /** The first start waits for hosts that share a busy machine. */
 const START_MS = 240_000
@@ -28,7 +31,7 @@ export interface Demo extends AsyncDisposable {
 export async function startDemo(): Promise<Demo> {
   execFileSync(process.execPath, ['console/build.ts'], { cwd: ROOT })
   const directory = await temporaryDirectory()
-  const port = 42_000 + (process.pid % 20_000)
+  const port = await freePort(METRICS_OFFSET + 1)
   const config = join(directory.path, 'config.yaml')
   const env = { ...process.env, KEELSON_CONFIG: config }
   const call = async (program: string, args: readonly string[]) =>
@@ -55,7 +58,7 @@ export async function startDemo(): Promise<Demo> {
   )
   await keelson('volume create events --size 200GiB --replicas 2')
   return {
-    ...{ config, keelson, metrics: `127.0.0.1:${port + 30}` },
+    ...{ config, keelson, metrics: `127.0.0.1:${port + METRICS_OFFSET}` },
     async simulate(line) {
       const [command = '', host = ''] = line.split(' ')
       await call('keelson-sim-agent', [command, host, '--data', join(directory.path, 'sim')])

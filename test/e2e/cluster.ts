@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { freePort } from '@keelson/shared/testing'
 import { access, type Program, start, temporaryDirectory, until } from '../programs/index.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
@@ -43,7 +44,7 @@ export async function startEndToEnd(
 ): Promise<EndToEnd> {
   const temporary = await temporaryDirectory()
   const directory = temporary.path
-  const port = 22_000 + (process.pid % 20_000)
+  const port = await freePort()
   const config = join(directory, 'config.yaml')
   const tokenFile = join(directory, 'token')
   const node = 'e2e'

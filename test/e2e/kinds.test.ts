@@ -5,6 +5,7 @@
  */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runCli } from '../../cli/src/app/index.ts'
 import { createTestTerminal, type TestTerminalOptions } from '../../cli/src/testing/index.ts'
@@ -42,7 +43,7 @@ async function answer(line: string, options?: TestTerminalOptions): Promise<stri
 
 beforeAll(async () => {
   directory = await temporaryDirectory()
-  const server = `127.0.0.1:${32_000 + (process.pid % 10_000)}`
+  const server = `127.0.0.1:${await freePort()}`
   const coordinator = ['--data', path('coordinator'), '--cli-context', path('config.yaml')]
   programs.push(
     start('keelson-coordinator', ['run', '--listen', server, '--check', ...coordinator]),

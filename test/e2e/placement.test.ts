@@ -4,6 +4,7 @@
  */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { access, type Program, start, temporaryDirectory, until } from '../programs/index.ts'
 import { execute, type Ran } from './cluster.ts'
@@ -15,7 +16,7 @@ const RACK_LABEL = 'topology.kubernetes.io/rack'
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>
 let coordinator: Program
 let hosts: Program
-const port = 42_000 + (process.pid % 20_000)
+const port = await freePort()
 const path = (name: string) => join(directory.path, name)
 
 function keelson(...args: string[]): Promise<Ran> {

@@ -3,8 +3,8 @@
  * nodes are those of kwok, which says of every pod that it runs, or what a suite brings along.
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
-import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
+import { freePort } from '@keelson/shared/testing'
 import { execute } from '../e2e/cluster.ts'
 import { type Program, start, temporaryDirectory, until } from '../programs/index.ts'
 import { type Ask, createAsk } from './api.ts'
@@ -47,7 +47,7 @@ export async function startControlPlane({
 }: ControlPlaneOptions = {}): Promise<ControlPlane> {
   const temporary = await temporaryDirectory()
   const { path: directory } = temporary
-  const [etcdPort, port] = [await quietPort(), await quietPort()]
+  const [etcdPort, port] = [await freePort(), await freePort()]
   const server = `https://127.0.0.1:${port}`
   const ask = createAsk(await writeControlPlaneFiles(directory, server, schedulerExtender))
   const kubectlCache = join(directory, 'kubectl')
@@ -165,17 +165,5 @@ function flagsOf(directory: string, etcdPort: number, port: number) {
       ...['--kubeconfig', path('kubeconfig'), '--node-lease-duration-seconds', '40'],
       ...['--manage-nodes-with-annotation-selector', 'kwok.x-k8s.io/node=fake'],
     ],
-  }
-}
-
-/** A free port below those that the kernel gives out: a part that was killed gets it again. */
-async function quietPort(): Promise<number> {
-  for (;;) {
-    const port = 10_000 + Math.floor(Math.random() * 10_000)
-    const isFree = await new Promise<boolean>((resolve) => {
-      const probe = createServer().once('error', () => resolve(false))
-      probe.listen(port, '127.0.0.1', () => probe.close(() => resolve(true)))
-    })
-    if (isFree) return port
   }
 }

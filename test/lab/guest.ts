@@ -13,8 +13,6 @@ export interface Guest {
   readonly process: ChildProcess
   /** Ports of this machine that lead to it. */
   readonly ports: { readonly run: number; readonly terminal: number }
-  /** Port of this machine that leads to an open port of the guest. */
-  portTo(port: number): number
 }
 
 /** Emulated guests on a busy machine take their time; one that hangs is still found. */
@@ -97,7 +95,7 @@ function watch(guest: ChildProcess, { name, consolePath }: Machine) {
 }
 
 /** Finds the ports into a guest, and makes it part of the present. */
-async function enter({ qmpPath }: Machine): Promise<Pick<Guest, 'ports' | 'portTo'>> {
+async function enter({ qmpPath }: Machine): Promise<Pick<Guest, 'ports'>> {
   const forwards = await monitor(qmpPath, 'info usernet')
   const portTo = (port: number) => {
     const match = new RegExp(`127\\.0\\.0\\.1 +(\\d+) +10\\.0\\.3\\.15 +${port} `).exec(forwards)
@@ -111,5 +109,5 @@ async function enter({ qmpPath }: Machine): Promise<Pick<Guest, 'ports' | 'portT
     { input: randomBytes(64), timeoutMs: PATIENCE_MS },
   )
   if (exitCode !== 0) throw new Error(`the guest does not find into the present: ${stderr}`)
-  return { ports, portTo }
+  return { ports }
 }

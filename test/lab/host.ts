@@ -4,6 +4,7 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { freePort } from '@keelson/shared/testing'
 import { createDiskFile, type DiskSpec, diskObjects, diskPath, GiB } from './disks.ts'
 import { boot, type Guest, wakeOrBoot } from './guest.ts'
 import { runInGuest, type ShellOptions, type ShellResult } from './guest-shell.ts'
@@ -72,7 +73,9 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
   const known = new Map(options.disks.map((disk) => [disk.name, disk]))
   const plugged = new Set(known.keys())
   let ports = { run: 0, terminal: 0 }
-  let portTo: Guest['portTo'] = () => 0
+  // Who reached the host before finds it at the same port after a boot.
+  const forwards = new Map<number, number>()
+  for (const port of options.openPorts ?? []) forwards.set(port, await freePort())
   let guest: Guest['process'] | undefined
   let isNew = true
   let { memoryMiB } = options
@@ -91,7 +94,11 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
     get ports() {
       return ports
     },
-    portTo: (port) => portTo(port),
+    portTo(port) {
+      const from = forwards.get(port)
+      if (from === undefined) throw new Error(`port ${port} of ${name} is not open`)
+      return from
+    },
     sh: (script, shellOptions) => runInGuest(ports.run, `${environment}${script}`, shellOptions),
     async ok(script, shellOptions) {
       const result = await host.sh(script, shellOptions)
@@ -120,14 +127,13 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
       const later = [...plugged].filter((disk) => isNew && specOf(disk).bus === 'nvme')
       isNew = false
       const started = await start({
-        // Who reached the host before finds it at the same port after a boot.
-        ...{ ...options, memoryMiB, portTo },
+        ...{ ...options, memoryMiB, portTo: host.portTo },
         ...{ qmpPath, consolePath: join(directory, 'console.log'), statePath: file('state') },
         disks: [...plugged]
           .filter((disk) => !later.includes(disk))
           .map((disk) => ({ spec: specOf(disk), file: file(disk) })),
       })
-      ;({ ports, portTo } = started)
+      ports = started.ports
       guest = started.process
       guest.once('exit', () => {
         guest = undefined

@@ -27,7 +27,7 @@ export interface Machine {
   readonly shape?: (machine: Pick<Machine, 'memoryMiB' | 'switchPath'>) => readonly string[]
   /** Ports of the guest, besides those of the lab, that this machine can reach. */
   readonly openPorts?: readonly number[]
-  /** Port of this machine that leads to one of `openPorts`; 0 for any that is free. */
+  /** Port of this machine that leads to one of `openPorts`. */
   readonly portTo: (port: number) => number
 }
 

@@ -17,8 +17,9 @@ const run = promisify(execFile)
 /** Where the snapshot of a kind of guest is, or would be. */
 export async function findSnapshot(machine: Machine) {
   const { stdout: version } = await run('qemu-system-x86_64', ['--version'])
-  // Everything but the directory of the lab decides what a guest is like.
-  const args = JSON.stringify(qemuArgs(machine)).replaceAll(dirname(machine.switchPath), '')
+  // Everything but the directory of the lab and the ports to a guest decides what it is like.
+  const anywhere = qemuArgs({ ...machine, portTo: () => 0 })
+  const args = JSON.stringify(anywhere).replaceAll(dirname(machine.switchPath), '')
   // A guest counts time by the processor it was booted on.
   const made = `${version}${args}${cpus()[0]?.model}`
   const key = createHash('sha256').update(made).digest('hex').slice(0, 16)

@@ -8,6 +8,7 @@ import {
   StoragePoolServiceService,
 } from '@keelson/shared/api'
 import type { Rng } from '@keelson/shared/runtime'
+import { freePort } from '@keelson/shared/testing'
 import { access, connect, type PlainClient, type Program, start, until } from '../programs/index.ts'
 
 /** What can be killed. */
@@ -30,7 +31,7 @@ export interface TortureHost extends AsyncDisposable {
 
 /** Starts both programs and makes a pool named "torture". */
 export async function startHost(directory: string, rng: Rng): Promise<TortureHost> {
-  const port = 20_000 + (process.pid % 20_000)
+  const port = await freePort()
   const contextFile = join(directory, 'config.yaml')
   const tokenFile = join(directory, 'token')
   const pool = join(directory, 'pool')

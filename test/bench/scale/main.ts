@@ -10,6 +10,7 @@ import { createEtcdClient } from '@keelson/coordinator/store'
 import { ClusterServiceService } from '@keelson/shared/api'
 import { createAuthority, createUserToken } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { freePort } from '@keelson/shared/testing'
 import { openEtcdStore } from '../../../coordinator/src/store/etcd.ts'
 import { startEtcd } from '../../../coordinator/src/store/etcd-fixture.ts'
 import {
@@ -55,8 +56,7 @@ async function measure(hosts: number, note: Note): Promise<void> {
   note({ name: 'etcd alone, reading all records', value: readMs, ...SOONER })
   const pauses = watchPauses(directory.path)
 
-  const base = 21_000 + (process.pid % 1_000) * 4
-  const ports = [base, base + 1]
+  const ports = [await freePort(), await freePort()]
   const coordinators: Program[] = []
   const clients = ports.map((port) => connect(`127.0.0.1:${port}`, authority.certificatePem, text))
   const serve = (index: number) => {
