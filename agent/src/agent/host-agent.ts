@@ -40,6 +40,7 @@ import { createDyingRunner } from './dying-runner.ts'
 import { AGENT_VERSION, readHostFacts } from './facts.ts'
 import { openHostReplication } from './host-replication.ts'
 import { openHostStorage } from './host-storage.ts'
+import { createLoggedRunner } from './logged-runner.ts'
 
 /** What the process gives to its agent. */
 export interface HostParts {
@@ -94,7 +95,7 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has not joined a cluster`, {
       details: JOIN_ADVICE,
     })
-  const runner = createHostRunner(options, clock)
+  const runner = createHostRunner(options, clock, log)
   const places = { runner, clock, dataDirectory, deviceDirectory }
   const { driver, missing, poolKinds } = await openHostStorage(places)
   let running: Agent | undefined
@@ -187,8 +188,9 @@ async function serveKubelet(options: NodePluginOptions) {
   }
 }
 
-function createHostRunner({ dieAtCommand }: RunOptions, clock: Clock): CommandRunner {
-  const local = createLocalRunner({ clock: createSteadyClock(clock) })
+function createHostRunner({ dieAtCommand }: RunOptions, wall: Clock, log: Logger): CommandRunner {
+  const clock = createSteadyClock(wall)
+  const local = createLoggedRunner(createLocalRunner({ clock }), clock, log)
   return dieAtCommand === undefined ? local : createDyingRunner(local, dieAtCommand)
 }
 
