@@ -117,7 +117,7 @@ async function isWritten(
   { watch }: DrbdContext,
   records: readonly ResourceRecord[],
 ): Promise<boolean> {
-  await watch.refresh()
+  await watch.refresh(records.length === 1 ? records[0]?.name : undefined)
   return records.every(({ name }) => {
     const resource = watch.find(name)
     const isStill = resource?.peers.every((peer) => peer.inFlight === 0)

@@ -14,8 +14,8 @@ import type { DrbdTools } from './tools.ts'
 export interface KernelWatch {
   isComplete(): boolean
   find(name: string): KernelResource | undefined
-  /** Reads the numbers that have no events, such as bytes still to be copied. */
-  refresh(): Promise<void>
+  /** Reads the numbers that have no events, such as bytes still to be copied: of one, or of all. */
+  refresh(name?: string): Promise<void>
   /** Waits until something is true, looking after every event; false when it took too long. */
   until(isTrue: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>
   stop(): Promise<void>
@@ -106,9 +106,9 @@ export function watchKernel(options: WatchOptions): KernelWatch {
   }
   let running = begin()
 
-  const refresh = async () => {
+  const refresh = async (name?: string) => {
     const own = state
-    const output = await tools.setup(['events2', '--now', '--statistics'])
+    const output = await tools.setup(['events2', '--now', '--statistics', ...(name ? [name] : [])])
     if (own !== state || !own.isComplete()) return
     for (const event of eventsIn(output)) own.applyNumbers(event)
     notify()

@@ -2,7 +2,8 @@
  * Where the file systems of a block device are mounted. A container may have mounted one that the
  * host does not see, so every mount namespace is looked at.
  */
-import { readdir, readFile, readlink, stat } from 'node:fs/promises'
+import { readlinkSync } from 'node:fs'
+import { readdir, readFile, stat } from 'node:fs/promises'
 import { ifExists } from './errno.ts'
 
 /** A mounted file system. */
@@ -103,8 +104,7 @@ async function readMountTables(): Promise<{ mountinfo: string; root: string }[]>
   const seen = new Set<string>()
   const tables: { mountinfo: string; root: string }[] = []
   for (const pid of ['self', ...pids]) {
-    // Processes end while they are looked at.
-    const namespace = await readlink(`/proc/${pid}/ns/mnt`).catch(() => undefined)
+    const namespace = namespaceOf(pid)
     if (namespace === undefined || seen.has(namespace)) continue
     const mountinfo = await readFile(`/proc/${pid}/mountinfo`, 'utf8').catch(() => undefined)
     if (mountinfo === undefined) continue
@@ -112,4 +112,14 @@ async function readMountTables(): Promise<{ mountinfo: string; root: string }[]>
     tables.push({ mountinfo, root: pid === 'self' ? '' : `/proc/${pid}/root` })
   }
   return tables
+}
+
+/** Asked of every process while a snapshot waits; the kernel answers from memory. */
+function namespaceOf(pid: string): string | undefined {
+  try {
+    return readlinkSync(`/proc/${pid}/ns/mnt`)
+  } catch {
+    // Processes end while they are looked at.
+    return undefined
+  }
 }

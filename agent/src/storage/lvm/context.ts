@@ -3,7 +3,7 @@
 import type { CallOptions } from '../driver.ts'
 import type { DriverContext } from '../driver-of.ts'
 import type { HostFilter } from './filter.ts'
-import type { VolumeGroup } from './report.ts'
+import type { LogicalVolume, VolumeGroup } from './report.ts'
 
 /** Dependencies and settings shared by the parts of one driver. */
 export interface LvmContext extends DriverContext {
@@ -15,12 +15,13 @@ export interface LvmContext extends DriverContext {
   readonly recentGroup: (name: string) => Promise<VolumeGroup | undefined>
   /**
    * Runs a tool that changes a volume group, after all earlier ones of that group; those of other
-   * groups run meanwhile. LVM has a lock of its own, which does not queue but poll.
+   * groups run meanwhile. LVM has a lock of its own, which does not queue but poll. `adds` is all
+   * that the tool changes, if that is known: `recentGroup` need not read then.
    */
   readonly change: (
     group: string,
     line: readonly string[],
-    options?: Pick<CallOptions, 'signal'>,
+    options?: Pick<CallOptions, 'signal'> & { readonly adds?: LogicalVolume },
   ) => Promise<void>
   /** The same for several tools in a row that nothing may come between. */
   readonly changeTogether: <T>(

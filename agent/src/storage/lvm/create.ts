@@ -63,7 +63,7 @@ async function createThin(
   const { sizeBytes } = source.volume
   const sourceMarks = { ...marks, size: sizeBytes === deviceBytes ? marks.size : source.marks.size }
   const shared = { name, marks: sourceMarks, isActive: true }
-  await shareBlocks(context, contents, source.volume.name, shared, options)
+  await shareBlocks(context, contents, source.volume, shared, options)
   const dataShare = takenBytes(source) / sizeBytes
   return stored(uid, sourceMarks, { name, sizeBytes, poolName, dataShare })
 }

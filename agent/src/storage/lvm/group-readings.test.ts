@@ -1,13 +1,16 @@
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
 import { createGroupReadings } from './group-readings.ts'
-import type { VolumeGroup } from './report.ts'
+import type { LogicalVolume, VolumeGroup } from './report.ts'
 
 /** Readings that are numbered by the size of the group. */
 function counted() {
   const clock = createFakeClock()
   let count = 0
-  const readings = createGroupReadings(clock, async () => ({ sizeBytes: ++count }) as VolumeGroup)
+  const readings = createGroupReadings(
+    clock,
+    async () => ({ sizeBytes: ++count, volumes: [] as unknown }) as VolumeGroup,
+  )
   const recent = async () => (await readings.recent('fast'))?.sizeBytes
   return { clock, readings, recent }
 }
@@ -28,6 +31,17 @@ describe('the last reading of a volume group', () => {
     const broken = readings.whileChanging('fast', () => Promise.reject(new Error('broken')))
     await expect(broken).rejects.toThrow('broken')
     expect(await recent()).toBe(3)
+  })
+
+  it('gets a volume that is all that a change adds, unless that fails', async () => {
+    const { readings, recent } = counted()
+    const adds = { name: 'snap' } as LogicalVolume
+    await recent()
+    await readings.whileChanging('fast', async () => undefined, adds)
+    expect(await readings.recent('fast')).toEqual({ sizeBytes: 1, volumes: [adds] })
+    const broken = readings.whileChanging('fast', () => Promise.reject(new Error('broken')), adds)
+    await expect(broken).rejects.toThrow('broken')
+    expect(await readings.recent('fast')).toEqual({ sizeBytes: 2, volumes: [] })
   })
 
   it('is not kept if it was made during a change', async () => {

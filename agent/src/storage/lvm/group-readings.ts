@@ -4,7 +4,7 @@
  */
 import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
 import { shareCalls } from '../share-calls.ts'
-import type { VolumeGroup } from './report.ts'
+import type { LogicalVolume, VolumeGroup } from './report.ts'
 
 /** Longest age of a reading that is used again; pools are looked at more often than that. */
 const RECENT_MS = 30_000
@@ -15,8 +15,11 @@ export interface GroupReadings {
   read(name: string): Promise<VolumeGroup | undefined>
   /** The last reading if nothing here has changed the group since; a new one otherwise. */
   recent(name: string): Promise<VolumeGroup | undefined>
-  /** Changes a group; changes of one group must not overlap. */
-  whileChanging<T>(name: string, change: () => Promise<T>): Promise<T>
+  /**
+   * Changes a group; changes of one group must not overlap. If all it does is to add the volume
+   * `adds`, the last reading holds on with that in it.
+   */
+  whileChanging<T>(name: string, change: () => Promise<T>, adds?: LogicalVolume): Promise<T>
 }
 
 /** Readings made by `read`. */
@@ -46,13 +49,16 @@ export function createGroupReadings(
       const last = known.get(name)
       return last && clock.now() - last.readAt <= RECENT_MS ? last.group : readNow(name)
     },
-    async whileChanging(name, change) {
+    async whileChanging(name, change, adds) {
+      const last = known.get(name)
       noteChange(name)
-      try {
-        return await change()
-      } finally {
-        noteChange(name)
-      }
+      const result = await change().finally(() => noteChange(name))
+      if (last && adds)
+        known.set(name, {
+          ...last,
+          group: { ...last.group, volumes: [...last.group.volumes, adds] },
+        })
+      return result
     },
   }
 }

@@ -11,6 +11,7 @@ import { lvmConfiguration } from './filter.ts'
 import { createFilterReader, readGroup } from './group.ts'
 import { createGroupReadings } from './group-readings.ts'
 import { listPool, preparePool, removePool } from './pools.ts'
+import type { LogicalVolume } from './report.ts'
 import { createSnapshot, removeSnapshot } from './snapshots.ts'
 import { reclaim } from './trash.ts'
 import { ensureVolume, removeVolume } from './volumes.ts'
@@ -39,14 +40,14 @@ function createContext(options: DriverOptions): LvmContext {
   }
   const shared = driverContext(options)
   const readings = createGroupReadings(shared.clock, (name) => readGroup(runner, hostFilter, name))
-  const changeGroup = <T>(group: string, work: () => Promise<T>) =>
-    queue.run(group, () => readings.whileChanging(group, work))
+  const changeGroup = <T>(group: string, work: () => Promise<T>, adds?: LogicalVolume) =>
+    queue.run(group, () => readings.whileChanging(group, work, adds))
   return {
     ...shared,
     hostFilter,
     readGroup: readings.read,
     recentGroup: readings.recent,
-    change: (group, line, call) => changeGroup(group, () => run(line, call?.signal)),
+    change: (group, line, call) => changeGroup(group, () => run(line, call?.signal), call?.adds),
     changeTogether: (group, work) => changeGroup(group, () => work(run)),
     busy: new Set(),
     activating: new Map(),

@@ -7,7 +7,8 @@ import type { Contents } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { devicePath } from './device.ts'
 import { newName } from './names.ts'
-import { addTags, type Marks } from './tags.ts'
+import type { LogicalVolume } from './report.ts'
+import { addTags, type Marks, tagsOf } from './tags.ts'
 import { destroy } from './trash.ts'
 
 /** What a new logical volume is called and marked. */
@@ -54,7 +55,7 @@ export async function makeThin(
 export async function shareBlocks(
   context: LvmContext,
   { group }: Contents,
-  origin: string,
+  origin: LogicalVolume,
   volume: Omit<NewVolume, 'deviceBytes'> & { readonly isActive: boolean },
   options: CallOptions,
 ): Promise<void> {
@@ -62,7 +63,10 @@ export async function shareBlocks(
     ? ['--setactivationskip', 'n', '--activate', 'y']
     : ['--setactivationskip', 'y', '--activate', 'n']
   const line = ['lvcreate', '--yes', '--snapshot', ...activation, ...identity(volume)]
-  await context.change(group.name, [...line, `${group.name}/${origin}`], options)
+  const kept = { name: volume.name, tags: tagsOf(volume.marks), origin: origin.name }
+  const adds = { ...origin, ...kept, isActive: false, dataShare: undefined }
+  const call = volume.isActive ? options : { ...options, adds }
+  await context.change(group.name, [...line, `${group.name}/${origin.name}`], call)
   context.step('blocks shared')
 }
 

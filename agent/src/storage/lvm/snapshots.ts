@@ -57,7 +57,7 @@ export async function createSnapshot(
     const shared = { name, marks, isActive: false }
     const request = { what: `snapshot ${snapshot.name}`, neededBytes: 0 }
     await withSpace(context, pool, contents, request, () =>
-      shareBlocks(context, contents, volume.volume.name, shared, options),
+      shareBlocks(context, contents, volume.volume, shared, options),
     )
   } else await copyVolume(context, pool, contents, volume, { uid: snapshot.uid, marks }, options)
   const made = { uid: snapshot.uid, marks, volume: { ...volume.volume, name } }
