@@ -1,5 +1,6 @@
 /** What the parts of the driver share. */
 import type { CommandRunner } from '@keelson/shared/exec'
+import { sameData } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Attempts } from './attempts.ts'
 import type { ConfigFiles } from './config-files.ts'
@@ -98,16 +99,30 @@ export function allowsTwoPrimaries(
   return protocol === 'C' && twoPrimariesUntil > clock.now()
 }
 
+/** A configuration as the tools read it. */
+interface Rendered {
+  readonly text: string
+  readonly hash: string
+}
+
+/** Every event of the kernel has all resources compared with what is wanted of them. */
+const lastRendered = new WeakMap<object, Rendered & { readonly of: unknown }>()
+
 /** The configuration that is wanted now. A device never shrinks, whatever is asked for. */
-export function renderNow(
-  context: DrbdContext,
-  config: ResourceConfig,
-): { readonly text: string; readonly hash: string } {
+export function renderNow(context: DrbdContext, config: ResourceConfig): Rendered {
   const { profile, hostName, records } = context
   const sizeBytes = Math.max(config.sizeBytes, records.get(config.uid)?.sizeBytes ?? 0)
   const twoPrimaries = allowsTwoPrimaries(context, config)
-  const text = renderResource({ ...config, sizeBytes }, { profile, hostName, twoPrimaries })
-  return { text, hash: hashOf(text) }
+  const of = [
+    { ...config, sizeBytes },
+    { profile, hostName, twoPrimaries },
+  ] as const
+  const last = lastRendered.get(config.replication)
+  if (last && sameData(last.of, of)) return last
+  const text = renderResource(...of)
+  const rendered = { text, hash: hashOf(text), of }
+  lastRendered.set(config.replication, rendered)
+  return rendered
 }
 
 /** Key of a resource's attempts at a step. */

@@ -4,6 +4,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { DrbdContext, Subject } from './context.ts'
+import { hasKeptItsSize } from './known-size.ts'
 import { dataBytes } from './metadata.ts'
 import { peerSlots } from './versions.ts'
 
@@ -68,6 +69,7 @@ async function zeroMetadata(
  * The tool knows the size of before by itself. Whether there is metadata at all shows afterwards.
  */
 export async function followDisk({ context, config, signal }: Subject): Promise<void> {
+  if (await hasKeptItsSize(config.minor, config.disk as string)) return
   const place = [FORMATS[context.profile.kind], config.disk as string, 'internal']
   await context.tools.meta([String(config.minor), ...place, 'check-resize'], { signal })
 }

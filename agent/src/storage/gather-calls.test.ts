@@ -1,9 +1,10 @@
-import { createKeyedQueue, systemClock } from '@keelson/shared/runtime'
+import { type Clock, createKeyedQueue, systemClock } from '@keelson/shared/runtime'
+import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
 import { gatherCalls } from './gather-calls.ts'
 
 /** Calls that wait for each other, and fail when `broken` is among their keys. */
-function createCalls() {
+function createCalls(clock: Clock = systemClock) {
   const calls: string[] = []
   const queue = createKeyedQueue(1)
   const call = async (keys: readonly string[]) => {
@@ -11,7 +12,7 @@ function createCalls() {
     if (keys.includes('broken')) throw new Error(`cannot do ${keys.join(' ')}`)
   }
   const ask = gatherCalls({
-    clock: systemClock,
+    clock,
     together: (take) => queue.run('tool', () => call(take())),
     alone: (key) => queue.run('tool', () => call([key])),
   })
@@ -27,6 +28,17 @@ describe('calls for one thing become a call for many', () => {
     await Promise.all([ask('a'), ask('b'), before.then(() => undefined), ask('c')])
     await ask('d')
     expect(calls).toEqual(['something else', 'a b c', 'd'])
+  })
+
+  it('that waits while more keep coming, but not for ever', async () => {
+    const clock = createFakeClock()
+    const { ask, calls } = createCalls(clock)
+    for (let key = 0; key < 40; key++) {
+      void ask(String(key))
+      await clock.advance(7)
+    }
+    await clock.advance(100)
+    expect(calls.map((keys) => keys.split(' ').length)).toEqual([29, 11])
   })
 
   it('and one for each when it fails, so that only the guilty one fails', async () => {

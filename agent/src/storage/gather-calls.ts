@@ -16,8 +16,10 @@ export interface GatheredCall {
   alone(key: string): Promise<void>
 }
 
-/** Those who come at once do so within this time. */
+/** Those who come at once follow each other within this time. */
 const GATHER_MS = 10
+/** A call is put off for latecomers at most this often. */
+const MOST_WAITS = 20
 
 /** A call for one thing that is made together with others. */
 export function gatherCalls({
@@ -32,7 +34,7 @@ export function gatherCalls({
       open = undefined
       return keys
     }
-    open = { keys, done: sleep(clock, GATHER_MS).then(() => together(take)) }
+    open = { keys, done: lull(clock, keys).then(() => together(take)) }
     return open
   }
   return async (key) => {
@@ -42,5 +44,13 @@ export function gatherCalls({
       if (keys.length === 1) throw error
       return alone(key)
     })
+  }
+}
+
+/** Waits until no more keys come after the first. */
+async function lull(clock: Clock, keys: readonly string[]): Promise<void> {
+  for (let [waits, seen] = [0, 1]; waits < MOST_WAITS; waits++, seen = keys.length) {
+    await sleep(clock, GATHER_MS)
+    if (keys.length === seen) return
   }
 }

@@ -17,14 +17,11 @@ export function shareCalls<T>(call: (key: string) => Promise<T>): (key: string) 
     return result
   }
   return (key) => {
-    const before = running.get(key)
-    if (before === undefined) return start(key)
     let shared = next.get(key)
     if (shared === undefined) {
-      shared = before.then(
-        () => start(key),
-        () => start(key),
-      )
+      const begin = () => start(key)
+      // Also those who come in one go share the first call.
+      shared = (running.get(key) ?? Promise.resolve()).then(begin, begin)
       next.set(key, shared)
     }
     return shared
