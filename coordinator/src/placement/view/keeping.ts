@@ -28,9 +28,9 @@ export interface Kept extends Structure {
 /** Records taken in between two turns of others: some milliseconds. */
 const AT_ONCE = 2_000
 
-/** Takes in every record of the state, in steps between which the state must not change. */
-export function* takeEverything(structure: Structure): Generator<void, Kept> {
-  const { hostNames, pools, state } = structure
+/** What is kept of a structure in which nothing is placed yet. */
+export function keepNothing(structure: Structure): Kept {
+  const { hostNames, state } = structure
   const kept: Kept = {
     ...structure,
     nodes: hostNames.map((name) => state.nodes.get(name)),
@@ -41,6 +41,13 @@ export function* takeEverything(structure: Structure): Generator<void, Kept> {
     bound: new Set(),
   }
   for (let row = 0; row < hostNames.length; row++) takeTaints(kept, row)
+  return kept
+}
+
+/** Takes in every record of the state, in steps between which the state must not change. */
+export function* takeEverything(structure: Structure): Generator<void, Kept> {
+  const { state } = structure
+  const kept = keepNothing(structure)
   function* takeAll(names: readonly string[], takeOne: (kept: Kept, name: string) => void) {
     for (let index = 0; index < names.length; index++) {
       if (index % AT_ONCE === 0) yield
@@ -49,7 +56,7 @@ export function* takeEverything(structure: Structure): Generator<void, Kept> {
   }
   yield* takeAll(state.volumes.sortedIds(), takeVolume)
   yield* takeAll(state.snapshots.sortedIds(), takeSnapshot)
-  for (let row = 0; row < pools.length; row++) takePool(kept, row)
+  takePools(kept)
   yield* takeAll(state.virtualMachines.sortedIds(), takeMachine)
   return kept
 }
@@ -97,6 +104,11 @@ function takeNode(kept: Kept, name: string): void {
 function takeTaints({ nodes, tainted }: Kept, row: number): void {
   if ((nodes[row]?.spec.taints ?? []).length > 0) tainted.add(row)
   else tainted.delete(row)
+}
+
+/** Gives every pool its room, once all that is in it was taken in. */
+export function takePools(kept: Kept): void {
+  for (let row = 0; row < kept.pools.length; row++) takePool(kept, row)
 }
 
 /** Room such that what is left of it beside the volumes is what may be promised. */

@@ -1,6 +1,5 @@
 /** What a view is built on: rows of hosts and pools, columns, labels, sizes. */
 import type { Candidate, Change, StateView } from '../../state/index.ts'
-import { poolId } from '../../state/index.ts'
 import { createFleet, type Fleet, type HostInput, type PoolInput } from '../fleet/index.ts'
 import { enforcedForMachines } from '../policy/index.ts'
 import { type HostFacts, machineCapacity, readHostFacts } from './host-facts.ts'
@@ -29,10 +28,17 @@ interface LossCover {
   readonly enforced: boolean
 }
 
+/** An earlier structure, which still holds for all hosts but the changed ones. */
+interface Known {
+  readonly before: Structure
+  readonly changed: ReadonlySet<string>
+}
+
 /** Rows of hosts and pools in the order of their names, whatever the order they came in. */
-export function readStructure(state: StateView): Structure {
-  const pools = [...state.hosts.candidates()].sort((a, b) => compare(idOf(a), idOf(b)))
-  const poolRows = new Map(pools.map((candidate, row) => [idOf(candidate), row]))
+export function readStructure(state: StateView, known?: Known): Structure {
+  const poolIds = state.pools.sortedIds()
+  const pools = poolIds.map((id) => state.hosts.candidate(id)!)
+  const poolRows = new Map(poolIds.map((id, row) => [id, row]))
   const names = new Set(state.nodes.sortedIds())
   for (const { pool } of pools) names.add(pool.spec.node)
   const hostNames = [...names].sort(compare)
@@ -42,9 +48,10 @@ export function readStructure(state: StateView): Structure {
   const capacities: (Readonly<Record<string, number>> | undefined)[] = []
   const described = hostNames.map((name): HostInput => {
     const node = state.nodes.get(name)
-    const hostFacts = readHostFacts(state, name)
+    const row = !known || known.changed.has(name) ? -1 : known.before.fleet.hostRow(name)
+    const hostFacts = known?.before.facts[row] ?? readHostFacts(state, name)
     facts.push(hostFacts)
-    const capacity = machineCapacity(node, hostFacts)
+    const capacity = known?.before.capacities[row] ?? machineCapacity(node, hostFacts)
     capacities.push(capacity)
     return { name, labels: node?.meta.labels ?? {}, capacity: capacity ?? {} }
   })
@@ -86,10 +93,6 @@ function lossCover(state: StateView, hosts: readonly HostInput[]): LossCover {
     label === '' ? hosts.length + 1 : new Set(hosts.map((host) => host.labels[label])).size
   labels.sort((a, b) => domainCount(a) - domainCount(b) || compare(a, b))
   return { label: labels[0] ?? '', enforced: labels.length > 0 }
-}
-
-function idOf({ pool }: Candidate): string {
-  return poolId(pool.spec.node, pool.meta.name)
 }
 
 function compare(a: string, b: string): number {

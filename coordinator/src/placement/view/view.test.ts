@@ -7,6 +7,8 @@ import { createScene, GIB, volumeDemand } from '../fixture.ts'
 import { compileVolume } from '../rules/index.ts'
 import { createFleetView, type FleetView, fleetView } from './view.ts'
 
+const RACK = 'topology.kubernetes.io/rack'
+
 /** Everything a view says, in a form that can be compared. */
 function contentOf(view: FleetView) {
   const { fleet } = view
@@ -98,6 +100,52 @@ describe('a view', () => {
     expectSame(scene.state)
   })
 
+  it('takes in a host that joins without reading again what is placed on others', () => {
+    const scene = createScene()
+    scene.host('n1', 'a')
+    scene.volume('v', 10, ['n1'])
+    scene.machine('m', 'n1')
+    const { fleet } = fleetView(scene.state)
+    scene.host('n2', 'b')
+    expect(fleetView(scene.state).fleet.volumes.get('v')).toBe(fleet.volumes.get('v'))
+    expect(fleetView(scene.state).fleet.machines.get('m')).toBe(fleet.machines.get('m'))
+    expectSame(scene.state)
+  })
+
+  it('equals one built anew however hosts and pools come and go below what is placed', () => {
+    const [host, name] = [fc.constantFrom('n1', 'n2', 'n3', 'n4'), fc.constantFrom('x', 'y', 'z')]
+    const step = fc.record({ act: fc.nat(7), host, other: host, name, looks: fc.boolean() })
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
+        const scene = createScene()
+        const guarantee = { failureDomain: RACK, losses: 1, mode: 'Enforce' } as const
+        scene.policy({ guarantees: [guarantee] })
+        fleetView(scene.state)
+        for (const { act, host, looks, name, other } of steps) {
+          const placeMachine = (field: 'standbyNode' | 'targetNode') => {
+            scene.machine(name, host)
+            const machine = scene.state.virtualMachines.get(name)!
+            const status = { ...machine.status, [field]: other === host ? '' : other }
+            scene.write({ kind: 'virtualMachine', id: name, value: { ...machine, status } })
+          }
+          const acts = [
+            () => scene.host(host, name),
+            () => scene.pool(host, 'other', 50),
+            () => scene.write({ kind: 'node', id: host, value: undefined }),
+            () => scene.write({ kind: 'pool', id: `${host}/p`, value: undefined }),
+            () => scene.volume(name, 10, [...new Set([host, other])]),
+            () => scene.write({ kind: 'volume', id: name, value: undefined }),
+            () => placeMachine('standbyNode'),
+            () => placeMachine('targetNode'),
+          ]
+          acts[act]!()
+          if (looks) expectSame(scene.state)
+        }
+      }),
+      runs(200),
+    )
+  })
+
   it('stays when the total of a pool wavers, and keeps what is placed when it has grown', () => {
     const scene = createScene()
     scene.host('n1', 'a')
@@ -147,7 +195,7 @@ describe('a view', () => {
     scene.policy({
       guarantees: [
         { failureDomain: '', losses: 1, mode: 'Enforce' },
-        { failureDomain: 'topology.kubernetes.io/rack', losses: 1, mode: 'Enforce' },
+        { failureDomain: RACK, losses: 1, mode: 'Enforce' },
       ],
     })
     const { columns, lossDomains } = fleetView(scene.state).fleet

@@ -7,6 +7,7 @@ import type { HostFacts } from './host-facts.ts'
 import { type Kept, take, takeEverything } from './keeping.ts'
 import type { LinkColumns } from './link-columns.ts'
 import { createMaskCache, type MaskCache } from './masks.ts'
+import { isOfHost, moved } from './moving.ts'
 import { keepsStructure, readStructure, resized } from './structure.ts'
 
 /** The cluster as placement sees it. It follows its state; ask `fleetView` for it each time. */
@@ -47,8 +48,8 @@ interface KeptView extends FleetView {
   /** Changes of the state that it has not taken in. */
   behind(): number
   /**
-   * Takes in what changed. Gives another view if sizes have, and none if hosts, pools, labels or
-   * policies are others now.
+   * Takes in what changed. Gives another view if hosts, pools, their sizes or labels have, and none
+   * if policies or columns are others now.
    */
   catchUp(): KeptView | undefined
 }
@@ -146,7 +147,12 @@ function viewOf(kept: Kept): KeptView {
       const { journal } = state
       if (journal.position === position) return view
       const changes = journal.since(position)
-      if (!changes?.every((change) => keepsStructure(kept, change))) return undefined
+      const others = changes?.filter((change) => !keepsStructure(kept, change))
+      if (!changes || !others?.every(isOfHost)) return undefined
+      if (others.length > 0) {
+        const next = moved(kept, changes)
+        return next && viewOf(next)
+      }
       position = journal.position
       for (const change of changes) take(kept, change)
       if (changes.some(({ kind }) => kind === 'node')) areModulesKnown = false

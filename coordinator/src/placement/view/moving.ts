@@ -1,0 +1,66 @@
+/**
+ * Hosts and pools come and go, and all others get new rows. What is placed on those is moved there
+ * as it is: reading its records again takes several times as long.
+ */
+import { sameData } from '@keelson/shared/model'
+import type { Change, RecordKind } from '../../state/index.ts'
+import type { Fleet } from '../fleet/index.ts'
+import { type Kept, keepNothing, take, takePools } from './keeping.ts'
+import { hostOfSection, readStructure, type Structure } from './structure.ts'
+
+/** Kinds of records that are about one host, and named after it. */
+const OF_HOSTS: ReadonlySet<RecordKind> = new Set(['node', 'inventory', 'pool', 'ovsBridge'])
+
+/** Whether a change is about one host. */
+export const isOfHost = ({ kind }: Change): boolean => OF_HOSTS.has(kind)
+
+/**
+ * What is kept after changes of which only those of hosts make another structure. Undefined if
+ * machines would take from other columns now.
+ */
+export function moved(before: Kept, changes: readonly Change[]): Kept | undefined {
+  const { hosts } = before.state
+  const changed = new Set(
+    changes.filter(isOfHost).map(({ id, kind }) => (kind === 'node' ? id : hostOfSection(id))),
+  )
+  const structure = readStructure(before.state, { before, changed })
+  if (!sameData(columnsOf(before), columnsOf(structure))) return undefined
+  const kept = keepNothing(structure)
+  carry(before, kept)
+  for (const host of changed) {
+    for (const id of hosts.volumesOn(host)) take(kept, { kind: 'volume', id })
+    for (const id of hosts.snapshotsOn(host)) take(kept, { kind: 'snapshot', id })
+    for (const id of hosts.machinesOn(host)) take(kept, { kind: 'virtualMachine', id })
+  }
+  for (const change of changes) if (!isOfHost(change)) take(kept, change)
+  takePools(kept)
+  return kept
+}
+
+function columnsOf({ fleet, links }: Structure) {
+  return [fleet.columns.map(({ name }) => name), Object.fromEntries(links.ofWay)]
+}
+
+/** Leaves out what stands on rows that are gone. */
+function carry(before: Kept, { bound, fleet, poolRows, snapshotPools }: Kept): void {
+  const hostTo = before.hostNames.map((name) => fleet.hostRow(name))
+  const poolTo = Array.from(before.poolRows.keys(), (id) => poolRows.get(id) ?? -1)
+  const rowsOf = (rows: readonly number[]) => rows.map((row) => poolTo[row]!).filter(isRow)
+  for (const name of before.bound) bound.add(name)
+  for (const [name, rows] of before.snapshotPools) snapshotPools.set(name, rowsOf(rows))
+  for (const volume of before.fleet.volumes.values()) {
+    const stays = volume.pools.every((row) => poolTo[row] === row)
+    fleet.putVolume(stays ? volume : { ...volume, pools: rowsOf(volume.pools) })
+  }
+  carryMachines(before.fleet, fleet, hostTo)
+}
+
+function carryMachines(from: Fleet, to: Fleet, hostTo: readonly number[]): void {
+  for (const machine of from.machines.values()) {
+    const [host, standby] = [hostTo[machine.host]!, hostTo[machine.standby] ?? -1]
+    if (host === machine.host && standby === machine.standby) to.putMachine(machine)
+    else if (isRow(host)) to.putMachine({ ...machine, host, standby })
+  }
+}
+
+const isRow = (row: number) => row >= 0
