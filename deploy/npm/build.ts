@@ -33,8 +33,10 @@ const AGENT: Readonly<Record<string, string>> = {
   'graphics-worker': 'agent/src/inventory/graphics-worker.ts',
 }
 
-/** An agent logs in nowhere: ssh2 is what shared/exec has for the command line. */
-const NOT_THE_AGENTS = ['ssh2']
+/** An agent logs in nowhere, and has no use for what grpc-js loads for channelz and ORCA. */
+const NOT_THE_AGENTS = ['ssh2', '@grpc/proto-loader']
+/** Or one enumeration of a generated file would bring all messages of its service along. */
+const WITHOUT_UNUSED_CLIENTS = { manualPureFunctions: ['makeGenericClientConstructor'] }
 /** Native code: one is installed beside the package, the others ssh2 does without. */
 const NATIVE = ['lmdb', 'cpu-features', /\.node$/]
 
@@ -105,7 +107,10 @@ async function buildFiles(
     const file = join(directory, `${name}.cjs`)
     // An agent keeps its text in memory. Names stay, for the sake of stack traces.
     const minify = { compress: true, mangle: false }
-    await build({ input, external }, { file, format: 'cjs', codeSplitting: false, minify })
+    await build(
+      { input, external, treeshake: WITHOUT_UNUSED_CLIENTS },
+      { file, format: 'cjs', codeSplitting: false, minify },
+    )
     // One character beyond Latin-1 would make every one take two bytes there.
     const escaped = (one: string) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`
     writeFileSync(file, readFileSync(file, 'utf8').replace(/[^\0-\x7f]/g, escaped))
