@@ -5,7 +5,7 @@
  *
  *   BASE=commit       measures that version, too, in turns, and it is the peer of every figure
  *   OUT=file.json     keeps the figures, as a list of {name, value, unit, peer, ratio, goal, met}
- *   BENCH_ONLY=a,b    only these suites, of `USUAL` and storage
+ *   BENCH_ONLY=a,b    only these suites, of `ALL`
  *   BENCH_ROUNDS=3    how often each version is measured beside BASE
  *   BENCH_MS, BENCH_REST_MS, BENCH_HOSTS, BENCH_VOLUMES, BENCH_OBJECTS, BENCH_APPS
  *                     how long and how much; less beside BASE
@@ -18,14 +18,13 @@ import { type Figure, figureOf, printFigures, short } from './figures.ts'
 import { print } from './measure.ts'
 import { addRound, checkOut, compare, ROOT, type Rounds, runSuite } from './versions.ts'
 
-/** All but storage, which takes half an hour by itself where hosts are emulated. */
-const USUAL = [
+const ALL = [
   ...['agent', 'calls', 'store', 'creates', 'many-volumes', 'volumes', 'coordinators', 'hosts'],
-  ...['decisions', 'packing', 'apps', 'lists', 'quotas', 'networks', 'machines', 'many-machines'],
-  ...['console', 'kubernetes', 'restart', 'orders'],
+  ...['decisions', 'joining', 'packing', 'storage', 'apps', 'lists', 'quotas', 'networks'],
+  ...['machines', 'many-machines', 'console', 'kubernetes', 'restart', 'orders'],
 ]
 const { BASE = '', BENCH_ONLY, OUT = '' } = process.env
-const SUITES = BENCH_ONLY?.split(',') ?? USUAL
+const SUITES = BENCH_ONLY?.split(',') ?? ALL
 const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 3)
 /** Two versions in several rounds take their time: each of them has less to do. */
 const LESS = {
@@ -47,7 +46,15 @@ async function measureToday(): Promise<readonly Figure[]> {
   const found: Figure[] = []
   for (const suite of SUITES) {
     say(suite)
-    found.push(...(await runSuite(ROOT, suite)).map(figureOf))
+    const began = performance.now()
+    // One that fails does not cost the half hour of all others.
+    const measured = await runSuite(ROOT, suite).catch((error: Error) => {
+      say(`error: ${error.message}`)
+      process.exitCode = 1
+      return []
+    })
+    found.push(...measured.map(figureOf))
+    say(`  took ${Math.round((performance.now() - began) / 1_000)} s`)
   }
   printFigures(found)
   return found

@@ -16,6 +16,7 @@ const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void
   storage: async () => (await import('../lab/bench/main.ts')).benchStorage,
   hosts: async () => (await import('./scale/main.ts')).benchHosts,
   'many-volumes': async () => (await import('./creates.ts')).benchManyVolumes,
+  joining: async () => (await import('./scale/joining.ts')).benchJoining,
   kubernetes: async () => (await import('./kubernetes.ts')).benchKubernetes,
   lists: async () => (await import('./lists.ts')).benchLists,
   machines: async () => (await import('./machines.ts')).benchMachines,

@@ -8,7 +8,13 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { createEtcdClient } from '@keelson/coordinator/store'
 import { ClusterServiceService } from '@keelson/shared/api'
-import { createAuthority, createUserToken } from '@keelson/shared/pki'
+import {
+  createAuthority,
+  createUserToken,
+  issueServerCertificate,
+  type KeyPairPem,
+  loadAuthority,
+} from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { freePort } from '@keelson/shared/testing'
 import { openEtcdStore } from '../../../coordinator/src/store/etcd.ts'
@@ -22,7 +28,8 @@ import {
   until,
 } from '../../programs/index.ts'
 import type { Note } from '../figures.ts'
-import { watchPauses } from '../pauses.ts'
+import { type PauseWatch, watchPauses } from '../pauses.ts'
+import type { BareOrder } from './bare-server.ts'
 import type { SessionsOrder, SessionsReport } from './sessions.ts'
 import { largeCluster } from './state.ts'
 
@@ -88,6 +95,8 @@ async function measure(hosts: number, note: Note): Promise<void> {
     await until('a warm standby', () => isWarm(clients[0]!, ports[1]!), 300_000)
     await coordinators[0]!.stop('SIGKILL')
     await measureTakeover(clients[1]!, sessions, note)
+    await coordinators[1]!.stop('SIGKILL')
+    await measureBare(authority, ports[0]!, { pauses, sessions }, note)
   } finally {
     sessions.stop()
     for (const client of clients) client.close()
@@ -147,6 +156,32 @@ async function measureTakeover(next: PlainClient, sessions: Sessions, note: Note
   await delay(15_000)
   const judged = (await statusOf(next))?.counts['nodes.offline'] ?? 0n
   note({ name: 'wrongly judged offline', value: Number(judged), goal: 0, ...FEWER })
+}
+
+/** The same hosts on a server that does nothing for them: what the libraries alone take. */
+async function measureBare(
+  authority: KeyPairPem,
+  port: number,
+  { pauses, sessions }: { readonly pauses: PauseWatch; readonly sessions: Sessions },
+  note: Note,
+): Promise<void> {
+  const pair = await issueServerCertificate(await loadAuthority(authority, parts), {
+    ...{ commonName: 'bench', dnsNames: [], ipAddresses: ['127.0.0.1'], validForMs: 3_600_000 },
+  })
+  const order: BareOrder = { port, authorityPem: authority.certificatePem, ...pair }
+  const environment = { ...pauses.environment, BENCH_BARE_SERVER: JSON.stringify(order) }
+  const server = start('test/bench/scale/bare-server.ts', [], environment)
+  try {
+    await delay(1_000)
+    const began = Date.now()
+    await sessions.connected()
+    await delay(10_000)
+    note(await memoryOf(server, 'memory of a bare grpc-js server with all connected'))
+    const { value } = await pauses.longest('', began)
+    note({ name: 'longest pause of that server', value, ...SOONER })
+  } finally {
+    await server.stop('SIGKILL')
+  }
 }
 
 /** Writes the cluster into etcd; resolves to how long it takes to read it back. */

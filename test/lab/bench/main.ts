@@ -13,7 +13,7 @@ import { measurePauses, measurePausesByHand } from './pause.ts'
 import { createVolumes, deleteVolumes } from './volumes.ts'
 
 const isFull = process.env.BENCH_FULL === '1'
-const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 5)
+const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 3)
 const AT_ONCE = isFull ? 50 : 20
 const AFTER_BOOT = isFull ? 100 : 20
 const SNAPSHOTS = 10
@@ -71,8 +71,16 @@ async function benchMany({ client, lab, note }: Bench): Promise<void> {
 async function benchBoot({ client, cluster, lab, note }: Bench): Promise<void> {
   const more = Array.from({ length: AFTER_BOOT - AT_ONCE }, (_, index) => 500 + index)
   if (more.length > 0) await createVolumes(client, more.map(nameOf))
-  const peer = await bootByHand(lab.hosts[0]!, AFTER_BOOT)
-  const value = await bootWithAgent(cluster, lab.hosts[0]!, AFTER_BOOT)
+  const host = lab.hosts[0]!
+  const peer = await bootByHand(host, AFTER_BOOT)
+  await cluster.untilNode(host.name, 'OFFLINE')
+  // The bound: an agent has to start before it runs the same tools.
+  const startMs = await timed(async () => {
+    await cluster.startAgent(host.name)
+    await cluster.untilNode(host.name, 'ONLINE')
+  })
+  note({ name: 'start of an agent after a boot, with all up already', value: startMs, ...SOONER })
+  const value = await bootWithAgent(cluster, host, AFTER_BOOT)
   note({
     name: `${AFTER_BOOT} replicated volumes up after a boot`,
     value,
