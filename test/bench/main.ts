@@ -5,7 +5,7 @@
  *
  *   BASE=commit       measures that version, too, in turns, and it is the peer of every figure
  *   OUT=file.json     keeps the figures, as a list of {name, value, unit, peer, ratio, goal, met}
- *   BENCH_ONLY=a,b    only these suites, of `ALL`
+ *   BENCH_ONLY=a,b    only these suites; `suite.ts` has them all
  *   BENCH_ROUNDS=3    how often each version is measured beside BASE
  *   BENCH_MS, BENCH_REST_MS, BENCH_HOSTS, BENCH_VOLUMES, BENCH_OBJECTS, BENCH_APPS
  *                     how long and how much; less beside BASE
@@ -18,13 +18,14 @@ import { type Figure, figureOf, printFigures, short } from './figures.ts'
 import { print } from './measure.ts'
 import { addRound, checkOut, compare, ROOT, type Rounds, runSuite } from './versions.ts'
 
-const ALL = [
+/** Those of Kubernetes take 20 minutes more: they are `make bench-kubernetes`. */
+const USUAL = [
   ...['agent', 'calls', 'store', 'creates', 'many-volumes', 'volumes', 'coordinators', 'hosts'],
   ...['decisions', 'joining', 'packing', 'storage', 'apps', 'lists', 'quotas', 'networks'],
-  ...['machines', 'many-machines', 'console', 'kubernetes', 'restart', 'orders'],
+  ...['machines', 'many-machines', 'console'],
 ]
 const { BASE = '', BENCH_ONLY, OUT = '' } = process.env
-const SUITES = BENCH_ONLY?.split(',') ?? ALL
+const SUITES = BENCH_ONLY?.split(',') ?? USUAL
 const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 3)
 /** Two versions in several rounds take their time: each of them has less to do. */
 const LESS = {

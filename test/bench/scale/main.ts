@@ -89,6 +89,7 @@ async function measure(hosts: number, note: Note): Promise<void> {
     sessions.dial()
     note({ name: 'all dial at once', value: await sessions.connected(), goal: 60_000, ...SOONER })
     note({ name: 'attempts made twice', value: sessions.attempts() - hosts, goal: 0, ...FEWER })
+    for (const why of sessions.lastEnds()) process.stderr.write(`    one ended while ${why}\n`)
     await measureRest(coordinators[0]!, note)
     note(await pauses.longest('while they dial and rest', dialled))
     serve(1)
@@ -166,7 +167,7 @@ async function measureBare(
   note: Note,
 ): Promise<void> {
   const pair = await issueServerCertificate(await loadAuthority(authority, parts), {
-    ...{ commonName: 'bench', dnsNames: [], ipAddresses: ['127.0.0.1'], validForMs: 3_600_000 },
+    ...{ commonName: 'bare', dnsNames: [], ipAddresses: ['127.0.0.1'], validForMs: 3_600_000 },
   })
   const order: BareOrder = { port, authorityPem: authority.certificatePem, ...pair }
   const environment = { ...pauses.environment, BENCH_BARE_SERVER: JSON.stringify(order) }
@@ -216,6 +217,8 @@ interface Sessions {
   dial(): void
   /** How often they have dialled. */
   attempts(): number
+  /** Why sessions have ended, one for each process in which any has. */
+  lastEnds(): readonly string[]
   /** Resolves when all are connected, to how long that took. */
   connected(): Promise<number>
   stop(): void
@@ -248,6 +251,7 @@ async function makeSessions(
       for (const child of children) child.send('dial')
     },
     attempts: () => reports.reduce((sum, { attempts }) => sum + attempts, 0),
+    lastEnds: () => reports.map(({ lastEnd }) => lastEnd).filter(Boolean),
     async connected() {
       const began = performance.now()
       // What was said before is old.

@@ -34,6 +34,8 @@ export interface SessionsReport {
   /** Hosts whose session was welcomed. */
   readonly connected: number
   readonly attempts: number
+  /** Why a session ended last; empty if none has. */
+  readonly lastEnd: string
 }
 
 const { path, requestSerialize, responseDeserialize } = AgentServiceService.session
@@ -54,11 +56,13 @@ const publicKey = new Uint8Array(
 const hosts: Awaited<ReturnType<typeof createHost>>[] = []
 for (let index = order.from; index < order.to; index++) hosts.push(await createHost(index))
 let attempts = 0
+let lastEnd = ''
 let dialsLeft = 0
 const tell = () =>
   process.send!({
     ready: true,
     attempts,
+    lastEnd,
     connected: hosts.filter((host) => host.isActive()).length,
   })
 tell()
@@ -118,13 +122,19 @@ async function createHost(index: number) {
         }),
     })
     session = own
-    const over = () => {
-      if (session === own) end()
+    let said = ''
+    const over = (cause?: unknown) => {
+      if (session !== own) return
+      lastEnd = `${machine.state()}: ${said || String(cause ?? 'closed')}`
+      end()
     }
     own.on('error', over).on('close', over).on('goaway', over)
     const headers = { 'content-type': 'application/grpc', te: 'trailers' }
     stream = own.request({ ':method': 'POST', ':path': path, ...headers })
     stream.on('error', over).on('end', over)
+    stream.on('trailers', (trailers) => {
+      said = decodeURIComponent(String(trailers['grpc-message'] ?? ''))
+    })
     let rest: Buffer = Buffer.alloc(0)
     stream.on('data', (data: Buffer) => {
       rest = Buffer.concat([rest, data])
