@@ -10,7 +10,8 @@ export default defineConfig({
     // On a busy machine everything takes longer; only what hangs takes this long.
     testTimeout: 300_000,
     hookTimeout: 300_000,
-    expect: { poll: { timeout: 20_000 } },
+    expect: { poll: { timeout: 60_000 } },
+    setupFiles: ['test/suites/seed.ts'],
     // Loading the product anew for each file takes a fifth of the time.
     isolate: false,
     // Vitest would leave one of two processors to others.

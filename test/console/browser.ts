@@ -4,6 +4,8 @@ import { promisify } from 'node:util'
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core'
 
 const KEELSON = new URL('../../keelson', import.meta.url).pathname
+/** On a busy machine only what hangs takes this long. */
+const PATIENCE_MS = 90_000
 
 /** Starts the machine's Chromium; its sandbox needs more than a test may ask of a kernel. */
 export function startBrowser(): Promise<Browser> {
@@ -20,13 +22,15 @@ export async function linkFor(config: string): Promise<string> {
 /** Waits until nothing on the page waits for an answer. Its one stream never ends. */
 export async function answered(page: Page, waiting = '.wait'): Promise<void> {
   await page.locator('main h1').first().waitFor()
-  await page.locator(`main ${waiting}`).first().waitFor({ state: 'detached', timeout: 60_000 })
+  await page.locator(`main ${waiting}`).first().waitFor({ state: 'detached' })
 }
 
 /** Browsers do not know the cluster's own authority. */
-export function newVisitor(
+export async function newVisitor(
   browser: Browser,
   options: Parameters<Browser['newContext']>[0] = {},
 ): Promise<BrowserContext> {
-  return browser.newContext({ ignoreHTTPSErrors: true, ...options })
+  const visitor = await browser.newContext({ ignoreHTTPSErrors: true, ...options })
+  visitor.setDefaultTimeout(PATIENCE_MS)
+  return visitor
 }

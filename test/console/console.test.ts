@@ -4,7 +4,7 @@
  */
 import { fileURLToPath } from 'node:url'
 import type { Browser, BrowserContext, Locator, Page } from 'playwright-core'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { answered, linkFor, newVisitor, startBrowser } from './browser.ts'
 import { type Demo, startDemo } from './demo.ts'
 import { startPrometheus } from './prometheus.ts'
@@ -79,7 +79,7 @@ async function open(address: string): Promise<void> {
 
 /** Waits until somebody can read this on the page. */
 async function reads(text: string | RegExp, within: Locator | Page = page): Promise<void> {
-  await within.getByText(text).first().waitFor({ timeout: 60_000 })
+  await within.getByText(text).first().waitFor()
 }
 
 /** A machine whose host has not been stopped by an earlier question. */
@@ -91,6 +91,18 @@ async function running(): Promise<{ readonly name: string; readonly node: string
 }
 
 const part = (name: string) => page.locator('section', { has: page.getByRole('heading', { name }) })
+
+/** Reasons of all findings; raises unless command line, page and metrics agree on them. */
+async function reasonsEverywhere(): Promise<string[]> {
+  const { status } = JSON.parse(await demo.keelson('cluster status -o json'))
+  const findings = status.findings as { reason: string; summary: string; count: number }[]
+  const shown = await part('Needs a person').locator('article .strong').allInnerTexts()
+  expect(shown).toEqual(findings.map(({ summary }) => summary))
+  const metrics = await (await fetch(`http://${demo.metrics}/metrics`)).text()
+  for (const { count, reason } of findings)
+    expect(metrics).toMatch(new RegExp(`^keelson_findings\\{.*"${reason}".*\\} ${count}$`, 'm'))
+  return findings.map(({ reason }) => reason)
+}
 
 describe('an operator asks', () => {
   it('is anything lost or at risk?', async () => {
@@ -113,15 +125,9 @@ describe('an operator asks', () => {
   it('and is told the same wherever they look', async () => {
     await demo.simulate('one-switch sim-a-03')
     await reads('sim-a-03 hangs on one switch')
-    const { status } = JSON.parse(await demo.keelson('cluster status -o json'))
-    const findings = status.findings as { reason: string; summary: string; count: number }[]
-    const reasons = findings.map(({ reason }) => reason)
+    // What follows from a lost host is still coming in.
+    const reasons = await vi.waitFor(reasonsEverywhere, { timeout: 90_000, interval: 500 })
     expect(reasons).toEqual(expect.arrayContaining(['HostOffline', 'OneSwitch']))
-    const shown = await part('Needs a person').locator('article .strong').allInnerTexts()
-    expect(shown).toEqual(findings.map(({ summary }) => summary))
-    const metrics = await (await fetch(`http://${demo.metrics}/metrics`)).text()
-    for (const { count, reason } of findings)
-      expect(metrics).toMatch(new RegExp(`^keelson_findings\\{.*"${reason}".*\\} ${count}$`, 'm'))
     await using prometheus = await startPrometheus(demo.metrics)
     const wanted = reasons.map((reason) => ALERTS[reason] ?? 'KeelsonNeedsPerson')
     await expect
@@ -137,7 +143,7 @@ describe('an operator asks', () => {
     await demo.simulate('unplug sim-c-05')
     await reads('eno2: no carrier', wrong)
     await demo.simulate('mend sim-c-05')
-    await wrong.getByText('eno2: no carrier').waitFor({ state: 'detached', timeout: 60_000 })
+    await wrong.getByText('eno2: no carrier').waitFor({ state: 'detached' })
   })
 
   it('what changed?', async () => {
@@ -302,9 +308,9 @@ it('goes on after the coordinator was killed', async () => {
   await reads('Needs a person')
   demo.killCoordinator()
   await reads(/^No connection for/)
-  await page.getByText(/^No connection for/).waitFor({ state: 'detached', timeout: 60_000 })
+  await page.getByText(/^No connection for/).waitFor({ state: 'detached' })
   await demo.simulate('start sim-b-02')
-  await page.locator('h1', { hasText: 'offline' }).waitFor({ state: 'detached', timeout: 60_000 })
+  await page.locator('h1', { hasText: 'offline' }).waitFor({ state: 'detached' })
 })
 
 it('asks who is there when the sign-in has ended', async () => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createLogger } from '@keelson/shared/logging'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { parseInvocation, type RunOptions } from '../config/index.ts'
 import { startTestCoordinator, type TestCoordinator } from '../identity/fixture.ts'
 import type { Agent } from './create-agent.ts'
@@ -46,7 +46,7 @@ async function start(options: RunOptions): Promise<Agent> {
 describe('the agent of a real host', () => {
   it('joins, says hello, and is known by the same name ever after', async () => {
     const first = await start(optionsOf(['--node', 'n1', '--label', 'rack=a']))
-    await vi.waitFor(() => expect(coordinator.sessions).toHaveLength(1), 10_000)
+    await expect.poll(() => coordinator.sessions).toHaveLength(1)
     const session = coordinator.sessions[0]!
     const hello = await session.stream[Symbol.asyncIterator]().next()
     expect(hello.value.message).toMatchObject({
@@ -58,7 +58,7 @@ describe('the agent of a real host', () => {
     running.length = 0
 
     await start(optionsOf([], ''))
-    await vi.waitFor(() => expect(coordinator.sessions).toHaveLength(2), 10_000)
+    await expect.poll(() => coordinator.sessions).toHaveLength(2)
     expect(coordinator.sessions[1]?.node).toBe('n1')
     expect(coordinator.enrolled).toHaveLength(1)
     const directory = join(root, 'agent')
@@ -76,7 +76,7 @@ describe('the agent of a real host', () => {
 
   it('does not take another host’s data directory for its own', async () => {
     const first = await start(optionsOf(['--node', 'n1']))
-    await vi.waitFor(() => expect(coordinator.sessions).toHaveLength(1), 10_000)
+    await expect.poll(() => coordinator.sessions).toHaveLength(1)
     await first.stop()
     running.length = 0
     await expect(start(optionsOf(['--node', 'n2']))).rejects.toThrow('belongs to node "n1"')
@@ -94,9 +94,7 @@ describe('the agent of a real host', () => {
     await mkdir(join(root, 'agent'))
     await writeFile(join(root, 'agent', 'identity.json'), 'rubbish')
     const agent = await start(optionsOf(['--node', 'n1']))
-    await vi.waitFor(() => {
-      expect(agent.status().session.lastError).toContain('identity.json is damaged')
-    })
+    await expect.poll(() => agent.status().session.lastError).toContain('identity.json is damaged')
   })
 })
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { createAuthority, createJoinToken, loadAuthority, validityOf } from '@keelson/shared/pki'
 import { seededRng, systemClock, systemRng } from '@keelson/shared/runtime'
 import { createFakeClock, type FakeClock } from '@keelson/shared/testing'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type Credentials, createCredentials } from './credentials.ts'
 import { CLUSTER, startTestCoordinator, type TestCoordinator } from './fixture.ts'
 import { createIdentityStore, type Identity } from './identity.ts'
@@ -133,7 +133,7 @@ describe('the credentials of a host', () => {
     expect(coordinator.renewed).toEqual([])
     coordinator.validForMs = 10 * HOUR_MS
     await clock.advance(HOUR_MS / 5)
-    await vi.waitFor(() => expect(source.current()).not.toBe(before), 5_000)
+    await expect.poll(() => source.current()).not.toBe(before)
     expect(coordinator.renewed).toEqual(['n1'])
     expect(await stored()).toMatchObject(source.current())
     expect(validityOf(source.current().certificatePem).notAfter).toBeGreaterThan(

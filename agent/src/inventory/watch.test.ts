@@ -1,4 +1,5 @@
 import { rmSync } from 'node:fs'
+import { setTimeout as delay } from 'node:timers/promises'
 import { factsHash } from '@keelson/shared/hardware'
 import {
   type HardwareSection,
@@ -9,7 +10,7 @@ import {
 } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
-import { expect, it, vi } from 'vitest'
+import { expect, it } from 'vitest'
 import type { Collector } from './collector.ts'
 import { tempTree } from './test-trees.ts'
 import { startInventory } from './watch.ts'
@@ -138,14 +139,12 @@ it('looks soon when a disk comes or goes, and not for a volume', async () => {
   script.asked.length = 0
   tree.write('/dev/dm-7', '')
   rmSync(`${tree.root}/dev/sda`)
-  // Far fewer rounds than the seconds to the next periodic pass.
-  await vi.waitFor(
-    async () => {
-      await clock.advance(1_000)
-      expect(script.asked).toHaveLength(1)
-    },
-    { timeout: 500 },
-  )
+  // The kernel tells in its own time. Fewer rounds than seconds to the next periodic pass.
+  for (let round = 0; round < 10 && script.asked.length === 0; round++) {
+    await delay(20 * 2 ** round)
+    await clock.advance(1_000)
+  }
+  expect(script.asked).toHaveLength(1)
   await watch.stop()
 })
 

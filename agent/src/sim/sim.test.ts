@@ -5,7 +5,7 @@ import { hardwareSectionCodec } from '@keelson/shared/codec'
 import { createLogger } from '@keelson/shared/logging'
 import { type FactsBySection, SECTION_NAMES } from '@keelson/shared/model'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { startTestCoordinator, type TestCoordinator } from '../identity/fixture.ts'
 import {
   createFakeDisk,
@@ -251,7 +251,7 @@ describe('simulated hosts', () => {
 
   it('join once, and come back under the same names', async () => {
     await start(coordinator.token)
-    await vi.waitFor(() => expect(nodes()).toHaveLength(3), 10_000)
+    await expect.poll(nodes).toHaveLength(3)
     expect(nodes().sort()).toEqual(['sim-a-01', 'sim-b-01', 'sim-c-01'])
     expect(coordinator.enrolled.flatMap(({ labels }) => Object.values(labels)).sort()).toEqual([
       'rack-a',
@@ -260,21 +260,21 @@ describe('simulated hosts', () => {
     ])
     await simulation?.stop()
     await start(undefined)
-    await vi.waitFor(() => expect(nodes()).toHaveLength(6), 10_000)
+    await expect.poll(nodes).toHaveLength(6)
     expect(coordinator.enrolled).toHaveLength(3)
   })
 
   it('lose their power and get it back from another process', async () => {
     await start(coordinator.token)
-    await vi.waitFor(() => expect(nodes()).toHaveLength(3), 10_000)
+    await expect.poll(nodes).toHaveLength(3)
     const stopped = await askControl(root, { command: 'stop', host: 'sim-b-01' })
     expect(stopped).toMatchObject([{ name: 'sim-b-01', power: 'off' }])
     const session = coordinator.sessions.find(({ node }) => node === 'sim-b-01')
-    await vi.waitFor(() => expect(session?.stream.signal.aborted).toBe(true), 10_000)
+    await expect.poll(() => session?.stream.signal.aborted).toBe(true)
     const all = await askControl(root, { command: 'list' })
     expect(all.map(({ power }) => power)).toEqual(['on', 'off', 'on'])
     await askControl(root, { command: 'start', host: 'sim-b-01' })
-    await vi.waitFor(() => expect(nodes()).toHaveLength(4), 10_000)
+    await expect.poll(nodes).toHaveLength(4)
     const troubled = await askControl(root, { command: 'ecc', host: 'sim-b-01' })
     expect(troubled).toMatchObject([{ troubles: ['ecc'] }])
     const mended = await askControl(root, { command: 'mend', host: 'sim-b-01' })

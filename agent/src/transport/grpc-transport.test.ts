@@ -1,7 +1,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { createCertificateSource } from '@keelson/shared/grpc'
 import { createSigningRequest, signAgentCertificate } from '@keelson/shared/pki'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { CLUSTER, startTestCoordinator, type TestCoordinator } from '../identity/fixture.ts'
 import { createGrpcTransport, type GrpcTransport } from './grpc-transport.ts'
 
@@ -65,9 +65,9 @@ describe('the session over gRPC', () => {
     await transport.connect(abort.signal)
     first.close()
     abort.abort(new KeelsonError('CANCELLED', 'enough'))
-    await vi.waitFor(() => {
-      expect(coordinator.sessions.map(({ stream }) => stream.signal.aborted)).toEqual([true, true])
-    })
+    await expect
+      .poll(() => coordinator.sessions.map(({ stream }) => stream.signal.aborted))
+      .toEqual([true, true])
   })
 
   it('tells the credentials when the coordinator does not know this host', async () => {
