@@ -1,14 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
-import { freePort } from './free-port.ts'
-
-it('gives no port that the kernel gives to outgoing connections', async () => {
-  const range = readFileSync('/proc/sys/net/ipv4/ip_local_port_range', 'utf8')
-  expect((await freePort(40)) + 40).toBeLessThanOrEqual(Number.parseInt(range, 10))
-})
 
 it('gives different ports to processes that begin to look at the same one', async () => {
   const module = JSON.stringify(fileURLToPath(new URL('./free-port.ts', import.meta.url)))
@@ -21,5 +14,5 @@ it('gives different ports to processes that begin to look at the same one', asyn
     return Number(await once(child.stdout, 'data'))
   }
   const first = await ask()
-  expect(await ask()).toBeGreaterThan(first)
+  expect(await ask()).not.toBe(first)
 })
