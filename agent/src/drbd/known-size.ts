@@ -10,10 +10,9 @@ const SECTOR_BYTES = 512
  */
 export async function hasKeptItsSize(minor: number, disk: string): Promise<boolean> {
   try {
-    const [known, sectors] = await Promise.all([
-      readFile(`/var/lib/drbd/drbd-minor-${minor}.lkbd`, 'utf8'),
-      readFile(`/sys/class/block/${basename(await realpath(disk))}/size`, 'utf8'),
-    ])
+    const known = await readFile(`/var/lib/drbd/drbd-minor-${minor}.lkbd`, 'utf8')
+    const name = basename(await realpath(disk))
+    const sectors = await readFile(`/sys/class/block/${name}/size`, 'utf8')
     return known.startsWith(`${Number(sectors) * SECTOR_BYTES}\t${disk}\n`)
   } catch {
     return false
