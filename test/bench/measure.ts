@@ -51,3 +51,10 @@ export function median(values: readonly number[]): number {
 export function print(name: string, value: string): void {
   process.stdout.write(`${name.padEnd(52)} ${value}\n`)
 }
+
+/** How long something takes, in milliseconds. */
+export async function timed(act: () => unknown): Promise<number> {
+  const began = performance.now()
+  await act()
+  return performance.now() - began
+}

@@ -7,7 +7,7 @@ import {
   type Write,
 } from '../../../coordinator/src/state/index.ts'
 import type { Note } from '../figures.ts'
-import { median } from '../measure.ts'
+import { median, timed } from '../measure.ts'
 import { largeCluster } from './state.ts'
 
 const HOSTS = 10_000
@@ -32,17 +32,11 @@ export async function benchJoining(note: Note): Promise<void> {
   for (let round = 0; round < ROUNDS; round++) {
     const name = `a-${round}`
     write({ kind: 'node', id: name, value: { ...model, meta: { ...model.meta, name } } })
-    keptMs.push(timeMs(() => fleetView(state)))
-    anewMs.push(timeMs(() => createFleetView(state)))
+    keptMs.push(await timed(() => fleetView(state)))
+    anewMs.push(await timed(() => createFleetView(state)))
   }
   note({
     name: 'placement takes in a host beside 10,000, and reads all records anew',
     ...{ value: median(keptMs), peer: median(anewMs), unit: 'ms', better: 'lower' },
   })
-}
-
-function timeMs(work: () => unknown): number {
-  const began = performance.now()
-  work()
-  return performance.now() - began
 }

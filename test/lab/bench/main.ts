@@ -3,7 +3,7 @@
  * the bare commands in the same hosts and the same run. On emulated hosts only ratios count.
  */
 import type { Note } from '../../bench/figures.ts'
-import { median } from '../../bench/measure.ts'
+import { median, timed } from '../../bench/measure.ts'
 import { access, connect, type PlainClient } from '../../programs/index.ts'
 import { type LabCluster, startLabCluster } from '../cluster.ts'
 import { type Lab, startLab } from '../index.ts'
@@ -107,10 +107,4 @@ async function benchPauses({ client, cluster, lab, note }: Bench): Promise<void>
 
 function nameOf(number: number): string {
   return `many-${number}`
-}
-
-async function timed(act: () => Promise<unknown>): Promise<number> {
-  const began = performance.now()
-  await act()
-  return performance.now() - began
 }
