@@ -18,7 +18,7 @@ import { type Figure, figureOf, printFigures, short } from './figures.ts'
 import { print } from './measure.ts'
 import { addRound, checkOut, compare, ROOT, type Rounds, runSuite } from './versions.ts'
 
-/** Those of Kubernetes take 20 minutes more: they are `make bench-kubernetes`. */
+/** Those of Kubernetes take a quarter of an hour and more: they are `make bench-kubernetes`. */
 const USUAL = [
   ...['agent', 'calls', 'store', 'creates', 'many-volumes', 'volumes', 'coordinators', 'hosts'],
   ...['decisions', 'joining', 'packing', 'storage', 'apps', 'lists', 'quotas', 'networks'],
@@ -38,7 +38,8 @@ const say = (line: string) => process.stderr.write(`${line}\n`)
 print('machine', `${cpus()[0]?.model} × ${cpus().length}, ${Math.round(totalmem() / 2 ** 30)} GiB`)
 print('node', process.version)
 const figures = BASE === '' ? await measureToday() : await measureBeside(BASE)
-if (OUT !== '') {
+// A mistyped suite must not empty the file of an earlier run.
+if (OUT !== '' && figures.length > 0) {
   await mkdir(dirname(OUT), { recursive: true })
   await writeFile(OUT, `${JSON.stringify(figures, undefined, 2)}\n`)
 }
