@@ -11,7 +11,7 @@ export interface LvmContext extends DriverContext {
   readonly hostFilter: (anew?: boolean) => Promise<HostFilter>
   /** Reads a volume group as it is now; callers that ask at once share one reading. */
   readonly readGroup: (name: string) => Promise<VolumeGroup | undefined>
-  /** The same, or the last reading if it is young and nothing here has changed the group since. */
+  /** The same, or the last reading if it is young and holds as far as this driver knows. */
   readonly recentGroup: (name: string) => Promise<VolumeGroup | undefined>
   /**
    * Runs a tool that changes a volume group, after all earlier ones of that group; those of other

@@ -13,7 +13,7 @@ const RECENT_MS = 30_000
 export interface GroupReadings {
   /** Reads a group as it is now; callers that ask at once share one reading. */
   read(name: string): Promise<VolumeGroup | undefined>
-  /** The last reading if nothing here has changed the group since; a new one otherwise. */
+  /** The last reading if it still holds as far as this driver knows; a new one otherwise. */
   recent(name: string): Promise<VolumeGroup | undefined>
   /**
    * Changes a group; changes of one group must not overlap. If all it does is to add the volume
