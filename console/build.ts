@@ -1,9 +1,10 @@
 /**
  * Makes the console in dist/console: one page, and beside it a directory with the hash of all that
- * is in it, which browsers keep for good.
+ * is in it, which browsers keep for good. Coordinators may serve it and other builds may write it
+ * meanwhile: files come whole, and the old ones go when the page names the new ones.
  */
 import { hash } from 'node:crypto'
-import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { rolldown } from 'rolldown'
 
@@ -41,8 +42,14 @@ const directory = hash(
   Buffer.concat([...files.values()].map((one) => Buffer.from(one))),
 ).slice(0, 12)
 
-rmSync(TARGET, { recursive: true, force: true })
 mkdirSync(join(TARGET, directory), { recursive: true })
-for (const [name, content] of files) writeFileSync(join(TARGET, directory, name), content)
-const page = read('console/index.html').toString().replaceAll('{files}', `/${directory}`)
-writeFileSync(join(TARGET, 'index.html'), page)
+for (const [name, content] of files) put(join(directory, name), content)
+put('index.html', read('console/index.html').toString().replaceAll('{files}', `/${directory}`))
+for (const old of globSync('*', { cwd: TARGET, exclude: [directory, 'index.html'] }))
+  rmSync(join(TARGET, old), { recursive: true, force: true })
+
+function put(path: string, content: string | Buffer): void {
+  const part = `${TARGET}.${process.pid}`
+  writeFileSync(part, content)
+  renameSync(part, join(TARGET, path))
+}
