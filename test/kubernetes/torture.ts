@@ -42,6 +42,8 @@ const PATHS = {
 } as const
 type Kind = keyof typeof PATHS
 const EVENTS = '/api/v1/namespaces/default/events'
+/** A kwok that was started again may miss for good what was deleted before it had its lease. */
+const WITHOUT_KUBELET = '?gracePeriodSeconds=0'
 
 process.stdout.write(`pods under torture: ${rounds} rounds, seed ${seed}\n`)
 const startedAt = Date.now()
@@ -134,7 +136,8 @@ async function playRound(index: number): Promise<void> {
   ]
   // Users keep to no order.
   all.sort(() => rng.next() - 0.5)
-  for (const [kind, one] of all) await insist('DELETE', `${PATHS[kind]}/${one}`)
+  for (const [kind, one] of all)
+    await insist('DELETE', `${PATHS[kind]}/${one}${kind === 'Pod' ? WITHOUT_KUBELET : ''}`)
   process.stdout.write(`  ${name} is over, ${kills} kills so far\n`)
 }
 
@@ -146,13 +149,18 @@ async function insist(method: string, path: string, body?: object): Promise<any>
     `${method} ${path}`,
     async () => {
       const answer = await kubernetes.ask(method, path, body).catch(() => undefined)
-      if (!answer || answer.status >= 500 || answer.status === 429) return delay(100, undefined)
+      if (!answer || isPassing(answer)) return delay(100, undefined)
       const isDone = { DELETE: 404, POST: 409 }[method] === answer.status
       if (answer.status < 300 || isDone) return answer.body
       throw new Error(`${method} ${path}: ${JSON.stringify(answer.body)}`)
     },
     LONG_MS,
   )
+}
+
+/** An API server that has just started forbids everything until it has read its rules. */
+function isPassing({ body, status }: Awaited<ReturnType<typeof kubernetes.ask>>): boolean {
+  return status >= 500 || status === 429 || (status === 403 && /not yet ready/.test(body.message))
 }
 
 async function make(object: { readonly kind: string }): Promise<void> {
@@ -218,19 +226,20 @@ async function read(volume: string): Promise<string | undefined> {
 
 /** Waits until both sides have nothing, and tells what stays. */
 async function checkLeftovers(): Promise<void> {
-  let left: string[] = []
+  const left = new Map<string, readonly string[]>()
   async function look(): Promise<true | undefined> {
-    left = []
-    for (const [kind, path] of Object.entries(PATHS))
-      for (const { metadata } of (await insist('GET', path)).items)
-        left.push(`${kind} ${metadata.name}`)
+    for (const [kind, path] of Object.entries(PATHS)) {
+      const items: { metadata: { name: string } }[] = (await insist('GET', path)).items
+      const names = items.map(({ metadata }) => metadata.name)
+      left.set(kind, names)
+    }
     for (const kind of ['volume', 'snapshot'])
-      left.push(...(await answerOf(kind, 'list', '-o', 'name')).stdout.split('\n'))
-    left = left.filter((one) => one !== '')
-    return left.length === 0 ? true : delay(1_000, undefined)
+      left.set(kind, (await answerOf(kind, 'list', '-o', 'name')).stdout.match(/\S+/g) ?? [])
+    return left.values().every(({ length }) => length === 0) || delay(1_000, undefined)
   }
   await until('nothing to be left', look, LONG_MS).catch(() => undefined)
-  problems.push(...left.map((one) => `${one} is left`))
+  for (const [kind, names] of left)
+    if (names.length > 0) problems.push(`${names.length} of ${kind} are left: ${names.join(' ')}`)
   const { code, stdout, stderr } = await answerOf('cluster', 'verify')
   if (code !== 0) problems.push(`cluster verify: ${stdout}${stderr}`)
 }
