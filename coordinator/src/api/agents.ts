@@ -63,7 +63,10 @@ export function enrollmentHandlers(
 }
 
 /** AgentService. */
-export function agentHandlers(current: CurrentTerm): ServiceHandlers<typeof AgentServiceService> {
+export function agentHandlers(
+  current: CurrentTerm,
+  turn: () => Promise<void>,
+): ServiceHandlers<typeof AgentServiceService> {
   return {
     async session(stream, context) {
       const node = agent(context)
@@ -73,6 +76,7 @@ export function agentHandlers(current: CurrentTerm): ServiceHandlers<typeof Agen
         address: context.peer.replace(/:\d+$/, ''),
         offer: (message) => stream.offer(coordinatorMessageCodec.write(message)),
         close: (error) => stream.close(error),
+        turn,
       })
       try {
         for await (const message of stream)

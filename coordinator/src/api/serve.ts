@@ -119,7 +119,10 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   serve(EventServiceService, eventHandlers(current))
   serve(ClusterServiceService, clusterHandlers({ ...options, methodsOf }))
   serve(EnrollmentServiceService, enrollmentHandlers(options))
-  serve(AgentServiceService, { ...agentHandlers(current), ...imageFileHandlers(options) })
+  serve(AgentServiceService, {
+    ...agentHandlers(current, server.turn),
+    ...imageFileHandlers(options),
+  })
   serve(LayerServiceService, layerHandlers(current))
   serveReflection(held)
   return serveHealth(held)

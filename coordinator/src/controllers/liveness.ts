@@ -53,7 +53,7 @@ export function nodeJudge(options: LivenessParts): () => Promise<void> {
     // All at one moment: while one verdict is written down the others go on talking.
     const silent = online.flatMap(({ meta: { name } }) => {
       // It may be waiting for its turn behind thousands of others.
-      if (!presence(name) && Math.abs(now - crowdedAt) < livenessTimeoutMs) return []
+      if (Math.abs(now - crowdedAt) < livenessTimeoutMs && !presence(name)) return []
       const lastSeenAt = seenAt(name)
       const silentMs = now - Math.max(lastSeenAt > now ? 0 : lastSeenAt, listeningSince)
       return silentMs > livenessTimeoutMs ? [{ name, lastSeenAt, silentMs }] : []

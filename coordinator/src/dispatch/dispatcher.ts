@@ -5,6 +5,7 @@
  */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { AgentMessage, CoordinatorMessage, Hello } from '@keelson/shared/model'
+import type { Clock } from '@keelson/shared/runtime'
 import type { Presence } from '../kinds/index.ts'
 import { createReadingLog, type ReadingLog } from '../readings/index.ts'
 import type { StateView } from '../state/index.ts'
@@ -54,6 +55,8 @@ export interface Dispatcher {
 const REMEMBERED_MS = 60_000
 /** A person waits for what depends on the answer. */
 const HOLDERS_MS = 3_000
+/** Messages that cost less than waiting for a turn does. */
+const AT_ONCE: ReadonlySet<AgentMessage['type']> = new Set(['heartbeat', 'console'])
 
 /** Starts dispatch on a pipeline. */
 export function createDispatcher(options: DispatcherOptions): Dispatcher {
@@ -76,6 +79,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   })
 
   async function begin(link: AgentLink, hello: Hello, isOver: () => boolean): Promise<Session> {
+    if (link.turn) await link.turn()
     const session = await door.letIn(link, hello, isOver)
     send(session, welcomeTo(state, link.node, heartbeatIntervalMs))
     // Always sent on a new session: what the agent has may be of this generation and still differ,
@@ -131,7 +135,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
       return consoles.open(session.link, machineUid, (message) => send(session, message))
     },
     captureScreen: (node, machineUid) => screens.capture(sessions.get(node), machineUid),
-    presence: (node) => presenceOf(sessions.get(node), door.arrivedAt(node)),
+    presence: (node) => presenceOf(sessions.get(node), door.arrivedAt(node), clock),
     expel(node) {
       const session = sessions.get(node)
       if (session) endSession(session, new KeelsonError('UNAVAILABLE', 'no heartbeat came in time'))
@@ -145,14 +149,17 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   }
 }
 
-function presenceOf(session: Session | undefined, arrivedAt: number | undefined) {
-  const lastSeenAt = session?.lastSeenAt ?? arrivedAt
+function presenceOf(
+  session: Session | undefined,
+  arrivedAt: number | undefined,
+  clock: Clock,
+): Presence | undefined {
+  // Who is not listened to is not silent.
+  const lastSeenAt = session?.isHeldBack ? clock.now() : (session?.lastSeenAt ?? arrivedAt)
   if (lastSeenAt === undefined) return undefined
-  const { appliedGeneration = 0, readings } = session ?? {}
-  return {
-    connected: session !== undefined && !session.over,
-    ...{ lastSeenAt, appliedGeneration, readings },
-  }
+  const connected = session !== undefined && !session.over
+  const appliedGeneration = session?.appliedGeneration ?? 0
+  return { connected, lastSeenAt, appliedGeneration, readings: session?.readings }
 }
 
 function endAll(
@@ -191,9 +198,19 @@ function acceptSession(
 ): AgentSession {
   let session: Session | undefined
   let over = false
+  async function inTurn(session: Session, message: AgentMessage): Promise<void> {
+    session.isHeldBack = true
+    try {
+      if (session.link.turn) await session.link.turn()
+      await handle(session, message)
+    } finally {
+      session.isHeldBack = false
+    }
+  }
   return {
     async receive(message) {
-      if (session) return handle(session, message)
+      if (session && AT_ONCE.has(message.type)) return handle(session, message)
+      if (session) return inTurn(session, message)
       if (message.type !== 'hello')
         throw new KeelsonError('INVALID_ARGUMENT', 'a session begins with hello')
       session = await begin(message.hello, () => over)

@@ -13,6 +13,8 @@ export interface AgentLink {
   /** Sends at once or says no; a link that says no is too slow and is closed. */
   offer(message: CoordinatorMessage): boolean
   close(error: KeelsonError): void
+  /** Resolves when it is the turn of this host; at once if there is no such function. */
+  turn?(): Promise<void>
 }
 
 /** A session that has said hello. */
@@ -25,6 +27,8 @@ export interface Session {
   /** When the host had last been seen as it came, if it had been away. */
   readonly awaySince: number | undefined
   lastSeenAt: number
+  /** Whether what it said waits for its turn or for the store: nothing more is read meanwhile. */
+  isHeldBack: boolean
   appliedGeneration: number
   ledgerGeneration: number
   readings: HardwareReadings | undefined
@@ -50,7 +54,7 @@ export function newSession(
 ): Session {
   const { bootId, ledgerGeneration } = hello
   return {
-    ...{ link, ...begun, bootId, lastSeenAt: begun.begunAt },
+    ...{ link, ...begun, bootId, lastSeenAt: begun.begunAt, isHeldBack: false },
     ...{ appliedGeneration: 0, ledgerGeneration, readings: undefined },
     takesDeltas: hello.takesDeltas === true,
     tellsHolders: hello.tellsHolders === true,

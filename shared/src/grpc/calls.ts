@@ -9,6 +9,7 @@ import type { CoordinatorIdentity, Identity, NodeIdentity, UserIdentity } from '
 import type { Rng } from '../runtime/index.ts'
 import type { DuplexSession, OwnedSession } from './duplex.ts'
 import { createTurnstile, type LimitOptions } from './limits.ts'
+import { createTurns, type Turns } from './turns.ts'
 
 /** Header of a call that also takes what a server last knew, if nobody knows better. */
 export const RECALL_HEADER = 'keelson-recall'
@@ -94,6 +95,8 @@ export interface Outlet<Response> {
 
 /** Runs handlers; they share one authenticator, one log and one list of open streams. */
 export interface Calls {
+  /** Sessions begin in their turn. */
+  readonly turns: Turns
   /** The handler's answer; raises only what the client may know. */
   answer<Req, Res>(handler: UnaryHandler<Req, Res>, request: Req, call: IncomingCall): Promise<Res>
   /** Resolves when the stream is over; an end by the client or its deadline is not told again. */
@@ -119,7 +122,10 @@ export function createCalls(options: HandlerOptions): Calls {
   const { authenticator } = options
   const open = new Set<(error: KeelsonError) => void>()
   const enter = createTurnstile(options)
+  const turns = createTurns()
   return {
+    turns,
+
     async answer(handler, request, call) {
       const life = lifeOf(call)
       try {
@@ -158,6 +164,8 @@ export function createCalls(options: HandlerOptions): Calls {
       call.onGone(() => over(gone(call)))
       open.add(session.close)
       try {
+        await turns.next()
+        session.signal.throwIfAborted()
         const context = contextOf(call, authenticator, session.signal)
         letIn()
         await handler(session, context)

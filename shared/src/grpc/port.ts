@@ -12,9 +12,11 @@ import {
   type TLSSocket,
 } from 'node:tls'
 import { KeelsonError } from '../errors/index.ts'
+import { systemClock } from '../runtime/index.ts'
 import type { CertificateSource } from './certificates.ts'
+import { createHandshakes } from './handshakes.ts'
 import type { Keepalive } from './limits.ts'
-import { createTurns } from './turns.ts'
+import type { Turns } from './turns.ts'
 
 /** What a port needs. */
 export interface PortOptions {
@@ -22,6 +24,7 @@ export interface PortOptions {
   readonly listen: string
   readonly certificates: CertificateSource
   readonly keepalive: Keepalive
+  readonly turns: Turns
   /** Another certificate for who asks for this name; undefined for the usual one. */
   readonly contextFor?: ((serverName: string) => SecureContext | undefined) | undefined
   /** Who takes a connection, by names of ALPN; of those that a client offers the first counts. */
@@ -49,10 +52,10 @@ const SILENT_MS = 120_000
 
 /** Makes a port. */
 export function createPort(options: PortOptions): Port {
-  const { certificates, contextFor, keepalive, listen, protocols } = options
+  const { certificates, contextFor, keepalive, listen, protocols, turns } = options
   const listeners: ReturnType<typeof createListener>[] = []
   const connections = new Set<Socket>()
-  const inTurn = createTurns()
+  const handshakes = createHandshakes(systemClock)
   let closing = false
   const tls = createServer({
     ALPNProtocols: Object.keys(protocols),
@@ -63,16 +66,25 @@ export function createPort(options: PortOptions): Port {
   })
   certificates.onReplace(() => tls.setSecureContext(contextOf(certificates)))
   tls.on('tlsClientError', (_, connection) => connection.destroy())
-  tls.on('secureConnection', (connection) => {
+  tls.on('secureConnection', async (connection) => {
     // Whoever has a call on a connection that breaks learns of it from the call.
     connection.on('error', () => undefined)
-    const take = () => {
-      const protocol = closing ? undefined : protocols[connection.alpnProtocol || UNSAID]
-      if (protocol && !connection.destroyed) protocol(connection)
-      else connection.end()
-    }
-    inTurn(take, true)
+    handshakes.end(connection)
+    await turns.next()
+    const protocol = closing ? undefined : protocols[connection.alpnProtocol || UNSAID]
+    if (protocol && !connection.destroyed) protocol(connection)
+    else connection.end()
   })
+
+  async function shakeHands(socket: Socket): Promise<void> {
+    // A socket that has closed may not know its peer any more.
+    const peer = { remoteAddress: socket.remoteAddress, remotePort: socket.remotePort }
+    await handshakes.begin(peer)
+    socket.once('close', () => handshakes.end(peer))
+    await turns.last()
+    if (socket.destroyed) handshakes.end(peer)
+    else tls.emit('connection', socket)
+  }
 
   /** Listens on one address; the handshakes of all are the work of one server. */
   function listenOn(host: string, port: number): Promise<number> {
@@ -87,7 +99,7 @@ export function createPort(options: PortOptions): Port {
       socket.once('readable', () => {
         socket.setTimeout(0)
         if (socket.readableLength === 0) socket.destroy()
-        else inTurn(() => socket.destroyed || tls.emit('connection', socket), false)
+        else void shakeHands(socket)
       })
     })
     // Later errors are of one connection, such as one file too many: the others go on.

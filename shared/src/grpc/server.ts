@@ -78,6 +78,8 @@ export interface Server {
    * under way finish for `graceMs`, then cuts the rest off.
    */
   close(graceMs: number): Promise<void>
+  /** Resolves when it is the caller's turn, for work that thousands may bring at once. */
+  turn(): Promise<void>
   /** The library's server, for who has to end its connections the hard way. */
   readonly raw: grpc.Server
 }
@@ -96,12 +98,13 @@ export function createServer(options: ServerOptions): Server {
   // The port has done the handshake already.
   const injector = server.createConnectionInjector(grpc.ServerCredentials.createInsecure())
   const port = createPort({
-    ...{ certificates, keepalive, listen, contextFor: options.contextFor },
+    ...{ certificates, keepalive, listen, contextFor: options.contextFor, turns: calls.turns },
     protocols: { h2: injector.injectConnection, ...(web && { 'http/1.1': web.accept }) },
   })
 
   return {
     raw: server,
+    turn: calls.turns.next,
 
     serve(service, functions) {
       const definitions: Record<string, Method<unknown, unknown>> = {}

@@ -1,28 +1,46 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as nextLoop } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { createTurns } from './turns.ts'
+import { createTurns, type Turns } from './turns.ts'
 
-it('does little in each turn, in order, and first what is nearly done', async () => {
-  const inTurn = createTurns(() => 0)
-  const done: (number | string)[] = []
-  for (let index = 0; index < 20; index++) inTurn(() => done.push(index), false)
-  await nextTurn()
-  expect(done).toEqual([0, 1, 2, 3, 4, 5, 6, 7])
-  inTurn(() => done.push('nearly done'), true)
-  await nextTurn()
-  expect(done.slice(8, 10)).toEqual(['nearly done', 8])
-  await nextTurn()
-  expect(done).toHaveLength(21)
+/** Turns whose work takes 8 ms each, the last of them some promises later. */
+function slowWork() {
+  let now = 0
+  const turns = createTurns(() => now)
+  const done: string[] = []
+  async function work(how: keyof Turns, name: string): Promise<void> {
+    await turns[how]()
+    done.push(name)
+    for (let step = 0; step < 10; step++) await undefined
+    now += 8
+  }
+  const ask = (how: keyof Turns, names: string) => {
+    for (const name of names) void work(how, name)
+  }
+  const nextRound = () => nextLoop().then(() => done.splice(0).join(''))
+  return { ask, nextRound, pass: (ms: number) => (now += ms) }
+}
+
+it('ends a round when its time is used up, and goes on in order', async () => {
+  const { ask, nextRound } = slowWork()
+  ask('next', 'abcde')
+  expect([await nextRound(), await nextRound(), await nextRound()]).toEqual(['abc', 'de', ''])
+  ask('next', 'f')
+  expect(await nextRound()).toBe('f')
+})
+
+it('serves those who are in before newcomers, of whom one gets in all the same', async () => {
+  const { ask, nextRound } = slowWork()
+  ask('last', '1234')
+  ask('next', 'abcd')
+  expect([await nextRound(), await nextRound(), await nextRound()]).toEqual(['abc1', 'd23', '4'])
 })
 
 it.each([
-  [20, 20],
-  [5_000, 48],
-])('does more when others took %i ms: %i things', async (othersMs, things) => {
-  let [now, done] = [0, 0]
-  const inTurn = createTurns(() => now)
-  for (let index = 0; index < 100; index++) inTurn(() => done++, false)
-  now = othersMs
-  await nextTurn()
-  expect(done).toBe(things)
+  [40, 5],
+  [5_000, 25],
+])('goes on for longer when others took %i ms: %i turns', async (othersMs, count) => {
+  const { ask, nextRound, pass } = slowWork()
+  ask('next', 'x'.repeat(30))
+  pass(othersMs)
+  expect(await nextRound()).toHaveLength(count)
 })
