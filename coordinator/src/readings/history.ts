@@ -112,7 +112,7 @@ export function createReadingHistory(
         const present = new Set<string>()
         for (const sample of samplesNow()) {
           present.add(sample.of)
-          for (const draft of drafts) note(draft, sample)
+          note(drafts, sample)
           if (present.size % THINGS_AT_ONCE === 0) await turn()
         }
         const failures: unknown[] = []
@@ -159,14 +159,20 @@ export function createReadingHistory(
   }
 }
 
-/** Writes down what is different about a thing. */
-function note({ book: { known }, isLate, lines }: Draft, sample: Sample): void {
-  const before = known.get(sample.of)
-  if (isLate && before) return
-  const changes = changesOf(before, sample)
-  if (changes === undefined) return
-  lines.push(lineOf(sample.of, changes))
-  known.set(sample.of, sample)
+/** Writes down what is different about a thing. Levels that know the same of it share the line. */
+function note(drafts: readonly Draft[], sample: Sample): void {
+  let last: { readonly before: Sample | undefined; readonly line: Line | undefined } | undefined
+  for (const { book, isLate, lines } of drafts) {
+    const before = book.known.get(sample.of)
+    if (isLate && before) continue
+    if (!last || last.before !== before) {
+      const changes = changesOf(before, sample)
+      last = { before, line: changes ? lineOf(sample.of, changes) : undefined }
+    }
+    if (!last.line) continue
+    lines.push(last.line)
+    book.known.set(sample.of, sample)
+  }
 }
 
 /** Writes down which things are not there any more. */

@@ -45,11 +45,12 @@ export const rounded = (value: number): number =>
 
 /** What became of a thing since the sample before; undefined if nothing did. */
 export function changesOf(before: Sample | undefined, now: Sample): Changes | undefined {
-  const changes: Record<string, number | null> = {}
-  let count = 0
   const isAlike =
     before?.names.length === now.names.length &&
     now.names.every((name, index) => name === before.names[index])
+  if (isAlike && now.numbers.every((number, index) => number === before.numbers[index])) return
+  const changes: Record<string, number | null> = {}
+  let count = 0
   // A module, a disk or a link came or went.
   const others = isAlike ? undefined : new Map(before?.names.map((name, n) => [name, n]))
   for (const [index, name] of now.names.entries()) {
@@ -87,13 +88,13 @@ export const lineOf = (of: string, changes: Changes): Line => ({
 
 /** A page as it is written. */
 export async function packPage(at: number, lines: readonly Line[]): Promise<Buffer> {
-  const characters = sum(lines.map(({ text }) => text.length))
+  const characters = lines.reduce((all, { text }) => all + text.length, 0)
   const count = Math.min(MOST_PARTS, Math.ceil(characters / PART_CHARACTERS))
-  const byPart = Map.groupBy(lines, ({ hash }) => hash % count)
+  const byPart = Array.from({ length: count }, (): string[] => [])
+  for (const { hash, text } of lines) byPart[hash % count]!.push(text)
   const parts: Buffer[] = []
   // One after the other: the threads that do this also serve the store.
-  for (let part = 0; part < count; part++)
-    parts.push(await pack((byPart.get(part) ?? []).map(({ text }) => text).join('')))
+  for (const texts of byPart) parts.push(await pack(texts.join('')))
   const lengths = parts.map(({ length }) => length)
   const head = JSON.stringify({ at, parts: lengths, crc: checksumOf(at, lengths) })
   return Buffer.concat([Buffer.from(`${head}\n`), ...parts])

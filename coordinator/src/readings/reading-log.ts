@@ -53,6 +53,8 @@ interface Host {
   values: Float32Array
   /** When its newest readings came, in epoch milliseconds. */
   at: number
+  /** These, until they are in the table: of those within one interval only the last get there. */
+  newest: HardwareReadings | undefined
 }
 
 /** Values of each reading by their time, as series in order of name. */
@@ -77,24 +79,15 @@ export function createReadingLog(): ReadingLog {
       const isSetBack = intervalOf(at, 0) < intervalOf(known?.at ?? 0, 0)
       const host = known && !isSetBack ? known : newHost()
       hosts.set(node, host)
+      if (intervalOf(at, 0) !== intervalOf(host.at, 0)) enterNewest(host)
       if (intervalOf(at, -1) !== intervalOf(host.at, -1)) rearrange(host, namesLeft(host, at))
       host.at = at
-      const rows = READING_PERIODS.map((_, period) => rowFor(host, period, intervalOf(at, period)))
-      const put = (name: string, value: number) => {
-        const column = host.columns.get(name)
-        if (column === undefined) return false
-        for (const row of rows) host.values[row * host.columns.size + column] = value
-        return true
-      }
-      const others = new Map<string, number>()
-      eachReading(readings, (name, value) => put(name, value) || others.set(name, value))
-      if (others.size === 0 || host.columns.size === MOST_SERIES) return
-      rearrange(host, [...host.columns.keys(), ...others.keys()].slice(0, MOST_SERIES))
-      for (const [name, value] of others) put(name, value)
+      host.newest = readings
     },
     read(node, now, period) {
       const host = hosts.get(node)
       if (!host) return []
+      enterNewest(host)
       const rows = rowsOf(host, READING_PERIODS.indexOf(period), Math.max(now, host.at))
       return [...host.columns]
         .map(([name, column]) => {
@@ -112,7 +105,26 @@ export function createReadingLog(): ReadingLog {
 }
 
 function newHost(): Host {
-  return { columns: new Map(), intervals: new Int32Array(ROWS), values: new Float32Array(0), at: 0 }
+  const [intervals, values] = [new Int32Array(ROWS), new Float32Array(0)]
+  return { columns: new Map(), intervals, values, at: 0, newest: undefined }
+}
+
+function enterNewest(host: Host): void {
+  const { at, newest } = host
+  if (!newest) return
+  host.newest = undefined
+  const rows = READING_PERIODS.map((_, period) => rowFor(host, period, intervalOf(at, period)))
+  const put = (name: string, value: number) => {
+    const column = host.columns.get(name)
+    if (column === undefined) return false
+    for (const row of rows) host.values[row * host.columns.size + column] = value
+    return true
+  }
+  const others = new Map<string, number>()
+  eachReading(newest, (name, value) => put(name, value) || others.set(name, value))
+  if (others.size === 0 || host.columns.size === MOST_SERIES) return
+  rearrange(host, [...host.columns.keys(), ...others.keys()].slice(0, MOST_SERIES))
+  for (const [name, value] of others) put(name, value)
 }
 
 function intervalOf(at: number, period: number): number {

@@ -62,18 +62,18 @@ export function* samplesOf(
     const machine = virtualMachines.get(name)
     if (!machine) continue
     const { phase, reserved } = machine.status
+    const reading = used.get(machine.meta.uid)
     yield sample('vm', machine.meta, {
       running: phase === 'Running' ? 1 : 0,
       'reserved.cpuMillis': reserved?.cpuMillis,
       'reserved.memoryBytes': reserved?.memoryBytes,
-      ...useOf(used.get(machine.meta.uid)),
+      ...(reading && useOf(reading)),
     })
   }
 }
 
 /** What a machine uses. Two digits are enough: these move all the time, and there are many. */
-function useOf(reading: MachineReading | undefined): Readonly<Record<string, number | undefined>> {
-  const { guestMemoryBytes, rates } = reading ?? {}
+function useOf({ guestMemoryBytes, rates }: MachineReading): Record<string, number | undefined> {
   const rough = (value: number | undefined) => value && Number(value.toPrecision(2))
   return {
     'used.cpuMillis': rough(rates && Math.round(rates.cpus * 1_000)),
@@ -90,12 +90,14 @@ function sample(
   meta: ObjectMeta,
   values: Readonly<Record<string, number | undefined>>,
 ): Sample {
-  const known = Object.entries(values).filter(([, value]) => value !== undefined)
-  return {
-    of: subjectOf(noun, meta),
-    names: known.map(([name]) => name),
-    numbers: known.map(([, value]) => rounded(value!)),
+  const [names, numbers]: [string[], number[]] = [[], []]
+  for (const name in values) {
+    if (values[name] === undefined) continue
+    names.push(name)
+    numbers.push(rounded(values[name]))
   }
+  // Hundreds of thousands are kept, and a list that has grown has room for many more.
+  return { of: subjectOf(noun, meta), names: names.slice(), numbers: numbers.slice() }
 }
 
 function sampleOfHost(meta: ObjectMeta, readings: HardwareReadings): Sample {
