@@ -235,7 +235,7 @@ async function checkLeftovers(): Promise<void> {
     }
     for (const kind of ['volume', 'snapshot'])
       left.set(kind, (await answerOf(kind, 'list', '-o', 'name')).stdout.match(/\S+/g) ?? [])
-    return left.values().every(({ length }) => length === 0) || delay(1_000, undefined)
+    return [...left.values()].every(({ length }) => length === 0) || delay(1_000, undefined)
   }
   await until('nothing to be left', look, LONG_MS).catch(() => undefined)
   for (const [kind, names] of left)

@@ -89,6 +89,7 @@ async function measure(hosts: number, note: Note): Promise<void> {
     sessions.dial()
     note({ name: 'all dial at once', value: await sessions.connected(), goal: 60_000, ...SOONER })
     note({ name: 'attempts made twice', value: sessions.attempts() - hosts, goal: 0, ...FEWER })
+    note({ name: 'longest pause of the hosts themselves', value: sessions.stillMs(), ...SOONER })
     for (const why of sessions.lastEnds()) process.stderr.write(`    one ended while ${why}\n`)
     await measureRest(coordinators[0]!, note)
     note(await pauses.longest('while they dial and rest', dialled))
@@ -217,6 +218,8 @@ interface Sessions {
   dial(): void
   /** How often they have dialled. */
   attempts(): number
+  /** Longest time that a process of hosts stood still; after 4.5 s its hosts are rightly offline. */
+  stillMs(): number
   /** Why sessions have ended, one for each process in which any has. */
   lastEnds(): readonly string[]
   /** Resolves when all are connected, to how long that took. */
@@ -251,6 +254,7 @@ async function makeSessions(
       for (const child of children) child.send('dial')
     },
     attempts: () => reports.reduce((sum, { attempts }) => sum + attempts, 0),
+    stillMs: () => Math.max(...reports.map(({ stillMs }) => stillMs)),
     lastEnds: () => reports.map(({ lastEnd }) => lastEnd).filter(Boolean),
     async connected() {
       const began = performance.now()

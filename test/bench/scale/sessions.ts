@@ -36,6 +36,8 @@ export interface SessionsReport {
   readonly attempts: number
   /** Why a session ended last; empty if none has. */
   readonly lastEnd: string
+  /** Longest time in which none of these hosts could send a heartbeat. */
+  readonly stillMs: number
 }
 
 const { path, requestSerialize, responseDeserialize } = AgentServiceService.session
@@ -58,17 +60,22 @@ for (let index = order.from; index < order.to; index++) hosts.push(await createH
 let attempts = 0
 let lastEnd = ''
 let dialsLeft = 0
+let stillMs = 0
 const tell = () =>
   process.send!({
     ready: true,
     attempts,
     lastEnd,
+    stillMs,
     connected: hosts.filter((host) => host.isActive()).length,
   })
 tell()
 process.once('message', () => {
   for (const host of hosts) host.start()
+  let tickedAt = performance.now()
   setInterval(() => {
+    stillMs = Math.max(stillMs, performance.now() - tickedAt)
+    tickedAt = performance.now()
     dialsLeft = DIALS_PER_TICK
     for (const host of hosts) host.run()
   }, TICK_MS)
