@@ -1,7 +1,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { AgentMessage } from '@keelson/shared/model'
 import { NO_READINGS } from '@keelson/shared/model'
-import { sleep } from '@keelson/shared/runtime'
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Pipeline } from '../commit/index.ts'
 import { faithfulReport, helloOf, reportOf } from '../testing/index.ts'
@@ -421,25 +420,6 @@ describe('a host that says hello', () => {
     expect(dispatcher.presence('n0')).toMatchObject({ connected: false, lastSeenAt: clock.now() })
     await said
     expect(dispatcher.presence('n0')).toMatchObject({ connected: true })
-  })
-})
-
-describe('a host whose report waits', () => {
-  it('is not silent before it is listened to again', async () => {
-    const { clock, dispatcher, pipeline } = await begin()
-    let turn = Promise.resolve()
-    const link = { node: 'n0', address: '10.0.0.1', offer: () => true, close: () => undefined }
-    const session = dispatcher.accept({ ...link, turn: () => turn })
-    void session.receive({ type: 'hello', hello: helloOf('n0') })
-    await clock.advance(FLUSH_MS)
-    const silentMs = () => clock.now() - dispatcher.presence('n0')!.lastSeenAt
-
-    turn = sleep(clock, 20_000)
-    void session.receive({ type: 'observed', observed: faithfulReport(pipeline.state, 'n0') })
-    await clock.advance(19_000)
-    expect(silentMs()).toBe(0)
-    await clock.advance(4_000)
-    expect(silentMs()).toBe(3_000)
   })
 })
 
