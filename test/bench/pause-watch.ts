@@ -1,5 +1,6 @@
 /** Loaded into a program before its own code: writes down when its thread does not let go. */
 import { appendFileSync } from 'node:fs'
+import { PerformanceObserver } from 'node:perf_hooks'
 import { isMainThread } from 'node:worker_threads'
 
 const LOOK_MS = 5
@@ -11,11 +12,18 @@ function usedMs(): number {
   return (system + user) / 1_000
 }
 
+function write(file: string, pauseMs: number): void {
+  if (pauseMs > LEAST_MS) appendFileSync(file, `${Date.now()} ${pauseMs}\n`)
+}
+
 if (isMainThread) {
+  const file = process.env.BENCH_PAUSES!
+  new PerformanceObserver((list) => {
+    for (const { duration } of list.getEntries()) write(`${file}.garbage`, duration)
+  }).observe({ entryTypes: ['gc'] })
   let before = usedMs()
   setInterval(() => {
-    const pauseMs = usedMs() - before
-    if (pauseMs > LEAST_MS) appendFileSync(process.env.BENCH_PAUSES!, `${Date.now()} ${pauseMs}\n`)
+    write(file, usedMs() - before)
     before = usedMs()
   }, LOOK_MS).unref()
 }

@@ -8,6 +8,8 @@ export interface PauseWatch {
   readonly environment: Readonly<Record<string, string>>
   /** The longest since a moment in epoch milliseconds; shorter ones than 20 ms are not seen. */
   longest(during: string, since: number): Promise<Measured>
+  /** The same of single collections of garbage, in milliseconds of the clock. */
+  longestCollectionMs(since: number): Promise<number>
 }
 
 /** A watch whose notes are in `directory`. */
@@ -17,11 +19,16 @@ export function watchPauses(directory: string): PauseWatch {
   return {
     environment: { BENCH_PAUSES: file, NODE_OPTIONS: `--import=${preload}` },
     async longest(during, since) {
-      const lines = (await readFile(file, 'utf8').catch(() => '')).split('\n')
-      const pauses = lines.map((line) => line.split(' ').map(Number)).filter(([at]) => at! > since)
-      const value = pauses.reduce((most, [, ms = 0]) => Math.max(most, ms), 20)
+      const value = await longestIn(file, since)
       const name = `longest pause of the coordinator, ${during}`
       return { name, value, unit: 'ms', better: 'lower', goal: 100 }
     },
+    longestCollectionMs: (since) => longestIn(`${file}.garbage`, since),
   }
+}
+
+async function longestIn(file: string, since: number): Promise<number> {
+  const lines = (await readFile(file, 'utf8').catch(() => '')).split('\n')
+  const pauses = lines.map((line) => line.split(' ').map(Number)).filter(([at]) => at! > since)
+  return pauses.reduce((most, [, ms = 0]) => Math.max(most, ms), 20)
 }

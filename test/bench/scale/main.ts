@@ -93,6 +93,8 @@ async function measure(hosts: number, note: Note): Promise<void> {
     for (const why of sessions.lastEnds()) process.stderr.write(`    one ended while ${why}\n`)
     await measureRest(coordinators[0]!, note)
     note(await pauses.longest('while they dial and rest', dialled))
+    const collectionMs = await pauses.longestCollectionMs(dialled)
+    note({ name: 'its bound: the longest collection of garbage', value: collectionMs, ...SOONER })
     serve(1)
     await until('a warm standby', () => isWarm(clients[0]!, ports[1]!), 300_000)
     await coordinators[0]!.stop('SIGKILL')
