@@ -220,11 +220,11 @@ interface Sessions {
   dial(): void
   /** How often they have dialled. */
   attempts(): number
-  /** Longest time that a process of hosts stood still; after 4.5 s its hosts are rightly offline. */
+  /** Longest time that a process of hosts stood still; from 4.5 s on they may be judged offline. */
   stillMs(): number
   /** Why sessions have ended, one for each process in which any has. */
   lastEnds(): readonly string[]
-  /** Resolves when all are connected, to how long that took. */
+  /** Resolves when all are connected anew, to how long that took. */
   connected(): Promise<number>
   stop(): void
 }
@@ -251,23 +251,22 @@ async function makeSessions(
     () => (children.every((_, index) => reports[index]?.ready) ? true : undefined),
     600_000,
   )
+  const sumOf = (key: 'attempts' | 'connected') => reports.reduce((sum, one) => sum + one[key], 0)
+  let attemptsBefore = 0
   return {
     dial() {
       for (const child of children) child.send('dial')
     },
-    attempts: () => reports.reduce((sum, { attempts }) => sum + attempts, 0),
+    attempts: () => sumOf('attempts'),
     stillMs: () => Math.max(...reports.map(({ stillMs }) => stillMs)),
     lastEnds: () => reports.map(({ lastEnd }) => lastEnd).filter(Boolean),
     async connected() {
       const began = performance.now()
-      // What was said before is old.
-      await delay(500)
-      await until(
-        'every host to be connected',
-        () =>
-          reports.reduce((sum, { connected }) => sum + connected, 0) === hosts ? true : undefined,
-        300_000,
-      )
+      // A process that is busy with thousands of ends has not told of them yet.
+      const areNew = () => sumOf('attempts') >= attemptsBefore + hosts
+      const areAll = () => (areNew() && sumOf('connected') === hosts) || undefined
+      await until('every host to be connected', areAll, 300_000)
+      attemptsBefore = sumOf('attempts')
       return performance.now() - began
     },
     stop() {
