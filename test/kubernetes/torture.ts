@@ -42,7 +42,7 @@ const PATHS = {
 } as const
 type Kind = keyof typeof PATHS
 const EVENTS = '/api/v1/namespaces/default/events'
-/** A kwok that was started again may miss for good what was deleted before it had its lease. */
+/** A kwok that was started again does nothing for the 40 s that its old lease has left. */
 const WITHOUT_KUBELET = '?gracePeriodSeconds=0'
 
 process.stdout.write(`pods under torture: ${rounds} rounds, seed ${seed}\n`)
@@ -228,6 +228,7 @@ async function read(volume: string): Promise<string | undefined> {
 async function checkLeftovers(): Promise<void> {
   const left = new Map<string, readonly string[]>()
   async function look(): Promise<true | undefined> {
+    await touchNode()
     for (const [kind, path] of Object.entries(PATHS)) {
       const items: { metadata: { name: string } }[] = (await insist('GET', path)).items
       const names = items.map(({ metadata }) => metadata.name)
@@ -242,6 +243,17 @@ async function checkLeftovers(): Promise<void> {
     if (names.length > 0) problems.push(`${names.length} of ${kind} are left: ${names.join(' ')}`)
   const { code, stdout, stderr } = await answerOf('cluster', 'verify')
   if (code !== 0) problems.push(`cluster verify: ${stdout}${stderr}`)
+}
+
+/**
+ * A controller of Kubernetes that finds attachments of no pod at its start takes them for mounted
+ * until the node changes. A kubelet sees to that within five minutes, kwok after more than ten.
+ */
+async function touchNode(): Promise<void> {
+  const metadata = { annotations: { 'keelson.io/touched-at': new Date().toISOString() } }
+  await kubernetes
+    .ask('PATCH', `/api/v1/nodes/${keelson.node}`, { metadata })
+    .catch(() => undefined)
 }
 
 /** What the command line prints once the coordinator is there: its last kill may be moments ago. */
