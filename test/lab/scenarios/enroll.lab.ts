@@ -18,6 +18,7 @@ import {
   r660Shape,
   startLab,
 } from '../index.ts'
+import { itInFull } from './in-full.ts'
 
 const AGENT = '/opt/keelson-agent/keelson-agent'
 
@@ -142,13 +143,16 @@ describe('a bare host', () => {
     expect(await pid()).toBe(before)
   })
 
-  it('keeps its volumes over an upgrade, and its agent if the new one does not work', async () => {
+  it('gets a pool in a directory, and a volume there', async () => {
     await cluster.ask(
       ...['pool', 'create', 'local', '--node', 'n1', '--kind', 'FILE_THIN'],
       ...['--path', '/var/lib/pool', '--timeout', '5m'],
     )
     await cluster.ask('volume', 'create', 'data', '--size', '64MiB', '--timeout', '5m')
+    expect(await host.ok('blockdev --getsize64 /run/keelson/volumes/data')).toBe(`${64 * 2 ** 20}`)
+  })
 
+  itInFull('keeps its volumes over an upgrade, and its agent if the new one fails', async () => {
     // The same program with another checksum.
     await promisify(execFile)(join(import.meta.dirname, '../../../deploy/pack-agent'), [
       file('agent'),
@@ -168,7 +172,7 @@ describe('a bare host', () => {
 
   it('gets nothing new on a disk that is pulled, within 20 seconds', async () => {
     const serial = 'S5G0NE0R400001'
-    // The agent began anew, and looks into disks when it finds the time.
+    // An agent that began anew looks into disks when it finds the time.
     await cluster.untilDisksAreKnown('n1')
     await cluster.ask(
       ...['pool', 'create', 'fast', '--node', 'n1', '--kind', 'LVM', '--disks', serial],

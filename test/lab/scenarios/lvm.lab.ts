@@ -16,6 +16,7 @@ import type { PoolConfig, StorageDriver } from '../../../agent/src/storage/index
 import type { LvmHarness } from '../../../agent/src/storage/lvm/testing.ts'
 import { type Lab, startLab } from '../index.ts'
 import { openHarnesses } from '../storage/remote.ts'
+import { describeInFull } from './in-full.ts'
 import { expectFilesInSnapshot } from './mounted.ts'
 
 let lab: Lab
@@ -274,7 +275,7 @@ describe('a mounted volume', () => {
   it('is kept with its files in a snapshot', () => expectFilesInSnapshot(h.run, driver, pool))
 })
 
-describe('the suite of all drivers', () => {
+describeInFull('the suite of all drivers', () => {
   storageDriverConformance('LVM_THIN in a thin pool that is there', 'LVM_THIN', () =>
     harnesses.lvm('LVM_THIN', 'adopted'),
   )

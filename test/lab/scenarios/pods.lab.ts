@@ -6,19 +6,17 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type ControlPlane, startControlPlane } from '../../kubernetes/control-plane.ts'
 import { type LabCluster, startLabCluster } from '../cluster.ts'
-import { FULL_MATRIX, type Lab, type LabHost, startLab } from '../index.ts'
+import { type Lab, type LabHost, startLab } from '../index.ts'
 import { FOR_PODS, KUBELET_LOG, POD_VOLUMES, startKubelet } from '../kubelet.ts'
 import { startLayer } from '../kubernetes-layer.ts'
 import { DATABASE, isServing, PORT, readRows, writeRows } from './database.ts'
+import { itInFull } from './in-full.ts'
 
 const POD = '/api/v1/namespaces/default/pods/db-0'
 const CLAIM = '/api/v1/namespaces/default/persistentvolumeclaims/data-db-0'
 const EVENTS = '/api/v1/namespaces/default/events'
 /** Emulated hosts on a busy machine take their time. */
 const PATIENCE = { timeout: 400_000, interval: 500 }
-
-/** What drivers on this machine, or other scenarios, show in part. */
-const itInFull = FULL_MATRIX ? it : () => undefined
 
 describe('a database on a replicated volume', () => {
   const started = new AsyncDisposableStack()

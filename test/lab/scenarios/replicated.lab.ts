@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type LabCluster, startLabCluster } from '../cluster.ts'
 import { FULL_MATRIX, type Lab, startLab } from '../index.ts'
 import { readSum, write } from './data.ts'
+import { itInFull } from './in-full.ts'
 import { connectedTo, isEqual } from './replicas.ts'
 
 /** Kinds of pools that replicated volumes live in; LAB_POOLS names fewer. */
@@ -176,7 +177,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     await cluster.untilVolume('data', ({ status }) => status.replicas.some(isSmall))
   })
 
-  itWithAnyPool('is compared block by block', async () => {
+  itInFull('is compared block by block', async () => {
     await keelson('volume verify data')
     const { volume } = await keelson('volume show data')
     const { comparedNodes, finishedAt, outOfSyncBytes = 0 } = volume.status.verification

@@ -14,16 +14,11 @@ import { describeLostVolumes, describeSizes, describeVolumes } from './volumes.t
 
 export type { StorageHarness } from './harness.ts'
 
-/**
- * Runs the suite; `setup` makes the surroundings of one test, with a pool of `kind`. With `extent`
- * "reservation" only what a pool does differently that takes the space of a volume at once: enough
- * for a kind whose thin sibling runs everything.
- */
+/** Runs the suite; `setup` makes the surroundings of one test, with a pool of `kind`. */
 export function storageDriverConformance(
   name: string,
   kind: StoragePoolKind,
   setup: () => Promise<StorageHarness>,
-  extent: 'everything' | 'reservation' = 'everything',
 ): void {
   describe(`${name} as a storage driver`, () => {
     let h: StorageHarness
@@ -40,7 +35,6 @@ export function storageDriverConformance(
     describeSizes(current)
     describeSnapshots(current)
     if (!isThin(kind)) describePreallocation(current)
-    if (extent === 'reservation') return
     describePools(current)
     describeVanishedPools(current)
     describeVolumes(current)

@@ -1,0 +1,9 @@
+/** What only `make lab` plays: drivers on this machine, or other scenarios, show it in part. */
+import { describe, it } from 'vitest'
+import { FULL_MATRIX } from '../index.ts'
+
+/** `it`, for `make lab` alone. */
+export const itInFull = FULL_MATRIX ? it : () => undefined
+
+/** `describe`, for `make lab` alone. */
+export const describeInFull = FULL_MATRIX ? describe : () => undefined
