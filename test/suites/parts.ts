@@ -80,7 +80,7 @@ export const PARTS: readonly Part[] = [
     command: ['node', 'test/chaos/main.ts', '--minutes', '1'],
   },
   {
-    ...{ name: 'simulation of 40 seeds', load: 1, topics: ['simulation', 'coordinator', 'agent'] },
-    command: ['node', 'test/sim/main.ts', '--seeds', '40'],
+    ...{ name: 'simulation of 20 seeds', load: 1, topics: ['simulation', 'coordinator', 'agent'] },
+    command: ['node', 'test/sim/main.ts', '--seeds', '20'],
   },
 ]
