@@ -40,8 +40,8 @@ function tests(name: string, load: number, pattern: string, exclude: readonly st
 }
 
 /**
- * The whole run. Left to `make lab` are rolling reboots, the upgrade of a host, networks of tenants,
- * guests that move under faults, and the suite of all storage drivers on LVM and ZFS.
+ * The whole run. Left to `make lab` are rolling reboots, the upgrade of a host, networks of
+ * tenants, guests that move under faults, and the suite of all storage drivers on LVM and ZFS.
  */
 export const PARTS: readonly Part[] = [
   image(IMAGES, [], []),
