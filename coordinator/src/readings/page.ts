@@ -88,7 +88,7 @@ export const lineOf = (of: string, changes: Changes): Line => ({
 
 /** A page as it is written. */
 export async function packPage(at: number, lines: readonly Line[]): Promise<Buffer> {
-  const characters = lines.reduce((all, { text }) => all + text.length, 0)
+  const characters = sum(lines.map(({ text }) => text.length))
   const count = Math.min(MOST_PARTS, Math.ceil(characters / PART_CHARACTERS))
   const byPart = Array.from({ length: count }, (): string[] => [])
   for (const { hash, text } of lines) byPart[hash % count]!.push(text)
