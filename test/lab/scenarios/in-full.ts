@@ -1,4 +1,4 @@
-/** What only `make lab` plays: drivers on this machine, or other scenarios, show it in part. */
+/** What only `make lab` plays: it takes long, or other tests show it in part. */
 import { describe, it } from 'vitest'
 import { FULL_MATRIX } from '../index.ts'
 

@@ -5,7 +5,7 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type LabCluster, startLabCluster } from '../cluster.ts'
-import { FULL_MATRIX, type Lab, startLab } from '../index.ts'
+import { type Lab, startLab } from '../index.ts'
 import { readSum, write } from './data.ts'
 import { itInFull } from './in-full.ts'
 import { connectedTo, isEqual } from './replicas.ts'
@@ -31,7 +31,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   })
 
   /** What DRBD does by itself is the same over pools of every kind, so one plays it. */
-  const itWithAnyPool = kind === 'LVM_THIN' || FULL_MATRIX ? it : () => undefined
+  const itWithAnyPool = kind === 'LVM_THIN' ? it : itInFull
 
   const keelson = (command: string) => cluster.ask(...command.split(' '), '--timeout', '5m')
   const host = (name: string) => lab.host(name)
