@@ -18,7 +18,7 @@ import {
   planResource,
   planResourceRemoval,
   type Replicated,
-  withRelease,
+  withoutBacking,
 } from './plan-resource.ts'
 import type { EnsureReplica } from './step.ts'
 import type { PoolListing } from './view.ts'
@@ -57,7 +57,7 @@ function planReplicated(context: PlanContext, wanted: Replicated): Planned<Obser
   const place = placeOf(context, keyOf(wanted), wanted)
   if ('phase' in place) {
     const { phase, message, ...doubt } = place
-    return withRelease(context, wanted, { ...only(wanted, phase, message), ...doubt })
+    return withoutBacking(context, wanted, { ...only(wanted, phase, message), ...doubt })
   }
   const { pool, listing } = place
   const volume = listing.volumes.get(wanted.volumeUid)
@@ -68,7 +68,7 @@ function planReplicated(context: PlanContext, wanted: Replicated): Planned<Obser
     const { phase, message } = backing.observed
     const { item, step } = backing
     const planned = { ...only(wanted, phase, message), item, ...(step && { step }) }
-    return withRelease(context, wanted, planned)
+    return withoutBacking(context, wanted, planned)
   }
   const planned = planResource(context, possible, volume)
   return backing.step ? { ...planned, step: backing.step } : planned

@@ -103,6 +103,19 @@ describe('a replicated replica', () => {
     expect(planOne(wanted(), view(resource()), []).step).toBeUndefined()
   })
 
+  it('says that it is in use while its pool does not answer, and nothing of its data', () => {
+    const used = wanted({ replication: { ...replication, primary: true } })
+    const silent = host({ p1: { kind: 'Unlisted', problem: 'no answer', state: 'Silent' } })
+    const observe = (role: ResourceState['role']) =>
+      plan(document({ replicas: [used] }), silent, able, { replication: view(resource({ role })) })
+        .replicas[0]!.observed
+    expect(observe('Primary')).toMatchObject({
+      phase: 'Failed',
+      replication: { role: 'Primary', disk: 'DUnknown' },
+    })
+    expect(observe('Secondary').replication).toBeUndefined()
+  })
+
   it('grows its backing device only while DRBD has it, whose metadata is at the end', () => {
     const larger = wanted({ sizeBytes: 2 * MIB })
     const grown = { type: 'EnsureReplica', volume: { sizeBytes: 2 * MIB + METADATA_BYTES } }

@@ -63,20 +63,25 @@ export function planResourceRemoval(
 }
 
 /**
- * A replica that has lost its disk goes on in use through its peers. When it is not to be used here
- * any more, its device is taken down: as long as it is primary, nobody else can be.
+ * A replica whose disk is lost, or whose pool does not answer, goes on in use, and says so: else
+ * the volume would be given to another host. When one without a disk is not to be used here any
+ * more, its device is taken down: as long as it is primary, nobody else can be.
  */
-export function withRelease(
+export function withoutBacking(
   { replication }: PlanContext,
   wanted: Replicated,
   planned: Planned<ObservedReplica>,
 ): Planned<ObservedReplica> {
+  const state = replication?.list()?.get(wanted.volumeUid)
+  if (state?.role !== 'Primary') return planned
+  // DRBD learns of a lost disk at its next write: until then nobody may count on this copy.
+  const inUse = { ...stateOf(state), disk: 'DUnknown' }
+  const told = { ...planned, observed: { ...planned.observed, replication: inUse } }
   const isLost = planned.observed.phase === 'Failed' && !planned.step && !planned.uncertain
-  const role = replication?.list()?.get(wanted.volumeUid)?.role
-  if (!isLost || wanted.replication.primary || role !== 'Primary') return planned
+  if (!isLost || wanted.replication.primary) return told
   const reason = 'its disk is gone, and it is not to be used here'
   return {
-    ...planned,
+    ...told,
     step: { type: 'RemoveResource', item: keyOf(wanted), uid: wanted.volumeUid, reason },
   }
 }
