@@ -16,7 +16,7 @@ import {
   toggle,
   waiting,
 } from '../../verb/index.ts'
-import { isHeard, replicasOf } from './replicas.ts'
+import { isHeard, isReplicated, replicasOf } from './replicas.ts'
 import { type VolumeGoal, waitForVolume } from './wait.ts'
 
 /** `volume attach`. */
@@ -97,7 +97,7 @@ function usableOn(node: string): VolumeGoal {
       const replica = replicaOn(volume, node)
       if (replica === undefined || !isHeard(replica)) return false
       // Without replication it can be used where it is, and nobody has to begin.
-      return isPrimary(replica) || (!replica.replication && replica.devicePath !== '')
+      return isReplicated(replica) ? isPrimary(replica) : replica.devicePath !== ''
     },
   }
 }

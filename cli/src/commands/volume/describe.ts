@@ -24,6 +24,7 @@ import { describeConditions, identityFields, lifeFields } from '../../resource/i
 import { type Link, linksOf } from './links.ts'
 import {
   isHeard,
+  isReplicated,
   isTieBreaker,
   readyOfAll,
   replicaPhase,
@@ -158,10 +159,6 @@ function comparison(
   }
   const found = outOfSyncBytes === 0n ? 'all equal' : `${size(outOfSyncBytes)} differ`
   return `${found}, ${timeAndAge(finishedAt, nowMs)}`
-}
-
-function isReplicated({ drbdNodeId }: Replica): boolean {
-  return drbdNodeId !== undefined
 }
 
 const plainColumns: readonly Column<Replica>[] = [

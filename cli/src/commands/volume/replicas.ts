@@ -61,6 +61,11 @@ export function isHeard({ phase }: Replica): boolean {
   return phase !== ReplicaPhase.REPLICA_PHASE_UNKNOWN
 }
 
+/** Whether it is kept equal with others, also while its host cannot tell how that goes. */
+export function isReplicated({ drbdNodeId }: Replica): boolean {
+  return drbdNodeId !== undefined
+}
+
 /** Whether it only votes. */
 export function isTieBreaker({ role }: Replica): boolean {
   return role === ReplicaRole.REPLICA_ROLE_TIE_BREAKER

@@ -193,6 +193,14 @@ describe('volume attach and detach', () => {
     ])
   })
 
+  it('attach does not take a host that cannot tell its role for one that may write', async () => {
+    const [first, ...others] = detached.status!.replicas
+    const replicas = [{ ...first!, replication: undefined }, ...others]
+    answering({ ...detached, status: { ...detached.status!, replicas } })
+    const { code, stderr } = await cluster.run('volume attach data --node n1 --timeout 1s')
+    expect([code, stderr]).toEqual([5, expect.stringContaining('is not usable on n1 after 1s')])
+  })
+
   it('detach waits until the host has let go', async () => {
     answering(replicatedVolume(), detached)
     const { code, stdout } = await cluster.run('volume detach data')
