@@ -15,7 +15,7 @@ import {
 import { freePort } from '@keelson/shared/testing'
 import { execute, type Ran } from '../e2e/cluster.ts'
 import { access, connect, type PlainClient, type Program, start } from '../programs/index.ts'
-import type { LabHost } from './host.ts'
+import { type LabHost, WAIT_MS } from './host.ts'
 import { type Lab, OUTSIDE } from './lab.ts'
 
 /** A cluster whose hosts are those of a lab. It ends with its scope; the lab goes on. */
@@ -67,8 +67,6 @@ export const AGENT_DATA = '/var/lib/keelson-agent'
 /** What `pgrep -f` finds the agent of a host by, and not the script that asks. */
 export const AGENT_PROCESS = 'keelson-agent [r]un'
 const LOG = '/var/log/keelson-agent.log'
-/** Emulated hosts on a busy machine take their time. */
-const WAIT_MS = 300_000
 const ALL = ListNodesRequest.fromPartial({})
 
 /** Starts a coordinator and an agent in every host of the lab, and waits until all are online. */

@@ -11,6 +11,9 @@ import { runInGuest, type ShellOptions, type ShellResult } from './guest-shell.t
 import type { Machine } from './qemu.ts'
 import { qmp } from './qmp.ts'
 
+/** How long a test waits: on a busy machine an emulated host needs a minute to start an agent. */
+export const WAIT_MS = 300_000
+
 /** A host. Its file system and its disks are the same after every boot. */
 export interface LabHost {
   readonly name: string
@@ -24,7 +27,7 @@ export interface LabHost {
   sh(script: string, options?: ShellOptions): Promise<ShellResult>
   /** Runs a bash script that must succeed, and resolves to its stdout without the last newline. */
   ok(script: string, options?: ShellOptions): Promise<string>
-  /** Runs a script again and again until it succeeds; resolves to its stdout. Default a minute. */
+  /** Runs a script again and again until it succeeds; resolves to its stdout. */
   waitFor(script: string, timeoutMs?: number): Promise<string>
   /** Writes a file, and the directories above it; it survives a power cut. */
   write(path: string, content: string | Uint8Array): Promise<void>
@@ -105,14 +108,14 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
       if (result.exitCode === 0) return result.stdout.replace(/\n$/, '')
       throw new Error(`${name}: ${describe(script, result)}`)
     },
-    async waitFor(script, timeoutMs = 60_000) {
+    async waitFor(script, timeoutMs = WAIT_MS) {
       const deadline = Date.now() + timeoutMs
       for (;;) {
         const result = await host.sh(script)
         if (result.exitCode === 0) return result.stdout.replace(/\n$/, '')
         if (Date.now() > deadline)
           throw new Error(`${name}: after ${timeoutMs} ms still ${describe(script, result)}`)
-        await delay(100)
+        await delay(250)
       }
     },
     async write(path, content) {

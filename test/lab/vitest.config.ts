@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config'
+import { WAIT_MS } from './host.ts'
 
 const DRBD_9 = 'test/lab/scenarios/quorum.lab.ts'
 
@@ -9,6 +10,8 @@ export default defineConfig({
     // Emulated processors on a busy machine: a step that hangs is found by its own bound.
     testTimeout: 600_000,
     hookTimeout: 600_000,
+    // Most polls start the command line: more often would take the processor from the hosts.
+    expect: { poll: { timeout: WAIT_MS, interval: 1_000 } },
     pool: 'forks',
     // Two with three hosts each are too much for two processors.
     maxWorkers: 1,

@@ -32,7 +32,7 @@ it('a bridge carries packets, also after a power cut without a coordinator', TIM
   const n1 = lab.host('n1')
   await n1.ok(`${START_SWITCH}; ${START_GUESTS}; ${START_BOND}`)
   const node = () => cluster.ask('node', 'show', 'n1').then((shown) => shown.node.status)
-  await expect.poll(node, { timeout: 300_000 }).toMatchObject({
+  await expect.poll(node).toMatchObject({
     capabilities: expect.arrayContaining(['bridge']),
   })
   const ports = ['--port', 'p1', '--port', 'p2']
@@ -48,9 +48,7 @@ it('a bridge carries packets, also after a power cut without a coordinator', TIM
   for (const [name, port, message] of refusals) {
     await cluster.ask('bridge', 'create', name, '--node', 'n1', '--port', port, '--no-wait')
     const shown = () => cluster.ask('bridge', 'show', `n1/${name}`)
-    await expect
-      .poll(async () => (await shown()).bridge.status.message, { timeout: 300_000 })
-      .toContain(message)
+    await expect.poll(async () => (await shown()).bridge.status.message).toContain(message)
     await cluster.ask('bridge', 'rm', `n1/${name}`, '--timeout', '5m')
   }
 

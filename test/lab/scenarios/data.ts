@@ -15,5 +15,7 @@ export async function write(host: LabHost, volume: string, seed: string): Promis
 
 /** Checksum of the first 8 MiB of a volume, as its disk has them. */
 export async function readSum(host: LabHost, volume: string): Promise<string> {
-  return host.ok(`dd if=${DEVICES}/${volume} bs=1M count=8 iflag=direct status=none | sha256sum`)
+  return host.ok(`
+    set -o pipefail
+    dd if=${DEVICES}/${volume} bs=1M count=8 iflag=direct status=none | sha256sum`)
 }

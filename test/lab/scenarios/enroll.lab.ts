@@ -61,14 +61,11 @@ describe('a bare host', () => {
   /** Ports of a switch at the two ends of the bond, until the host shows what it should. */
   const cabled = async (ports: readonly string[], shows: RegExp) => {
     await expect
-      .poll(
-        async () => {
-          for (const [index, port] of ports.entries())
-            lab.announce(`eth${index}`, { system: 'tor-a', port })
-          return (await cluster.run('node', 'hardware', 'n1', '--section', 'nics')).stdout
-        },
-        { timeout: 180_000, interval: 2_000 },
-      )
+      .poll(async () => {
+        for (const [index, port] of ports.entries())
+          lab.announce(`eth${index}`, { system: 'tor-a', port })
+        return (await cluster.run('node', 'hardware', 'n1', '--section', 'nics')).stdout
+      })
       .toMatch(shows)
   }
   const changes = async () => (await cluster.run('node', 'hardware', 'n1', '--history')).stdout
@@ -108,7 +105,7 @@ describe('a bare host', () => {
     expect(await host.ok('ls /etc/keelson')).toBe('agent.env')
     await cluster.untilDisksAreKnown('n1')
     await expect
-      .poll(async () => (await cluster.run('node', 'show', 'n1')).stdout, { timeout: 60_000 })
+      .poll(async () => (await cluster.run('node', 'show', 'n1')).stdout)
       .toMatch(/Conformant +True/)
   })
 
@@ -124,9 +121,7 @@ describe('a bare host', () => {
     const links = section('nics').nics.links as { name: string; bond?: { slaves: string[] } }[]
     expect(links.find(({ name }) => name === 'bond0')?.bond?.slaves).toHaveLength(2)
     await expect
-      .poll(async () => (await cluster.run('node', 'hardware', 'n1', '--section', 'bmc')).stdout, {
-        timeout: 120_000,
-      })
+      .poll(async () => (await cluster.run('node', 'hardware', 'n1', '--section', 'bmc')).stdout)
       .toMatch(/IPMI/i)
   })
 
@@ -185,9 +180,7 @@ describe('a bare host', () => {
       .toBe(3)
     const disks = ['node', 'hardware', 'n1', '--section', 'disks']
     // The pool may have been missed before the disk was.
-    await expect
-      .poll(async () => (await cluster.run(...disks)).stdout, { timeout: 60_000, interval: 1_000 })
-      .not.toContain(serial)
+    await expect.poll(async () => (await cluster.run(...disks)).stdout).not.toContain(serial)
     await cluster.ask('pool', 'delete', 'n1/fast', '--lost')
   })
 
@@ -200,13 +193,13 @@ describe('a bare host', () => {
     )
     await host.plugDisk(old!)
     const shown = async () => (await cluster.run('disk', 'list', '--node', 'n1')).stdout
-    await expect.poll(shown, { timeout: 60_000 }).toMatch(/FREE.* OLD0001/)
+    await expect.poll(shown).toMatch(/FREE.* OLD0001/)
     await cluster.ask(
       ...['pool', 'create', 'bulk', '--node', 'n1', '--kind', 'LVM_THIN', '--timeout', '5m'],
       ...['--disks', 'OLD0001'],
     )
     const replacing = cluster.run('disk', 'replace', 'n1/OLD0001', '--yes')
-    await host.waitFor('! vgs keelson-bulk', 300_000)
+    await host.waitFor('! vgs keelson-bulk')
     await host.yankDisk('old0001')
     await host.plugDisk(fresh!)
     const { code, stdout } = await replacing
@@ -222,33 +215,28 @@ describe('a bare host', () => {
     const before = await sizeOf()
     await host.ok(`mkfs.ext4 -q ${host.disk('nvme')} && udevadm settle`)
     const disk = async () => (await cluster.run('disk', 'show', `n1/${serial}`)).stdout
-    await expect.poll(disk, { timeout: 120_000 }).toMatch(/Found on it: +ext4/)
+    await expect.poll(disk).toMatch(/Found on it: +ext4/)
     const refused = await cluster.run('disk', 'adopt', `n1/${serial}`, '--pool', 'bulk')
     expect(refused.stderr).toContain('keelson disk wipe n1/nvme0n1')
     await cluster.ask('disk', 'wipe', 'n1/nvme0n1', '--yes', '--timeout', '2m')
-    await expect.poll(disk, { timeout: 120_000 }).toMatch(/Usage: +FREE/)
+    await expect.poll(disk).toMatch(/Usage: +FREE/)
     await cluster.ask('disk', 'adopt', 'n1/nvme0n1', '--pool', 'bulk')
-    await expect.poll(sizeOf, { timeout: 120_000 }).toBeGreaterThan(before * 1.5)
+    await expect.poll(sizeOf).toBeGreaterThan(before * 1.5)
   })
 
   it('is told from its twin when two disks have one world-wide id', async () => {
     for (const disk of TWINS) await host.plugDisk(disk)
     await expect
-      .poll(
-        async () => (await cluster.run('node', 'hardware', 'n1', '--section', 'disks')).stdout,
-        {
-          timeout: 120_000,
-        },
-      )
+      .poll(async () => (await cluster.run('node', 'hardware', 'n1', '--section', 'disks')).stdout)
       .toMatch(/wwid: .*is also on/)
   })
 
   it('comes back with less memory, which is told, and gets nothing new', async () => {
     host.setMemory(R660_MEMORY_MIB / 2)
     await host.reboot()
-    await expect.poll(changes, { timeout: 300_000 }).toMatch(/memory.*2 GiB.*→.*1 GiB/)
+    await expect.poll(changes).toMatch(/memory.*2 GiB.*→.*1 GiB/)
     await expect
-      .poll(async () => (await cluster.run('node', 'show', 'n1')).stdout, { timeout: 60_000 })
+      .poll(async () => (await cluster.run('node', 'show', 'n1')).stdout)
       .toMatch(/Conformant +False.*Blocked/)
   })
 

@@ -174,7 +174,7 @@ describe('a thin pool', () => {
     await expect(fill).rejects.toThrow()
     // The kernel writes down what is taken once a second.
     const freeBytes = async () => (await driver.listPool(pool)).state.freeBytes
-    await expect.poll(freeBytes, { timeout: 30_000 }).toBeLessThan(MIB)
+    await expect.poll(freeBytes).toBeLessThan(MIB)
     const { state } = await driver.listPool(pool)
     expect(state.warnings.join('\n')).toMatch(/100 % of thin pool .* are taken/)
     await driver.removeVolume(pool, DATA.uid)

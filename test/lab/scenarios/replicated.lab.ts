@@ -98,7 +98,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     await cluster.coordinator.stop()
     await host('n1').boot()
     await cluster.startAgent('n1')
-    await host('n1').waitFor('drbdadm dstate data | grep -x UpToDate/UpToDate', 300_000)
+    await host('n1').waitFor('drbdadm dstate data | grep -x UpToDate/UpToDate')
     await cluster.startCoordinator()
     await cluster.untilVolume('data', isEqual)
   })

@@ -17,7 +17,7 @@ it('a host stays reachable over its bridge, after a boot too, or comes back', TI
   const n1 = lab.host('n1')
   await n1.ok(START_SWITCH)
   const node = () => cluster.ask('node', 'show', 'n1').then((shown) => shown.node.status)
-  await expect.poll(node, { timeout: 300_000 }).toMatchObject({
+  await expect.poll(node).toMatchObject({
     capabilities: expect.arrayContaining(['bridge']),
   })
   const device = async () => (await n1.ok(WAY)).match(/ dev (\S+)/)?.[1]
@@ -32,7 +32,7 @@ it('a host stays reachable over its bridge, after a boot too, or comes back', TI
   await cluster.startAgent('n1')
   // From here on nobody hears the host until its agent has moved everything.
   await n1.ok(`(sleep 1; ${START_SWITCH}) </dev/null >/dev/null 2>&1 &`)
-  await n1.waitFor(`${WAY} | grep br-host`, 300_000)
+  await n1.waitFor(`${WAY} | grep br-host`)
   await cluster.untilNode('n1', 'ONLINE')
   await cluster.ask('bridge', 'rm', 'n1/br-host', '--timeout', '5m')
   expect(await n1.ok(`ip -4 -o address show ${link}; ip route show dev ${link}`)).toBe(before)
@@ -45,7 +45,7 @@ it('a host stays reachable over its bridge, after a boot too, or comes back', TI
   await cluster.ask(...make, '--no-wait')
   const shown = () => cluster.ask('bridge', 'show', 'n1/br-host')
   await expect
-    .poll(async () => (await shown()).bridge.status.message, { timeout: 300_000 })
+    .poll(async () => (await shown()).bridge.status.message)
     .toBe(`port ${link} was put back: no coordinator answered within 60 s`)
   expect(await device()).toBe(link)
   await cluster.ask('bridge', 'rm', 'n1/br-host', '--timeout', '5m')
