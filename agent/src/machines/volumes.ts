@@ -1,13 +1,10 @@
 /** Whether the devices of volumes can be used, and how large they are. */
 import { constants } from 'node:fs'
-import { open, readFile, realpath } from 'node:fs/promises'
-import { basename, join } from 'node:path'
+import { open, realpath } from 'node:fs/promises'
+import { join } from 'node:path'
 import { seedPath, writeSeed } from '../seeds/index.ts'
-import { findHolders } from '../storage/index.ts'
+import { findHolders, readDeviceBytes } from '../storage/index.ts'
 import type { DiskSpec } from './spec.ts'
-
-/** The kernel counts in sectors of this size, whatever those of the disk are. */
-const SECTOR_BYTES = 512
 
 /** Sizes in bytes of the devices that are there, by volume. */
 export async function readSizes(
@@ -16,21 +13,11 @@ export async function readSizes(
 ): Promise<ReadonlyMap<string, number>> {
   const sizes = await Promise.all(
     volumes.map(async (volume) => {
-      const size = await sizeOf(join(deviceDirectory, volume), sysroot)
+      const size = await readDeviceBytes(join(deviceDirectory, volume), sysroot).catch(() => 0)
       return size > 0 ? ([[volume, size]] as const) : []
     }),
   )
   return new Map(sizes.flat())
-}
-
-async function sizeOf(device: string, sysroot: string): Promise<number> {
-  try {
-    const name = basename(await realpath(device))
-    const sectors = await readFile(join(sysroot, 'sys/class/block', name, 'size'), 'utf8')
-    return Number(sectors) * SECTOR_BYTES
-  } catch {
-    return 0
-  }
 }
 
 /**

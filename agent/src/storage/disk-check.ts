@@ -7,6 +7,7 @@ import { constants, open, readdir, readFile, realpath, stat } from 'node:fs/prom
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
+import { readDeviceBytes } from './device-size.ts'
 import { attempt, errnoOf } from './errno.ts'
 import { describeHolders, findOpeners } from './holders.ts'
 import { describeGroupUse } from './lvm/disk-use.ts'
@@ -108,8 +109,7 @@ export async function wipeWithPartitions(
 const BLANK_BYTES = 1024 * 1024
 
 async function blankEnds(device: string): Promise<void> {
-  const sectors = await readFile(`/sys/class/block/${basename(device)}/size`, 'utf8')
-  const sizeBytes = Number(sectors) * 512
+  const sizeBytes = await readDeviceBytes(device)
   const zeros = Buffer.alloc(Math.min(BLANK_BYTES, sizeBytes))
   await using file = await open(device, constants.O_RDWR | constants.O_EXCL)
   for (const start of [0, sizeBytes - zeros.length]) await file.write(zeros, 0, zeros.length, start)

@@ -1,6 +1,7 @@
 /** Storage pools of this host behind one narrow driver interface, with a real and a fake keeper. */
 export * from './by-kind.ts'
 export * from './device-link.ts'
+export * from './device-size.ts'
 export { wipeWithPartitions } from './disk-check.ts'
 export * from './driver.ts'
 export { attempt, errnoOf, ifExists } from './errno.ts'

@@ -1,0 +1,13 @@
+/** How large a block device is, without opening it. */
+import { readFile, realpath } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+
+/** The kernel counts in sectors of this size, whatever those of the disk are. */
+const SECTOR_BYTES = 512
+
+/** Size of a device by any of its paths. Raises ENOENT if it is gone, or is no block device. */
+export async function readDeviceBytes(device: string, sysroot = '/'): Promise<number> {
+  const name = basename(await realpath(device))
+  const sectors = await readFile(join(sysroot, 'sys/class/block', name, 'size'), 'utf8')
+  return Number(sectors) * SECTOR_BYTES
+}
