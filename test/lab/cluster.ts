@@ -41,7 +41,7 @@ export interface LabCluster extends AsyncDisposable {
   untilNode(host: string, phase: 'ONLINE' | 'OFFLINE'): Promise<void>
   /** Pools are made of disks that the coordinator knows, and a slow host examines them later. */
   untilDisksAreKnown(host: string): Promise<void>
-  /** Asks for a volume until `isTrue`; fails after five minutes with the last answer. */
+  /** Asks for a volume until `isTrue`; fails after `WAIT_MS` with the last answer. */
   // biome-ignore lint/suspicious/noExplicitAny: the volume as JSON.
   untilVolume(name: string, isTrue: (volume: any) => boolean): Promise<any>
 }

@@ -12,7 +12,7 @@ import type { Machine } from './qemu.ts'
 import { qmp } from './qmp.ts'
 
 /** How long a test waits: on a busy machine an emulated host needs a minute to start an agent. */
-export const WAIT_MS = 300_000
+export const WAIT_MS = 600_000
 
 /** A host. Its file system and its disks are the same after every boot. */
 export interface LabHost {

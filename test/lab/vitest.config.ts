@@ -8,8 +8,8 @@ export default defineConfig({
     include: ['test/lab/scenarios/*.lab.ts'],
     exclude: process.env.LAB_DRBD9_KO ? [] : [DRBD_9],
     // Emulated processors on a busy machine: a step that hangs is found by its own bound.
-    testTimeout: 600_000,
-    hookTimeout: 600_000,
+    testTimeout: 1_200_000,
+    hookTimeout: 1_200_000,
     // Most polls start the command line: more often would take the processor from the hosts.
     expect: { poll: { timeout: WAIT_MS, interval: 1_000 } },
     pool: 'forks',

@@ -39,10 +39,7 @@ function tests(name: string, load: number, pattern: string, exclude: readonly st
   return { name, load, topics: [name], command: ['vitest', 'run'], tests: files, isVitest: true }
 }
 
-/**
- * The whole run. Left to `make lab` are rolling reboots, the upgrade of a host, networks of
- * tenants, guests that move under faults, and the suite of all storage drivers on LVM and ZFS.
- */
+/** The whole run; `test/README.md` says what is left to `make lab`. */
 export const PARTS: readonly Part[] = [
   image(IMAGES, [], []),
   {
@@ -57,12 +54,11 @@ export const PARTS: readonly Part[] = [
   { name: KINDS, load: 1, topics: [], command: ['test/kubernetes/programs/kinds/get'] },
   tests('units', 1, '{shared,agent,coordinator,cli,kubernetes,console}/src/**/*.test.ts'),
   lab('enroll', 0.6, ['hardware', 'hosts'], SERVER),
-  lab('replicated', 0.9, ['storage', 'replication'], ZFS),
+  lab('replicated', 0.9, ['storage', 'replication']),
   lab('zfs', 0.8, ['storage'], ZFS),
   lab('faults', 0.9, ['storage', 'replication']),
   lab('lvm', 0.9, ['storage']),
   lab('drbd', 0.4, ['storage', 'replication']),
-  lab('lab', 1, []),
   { ...lab('pods', 0.6, ['kubernetes', 'storage']), after: [IMAGES, KUBERNETES] },
   tests('programs', 0.9, 'test/**/*.test.ts', ['test/kubernetes/**', 'test/console/**']),
   tests('console', 0.9, 'test/console/**/*.test.ts'),

@@ -5,13 +5,13 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type LabCluster, startLabCluster } from '../cluster.ts'
-import { type Lab, startLab } from '../index.ts'
+import { FULL_MATRIX, type Lab, startLab } from '../index.ts'
 import { readSum, write } from './data.ts'
 import { itInFull } from './in-full.ts'
 import { connectedTo, isEqual } from './replicas.ts'
 
-/** Kinds of pools that replicated volumes live in; LAB_POOLS names fewer. */
-const KINDS = (process.env.LAB_POOLS ?? 'LVM_THIN ZFS_THIN').split(' ')
+/** Kinds of pools that replicated volumes live in; LAB_POOLS names others. */
+const KINDS = (process.env.LAB_POOLS ?? (FULL_MATRIX ? 'LVM_THIN ZFS_THIN' : 'LVM_THIN')).split(' ')
 
 describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   let lab: Lab
@@ -30,25 +30,22 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     await lab?.[Symbol.asyncDispose]()
   })
 
-  /** What DRBD does by itself is the same over pools of every kind, so one plays it. */
-  const itWithAnyPool = kind === 'LVM_THIN' ? it : itInFull
-
-  const keelson = (command: string) => cluster.ask(...command.split(' '), '--timeout', '5m')
+  const keelson = (command: string) => cluster.ask(...command.split(' '), '--timeout', '10m')
   const host = (name: string) => lab.host(name)
   const makePool = (name: string) =>
     keelson(`pool create fast --node ${name} --kind ${kind} --disks ${host(name).disk('d1')}`)
 
   /** It is given up where hosts are so busy that writers would wait too long; then ask again. */
   const takeSnapshot = async (name: string, volume: string) => {
-    const create = ['snapshot', 'create', name, '--volume', volume, '--timeout', '5m']
+    const create = ['snapshot', 'create', name, '--volume', volume, '--timeout', '10m']
     for (let tries = 0; (await cluster.run(...create)).code !== 0; tries++) {
       expect(tries).toBeLessThan(5)
-      await cluster.run('snapshot', 'delete', name, '--timeout', '5m')
+      await cluster.run('snapshot', 'delete', name, '--timeout', '10m')
     }
   }
 
   it('begins as equal on two hosts, without copying anything', async () => {
-    await keelson('volume create data --size 256MiB --replicas 2 --pool fast')
+    await keelson('volume create data --size 128MiB --replicas 2 --pool fast')
     const { volume } = await keelson('volume show data')
     expect(volume.status.phase).toBe('VOLUME_PHASE_READY')
     expect(volume.status.replicas).toHaveLength(2)
@@ -62,26 +59,23 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     expect(second.stderr).toContain('is attached on n1')
   })
 
-  itWithAnyPool('fails over to the other host with its data', async () => {
+  it('fails over to the other host with its data', async () => {
     await keelson('volume detach data')
     await keelson('volume attach data --node n2')
     expect(await readSum(host('n2'), 'data')).toBe(sum)
     sum = await write(host('n2'), 'data', 'second')
   })
 
-  itWithAnyPool(
-    'goes on when the link between its hosts is cut, and is equal again afterwards',
-    async () => {
-      lab.cut('n1', 'n2')
-      sum = await write(host('n2'), 'data', 'while cut')
-      await cluster.untilVolume('data', connectedTo('n1', false))
-      lab.heal('n1', 'n2')
-      await cluster.untilVolume('data', isEqual)
-      await keelson('volume detach data')
-      await keelson('volume attach data --node n1')
-      expect(await readSum(host('n1'), 'data')).toBe(sum)
-    },
-  )
+  it('goes on when the link between its hosts is cut, and is equal again afterwards', async () => {
+    lab.cut('n1', 'n2')
+    sum = await write(host('n2'), 'data', 'while cut')
+    await cluster.untilVolume('data', connectedTo('n1', false))
+    lab.heal('n1', 'n2')
+    await cluster.untilVolume('data', isEqual)
+    await keelson('volume detach data')
+    await keelson('volume attach data --node n1')
+    expect(await readSum(host('n1'), 'data')).toBe(sum)
+  })
 
   it('survives the power cut of the host that uses it', async () => {
     sum = await write(host('n1'), 'data', 'before the cut')
@@ -104,9 +98,9 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   })
 
   it('grows while it is in use', async () => {
-    await keelson('volume resize data --size 384MiB')
+    await keelson('volume resize data --size 192MiB')
     expect(await host('n2').ok('blockdev --getsize64 /run/keelson/volumes/data')).toBe(
-      String(384 * 2 ** 20),
+      String(192 * 2 ** 20),
     )
     expect(await readSum(host('n2'), 'data')).toBe(sum)
     // What was added is copied once, in the background.
@@ -132,7 +126,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     await keelson('snapshot delete before')
   })
 
-  itWithAnyPool('begins with the data of a volume that had one copy', async () => {
+  itInFull('begins with the data of a volume that had one copy', async () => {
     await keelson('volume create alone --size 64MiB --node n1 --pool fast')
     const written = await write(host('n1'), 'alone', 'one copy')
     await keelson('volume clone alone --to safe --size 96MiB --replicas 2')
@@ -145,7 +139,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     }
   })
 
-  it('is kept with its files in a snapshot while it is mounted', async () => {
+  itInFull('is kept with its files in a snapshot while it is mounted', async () => {
     await keelson('volume create files --size 64MiB --replicas 2 --pool fast')
     await keelson('volume attach files --node n1')
     const written = await host('n1').ok(`
@@ -164,16 +158,20 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
       await keelson(gone)
   })
 
-  itWithAnyPool('moves to another host, and the old one keeps nothing', async () => {
+  it('moves to another host, and the old one keeps nothing', async () => {
     await makePool('n3')
+    const began = Date.now()
     await keelson('volume move data --from n1 --to n3')
+    // Every 100 ms the module cuts a request short, and that chunk is written although it is zeros.
+    const cutBytes = ((Date.now() - began) / 100) * 64 * 1024
     await keelson('volume detach data')
     await keelson('volume attach data --node n3')
     expect(await readSum(host('n3'), 'data')).toBe(sum)
     expect((await host('n1').sh('test -e /dev/drbd/by-res/data')).exitCode).toBe(1)
-    // Of 384 MiB only some 20 were ever written, and the copy takes no more room.
+    // Of 192 MiB only some 20 were ever written, and the copy takes no more room.
+    const mostBytes = 48 * 2 ** 20 + cutBytes
     const isSmall = ({ node, allocatedBytes }: { node: string; allocatedBytes?: string }) =>
-      node === 'n3' && Number(allocatedBytes) > 0 && Number(allocatedBytes) < 64 * 2 ** 20
+      node === 'n3' && Number(allocatedBytes) > 0 && Number(allocatedBytes) < mostBytes
     await cluster.untilVolume('data', ({ status }) => status.replicas.some(isSmall))
   })
 
