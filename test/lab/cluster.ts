@@ -15,7 +15,8 @@ import {
 import { freePort } from '@keelson/shared/testing'
 import { execute, type Ran } from '../e2e/cluster.ts'
 import { access, connect, type PlainClient, type Program, start } from '../programs/index.ts'
-import { type LabHost, WAIT_MS } from './host.ts'
+import { WAIT_MS } from './guest-shell.ts'
+import type { LabHost } from './host.ts'
 import { type Lab, OUTSIDE } from './lab.ts'
 
 /** A cluster whose hosts are those of a lab. It ends with its scope; the lab goes on. */

@@ -1,6 +1,9 @@
 /** Runs scripts in a guest, through the port that image/guest/serve serves. */
 import { connect } from 'node:net'
 
+/** How long a test waits: on a busy machine an emulated host needs minutes to start an agent. */
+export const WAIT_MS = 600_000
+
 /** What a script left behind. */
 export interface ShellResult {
   /** 124 if it took too long. */
@@ -11,7 +14,7 @@ export interface ShellResult {
 
 /** How a script runs. */
 export interface ShellOptions {
-  /** Default one minute. */
+  /** Default `WAIT_MS`. */
   readonly timeoutMs?: number
   /** What it reads from stdin; nothing unless told. */
   readonly input?: string | Uint8Array
@@ -24,7 +27,7 @@ const GRACE_MS = 15_000
 export function runInGuest(
   port: number,
   script: string,
-  { timeoutMs = 60_000, input = '' }: ShellOptions = {},
+  { timeoutMs = WAIT_MS, input = '' }: ShellOptions = {},
 ): Promise<ShellResult> {
   const parts = [Buffer.from(script), Buffer.from(input as Uint8Array)] as const
   const head = `${Math.ceil(timeoutMs / 1000)} ${parts[0].length} ${parts[1].length}\n`

@@ -7,12 +7,9 @@ import { promisify } from 'node:util'
 import { freePort } from '@keelson/shared/testing'
 import { createDiskFile, type DiskSpec, diskObjects, diskPath, GiB } from './disks.ts'
 import { boot, type Guest, wakeOrBoot } from './guest.ts'
-import { runInGuest, type ShellOptions, type ShellResult } from './guest-shell.ts'
+import { runInGuest, type ShellOptions, type ShellResult, WAIT_MS } from './guest-shell.ts'
 import type { Machine } from './qemu.ts'
 import { qmp } from './qmp.ts'
-
-/** How long a test waits: on a busy machine an emulated host needs a minute to start an agent. */
-export const WAIT_MS = 600_000
 
 /** A host. Its file system and its disks are the same after every boot. */
 export interface LabHost {

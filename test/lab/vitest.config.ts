@@ -1,5 +1,5 @@
 import { defineConfig } from 'vitest/config'
-import { WAIT_MS } from './host.ts'
+import { WAIT_MS } from './guest-shell.ts'
 
 const DRBD_9 = 'test/lab/scenarios/quorum.lab.ts'
 

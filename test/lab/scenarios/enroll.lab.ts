@@ -10,7 +10,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type LabCluster, startLabCluster } from '../cluster.ts'
 import {
   type DiskSpec,
-  FULL_MATRIX,
   GiB,
   type Lab,
   type LabHost,
@@ -56,7 +55,7 @@ describe('a bare host', () => {
   const pid = () => host.ok('systemctl show -P MainPID keelson-agent')
   const enroll = (...more: string[]) => {
     const url = `ssh://root@127.0.0.1:${host.portTo(22)}`
-    const server = ['--coordinator', cluster.address, '--timeout', '10m']
+    const server = ['--coordinator', cluster.address]
     return cluster.run('node', 'enroll', url, ...server, ...login, ...more)
   }
   /** Ports of a switch at the two ends of the bond, until the host shows what it should. */
@@ -126,14 +125,11 @@ describe('a bare host', () => {
       .toMatch(/IPMI/i)
   })
 
-  itInFull(
-    'knows the ports at the end of its cables, and tells when they are swapped',
-    async () => {
-      await cabled(['Ethernet1', 'Ethernet2'], /Ethernet1[\s\S]*Ethernet2/)
-      await cabled(['Ethernet2', 'Ethernet1'], /Ethernet2[\s\S]*Ethernet1/)
-      expect(await changes()).toMatch(/Ethernet1.*→.*Ethernet2/)
-    },
-  )
+  it('knows the ports at the other end of its cables, and tells when they are swapped', async () => {
+    await cabled(['Ethernet1', 'Ethernet2'], /Ethernet1[\s\S]*Ethernet2/)
+    await cabled(['Ethernet2', 'Ethernet1'], /Ethernet2[\s\S]*Ethernet1/)
+    expect(await changes()).toMatch(/Ethernet1.*→.*Ethernet2/)
+  })
 
   it('is left as it is when it is enrolled again', async () => {
     const before = await pid()
@@ -188,7 +184,7 @@ describe('a bare host', () => {
     await cluster.ask('pool', 'delete', 'n1/fast', '--lost')
   })
 
-  itInFull('has a disk replaced, and the pool of the old one on the new', async () => {
+  it('has a disk replaced, and the pool of the old one on the new', async () => {
     const [old, fresh] = ['OLD0001', 'NEW0001'].map(
       (serial): DiskSpec => ({
         ...{ name: serial.toLowerCase(), bus: 'scsi', sizeBytes: 4 * GiB },
@@ -210,7 +206,7 @@ describe('a bare host', () => {
     expect([code, stdout]).toEqual([0, expect.stringMatching(/^bulk +n1 +LVM_THIN +Ready/m)])
   })
 
-  itInFull('has a used disk erased and taken into the pool, which grows by it', async () => {
+  it('has a used disk erased and taken into the pool, which grows by it', async () => {
     const serial = 'S64HNE0R500123'
     const sizeOf = async () => {
       const { storagePool } = await cluster.ask('pool', 'show', 'n1/bulk')
@@ -228,14 +224,14 @@ describe('a bare host', () => {
     await expect.poll(sizeOf).toBeGreaterThan(before * 1.5)
   })
 
-  itInFull('is told from its twin when two disks have one world-wide id', async () => {
+  it('is told from its twin when two disks have one world-wide id', async () => {
     for (const disk of TWINS) await host.plugDisk(disk)
     await expect
       .poll(async () => (await cluster.run('node', 'hardware', 'n1', '--section', 'disks')).stdout)
       .toMatch(/wwid: .*is also on/)
   })
 
-  itInFull('comes back with less memory, which is told, and gets nothing new', async () => {
+  it('comes back with less memory, which is told, and gets nothing new', async () => {
     host.setMemory(R660_MEMORY_MIB / 2)
     await host.reboot()
     await expect.poll(changes).toMatch(/memory.*2 GiB.*→.*1 GiB/)
@@ -245,14 +241,14 @@ describe('a bare host', () => {
   })
 
   it('does not leave with volumes, and leaves nothing behind', async () => {
-    const pools = FULL_MATRIX ? ['local', 'bulk'] : ['local']
     const refused = await cluster.run('node', 'unenroll', 'n1', ...login)
     expect([refused.code, refused.stderr]).toEqual([
       6,
-      expect.stringContaining(`n1 has 1 volumes, 0 machines, ${pools.length} pools`),
+      expect.stringContaining('n1 has 1 volumes, 0 machines, 2 pools'),
     ])
     await cluster.ask('volume', 'delete', 'data', '--timeout', '5m')
-    for (const pool of pools) await cluster.ask('pool', 'delete', pool, '--timeout', '5m')
+    for (const pool of ['local', 'bulk'])
+      await cluster.ask('pool', 'delete', pool, '--timeout', '5m')
     const left = await cluster.run('node', 'unenroll', 'n1', ...login)
     expect([left.code, left.stdout]).toEqual([0, 'node/n1 taken out; its host is clean\n'])
     expect((await cluster.ask('node', 'list')).nodes).toEqual([])

@@ -10,13 +10,10 @@ import { type Lab, type LabHost, startLab } from '../index.ts'
 import { FOR_PODS, KUBELET_LOG, POD_VOLUMES, startKubelet } from '../kubelet.ts'
 import { startLayer } from '../kubernetes-layer.ts'
 import { DATABASE, isServing, PORT, readRows, writeRows } from './database.ts'
-import { itInFull } from './in-full.ts'
 
 const POD = '/api/v1/namespaces/default/pods/db-0'
 const CLAIM = '/api/v1/namespaces/default/persistentvolumeclaims/data-db-0'
 const EVENTS = '/api/v1/namespaces/default/events'
-/** Emulated hosts on a busy machine take their time. */
-const PATIENCE = { timeout: 400_000, interval: 500 }
 
 describe('a database on a replicated volume', () => {
   const started = new AsyncDisposableStack()
@@ -53,13 +50,13 @@ describe('a database on a replicated volume', () => {
       const { metadata, spec, status } = await get(POD)
       return status?.phase === 'Running' && !metadata.deletionTimestamp ? spec.nodeName : undefined
     }
-    await expect.poll(placeOf, PATIENCE).toMatch(host?.name ?? /^n/)
+    await expect.poll(placeOf).toMatch(host?.name ?? /^n/)
     user = lab.host(await placeOf())
-    await expect.poll(() => isServing(user), PATIENCE).toBe(true)
+    await expect.poll(() => isServing(user)).toBe(true)
     confirmed.push(...(await writing))
     writing = writeRows(user)
     const count = async () => (await readRows(user)).length
-    await expect.poll(count, PATIENCE).toBeGreaterThan(confirmed.length + 50)
+    await expect.poll(count).toBeGreaterThan(confirmed.length + 50)
   }
   const expectEveryRow = async () => {
     expect(confirmed.length).toBeGreaterThan(50)
@@ -75,35 +72,29 @@ describe('a database on a replicated volume', () => {
     )
   })
 
-  itInFull('has more room while it writes', async () => {
+  it('has more room while it writes', async () => {
     const resources = { requests: { storage: '512Mi' } }
     await kubernetes.ask('PATCH', CLAIM, { spec: { resources } })
-    await user.waitFor(
-      `test $(df -m --output=size ${POD_VOLUMES} | tail -n 1) -gt 400`,
-      PATIENCE.timeout,
-    )
+    await user.waitFor(`test $(df -m --output=size ${POD_VOLUMES} | tail -n 1) -gt 400`)
   })
 
-  itInFull(
-    'takes its rows to another host, although the agent died after it had mounted them',
-    async () => {
-      await cluster.stopAgent(user.name, 'KILL')
-      await cluster.startAgent(user.name)
-      await kubernetes.kubectl('cordon', user.name)
-      await kubernetes.ask('DELETE', POD)
-      const left = user
-      await untilItWrites(other())
-      await expectEveryRow()
-      expect((await left.sh(`grep kubernetes /proc/mounts`)).stdout).toBe('')
-      await kubernetes.kubectl('uncordon', left.name)
-    },
-  )
+  it('takes its rows to another host, although the agent died after it had mounted them', async () => {
+    await cluster.stopAgent(user.name, 'KILL')
+    await cluster.startAgent(user.name)
+    await kubernetes.kubectl('cordon', user.name)
+    await kubernetes.ask('DELETE', POD)
+    const left = user
+    await untilItWrites(other())
+    await expectEveryRow()
+    expect((await left.sh(`grep kubernetes /proc/mounts`)).stdout).toBe('')
+    await kubernetes.kubectl('uncordon', left.name)
+  })
 
   it('waits when its host loses power, until somebody says that the host is off', async () => {
     const lost = user
     await lost.powerCut()
     const events = async () => JSON.stringify(await get(EVENTS))
-    await expect.poll(events, PATIENCE).toContain(`keelson node confirm-off ${lost.name}`)
+    await expect.poll(events).toContain(`keelson node confirm-off ${lost.name}`)
     const { volumeName } = (await get(CLAIM)).spec
     const careless = await cluster.run('volume', 'attach', volumeName, '--node', other().name)
     expect(careless.stderr).toContain(`last used on ${lost.name}`)
@@ -112,11 +103,11 @@ describe('a database on a replicated volume', () => {
     await expectEveryRow()
   })
 
-  itInFull('writes nowhere else when all hosts come back before their agents', async () => {
+  it('writes nowhere else when all hosts come back before their agents', async () => {
     await Promise.all(lab.hosts.map((host) => host.powerCut()))
     await Promise.all(lab.hosts.map((host) => host.boot()))
     await startKubelet(user, kubernetes)
-    await user.waitFor(`grep 'csi.keelson.io not found' ${KUBELET_LOG}`, PATIENCE.timeout)
+    await user.waitFor(`grep 'csi.keelson.io not found' ${KUBELET_LOG}`)
     await Promise.all(lab.hosts.map(({ name }) => cluster.startAgent(name)))
     await untilItWrites(user)
     await expectEveryRow()

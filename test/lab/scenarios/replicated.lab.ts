@@ -10,8 +10,8 @@ import { readSum, write } from './data.ts'
 import { itInFull } from './in-full.ts'
 import { connectedTo, isEqual } from './replicas.ts'
 
-/** Kinds of pools that replicated volumes live in; LAB_POOLS names others. */
-const KINDS = (process.env.LAB_POOLS ?? (FULL_MATRIX ? 'LVM_THIN ZFS_THIN' : 'LVM_THIN')).split(' ')
+/** Kinds of pools; LAB_POOLS names others. `make test` has thin LVM in the scenario of faults. */
+const KINDS = (process.env.LAB_POOLS ?? (FULL_MATRIX ? 'LVM_THIN ZFS_THIN' : 'ZFS_THIN')).split(' ')
 
 describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   let lab: Lab
@@ -158,7 +158,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
       await keelson(gone)
   })
 
-  it('moves to another host, and the old one keeps nothing', async () => {
+  itInFull('moves to another host, and the old one keeps nothing', async () => {
     await makePool('n3')
     const began = Date.now()
     await keelson('volume move data --from n1 --to n3')
