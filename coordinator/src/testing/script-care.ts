@@ -52,7 +52,9 @@ export const CARE_VERBS: Readonly<Record<string, Verb>> = {
     const concurrency = Number(flag('concurrency') ?? 0)
     const fields = { node, concurrency, dryRun: has('dry-run') }
     const stamp = world.stamp(`drain ${node}`)
-    const decision = world.decide({ type: 'DrainNode', stamp, ...fields })
+    const command = { type: 'DrainNode', stamp, ...fields } as const
+    const shown = has('approved') && world.decide({ ...command, dryRun: true }).outcome.drain
+    const decision = world.decide({ ...command, ...(shown && { approved: { ...shown, id: 'p' } }) })
     const { blockers = [], copiedBytes = 0, moves = [] } = decision.outcome.drain ?? {}
     return [
       fields.dryRun ? `would empty ${node}` : showDecision(decision, world.state),

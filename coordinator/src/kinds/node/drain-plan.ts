@@ -73,6 +73,7 @@ export function whatChanged(
       return `${subject} has ${formatSize(bytes)} to copy, not ${formatSize(copiedBytes)}`
     const tried = tryMove(trial, stamp, move, true)
     if (typeof tried === 'string') return `${subject} cannot go to ${toNode}: ${tried}`
+    if (tried.kind !== 'Replica') letGo(trial, tried)
   }
   return undefined
 }
