@@ -76,7 +76,8 @@ export async function startControlPlane({
     async kubectl(...args) {
       // It keeps files of its own in its home, which it makes if there is none.
       const environment = { HOME: directory, KUBECONFIG: kubeconfig, KUBECACHEDIR: kubectlCache }
-      const ran = await execute(kubectlProgram, args, environment)
+      // Else it gives a busy server 32 s to put its OpenAPI document together.
+      const ran = await execute(kubectlProgram, ['--request-timeout=4m', ...args], environment)
       if (ran.code === 0) return ran.stdout
       throw new Error(`kubectl ${args.join(' ')}: ${ran.stderr.trim()}`)
     },
