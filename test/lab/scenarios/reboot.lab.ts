@@ -63,5 +63,5 @@ async function bootAgain(host: LabHost): Promise<void> {
       () => 'booted',
       (error) => String(error),
     )
-  await expect.poll(boot, { timeout: 600_000, interval: 1_000 }).toBe('booted')
+  await expect.poll(boot).toBe('booted')
 }

@@ -169,7 +169,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     expect(await readSum(host('n3'), 'data')).toBe(sum)
     expect((await host('n1').sh('test -e /dev/drbd/by-res/data')).exitCode).toBe(1)
     // Of 192 MiB only some 20 were ever written, and the copy takes no more room.
-    const mostBytes = 48 * 2 ** 20 + cutBytes
+    const mostBytes = Math.min(48 * 2 ** 20 + cutBytes, 160 * 2 ** 20)
     const isSmall = ({ node, allocatedBytes }: { node: string; allocatedBytes?: string }) =>
       node === 'n3' && Number(allocatedBytes) > 0 && Number(allocatedBytes) < mostBytes
     await cluster.untilVolume('data', ({ status }) => status.replicas.some(isSmall))
