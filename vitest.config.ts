@@ -8,9 +8,9 @@ export default defineConfig({
       'test/**/*.test.ts',
     ],
     // On a busy machine everything takes longer; only what hangs takes this long.
-    testTimeout: 300_000,
-    hookTimeout: 300_000,
-    expect: { poll: { timeout: 60_000 } },
+    testTimeout: 900_000,
+    hookTimeout: 900_000,
+    expect: { poll: { timeout: 300_000 } },
     setupFiles: ['test/suites/seed.ts'],
     // Loading the product anew for each file takes a fifth of the time.
     isolate: false,

@@ -80,7 +80,6 @@ const looks = ({ current }: Terms, passes: number) =>
         current()
           .controllers.status()
           .find(({ name }) => name === 'record-forms')?.passes,
-      { timeout: 30_000 },
     )
     .toBeGreaterThanOrEqual(passes)
 
@@ -109,7 +108,7 @@ it('lead by turns, until all know the new form; then the old one does not stand'
   await older.stop()
   const last = await again
   await expect
-    .poll(async () => (await stored(last))['cluster/info'], { timeout: 30_000 })
+    .poll(async () => (await stored(last))['cluster/info'])
     .toContain('"forms":{"oldest":3,"written":3}')
   const { 'authority/ca': authority, 'class/a': a, 'class/b': b } = await stored(last)
   expect([a, b, authority].map((text) => JSON.parse(text!).v)).toEqual([3, 3, 1])

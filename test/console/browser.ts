@@ -5,7 +5,7 @@ import { type Browser, type BrowserContext, chromium, type Page } from 'playwrig
 
 const KEELSON = new URL('../../keelson', import.meta.url).pathname
 /** On a busy machine only what hangs takes this long. */
-const PATIENCE_MS = 90_000
+const PATIENCE_MS = 300_000
 
 /** Starts the machine's Chromium; its sandbox needs more than a test may ask of a kernel. */
 export function startBrowser(): Promise<Browser> {

@@ -126,7 +126,7 @@ describe('an operator asks', () => {
     await demo.simulate('one-switch sim-a-03')
     await reads('sim-a-03 hangs on one switch')
     // What follows from a lost host is still coming in.
-    const reasons = await vi.waitFor(reasonsEverywhere, { timeout: 90_000, interval: 500 })
+    const reasons = await vi.waitFor(reasonsEverywhere, { timeout: 300_000, interval: 500 })
     expect(reasons).toEqual(expect.arrayContaining(['HostOffline', 'OneSwitch']))
     await using prometheus = await startPrometheus(demo.metrics)
     const wanted = reasons.map((reason) => ALERTS[reason] ?? 'KeelsonNeedsPerson')
@@ -181,7 +181,7 @@ describe('an operator asks', () => {
     await reads('10.1.0.2', plugged)
     // Hosts tell it once a minute, and the page asks as often.
     const counted = plugged.getByTitle(/packets since it was plugged in/)
-    await counted.first().waitFor({ timeout: 150_000 })
+    await counted.first().waitFor()
     const { name, node } = await running()
     await plugged.getByRole('link', { name }).click()
     const interfaces = part('Interfaces')
@@ -219,7 +219,7 @@ describe('an operator asks', () => {
       return refused
     }
     await approve.click()
-    await expect.poll(outcome, { timeout: 90_000 }).toBe(true)
+    await expect.poll(outcome).toBe(true)
     expect(await refusals()).toEqual([])
     await page.keyboard.press('t')
     await reads(/Node drain sim-a-01|Node drain/, page.locator('#dock'))

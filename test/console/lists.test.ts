@@ -30,9 +30,6 @@ async function open(address: string): Promise<void> {
   await page.goto(new URL(`/#/${address}`, page.url()).href)
 }
 
-/** A console on a busy machine asks less often. */
-const LATER = { timeout: 120_000 }
-
 /** The row of a thing. */
 const row = (name: string): Locator =>
   page.getByRole('row').filter({ has: page.getByText(name, { exact: true }) })
@@ -73,7 +70,7 @@ describe('a list', () => {
     await expect.poll(first).toContain('atlas-db-1-data')
     await page.getByRole('row').nth(1).hover()
     await demo.keelson('volume create aaa --size 1GiB')
-    await expect.poll(total, LATER).toBe('9')
+    await expect.poll(total).toBe('9')
     expect(await first()).toContain('atlas-db-1-data')
     await page.getByRole('heading', { name: 'Volumes' }).hover()
     await expect.poll(first).toContain('aaa')
@@ -86,7 +83,7 @@ describe('a list', () => {
     const text = volumes.map((name) => `kind: Volume\nmeta: {name: ${name}}\n${spec}\n`)
     await writeFile(file, text.join('---\n'))
     await demo.keelson('apply --no-wait -f', file)
-    await expect.poll(total, LATER).toBe(String(MANY + 9))
+    await expect.poll(total).toBe(String(MANY + 9))
     await page.getByRole('grid').focus()
     await page.keyboard.press('End')
     await row(volumes.at(-1)!).waitFor()
@@ -123,7 +120,7 @@ describe('an action', () => {
     await dialog().getByText('is deleted').first().waitFor()
     await dialog().getByRole('button', { name: 'Close' }).click()
     await tray.waitFor({ state: 'detached' })
-    await expect.poll(total, LATER).toBe(`8 of ${MANY + 7}`)
+    await expect.poll(total).toBe(`8 of ${MANY + 7}`)
     expect(await demo.keelson('volume list --match=many-129 -o name')).not.toContain('many-1290')
   })
 

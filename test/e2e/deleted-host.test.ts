@@ -42,4 +42,4 @@ it('the certificate of a deleted host ends with its record', async () => {
     admin.close()
     await coordinator.stop()
   }
-}, 60_000)
+})

@@ -24,7 +24,7 @@ export type Ask = (method: string, path: string, body?: object) => Promise<Answe
 /** Makes the function that asks. */
 export function createAsk({ authority, server, token }: Access): Ask {
   const agent = new Agent({ ca: authority, keepAlive: true })
-  return (method, path, body) =>
+  const ask: Ask = (method, path, body) =>
     new Promise((resolve, reject) => {
       const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json'
       const headers = { authorization: `Bearer ${token}`, 'content-type': type }
@@ -38,7 +38,12 @@ export function createAsk({ authority, server, token }: Access): Ask {
           reject(error)
         }
       })
-      call.once('error', reject)
+      call.once('error', (error: NodeJS.ErrnoException) => {
+        // The server closes a connection that was idle for 90 s, maybe while it is taken again.
+        if (call.reusedSocket && error.code === 'ECONNRESET') resolve(ask(method, path, body))
+        else reject(error)
+      })
       call.end(body && JSON.stringify(body))
     })
+  return ask
 }

@@ -11,9 +11,6 @@ import { RELEASES } from './releases.ts'
 const SPACE = 'tenant-shop'
 const DB = { kind: 'Postgres', namespace: SPACE, name: 'db' }
 
-/** Only what hangs takes as long. */
-const PATIENCE_MS = 240_000
-
 let driver: Driver
 let admin: Client
 
@@ -28,7 +25,7 @@ beforeAll(async () => {
       () => true,
       () => undefined,
     )
-  await until('the layer, and all kinds', asked, PATIENCE_MS)
+  await until('the layer, and all kinds', asked)
 })
 
 afterAll(() => driver?.[Symbol.asyncDispose]())

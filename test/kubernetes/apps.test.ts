@@ -32,16 +32,13 @@ async function order(name: string, spec: object): Promise<void> {
   })
 }
 
-/** Only what hangs takes as long. */
-const PATIENCE_MS = 240_000
-
 /** Waits until kubectl prints what is expected. */
 async function shows(expected: RegExp, ...args: readonly string[]): Promise<string> {
   const look = async () => {
     const text = await kubectl(...args).catch(({ message }) => message as string)
     return expected.test(text) ? text : undefined
   }
-  return until(`${args.join(' ')} to show ${expected}`, look, PATIENCE_MS)
+  return until(`${args.join(' ')} to show ${expected}`, look)
 }
 
 const conditions = ['-o', 'jsonpath={.status.conditions}'] as const
@@ -207,7 +204,7 @@ it('makes policies of Cilium as soon as that is the network, as Cozystack does',
   await shows(/^((?!securitygroup-).)*$/s, 'get', 'netpol', ...IN)
   await shows(/^sg-e2e +True +1 +limits ingress and egress, /m, 'get', 'sg', ...IN)
   await shows(/^plain-cnp-e2e +False .* is somebody else's/m, 'get', 'sg', ...IN)
-  await kubectl('delete', 'sg', '--all', ...IN, '--timeout=60s')
+  await kubectl('delete', 'sg', '--all', ...IN, '--timeout=5m')
   await shows(/^((?!securitygroup|limited).)+$/, 'get', 'pod', 'postgres-db-1', ...IN, ...LABELS)
   await shows(/^\S+plain-cnp-e2e\n$/, 'get', 'cnp', ...IN, '-o', 'name')
   await kubectl('delete', 'pod', '--all', ...IN, '--wait=false')

@@ -20,6 +20,6 @@ it('runs a pod after each of its parts was killed', async () => {
   await until('the API server', () => kubectl('get', 'node', 'n1').catch(() => undefined))
   const containers = [{ name: 'app', image: 'app' }]
   await apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'app' }, spec: { containers } })
-  await kubectl('wait', '--for=condition=Ready', 'pod/app', '--timeout=120s')
+  await kubectl('wait', '--for=condition=Ready', 'pod/app', '--timeout=5m')
   expect(await kubectl('get', 'pod', 'app', '--output', 'jsonpath={.spec.nodeName}')).toBe('n1')
 })

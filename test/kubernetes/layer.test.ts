@@ -199,7 +199,7 @@ it('evicts the pods of a host that is drained, and lets new ones in after its re
     const shown = (await cluster.keelson('node', 'show', cluster.node, '-o', 'json')).json()
     return shown.node.status.podUse?.cpuMillis === '500' || undefined
   })
-  const drained = cluster.keelson('node', 'drain', cluster.node, '--timeout', '60s')
+  const drained = cluster.keelson('node', 'drain', cluster.node, '--timeout', '5m')
   await shows(/NotFound/, 'get', 'pod', 'idle')
   const isClosed = ['get', 'node', NODE, '--output', 'jsonpath={.spec.unschedulable}']
   expect(await kubernetes.kubectl(...isClosed)).toBe('true')

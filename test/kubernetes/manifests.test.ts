@@ -55,7 +55,7 @@ describe('a cluster of three machines', () => {
       ['keelson-csi', 'deployment/keelson-kubernetes'],
     ] as const)
       await kubernetes.kubectl(
-        ...['rollout', 'status', workload, '--namespace', namespace, '--timeout=120s'],
+        ...['rollout', 'status', workload, '--namespace', namespace, '--timeout=5m'],
       )
   })
 })

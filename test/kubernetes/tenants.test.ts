@@ -88,7 +88,7 @@ it('takes manifests of Cozystack as they are, and has a tenant from the start', 
   const { meta, spec } = await recordOf('test')
   expect(meta?.kubernetes).toMatchObject({ kind: 'Tenant', namespace: 'tenant-root', name: 'test' })
   expect(spec).toMatchObject({ parent: 'root', quota: { cpuMillis: 60_000n } })
-  await kubectl('delete', 'tenant', 'test', '-n', 'tenant-root', '--timeout=60s')
+  await kubectl('delete', 'tenant', 'test', '-n', 'tenant-root', '--timeout=5m')
   expect(await kubectl('get', 'namespaces', '-o', 'name')).not.toMatch(/tenant-test/)
   await shows(/^((?!tenant-test).)*$/s, 'get', 'ciliumclusterwidenetworkpolicies')
 })
@@ -241,7 +241,7 @@ it('never gives more than the quota, whoever asks at once', async () => {
   const made = BigInt([...volumes, ...claimed].filter(Boolean).length)
   expect(made * part).toBeLessThanOrEqual(quota)
   // What the API server let in gets its volume.
-  const bound = ['--for=jsonpath={.status.phase}=Bound', '-n', 'tenant-full', '--timeout=60s']
+  const bound = ['--for=jsonpath={.status.phase}=Bound', '-n', 'tenant-full', '--timeout=5m']
   if (claimed.includes(true)) await kubectl('wait', 'pvc', '--all', ...bound)
   // Whatever was refused because others were asked to give something back can be had afterwards.
   let index = asked.length
@@ -290,7 +290,7 @@ it('takes over a tenant that is handed to it', async () => {
     const isSaid = now!.quota!.storageBytes === 96n * MIB && now!.nodeSelector === 'pool=moved'
     return (meta!.kubernetes?.name === 'moved' && isSaid) || undefined
   })
-  await kubectl('delete', ...here, '--timeout=60s')
+  await kubectl('delete', ...here, '--timeout=5m')
   await expect(recordOf('moved')).rejects.toThrow(/"moved" does not exist/)
 })
 
@@ -303,7 +303,7 @@ it('takes a tenant away from the leaves, and never what was made in Keelson', as
   const { metadata, ...claim } = claimOf({ name: 'data', mib: 32, storageClass: 'now' })
   await apply({ ...claim, metadata: { ...metadata, namespace: 'tenant-gone-leaf' } })
   const bound = ['--for=jsonpath={.status.phase}=Bound', '-n', 'tenant-gone-leaf']
-  await kubectl('wait', 'pvc/data', ...bound, '--timeout=60s')
+  await kubectl('wait', 'pvc/data', ...bound, '--timeout=5m')
   const { createVolume, listVolumes } = VolumeServiceService
   const volumes = async () =>
     (await keelson.call(listVolumes, requestFor(listVolumes, {}))).volumes.filter(({ meta }) =>

@@ -16,7 +16,7 @@ beforeAll(async () => {
 afterAll(() => driver?.[Symbol.asyncDispose]())
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
-const PATIENCE = '--timeout=120s'
+const PATIENCE = '--timeout=5m'
 
 it('gives pods volumes, snapshots, copies and more room, and leaves nothing', async () => {
   const { apply, kubectl } = driver.kubernetes

@@ -16,7 +16,7 @@ const guests = () => [...cluster.hosts].flatMap(([name, host]) => host.running()
 /** The guest counts on, and on that host alone. */
 async function countsOn(node: string): Promise<void> {
   const before = counted()
-  await expect.poll(counted, { timeout: 120_000 }).toBeGreaterThan(before)
+  await expect.poll(counted).toBeGreaterThan(before)
   expect(guests()).toEqual([node])
 }
 
@@ -60,7 +60,7 @@ it('is back at its standby when its host is lost, and the host gives it up', asy
   await hosts.get(node)!.boot()
   const reasons = async () => JSON.stringify(await ask('event list'))
   expect(await reasons()).toContain('VirtualMachineOutvoted')
-  await expect.poll(reasons, { timeout: 60_000, interval: 1_000 }).toContain('NodeRebooted')
+  await expect.poll(reasons, { interval: 1_000 }).toContain('NodeRebooted')
   await countsOn(standbyNode)
 })
 

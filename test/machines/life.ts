@@ -9,8 +9,6 @@ type Json = any
 /** Runs a line of `keelson` that must succeed; resolves to its JSON. */
 export type Ask = (line: string) => Promise<Json>
 
-const PATIENCE_MS = 280_000
-
 /** The same by a function that takes the words. */
 export function askerOf(keelson: (...args: string[]) => Promise<Ran>): Ask {
   return async (line) => {
@@ -33,7 +31,7 @@ export function untilPhase(
     // Each look is a process.
     return new Promise((resolve) => setTimeout(resolve, 1_000))
   }
-  return until(`machine ${name} to be ${phase}`, look, PATIENCE_MS)
+  return until(`machine ${name} to be ${phase}`, look)
 }
 
 /**

@@ -8,7 +8,6 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type GuestCluster, startGuestCluster } from './host.ts'
 
 const KEELSON = fileURLToPath(new URL('../../keelson', import.meta.url))
-const PATIENCE = { timeout: 60_000 }
 
 let cluster: GuestCluster
 
@@ -30,29 +29,30 @@ function sitDown(command: string) {
 
 it('types and reads in a terminal, and gives it back as it was', async () => {
   const { shown, type } = sitDown('vm console web')
-  await expect.poll(shown, PATIENCE).toContain('Connected to web; Ctrl-] leaves.')
+  await expect.poll(shown).toContain('Connected to web; Ctrl-] leaves.')
   // The guest may still boot, and has no ears then.
   const answer = () => {
     type('\r')
     return shown()
   }
-  await expect.poll(answer, PATIENCE).toContain('/ #')
+  await expect.poll(answer, { interval: 1_000 }).toContain('/ #')
   type('echo $((6 * 7))\r')
-  await expect.poll(shown, PATIENCE).toMatch(/^42\r$/m)
+  await expect.poll(shown).toMatch(/^42\r$/m)
   type('\x1d')
-  await expect.poll(shown, PATIENCE).toMatch(/ended with 0\r\n icanon/)
+  await expect.poll(shown).toMatch(/ended with 0\r\n icanon/)
 })
 
 it('whoever comes later takes over, also from a pipe', async () => {
   const { shown } = sitDown('vm console web')
-  await expect.poll(shown, PATIENCE).toContain('Connected')
+  await expect.poll(shown).toContain('Connected')
   const child = spawn(KEELSON, ['vm', 'console', 'web'], {
     env: { ...process.env, KEELSON_CONFIG: join(cluster.directory, 'config.yaml') },
   })
-  child.stdin.end('uname -m\n')
-  expect(String(await buffer(child.stdout))).toContain('x86_64')
+  // No program: on a busy machine its start would be the silence that ends the command.
+  child.stdin.end('echo $((6 * 9))\n')
+  expect(String(await buffer(child.stdout))).toMatch(/^54\r$/m)
   expect(child.exitCode ?? 0).toBe(0)
-  await expect.poll(shown, PATIENCE).toMatch(/somebody else has opened .*ended with 6\r\n icanon/s)
+  await expect.poll(shown).toMatch(/somebody else has opened .*ended with 6\r\n icanon/s)
 })
 
 it('shows the screen, and ends with the machine', async () => {
@@ -61,9 +61,9 @@ it('shows the screen, and ends with the machine', async () => {
   expect(taken.stderr).toBe('')
   expect(Number(taken.json().sizeBytes)).toBeGreaterThan(1_000)
   const { shown } = sitDown('vm console web')
-  await expect.poll(shown, PATIENCE).toContain('Connected')
+  await expect.poll(shown).toContain('Connected')
   expect((await cluster.keelson('vm', 'stop', 'web')).code).toBe(0)
-  await expect.poll(shown, PATIENCE).toMatch(/Machine web has stopped\..*ended with 0/s)
+  await expect.poll(shown).toMatch(/Machine web has stopped\..*ended with 0/s)
   const late = await cluster.keelson('vm', 'screen', 'web')
   expect(late.stderr).toContain('it has a console while it runs')
 })

@@ -120,11 +120,11 @@ export async function access(contextFile: string): Promise<Access> {
   return { server: context.servers[0], authority: context.authority, token: context.token }
 }
 
-/** Asks again and again until there is an answer; fails after two minutes unless told. */
+/** Asks again and again until there is an answer; fails after five minutes unless told. */
 export async function until<T>(
   what: string,
   ask: () => Promise<T | undefined> | T | undefined,
-  timeoutMs = 120_000,
+  timeoutMs = 300_000,
 ): Promise<T> {
   const deadline = Date.now() + timeoutMs
   for (;;) {

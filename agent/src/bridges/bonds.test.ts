@@ -13,9 +13,7 @@ function agent(): Making {
 }
 
 async function seen(making: Making, wanted: Partial<ObservedItem>): Promise<void> {
-  await expect
-    .poll(() => making.observed(), { timeout: 20_000 })
-    .toEqual([expect.objectContaining(wanted)])
+  await expect.poll(() => making.observed()).toEqual([expect.objectContaining(wanted)])
 }
 
 /** Settings of a port, as ovs-vsctl writes them. */

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Command } from '@keelson/shared/exec'
 import { createFakeClock } from '@keelson/shared/testing'
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, expect, it } from 'vitest'
 import { newRecord } from './context.ts'
 import { createDrbdDriver } from './drbd-driver.ts'
 import { openRecords } from './records.ts'
@@ -70,7 +70,7 @@ it('does nothing any more once it is stopped, also if the time of two primaries 
   tell('exists -')
   const { stop } = await driver
   await clock.advance(1)
-  await vi.waitUntil(() => commands.length > 0)
+  await expect.poll(() => commands).not.toEqual([])
   const stopped = stop()
   tool.reject(new KeelsonError('FAILED_PRECONDITION', 'both are still primary'))
   await stopped

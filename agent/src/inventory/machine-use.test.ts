@@ -38,13 +38,10 @@ it('tells of machines of ours that run', async () => {
   expect(use.current()?.machines).toEqual([])
   for (const name of [UID, 'of-somebody-else']) host.virsh('start', name)
   const [seen] = await expect
-    .poll(
-      async () => {
-        await use.probe.ask()
-        return use.current()?.machines.filter(({ diskReads }) => diskReads > 0)
-      },
-      { timeout: 30_000 },
-    )
+    .poll(async () => {
+      await use.probe.ask()
+      return use.current()?.machines.filter(({ diskReads }) => diskReads > 0)
+    })
     .toHaveLength(1)
     .then(() => use.current()!.machines)
   expect(seen).toMatchObject({ uid: UID, diskWrites: 0, receivedBytes: 0 })

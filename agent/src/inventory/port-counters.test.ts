@@ -53,7 +53,7 @@ it('counts as the machine sees it, and tells each count once', async () => {
         const [sender, receiver] = counters.take()?.ports ?? []
         return (sender?.sentBytes ?? 0) > 40_000 && (receiver?.receivedBytes ?? 0) > 40_000
       },
-      { timeout: 20_000, interval: 500 },
+      { interval: 500 },
     )
     .toBe(true)
   await counters.probe.ask()

@@ -29,6 +29,8 @@ describe('machines', () => {
   const state = (uid: string) => host.told(uid)?.status as object
   const counted = () => Number.parseInt(host.readVolume('data'), 10) || 0
   const goesOn = (after = counted()) => expect.poll(counted).toBeGreaterThan(after)
+  /** Asks a guest that is up, and waits for its answer. */
+  const run = (command: string, uid = web) => host.ask(uid, command, 300_000)
 
   const port = { name: 'eth0', macAddress: '02:00:00:00:00:01', bridge: 'br0', port: 'web-eth0' }
   const link = 'vm020000000001'
@@ -53,7 +55,7 @@ describe('machines', () => {
     host.vswitch.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
     await expect.poll(() => host.told(web)).toMatchObject({ phase: 'Ready' })
     expect(state(web)).toMatchObject({ state: 'Running', startedAt: expect.any(Number) })
-    await expect.poll(() => host.ask(web, 'uname'), { timeout: 60_000 }).toBe('Linux')
+    await expect.poll(() => host.ask(web, 'uname')).toBe('Linux')
     await goesOn()
     const addresses = [{ interface: 'eth0', ipAddresses: ['10.1.0.11'] }]
     await expect.poll(() => state(web)).toMatchObject({ addresses })
@@ -89,7 +91,7 @@ describe('machines', () => {
 
     // Some of the kernel: what is all zeros would need no room.
     const write = 'dd if=$(disk boot) skip=8 bs=1M count=1 conv=fsync of=$(disk extra) 2>&1'
-    const written = host.ask(web, write, 60_000)
+    const written = run(write)
     const message = 'disk extra is full: paused until that has changed'
     await expect.poll(() => host.told(web)).toMatchObject({ phase: 'Pending', message })
     host.giveRoom('extra', 4 * MIB)
@@ -99,7 +101,7 @@ describe('machines', () => {
     host.want(machine(web, { ...linked, vcpus: 5 }))
     const later = { phase: 'Ready', message: expect.stringContaining('at the next start') }
     await expect.poll(() => host.told(web)).toMatchObject(later)
-    expect(await host.ask(web, 'disk extra; echo none')).toBe('none')
+    expect(await run('disk extra; echo none')).toBe('none')
   })
 
   it('get processors and network cards while they run, and lose cards', async () => {
@@ -124,22 +126,22 @@ describe('machines', () => {
     host.want(machine(web, { ...linked, disks: [boot, data, files] }))
     await expect.poll(() => host.ask(web, 'disk files')).toMatch('/dev/vd')
     const make = 'mke2fs $(disk files) >/dev/null; mkdir /files; mount $(disk files) /files'
-    await host.ask(web, make, 60_000)
+    await run(make)
     for (const [round, end] of [() => undefined, host.killAgent].entries()) {
       const text = `not synced in round ${round}`
       const isWritten = () => host.readVolume('files').includes(text)
-      await host.ask(web, `rm -f /went-on; echo ${text} >/files/text`, 60_000)
+      await run(`rm -f /went-on; echo ${text} >/files/text`)
       expect(isWritten()).toBe(false)
       host.tell({ still: ['files'] })
-      await expect.poll(() => host.told(web), { timeout: 60_000 }).toBeDefined()
+      await expect.poll(() => host.told(web)).toBeDefined()
       expect(isWritten()).toBe(true)
-      await host.ask(web, '(touch /files/more /went-on &)')
-      expect(await host.ask(web, 'ls /went-on 2>/dev/null || echo still', 60_000)).toBe('still')
+      await run('(touch /files/more /went-on &)')
+      expect(await run('ls /went-on 2>/dev/null || echo still')).toBe('still')
       await end()
       host.tell({ still: [] })
       await expect.poll(() => host.ask(web, 'ls /went-on 2>/dev/null')).toContain('went-on')
     }
-    await host.ask(web, 'umount /files', 60_000)
+    await run('umount /files')
   })
 
   it('are left paused by who paused them', async () => {
@@ -235,10 +237,10 @@ describe('machines', () => {
     const sealed = uidOf(7)
     const tpm = { ...data, volume: 'tpm', bus: 'Firmware' as never }
     const own = { memoryBytes: 1_024 * MIB, hasTpm: true, disks: [boot, tpm] }
-    const ask = (command: string) => host.ask(sealed, command, 60_000)
+    const ask = (command: string) => run(command, sealed)
     const start = async () => {
       host.want(machine(sealed, own))
-      await expect.poll(() => host.ask(sealed, 'uname'), { timeout: 120_000 }).toBe('Linux')
+      await expect.poll(() => host.ask(sealed, 'uname')).toBe('Linux')
     }
     host.makeVolume('tpm', { sizeBytes: 4 * MIB })
     await start()

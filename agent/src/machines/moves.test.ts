@@ -32,7 +32,7 @@ describe('a guest', () => {
   const stateOf = (host: MovingHost) => (host.told()?.status as { state?: string })?.state
   const goesOn = (after = two.counted()) =>
     // One that starts anew counts on only after its boot.
-    expect.poll(two.counted, { timeout: 120_000 }).toBeGreaterThan(after)
+    expect.poll(two.counted).toBeGreaterThan(after)
 
   /** What a coordinator tells both hosts. */
   function send(from: MovingHost, to: MovingHost): void {
@@ -50,15 +50,15 @@ describe('a guest', () => {
 
   /** Follows a move to its end, as a coordinator does; returns the host that has the guest. */
   async function follow(from: MovingHost, to: MovingHost): Promise<MovingHost> {
-    await expect.poll(() => whereIs(from, to), { timeout: 200_000 }).toBeDefined()
+    await expect.poll(() => whereIs(from, to)).toBeDefined()
     const on = whereIs(from, to)!
     const off = on === from ? to : from
     on.want(present(on === from ? { move: { role: 'Waits', peer: to.place } } : {}))
     off.want(absent)
-    await expect.poll(() => off.told(), { timeout: 60_000 }).toMatchObject({ phase: 'Absent' })
+    await expect.poll(() => off.told()).toMatchObject({ phase: 'Absent' })
     on.want(present())
     const running = { phase: 'Ready', status: { state: 'Running' } }
-    await expect.poll(() => on.told(), { timeout: 60_000 }).toMatchObject(running)
+    await expect.poll(() => on.told()).toMatchObject(running)
     expect([on.state(), off.state()]).toEqual([expect.stringMatching(/^running/), ''])
     // Its network card is plugged in where it is, and nowhere else.
     const ports = [on, off].map(({ vswitch }) => vswitch.vsctl('list-ports', 'br0').trim())
@@ -77,11 +77,11 @@ describe('a guest', () => {
   it('gets to another host while it runs', async () => {
     const [from, to] = two.hosts
     from.want(present())
-    await expect.poll(two.counted, { timeout: 120_000 }).toBeGreaterThan(3)
+    await expect.poll(two.counted).toBeGreaterThan(3)
     two.longestGapMs()
     const begin = Date.now()
     send(from, to)
-    await expect.poll(() => stateOf(to), { timeout: 200_000 }).toBe('Running')
+    await expect.poll(() => stateOf(to)).toBe('Running')
     const tookMs = Date.now() - begin
     await goesOn()
     process.stderr.write(`moved in ${tookMs} ms, ${two.longestGapMs()} ms without the guest\n`)
@@ -93,16 +93,16 @@ describe('a guest', () => {
   it('stays when it is called back', async () => {
     const [to, from] = two.hosts
     send(from, to)
-    await expect.poll(() => to.state(), { timeout: 60_000, interval: 20 }).not.toBe('')
+    await expect.poll(() => to.state(), { interval: 20 }).not.toBe('')
     const before = from.state()
     // It is announced once more while it is on its way, as when its lease is made longer.
     const again = { role: 'Arrives', peer: from.place, address: to.place.address, until: 2 ** 50 }
     to.want(present({ isRunning: false, move: again }))
     to.want(absent)
     from.want(present({ move: { role: 'Waits', peer: { node: to.place.node } } }))
-    await expect.poll(() => to.told(), { timeout: 60_000 }).toMatchObject({ phase: 'Absent' })
+    await expect.poll(() => to.told()).toMatchObject({ phase: 'Absent' })
     from.want(present())
-    await expect.poll(() => stateOf(from), { timeout: 60_000 }).toBe('Running')
+    await expect.poll(() => stateOf(from)).toBe('Running')
     expect([from.state(), to.state()]).toEqual([before, ''])
     await goesOn()
     expect(two.setbacks).toEqual([])
@@ -114,7 +114,7 @@ describe('a guest', () => {
     from.tell({ apart: ['data'] })
     send(from, to)
     const why = `did not get to ${to.place.node}: volume data is not connected to ${to.place.node}`
-    await expect.poll(() => from.told()?.message, { timeout: 60_000 }).toBe(why)
+    await expect.poll(() => from.told()?.message).toBe(why)
     from.tell({ apart: [] })
     expect(await follow(from, to)).toBe(from)
     expect(from.state()).toBe(before)
@@ -124,10 +124,10 @@ describe('a guest', () => {
     const [to, from] = two.hosts
     from.tell({ apartOnceGone: ['data'] })
     send(from, to)
-    await expect.poll(() => stateOf(from), { timeout: 200_000 }).toBe('Stopped')
+    await expect.poll(() => stateOf(from)).toBe('Stopped')
     expect(to.state()).toMatch(/^paused/)
     to.want(absent)
-    await expect.poll(() => to.told(), { timeout: 60_000 }).toMatchObject({ phase: 'Absent' })
+    await expect.poll(() => to.told()).toMatchObject({ phase: 'Absent' })
     from.tell({ apartOnceGone: [], items: [present()] })
     await goesOn()
     expect(two.setbacks).toEqual([])
@@ -149,7 +149,7 @@ describe('a guest', () => {
     const from = two.hosts.find((host) => host.state().startsWith('running'))!
     const to = two.hosts.find((host) => host !== from)!
     send(from, to)
-    await expect.poll(() => to.state(), { timeout: 60_000, interval: 20 }).not.toBe('')
+    await expect.poll(() => to.state(), { interval: 20 }).not.toBe('')
     await new Promise((resolve) => setTimeout(resolve, rounds * Math.random() * 5_000))
     // What is to be killed may have got away by now.
     await Promise.resolve([from, to] as const)

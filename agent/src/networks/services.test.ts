@@ -109,11 +109,11 @@ describe('what networks do for their guests, on two hosts', () => {
     await second!.run('ip', '-6', ...lose, 'fd00:1::250')
     const told = () => h2!.told().observed.find(({ uid }) => uid === 'router-71')?.status
     const silent = ['10.1.0.12:80', '[fd00:1::12]:80']
-    await expect.poll(told, { timeout: 60_000 }).toEqual({ silent })
+    await expect.poll(told).toEqual({ silent })
     expect(await answersTo(stranger!, '10.1.0.200')).toEqual([''])
     await second!.run('ip', 'route', 'del', 'blackhole', '10.1.0.250')
     await second!.run('ip', '-6', 'route', 'del', 'blackhole', 'fd00:1::250')
-    await expect.poll(told, { timeout: 60_000 }).toEqual({})
+    await expect.poll(told).toEqual({})
   })
 
   it('who is no member any more is not asked', async () => {

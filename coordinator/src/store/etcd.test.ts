@@ -90,9 +90,7 @@ describe('a coordinator that stands by', () => {
     const next = lead(client, 'two')
     const coordinators = async () => (await first.status()).coordinators
     const standby = { address: 'two', version: '1.0.0', revision: 2 }
-    await expect
-      .poll(coordinators, { timeout: 10_000 })
-      .toMatchObject([{ address: 'one' }, standby])
+    await expect.poll(coordinators).toMatchObject([{ address: 'one' }, standby])
     await first.commit({ guards: [], operations: [{ type: 'delete', key: 'b' }] })
     await first.commit(put('a', 'new'))
     await first.close()
@@ -130,9 +128,9 @@ describe('a leader whose own thread is held up', () => {
     const { ID: lease } = await client.call(LeaseService.leaseGrant, { TTL: 600n, ID: 0n })
     const thread = startLeaseThread({ etcd: { endpoints: [etcd.endpoint] }, lease, leaseMs: 400 })
     const beats = setInterval(thread.beat, 50)
-    await expect.poll(thread.ageMs, { timeout: 60_000 }).toBeLessThan(60_000)
+    await expect.poll(thread.ageMs).toBeLessThan(60_000)
     clearInterval(beats)
-    await expect.poll(thread.ageMs, { timeout: 60_000 }).toBeGreaterThan(2_000)
+    await expect.poll(thread.ageMs).toBeGreaterThan(2_000)
     await thread.stop()
   })
 })

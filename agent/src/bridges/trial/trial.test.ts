@@ -10,7 +10,7 @@ let before: readonly string[]
 
 async function seen(wanted: Partial<ObservedItem>): Promise<void> {
   const told = expect.objectContaining(wanted)
-  await expect.poll(() => host.told(), { timeout: 20_000 }).toEqual([told])
+  await expect.poll(() => host.told()).toEqual([told])
 }
 const item = (uid: string, ports: unknown[], rest = {}) =>
   bridgeItem(uid, 'br-host', ports, { trial: true, ...rest })
@@ -18,7 +18,7 @@ const item = (uid: string, ports: unknown[], rest = {}) =>
 const onBridge = () => before.map((line) => line.replaceAll('eth0', 'br-host')).sort()
 /** Everything is as if nobody had ever tried. */
 async function isBack(): Promise<void> {
-  await expect.poll(() => host.carriedBy('eth0'), { timeout: 20_000 }).toEqual(before)
+  await expect.poll(() => host.carriedBy('eth0')).toEqual(before)
   await expect.poll(() => portsOf('br-host')).toEqual([])
   await expect.poll(() => host.carriedBy('br-host')).toEqual([])
 }

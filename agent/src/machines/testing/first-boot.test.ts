@@ -75,7 +75,7 @@ it('a guest begins as an image from a web server, and does what it is told first
   host.want(machine(`#!/bin/sh\n${padding}\necho "$(hostname) was told" >/answer\n`))
   await expect.poll(() => host.told(uid)).toMatchObject({ phase: 'Ready' })
   const answer = () => host.ask(uid, 'cat /answer')
-  await expect.poll(answer, { timeout: 60_000 }).toBe('web was told')
+  await expect.poll(answer).toBe('web was told')
   const path = seedPath(join(directory, 'devices'), `cloud-init.${uid}`)
   const modes = [path, join(path, '..')].map((one) => statSync(one).mode & 0o777)
   expect(modes).toEqual([0o600, 0o711])

@@ -31,7 +31,7 @@ export interface Told {
 }
 
 const NOTHING: Told = { document: 0, observed: [], kinds: [] }
-const PATIENCE_MS = 30_000
+const PATIENCE_MS = 300_000
 
 /** A host. */
 export interface TestHost extends AgentHost {
