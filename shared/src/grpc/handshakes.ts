@@ -6,7 +6,7 @@ import type { Socket } from 'node:net'
 import type { Clock, Timer } from '../runtime/index.ts'
 
 /** Handshakes under way with one address. */
-export const AT_ONCE = 256
+export const AT_ONCE = 64
 /** One that has not ended by then goes on, and holds up nobody. */
 export const PATIENCE_MS = 2_000
 

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { createCertificateSource } from './certificates.ts'
 import { callUnary } from './client.ts'
 import { createTestCluster, type TestCluster, type TestHandlers, TestService } from './fixture.ts'
+import { AT_ONCE, PATIENCE_MS } from './handshakes.ts'
 import { adoptTransportLog } from './server.ts'
 
 let cluster: TestCluster
@@ -43,6 +44,30 @@ describe('the port', () => {
     })
     const [error] = await once(old, 'error')
     expect(error.code).toMatch(/^ERR_SSL|ECONNRESET/)
+  })
+
+  it('resumes no session: every connection shows its certificate', async () => {
+    const { address } = await cluster.start(whoAmI)
+    const [host, port] = address.split(':')
+    const to = { host: host!, port: Number(port), ca: cluster.authority.certificatePem }
+    const first = connectTls({ ...to, ALPNProtocols: ['h2'] }).resume()
+    const [session] = await once(first, 'session')
+    const second = connectTls({ ...to, ALPNProtocols: ['h2'], session })
+    await once(second, 'secureConnect')
+    expect(second.isSessionReused()).toBe(false)
+    for (const socket of [first, second]) socket.destroy()
+  })
+
+  it('lets a client wait behind the handshakes of its address, but not for their end', async () => {
+    const { address } = await cluster.start(whoAmI)
+    const [host, port] = address.split(':')
+    const began = performance.now()
+    const stalled = Array.from({ length: AT_ONCE + 10 }, () => connectTcp(Number(port), host))
+    // The first byte of a handshake.
+    await Promise.all(stalled.map((one) => new Promise((sent) => one.write('\x16', sent))))
+    await presented(address)
+    expect(performance.now() - began).toBeGreaterThan(PATIENCE_MS * 0.9)
+    for (const socket of stalled) socket.destroy()
   })
 
   it('says why it cannot be had', async () => {

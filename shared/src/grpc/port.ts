@@ -3,6 +3,7 @@
  * Certificates of clients are asked for, not required: what a caller may do is decided by who it
  * is, and a joining agent is nobody yet.
  */
+import { constants } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { type AddressInfo, createServer as createListener, isIP, type Socket } from 'node:net'
 import {
@@ -148,6 +149,8 @@ function contextOf(certificates: CertificateSource): SecureContextOptions {
     ca: certificates.authorityPem,
     cert: certificatePem,
     key: privateKeyPem,
+    // Tickets take a fifth of a handshake, and none of our clients comes back with one.
+    secureOptions: constants.SSL_OP_NO_TICKET,
     // The transport's clients take their ciphers from there, too.
     ...{ ciphers: process.env.GRPC_SSL_CIPHER_SUITES },
   }
