@@ -178,9 +178,9 @@ async function measureBare(
   try {
     await delay(1_000)
     const began = Date.now()
-    await sessions.connected()
+    note({ name: 'all dial a bare grpc-js server', value: await sessions.connected(), ...SOONER })
     await delay(10_000)
-    note(await memoryOf(server, 'memory of a bare grpc-js server with all connected'))
+    note(await memoryOf(server, 'memory of that server with all connected'))
     const { value } = await pauses.longest('', began)
     note({ name: 'longest pause of that server', value, ...SOONER })
   } finally {

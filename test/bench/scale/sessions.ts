@@ -7,7 +7,12 @@
 import { createPublicKey } from 'node:crypto'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
 import { setPriority } from 'node:os'
-import { connect as connectTls, createSecureContext } from 'node:tls'
+import {
+  connect as connectTls,
+  createSecureContext,
+  type SecureContext,
+  type TLSSocket,
+} from 'node:tls'
 import { createConnectionMachine } from '@keelson/agent/session'
 import { inventHardware } from '@keelson/agent/sim'
 import { helloOf, observedPool, observedReplica, reportOf } from '@keelson/coordinator/testing'
@@ -45,7 +50,7 @@ const { path, requestSerialize, responseDeserialize } = AgentServiceService.sess
 const READINGS_EVERY_MS = 10_000
 const TICK_MS = 100
 /** One process stands for thousands of processors: those that are connected must get turns. */
-const DIALS_PER_TICK = 250
+const DIALS_PER_TICK = 50
 
 // Real hosts take no processor from the coordinator and etcd.
 setPriority(10)
@@ -120,13 +125,8 @@ async function createHost(index: number) {
     attempts++
     dialsLeft--
     const port = order.ports[server % order.ports.length]!
-    const checkServerIdentity = () => undefined
     const own = connect(`https://127.0.0.1:${port}`, {
-      createConnection: () =>
-        connectTls({
-          ...{ host: '127.0.0.1', port, secureContext, checkServerIdentity },
-          ALPNProtocols: ['h2'],
-        }),
+      createConnection: () => connectTo(port, secureContext),
     })
     session = own
     let said = ''
@@ -178,6 +178,15 @@ async function createHost(index: number) {
       send({ type: 'heartbeat', ledgerGeneration, ...(isDue && { readings: readings(now, 0) }) })
     },
   }
+}
+
+/** Reading the server's name is a tenth of a host's work here, and none of the server's. */
+function connectTo(port: number, secureContext: SecureContext): TLSSocket {
+  const socket = connectTls({
+    ...{ host: '127.0.0.1', port, secureContext, ALPNProtocols: ['h2'] },
+    checkServerIdentity: () => undefined,
+  })
+  return Object.assign(socket, { getPeerCertificate: () => ({}) })
 }
 
 /** Everything is as it was told, and as it was reported before. */
