@@ -1,10 +1,10 @@
 /** keelson-coordinator: the composition root. */
-import { setFlagsFromString } from 'node:v8'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { adoptTransportLog } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import manifest from '../package.json' with { type: 'json' }
+import { tuneCollector } from './collector.ts'
 import { HELP, openDataDirectory, parseInvocation, type RunOptions } from './config/index.ts'
 import { startCoordinator } from './coordinator.ts'
 import { migrate, restore } from './offline.ts'
@@ -52,18 +52,8 @@ function exitCodeOf({ code, reason }: KeelsonError): number {
   return code === 'INVALID_ARGUMENT' ? 2 : 1
 }
 
-/**
- * V8 13 walks the whole state after every 64 MiB of buffers: while hosts dial, every two seconds.
- * Told to count them with the heap, it would let that grow fourfold.
- */
-function tuneCollector(): void {
-  if (!process.versions.v8.startsWith('13.')) return
-  setFlagsFromString('--external-memory-accounted-in-global-limit')
-  setFlagsFromString('--heap-growing-percent=30')
-}
-
 async function run(options: RunOptions): Promise<void> {
-  tuneCollector()
+  tuneCollector('loading')
   const log = createLogger({
     process: 'coordinator',
     level: options.logLevel,
@@ -81,6 +71,7 @@ async function run(options: RunOptions): Promise<void> {
       version,
       startedAt,
     })
+    tuneCollector('serving')
     log.info({ port: coordinator.port, data: data.path, version }, 'serving')
     let stopping = false
     const stop = async (why: Readonly<Record<string, unknown>>) => {

@@ -42,19 +42,19 @@ export function nodeJudge(options: LivenessParts): () => Promise<void> {
       listeningSince = now
     }
     lookedAt = now
-    const online = [...pipeline.state.nodes.values()].filter(
-      ({ status }) => status.phase === 'Online',
-    )
-    const unheard = online.filter(({ meta }) => !presence(meta.name)).length
+    const online = [...pipeline.state.nodes.values()]
+      .filter(({ status }) => status.phase === 'Online')
+      .map(({ meta: { name } }) => ({ name, heardAt: presence(name)?.lastSeenAt }))
+    const unheard = online.filter(({ heardAt }) => heardAt === undefined).length
     if (unheardBefore - unheard >= CROWD) crowdedAt = now
     unheardBefore = unheard
     if (now - startedAt < options.startGraceMs) return
     const seenAt = (node: string) => presence(node)?.lastSeenAt ?? startedAt
     // All at one moment: while one verdict is written down the others go on talking.
-    const silent = online.flatMap(({ meta: { name } }) => {
+    const silent = online.flatMap(({ heardAt, name }) => {
       // It may be waiting for its turn behind thousands of others.
-      if (Math.abs(now - crowdedAt) < livenessTimeoutMs && !presence(name)) return []
-      const lastSeenAt = seenAt(name)
+      if (Math.abs(now - crowdedAt) < livenessTimeoutMs && heardAt === undefined) return []
+      const lastSeenAt = heardAt ?? startedAt
       const silentMs = now - Math.max(lastSeenAt > now ? 0 : lastSeenAt, listeningSince)
       return silentMs > livenessTimeoutMs ? [{ name, lastSeenAt, silentMs }] : []
     })

@@ -25,6 +25,7 @@ import {
   type StoredForms,
   type Write,
 } from './records.ts'
+import { createSectionParser } from './shared-facts.ts'
 
 /** What one form has that the one before had not. */
 export type FormChange = KindsChanged | KindsAdded
@@ -85,6 +86,7 @@ export function createRecordForms(changes: readonly FormChange[]): RecordForms {
     ),
   )
   const has = (kind: RecordKind, form: number) => form >= (bornIn.get(kind) ?? 1)
+  const parseSection = createSectionParser()
   return {
     newest,
     has,
@@ -98,7 +100,9 @@ export function createRecordForms(changes: readonly FormChange[]): RecordForms {
     },
     decode<K extends RecordKind>(kind: K, id: string, text: string) {
       const key = recordKey(kind, id)
-      const { r, v } = parse(key, text)
+      const { r, v } = parse(key, () =>
+        kind === 'inventory' ? parseSection(id, text) : JSON.parse(text),
+      )
       if (typeof v !== 'number' || typeof r !== 'object')
         throw new KeelsonError('DATA_LOSS', `record ${key} has no form, or nothing else`)
       if (v > newest)
@@ -285,9 +289,9 @@ function notYet(what: string): KeelsonError {
   )
 }
 
-function parse(key: string, text: string): { readonly v?: unknown; readonly r?: unknown } {
+function parse(key: string, read: () => unknown): { readonly v?: unknown; readonly r?: unknown } {
   try {
-    return JSON.parse(text)
+    return read() as object
   } catch (cause) {
     throw new KeelsonError('DATA_LOSS', `record ${key} is not readable`, { cause })
   }

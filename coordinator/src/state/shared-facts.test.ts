@@ -1,6 +1,8 @@
 import type { HardwareSection } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { createClusterState } from './cluster-state.ts'
+import { RECORD_FORMS } from './record-forms.ts'
+import { createSectionParser } from './shared-facts.ts'
 
 function createHosts() {
   const state = createClusterState()
@@ -27,4 +29,38 @@ it('gives no host the facts of another that tells the same hash', () => {
   const report = createHosts()
   report('n1', '0-1')
   expect(report('n2', '0-7')).toEqual({ nodes: [{ cpus: '0-7' }] })
+})
+
+it('reads the facts that stored sections have in common once', () => {
+  const read = (node: string, cpus: string) => {
+    const value = { name: 'numa', meta: { sha256: node }, facts: { nodes: [{ cpus }] } }
+    const text = RECORD_FORMS.encode({ kind: 'inventory', value }, RECORD_FORMS.newest)
+    const section = RECORD_FORMS.decode('inventory', `${node}/numa`, text)
+    expect(section).toEqual(value)
+    return section.facts
+  }
+  const first = read('n1', '0-7')
+  expect(read('n2', '0-7')).toBe(first)
+  expect(read('n3', '0-3')).not.toBe(first)
+})
+
+it.each([
+  ['facts first', { facts: { a: 1 }, meta: {} }],
+  ['facts in the middle', { name: 'cpu', facts: { a: 1 }, meta: { b: {} } }],
+  ['the word deeper down', { meta: { a: 1, facts: { b: 2 } }, facts: { c: 3 } }],
+  ['the word deeper down, and last', { facts: { c: 3 }, meta: { a: 1, facts: { b: 2 } } }],
+  ['the word in a text', { name: ',"facts":1}}', facts: null }],
+  ['no facts', { meta: {} }],
+])('reads a section with %s as JSON has it, again and again', (_, r) => {
+  const parse = createSectionParser()
+  const text = JSON.stringify({ v: 1, r })
+  expect([parse('n1/cpu', text), parse('n2/cpu', text)]).toEqual([
+    { v: 1, r },
+    { v: 1, r },
+  ])
+})
+
+it('takes damaged facts for data loss', () => {
+  const damaged = () => RECORD_FORMS.decode('inventory', 'n1/cpu', '{"v":1,"r":{"a":1,"facts":{}}')
+  expect(damaged).toThrow(expect.objectContaining({ code: 'DATA_LOSS' }))
 })

@@ -1,4 +1,4 @@
-/** Hosts of one model report the same processors, cells and buses: those are in memory once. */
+/** Hosts of one model report the same processors, cells and buses: those are read and kept once. */
 import { type HardwareSection, type SectionName, sameData } from '@keelson/shared/model'
 
 /** The others have serial numbers or addresses in them. */
@@ -28,5 +28,37 @@ export function createFactSharing(): ShareFacts {
     shared.users++
     known.set(section.meta.sha256, shared)
     return { ...section, facts: shared.facts } as HardwareSection
+  }
+}
+
+/** What comes before the facts, which are the last thing in the text of a section. */
+const FACTS = ',"facts":'
+/** Texts of facts that are remembered: some for each model of a large fleet. */
+const MOST_TEXTS = 256
+
+/**
+ * Makes a `JSON.parse` for the stored texts of sections, by their ids. Facts that hosts have in
+ * common are a fifth of a store, and are read once.
+ */
+export function createSectionParser(): (id: string, text: string) => unknown {
+  const known = new Map<string, unknown>()
+
+  function factsOf(text: string): unknown {
+    if (known.has(text)) return known.get(text)
+    if (known.size === MOST_TEXTS) known.clear()
+    return known.set(text, JSON.parse(text)).get(text)
+  }
+
+  return (id, text) => {
+    const at = ALIKE.has(id.slice(id.indexOf('/') + 1) as SectionName) ? text.indexOf(FACTS) : -1
+    if (at < 0 || !text.endsWith('}}')) return JSON.parse(text)
+    try {
+      const stored = JSON.parse(`${text.slice(0, at)}}}`)
+      stored.r.facts = factsOf(text.slice(at + FACTS.length, -2))
+      return stored
+    } catch {
+      // The parts are no JSON, so the text is laid out otherwise.
+      return JSON.parse(text)
+    }
   }
 }
