@@ -55,9 +55,10 @@ export function short(value: number): string {
 
 /** Prints figures as a table. */
 export function printFigures(figures: readonly Figure[]): void {
+  const width = Math.max(0, ...figures.map(({ name }) => name.length))
   const row = (...[name, value, peer, ratio, goal, met]: readonly string[]) =>
     print(
-      name!,
+      name!.padEnd(width),
       `${value!.padStart(14)} ${peer!.padStart(14)} ${ratio!.padStart(8)}  ${goal!.padEnd(12)} ${met}`,
     )
   row('', 'value', 'peer', 'ratio', 'goal', '')
