@@ -4,9 +4,9 @@ import { adoptTransportLog } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import manifest from '../package.json' with { type: 'json' }
-import { tuneCollector } from './collector.ts'
 import { HELP, openDataDirectory, parseInvocation, type RunOptions } from './config/index.ts'
 import { startCoordinator } from './coordinator.ts'
+import { tuneCollector } from './garbage-collector.ts'
 import { migrate, restore } from './offline.ts'
 
 const startedAt = Date.now() - Math.round(process.uptime() * 1000)
