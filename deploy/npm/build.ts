@@ -98,6 +98,21 @@ async function build(input: InputOptions, output: OutputOptions): Promise<void> 
   await bundle.write({ chunkFileNames: '[name]-[hash].js', ...output })
 }
 
+/** Agents make no messages of JSON or of parts, which is a quarter of generated code. */
+const withoutMakers: Plugin = {
+  name: 'without-makers',
+  transform: {
+    order: 'pre',
+    filter: { id: /\/shared\/src\/gen\/.*\.ts$/ },
+    handler: (code) =>
+      code.replace(/^ {2}(fromJSON|fromPartial|create)\b.*\n[\s\S]*?^ {2}\},\n/gm, ''),
+  },
+  renderChunk(code) {
+    if (/\.from(JSON|Partial)\(/.test(code))
+      this.error('fromJSON or fromPartial is used, and left out')
+  },
+}
+
 async function buildFiles(
   files: Readonly<Record<string, string>>,
   directory: string,
@@ -105,10 +120,10 @@ async function buildFiles(
 ): Promise<void> {
   for (const [name, input] of Object.entries(files)) {
     const file = join(directory, `${name}.cjs`)
-    // An agent keeps its text in memory. Names stay, for the sake of stack traces.
-    const minify = { compress: true, mangle: false }
+    // An agent keeps its text in memory. Names of functions stay, for the sake of stack traces.
+    const minify = { compress: true, mangle: { keepNames: true } }
     await build(
-      { input, external, treeshake: WITHOUT_UNUSED_CLIENTS },
+      { input, external, treeshake: WITHOUT_UNUSED_CLIENTS, plugins: withoutMakers },
       { file, format: 'cjs', codeSplitting: false, minify },
     )
     // One character beyond Latin-1 would make every one take two bytes there.
