@@ -5,9 +5,12 @@ import { createAdmission, createPipeline } from '../commit/index.ts'
 import { createClusterState } from '../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
 import { createStamps, initializeCluster, populate } from '../testing/index.ts'
-import { nodeJudge } from './liveness.ts'
+import { type LivenessParts, nodeJudge } from './liveness.ts'
 
-it('waits for hosts while crowds of others are still being let in, and no longer', async () => {
+const PRESENT = { connected: true, appliedGeneration: 0, readings: undefined }
+
+/** A judge of 101 hosts that are online. */
+async function start(presence: LivenessParts['presence'], nowOf = (now: number) => now) {
   const [clock, state] = [createFakeClock(), createClusterState()]
   const store = openMemoryStore(createMemoryDisk())
   const pipeline = createPipeline({ store, state, checked: false, onFailure: () => undefined })
@@ -19,16 +22,22 @@ it('waits for hosts while crowds of others are still being let in, and no longer
     const value = { ...model, meta: { ...model.meta, name: `n${number}` } }
     state.apply([{ kind: 'node', id: value.meta.name, value }], state.revision)
   }
-  const names = state.nodes.sortedIds()
-  const [heard, expelled] = [new Set<string>(), [] as string[]]
-  const present = { connected: true, appliedGeneration: 0, readings: undefined }
+  const expelled: string[] = []
   const judge = nodeJudge({
-    ...{ pipeline, clock, admission: createAdmission({ clock, rng: seededRng(1) }) },
+    ...{ pipeline, presence, admission: createAdmission({ clock, rng: seededRng(1) }) },
     ...{ livenessTimeoutMs: 2_500, startGraceMs: 3_000 },
-    presence: (node) => (heard.has(node) ? { ...present, lastSeenAt: clock.now() } : undefined),
+    clock: { after: clock.after, now: () => nowOf(clock.now()) },
     expel: (node) => expelled.push(node),
   })
   await judge()
+  return { clock, expelled, judge, names: state.nodes.sortedIds() }
+}
+
+it('waits for hosts while crowds of others are still being let in, and no longer', async () => {
+  const heard = new Set<string>()
+  const { clock, expelled, judge, names } = await start((node) =>
+    heard.has(node) ? { ...PRESENT, lastSeenAt: clock.now() } : undefined,
+  )
   for (let second = 1; second <= 8; second++) {
     expect(expelled).toEqual([])
     for (const name of names.slice(0, Math.min(100, 20 * second))) heard.add(name)
@@ -36,4 +45,23 @@ it('waits for hosts while crowds of others are still being let in, and no longer
     await judge()
   }
   expect(expelled).toEqual(names.slice(100))
+})
+
+it('does not take a host that is heard while it looks for one from the future', async () => {
+  let [nowMs, lookingMs] = [0, 0]
+  const timeOf = (now: number) => {
+    nowMs = now
+    return now + lookingMs
+  }
+  const heardNow = () => {
+    lookingMs = 1
+    return { ...PRESENT, lastSeenAt: nowMs + lookingMs }
+  }
+  const { clock, expelled, judge } = await start(heardNow, timeOf)
+  for (let second = 1; second <= 8; second++) {
+    await clock.advance(1_000)
+    lookingMs = 0
+    await judge()
+  }
+  expect(expelled).toEqual([])
 })

@@ -42,16 +42,22 @@ export function nodeJudge(options: LivenessParts): () => Promise<void> {
       listeningSince = now
     }
     lookedAt = now
-    const online = [...pipeline.state.nodes.values()]
-      .filter(({ status }) => status.phase === 'Online')
-      .map(({ meta: { name } }) => ({ name, heardAt: presence(name)?.lastSeenAt }))
-    const unheard = online.filter(({ heardAt }) => heardAt === undefined).length
+    const suspects: { readonly name: string; readonly heardAt: number | undefined }[] = []
+    for (const name of pipeline.state.nodes.sortedIds()) {
+      const heardAt = presence(name)?.lastSeenAt
+      // Not from `now`: who is held back counts as heard at the very moment of asking.
+      const agoMs = clock.now() - (heardAt ?? Number.NEGATIVE_INFINITY)
+      if (agoMs >= 0 && agoMs <= livenessTimeoutMs) continue
+      if (pipeline.state.nodes.get(name)!.status.phase === 'Online')
+        suspects.push({ name, heardAt })
+    }
+    const unheard = suspects.filter(({ heardAt }) => heardAt === undefined).length
     if (unheardBefore - unheard >= CROWD) crowdedAt = now
     unheardBefore = unheard
     if (now - startedAt < options.startGraceMs) return
     const seenAt = (node: string) => presence(node)?.lastSeenAt ?? startedAt
     // All at one moment: while one verdict is written down the others go on talking.
-    const silent = online.flatMap(({ heardAt, name }) => {
+    const silent = suspects.flatMap(({ heardAt, name }) => {
       // It may be waiting for its turn behind thousands of others.
       if (Math.abs(now - crowdedAt) < livenessTimeoutMs && heardAt === undefined) return []
       const lastSeenAt = heardAt ?? startedAt
