@@ -2,7 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { isDiskful, type ReplicaRule, type Volume } from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
-import { compileVolume, domainRule, shortLabel, withClass } from './rules/index.ts'
+import { domainRule, shortLabel, volumeRules, withClass } from './rules/index.ts'
 import { demandOfVolume, type FleetView, fleetView } from './view/index.ts'
 
 /** A rule that a volume breaks where it is. */
@@ -27,8 +27,8 @@ export function brokenVolumeRules(state: StateView, volume: Volume): readonly Br
   )
   try {
     const demand = demandOfVolume(volume)
-    const compiled = compileVolume(view, volume.meta, demand)
-    const rules = compiled.rules.filter(({ name }) => !ABOUT_NEWCOMERS.has(name))
+    const { moving, standing } = volumeRules(view, volume.meta, demand)
+    const rules = [...standing, ...moving].filter(({ name }) => !ABOUT_NEWCOMERS.has(name))
     const misplaced = copies.flatMap(({ node, pool }): BrokenRule[] => {
       const row = view.poolRow(poolId(node, pool))
       const why = row < 0 ? undefined : rules.flatMap(({ check }) => check(row) ?? [])[0]

@@ -45,23 +45,15 @@ export function compileVolume(
   view: FleetView,
   subject: Subject,
   asked: VolumeDemand,
-  { others, replicated = false }: CompileOptions = {},
+  options: CompileOptions = {},
 ): CompiledVolume {
-  const demand = onItsHosts(view.state, asked)
-  const storageClass = classOf(view, demand)
-  const policy = view.policy(demand)
-  const wanted = withClass(view, demand)
-  const shared = policy.missingLabelAction === 'Warn'
-  const { name, labels = {}, uid } = subject
-  const { rules: own, tenant } = demand
-  const newcomer = { kind: 'Volume', name, tenant, labels, rules: own } as const
-  const neighbours = neighbourRules(view, newcomer, shared, others)
+  const { replicated = false } = options
+  const ruled = volumeRules(view, subject, asked, options)
+  const { demand, moving, neighbours, policy, shared, standing, wanted } = ruled
+  const { name, uid } = subject
+  const own = demand.rules
   const { hostCount, poolCount, poolHost } = view.fleet
-  const standing = volumeRules(view, wanted, policy, replicated)
-  const moving = [
-    ...neighbours.rules.map((rule) => onPools(view, rule)),
-    ...volumeIsolation(view, newcomer),
-  ]
+  const storageClass = classOf(view, demand)
   const classKey = storageClass
     ? `${storageClass.meta.uid}@${storageClass.meta.resourceVersion}`
     : ''
@@ -100,6 +92,28 @@ export function compileVolume(
       preference: preferences?.byHost,
     },
   }
+}
+
+/** The rules of a demand, which have not looked at any pool yet. Raises as `compileVolume` does. */
+export function volumeRules(
+  view: FleetView,
+  { name, labels = {} }: Subject,
+  asked: VolumeDemand,
+  { others, replicated = false }: CompileOptions = {},
+) {
+  const demand = onItsHosts(view.state, asked)
+  const wanted = withClass(view, demand)
+  const policy = view.policy(demand)
+  const shared = policy.missingLabelAction === 'Warn'
+  const { rules, tenant } = demand
+  const newcomer = { kind: 'Volume', name, tenant, labels, rules } as const
+  const neighbours = neighbourRules(view, newcomer, shared, others)
+  const standing = standingRules(view, wanted, policy, replicated)
+  const moving = [
+    ...neighbours.rules.map((rule) => onPools(view, rule)),
+    ...volumeIsolation(view, newcomer),
+  ]
+  return { demand, moving, neighbours, policy, shared, standing, wanted }
 }
 
 function classOf({ state }: FleetView, { storageClass: name }: VolumeDemand) {
@@ -153,7 +167,7 @@ function onPools({ fleet }: FleetView, { check, name }: Rule): Rule {
 }
 
 /** Every rule but room and neighbours, in the order they are checked: the plainest first. */
-function volumeRules(
+function standingRules(
   view: FleetView,
   wanted: Wanted,
   policy: EffectivePolicy,

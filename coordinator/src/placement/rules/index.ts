@@ -1,6 +1,6 @@
 /** Rules by name: what keeps a host or a pool out, in words and as masks, and what is preferred. */
 export * from './compile-machine.ts'
-export { compileVolume, domainRule, withClass } from './compile-volume.ts'
+export { compileVolume, domainRule, volumeRules, withClass } from './compile-volume.ts'
 export * from './compiled.ts'
 export * from './contradictions.ts'
 export { commonModel } from './cpu-models.ts'
