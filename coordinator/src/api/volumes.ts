@@ -26,7 +26,7 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
 
     async createVolume(request, context) {
       const call = changing(current, context)
-      const committed = await create(call, request)
+      const committed = await call.term.pipeline.submit(creation(call, request))
       return {
         volume: left(call.term, volumes, request.name, committed),
         placementReport: reportOf(committed),
@@ -42,7 +42,9 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
         )
       const results = requests.map(async (request) => {
         try {
-          const volume = left(call.term, volumes, request.name, await create(call, request))
+          const command = { ...creation(call, request), isUnreported: true as const }
+          const committed = await call.term.pipeline.submit(command)
+          const volume = left(call.term, volumes, request.name, committed)
           return { volume, code: 0, message: '' }
         } catch (error) {
           const { code, message } = KeelsonError.from(error)
@@ -143,12 +145,9 @@ function attachmentHandlers(current: CurrentTerm): ServiceHandlers<typeof Volume
   }
 }
 
-function create(
-  { actor, term }: Pick<Changing, 'actor' | 'term'>,
-  request: CreateVolumeRequest,
-): Promise<Committed> {
+function creation({ actor, term }: Changing, request: CreateVolumeRequest) {
   const spec = required(volumeSpecCodec).read(request.spec, 'spec')
-  return term.pipeline.submit(createVolumeCommand(term.admission, actor, request, spec))
+  return createVolumeCommand(term.admission, actor, request, spec)
 }
 
 /** A dry run begins nothing that could be watched. */

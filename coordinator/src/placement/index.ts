@@ -5,7 +5,13 @@ export * from './explain/index.ts'
 export * from './explanation.ts'
 export { assignStandbys, type Breach, verifyLoss, wouldBreak } from './guarantee/index.ts'
 export { type BrokenRule, brokenVolumeRules } from './judge-volume.ts'
-export { type MachineWanted, placeMachine, placeMachines, placeVolume } from './place.ts'
+export {
+  findVolumePlaces,
+  type MachineWanted,
+  placeMachine,
+  placeMachines,
+  placeVolume,
+} from './place.ts'
 export { brokenRules, checkRules, placeMachineAgain, placeMachineOn } from './place-again.ts'
 export * from './policy/index.ts'
 export {

@@ -34,27 +34,35 @@ export interface MachineWanted {
 }
 
 /** Places a volume. Raises what `compileVolume` raises; want of room is no error but a refusal. */
-export function placeVolume(
+export function placeVolume(...asked: Parameters<typeof findVolumePlaces>): VolumePlacement {
+  const { places, tieBreaker, tell } = findVolumePlaces(...asked)
+  return { places, tieBreaker, report: tell() }
+}
+
+/** The same without the report, which looks at all pools: `tell` makes it, of the same state. */
+export function findVolumePlaces(
   state: StateView,
   subject: Subject,
   demand: VolumeDemand,
   options: PlaceOptions,
-): VolumePlacement {
+): Omit<VolumePlacement, 'report'> & { tell(): PlacementReport } {
   const view = fleetView(state)
   const volume = compileVolume(view, subject, demand, { replicated: options.replicated })
   const chooser = view.chooser(volume.policy.weights)
   const { fleet } = view
   const rows = possible(volume) ? chooser.chooseVolume(volume.request, volume.seed) : null
-  if (!rows) {
-    const report = volumeReport(view, fleet, volume, [], options)
-    return { places: [], tieBreaker: '', report }
-  }
+  if (!rows)
+    return {
+      places: [],
+      tieBreaker: '',
+      tell: () => volumeReport(view, fleet, volume, [], options),
+    }
   const hosts = rows.map((row) => fleet.poolHost[row]!)
   const { node, remark } = createTieBreakers(view).choose(demand, volume.seed, hosts)
   return {
     places: rows.map((row) => placeOf(fleet, row)),
     tieBreaker: node,
-    report: volumeReport(view, fleet, volume, rows, options, { remark }),
+    tell: () => volumeReport(view, fleet, volume, rows, options, { remark }),
   }
 }
 

@@ -172,7 +172,7 @@ export function createClusterState(): ClusterState {
       return lastEventSequence
     },
     runningOperation(kind, subject) {
-      const id = running.get(runningKey({ kind, subject }))
+      const id = running.size > 0 ? running.get(runningKey({ kind, subject })) : undefined
       return id === undefined ? undefined : tables.operation.get(id)
     },
     apply(writes, atRevision) {

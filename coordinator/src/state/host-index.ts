@@ -92,7 +92,8 @@ export function createHostIndex(): WritableHostIndex {
   const candidates = new Map<string, Mutable<Candidate>>()
   let candidateList: readonly Candidate[] | undefined
   const nodes = new Map<string, Node>()
-  const sums = new Map<string, Mutable<Sums>>()
+  /** Sums of pools that have no record; the others' are in their candidates. */
+  const orphans = new Map<string, Mutable<Sums>>()
   const volumesOn = createMultimap<string>()
   const snapshotsOn = createMultimap<string>()
   const poolsOn = createMultimap<string>()
@@ -105,14 +106,13 @@ export function createHostIndex(): WritableHostIndex {
   const snapshotByUid = new Map<string, string>()
 
   function add(pool: string, item: Sums, sign: 1 | -1): void {
-    const sum = sums.get(pool) ?? { ...NOTHING }
+    const candidate = candidates.get(pool)
+    const sum = candidate ?? orphans.get(pool) ?? { ...NOTHING }
     sum.promisedBytes += sign * item.promisedBytes
     sum.allocatedBytes += sign * item.allocatedBytes
     sum.unmadeBytes += sign * item.unmadeBytes
     sum.replicaCount += sign * item.replicaCount
-    sums.set(pool, sum)
-    const candidate = candidates.get(pool)
-    if (candidate) Object.assign(candidate, sum)
+    if (!candidate) orphans.set(pool, sum)
   }
 
   function indexVolume(volume: Volume, sign: 1 | -1): void {
@@ -157,14 +157,15 @@ export function createHostIndex(): WritableHostIndex {
 
   function indexPool(id: string, pool: StoragePool | undefined, before: StoragePool | undefined) {
     if (before) poolsOn.update(before.spec.node, id, -1)
+    const known = candidates.get(id)
     if (!pool) {
+      if (known) orphans.set(id, sumsOf(known))
       candidates.delete(id)
       candidateList = undefined
       return
     }
     poolsOn.update(pool.spec.node, id, 1)
     const node = nodes.get(pool.spec.node)
-    const known = candidates.get(id)
     if (known) {
       Object.assign(known, { pool, ...summaryOf(pool, node) })
       return
@@ -174,8 +175,9 @@ export function createHostIndex(): WritableHostIndex {
       node,
       hash: hashOf(pool.meta.uid),
       ...summaryOf(pool, node),
-      ...(sums.get(id) ?? NOTHING),
+      ...(orphans.get(id) ?? NOTHING),
     })
+    orphans.delete(id)
     candidateList = undefined
   }
 
@@ -226,6 +228,10 @@ export function createHostIndex(): WritableHostIndex {
   }
 }
 
+function sumsOf({ allocatedBytes, promisedBytes, replicaCount, unmadeBytes }: Sums): Sums {
+  return { promisedBytes, allocatedBytes, unmadeBytes, replicaCount }
+}
+
 /** What placement reads of a pool and its host. */
 function summaryOf({ spec, status }: StoragePool, node: Node | undefined) {
   return {
@@ -253,31 +259,28 @@ function snapshotPromise(snapshot: Snapshot): number {
   return snapshot.status.sizeBytes
 }
 
-/** Sets by key, with a count per member, since two records may name the same pair for a moment. */
+/** Sets by key. Two records may name the same pair for a moment: it stays until both have gone. */
 function createMultimap<V>() {
   const empty: ReadonlySet<V> = new Set<V>()
   const sets = new Map<string, Set<V>>()
-  const counts = new Map<string, Map<V, number>>()
+  /** Members once more for each further record that names them. */
+  const again = new Map<string, V[]>()
+
+  function add(key: string, member: V): void {
+    const set = sets.get(key)
+    if (!set) sets.set(key, new Set([member]))
+    else if (set.size === set.add(member).size) again.set(key, [...(again.get(key) ?? []), member])
+  }
+  function remove(key: string, member: V): void {
+    const more = again.get(key)
+    const set = sets.get(key)
+    if (more?.includes(member)) {
+      more.splice(more.indexOf(member), 1)
+      if (more.length === 0) again.delete(key)
+    } else if (set?.delete(member) && set.size === 0) sets.delete(key)
+  }
   return {
     get: (key: string): ReadonlySet<V> => sets.get(key) ?? empty,
-    update(key: string, member: V, sign: 1 | -1): void {
-      const count = counts.get(key) ?? new Map<V, number>()
-      const set = sets.get(key) ?? new Set<V>()
-      const next = (count.get(member) ?? 0) + sign
-      if (next > 0) {
-        count.set(member, next)
-        set.add(member)
-      } else {
-        count.delete(member)
-        set.delete(member)
-      }
-      if (set.size > 0) {
-        sets.set(key, set)
-        counts.set(key, count)
-      } else {
-        sets.delete(key)
-        counts.delete(key)
-      }
-    },
+    update: (key: string, member: V, sign: 1 | -1) => (sign > 0 ? add : remove)(key, member),
   }
 }

@@ -29,12 +29,11 @@ export function createTable<T>(): Table<T> {
   const rows = new Map<string, T>()
   const ids = createIds()
   const listeners: Listener<T>[] = []
-  return {
+  const table: Table<T> & { size: number } = {
     get: (id) => rows.get(id),
     has: (id) => rows.has(id),
-    get size() {
-      return rows.size
-    },
+    // With a getter, V8 would keep every table but the first as a dictionary.
+    size: 0,
     values: () => rows.values(),
     entries: () => rows.entries(),
     sortedIds: ids.inOrder,
@@ -56,12 +55,14 @@ export function createTable<T>(): Table<T> {
       for (const listener of listeners) listener(id, before, value)
       if (value === undefined) {
         if (rows.delete(id)) ids.remove(id)
-        return
+      } else {
+        if (before === undefined) ids.add(id)
+        rows.set(id, value)
       }
-      if (before === undefined) ids.add(id)
-      rows.set(id, value)
+      table.size = rows.size
     },
   }
+  return table
 }
 
 /** So many ids are put in their places one by one; for more, all are ordered. */

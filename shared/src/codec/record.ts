@@ -25,8 +25,10 @@ export function invalid(path: string, problem: string): never {
   throw new KeelsonError('INVALID_ARGUMENT', `${path}: ${problem}`)
 }
 
+const itself = <T>(value: T): T => value
+
 function same<T>(): Codec<T, T> {
-  return { read: (value) => value, write: (value) => value }
+  return { read: itself, write: itself }
 }
 
 /** Text as it is. */
@@ -64,9 +66,10 @@ export const textMap: Codec<Record<string, string>, Readonly<Record<string, stri
  */
 export const int64: Codec<bigint, number> = {
   read(value, path) {
-    if (value > BigInt(Number.MAX_SAFE_INTEGER) || value < BigInt(Number.MIN_SAFE_INTEGER))
+    const near = Number(value)
+    if (Math.abs(near) > Number.MAX_SAFE_INTEGER)
       invalid(path, `${value} does not fit 53 bits (largest: 9007199254740991)`)
-    return Number(value)
+    return near
   },
   write: (value) => BigInt(Math.trunc(value)),
 }
@@ -228,21 +231,26 @@ export type Fields<P, D> = {
 
 /** A message as a domain object of the same field names. Absent optionals stay absent keys. */
 export function record<P extends object, D extends object>(fields: Fields<P, D>): Codec<P, D> {
-  const table = Object.entries(fields) as [string, Codec<unknown, unknown>][]
+  const table = Object.entries(fields as Record<string, Codec<unknown, unknown>>).map(
+    ([name, { read, write }]) => ({ name, step: `.${name}`, read, write }),
+  )
   return {
     fields: fields as Codec<P, D>['fields'] & object,
     read(message, path) {
       const result: Record<string, unknown> = {}
-      for (const [name, codec] of table) {
-        const value = codec.read((message as Record<string, unknown>)[name], `${path}.${name}`)
+      for (const { name, read, step } of table) {
+        const told = (message as Record<string, unknown>)[name]
+        const value = read === itself ? told : read(told, path + step)
         if (value !== undefined) result[name] = value
       }
       return result as D
     },
     write(value) {
       const result: Record<string, unknown> = {}
-      for (const [name, codec] of table)
-        result[name] = codec.write((value as Record<string, unknown>)[name])
+      for (const { name, write } of table) {
+        const known = (value as Record<string, unknown>)[name]
+        result[name] = write === itself ? known : write(known)
+      }
       return result as P
     },
   }

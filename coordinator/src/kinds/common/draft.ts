@@ -9,7 +9,6 @@ import {
   eventId,
   type RecordKind,
   type RecordTypes,
-  recordKey,
   type StateView,
   type Write,
 } from '../../state/index.ts'
@@ -40,26 +39,32 @@ export interface Draft {
 
 /** An empty draft on a state. */
 export function createDraft(state: StateView, stamp: Stamp): Draft {
-  const writes = new Map<string, Write>()
+  const writes: Write[] = []
   let sequence = state.lastEventSequence
-  const write = (kind: RecordKind, id: string, value: unknown) =>
-    writes.set(recordKey(kind, id), { kind, id, value } as Write)
+  // There are few: going through them is quicker than making a key.
+  const written = (kind: RecordKind, id: string) =>
+    writes.find((one) => one.kind === kind && one.id === id)
+
+  function write(kind: RecordKind, id: string, value: unknown): void {
+    const before = written(kind, id)
+    writes[before ? writes.indexOf(before) : writes.length] = { kind, id, value } as Write
+  }
 
   const lastKnown: ReadRecord = (kind, id) =>
-    (writes.get(recordKey(kind, id))?.value ?? state.table(kind).get(id)) as never
+    (written(kind, id)?.value ?? state.table(kind).get(id)) as never
 
   return {
     state,
     stamp,
     get(kind, id) {
-      const own = writes.get(recordKey(kind, id))
+      const own = written(kind, id)
       if (own) return own.value as never
       return state.table(kind).get(id)
     },
-    put: (kind, id, value) => void write(kind, id, value),
-    remove: (kind, id) => void write(kind, id, undefined),
+    put: write,
+    remove: (kind, id) => write(kind, id, undefined),
     touchNode(node) {
-      if (writes.has(recordKey('generation', node))) return
+      if (written('generation', node)) return
       const before = state.generations.get(node)?.generation ?? 0
       write('generation', node, { generation: before + 1 })
     },
@@ -77,9 +82,9 @@ export function createDraft(state: StateView, stamp: Stamp): Draft {
       write('event', eventId(sequence), event)
     },
     decision(outcome) {
-      assert(writes.size <= MAXIMUM_WRITES, `${writes.size} writes in one transaction`)
+      assert(writes.length <= MAXIMUM_WRITES, `${writes.length} writes in one transaction`)
       // Only now all is written that events and operations can be about.
-      const owned = [...writes.values()].map((one) => withOwner(lastKnown, one))
+      const owned = writes.map((one) => withOwner(lastKnown, one))
       return { writes: owned, outcome }
     },
   }

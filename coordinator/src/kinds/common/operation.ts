@@ -47,8 +47,8 @@ export function runningOperation(
   kind: OperationKind,
   subject: string,
 ): Operation | undefined {
-  const name = draft.state.runningOperation(kind, subject)?.meta.name ?? ''
-  const operation = draft.get('operation', name)
+  const stored = draft.state.runningOperation(kind, subject)
+  const operation = stored && draft.get('operation', stored.meta.name)
   return operation?.phase === 'Running' ? operation : undefined
 }
 

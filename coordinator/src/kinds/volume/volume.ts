@@ -1,6 +1,6 @@
 import type { Volume } from '@keelson/shared/model'
 import { formatSize, isHidden } from '@keelson/shared/model'
-import { demandOfVolume, placeVolume, volumeWarnings } from '../../placement/index.ts'
+import { demandOfVolume, findVolumePlaces, volumeWarnings } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
@@ -31,10 +31,10 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
     return createDraft(state, stamp).decision({ name })
   checkVolumeNames(state, spec)
   if (spec.image !== undefined) requireImage(state, spec.image, spec.sizeBytes)
-  const { places, report, tieBreaker } = placeVolume(state, meta, demandOfVolume({ meta, spec }), {
-    explain: command.dryRun === true,
-  })
-  if (places.length === 0) throw notPlaceable(report)
+  const demand = demandOfVolume({ meta, spec })
+  const explain = command.dryRun === true
+  const { places, tell, tieBreaker } = findVolumePlaces(state, meta, demand, { explain })
+  if (places.length === 0) throw notPlaceable(tell())
   const draft = createDraft(state, stamp)
   const volume: Volume = {
     meta,
@@ -51,8 +51,9 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
   const where = `${formatSize(spec.sizeBytes)} placed on ${whereAre(volume.status.replicas)}`
   draft.event('Normal', 'VolumeCreated', `volume/${name}`, where)
   const hosts = places.map(({ node }) => node)
-  const warnings = volumeWarnings(state, name, demandOfVolume(volume), hosts)
-  return draft.decision({ name, report: tellWarnings(draft, `volume/${name}`, report, warnings) })
+  const warnings = volumeWarnings(state, name, demand, hosts)
+  if (command.isUnreported && warnings.length === 0) return draft.decision({ name })
+  return draft.decision({ name, report: tellWarnings(draft, `volume/${name}`, tell(), warnings) })
 }
 
 /** With the fields that a spec may leave out, so that a comparison sees them. */

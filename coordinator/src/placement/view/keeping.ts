@@ -1,5 +1,5 @@
 /** How a view follows its state: one record at a time. */
-import type { Node, VirtualMachine } from '@keelson/shared/model'
+import { type Node, sameData, type VirtualMachine } from '@keelson/shared/model'
 import type { Change, StateView } from '../../state/index.ts'
 import { poolId } from '../../state/index.ts'
 import type { Fleet, PlacedMachine } from '../fleet/index.ts'
@@ -123,17 +123,20 @@ function takeVolume(kept: Kept, name: string): void {
   const before = fleet.volumes.get(name)
   const rules = volume?.spec.rules
   if (rules && bindsOthers(rules)) bound.add(`volume/${name}`)
-  else bound.delete(`volume/${name}`)
+  else if (bound.size > 0) bound.delete(`volume/${name}`)
+  const pools: number[] = []
+  for (const { node, pool, role } of volume?.status.replicas ?? []) {
+    const row = role === 'Diskful' ? poolRows.get(poolId(node, pool)) : undefined
+    if (row !== undefined) pools.push(row)
+  }
   if (volume) {
-    const pools = volume.status.replicas.flatMap((replica) =>
-      replica.role === 'Diskful' ? (poolRows.get(poolId(replica.node, replica.pool)) ?? []) : [],
-    )
-    const { sizeBytes } = volume.spec
     const pinned = rules?.pinned === true || volume.meta.deletionRequestedAt !== undefined
-    fleet.putVolume({ name, sizeBytes, pools, pinned })
+    // A list that has grown has room for many more.
+    const placed = { name, sizeBytes: volume.spec.sizeBytes, pools: pools.slice(), pinned }
+    if (!sameData(before, placed)) fleet.putVolume(placed)
   } else fleet.removeVolume(name)
   for (const row of before?.pools ?? []) takePool(kept, row)
-  for (const row of fleet.volumes.get(name)?.pools ?? []) takePool(kept, row)
+  for (const row of pools) takePool(kept, row)
 }
 
 function takeSnapshot(kept: Kept, name: string): void {
@@ -162,7 +165,7 @@ function takeMachine(kept: Kept, name: string): void {
   const machine = state.virtualMachines.get(name)
   const rules = machine?.spec.rules
   if (rules && bindsOthers(rules)) bound.add(`vm/${name}`)
-  else bound.delete(`vm/${name}`)
+  else if (bound.size > 0) bound.delete(`vm/${name}`)
   put(fleet, name, machine && placedMachine(kept, machine))
   put(fleet, migrationName(name), machine && placedMigration(kept, machine))
 }

@@ -102,6 +102,7 @@ function viewOf(kept: Kept): KeptView {
   let position = state.journal.position
   const policies = new Map<string, EffectivePolicy>()
   const choosers = new Map<string, Chooser>()
+  let newest: { readonly weights: object; readonly chooser: Chooser } | undefined
   const sharedDomains = new Map<string, Int32Array>()
   let modules: Int32Array | undefined
   let areModulesKnown = false
@@ -135,9 +136,11 @@ function viewOf(kept: Kept): KeptView {
       return modules?.includes(0) && modules.includes(1) ? modules : undefined
     },
     chooser(weights) {
+      if (newest?.weights === weights) return newest.chooser
       const key = JSON.stringify(weights)
       const chooser = choosers.get(key) ?? createChooser(fleet, weights)
       choosers.set(key, chooser)
+      newest = { weights, chooser }
       return chooser
     },
     hostMasks: createMaskCache(fleet.hostCount, hostChanges),
