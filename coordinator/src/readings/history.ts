@@ -35,6 +35,8 @@ export interface ReadingHistory extends ReadingSource {
 
 /** Things looked at before others get their turn, which takes less than a millisecond. */
 const THINGS_AT_ONCE = 20
+/** The same of names that are only looked up. */
+const NAMES_AT_ONCE = 1_000
 
 /** The file that this process adds to, for one level. */
 interface Book {
@@ -117,7 +119,7 @@ export function createReadingHistory(
         }
         const failures: unknown[] = []
         for (const draft of drafts) {
-          if (!draft.isLate) noteGone(draft, present)
+          if (!draft.isLate) await noteGone(draft, present)
           // Minutes that find no room do not cost the weeks.
           await finish(draft, now).catch((error) => failures.push(error))
         }
@@ -176,13 +178,15 @@ function note(drafts: readonly Draft[], sample: Sample): void {
 }
 
 /** Writes down which things are not there any more. */
-function noteGone({ book: { known }, lines }: Draft, present: ReadonlySet<string>): void {
-  if (known.size === present.size) return
-  for (const of of known.keys())
-    if (!present.has(of)) {
-      lines.push(lineOf(of, null))
-      known.delete(of)
-    }
+async function noteGone({ book: { known }, lines }: Draft, present: ReadonlySet<string>) {
+  let looked = 0
+  for (const of of known.keys()) {
+    if (known.size === present.size) return
+    if (++looked % NAMES_AT_ONCE === 0) await turn()
+    if (present.has(of)) continue
+    lines.push(lineOf(of, null))
+    known.delete(of)
+  }
 }
 
 /** What a file says of a thing at the time of each page; nothing if it cannot be read. */

@@ -165,7 +165,11 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
         // From the shortest key that comes after it, while this page is taken in.
         next = last && read(`${last.key.toString('latin1')}\0`, limit)
         next?.catch(() => undefined)
-        yield { revision, records: kvs.map((record) => recordOf(record, layout)) }
+        // In parts: texts that wait long for their turn are moved about by the garbage collector.
+        for (let from = 0; from === 0 || from < kvs.length; from += FIRST_ON_A_PAGE) {
+          const part = kvs.slice(from, from + FIRST_ON_A_PAGE)
+          yield { revision, records: part.map((record) => recordOf(record, layout)) }
+        }
       }
     },
     watch(prefix, fromRevision, signal) {
