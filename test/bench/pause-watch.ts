@@ -1,9 +1,12 @@
-/** Loaded into a program before its own code: writes down when its thread does not let go. */
+/**
+ * Loaded into a program before its own code: writes down when its first thread, or that of its
+ * port, does not let go.
+ */
 import { appendFileSync } from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
-import { isMainThread } from 'node:worker_threads'
+import { isMainThread, workerData } from 'node:worker_threads'
 
-const LOOK_MS = 5
+const LOOK_MS = 10
 const LEAST_MS = 20
 
 /** Processor time: on a busy machine the clock also counts what others do. */
@@ -16,8 +19,9 @@ function write(file: string, pauseMs: number): void {
   if (pauseMs > LEAST_MS) appendFileSync(file, `${Date.now()} ${pauseMs}\n`)
 }
 
-if (isMainThread) {
-  const file = process.env.BENCH_PAUSES!
+if (isMainThread || workerData?.line) {
+  const file = `${process.env.BENCH_PAUSES}${isMainThread ? '' : '.port'}`
+  appendFileSync(file, '')
   new PerformanceObserver((list) => {
     for (const { duration } of list.getEntries()) write(`${file}.garbage`, duration)
   }).observe({ entryTypes: ['gc'] })

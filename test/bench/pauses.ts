@@ -1,4 +1,5 @@
 /** How long a coordinator's thread is busy without a look at its timers. */
+import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Measured } from './figures.ts'
@@ -8,6 +9,8 @@ export interface PauseWatch {
   readonly environment: Readonly<Record<string, string>>
   /** The longest since a moment in epoch milliseconds; shorter ones than 20 ms are not seen. */
   longest(during: string, since: number): Promise<Measured>
+  /** The same of its port's thread, which serves sockets meanwhile; undefined without one. */
+  longestOfPortMs(since: number): Promise<number | undefined>
   /** The same of single collections of garbage, in milliseconds of the clock. */
   longestCollectionMs(since: number): Promise<number>
 }
@@ -23,6 +26,8 @@ export function watchPauses(directory: string): PauseWatch {
       const name = `longest pause of the coordinator, ${during}`
       return { name, value, unit: 'ms', better: 'lower', goal: 100 }
     },
+    longestOfPortMs: async (since) =>
+      existsSync(`${file}.port`) ? longestIn(`${file}.port`, since) : undefined,
     longestCollectionMs: (since) => longestIn(`${file}.garbage`, since),
   }
 }

@@ -6,7 +6,6 @@
 
 import { createPublicKey } from 'node:crypto'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
-import { setPriority } from 'node:os'
 import {
   connect as connectTls,
   createSecureContext,
@@ -52,8 +51,6 @@ const TICK_MS = 100
 /** One process stands for thousands of processors: those that are connected must get turns. */
 const DIALS_PER_TICK = 50
 
-// Real hosts take no processor from the coordinator and etcd.
-setPriority(10)
 const order = JSON.parse(process.argv[2]!) as SessionsOrder
 const authority = await loadAuthority(order.authority, { clock: systemClock, rng: systemRng })
 const { privateKeyPem } = createSigningRequest('everybody')
