@@ -4,18 +4,19 @@
  */
 import { X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
-import { createSecureContext, type SecureContext } from 'node:tls'
+import { createSecureContext } from 'node:tls'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
+import type { KeyPairPem } from '@keelson/shared/pki'
 import type { Clock } from '@keelson/shared/runtime'
 import type { RunOptions } from './config/index.ts'
 
 /** The certificate to show to who asks for a name; undefined for the cluster's own. */
-export type ContextFor = (serverName: string) => SecureContext | undefined
+export type CertificateFor = (serverName: string) => KeyPairPem | undefined
 
 interface Pair {
   readonly certificate: X509Certificate
-  readonly context: SecureContext
+  readonly pem: KeyPairPem
 }
 
 /** Programs that renew certificates write them anew; this is how soon the new one is shown. */
@@ -28,12 +29,15 @@ const FRESH_MS = 60_000
 export async function browserCertificate(
   { advertise, consoleCertificate: files, servers }: RunOptions,
   { clock, log }: { readonly clock: Clock; readonly log: Pick<Logger, 'error'> },
-): Promise<ContextFor | undefined> {
+): Promise<CertificateFor | undefined> {
   if (!files) return undefined
   const read = async (): Promise<Pair> => {
     try {
       const [cert, key] = await Promise.all([readFile(files.path), readFile(files.keyPath)])
-      return { certificate: new X509Certificate(cert), context: createSecureContext({ cert, key }) }
+      // What TLS cannot use is refused here, not in a handshake.
+      createSecureContext({ cert, key })
+      const pem = { certificatePem: String(cert), privateKeyPem: String(key) }
+      return { certificate: new X509Certificate(cert), pem }
     } catch (cause) {
       const problem = `the console's certificate ${files.path} cannot be used`
       throw new KeelsonError('INVALID_ARGUMENT', problem, { cause })
@@ -59,6 +63,6 @@ export async function browserCertificate(
         (err) => log.error({ err }, 'the certificate of the console is not renewed'),
       )
     }
-    return pair.certificate.checkHost(serverName) === undefined ? undefined : pair.context
+    return pair.certificate.checkHost(serverName) === undefined ? undefined : pair.pem
   }
 }

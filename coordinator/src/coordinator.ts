@@ -51,6 +51,7 @@ export async function startCoordinator(parts: CoordinatorParts): Promise<Coordin
   })
   try {
     const state = await firstState(starting, recall, clock)
+    parts.onLoaded?.()
     const opened = await openFront(
       parts,
       state,

@@ -69,7 +69,7 @@ export async function openFront(
   const identity = await serverIdentity(authority, options, parts)
   const server = listenerOf(parts, identity.source, termFor, {
     ...{ clusterId, pages: await readPages(fileURLToPath(CONSOLE)) },
-    contextFor: await browserCertificate(options, parts),
+    certificateFor: await browserCertificate(options, parts),
     elsewhere() {
       const address = leader()
       return address === undefined ? undefined : { address, authorityPem: authority.certificatePem }

@@ -1,10 +1,7 @@
 /** The collector of garbage, set for a process that keeps a large state and many connections. */
 import { setFlagsFromString } from 'node:v8'
 
-/**
- * How much the heap may grow between two walks over it. Little of what is loaded is garbage. A
- * standby counts as loading until it first leads.
- */
+/** How much the heap may grow between two walks over it. Little of what is loaded is garbage. */
 const GROWTH_PERCENT = { loading: 100, serving: 30 }
 
 /**

@@ -52,10 +52,10 @@ export const takesRecalled = () => ''
 
 /** The server for users and agents, and who they are. */
 export function listenerOf(
-  { clock, log, options, rng }: CoordinatorParts,
+  { clock, log, options, port, rng }: CoordinatorParts,
   certificates: CertificateSource,
   termFor: TermFor,
-  web: Omit<HttpApiOptions, 'checkReady'> & Pick<ServerOptions, 'contextFor'>,
+  web: Omit<HttpApiOptions, 'checkReady'> & Pick<ServerOptions, 'certificateFor'>,
 ): Server {
   return createServer({
     listen: options.listen,
@@ -70,8 +70,8 @@ export function listenerOf(
         return identityOf(der, web.clusterId, clock, (node) => nodes.get(node)?.meta)
       },
     },
-    ...{ log, reports, rng },
-    contextFor: web.contextFor,
+    ...{ log, port, reports, rng },
+    certificateFor: web.certificateFor,
     web: createHttpApi({ ...web, checkReady: () => void termFor() }),
   })
 }

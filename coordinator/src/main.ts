@@ -2,6 +2,7 @@
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { adoptTransportLog } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
+import { startPortThread } from '@keelson/shared/port'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import manifest from '../package.json' with { type: 'json' }
 import { HELP, openDataDirectory, parseInvocation, type RunOptions } from './config/index.ts'
@@ -68,10 +69,11 @@ async function run(options: RunOptions): Promise<void> {
       clock: systemClock,
       rng: systemRng,
       log,
+      port: startPortThread(log),
+      onLoaded: () => tuneCollector('serving'),
       version,
       startedAt,
     })
-    tuneCollector('serving')
     log.info({ port: coordinator.port, data: data.path, version }, 'serving')
     let stopping = false
     const stop = async (why: Readonly<Record<string, unknown>>) => {

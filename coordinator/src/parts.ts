@@ -1,5 +1,6 @@
 /** What a coordinator is made of. */
 import type { Logger } from '@keelson/shared/logging'
+import type { StartedPort } from '@keelson/shared/port'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { DataDirectory, RunOptions } from './config/index.ts'
 
@@ -10,6 +11,10 @@ export interface CoordinatorParts {
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Logger
+  /** Who holds the connections; the thread that decides unless told. */
+  readonly port?: StartedPort
+  /** Called when a state has been read for the first time, as leader or as standby. */
+  readonly onLoaded?: () => void
   readonly version: string
   /** When the process began. */
   readonly startedAt: number

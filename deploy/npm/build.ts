@@ -19,6 +19,7 @@ const MODULES: Readonly<Record<string, string>> = {
   'health-probe': 'coordinator/src/health-probe.ts',
   worker: 'coordinator/src/aside/worker.ts',
   'etcd-lease-thread': 'coordinator/src/store/etcd-lease-thread.ts',
+  'port-thread': 'shared/src/port/port-thread.ts',
   'lmdb-thread': 'coordinator/src/store/lmdb-thread.ts',
 }
 

@@ -10,7 +10,10 @@ const read = (file: string | undefined) => readFileSync(file!, 'utf8')
 const refuse = () => {
   throw new KeelsonError('UNAUTHENTICATED', 'nobody is known')
 }
+// Versions that `BASE=` names may have no thread for the port.
+const ports = await import('@keelson/shared/port').catch(() => undefined)
 const server = createServer({
+  port: ports?.startPortThread({ debug: () => undefined }),
   listen: `127.0.0.1:${port}`,
   certificates: createCertificateSource(read(authorityFile), {
     certificatePem: read(certificateFile),

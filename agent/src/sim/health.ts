@@ -32,13 +32,16 @@ export function inventHealth(
   }
 }
 
+/** As often as real disks are asked. */
+const DISKS_ASKED_MS = 600_000
+
 /** What the disks tell at `now`: each has an age and a wear of its own. */
 export function inventDiskReadings({ disks }: DiskFacts, now: number): readonly DiskReading[] {
   return disks.map(({ uid }) => {
     const own = createHash('sha256').update(uid).digest()
     return {
       uid,
-      collectedAt: now,
+      collectedAt: now - (now % DISKS_ASKED_MS),
       temperatureCelsius: 30 + (own.readUInt8(0) % 12),
       powerOnHours: 1_000 + own.readUInt16BE(1),
       wearUsedPercent: own.readUInt8(3) % 30,

@@ -1,8 +1,8 @@
 /** EnrollmentService and AgentService: the border between hosts and the coordinator. */
-import type { AgentServiceService, EnrollmentServiceService } from '@keelson/shared/api'
-import { agentMessageCodec, coordinatorMessageCodec } from '@keelson/shared/codec'
+import { AgentServiceService, type EnrollmentServiceService } from '@keelson/shared/api'
+import { coordinatorMessageCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { ServiceHandlers } from '@keelson/shared/grpc'
+import type { Server, ServiceHandlers } from '@keelson/shared/grpc'
 import {
   type Authority,
   hashSecret,
@@ -12,6 +12,7 @@ import {
 } from '@keelson/shared/pki'
 import { enrollNodeCommand, findNode } from '../kinds/index.ts'
 import { agent } from './access.ts'
+import { createAgentReader } from './agent-reader.ts'
 import type { CurrentTerm } from './term.ts'
 
 /** What the agents' services need besides the term. */
@@ -62,11 +63,21 @@ export function enrollmentHandlers(
   }
 }
 
-/** AgentService. */
+/** AgentService, whose sessions get their messages as bytes. */
+export const AGENT_SERVICE = {
+  ...AgentServiceService,
+  session: {
+    ...AgentServiceService.session,
+    requestSerialize: (bytes: Buffer) => bytes,
+    requestDeserialize: (bytes: Buffer) => bytes,
+  },
+}
+
+/** Its sessions. */
 export function agentHandlers(
   current: CurrentTerm,
-  turn: () => Promise<void>,
-): ServiceHandlers<typeof AgentServiceService> {
+  { isBehind, turn }: Pick<Server, 'isBehind' | 'turn'>,
+): ServiceHandlers<typeof AGENT_SERVICE> {
   return {
     async session(stream, context) {
       const node = agent(context)
@@ -77,10 +88,11 @@ export function agentHandlers(
         offer: (message) => stream.offer(coordinatorMessageCodec.write(message)),
         close: (error) => stream.close(error),
         turn,
+        isBehind,
       })
+      const read = createAgentReader()
       try {
-        for await (const message of stream)
-          await session.receive(agentMessageCodec.read(message, 'message'))
+        await stream.each((bytes) => session.receive(read(bytes)))
       } finally {
         session.ended()
       }

@@ -1,6 +1,5 @@
 /** All services on one server. */
 import {
-  AgentServiceService,
   AppServiceService,
   ClusterServiceService,
   ConsoleServiceService,
@@ -20,7 +19,7 @@ import type { Ask } from '../aside/index.ts'
 import type { ProfileLibrary } from '../kinds/index.ts'
 import { KINDS } from '../kinds/index.ts'
 import { nameOf } from './access.ts'
-import { type AgentApiOptions, agentHandlers, enrollmentHandlers } from './agents.ts'
+import { AGENT_SERVICE, type AgentApiOptions, agentHandlers, enrollmentHandlers } from './agents.ts'
 import { appHandlers } from './apps.ts'
 import { type ClusterApiOptions, clusterHandlers } from './cluster.ts'
 import { consoleHandlers } from './consoles.ts'
@@ -119,8 +118,8 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   serve(EventServiceService, eventHandlers(current))
   serve(ClusterServiceService, clusterHandlers({ ...options, methodsOf }))
   serve(EnrollmentServiceService, enrollmentHandlers(options))
-  serve(AgentServiceService, {
-    ...agentHandlers(current, server.turn),
+  serve(AGENT_SERVICE, {
+    ...agentHandlers(current, server),
     ...imageFileHandlers(options),
   })
   serve(LayerServiceService, layerHandlers(current))

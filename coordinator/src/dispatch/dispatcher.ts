@@ -155,7 +155,8 @@ function presenceOf(
   clock: Clock,
 ): Presence | undefined {
   // Who is not listened to is not silent.
-  const lastSeenAt = session?.isHeldBack ? clock.now() : (session?.lastSeenAt ?? arrivedAt)
+  const isUnheard = session?.isHeldBack || (session?.link.isBehind?.() && !session.over)
+  const lastSeenAt = isUnheard ? clock.now() : (session?.lastSeenAt ?? arrivedAt)
   if (lastSeenAt === undefined) return undefined
   const connected = session !== undefined && !session.over
   const appliedGeneration = session?.appliedGeneration ?? 0

@@ -15,6 +15,8 @@ export interface AgentLink {
   close(error: KeelsonError): void
   /** Resolves when it is the turn of this host; at once if there is no such function. */
   turn?(): Promise<void>
+  /** Whether what hosts said seconds ago may still wait to be heard. */
+  isBehind?(): boolean
 }
 
 /** A session that has said hello. */

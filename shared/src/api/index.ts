@@ -19,6 +19,7 @@ export {
   EnrollmentServiceService,
   EnrollRequest,
   EnrollResponse,
+  Heartbeat,
   RenewCertificateRequest,
   RenewCertificateResponse,
   SessionRequest,

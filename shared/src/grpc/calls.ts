@@ -6,10 +6,10 @@
 import { AssertionError, type Code, KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
 import type { CoordinatorIdentity, Identity, NodeIdentity, UserIdentity } from '../pki/index.ts'
+import { createTurns, type Turns } from '../port/index.ts'
 import type { Rng } from '../runtime/index.ts'
 import type { DuplexSession, OwnedSession } from './duplex.ts'
 import { createTurnstile, type LimitOptions } from './limits.ts'
-import { createTurns, type Turns } from './turns.ts'
 
 /** Header of a call that also takes what a server last knew, if nobody knows better. */
 export const RECALL_HEADER = 'keelson-recall'
@@ -29,7 +29,7 @@ export interface IncomingCall {
   /** Sends a header ahead of the answer. */
   tell(name: string, value: string): void
   /** The client's certificate as DER, if TLS has verified it and the client holds its key. */
-  certificate(): Uint8Array | undefined
+  readonly certificate: Uint8Array | undefined
   /** Calls `listener` when the client has gone away or its deadline has passed, maybe later too. */
   onGone(listener: () => void): void
 }
@@ -207,7 +207,7 @@ function identify(call: IncomingCall, authenticator: Authenticator): Identity {
       throw new KeelsonError('UNAUTHENTICATED', 'the authorization header has no bearer token')
     return authenticator.user(token, call.header)
   }
-  const certificate = call.certificate()
+  const { certificate } = call
   return certificate ? authenticator.node(certificate) : { kind: 'anonymous' }
 }
 
@@ -227,7 +227,7 @@ function lifeOf(call: IncomingCall): Life {
     if (error) abort.abort(error)
     return true
   }
-  // Protocols report every call's end this way; only an end before the answer is news.
+  // Some protocols report every call's end this way; only an end before the answer is news.
   call.onGone(() => {
     if (!over) end(gone(call))
   })

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { createServer as createTcpServer } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { KeelsonError } from '../errors/index.ts'
+import { startPortHere } from '../port/index.ts'
 import { createCertificateSource } from './certificates.ts'
 import { callStream, callUnary, openSession } from './client.ts'
 import type { DuplexSession } from './duplex.ts'
@@ -157,13 +158,13 @@ describe('several servers', () => {
   it('does not repeat a call that may have had its effect', async () => {
     let calls = 0
     const arrived = Promise.withResolvers<void>()
-    const dying = await cluster.start({
-      say() {
-        calls++
-        arrived.resolve()
-        return new Promise(() => undefined)
-      },
-    })
+    const port = startPortHere()
+    const say = () => {
+      calls++
+      arrived.resolve()
+      return new Promise(() => undefined)
+    }
+    const dying = await cluster.start({ say }, { port })
     const other = await cluster.start({
       say: async () => {
         calls++
@@ -176,7 +177,7 @@ describe('several servers', () => {
       message: expect.stringContaining('the call may have had its effect'),
     })
     await arrived.promise
-    dying.server.raw.forceShutdown()
+    port.line.close()
     await failure
     expect(calls).toBe(1)
   })
@@ -340,15 +341,16 @@ describe('sessions', () => {
   /** A server whose sessions are handed to the test. */
   async function sessions() {
     const waiting: ((session: Session) => void)[] = []
-    const started = await cluster.start({
-      async chat(session) {
-        waiting.shift()?.(session)
-        await once(session.signal, 'abort')
-      },
-    })
+    const port = startPortHere()
+    const chat = async (session: Session) => {
+      waiting.shift()?.(session)
+      await once(session.signal, 'abort')
+    }
+    const started = await cluster.start({ chat }, { port })
     const channel = cluster.channel({ servers: [started.address] })
     return {
       ...started,
+      die: () => port.line.close(),
       async open(signal?: AbortSignal): Promise<[client: Session, server: Session]> {
         const server = new Promise<Session>((resolve) => waiting.push(resolve))
         const client = await openSession(channel, TestService.chat, signal ? { signal } : {})
@@ -413,9 +415,9 @@ describe('sessions', () => {
   })
 
   it('end on the client when the server dies', async () => {
-    const { open, server: process } = await sessions()
+    const { open, die } = await sessions()
     const [client] = await open()
-    process.raw.forceShutdown()
+    die()
     await expect(collect(client)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   })
 

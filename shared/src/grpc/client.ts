@@ -109,8 +109,12 @@ export async function openSession<Out, In>(
       metadataOf(options),
       { deadline },
     )
+    // An error event without a listener would end the process.
+    call.on('error', () => undefined)
     const { session, over } = createDuplexSession<In, Out>(call, {
       halfCloses: true,
+      read: () => call.iterator({ destroyOnReturn: false }),
+      write: (message) => void call.write(message),
       finish: (error) => (error ? call.cancel() : call.end()),
     })
     const cancel = () => session.close(cancelled(signal))

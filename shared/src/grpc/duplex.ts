@@ -9,6 +9,11 @@ import { KeelsonError } from '../errors/index.ts'
 /** One side of a session. Iterating it gives the incoming messages; only one loop may do so. */
 export interface DuplexSession<In, Out> extends AsyncIterable<In> {
   /**
+   * In place of that loop: gives the messages to `take`, one after the other. On a server it
+   * leaves no garbage while it waits, which counts with thousands of sessions.
+   */
+  each(take: (message: In) => Promise<void>): Promise<void>
+  /**
    * Sends after everything sent before; resolves once there is room for the message. Raises the
    * reason of `signal` when the session is over. Delivery is not confirmed: that is the protocol's.
    */
@@ -24,15 +29,23 @@ export interface DuplexSession<In, Out> extends AsyncIterable<In> {
   close(error?: KeelsonError): void
 }
 
-/** The part of a call's stream that a session uses. */
-export interface MessageStream<In, Out> extends EventEmitter {
+/** What says when there is room for more messages. */
+export interface Draining extends EventEmitter {
   readonly writableNeedDrain: boolean
-  write(message: Out): boolean
-  iterator(options: { destroyOnReturn: boolean }): AsyncIterable<In>
+}
+
+/** Resolves when there is room again, or `signal` aborts. */
+export async function drained(stream: Draining, signal: AbortSignal): Promise<void> {
+  if (stream.writableNeedDrain && !signal.aborted)
+    await once(stream, 'drain', { signal }).catch(() => undefined)
 }
 
 /** What differs between the two sides. */
-export interface DuplexEnds {
+export interface DuplexEnds<In, Out> {
+  read(): AsyncIterable<In>
+  /** The same as a loop over `read`, where that can be done with less. */
+  each?(take: (message: In) => Promise<void>): Promise<void>
+  write(message: Out): void
   /** Tells the other side; `error` is absent for a good end. */
   finish(error: KeelsonError | undefined): void
   /** Whether a good end by this side leaves the other side's messages to come. */
@@ -48,17 +61,14 @@ export interface OwnedSession<In, Out> {
 
 /** Wraps a call's stream. */
 export function createDuplexSession<In, Out>(
-  stream: MessageStream<In, Out>,
-  ends: DuplexEnds,
+  stream: Draining,
+  ends: DuplexEnds<In, Out>,
 ): OwnedSession<In, Out> {
   const abort = new AbortController()
   const { signal } = abort
   let failure: KeelsonError | undefined
   let closed = false
   let lastSend: Promise<void> = Promise.resolve()
-
-  // An error event without a listener would end the process; `over` is told separately.
-  stream.on('error', () => undefined)
 
   function over(error?: KeelsonError): void {
     if (signal.aborted) return
@@ -67,26 +77,39 @@ export function createDuplexSession<In, Out>(
   }
 
   async function sendInTurn(message: Out): Promise<void> {
-    if (stream.writableNeedDrain && !signal.aborted)
-      await once(stream, 'drain', { signal }).catch(() => undefined)
+    if (stream.writableNeedDrain) await drained(stream, signal)
     signal.throwIfAborted()
     if (closed) throw new KeelsonError('CANCELLED', 'this side has closed the session')
-    stream.write(message)
+    ends.write(message)
   }
 
-  async function* incoming(): AsyncGenerator<In, void, undefined> {
-    try {
-      yield* stream.iterator({ destroyOnReturn: false })
-    } catch (error) {
-      if (!signal.aborted) throw KeelsonError.from(error, 'UNAVAILABLE', 'the session broke')
-    }
+  async function ended(): Promise<void> {
     // A call that was cut off ends like a finished one; what happened to it is told a turn later.
     await new Promise<void>((resolve) => setImmediate(resolve))
     if (failure) throw failure
   }
 
+  async function* incoming(): AsyncGenerator<In, void, undefined> {
+    try {
+      yield* ends.read()
+    } catch (error) {
+      if (!signal.aborted) throw KeelsonError.from(error, 'UNAVAILABLE', 'the session broke')
+    }
+    await ended()
+  }
+
+  async function each(take: (message: In) => Promise<void>): Promise<void> {
+    if (!ends.each) {
+      for await (const message of incoming()) await take(message)
+      return
+    }
+    await ends.each(take)
+    await ended()
+  }
+
   const session: DuplexSession<In, Out> = {
     [Symbol.asyncIterator]: incoming,
+    each,
     send(message) {
       const turn = lastSend.then(() => sendInTurn(message))
       lastSend = turn.catch(() => undefined)
@@ -94,7 +117,7 @@ export function createDuplexSession<In, Out>(
     },
     offer(message) {
       if (closed || signal.aborted || stream.writableNeedDrain) return false
-      stream.write(message)
+      ends.write(message)
       return true
     },
     signal,

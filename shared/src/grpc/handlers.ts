@@ -1,90 +1,115 @@
-/** Handlers as grpc-js calls them. */
-import { once } from 'node:events'
-import {
-  type handleBidiStreamingCall,
-  type handleServerStreamingCall,
-  type handleUnaryCall,
-  Metadata,
-} from '@grpc/grpc-js'
-import { KeelsonError } from '../errors/index.ts'
+/** Calls of gRPC as the port brings them, decoded and handed to their handlers. */
+import { CODES, KeelsonError } from '../errors/index.ts'
+import type { Logger } from '../logging/index.ts'
+import type { CallHead, Lane } from '../port/index.ts'
+import type { FittingAnswer } from './answers.ts'
 import type { Calls, IncomingCall, SessionHandler, StreamHandler, UnaryHandler } from './calls.ts'
-import { createDuplexSession } from './duplex.ts'
+import { createDuplexSession, drained } from './duplex.ts'
+import type { Method } from './methods.ts'
 import { type ReportCodec, toServiceError } from './status.ts'
 
-/** Turns functions into what grpc-js calls. */
-export interface Handlers {
-  unary<Req, Res>(handler: UnaryHandler<Req, Res>): handleUnaryCall<Req, Res>
-  stream<Req, Res>(handler: StreamHandler<Req, Res>): handleServerStreamingCall<Req, Res>
-  duplex<In, Out>(handler: SessionHandler<In, Out>): handleBidiStreamingCall<In, Out>
+/** A method with what answers it, if anything does; sessions are for gRPC alone. */
+export interface ServedMethod {
+  readonly method: Method<unknown, unknown>
+  readonly unary?: UnaryHandler<unknown, FittingAnswer<unknown>>
+  readonly stream?: StreamHandler<unknown, unknown>
+  readonly session?: SessionHandler<unknown, unknown>
 }
 
-/** What all kinds of calls have in common. */
-interface Call {
-  readonly metadata: Metadata
-  sendMetadata(metadata: Metadata): void
-  getAuthContext(): { sslPeerCertificate?: { raw: Uint8Array } }
-  getPeer(): string
-  getPath(): string
-  getDeadline(): Date | number
-  on(event: 'cancelled', listener: () => void): unknown
+/** What calls are taken with. */
+export interface Taking {
+  readonly calls: Calls
+  readonly log: Pick<Logger, 'error'>
+  readonly reports?: ReportCodec
 }
 
-/** Makes adapters that run handlers by `calls`. */
-export function createHandlers(calls: Calls, reports: ReportCodec | undefined): Handlers {
-  return {
-    unary(handler) {
-      return async (call, callback) => {
-        try {
-          callback(null, await calls.answer(handler, call.request, incoming(call)))
-        } catch (error) {
-          callback(toServiceError(KeelsonError.from(error), reports))
-        }
-      }
-    },
+/** As grpc-js refuses bytes that are not the message. */
+const UNREADABLE = 'Error deserializing request'
 
-    stream(handler) {
-      return (call) =>
-        calls.stream(handler, call.request, incoming(call), {
-          write: (response) => call.write(response),
-          async drained(signal) {
-            await once(call, 'drain', { signal }).catch(() => undefined)
-          },
-          end(error) {
-            if (error) call.emit('error', toServiceError(error, reports))
-            else call.end()
-          },
-        })
-    },
-
-    duplex(handler) {
-      return (call) => {
-        const owned = createDuplexSession(call, {
-          halfCloses: false,
-          finish(error) {
-            if (error) call.emit('error', toServiceError(error, reports))
-            else call.end()
-          },
-        })
-        // Headers go out now, so that the client knows it has been let in.
-        const letIn = () => call.sendMetadata(new Metadata())
-        return calls.hold(handler, owned, incoming(call), letIn)
-      }
-    },
+/** Has the handler of a method answer a call; resolves when that is over. */
+export async function takeCall(
+  taking: Taking,
+  { method, session, stream, unary }: ServedMethod,
+  [head, lane, bytes]: readonly [CallHead, Lane, Buffer],
+): Promise<void> {
+  const { calls, reports } = taking
+  const call = incoming(head, lane)
+  const end = (error?: KeelsonError) => lane.end(error && failureOf(error, reports))
+  if (session) return hold(taking, session, { call, end, lane, method })
+  let request: unknown
+  try {
+    request = method.requestDeserialize(bytes)
+  } catch {
+    return lane.end({ code: CODES.INTERNAL, details: UNREADABLE, trailers: {} })
+  }
+  if (stream)
+    return calls.stream(stream, request, call, {
+      write: (response) => lane.write(method.responseSerialize(response)),
+      drained: (signal) => drained(lane, signal),
+      end,
+    })
+  try {
+    lane.answer((await calls.answer(unary!, request, call)).bytes)
+  } catch (error) {
+    end(KeelsonError.from(error))
   }
 }
 
-function incoming(call: Call): IncomingCall {
-  return {
-    method: call.getPath(),
-    peer: call.getPeer(),
-    deadlineMs: Number(call.getDeadline()),
-    header: (name) => call.metadata.get(name)[0]?.toString(),
-    tell(name, value) {
-      const metadata = new Metadata()
-      metadata.set(name, value)
-      call.sendMetadata(metadata)
-    },
-    certificate: () => call.getAuthContext().sslPeerCertificate?.raw,
-    onGone: (listener) => void call.on('cancelled', listener),
+interface Held {
+  readonly call: IncomingCall
+  readonly lane: Lane
+  readonly method: Method<unknown, unknown>
+  end(error?: KeelsonError): void
+}
+
+function hold(
+  { calls, log }: Taking,
+  handler: SessionHandler<unknown, unknown>,
+  { call, end, lane, method }: Held,
+): Promise<void> {
+  const fail = (problem: string): void => owned.session.close(new KeelsonError('INTERNAL', problem))
+  function decode(bytes: Buffer): unknown {
+    try {
+      return method.requestDeserialize(bytes)
+    } catch {
+      fail(UNREADABLE)
+      throw owned.session.signal.reason
+    }
   }
+  const owned = createDuplexSession<unknown, unknown>(lane, {
+    halfCloses: false,
+    finish: end,
+    write(message) {
+      try {
+        lane.write(method.responseSerialize(message))
+      } catch (err) {
+        // Whoever sends may be nobody who would tell.
+        log.error({ err, method: method.path }, 'response cannot be encoded')
+        fail('Error serializing response')
+      }
+    },
+    async *read() {
+      for await (const bytes of lane.incoming()) yield decode(bytes)
+    },
+    each: (take) => lane.each((bytes) => take(decode(bytes))),
+  })
+  // Headers go out now, so that the client knows it has been let in.
+  return calls.hold(handler, owned, call, () => lane.head(200, {}))
+}
+
+function failureOf(error: KeelsonError, reports: ReportCodec | undefined) {
+  const { code, details, metadata } = toServiceError(error, reports)
+  return { code, details, trailers: metadata.toHttp2Headers() }
+}
+
+function incoming({ certificate, deadlineMs, headers, path, peer }: CallHead, lane: Lane) {
+  return {
+    method: path,
+    peer,
+    deadlineMs,
+    certificate,
+    header: (name) => headers[name.toLowerCase()]?.toString(),
+    tell: (name, value) => lane.head(200, { [name]: value }),
+    onGone: (listener) => void lane.on('gone', listener),
+  } satisfies IncomingCall
 }

@@ -4,10 +4,10 @@ import { connect as connectTcp } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import * as grpc from '@grpc/grpc-js'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { AT_ONCE, PATIENCE_MS } from '../port/index.ts'
 import { createCertificateSource } from './certificates.ts'
 import { callUnary } from './client.ts'
 import { createTestCluster, type TestCluster, type TestHandlers, TestService } from './fixture.ts'
-import { AT_ONCE, PATIENCE_MS } from './handshakes.ts'
 import { adoptTransportLog } from './server.ts'
 
 let cluster: TestCluster
@@ -125,6 +125,14 @@ describe('the port', () => {
     expect(await presented(address)).toBe(second.certificatePem)
   })
 
+  it('shows another certificate to who asks for its name', async () => {
+    const other = await cluster.serverCertificate({ dns: ['console.example'] })
+    const certificateFor = (name: string) => (name === 'console.example' ? other : undefined)
+    const { address } = await cluster.start(whoAmI, { certificateFor })
+    expect(await presented(address, 'console.example')).toBe(other.certificatePem)
+    expect(await presented(address, 'localhost')).not.toBe(other.certificatePem)
+  })
+
   it('meets a renewed agent certificate on the agent’s next connection', async () => {
     const { server, address } = await cluster.start(whoAmI)
     const certificates = createCertificateSource(
@@ -141,10 +149,11 @@ describe('the port', () => {
   })
 
   /** The chain a server presents, as PEM. */
-  async function presented(address: string): Promise<string> {
+  async function presented(address: string, servername = ''): Promise<string> {
     const [host, port] = address.split(':')
     const ca = cluster.authority.certificatePem
-    const socket = connectTls({ host: host ?? '', port: Number(port), ca, ALPNProtocols: ['h2'] })
+    const to = { host: host ?? '', port: Number(port), servername }
+    const socket = connectTls({ ...to, ca, ALPNProtocols: ['h2'] })
     await once(socket, 'secureConnect')
     const leaf = socket.getPeerX509Certificate()?.toString()
     socket.destroy()

@@ -12,6 +12,7 @@ import type { Clock } from '../runtime/index.ts'
 import { createCertificateSource } from './certificates.ts'
 import { callStream, callUnary, openSession } from './client.ts'
 import {
+  collect,
   createTestCluster,
   HOUR_MS,
   type TestCluster,
@@ -210,6 +211,33 @@ describe('answers', () => {
         'call failed',
       ],
     ])
+  })
+
+  it('INTERNAL to bytes that are no request, without a word in the log', async () => {
+    const { address, logged } = await cluster.start({
+      ...whoAmI,
+      chat: (session) => session.each(async () => undefined),
+    })
+    const channel = cluster.channel({ servers: [address] })
+    const garbled = { requestSerialize: () => Buffer.from('{') }
+    const refusal = { code: 'INTERNAL', message: 'Error deserializing request' }
+    const saying = callUnary(channel, { ...TestService.say, ...garbled }, '')
+    await expect(saying).rejects.toMatchObject(refusal)
+    const session = await openSession(channel, { ...TestService.chat, ...garbled })
+    await session.send('')
+    await expect(collect(session)).rejects.toMatchObject(refusal)
+    expect(logged).toEqual([])
+  })
+
+  it('INTERNAL ends a session that is to say what cannot be encoded', async () => {
+    const { address, logged } = await cluster.start({
+      async chat(session) {
+        session.offer(5n as never)
+      },
+    })
+    const session = await openSession(cluster.channel({ servers: [address] }), TestService.chat)
+    await expect(collect(session)).rejects.toMatchObject({ code: 'INTERNAL' })
+    expect(logged).toEqual([[expect.anything(), 'response cannot be encoded']])
   })
 
   it('RESOURCE_EXHAUSTED to a message over the limit, and goes on serving', async () => {

@@ -3,10 +3,18 @@
  * joining agent with neither. There is no plaintext port. The certificate can be replaced while the
  * server runs, and a peer that vanished without a word is noticed within eight seconds.
  */
-import * as grpc from '@grpc/grpc-js'
+import { setLogger } from '@grpc/grpc-js'
 import { KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
-import { type FittingAnswer, fitting } from './answers.ts'
+import {
+  type OpenPort,
+  openPort,
+  type PortMethod,
+  type StartedPort,
+  startPortHere,
+  type Takers,
+} from '../port/index.ts'
+import { fitting } from './answers.ts'
 import {
   type Calls,
   createCalls,
@@ -16,22 +24,23 @@ import {
   type UnaryHandler,
 } from './calls.ts'
 import type { CertificateSource } from './certificates.ts'
-import { createHandlers } from './handlers.ts'
+import { type ServedMethod, takeCall } from './handlers.ts'
 import { KEEPALIVE, type LimitOptions, MESSAGE_LIMIT_BYTES, transportLimits } from './limits.ts'
 import type { DuplexMethod, Method, ServiceMethods, StreamMethod, UnaryMethod } from './methods.ts'
-import { createPort, type PortOptions } from './port.ts'
 import type { ReportCodec } from './status.ts'
-import { createWeb, type WebListener } from './web.ts'
+import { takeRequest, type WebListener } from './web.ts'
 
 /** What a server needs. */
 export interface ServerOptions
   extends HandlerOptions,
     LimitOptions,
-    Pick<PortOptions, 'contextFor'> {
+    Pick<Takers, 'certificateFor'> {
   /** "host:port"; port 0 takes a free one. */
   readonly listen: string
   /** The server's own certificate, chain included, and the authority of client certificates. */
   readonly certificates: CertificateSource
+  /** Who holds the connections; this thread unless told. */
+  readonly port?: StartedPort | undefined
   readonly reports?: ReportCodec
   /** Makes who answers requests that are not gRPC; without it they are refused. */
   readonly web?: (served: Served) => WebListener
@@ -43,13 +52,6 @@ export interface Served extends Pick<ServerOptions, 'reports'> {
   readonly methods: ReadonlyMap<string, ServedMethod>
   readonly calls: Calls
   readonly limits: Required<Pick<LimitOptions, 'maxMessageBytes' | 'keepalive'>>
-}
-
-/** A method with what answers it, if anything does; sessions are for gRPC alone. */
-export interface ServedMethod {
-  readonly method: Method<unknown, unknown>
-  readonly unary?: UnaryHandler<unknown, FittingAnswer<unknown>>
-  readonly stream?: StreamHandler<unknown, unknown>
 }
 
 /** The function that handles a method, by the method's shape. */
@@ -80,96 +82,78 @@ export interface Server {
   close(graceMs: number): Promise<void>
   /** Resolves when it is the caller's turn, for work that thousands may bring at once. */
   turn(): Promise<void>
-  /** The library's server, for who has to end its connections the hard way. */
-  readonly raw: grpc.Server
+  /** Whether what clients said seconds ago may still wait to be heard. */
+  isBehind(): boolean
 }
 
 /** Makes a server; nothing listens yet. */
 export function createServer(options: ServerOptions): Server {
-  const { certificates, keepalive = KEEPALIVE, listen, log, reports } = options
+  const { certificateFor, certificates, keepalive = KEEPALIVE, listen, log, reports } = options
   const maxMessageBytes = options.maxMessageBytes ?? MESSAGE_LIMIT_BYTES
   const calls = createCalls(options)
-  const handlers = createHandlers(calls, reports)
+  const taking = { calls, log, ...(reports && { reports }) }
   const methods = new Map<string, ServedMethod>()
-  const server = new grpc.Server({ ...transportLimits(options), 'grpc.enable_channelz': 0 })
-  const limits = { keepalive, maxMessageBytes }
-  const listener = options.web?.({ calls, limits, methods, ...(reports && { reports }) })
-  const web = listener && createWeb(listener, server)
-  // The port has done the handshake already.
-  const injector = server.createConnectionInjector(grpc.ServerCredentials.createInsecure())
-  const port = createPort({
-    ...{ certificates, keepalive, listen, contextFor: options.contextFor, turns: calls.turns },
-    protocols: { h2: injector.injectConnection, ...(web && { 'http/1.1': web.accept }) },
-  })
+  const offered: PortMethod[] = []
+  const web = options.web?.({ ...taking, limits: { keepalive, maxMessageBytes }, methods })
+  const takers: Takers = {
+    call: (...call) => void takeCall(taking, methods.get(call[0].path)!, call),
+    request: web && ((head, lane) => takeRequest(web, head, lane)),
+    certificateFor,
+  }
+  let port: OpenPort | undefined
 
   return {
-    raw: server,
     turn: calls.turns.next,
+    isBehind: () => options.port?.pulse?.isBehind() === true,
 
     serve(service, functions) {
-      const definitions: Record<string, Method<unknown, unknown>> = {}
-      const implementation: Record<string, grpc.UntypedHandleCall> = {}
       for (const [name, method] of Object.entries(service)) {
+        const { path, requestStream, responseStream } = method
         // The types of `functions` pair each function with its method's shape.
-        const served = servedMethod(method, functions[name] as never, maxMessageBytes)
-        const isUnary = !method.requestStream && !method.responseStream
-        methods.set(method.path, served)
-        definitions[name] = isUnary ? encoded(method) : withLoggedSerializer(method, log)
-        if (served.unary) implementation[name] = handlers.unary(served.unary)
-        else if (served.stream) implementation[name] = handlers.stream(served.stream)
-        else if (functions[name]) implementation[name] = handlers.duplex(functions[name] as never)
+        methods.set(path, servedMethod(method, functions[name] as never, maxMessageBytes))
+        const isServed = functions[name] !== undefined
+        offered.push({ name, path, requestStream, responseStream, isServed })
       }
-      server.addService(definitions, implementation)
     },
 
-    listen: port.listen,
+    async listen() {
+      const { authorityPem, current } = certificates
+      const pair = current()
+      const limits = transportLimits(options)
+      const order = { listen, authorityPem, pair, idleMs: keepalive.idleMs, limits }
+      const started = options.port ?? startPortHere()
+      const opened = await openPort(started, { ...order, methods: offered }, takers)
+      port = opened
+      certificates.onReplace(() => opened.show(current()))
+      if (current() !== pair) opened.show(current())
+      return opened.number
+    },
 
     async close(graceMs) {
       calls.endStreams(new KeelsonError('UNAVAILABLE', 'the server is shutting down'))
-      web?.close()
-      const force = setTimeout(() => server.forceShutdown(), graceMs)
-      server.tryShutdown(() => clearTimeout(force))
-      await port.close(graceMs)
+      await port?.close(graceMs)
     },
   }
 }
+
+type Handler = UnaryHandler<unknown, unknown> &
+  StreamHandler<unknown, unknown> &
+  SessionHandler<unknown, unknown>
 
 function servedMethod(
   method: Method<unknown, unknown>,
-  handler: (UnaryHandler<unknown, unknown> & StreamHandler<unknown, unknown>) | undefined,
+  handler: Handler | undefined,
   limitBytes: number,
 ): ServedMethod {
-  if (handler === undefined || method.requestStream) return { method }
+  if (handler === undefined) return { method }
+  if (method.requestStream) return { method, session: handler }
   if (method.responseStream) return { method, stream: handler }
-  return { method, unary: fitting(method, handler, limitBytes) }
+  return { method, unary: fitting<unknown, unknown>(method, handler, limitBytes) }
 }
 
-/** A method whose handler encodes its answers itself. */
-function encoded<Req>(method: Method<Req, unknown>): Method<Req, unknown> {
-  return { ...method, responseSerialize: (fit) => (fit as FittingAnswer<unknown>).bytes }
-}
-
-/** The transport answers INTERNAL for a response that cannot be encoded, and tells nobody why. */
-function withLoggedSerializer<Req, Res>(
-  method: Method<Req, Res>,
-  log: Pick<Logger, 'error'>,
-): Method<Req, Res> {
-  return {
-    ...method,
-    responseSerialize(value) {
-      try {
-        return method.responseSerialize(value)
-      } catch (error) {
-        log.error({ err: error, method: method.path }, 'response cannot be encoded')
-        throw error
-      }
-    },
-  }
-}
-
-/** Sends the transport library's own complaints, which are global to the process, to `log`. */
+/** Sends the transport library's own complaints, which are global to the thread, to `log`. */
 export function adoptTransportLog(log: Pick<Logger, 'debug'>): void {
   const write = (...parts: unknown[]) =>
     log.debug({ transport: parts.map(String).join(' ') }, 'grpc')
-  grpc.setLogger({ error: write, info: write, debug: write })
+  setLogger({ error: write, info: write, debug: write })
 }

@@ -6,10 +6,10 @@ import { chmod, lstat, mkdir, unlink } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import * as grpc from '@grpc/grpc-js'
 import { KeelsonError } from '../errors/index.ts'
-import { createCalls, type HandlerOptions, type UnaryHandler } from './calls.ts'
-import { createHandlers } from './handlers.ts'
+import { type Calls, createCalls, type HandlerOptions, type UnaryHandler } from './calls.ts'
 import type { ServiceMethods } from './methods.ts'
 import type { ServiceHandlers } from './server.ts'
+import { toServiceError } from './status.ts'
 
 /** What such a server needs. */
 export interface SocketServerOptions extends Pick<HandlerOptions, 'log' | 'rng'> {
@@ -38,13 +38,12 @@ export function createSocketServer({ log, path, rng }: SocketServerOptions): Soc
     throw NOBODY
   }
   const calls = createCalls({ authenticator: { user: refuse, node: refuse }, log, rng })
-  const handlers = createHandlers(calls, undefined)
   const server = new grpc.Server()
   return {
     serve(service, functions) {
       const implementation = Object.entries(functions).map(([name, handler]) => [
         name,
-        handlers.unary(handler as UnaryHandler<unknown, unknown>),
+        answering(calls, handler as UnaryHandler<unknown, unknown>),
       ])
       server.addService(service, Object.fromEntries(implementation))
     },
@@ -69,6 +68,29 @@ export function createSocketServer({ log, path, rng }: SocketServerOptions): Soc
       await new Promise<void>((resolve) => server.tryShutdown(() => resolve()))
       clearTimeout(force)
     },
+  }
+}
+
+/** A handler as grpc-js calls it. */
+function answering<Req, Res>(
+  calls: Calls,
+  handler: UnaryHandler<Req, Res>,
+): grpc.handleUnaryCall<Req, Res> {
+  return async (call, respond) => {
+    try {
+      const answer = await calls.answer(handler, call.request, {
+        method: call.getPath(),
+        peer: call.getPeer(),
+        deadlineMs: Number(call.getDeadline()),
+        certificate: undefined,
+        header: (name) => call.metadata.get(name)[0]?.toString(),
+        tell: (name, value) => call.sendMetadata(grpc.Metadata.fromHttp2Headers({ [name]: value })),
+        onGone: (listener) => void call.on('cancelled', listener),
+      })
+      respond(null, answer)
+    } catch (error) {
+      respond(toServiceError(KeelsonError.from(error)))
+    }
   }
 }
 

@@ -1,66 +1,52 @@
-/** Requests that are HTTP but not gRPC, in both versions of it, as Node's own servers give them. */
-import type { IncomingMessage, ServerResponse } from 'node:http'
-import {
-  createServer as createHttp2Server,
-  type IncomingHttpHeaders,
-  type ServerHttp2Stream,
-} from 'node:http2'
-import type { Duplex } from 'node:stream'
-import type { Server } from '@grpc/grpc-js'
+/** Requests that are HTTP but not gRPC, in either version of it, as the port brings them. */
+import type { OutgoingHttpHeaders } from 'node:http'
+import { Writable } from 'node:stream'
+import type { Lane, RequestHead } from '../port/index.ts'
 
-// An import would load all that this module offers, such as `fetch`: megabytes in every agent.
-const { createServer: createHttp1Server } = process.getBuiltinModule('node:http')
-
-/** Answers requests. Those of HTTP/2 look the same. */
-export type WebListener = (request: IncomingMessage, response: ServerResponse) => void
-
-/** Who takes connections of HTTP/1.1. */
-export interface Web {
-  accept(connection: Duplex): void
-  /** Connections end after the answers that are under way. */
-  close(): void
+/** A request; its body is not read before somebody asks for it. */
+export interface WebRequest extends RequestHead {
+  /** Raises when it breaks off. */
+  readonly body: AsyncIterable<Buffer>
 }
 
-/** Gives `listener` what comes over HTTP/1.1, and what comes to `grpc` and is not for it. */
-export function createWeb(listener: WebListener, grpc: Server): Web {
-  const http1 = createHttp1Server(listener)
-  let closing = false
-  http1.on('request', (request, response) => {
-    // What was not read of a request that is answered is in the way of the next one.
-    response.on('finish', () => request.resume())
-    response.on('close', () => {
-      if (closing) http1.closeIdleConnections()
-    })
-  })
-  // It never listens itself, and counts connections and their time only from this event on.
-  http1.emit('listening')
-  const http2 = createHttp2Server(listener as never)
-  http2.on('request', (request, response) =>
-    response.on('finish', () => request.complete || request.stream.close()),
-  )
-  divert(grpc, (stream, headers) => http2.emit('stream', stream, headers, 0, []))
-  return {
-    accept: (connection) => void http1.emit('connection', connection),
-    close() {
-      closing = true
-      http1.close()
+/** An answer. It emits "close" when it has ended, or its client has left. */
+export interface WebResponse extends Writable {
+  readonly headersSent: boolean
+  /** Adds a header to those of `writeHead`. */
+  setHeader(name: string, value: string): void
+  writeHead(status: number, headers: OutgoingHttpHeaders): void
+}
+
+/** Answers requests. */
+export type WebListener = (request: WebRequest, response: WebResponse) => void
+
+/** Has `listener` answer a request. */
+export function takeRequest(listener: WebListener, head: RequestHead, lane: Lane): void {
+  const told: OutgoingHttpHeaders = {}
+  const body = new Writable({
+    write(bytes, _, done) {
+      if (lane.write(bytes)) done()
+      else lane.once('drain', done)
     },
-  }
-}
-
-/** The place where the library refuses streams that are not gRPC; it has no public one. */
-interface Doorkeeper {
-  _verifyContentType(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): boolean
-}
-
-function divert(
-  grpc: Server,
-  take: (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void,
-): void {
-  const doorkeeper = grpc as unknown as Doorkeeper
-  doorkeeper._verifyContentType = (stream, headers) => {
-    if (headers['content-type']?.startsWith('application/grpc')) return true
-    take(stream, headers)
-    return false
-  }
+    final(done) {
+      lane.end()
+      done()
+    },
+    destroy(_, done) {
+      lane.cut()
+      done(null)
+    },
+  })
+  const response = Object.assign(body, {
+    headersSent: false,
+    setHeader(name: string, value: string) {
+      told[name] = value
+    },
+    writeHead(status: number, headers: OutgoingHttpHeaders) {
+      response.headersSent = true
+      lane.head(status, { ...told, ...headers })
+    },
+  })
+  lane.on('gone', () => body.destroy())
+  listener({ ...head, body: lane.incoming() }, response)
 }

@@ -7,6 +7,7 @@ import {
   type Served,
   type ServedMethod,
   type WebListener,
+  type WebRequest,
 } from '../grpc/index.ts'
 import { createIncomingCall } from './call.ts'
 import { type Elsewhere, forward, mayForward } from './forward.ts'
@@ -28,8 +29,6 @@ export interface HttpApiOptions {
   readonly pages?: Pages
 }
 
-type Request = Parameters<WebListener>[0]
-
 /** Methods of other packages are for agents and for tools, which speak gRPC. */
 const PREFIX = '/keelson.v1.'
 /** Longer paths are not compared with the ones there are: it would take long. */
@@ -39,7 +38,7 @@ const LONGEST_PATH = 100
 export function createHttpApi(options: HttpApiOptions): (served: Served) => WebListener {
   return (served) => async (request, response) => {
     const reply = createReply(response, served.reports)
-    const path = (request.url ?? '').replace(/\?.*/s, '')
+    const path = request.url.replace(/\?.*/s, '')
     if (path === '/healthz') return reply.text(200, 'ok')
     if (path === '/readyz') return readiness(reply, options)
     if (options.pages?.(request, response)) return
@@ -70,7 +69,7 @@ function readiness(reply: Reply, { checkReady }: HttpApiOptions): void {
 }
 
 /** A page of somebody else must not use what a browser knows of this server. */
-function checkOrigin({ headers }: Request): void {
+function checkOrigin({ headers }: WebRequest): void {
   const { origin } = headers
   const own = URL.parse(`https://${headers.host ?? headers[':authority']}`)?.origin
   if (origin !== undefined && origin !== own)
@@ -94,7 +93,7 @@ function cpuMsSince(before: NodeJS.CpuUsage): string {
 async function call(
   { calls, limits, reports }: Served,
   { method, stream, unary }: ServedMethod,
-  request: Request,
+  request: WebRequest,
   reply: Reply,
   incoming: IncomingCall,
 ): Promise<void> {

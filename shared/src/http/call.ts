@@ -1,8 +1,7 @@
 /** A request of HTTP as a call. */
 import type { IncomingHttpHeaders } from 'node:http'
-import type { TLSSocket } from 'node:tls'
 import { KeelsonError } from '../errors/index.ts'
-import type { IncomingCall, WebListener } from '../grpc/index.ts'
+import type { IncomingCall, WebRequest, WebResponse } from '../grpc/index.ts'
 import { tokenIn } from './session-cookie.ts'
 
 /** How gRPC writes a deadline: "5S", "100m". */
@@ -19,11 +18,11 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1
  * in to the cluster is its user by the cookie; its origin has been checked.
  */
 export function createIncomingCall(
-  request: Parameters<WebListener>[0],
-  response: Parameters<WebListener>[1],
+  request: WebRequest,
+  response: WebResponse,
   { clusterId, method }: { readonly clusterId: string; readonly method: string },
 ): IncomingCall {
-  const { socket } = request
+  const { certificate, peer } = request
   const token = request.headers.origin && tokenIn(request.headers.cookie, clusterId)
   const shown = token ? { authorization: `Bearer ${token}` } : {}
   const headers: IncomingHttpHeaders = { ...shown, ...request.headers }
@@ -40,15 +39,12 @@ export function createIncomingCall(
   })
   return {
     method,
-    peer: `${socket.remoteAddress}:${socket.remotePort}`,
+    peer,
+    certificate,
     deadlineMs: Date.now() + timeoutMs,
     header: (name) => headers[name.toLowerCase()]?.toString(),
     tell(name, value) {
       if (!response.headersSent) response.setHeader(name, value)
-    },
-    certificate() {
-      const { authorized, getPeerCertificate } = socket as TLSSocket
-      return authorized ? getPeerCertificate.call(socket).raw : undefined
     },
     onGone: (listener) => void listeners.add(listener),
   }

@@ -5,7 +5,7 @@
 import { request as send } from 'node:https'
 import { pipeline } from 'node:stream'
 import { KeelsonError } from '../errors/index.ts'
-import { RECALL_HEADER, type WebListener } from '../grpc/index.ts'
+import { RECALL_HEADER, type WebRequest } from '../grpc/index.ts'
 import type { Reply } from './reply.ts'
 
 /** Says that a request came this way already: two that take each other for the leader end here. */
@@ -21,13 +21,13 @@ export interface Elsewhere {
 }
 
 /** Whether another server may answer. Who takes what was last known gets that here. */
-export function mayForward({ headers }: Parameters<WebListener>[0]): boolean {
+export function mayForward({ headers }: WebRequest): boolean {
   return headers[FORWARDED] === undefined && headers[RECALL_HEADER] === undefined
 }
 
 /** Lets another server answer; it sees the request as this one does. */
 export function forward(
-  request: Parameters<WebListener>[0],
+  request: WebRequest,
   reply: Reply,
   { address, authorityPem }: Elsewhere,
 ): void {
@@ -51,5 +51,5 @@ export function forward(
     reply.refuse(new KeelsonError('UNAVAILABLE', why, { cause }))
   })
   response.on('close', () => sent.destroy())
-  pipeline(request, sent, () => undefined)
+  pipeline(request.body, sent, () => undefined)
 }

@@ -2,17 +2,15 @@
 import { messagesOf } from '../contract/index.ts'
 import { KeelsonError } from '../errors/index.ts'
 import { findFieldProblem, withFullWords } from '../fields/index.ts'
-import type { Method, WebListener } from '../grpc/index.ts'
+import type { Method, WebRequest } from '../grpc/index.ts'
 import { formatSize } from '../model/index.ts'
 import { HttpError } from './status.ts'
-
-type Request = Parameters<WebListener>[0]
 
 const JSON_TYPE = /^application\/json\s*(;\s*charset="?utf-8"?\s*)?$/i
 
 /** The message in the body of a request; none is an empty one. Raises what is wrong with it. */
 export async function readMessage(
-  request: Request,
+  request: WebRequest,
   method: Method<unknown, unknown>,
   limitBytes: number,
 ): Promise<object> {
@@ -31,7 +29,7 @@ export function writeMessage(method: Method<unknown, unknown>, response: unknown
   return JSON.stringify(messagesOf(method).response.toJSON(response as object))
 }
 
-async function readBody(request: Request, limitBytes: number): Promise<Buffer> {
+async function readBody(request: WebRequest, limitBytes: number): Promise<Buffer> {
   const { headers } = request
   const sizeBytes = Number(headers['content-length'])
   if (sizeBytes === 0) return Buffer.alloc(0)
@@ -47,7 +45,7 @@ async function readBody(request: Request, limitBytes: number): Promise<Buffer> {
   const chunks: Buffer[] = []
   let readBytes = 0
   try {
-    for await (const chunk of request.iterator({ destroyOnReturn: false })) {
+    for await (const chunk of request.body) {
       readBytes += chunk.length
       if (readBytes > limitBytes) break
       chunks.push(chunk)

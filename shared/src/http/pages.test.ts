@@ -16,8 +16,8 @@ it('gives the files of a directory to browsers, and nothing else', async () => {
   writeFileSync(join(directory.path, 'index.html'), '<title>Keelson</title>')
   writeFileSync(join(directory.path, HASH, 'main.js'), 'let a = 1\n'.repeat(100))
   const pages = await readPages(directory.path)
-  await using server = createServer((request, response) => {
-    if (!pages(request, response)) response.writeHead(404).end()
+  await using server = createServer(({ headers, method = '', url = '' }, response) => {
+    if (!pages({ headers, method, url }, response)) response.writeHead(404).end()
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const { port } = server.address() as AddressInfo

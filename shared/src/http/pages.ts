@@ -2,10 +2,13 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { extname, join, relative, sep } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import type { WebListener } from '../grpc/index.ts'
+import type { WebRequest, WebResponse } from '../grpc/index.ts'
 
 /** Answers a request for a file; false if there is none. */
-export type Pages = (...[request, response]: Parameters<WebListener>) => boolean
+export type Pages = (
+  request: Pick<WebRequest, 'headers' | 'method' | 'url'>,
+  response: Pick<WebResponse, 'writeHead'> & { end(body?: Buffer): void },
+) => boolean
 
 const TYPES: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
@@ -46,7 +49,7 @@ export async function readPages(directory: string): Promise<Pages> {
     const type = TYPES[extname(path)] ?? 'application/octet-stream'
     files.set(`/${relative(directory, path).split(sep).join('/')}`, { type, raw })
   }
-  return ({ headers, method, url = '' }, response) => {
+  return ({ headers, method, url }, response) => {
     const path = url.replace(/[?#].*/s, '')
     const file = files.get(path === '/' ? '/index.html' : path)
     if (!file || (method !== 'GET' && method !== 'HEAD')) return false

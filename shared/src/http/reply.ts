@@ -1,6 +1,6 @@
 /** One answer. Whoever is late changes nothing: the first answer counts. */
 import type { KeelsonError } from '../errors/index.ts'
-import type { ReportCodec, WebListener } from '../grpc/index.ts'
+import type { ReportCodec, WebResponse } from '../grpc/index.ts'
 import { headOf, statusJson } from './status.ts'
 
 /** Nobody may keep an answer, show it in a frame, take it for a page or load it from elsewhere. */
@@ -14,7 +14,7 @@ const PROTECTION = {
 
 /** The answer to one request. */
 export interface Reply {
-  readonly response: Parameters<WebListener>[1]
+  readonly response: WebResponse
   /** Whether all is said, or nobody listens any more. */
   isOver(): boolean
   /** Sends status and headers ahead of a body that comes in pieces. */
@@ -25,7 +25,7 @@ export interface Reply {
 }
 
 /** Wraps a response. */
-export function createReply(response: Reply['response'], reports: ReportCodec | undefined): Reply {
+export function createReply(response: WebResponse, reports: ReportCodec | undefined): Reply {
   let isClosed = false
   response.on('close', () => {
     isClosed = true
@@ -44,7 +44,6 @@ export function createReply(response: Reply['response'], reports: ReportCodec | 
     begin(type) {
       if (isClosed || response.headersSent) return
       response.writeHead(200, { ...PROTECTION, 'content-type': type })
-      response.flushHeaders()
     },
     json: (status, text, headers) => send(status, 'application/json', `${text}\n`, headers),
     text: (status, line) => send(status, 'text/plain; charset=utf-8', `${line}\n`),

@@ -5,7 +5,7 @@
 import { nextTick } from 'node:process'
 
 /** How long those who wait have the thread, before it looks at timers and sockets again. */
-const [LEAST_MS, MOST_MS] = [20, 200]
+const ROUND_MS = 20
 
 /** Each resolves in the order of asking; what the caller does until it next waits is its turn. */
 export interface Turns {
@@ -20,17 +20,15 @@ type Queue = Set<() => void>
 /** Turns on this thread. */
 export function createTurns(now = () => performance.now()): Turns {
   const [inside, outside]: [Queue, Queue] = [new Set(), new Set()]
-  /** When the next round was asked for; undefined while nobody waits. */
-  let askedAt: number | undefined
+  let isDue = false
 
   function ask(): void {
-    askedAt = now()
+    isDue = true
     setImmediate(serve)
   }
 
   async function serve(): Promise<void> {
-    // As long as all others took: the more are in, the longer their turns.
-    const endsAt = now() + Math.min(MOST_MS, Math.max(LEAST_MS, now() - askedAt!))
+    const endsAt = now() + ROUND_MS
     for (const queue of [inside, outside])
       for (const begin of queue) {
         queue.delete(begin)
@@ -39,14 +37,14 @@ export function createTurns(now = () => performance.now()): Turns {
         await new Promise((resolve) => queueMicrotask(() => nextTick(resolve)))
         if (now() >= endsAt) break
       }
-    askedAt = undefined
+    isDue = false
     if (inside.size + outside.size > 0) ask()
   }
 
   const waitIn = (queue: Queue) => () =>
     new Promise<void>((begin) => {
       queue.add(begin)
-      if (askedAt === undefined) ask()
+      if (!isDue) ask()
     })
   return { next: waitIn(inside), last: waitIn(outside) }
 }

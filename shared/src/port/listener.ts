@@ -5,39 +5,36 @@
  */
 import { constants } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
-import { type AddressInfo, createServer as createListener, isIP, type Socket } from 'node:net'
+import { type AddressInfo, createServer as createTcpServer, isIP, type Socket } from 'node:net'
 import {
   createServer,
   type SecureContext,
   type SecureContextOptions,
   type TLSSocket,
 } from 'node:tls'
-import { KeelsonError } from '../errors/index.ts'
+import type { KeyPairPem } from '../pki/index.ts'
 import { systemClock } from '../runtime/index.ts'
-import type { CertificateSource } from './certificates.ts'
 import { createHandshakes } from './handshakes.ts'
-import type { Keepalive } from './limits.ts'
-import type { Turns } from './turns.ts'
+import type { PortOrder } from './notes.ts'
+import { createTurns } from './turns.ts'
 
-/** What a port needs. */
-export interface PortOptions {
-  /** "host:port"; port 0 takes a free one. */
-  readonly listen: string
-  readonly certificates: CertificateSource
-  readonly keepalive: Keepalive
-  readonly turns: Turns
+/** What a listener needs. */
+export interface ListenerOptions
+  extends Pick<PortOrder, 'listen' | 'authorityPem' | 'pair' | 'idleMs'> {
   /** Another certificate for who asks for this name; undefined for the usual one. */
-  readonly contextFor?: ((serverName: string) => SecureContext | undefined) | undefined
+  readonly contextFor: ((serverName: string) => Promise<SecureContext | undefined>) | undefined
   /** Who takes a connection, by names of ALPN; of those that a client offers the first counts. */
   readonly protocols: Readonly<Record<string, (connection: TLSSocket) => void>>
 }
 
 type Done = (error: Error | null, context?: SecureContext) => void
 
-/** A port, first closed. */
-export interface Port {
-  /** Opens it and returns its number. Raises FAILED_PRECONDITION when it cannot be had. */
+/** A listener, first closed. */
+export interface Listener {
+  /** Opens the port and returns its number. Raises why it cannot be had. */
   listen(): Promise<number>
+  /** Shows this certificate from the next handshake on. */
+  show(pair: KeyPairPem): void
   /** Takes no more connections; those there are have `graceMs` to end by themselves. */
   close(graceMs: number): Promise<void>
 }
@@ -51,21 +48,23 @@ const BACKLOG = 65_535
 /** Who has said nothing for so long is given up, as is a handshake that takes as long. */
 const SILENT_MS = 120_000
 
-/** Makes a port. */
-export function createPort(options: PortOptions): Port {
-  const { certificates, contextFor, keepalive, listen, protocols, turns } = options
-  const listeners: ReturnType<typeof createListener>[] = []
+/** Makes a listener. */
+export function createListener(options: ListenerOptions): Listener {
+  const { authorityPem, contextFor, idleMs, listen, pair, protocols } = options
+  const listeners: ReturnType<typeof createTcpServer>[] = []
   const connections = new Set<Socket>()
   const handshakes = createHandshakes(systemClock)
+  const turns = createTurns()
   let closing = false
   const tls = createServer({
     ALPNProtocols: Object.keys(protocols),
     requestCert: true,
     rejectUnauthorized: false,
-    ...contextOf(certificates),
-    ...(contextFor && { SNICallback: (name: string, done: Done) => done(null, contextFor(name)) }),
+    ...contextOf(authorityPem, pair),
+    ...(contextFor && {
+      SNICallback: async (name: string, done: Done) => done(null, await contextFor(name)),
+    }),
   })
-  certificates.onReplace(() => tls.setSecureContext(contextOf(certificates)))
   tls.on('tlsClientError', (_, connection) => connection.destroy())
   tls.on('secureConnection', async (connection) => {
     // Whoever has a call on a connection that breaks learns of it from the call.
@@ -90,8 +89,8 @@ export function createPort(options: PortOptions): Port {
   /** Listens on one address; the handshakes of all are the work of one server. */
   function listenOn(host: string, port: number): Promise<number> {
     const { promise, resolve, reject } = Promise.withResolvers<number>()
-    const alive = { keepAlive: true, keepAliveInitialDelay: keepalive.idleMs }
-    const listener = createListener({ noDelay: true, ...alive }, (socket) => {
+    const alive = { keepAlive: true, keepAliveInitialDelay: idleMs }
+    const listener = createTcpServer({ noDelay: true, ...alive }, (socket) => {
       connections.add(socket)
       socket.on('close', () => connections.delete(socket))
       socket.on('error', () => undefined)
@@ -127,9 +126,10 @@ export function createPort(options: PortOptions): Port {
         problems.push(error)
       }
       if (listeners.length > 0) return port
-      const cause = listenCause(problems[0])
-      throw new KeelsonError('FAILED_PRECONDITION', `cannot listen on ${listen}`, { cause })
+      throw listenCause(problems[0])
     },
+
+    show: (next) => tls.setSecureContext(contextOf(authorityPem, next)),
 
     async close(graceMs) {
       closing = true
@@ -143,10 +143,12 @@ export function createPort(options: PortOptions): Port {
   }
 }
 
-function contextOf(certificates: CertificateSource): SecureContextOptions {
-  const { certificatePem, privateKeyPem } = certificates.current()
+function contextOf(
+  authorityPem: string,
+  { certificatePem, privateKeyPem }: KeyPairPem,
+): SecureContextOptions {
   return {
-    ca: certificates.authorityPem,
+    ca: authorityPem,
     cert: certificatePem,
     key: privateKeyPem,
     // Tickets take a fifth of a handshake, and none of our clients comes back with one.

@@ -17,7 +17,7 @@ function slowWork() {
     for (const name of names) void work(how, name)
   }
   const nextRound = () => nextLoop().then(() => done.splice(0).join(''))
-  return { ask, nextRound, pass: (ms: number) => (now += ms) }
+  return { ask, nextRound }
 }
 
 it('ends a round when its time is used up, and goes on in order', async () => {
@@ -33,14 +33,4 @@ it('serves those who are in before newcomers, of whom one gets in all the same',
   ask('last', '1234')
   ask('next', 'abcd')
   expect([await nextRound(), await nextRound(), await nextRound()]).toEqual(['abc1', 'd23', '4'])
-})
-
-it.each([
-  [40, 5],
-  [5_000, 25],
-])('goes on for longer when others took %i ms: %i turns', async (othersMs, count) => {
-  const { ask, nextRound, pass } = slowWork()
-  ask('next', 'x'.repeat(30))
-  pass(othersMs)
-  expect(await nextRound()).toHaveLength(count)
 })

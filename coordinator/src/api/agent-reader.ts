@@ -1,0 +1,79 @@
+/**
+ * The messages of one agent, decoded. Most of a host's readings are taken by tools that run once in
+ * minutes, and come again with every heartbeat: what has the same bytes as before is not decoded
+ * again, and leaves no garbage.
+ */
+import { BinaryReader } from '@bufbuild/protobuf/wire'
+import { HardwareReadings, Heartbeat, SessionRequest } from '@keelson/shared/api'
+import { agentMessageCodec, hardwareReadingsCodec, heartbeatCodec } from '@keelson/shared/codec'
+import type { AgentMessage, HardwareReadings as Readings } from '@keelson/shared/model'
+
+/** Numbers of `SessionRequest.heartbeat` and of `Heartbeat.readings`. */
+const [HEARTBEAT, READINGS] = [2, 1]
+/** The readings of tools, by their numbers. */
+const SLOW = [
+  [10, 'disks'],
+  [11, 'memoryModules'],
+  [12, 'bmc'],
+] as const
+/** A smaller message is decoded as quickly as it is cut up. */
+const LEAST_BYTES = 256
+
+/** The fields of a message as they are on the wire, by their numbers. */
+type Fields = Map<number, Buffer[]>
+
+/** Makes a function that decodes one message after another, as `agentMessageCodec` reads them. */
+export function createAgentReader(): (bytes: Buffer) => AgentMessage {
+  /** As Latin-1: a small Buffer would keep the whole pool that it is cut from. */
+  const knownBytes: string[] = []
+  let known: Readings | undefined
+
+  function readingsOf(fields: Fields): Readings {
+    const kept: Partial<Readings> = {}
+    for (const [index, [number, name]] of SLOW.entries()) {
+      const bytes = Buffer.concat(fields.get(number) ?? []).toString('latin1')
+      if (known?.[name] && knownBytes[index] === bytes) {
+        Object.assign(kept, { [name]: known[name] })
+        fields.delete(number)
+      } else knownBytes[index] = bytes
+    }
+    // Should this fail, the bytes above are those of nothing that is known.
+    known = undefined
+    const news = HardwareReadings.decode(joined(fields))
+    known = Object.assign(hardwareReadingsCodec.read(news, 'message.heartbeat.readings'), kept)
+    return known
+  }
+
+  return (bytes) => {
+    const request = bytes.length < LEAST_BYTES ? undefined : fieldsOf(bytes)
+    const heartbeat = request?.size === 1 ? inside(request, HEARTBEAT) : undefined
+    const readings = heartbeat && inside(heartbeat, READINGS)
+    if (!readings) return agentMessageCodec.read(SessionRequest.decode(bytes), 'message')
+    heartbeat.delete(READINGS)
+    const rest = heartbeatCodec.read(Heartbeat.decode(joined(heartbeat)), 'message.heartbeat')
+    return { type: 'heartbeat', ...rest, readings: readingsOf(readings) }
+  }
+}
+
+function fieldsOf(message: Buffer): Fields {
+  const fields: Fields = new Map()
+  for (const reader = new BinaryReader(message); reader.pos < reader.len; ) {
+    const from = reader.pos
+    const [number, wireType] = reader.tag()
+    reader.skip(wireType, number)
+    if (!fields.has(number)) fields.set(number, [])
+    fields.get(number)!.push(message.subarray(from, reader.pos))
+  }
+  return fields
+}
+
+/** The fields of the message in a field, if it is there once. */
+function inside(fields: Fields, number: number): Fields | undefined {
+  const [field, another] = fields.get(number) ?? []
+  if (!field || another) return undefined
+  const reader = new BinaryReader(field)
+  reader.tag()
+  return fieldsOf(field.subarray(field.length - reader.uint32()))
+}
+
+const joined = (fields: Fields) => Buffer.concat([...fields.values()].flat())

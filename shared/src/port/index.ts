@@ -1,0 +1,10 @@
+/**
+ * The one port of a server: TLS, HTTP and the frames of gRPC, on a thread of its own if one is
+ * given. It knows nothing of what is said: messages pass as bytes, each call in a lane.
+ */
+export { AT_ONCE, PATIENCE_MS } from './handshakes.ts'
+export type { Lane } from './lane.ts'
+export * from './link.ts'
+export type { CallHead, Head, PortMethod, RequestHead } from './notes.ts'
+export * from './start.ts'
+export * from './turns.ts'

@@ -1,0 +1,69 @@
+import { text } from 'node:stream/consumers'
+import { expect, it } from 'vitest'
+import { type Lanes, openLane } from './lane.ts'
+import type { OfClient, OfServer } from './notes.ts'
+import { ROOM, ROOM_STEP } from './wire.ts'
+
+function open() {
+  const [lanes, sent]: [Lanes, OfServer[]] = [new Map(), []]
+  const lane = openLane(7, lanes, (note) => sent.push(note))
+  const hear = (...notes: OfClient[]) => {
+    for (const note of notes) lanes.get(7)?.hear(note)
+  }
+  return { hear, lane, lanes, sent }
+}
+
+it('asks for nothing before somebody reads, and for more only as it is taken', async () => {
+  const { hear, lane, sent } = open()
+  expect(sent).toEqual([])
+  const gate = Promise.withResolvers<void>()
+  const taken: string[] = []
+  const reading = lane.each(async (bytes) => {
+    taken.push(String(bytes))
+    await gate.promise
+  })
+  const texts = Array.from({ length: ROOM.in }, (_, number) => String(number))
+  hear(...texts.map((one): OfClient => ['data', 7, one]), ['end', 7])
+  expect([taken, sent]).toEqual([['0'], [['room', 7, ROOM.in]]])
+  gate.resolve()
+  await reading
+  expect(taken).toEqual(texts)
+  expect(sent.slice(1)).toEqual(Array(ROOM.in / ROOM_STEP).fill(['room', 7, ROOM_STEP]))
+})
+
+it('takes nothing more after what was refused', async () => {
+  const { hear, lane } = open()
+  let count = 0
+  const reading = lane.each(() => Promise.reject(new Error(`number ${++count}`)))
+  hear(['data', 7, 'a'], ['data', 7, 'b'])
+  await expect(reading).rejects.toThrow('number 1')
+  hear(['data', 7, 'c'])
+  expect(count).toBe(1)
+})
+
+it.each(['the client', 'the server'])('never passes half for all when %s ends', async (who) => {
+  const { hear, lane, lanes } = open()
+  const reading = text(lane.incoming())
+  hear(['data', 7, '{"name":'])
+  if (who === 'the client') hear(['gone', 7])
+  else lane.end()
+  await expect(reading).rejects.toThrow('over before its end')
+  expect(lanes.size).toBe(0)
+})
+
+it('is full until the port has sent some, and says nothing after its end', () => {
+  const { hear, lane, sent } = open()
+  const hadRoom = Array.from({ length: ROOM.out }, () => lane.write(Buffer.from([0, 255])))
+  expect(hadRoom.indexOf(false)).toBe(ROOM.out - 1)
+  let drains = 0
+  lane.on('drain', () => drains++)
+  hear(['room', 7, ROOM_STEP], ['room', 7, ROOM_STEP])
+  expect([drains, lane.writableNeedDrain]).toEqual([1, false])
+  lane.end()
+  lane.write(Buffer.alloc(1))
+  lane.cut()
+  expect(sent.slice(ROOM.out - 1)).toEqual([
+    ['data', 7, '\0\xff'],
+    ['end', 7, undefined],
+  ])
+})

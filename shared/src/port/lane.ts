@@ -1,0 +1,120 @@
+/** One call as its server has it: bytes both ways, of which few are on their way at a time. */
+import { EventEmitter } from 'node:events'
+import type { OutgoingHttpHeaders } from 'node:http'
+import { type Bytes, type Failure, type OfClient, type OfServer, pack, unpack } from './notes.ts'
+import { ROOM, ROOM_STEP } from './wire.ts'
+
+/** Emits "drain" when there is room again, and "gone" when the client has left before the end. */
+export interface Lane extends EventEmitter {
+  readonly writableNeedDrain: boolean
+  /** Sends headers ahead of the answer. */
+  head(status: number, headers: OutgoingHttpHeaders): void
+  /** Sends a message; false when there is no room for more. */
+  write(bytes: Buffer): boolean
+  /** Sends the only message, and ends. */
+  answer(bytes: Buffer): void
+  /** No more will come. What is said afterwards is not sent. */
+  end(failure?: Failure): void
+  /** Ends so that the client sees that something is missing. */
+  cut(): void
+  /**
+   * What the client sends; the port reads none of it before this is asked for. Raises when the
+   * call is over before all was taken.
+   */
+  incoming(): AsyncGenerator<Buffer, void, undefined>
+  /** The same without a promise that waits for the next; raises only what `take` raises. */
+  each(take: (bytes: Buffer) => Promise<void>): Promise<void>
+}
+
+/** A lane, and what feeds it. */
+export interface FedLane extends Lane {
+  hear(note: OfClient): void
+}
+
+/** Calls that are under way, by their numbers. */
+export type Lanes = Map<number, FedLane>
+
+/** A lane that is among `lanes` until it is over. */
+export function openLane(id: number, lanes: Lanes, send: (note: OfServer) => void): Lane {
+  const waiting: Bytes[] = []
+  let room = ROOM.out
+  let taken = 0
+  let [isOver, hasEnded] = [false, false]
+  let wake: (() => void) | undefined
+
+  function say(note: OfServer): void {
+    if (!isOver) send(note)
+  }
+  function finish(last?: OfServer): void {
+    if (last) say(last)
+    isOver = true
+    lanes.delete(id)
+    wake?.()
+  }
+  function hear(note: OfClient): void {
+    switch (note[0]) {
+      case 'data':
+        waiting.push(note[2])
+        return wake?.()
+      case 'end':
+        hasEnded = true
+        return wake?.()
+      case 'room':
+        room += note[2]
+        if (!lane.writableNeedDrain || room <= 0) return
+        lane.writableNeedDrain = false
+        return void lane.emit('drain')
+      case 'gone':
+        finish()
+        return void lane.emit('gone')
+    }
+  }
+  /** The next message; null when none will come, undefined when none has come yet. */
+  function next(): Buffer | null | undefined {
+    if (isOver) return null
+    const bytes = waiting.shift()
+    if (bytes === undefined) return hasEnded ? null : undefined
+    if (++taken % ROOM_STEP === 0) say(['room', id, ROOM_STEP])
+    return unpack(bytes)
+  }
+  async function* incoming(): AsyncGenerator<Buffer, void, undefined> {
+    say(['room', id, ROOM.in])
+    for (let bytes = next(); bytes !== null; bytes = next())
+      if (bytes) yield bytes
+      else await new Promise<void>((resolve) => (wake = resolve))
+    if (!hasEnded || waiting.length > 0)
+      throw new Error('the call was over before its end was read')
+  }
+  function each(take: (bytes: Buffer) => Promise<void>): Promise<void> {
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    async function takeAll(): Promise<void> {
+      wake = undefined
+      let bytes = next()
+      for (; bytes; bytes = next()) await take(bytes)
+      if (bytes === null) resolve()
+      else wake = goOn
+    }
+    const goOn = (): void => void takeAll().catch(reject)
+    say(['room', id, ROOM.in])
+    goOn()
+    return promise
+  }
+
+  const lane = Object.assign(new EventEmitter(), {
+    writableNeedDrain: false,
+    head: (status: number, headers: OutgoingHttpHeaders) => say(['head', id, status, headers]),
+    write(bytes: Buffer): boolean {
+      say(['data', id, pack(bytes)])
+      lane.writableNeedDrain = --room <= 0
+      return room > 0
+    },
+    answer: (bytes: Buffer) => finish(['answer', id, pack(bytes)]),
+    end: (failure?: Failure) => finish(['end', id, failure]),
+    cut: () => finish(['cut', id]),
+    incoming,
+    each,
+    hear,
+  })
+  lanes.set(id, lane)
+  return lane
+}

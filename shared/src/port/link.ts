@@ -1,0 +1,87 @@
+/** A port as its server has it, wherever it runs. */
+import { once } from 'node:events'
+import { KeelsonError } from '../errors/index.ts'
+import type { KeyPairPem } from '../pki/index.ts'
+import { type Lane, type Lanes, openLane } from './lane.ts'
+import type { CallHead, FromPort, PortOrder, RequestHead, ToPort } from './notes.ts'
+import { unpack } from './notes.ts'
+import type { StartedPort } from './start.ts'
+import { createTurns } from './turns.ts'
+import { sendTo } from './wire.ts'
+
+/** Who takes what comes to a port. */
+export interface Takers {
+  /** A call of gRPC; the request of a session is empty. */
+  call(head: CallHead, lane: Lane, request: Buffer): void
+  /** Other requests of HTTP; without it they are refused. */
+  readonly request?: ((head: RequestHead, lane: Lane) => void) | undefined
+  /** Another certificate for who asks for this name; undefined for the usual one. */
+  readonly certificateFor?: ((serverName: string) => KeyPairPem | undefined) | undefined
+}
+
+/** A port that listens. */
+export interface OpenPort {
+  readonly number: number
+  /** Shows this certificate from the next handshake on. */
+  show(pair: KeyPairPem): void
+  /** Takes no more connections and calls; those there are have `graceMs` to end by themselves. */
+  close(graceMs: number): Promise<void>
+}
+
+/** Has a port listen. Raises FAILED_PRECONDITION when it cannot be had. */
+export async function openPort(
+  { line, pulse }: StartedPort,
+  order: Omit<PortOrder, 'asksNames' | 'hasWeb'>,
+  takers: Takers,
+): Promise<OpenPort> {
+  const send = sendTo<ToPort>(line)
+  const lanes: Lanes = new Map()
+  const listening = Promise.withResolvers<number>()
+  const turns = createTurns()
+
+  function hear(note: FromPort): void {
+    switch (note[0]) {
+      case 'call':
+        return takers.call(note[2], openLane(note[1], lanes, send), unpack(note[3]))
+      case 'request':
+        return takers.request?.(note[2], openLane(note[1], lanes, send))
+      case 'name':
+        return send(['shown', note[1], takers.certificateFor?.(note[2])])
+      case 'listening':
+        return listening.resolve(note[1])
+      case 'refused': {
+        const problem = `cannot listen on ${order.listen}`
+        const cause = note[1]
+        return listening.reject(new KeelsonError('FAILED_PRECONDITION', problem, { cause }))
+      }
+      case 'pulse':
+        return pulse?.hear(note[1])
+      default:
+        return lanes.get(note[1])?.hear(note)
+    }
+  }
+
+  // Node would hand over a thousand bundles without a look at its timers.
+  line.on('message', async (notes: readonly FromPort[]) => {
+    await turns.next()
+    for (const note of notes) hear(note)
+  })
+  const closed = once(line, 'close').then(async () => {
+    await turns.next()
+    for (const [id, lane] of lanes) lane.hear(['gone', id])
+  })
+  const offers = { asksNames: Boolean(takers.certificateFor), hasWeb: Boolean(takers.request) }
+  send(['listen', { ...order, ...offers }])
+  const number = await listening.promise.catch((error) => {
+    line.close()
+    throw error
+  })
+  return {
+    number,
+    show: (pair) => send(['certificate', pair]),
+    close(graceMs) {
+      send(['close', graceMs])
+      return closed
+    },
+  }
+}

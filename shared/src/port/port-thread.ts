@@ -1,0 +1,8 @@
+/** The thread of a port; `start.ts` has the other end. */
+import { parentPort, workerData } from 'node:worker_threads'
+import { setLogger } from '@grpc/grpc-js'
+import { servePort } from './serve.ts'
+
+const complain = (...parts: unknown[]) => parentPort?.postMessage(parts.map(String).join(' '))
+setLogger({ error: complain, info: complain, debug: complain })
+servePort(workerData.line, workerData.heard)

@@ -1,0 +1,58 @@
+/**
+ * A port and its server on two threads must fail together. A port that answered pings for a server
+ * that hangs would keep hosts from going elsewhere; a server that does not know that its port hangs
+ * would take hosts for silent.
+ */
+import { uptime } from 'node:process'
+
+const PERIOD_MS = 500
+/** A port goes on while its server has not heard so many pulses. */
+const MOST_UNHEARD = 3
+/** What clients said longer ago than this should have been heard. */
+const MOST_BEHIND_MS = 3_000
+
+/** The same on all threads, and never set back. */
+const nowMs = () => uptime() * 1_000
+
+/** How many pulses a server has heard, in memory that both threads see. */
+export type Heard = Int32Array<SharedArrayBuffer>
+
+/** The server's end. */
+export interface Pulse {
+  readonly heard: Heard
+  hear(readUntilMs: number): void
+  /** Whether what clients said seconds ago may still wait to be heard. */
+  isBehind(): boolean
+}
+
+/** A pulse that has not begun. */
+export function createPulse(): Pulse {
+  const heard = new Int32Array(new SharedArrayBuffer(4))
+  let heardUntilMs = Number.POSITIVE_INFINITY
+  return {
+    heard,
+    hear(readUntilMs) {
+      heardUntilMs = readUntilMs
+      Atomics.add(heard, 0, 1)
+      Atomics.notify(heard, 0)
+    },
+    isBehind: () => nowMs() - heardUntilMs > MOST_BEHIND_MS,
+  }
+}
+
+/** The port's end, which stops its whole thread for as long as the server does not keep up. */
+export function beat(heard: Heard, send: (readUntilMs: number) => void): void {
+  let sent = 0
+  // Timers come before sockets: only what came before the last beat is read for certain.
+  let beatenAt = nowMs()
+  setInterval(() => {
+    const readUntilMs = beatenAt
+    beatenAt = nowMs()
+    for (let count = Atomics.load(heard, 0); sent - count > MOST_UNHEARD; ) {
+      Atomics.wait(heard, 0, count)
+      count = Atomics.load(heard, 0)
+    }
+    sent++
+    send(readUntilMs)
+  }, PERIOD_MS).unref()
+}

@@ -1,0 +1,92 @@
+/** Calls that are under way, as the port has them: what comes is passed on, both ways. */
+import type { OutgoingHttpHeaders } from 'node:http'
+import type { Readable } from 'node:stream'
+import { type Failure, type FromPort, type OfServer, pack, unpack } from './notes.ts'
+import { ROOM_STEP, type Send } from './wire.ts'
+
+/** The way to a client, by whichever protocol. */
+export interface Client {
+  head(status: number, headers: OutgoingHttpHeaders): void
+  /** Sends a message, and calls `sent` when it has left. */
+  write(bytes: Buffer, sent: () => void): void
+  /** Sends the only message, and ends. */
+  answer(bytes: Buffer): void
+  end(failure: Failure | undefined): void
+  cut(): void
+  /** What it sends after its head, if it may. */
+  readonly source?: Readable
+  /** Sessions say little things all the time, which may wait for each other. */
+  readonly isSession?: boolean
+}
+
+/** Numbers calls. */
+export interface Relay {
+  /** Tells the server of a call; returns what to call when its client has left. */
+  begin(client: Client, opening: (id: number) => FromPort): () => void
+  hear(note: OfServer): void
+}
+
+interface Call {
+  readonly client: Client
+  /** Messages that have left. */
+  sentCount: number
+  /** Messages that the server has room for. */
+  room: number
+  /** Listens to the source, since the server first had room. */
+  read?: (bytes: Buffer) => void
+}
+
+/** No call is under way yet. */
+export function createRelay(send: Send<FromPort>): Relay {
+  const calls = new Map<number, Call>()
+  let begun = 0
+
+  function forget(id: number, { client, read }: Call): Client {
+    calls.delete(id)
+    if (read) client.source?.off('data', read)
+    return client
+  }
+
+  function giveRoom(id: number, call: Call, source: Readable, messages: number): void {
+    call.room += messages
+    if (call.read) return void source.resume()
+    call.read = (bytes) => {
+      send(['data', id, pack(bytes)], call.client.isSession)
+      if (--call.room <= 0) source.pause()
+    }
+    source.on('data', call.read).on('end', () => send(['end', id]))
+  }
+
+  return {
+    begin(client, opening) {
+      const id = ++begun
+      calls.set(id, { client, sentCount: 0, room: 0 })
+      send(opening(id))
+      return () => {
+        if (calls.delete(id)) send(['gone', id])
+      }
+    },
+    hear(note) {
+      const id = note[1]
+      const call = calls.get(id)
+      if (!call) return
+      const { client } = call
+      switch (note[0]) {
+        case 'head':
+          return client.head(note[2], note[3])
+        case 'data':
+          return client.write(unpack(note[2]), () => {
+            if (++call.sentCount % ROOM_STEP === 0) send(['room', id, ROOM_STEP])
+          })
+        case 'room':
+          return client.source && giveRoom(id, call, client.source, note[2])
+        case 'answer':
+          return forget(id, call).answer(unpack(note[2]))
+        case 'end':
+          return forget(id, call).end(note[2])
+        case 'cut':
+          return forget(id, call).cut()
+      }
+    },
+  }
+}

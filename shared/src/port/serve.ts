@@ -1,0 +1,78 @@
+/** The port itself: it holds the connections, and does what its server says. */
+import { createSecureContext, type SecureContext } from 'node:tls'
+import type { MessagePort } from 'node:worker_threads'
+import { Server, ServerCredentials } from '@grpc/grpc-js'
+import { addMethod } from './calls.ts'
+import { createListener, type Listener } from './listener.ts'
+import type { FromPort, PortOrder, ToPort } from './notes.ts'
+import { beat, type Heard } from './pulse.ts'
+import { createRelay } from './relay.ts'
+import { createWeb, passRequest } from './web.ts'
+import { sendTo } from './wire.ts'
+
+/** Serves whoever has the other end of `line`, until either closes it. */
+export function servePort(line: MessagePort, heard?: Heard): void {
+  const send = sendTo<FromPort>(line)
+  const relay = createRelay(send)
+  /** Handshakes that wait to be told which certificate to show. */
+  const asking = new Map<number, (context: SecureContext | undefined) => void>()
+  let asked = 0
+  let open: Pick<Listener, 'show' | 'close'> | undefined
+
+  function contextFor(serverName: string): Promise<SecureContext | undefined> {
+    send(['name', ++asked, serverName])
+    return new Promise((resolve) => asking.set(asked, resolve))
+  }
+
+  function listen(order: PortOrder): void {
+    const grpc = new Server({ ...order.limits, 'grpc.enable_channelz': 0 })
+    for (const method of order.methods) addMethod(grpc, method, relay)
+    const web = order.hasWeb && createWeb((...exchange) => passRequest(relay, ...exchange), grpc)
+    // The listener has done the handshake already.
+    const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure())
+    const listener = createListener({
+      ...order,
+      contextFor: order.asksNames ? contextFor : undefined,
+      protocols: { h2: injector.injectConnection, ...(web && { 'http/1.1': web.accept }) },
+    })
+    open = {
+      show: listener.show,
+      async close(graceMs) {
+        if (web) web.close()
+        const force = setTimeout(() => grpc.forceShutdown(), graceMs)
+        grpc.tryShutdown(() => clearTimeout(force))
+        await listener.close(graceMs)
+      },
+    }
+    listener.listen().then(
+      (port) => send(['listening', port]),
+      (cause) => send(['refused', cause]),
+    )
+    if (heard) beat(heard, (readUntilMs) => send(['pulse', readUntilMs]))
+  }
+
+  function hear(note: ToPort): void {
+    switch (note[0]) {
+      case 'listen':
+        return listen(note[1])
+      case 'certificate':
+        return open?.show(note[1])
+      case 'shown': {
+        const [, id, pair] = note
+        asking.get(id)?.(
+          pair && createSecureContext({ cert: pair.certificatePem, key: pair.privateKeyPem }),
+        )
+        return void asking.delete(id)
+      }
+      case 'close':
+        return void open?.close(note[1]).then(() => line.close())
+      default:
+        return relay.hear(note)
+    }
+  }
+
+  line.on('message', (notes: readonly ToPort[]) => {
+    for (const note of notes) hear(note)
+  })
+  line.on('close', () => open?.close(0))
+}
