@@ -27,6 +27,8 @@ export interface DeparturesOptions {
   readonly directory: string
   /** Root of the host's files; "/" but for tests. */
   readonly sysroot: string
+  /** The emulator of this host notes every write of a guest that is being copied. */
+  readonly isEmulatorSound: boolean
   readonly proof: () => Promise<Proof>
   /** A volume of a machine whose writes do not reach that host at this moment, if there is one. */
   readonly findApart: (uid: string, node: string) => Promise<string | undefined>
@@ -121,7 +123,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
       }
   }
 
-  async function copy(uid: string, departure: Departure): Promise<void> {
+  async function copy(uid: string, departure: Departure, isLive: boolean): Promise<void> {
     const { peer, recall } = departure
     const path = join(directory, `${uid}.way`)
     const { pid } = await notebook.read(uid)
@@ -145,7 +147,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
       await checkTogether(uid, peer)
       recall.signal.throwIfAborted()
       copied.add(uid)
-      await libvirt.move(uid, path, end.signal)
+      await libvirt.move(uid, path, isLive, end.signal)
     } finally {
       copied.delete(uid)
       recall.signal.removeEventListener('abort', giveUp)
@@ -208,8 +210,10 @@ export function createDepartures(options: DeparturesOptions): Departures {
       const notes = await notebook.read(uid)
       await notebook.write(uid, { ...notes, leaving: peer, links: seen.links })
       tell(uid, departure, { is: 'UnderWay', message: `leaves for ${peer.node} in its turn` })
+      // Without KVM, QEMU before 9.0 misses some writes: the guest would arrive with broken memory.
+      const isLive = !seen.isEmulated || options.isEmulatorSound
       const failure = await queue
-        .run(uid, () => copy(uid, departure))
+        .run(uid, () => copy(uid, departure, isLive))
         .then(
           () => undefined,
           (error) => error,

@@ -37,9 +37,9 @@ export interface Libvirt {
   ): Promise<void>
   /**
    * Moves a machine that runs to the libvirt behind a socket of this host. It waits there, and is
-   * gone here; if this raises it may be on either side.
+   * gone here; if this raises it may be on either side. Unless `isLive` it stands still meanwhile.
    */
-  move(name: string, socket: string, signal: AbortSignal): Promise<void>
+  move(name: string, socket: string, isLive: boolean, signal: AbortSignal): Promise<void>
   /**
    * How much of its memory has been copied; undefined if it is not on its way. Allows a longer
    * pause to a move that gets no further.
@@ -60,12 +60,12 @@ export interface Progress {
 }
 
 const TIMEOUT_MS = 60_000
-/** A guest that writes faster than the network is slowed down, and gets there at last. */
 const MOVE_MS = 24 * 3_600_000
 const MOVE = [
-  ...['--live', '--p2p', '--tunnelled', '--suspend', '--persistent', '--undefinesource'],
-  ...['--auto-converge', '--abort-on-error'],
+  ...['--p2p', '--tunnelled', '--suspend', '--persistent', '--undefinesource', '--abort-on-error'],
 ]
+/** A guest that writes faster than the network is slowed down, and gets there at last. */
+const LIVE = ['--live', '--auto-converge']
 /**
  * A guest stands still for the last of its memory: for what can be copied in so long. One that
  * still writes too fast for that after some rounds gets QEMU's usual time.
@@ -134,10 +134,10 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       await writeFile(file, xml, { mode: 0o600 })
       await virsh(signal, [...command, file, ...options]).finally(() => unlink(file))
     },
-    async move(name, socket, signal) {
+    async move(name, socket, isLive, signal) {
       const to = `qemu+unix:///system?socket=${encodeURIComponent(socket)}`
-      const commands = [pauseOf(name, PAUSE.firstMs), ['migrate', name, to, ...MOVE]]
-      await run(commands, MOVE_MS, signal)
+      const migrate = ['migrate', name, to, ...MOVE, ...(isLive ? LIVE : [])]
+      await run([pauseOf(name, PAUSE.firstMs), migrate], MOVE_MS, signal)
     },
     async moveProgress(name, signal) {
       const text = await virsh(signal, ['domjobinfo', name, '--rawstats'], GUEST_TIMEOUT_MS)

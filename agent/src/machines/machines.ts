@@ -43,6 +43,8 @@ export interface MachinesHost {
   readonly runDirectory: string
   /** Where its certificate is, which other hosts know it by; without it nothing comes or leaves. */
   readonly identityDirectory?: string
+  /** Emulated guests may run while they are copied; for tests, which see to that. */
+  readonly isEmulatorSound?: boolean
 }
 
 interface Tended extends Machine {
@@ -87,7 +89,7 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
   }
   const parts = { clock, libvirt, notebook, onNews, plugs, proof, rng, sysroot }
   const departures = createDepartures({
-    ...{ ...parts, directory: runDirectory },
+    ...{ ...parts, directory: runDirectory, isEmulatorSound: host.isEmulatorSound ?? false },
     async findApart(uid, node) {
       const spec = specOf(machines.get(uid)?.wish)
       return spec && options.cluster?.findApart(volumesOf(spec), node)

@@ -63,10 +63,23 @@ describe('a guest', () => {
     // Its network card is plugged in where it is, and nowhere else.
     const ports = [on, off].map(({ vswitch }) => vswitch.vsctl('list-ports', 'br0').trim())
     expect(ports).toEqual(['vm020000000001', ''])
-    expect(on.vswitch.vsctl('get', 'Interface', 'vm020000000001', 'link_state').trim()).toBe('up')
+    const link = () => on.vswitch.vsctl('get', 'Interface', 'vm020000000001', 'link_state').trim()
+    await expect.poll(link).toBe('up')
     await goesOn()
     expect(two.setbacks).toEqual([])
     return on
+  }
+
+  /** Sends the guest, and returns what it does while a part of it has been copied. */
+  async function stateOnTheWay(from: MovingHost, to: MovingHost): Promise<string> {
+    const allow = (mibPerSecond: number) =>
+      from.libvirt.virsh('migrate-setspeed', uid, String(mibPerSecond))
+    allow(1)
+    send(from, to)
+    await expect.poll(() => from.told()?.message).toMatch(/^\d+ % of /)
+    const state = from.state()
+    allow(10_000)
+    return state
   }
 
   beforeAll(async () => {
@@ -78,13 +91,7 @@ describe('a guest', () => {
     const [from, to] = two.hosts
     from.want(present())
     await expect.poll(two.counted).toBeGreaterThan(3)
-    two.longestGapMs()
-    const begin = Date.now()
-    send(from, to)
-    await expect.poll(() => stateOf(to)).toBe('Running')
-    const tookMs = Date.now() - begin
-    await goesOn()
-    process.stderr.write(`moved in ${tookMs} ms, ${two.longestGapMs()} ms without the guest\n`)
+    expect(await stateOnTheWay(from, to)).toMatch(/^running/)
     expect(await follow(from, to)).toBe(to)
     // It was moved, not started: a guest that starts takes seconds to count.
     expect(to.state()).toMatch(/^running \((unpaused|migrated)\)/)
@@ -133,6 +140,14 @@ describe('a guest', () => {
     expect(two.setbacks).toEqual([])
   })
 
+  it('stands still on its way where an emulator would lose what it writes', async () => {
+    const [to, from] = two.hosts
+    await from.killAgent({ isEmulatorSound: false })
+    expect(await stateOnTheWay(from, to)).toMatch(/^paused/)
+    expect(await follow(from, to)).toBe(to)
+  })
+
+  // From here on it stands still in one direction, and runs in the other.
   const faults: readonly (readonly [string, (from: MovingHost, to: MovingHost) => unknown])[] = [
     ['the old agent', (from) => from.killAgent()],
     ['the libvirt that it gets to', (_, to) => to.libvirt.killDaemon()],

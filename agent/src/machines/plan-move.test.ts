@@ -29,7 +29,7 @@ type Case = [
 
 /** The step that is next, or how the machine fares if there is none. */
 function plan(power: Power | undefined, rest: Partial<Situation>) {
-  const links = { disks: [], faults: new Map(), links: [], hasAgent: false }
+  const links = { disks: [], faults: new Map(), links: [], hasAgent: false, isEmulated: false }
   const seen = power && { power, mark, compute: 'c', ...links }
   const situation = { wanted, seen, notes: {}, now: NOW, isComing: false, ...rest }
   const next = planMove(situation as Situation)

@@ -31,7 +31,14 @@ function plan(
   const { mark } = renderDomain(uid, wanted, [], host)
   const { compute } = mark
   const size = { vcpus: 1, mostVcpus: 4, memoryBytes: 2 ** 27, mostMemoryBytes: 2 ** 29 }
-  const devices = { disks: [], cards: [], faults: new Map(), links: [], hasAgent: false }
+  const devices = {
+    disks: [],
+    cards: [],
+    faults: new Map(),
+    links: [],
+    hasAgent: false,
+    isEmulated: false,
+  }
   const seen = { power, mark, compute, size, ...devices }
   const situation: Situation = {
     ...{ uid, wanted, seen, notes, bootId: 'boot-2', now: NOW, volumes: new Map(), host, ...more },

@@ -57,6 +57,8 @@ export interface SeenMachine {
   readonly links: readonly string[]
   /** A guest agent answers. */
   readonly hasAgent: boolean
+  /** It runs without KVM. */
+  readonly isEmulated: boolean
 }
 
 /** Numbers of libvirt's virDomainState and of the reasons that belong to them. */
@@ -119,6 +121,7 @@ export function readMachine(
     cards,
     size: sizeOf(live),
     links: [...new Set(plugged.map(({ link }) => link))],
+    isEmulated: live.startsWith("type='qemu'"),
     hasAgent: /name='org\.qemu\.guest_agent\.0' state='connected'/.test(live),
   }
 }

@@ -39,12 +39,13 @@ export interface TestAgent {
   /** What it says of a machine since it has the newest document. */
   told(uid: string): ObservedItem | undefined
   kinds(): readonly string[]
-  /** As `kill -9`. */
-  killAgent(): Promise<void>
+  /** As `kill -9`; the next one is started with `change`. */
+  killAgent(change?: Partial<MachinesHost>): Promise<void>
 }
 
 /** The agent of a host. */
-export function createTestAgent(host: Omit<MachinesHost, 'runner'>): TestAgent {
+export function createTestAgent(first: Omit<MachinesHost, 'runner'>): TestAgent {
+  let host = first
   let agent: ChildProcess | undefined
   let document: Document = { number: 0, items: [], isHeard: true, standings: {}, still: [] }
   let said: Told | undefined
@@ -64,7 +65,8 @@ export function createTestAgent(host: Omit<MachinesHost, 'runner'>): TestAgent {
     told: (uid) =>
       said?.document === document.number ? said.observed.find((one) => one.uid === uid) : undefined,
     kinds: () => said?.kinds ?? [],
-    async killAgent() {
+    async killAgent(change) {
+      host = { ...host, ...change }
       const ended = agent && once(agent, 'exit')
       agent?.kill('SIGKILL')
       await ended

@@ -43,6 +43,16 @@ migrate_tls_x509_cert_dir = "/etc/libvirt"
 `
 
 /**
+ * Without KVM, QEMU before 9.0 misses writes of a guest that is being copied, but only in memory
+ * whose size is a multiple of 256 KiB. Guests of 128 MiB get 8 KiB less than libvirt asks for.
+ */
+const SOUND_EMULATOR = `#!/bin/bash
+args=("\${@/#128/131064k}")
+args=("\${args[@]/size=131072k/size=131064k}")
+exec /usr/bin/qemu-system-x86_64 "\${args[@]/:134217728/:134209536}"
+`
+
+/**
  * The first process of the host. Mounts of other tests would keep their disks in use. Inside some
  * clouds there is a /dev/kvm on which no guest gets far; libvirt uses none that it cannot write.
  */
@@ -75,6 +85,7 @@ export async function createLibvirtHost(
   const write = (name: string, text: string) => writeFileSync(join(directory, 'etc', name), text)
   write('libvirtd.conf', `host_uuid = "${randomUUID()}"\nauth_unix_rw = "none"\n`)
   write('qemu.conf', QEMU)
+  writeFileSync(join(directory, 'etc/qemu-system-x86_64'), SOUND_EMULATOR, { mode: 0o755 })
   // The driver wants its default user even where another is configured.
   for (const [file, rest] of [
     ['passwd', '64055::/:/bin/false'],
@@ -112,7 +123,7 @@ export async function createLibvirtHost(
       write('machine.xml', xml)
       virsh('define', join(directory, 'etc/machine.xml'))
     },
-    startDaemon: () => void run('libvirtd', '--daemon'),
+    startDaemon: () => void run('env', `PATH=/etc/libvirt:${env.PATH}`, 'libvirtd', '--daemon'),
     killDaemon: () => kill('/run/libvirtd.pid'),
     killMachine: (name) => kill(`/run/libvirt/qemu/${name}.pid`),
     scoreOf: (name) =>

@@ -43,8 +43,7 @@ export interface MovingHost {
   readonly tell: TestAgent['tell']
   /** What the agent says of the machine since it has the newest document. */
   told(): ObservedItem | undefined
-  /** As `kill -9`. */
-  killAgent(): Promise<void>
+  readonly killAgent: TestAgent['killAgent']
   /** Starts libvirt and the agent again if they have ended; it still has its document. */
   revive(): void
   /** What libvirt says of the machine; empty if it has none. */
@@ -106,7 +105,7 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
       ...{ node, libvirtDirectory: join(root, 'libvirt/lib') },
       ...{ sysroot: '/', libvirtUri: libvirt.uri, deviceDirectory: place('devices') },
       ...{ notesDirectory: join(root, 'notes'), runDirectory: join(root, 'run') },
-      ...{ switchSocket: vswitch.socket, identityDirectory: root },
+      ...{ switchSocket: vswitch.socket, identityDirectory: root, isEmulatorSound: true },
     })
     return {
       ...{ libvirt, vswitch, want: agent.want, tell: agent.tell, killAgent: agent.killAgent },
