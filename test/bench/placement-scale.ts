@@ -269,7 +269,7 @@ function failRack(
 ): void {
   const domains = fleet.domainsOf('rack')
   const rows = [...domains.keys()].filter((row) => domains[row] === rack)
-  const gone = [...fleet.machines.values()].filter(({ host }) => domains[host] === rack)
+  const gone = fleet.machines.values().filter(({ host }) => domains[host] === rack)
   for (const row of rows) for (const column of [0, 1]) fleet.setCapacity(row, column, 0)
   for (const { name } of gone) {
     const request = requests.get(name)!

@@ -46,7 +46,7 @@ export function planStandbys(state: StateView): readonly StandbyChange[] {
   const rules = enforcedRules(view)
   const fleet = view.fleet.clone()
   const changes: StandbyChange[] = []
-  for (const machine of [...fleet.machines.values()]) {
+  for (const machine of fleet.machines.values()) {
     if (machine.standby < 0 || rules.machine(machine.name).standby !== 'None') continue
     changes.push({ machine: machine.name, standbyNode: '' })
     fleet.putMachine({ ...machine, standby: -1 })

@@ -42,7 +42,7 @@ function unmeasured(message: string): KeelsonError {
 /** What one more of the usual sort needs: the mean machine, or the mean volume if there is none. */
 function usualNeeds(fleet: Fleet): Parameters<typeof capacityObjective>[0] {
   const { machines, volumes } = fleet
-  const bytes = [...volumes.values()].reduce((sum, volume) => sum + volume.sizeBytes, 0)
+  const bytes = volumes.values().reduce((sum, volume) => sum + volume.sizeBytes, 0)
   if (machines.size === 0) return { amounts: {}, storageBytes: bytes / Math.max(1, volumes.size) }
   const mean = (column: number) => {
     const { used } = fleet.columns[column]!

@@ -93,10 +93,10 @@ test('what would fit alone is not left out while nothing else is placed', () => 
 test('equal seeds give equal answers, and the fleet stays as it is', () => {
   for (const seed of SEEDS.slice(0, 50)) {
     const { fleet, requests } = randomCase(seed)
-    const before = JSON.stringify([...fleet.machines, ...fleet.poolPromised])
+    const before = JSON.stringify([...fleet.machines.values(), ...fleet.poolPromised])
     const first = placeBatch(fleet, requests, { seed })
     expect(placeBatch(fleet, requests, { seed }), `seed ${seed}`).toEqual(first)
-    expect(JSON.stringify([...fleet.machines, ...fleet.poolPromised])).toBe(before)
+    expect(JSON.stringify([...fleet.machines.values(), ...fleet.poolPromised])).toBe(before)
   }
 })
 

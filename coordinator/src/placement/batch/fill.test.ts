@@ -102,10 +102,10 @@ test('equal seeds give equal answers, and the fleet stays as it is', () => {
     const chance = chanceOf(seed)
     const fleet = randomFleet(chance, 8, 12)
     const request = randomRequest(chance, fleet, 'new')
-    const before = JSON.stringify([...fleet.machines, ...fleet.poolPromised])
+    const before = JSON.stringify([...fleet.machines.values(), ...fleet.poolPromised])
     const first = fillIdentical(fleet, request, { seed })
     expect(fillIdentical(fleet, request, { seed }), `seed ${seed}`).toEqual(first)
-    expect(JSON.stringify([...fleet.machines, ...fleet.poolPromised])).toBe(before)
+    expect(JSON.stringify([...fleet.machines.values(), ...fleet.poolPromised])).toBe(before)
   }
 })
 

@@ -20,9 +20,9 @@ function disturb(chance: Chance, fleet: Fleet): void {
   if (chance() < 0.2) fleet.setCapacity(row, 0, Math.floor(chance() * 40))
   const pool = fleet.poolsOf(row)[0]
   if (chance() < 0.2 && pool !== undefined) fleet.setPoolCapacity(pool, Math.floor(chance() * 90))
-  const [machine] = fleet.machines.keys()
+  const [machine] = fleet.machines.values().map(({ name }) => name)
   if (chance() < 0.2 && machine !== undefined) fleet.removeMachine(machine)
-  const [volume] = fleet.volumes.keys()
+  const [volume] = fleet.volumes.values().map(({ name }) => name)
   if (chance() < 0.2 && volume !== undefined) fleet.removeVolume(volume)
 }
 

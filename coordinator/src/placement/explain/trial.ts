@@ -113,7 +113,8 @@ export function machineToMove(
 ): string {
   const takes = ({ amounts }: PlacedMachine) =>
     amounts.find((amount) => amount.column === column)?.amount ?? 0
-  const movable = [...fleet.machines.values()]
+  const movable = fleet.machines
+    .values()
     .filter((placed) => placed.host === host && !placed.pinned && takes(placed) >= missing)
     .sort((a, b) => takes(a) - takes(b) || (a.name < b.name ? -1 : 1))
   if (movable.length === 0) return ''

@@ -1,6 +1,7 @@
 import { assert } from '@keelson/shared/errors'
 import { createChanges, type HostChanges } from './changes.ts'
 import type { Amount } from './request.ts'
+import { createRoster, type Roll, type Roster } from './roster.ts'
 import { createStandbyBook, type StandbyBook } from './standby.ts'
 
 /** One countable resource of all hosts. */
@@ -72,6 +73,12 @@ export interface FleetOptions {
   readonly lossLabel: string
 }
 
+/** The row in another fleet of each row of one; -1 for those that are gone. */
+export interface NewRows {
+  readonly hosts: readonly number[]
+  readonly pools: readonly number[]
+}
+
 /** What the names of columns of links begin with. */
 export const LINK_COLUMN = 'link/'
 /** Capacity in such a column of a host that has no link of the kind: more than any link carries. */
@@ -113,8 +120,8 @@ export interface Fleet {
   readonly lossLabel: string
   /** Domain that each host is lost with; hosts without the label are lost together. */
   readonly lossDomains: Int32Array
-  readonly machines: ReadonlyMap<string, PlacedMachine>
-  readonly volumes: ReadonlyMap<string, PlacedVolume>
+  readonly machines: Roll<PlacedMachine>
+  readonly volumes: Roll<PlacedVolume>
   /** Counts host rows whose numbers changed: equal numbers mean an unchanged row. */
   readonly hostVersion: Uint32Array
   /** The rows that changed, one after another, for whoever keeps something by host. */
@@ -128,6 +135,11 @@ export interface Fleet {
   /** Sets what a host has; used for growth, failures (0) and cordons. */
   setCapacity(host: number, column: number, capacity: number): void
   setPoolCapacity(pool: number, capacityBytes: number): void
+  /**
+   * Puts all that is placed in a fleet with the same columns into this one, which is empty. What
+   * stands on rows that are gone is left out.
+   */
+  adopt(from: Fleet, rows: NewRows): void
   /** A fleet of its own that begins as this one is. */
   clone(): Fleet
   /**
@@ -144,7 +156,7 @@ export function createFleet(options: FleetOptions): Fleet {
   const columns = names.map(
     (name): Column => ({
       name,
-      capacity: Float64Array.from(options.hosts, ({ capacity }) => capacity[name] ?? 0),
+      capacity: new Float64Array(options.hosts.map(({ capacity }) => capacity[name] ?? 0)),
       used: new Float64Array(hostCount),
       standby: options.standbyColumns.includes(name) ? createStandbyBook(hostCount) : undefined,
     }),
@@ -152,10 +164,10 @@ export function createFleet(options: FleetOptions): Fleet {
   return fleetOf({
     options,
     columns,
-    poolCapacity: Float64Array.from(options.pools, ({ capacityBytes }) => capacityBytes),
+    poolCapacity: new Float64Array(options.pools.map(({ capacityBytes }) => capacityBytes)),
     poolPromised: new Float64Array(options.pools.length),
-    machines: new Map(),
-    volumes: new Map(),
+    machines: createRoster(),
+    volumes: createRoster(),
     hostVersion: new Uint32Array(hostCount),
   })
 }
@@ -166,16 +178,17 @@ interface Contents {
   readonly columns: readonly Column[]
   readonly poolCapacity: Float64Array
   readonly poolPromised: Float64Array
-  readonly machines: Map<string, PlacedMachine>
-  readonly volumes: Map<string, PlacedVolume>
+  readonly machines: Roster<PlacedMachine>
+  readonly volumes: Roster<PlacedVolume>
   readonly hostVersion: Uint32Array
 }
 
 function fleetOf(contents: Contents): Fleet {
-  const { options, columns, hostVersion, machines, poolCapacity, poolPromised, volumes } = contents
+  const { options, columns, hostVersion, poolCapacity, poolPromised } = contents
+  let { machines, volumes } = contents
   const { hosts, pools } = options
   const hostRows = new Map(hosts.map(({ name }, row) => [name, row]))
-  const poolHost = Int32Array.from(pools, ({ host }) => host)
+  const poolHost = new Int32Array(pools.map(({ host }) => host))
   const poolsByHost: number[][] = hosts.map(() => [])
   for (const [row, { host }] of pools.entries()) poolsByHost[host]!.push(row)
   const poolStarts = new Int32Array(hosts.length + 1)
@@ -224,31 +237,31 @@ function fleetOf(contents: Contents): Fleet {
     domainsOf: domains,
     lossLabel: options.lossLabel,
     lossDomains,
-    machines,
-    volumes,
+    get machines() {
+      return machines
+    },
+    get volumes() {
+      return volumes
+    },
     hostVersion,
     changes,
     putMachine(machine) {
-      const before = machines.get(machine.name)
+      const before = machines.put(machine)
       if (before) countMachine(before, -1)
       countMachine(machine, 1)
-      machines.set(machine.name, machine)
     },
     removeMachine(name) {
-      const before = machines.get(name)
+      const before = machines.remove(name)
       if (before) countMachine(before, -1)
-      machines.delete(name)
     },
     putVolume(volume) {
-      const before = volumes.get(volume.name)
+      const before = volumes.put(volume)
       if (before) countVolume(before, -1)
       countVolume(volume, 1)
-      volumes.set(volume.name, volume)
     },
     removeVolume(name) {
-      const before = volumes.get(name)
+      const before = volumes.remove(name)
       if (before) countVolume(before, -1)
-      volumes.delete(name)
     },
     setCapacity(host, column, capacity) {
       columns[column]!.capacity[host] = capacity
@@ -258,7 +271,19 @@ function fleetOf(contents: Contents): Fleet {
       poolCapacity[pool] = capacityBytes
       touch(poolHost[pool]!)
     },
-    describedAs: (rows) => fleetOf({ ...contents, options: { ...options, ...rows } }),
+    adopt(from, rows) {
+      machines = from.machines.copy((machine) => movedMachine(machine, rows))
+      volumes = from.volumes.copy((volume) => movedVolume(volume, rows))
+      moveNumbers(from.poolPromised, poolPromised, rows.pools)
+      for (const [column, { used }] of columns.entries())
+        moveNumbers(from.columns[column]!.used, used, rows.hosts)
+      if (options.standbyColumns.length === 0) return
+      for (const { amounts, host, standby } of machines.values())
+        for (const { amount, column } of standby < 0 ? [] : amounts)
+          columns[column]!.standby?.add(standby, lossDomains[host]!, amount)
+    },
+    describedAs: (rows) =>
+      fleetOf({ ...contents, machines, volumes, options: { ...options, ...rows } }),
     clone: () =>
       fleetOf({
         options,
@@ -270,11 +295,35 @@ function fleetOf(contents: Contents): Fleet {
         })),
         poolCapacity: poolCapacity.slice(),
         poolPromised: poolPromised.slice(),
-        machines: new Map(machines),
-        volumes: new Map(volumes),
+        machines: machines.copy(),
+        volumes: volumes.copy(),
         hostVersion: hostVersion.slice(),
       }),
   }
+}
+
+function movedMachine(machine: PlacedMachine, { hosts }: NewRows): PlacedMachine | undefined {
+  const { amounts, name, pinned, volumes } = machine
+  const host = hosts[machine.host]!
+  const standby = machine.standby < 0 ? -1 : hosts[machine.standby]!
+  if (host === machine.host && standby === machine.standby) return machine
+  return host < 0 ? undefined : { name, host, standby, amounts, volumes, pinned }
+}
+
+function movedVolume(volume: PlacedVolume, rows: NewRows): PlacedVolume {
+  const { name, pinned, sizeBytes } = volume
+  if (volume.pools.every((row) => rows.pools[row] === row)) return volume
+  const pools = volume.pools.map((row) => rows.pools[row]!)
+  return {
+    name,
+    sizeBytes,
+    pools: pools.includes(-1) ? pools.filter((row) => row >= 0) : pools,
+    pinned,
+  }
+}
+
+function moveNumbers(from: Float64Array, to: Float64Array, rows: readonly number[]): void {
+  for (let row = 0; row < from.length; row++) if (rows[row]! >= 0) to[rows[row]!] = from[row]!
 }
 
 /** Numbers the values of a label in the order of hosts, once per label. */

@@ -214,7 +214,7 @@ describe('properties', () => {
 /** Machines that are too much for their hosts. */
 function overfull(fleet: Fleet): string[] {
   const load = new Float64Array(fleet.hostCount)
-  return [...fleet.machines.values()].flatMap(({ amounts, host, name }) => {
+  return fleet.machines.values().flatMap(({ amounts, host, name }) => {
     const { amount } = amounts[0]!
     if (load[host]! + amount > fleet.columns[0]!.capacity[host]!) return [name]
     load[host]! += amount

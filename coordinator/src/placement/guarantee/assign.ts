@@ -41,14 +41,16 @@ export function assignStandbys(fleet: Fleet, rules: PlacedRules): StandbyAssignm
     if (standby >= 0) trial.putMachine({ ...machine, standby })
   }
   const left = (all: Fleet) =>
-    [...all.machines.values()].filter(
-      ({ standby, ...machine }) => standby < 0 && covers(rules, machine),
-    )
+    all.machines.values().filter(({ standby, ...machine }) => standby < 0 && covers(rules, machine))
   const domains = new Set(left(trial).map(({ host }) => fleet.lossDomains[host]!))
   for (const domain of [...domains].slice(0, MOST_REARRANGED)) rearrange(trial, rules, domain)
-  const assigned = [...trial.machines.values()].flatMap(({ name, standby }) =>
-    standby >= 0 && standby !== fleet.machines.get(name)!.standby ? { machine: name, standby } : [],
-  )
+  const assigned = trial.machines
+    .values()
+    .flatMap(({ name, standby }) =>
+      standby >= 0 && standby !== fleet.machines.get(name)!.standby
+        ? { machine: name, standby }
+        : [],
+    )
   return { assigned, impossible: left(trial).map(({ name }) => name) }
 }
 
@@ -66,7 +68,7 @@ export function covers(
  */
 export function uselessStandbys(fleet: Fleet, rules: PlacedRules): PlacedMachine[] {
   const short = new Map<string, boolean>()
-  return [...fleet.machines.values()].filter((machine) => {
+  return fleet.machines.values().filter((machine) => {
     if (!covers(rules, machine)) return false
     const { host, standby } = machine
     if (standby < 0 || !mayStandBy(fleet, rules, machine, standby)) return true
@@ -109,9 +111,9 @@ export function mayStandBy(
 function rearrange(trial: Fleet, rules: PlacedRules, domain: number): void {
   const { lossDomains } = trial
   const hosts = [...lossDomains.keys()].filter((host) => lossDomains[host] === domain)
-  const machines = [...trial.machines.values()].filter(
-    (machine) => lossDomains[machine.host] === domain && covers(rules, machine),
-  )
+  const machines = trial.machines
+    .values()
+    .filter((machine) => lossDomains[machine.host] === domain && covers(rules, machine))
   const { restarts } = judgeLoss(trial, rules, { name: '', hosts, machines, volumes: [] })
   const before = machines.filter(({ name, standby }) => standby >= 0 && restarts.has(name)).length
   if (restarts.size <= before) return

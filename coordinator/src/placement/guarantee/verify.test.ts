@@ -246,7 +246,7 @@ function bruteForce(fleet: Fleet, rules: PlacedRules, rack: string): boolean {
   const free = fleet.hosts.map(
     (_, host) => fleet.columns[0]!.capacity[host]! - fleet.columns[0]!.used[host]!,
   )
-  const homeless = [...fleet.machines.values()].filter(({ host }) => lost[host])
+  const homeless = fleet.machines.values().filter(({ host }) => lost[host])
   const fits = (index: number): boolean => {
     const machine = homeless[index]
     if (!machine) return true

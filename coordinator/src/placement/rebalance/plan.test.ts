@@ -12,7 +12,7 @@ import {
 /** Ganeti's score of a random fleet, with sums written out anew. */
 function ganetiScore(fleet: Fleet): number {
   const hosts = Array.from({ length: fleet.hostCount }, (_, host) => host)
-  const machines = [...fleet.machines.values()]
+  const machines = fleet.machines.values()
   const sd = (values: readonly number[]) => {
     const mean = values.reduce((sum, value) => sum + value, 0) / values.length
     return Math.sqrt(values.reduce((sum, value) => sum + (value - mean) ** 2, 0) / values.length)
@@ -35,10 +35,9 @@ function ganetiScore(fleet: Fleet): number {
     ),
   )
   const promised = hosts.map((host) =>
-    [...fleet.volumes.values()].reduce(
-      (sum, { pools, sizeBytes }) => sum + (pools.includes(host) ? sizeBytes : 0),
-      0,
-    ),
+    fleet.volumes
+      .values()
+      .reduce((sum, { pools, sizeBytes }) => sum + (pools.includes(host) ? sizeBytes : 0), 0),
   )
   const places = hosts.map((host) => on(host).length + behind(host).length)
   const reserve = kept.map((amount, host) => amount / memory[host]!)
@@ -93,7 +92,7 @@ describe.each(SHAPES)('a plan for $hosts hosts, seed $seed', (shape) => {
 
   test('begins with a fleet that keeps the rules and leaves it alone', () => {
     expect(brokenRules(fleet)).toEqual([])
-    expect(fleet.machines).toEqual(randomFleet(shape).machines)
+    expect(fleet.machines.values()).toEqual(randomFleet(shape).machines.values())
   })
   test('makes the fleet better', () => {
     expect(plan.moves.length).toBeGreaterThan(0)

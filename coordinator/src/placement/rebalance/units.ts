@@ -61,13 +61,13 @@ export interface Place {
 /** The units of a fleet, and where each is; the same order for the same names. */
 export function unitsOf(fleet: Fleet, rules: MoveRules): { units: Unit[]; places: Place[] } {
   const users = new Map<string, string[]>()
-  for (const name of [...fleet.machines.keys()].sort()) {
+  for (const name of namesOf(fleet.machines)) {
     for (const volume of fleet.machines.get(name)!.volumes) {
       if (fleet.volumes.has(volume)) users.set(volume, [...(users.get(volume) ?? []), name])
     }
   }
-  const alone = [...fleet.volumes.keys()].sort().filter((name) => users.get(name)?.length !== 1)
-  const machines = [...fleet.machines.keys()].sort()
+  const alone = namesOf(fleet.volumes).filter((name) => users.get(name)?.length !== 1)
+  const machines = namesOf(fleet.machines)
   const volumeRows = new Map(alone.map((name, index) => [name, machines.length + index]))
   const machineRows = new Map(machines.map((name, row) => [name, row]))
   const volumesOf = (machine: string, own: boolean) =>
@@ -169,4 +169,11 @@ export function inPosition(from: Place, to: Place): Place {
     return before.map((row) => (rows.includes(row) ? row : added.shift()!))
   })
   return { ...to, pools }
+}
+
+function namesOf(things: Fleet['machines' | 'volumes']): string[] {
+  return things
+    .values()
+    .map(({ name }) => name)
+    .sort()
 }

@@ -13,7 +13,7 @@ import { type StateView, tunnelAddressOf } from '../../state/index.ts'
 import type { Amount, Fleet, HostInput } from '../fleet/index.ts'
 import { LINK_COLUMN, UNLIMITED } from '../fleet/index.ts'
 import { kept, NETWORK_LABEL_PREFIX } from './host-facts.ts'
-import { bridgeTo, type Labels, mappedWays, TUNNELS, type Way, wayOf } from './networks.ts'
+import { bridgeTo, type Labels, type mappedWays, TUNNELS, type Way, wayOf } from './networks.ts'
 import { onlyUplink, type Uplink, uplinksOf, type Wiring } from './uplinks.ts'
 
 /** Node label that says which device tunnels use, for hosts with several links. */
@@ -97,13 +97,19 @@ function waysOf(
   return ways
 }
 
-/** Hosts with a column for each of their links, and how to find them. */
-export function withLinks(
+/** The columns of the links of all hosts. */
+interface CountedLinks {
+  readonly links: LinkColumns
+  /** What a host has, with a column for each link. */
+  withLinks(row: number, own: HostInput['capacity']): Pick<HostInput, 'capacity' | 'links'>
+}
+
+/** Finds the columns for the ways of all hosts, by row. */
+export function countLinks(
   state: StateView,
-  hosts: readonly HostInput[],
-): { readonly hosts: readonly HostInput[]; readonly links: LinkColumns } {
-  const mapped = mappedWays(state)
-  const ways = hosts.map(({ name }) => readHostWays(state, name, mapped))
+  ways: readonly HostWays[],
+  mapped: LinkColumns['mapped'],
+): CountedLinks {
   const names = state.table('network').sortedIds()
   const ofNetwork = new Map(names.map((name) => [name, wayOf(state, name)]))
   const counted = countedWays(ways)
@@ -115,16 +121,16 @@ export function withLinks(
     for (const way of together) ofWay.set(way, [...(ofWay.get(way) ?? []), column])
   return {
     links: { hosts: ways, ofWay, mapped, ofNetwork },
-    hosts: hosts.map((host, row) => {
-      const capacity: Record<string, number> = { ...host.capacity }
+    withLinks(row, own) {
+      const capacity: Record<string, number> = { ...own }
       const links: Record<string, string> = {}
       for (const column of columns.keys()) {
         const uplink = columnsOf(counted[row]!).get(column)?.uplink
         capacity[column] = uplink ? (uplink.bitsPerSecond ?? 0) : UNLIMITED
         if (uplink) links[column] = uplink.name
       }
-      return { ...host, capacity, links }
-    }),
+      return { capacity, links }
+    },
   }
 }
 

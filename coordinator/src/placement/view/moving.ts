@@ -4,7 +4,6 @@
  */
 import { sameData } from '@keelson/shared/model'
 import type { Change, RecordKind } from '../../state/index.ts'
-import type { Fleet } from '../fleet/index.ts'
 import { type Kept, keepNothing, take, takePools } from './keeping.ts'
 import { hostOfSection, readStructure, type Structure } from './structure.ts'
 
@@ -45,22 +44,9 @@ function columnsOf({ fleet, links }: Structure) {
 function carry(before: Kept, { bound, fleet, poolRows, snapshotPools }: Kept): void {
   const hostTo = before.hostNames.map((name) => fleet.hostRow(name))
   const poolTo = Array.from(before.poolRows.keys(), (id) => poolRows.get(id) ?? -1)
-  const rowsOf = (rows: readonly number[]) => rows.map((row) => poolTo[row]!).filter(isRow)
+  const rowsOf = (rows: readonly number[]) =>
+    rows.map((row) => poolTo[row]!).filter((row) => row >= 0)
   for (const name of before.bound) bound.add(name)
   for (const [name, rows] of before.snapshotPools) snapshotPools.set(name, rowsOf(rows))
-  for (const volume of before.fleet.volumes.values()) {
-    const stays = volume.pools.every((row) => poolTo[row] === row)
-    fleet.putVolume(stays ? volume : { ...volume, pools: rowsOf(volume.pools) })
-  }
-  carryMachines(before.fleet, fleet, hostTo)
+  fleet.adopt(before.fleet, { hosts: hostTo, pools: poolTo })
 }
-
-function carryMachines(from: Fleet, to: Fleet, hostTo: readonly number[]): void {
-  for (const machine of from.machines.values()) {
-    const [host, standby] = [hostTo[machine.host]!, hostTo[machine.standby] ?? -1]
-    if (host === machine.host && standby === machine.standby) to.putMachine(machine)
-    else if (isRow(host)) to.putMachine({ ...machine, host, standby })
-  }
-}
-
-const isRow = (row: number) => row >= 0

@@ -3,8 +3,8 @@ import type { Candidate, Change, StateView } from '../../state/index.ts'
 import { createFleet, type Fleet, type HostInput, type PoolInput } from '../fleet/index.ts'
 import { enforcedForMachines } from '../policy/index.ts'
 import { type HostFacts, machineCapacity, readHostFacts } from './host-facts.ts'
-import { type LinkColumns, readHostWays, withLinks } from './link-columns.ts'
-import { isMapped, wayOf } from './networks.ts'
+import { countLinks, type LinkColumns, readHostWays } from './link-columns.ts'
+import { isMapped, mappedWays, wayOf } from './networks.ts'
 
 /** What stays for the life of a view. */
 export interface Structure {
@@ -28,7 +28,7 @@ interface LossCover {
   readonly enforced: boolean
 }
 
-/** An earlier structure, which still holds for all hosts but the changed ones. */
+/** An earlier structure, which holds for all hosts but the changed ones if its columns still do. */
 interface Known {
   readonly before: Structure
   readonly changed: ReadonlySet<string>
@@ -38,25 +38,37 @@ interface Known {
 export function readStructure(state: StateView, known?: Known): Structure {
   const poolIds = state.pools.sortedIds()
   const pools = poolIds.map((id) => state.hosts.candidate(id)!)
-  const poolRows = new Map(poolIds.map((id, row) => [id, row]))
-  const names = new Set(state.nodes.sortedIds())
-  for (const { pool } of pools) names.add(pool.spec.node)
-  const hostNames = [...names].sort(compare)
-  const hostRows = new Map(hostNames.map((name, row) => [name, row]))
-  const facts: HostFacts[] = []
+  const poolRows = rowsOf(poolIds)
+  const hostNames = hostNamesOf(state, pools)
+  const hostRows = rowsOf(hostNames)
+  const before = known?.before
+  const rowsBefore = hostNames.map((name) =>
+    before && !known.changed.has(name) ? before.fleet.hostRow(name) : -1,
+  )
+  /** What was read of a host that has not changed. */
+  const earlier = <T>(byRow: readonly T[] | undefined, row: number) =>
+    rowsBefore[row]! < 0 ? undefined : byRow?.[rowsBefore[row]!]
+  const facts = hostNames.map(
+    (name, row) => earlier(before?.facts, row) ?? readHostFacts(state, name),
+  )
+  const capacities = hostNames.map(
+    (name, row) =>
+      earlier(before?.capacities, row) ?? machineCapacity(state.nodes.get(name), facts[row]!),
+  )
+  const mapped = mappedWays(state)
+  const ways = hostNames.map(
+    (name, row) => earlier(before?.links.hosts, row) ?? readHostWays(state, name, mapped),
+  )
+  const { links, withLinks } = countLinks(state, ways, mapped)
+  const hosts = hostNames.map(
+    (name, row): HostInput =>
+      earlier(before?.fleet.hosts, row) ?? {
+        ...{ name, labels: state.nodes.get(name)?.meta.labels ?? {} },
+        ...withLinks(row, capacities[row] ?? {}),
+      },
+  )
   const columns = new Set<string>()
-  const capacities: (Readonly<Record<string, number>> | undefined)[] = []
-  const described = hostNames.map((name): HostInput => {
-    const node = state.nodes.get(name)
-    const row = !known || known.changed.has(name) ? -1 : known.before.fleet.hostRow(name)
-    const hostFacts = known?.before.facts[row] ?? readHostFacts(state, name)
-    facts.push(hostFacts)
-    const capacity = known?.before.capacities[row] ?? machineCapacity(node, hostFacts)
-    capacities.push(capacity)
-    return { name, labels: node?.meta.labels ?? {}, capacity: capacity ?? {} }
-  })
-  const { hosts, links } = withLinks(state, described)
-  for (const { capacity } of hosts) for (const column of Object.keys(capacity)) columns.add(column)
+  for (const { capacity } of hosts) for (const column in capacity) columns.add(column)
   columns.delete('memory')
   columns.delete('cpu')
   const more = [...columns].sort(compare)
@@ -73,6 +85,19 @@ export function readStructure(state: StateView, known?: Known): Structure {
     lossLabel: cover.label,
   })
   return { state, fleet, pools, poolRows, hostNames, facts, capacities, links }
+}
+
+/** Those that have a record, and those that only pools speak of. */
+function hostNamesOf({ nodes }: StateView, pools: readonly Candidate[]): readonly string[] {
+  const unknown = new Set<string>()
+  for (const { pool } of pools) if (!nodes.has(pool.spec.node)) unknown.add(pool.spec.node)
+  return [...nodes.sortedIds(), ...unknown].sort(compare)
+}
+
+function rowsOf(names: readonly string[]): ReadonlyMap<string, number> {
+  const rows = new Map<string, number>()
+  for (let row = 0; row < names.length; row++) rows.set(names[row]!, row)
+  return rows
 }
 
 /**

@@ -18,7 +18,8 @@ export function emptyHost(play: Play, host: number, notes: Notes): Remains {
   const { fleet } = play
   close(play, host)
   const chooser = createChooser(fleet)
-  const machines = [...fleet.machines.values()]
+  const machines = fleet.machines
+    .values()
     .filter((machine) => machine.host === host)
     .filter((machine) => machine.pinned || !migrate(play, chooser, machine, notes))
   const volumes = moveReplicas(play, host, notes)
@@ -90,7 +91,7 @@ function moveReplicas(play: Play, host: number, notes: Notes): PlacedVolume[] {
   const finder = createPoolFinder(fleet)
   const remaining: PlacedVolume[] = []
   let missingBytes = 0
-  for (const volume of [...fleet.volumes.values()]) {
+  for (const volume of fleet.volumes.values()) {
     const index = volume.pools.findIndex((pool) => fleet.poolHost[pool] === host)
     if (index < 0) continue
     const rule = rules.votes(volume.name)

@@ -262,7 +262,7 @@ function stopUsersOf(play: Play, lost: Unusable, notes: Notes): void {
 export function protect(play: Play): void {
   const { closed, down, fleet, machinesBefore, rules } = play
   if (!fleet.columns.some(({ standby }) => standby)) return
-  for (const machine of [...fleet.machines.values()]) {
+  for (const machine of fleet.machines.values()) {
     const { host, name, pinned, standby } = machine
     const lost = standby >= 0 ? closed[standby] === 1 : machinesBefore.has(name)
     if (!lost || pinned || down[host] === 1 || rules.machine(name).standby === 'None') continue

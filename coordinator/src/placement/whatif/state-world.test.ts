@@ -125,7 +125,7 @@ describe('a play on the records of a cluster', () => {
       fresh.poolCapacity,
       fresh.poolPromised,
     ])
-    expect([...fleet.machines]).toEqual([...fresh.machines])
+    expect(fleet.machines.values()).toEqual(fresh.machines.values())
   })
 })
 

@@ -339,7 +339,8 @@ const anyStep: fc.Arbitrary<WhatIfStep> = fc.oneof(
 
 /** Everything there is to know of a fleet, whatever the order it was put in. */
 function contentsOf(fleet: Fleet) {
-  const byName = <T>(map: ReadonlyMap<string, T>) => [...map].sort(([a], [b]) => (a < b ? -1 : 1))
+  const byName = (things: Fleet['machines' | 'volumes']) =>
+    things.values().sort((a, b) => (a.name < b.name ? -1 : 1))
   return {
     columns: fleet.columns.map(({ capacity, standby, used }) => ({
       ...{ capacity: [...capacity], used: [...used], reserve: [...(standby?.reserve ?? [])] },
@@ -444,7 +445,7 @@ describe('properties', () => {
       fc.property(anyCluster, anyStep, (fleet, step) => {
         if (step.type === 'AddNodes' || step.type === 'Place') return
         const { results } = playPossible(fleet, [step])
-        const machines = new Map(fleet.machines)
+        const machines = fleet.machines.copy()
         const copy = createFleet({
           ...{ hosts: fleet.hosts, pools: fleet.pools, standbyColumns: [], lossLabel: '' },
         })

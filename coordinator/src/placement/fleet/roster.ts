@@ -1,0 +1,100 @@
+/**
+ * Things by name, in the order in which they came. Copying a Map of 100,000 takes 40 ms; here
+ * copies share the names, and only a list is made anew.
+ */
+
+/** What has a name. */
+interface Named {
+  readonly name: string
+}
+
+/** Things by name, for reading. */
+export interface Roll<T extends Named> {
+  readonly size: number
+  get(name: string): T | undefined
+  has(name: string): boolean
+  /** As they are now: later changes do not show in the list. */
+  values(): T[]
+  /** A roster of its own; `change` keeps names, and leaves a thing out by undefined. */
+  copy(change?: (thing: T) => T | undefined): Roster<T>
+}
+
+/** The same for who keeps them. */
+export interface Roster<T extends Named> extends Roll<T> {
+  /** Adds it, or replaces the one of its name where that stands; returns that one. */
+  put(thing: T): T | undefined
+  /** Returns what it has removed. */
+  remove(name: string): T | undefined
+}
+
+/** Places in the list, by name. */
+type Places = Map<string, number>
+
+/** Gaps and names of its own that a roster may have, however small it is. */
+const SLACK = 1_024
+
+/** An empty roster. */
+export function createRoster<T extends Named>(): Roster<T> {
+  return rosterOf<T>([], 0, new Map(), new Map())
+}
+
+/** `shared` is never changed. `own` has what came since, and goes first. */
+function rosterOf<T extends Named>(
+  things: (T | undefined)[],
+  size: number,
+  shared: Places,
+  own: Places,
+): Roster<T> {
+  const placeOf = (name: string) => own.get(name) ?? shared.get(name) ?? -1
+  const at = (place: number) => (place < 0 ? undefined : things[place])
+  const values = () => things.filter((thing) => thing !== undefined)
+
+  function closeGaps(): void {
+    const all = values()
+    things = all
+    shared = new Map()
+    own = new Map()
+    for (let place = 0; place < all.length; place++) own.set(all[place]!.name, place)
+  }
+
+  return {
+    get size() {
+      return size
+    },
+    values,
+    get: (name) => at(placeOf(name)),
+    has: (name) => at(placeOf(name)) !== undefined,
+    put(thing) {
+      const place = placeOf(thing.name)
+      const before = at(place)
+      if (before) things[place] = thing
+      else {
+        if (things.length > 2 * size + SLACK) closeGaps()
+        own.set(thing.name, things.push(thing) - 1)
+        size++
+      }
+      return before
+    },
+    remove(name) {
+      const place = placeOf(name)
+      const before = at(place)
+      if (!before) return undefined
+      things[place] = undefined
+      own.delete(name)
+      size--
+      return before
+    },
+    copy(change) {
+      if (shared.size > 0 && own.size > size / 4 + SLACK) closeGaps()
+      if (shared.size === 0) [shared, own] = [own, new Map()]
+      if (!change) return rosterOf(things.slice(), size, shared, new Map(own))
+      let left = 0
+      const changed = things.map((thing) => {
+        const next = thing && change(thing)
+        if (next) left++
+        return next
+      })
+      return rosterOf(changed, left, shared, new Map(own))
+    },
+  }
+}
