@@ -34,7 +34,7 @@ export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planM
       const wish = { nodes, isDrain: drain, maximumAway: maxUnavailable || 1 }
       const steps = []
       for (const step of planMaintenance(pipeline.state, admission.stamp('reader'), wish)) {
-        steps.push(shown(step))
+        if (step) steps.push(shown(step))
         // Hosts are heard meanwhile.
         await setImmediate()
         context.signal.throwIfAborted()

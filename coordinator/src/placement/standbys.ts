@@ -46,8 +46,9 @@ export function planStandbys(state: StateView): readonly StandbyChange[] {
   const rules = enforcedRules(view)
   const fleet = view.fleet.clone()
   const changes: StandbyChange[] = []
-  for (const machine of fleet.machines.values()) {
-    if (machine.standby < 0 || rules.machine(machine.name).standby !== 'None') continue
+  const isNeedless = ({ name, standby }: PlacedMachine) =>
+    standby >= 0 && rules.machine(name).standby === 'None'
+  for (const machine of fleet.machines.byName(isNeedless)) {
     changes.push({ machine: machine.name, standbyNode: '' })
     fleet.putMachine({ ...machine, standby: -1 })
   }

@@ -4,6 +4,7 @@
  * the only thing that changes a state, and it knows neither time nor chance, so two states that
  * applied the same writes are equal.
  */
+import { assert } from '@keelson/shared/errors'
 import type {
   Event,
   HardwareProfile,
@@ -22,9 +23,13 @@ import type {
   VirtualMachine,
   Volume,
 } from '@keelson/shared/model'
-import { createHostIndex, type HostIndex, isIndexed } from './host-index.ts'
+import { createHostIndex, type HostIndex, isIndexed, type WritableHostIndex } from './host-index.ts'
 import { createJournal, type Journal } from './journal.ts'
-import { createNetworkIndex, type NetworkIndex } from './network-index.ts'
+import {
+  createNetworkIndex,
+  type NetworkIndex,
+  type WritableNetworkIndex,
+} from './network-index.ts'
 import { RECORD_KINDS } from './record-forms.ts'
 import type {
   AuthorityRecord,
@@ -40,7 +45,7 @@ import type {
 } from './records.ts'
 import { createFactSharing } from './shared-facts.ts'
 import { createTable, type ReadonlyTable, type Table } from './table.ts'
-import { createTenantIndex, type TenantIndex } from './tenant-index.ts'
+import { createTenantIndex, type TenantIndex, type WritableTenantIndex } from './tenant-index.ts'
 
 /** Read access to a state: what decisions, placement, dispatch and the API see. */
 export interface StateView {
@@ -100,17 +105,49 @@ type Tables = { readonly [K in RecordKind]: Table<RecordTypes[K]> }
 
 /** An empty state at revision 0. */
 export function createClusterState(): ClusterState {
+  const indexes = {
+    ...{ hosts: createHostIndex(), tenancy: createTenantIndex(), plugged: createNetworkIndex() },
+  }
+  return stateOf({ ...indexes, running: new Map() }, undefined)
+}
+
+interface Indexes {
+  readonly hosts: WritableHostIndex
+  readonly tenancy: WritableTenantIndex
+  readonly plugged: WritableNetworkIndex
+  /** Names of the operations that run, by kind and subject. */
+  readonly running: Map<string, string>
+}
+
+const madeOf = new WeakMap<StateView, { indexes: Indexes; origin: StateView | undefined }>()
+
+/**
+ * A state to try decisions on, each on what the ones before it would leave. It begins as `state`
+ * without a look at the records, and holds until that changes.
+ */
+export function createTrial(state: StateView): ClusterState {
+  const below = madeOf.get(state)?.indexes
+  assert(below, 'a trial begins as a whole state')
+  const { hosts, plugged, running, tenancy } = below
+  const layers = { hosts: hosts.layer(), tenancy: tenancy.layer(), plugged: plugged.layer() }
+  return stateOf({ ...layers, running: new Map(running) }, state)
+}
+
+/** The state that a trial began as; undefined for all others. */
+export function originOf(state: StateView): StateView | undefined {
+  return madeOf.get(state)?.origin
+}
+
+function stateOf(indexes: Indexes, origin: StateView | undefined): ClusterState {
+  const { hosts, plugged, running, tenancy } = indexes
   const tables = Object.fromEntries(
-    RECORD_KINDS.map((kind) => [kind, createTable()]),
+    RECORD_KINDS.map((kind) => [kind, createTable(origin?.table(kind))]),
   ) as unknown as Tables
-  const hosts = createHostIndex()
-  const tenancy = createTenantIndex()
-  const plugged = createNetworkIndex()
+  const begunAt = origin?.journal.position
   const journal = createJournal()
   const shareFacts = createFactSharing()
-  const running = new Map<string, string>()
-  let revision = 0
-  let lastEventSequence = 0
+  let revision = origin?.revision ?? 0
+  let lastEventSequence = origin?.lastEventSequence ?? 0
 
   function forget(operation: Operation | undefined): void {
     if (operation?.phase !== 'Running') return
@@ -138,7 +175,7 @@ export function createClusterState(): ClusterState {
     tables[kind].set(id, stamped.value as never)
   }
 
-  return {
+  const state: ClusterState = {
     cluster: tables.cluster,
     authority: tables.authority,
     nodes: tables.node,
@@ -176,6 +213,7 @@ export function createClusterState(): ClusterState {
       return id === undefined ? undefined : tables.operation.get(id)
     },
     apply(writes, atRevision) {
+      assert(origin?.journal.position === begunAt, 'the origin of a trial has changed')
       for (const write of writes) {
         applyOne(write, atRevision)
         journal.record({ kind: write.kind, id: write.id })
@@ -183,6 +221,8 @@ export function createClusterState(): ClusterState {
       revision = Math.max(revision, atRevision)
     },
   }
+  madeOf.set(state, { indexes, origin })
+  return state
 }
 
 function runningKey({ kind, subject }: Pick<Operation, 'kind' | 'subject'>): string {

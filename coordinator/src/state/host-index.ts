@@ -12,6 +12,8 @@ import {
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
+import { type Rows, rowsOver } from './layer.ts'
+import { createMultimap, type Multimap } from './multimap.ts'
 import { poolId, type Write } from './records.ts'
 
 /** A pool as placement sees it, with the sums it needs. */
@@ -70,6 +72,8 @@ export interface HostIndex {
 export interface WritableHostIndex extends HostIndex {
   /** Takes `before` (the record it replaces) out and puts the write in. */
   replace(write: Write & { kind: IndexedKind }, before: unknown): void
+  /** An index that begins as this one, which must not change meanwhile. */
+  layer(): WritableHostIndex
 }
 
 /** What is added up per pool. */
@@ -87,23 +91,48 @@ export function isIndexed(write: Write): write is Write & { kind: IndexedKind } 
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 
+/** What an index keeps. */
+interface Kept {
+  readonly candidates: Map<string, Mutable<Candidate>>
+  /** Sums of pools that have no record; the others' are in their candidates. */
+  readonly orphans: Rows<string, Mutable<Sums>>
+  readonly nodes: Rows<string, Node>
+  readonly volumeByUid: Rows<string, string>
+  readonly snapshotByUid: Rows<string, string>
+  readonly names: Readonly<Record<(typeof NAMES)[number], Multimap<string>>>
+  readonly minorsOn: Multimap<number>
+  readonly portsOn: Multimap<number>
+}
+
+const NAMES = [
+  ...(['volumesOn', 'snapshotsOn', 'poolsOn', 'snapshotsOf', 'machinesOn', 'machinesOf'] as const),
+]
+
 /** An empty index. */
 export function createHostIndex(): WritableHostIndex {
-  const candidates = new Map<string, Mutable<Candidate>>()
+  return indexOf(keptOver(undefined))
+}
+
+function keptOver(below: Kept | undefined): Kept {
+  const candidates: Kept['candidates'] = new Map()
+  for (const [id, candidate] of below?.candidates ?? []) candidates.set(id, { ...candidate })
+  const names = NAMES.map((name) => [name, below?.names[name].layer() ?? createMultimap()])
+  return {
+    candidates,
+    orphans: rowsOver(below?.orphans, (sums) => ({ ...sums })),
+    nodes: rowsOver(below?.nodes),
+    volumeByUid: rowsOver(below?.volumeByUid),
+    snapshotByUid: rowsOver(below?.snapshotByUid),
+    names: Object.fromEntries(names),
+    minorsOn: below?.minorsOn.layer() ?? createMultimap(),
+    portsOn: below?.portsOn.layer() ?? createMultimap(),
+  }
+}
+
+function indexOf(kept: Kept): WritableHostIndex {
+  const { candidates, minorsOn, nodes, orphans, portsOn, snapshotByUid, volumeByUid } = kept
+  const { machinesOf, machinesOn, poolsOn, snapshotsOf, snapshotsOn, volumesOn } = kept.names
   let candidateList: readonly Candidate[] | undefined
-  const nodes = new Map<string, Node>()
-  /** Sums of pools that have no record; the others' are in their candidates. */
-  const orphans = new Map<string, Mutable<Sums>>()
-  const volumesOn = createMultimap<string>()
-  const snapshotsOn = createMultimap<string>()
-  const poolsOn = createMultimap<string>()
-  const snapshotsOf = createMultimap<string>()
-  const machinesOn = createMultimap<string>()
-  const machinesOf = createMultimap<string>()
-  const minorsOn = createMultimap<number>()
-  const portsOn = createMultimap<number>()
-  const volumeByUid = new Map<string, string>()
-  const snapshotByUid = new Map<string, string>()
 
   function add(pool: string, item: Sums, sign: 1 | -1): void {
     const candidate = candidates.get(pool)
@@ -206,6 +235,7 @@ export function createHostIndex(): WritableHostIndex {
     portsOn: portsOn.get,
     volumeByUid: (uid) => volumeByUid.get(uid),
     snapshotByUid: (uid) => snapshotByUid.get(uid),
+    layer: () => indexOf(keptOver(kept)),
     replace(write, before) {
       switch (write.kind) {
         case 'node':
@@ -257,30 +287,4 @@ function hashOf(text: string): number {
  */
 function snapshotPromise(snapshot: Snapshot): number {
   return snapshot.status.sizeBytes
-}
-
-/** Sets by key. Two records may name the same pair for a moment: it stays until both have gone. */
-function createMultimap<V>() {
-  const empty: ReadonlySet<V> = new Set<V>()
-  const sets = new Map<string, Set<V>>()
-  /** Members once more for each further record that names them. */
-  const again = new Map<string, V[]>()
-
-  function add(key: string, member: V): void {
-    const set = sets.get(key)
-    if (!set) sets.set(key, new Set([member]))
-    else if (set.size === set.add(member).size) again.set(key, [...(again.get(key) ?? []), member])
-  }
-  function remove(key: string, member: V): void {
-    const more = again.get(key)
-    const set = sets.get(key)
-    if (more?.includes(member)) {
-      more.splice(more.indexOf(member), 1)
-      if (more.length === 0) again.delete(key)
-    } else if (set?.delete(member) && set.size === 0) sets.delete(key)
-  }
-  return {
-    get: (key: string): ReadonlySet<V> => sets.get(key) ?? empty,
-    update: (key: string, member: V, sign: 1 | -1) => (sign > 0 ? add : remove)(key, member),
-  }
 }

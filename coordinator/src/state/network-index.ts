@@ -9,6 +9,7 @@ import type {
   VirtualMachine,
   VirtualMachineInterfaceStatus,
 } from '@keelson/shared/model'
+import { type Rows, rowsOver } from './layer.ts'
 import type { Write } from './records.ts'
 
 /** An interface of a machine in a network of ours. */
@@ -58,6 +59,8 @@ export interface NetworkIndex {
 export interface WritableNetworkIndex extends NetworkIndex {
   /** Puts the write in, in place of what its record had before. */
   replace(write: Write): void
+  /** An index that begins as this one, which must not change meanwhile. */
+  layer(): WritableNetworkIndex
 }
 
 /** Something that takes room in a network. */
@@ -137,17 +140,28 @@ export const SEATED = Object.keys(SEATS) as readonly Seated[]
 
 const isSeated = (kind: Write['kind']): kind is Seated => kind in SEATS
 
+/** Who sits where. */
+interface Seating {
+  readonly networks: Rows<string, Set<Seat>>
+  readonly macAddresses: Rows<string, true>
+  /** What each record has: the very objects, to be found again. */
+  readonly seats: Rows<string, readonly Seat[]>
+}
+
 /** An empty index. */
 export function createNetworkIndex(): WritableNetworkIndex {
-  const networks = new Map<string, Set<Seat>>()
-  const macAddresses = new Set<string>()
+  return indexOver(undefined)
+}
+
+function indexOver(below: Seating | undefined): WritableNetworkIndex {
+  const networks = rowsOver(below?.networks, (own) => new Set(own))
+  const macAddresses = rowsOver(below?.macAddresses)
+  const seats = rowsOver(below?.seats)
   const kept = new Map<string, Plugged>()
-  /** What each record has: the very objects, to be found again. */
-  const seats = new Map<string, readonly Seat[]>()
 
   function take(seat: Seat): void {
     networks.set(seat.network, (networks.get(seat.network) ?? new Set()).add(seat))
-    if (seat.port) macAddresses.add(seat.port.macAddress)
+    if (seat.port) macAddresses.set(seat.port.macAddress, true)
   }
 
   function release(seat: Seat): void {
@@ -167,6 +181,7 @@ export function createNetworkIndex(): WritableNetworkIndex {
       return plugged
     },
     hasMac: (macAddress) => macAddresses.has(macAddress),
+    layer: () => indexOver({ networks, macAddresses, seats }),
     replace({ id, kind, value }) {
       if (!isSeated(kind)) return
       const key = `${kind}/${id}`

@@ -1,3 +1,5 @@
+import { rowsOver } from './layer.ts'
+
 /** Read access to the records of one kind. */
 export interface ReadonlyTable<T> {
   get(id: string): T | undefined
@@ -24,16 +26,16 @@ export interface Table<T> extends ReadonlyTable<T> {
   set(id: string, value: T | undefined): void
 }
 
-/** An empty table. */
-export function createTable<T>(): Table<T> {
-  const rows = new Map<string, T>()
-  const ids = createIds()
+/** An empty table, or one that begins as the one `below`, which must not change meanwhile. */
+export function createTable<T>(below?: ReadonlyTable<T>): Table<T> {
+  const rows = rowsOver(below)
+  const ids = createIds(below?.sortedIds().slice() ?? [])
   const listeners: Listener<T>[] = []
   const table: Table<T> & { size: number } = {
     get: (id) => rows.get(id),
     has: (id) => rows.has(id),
     // With a getter, V8 would keep every table but the first as a dictionary.
-    size: 0,
+    size: below?.size ?? 0,
     values: () => rows.values(),
     entries: () => rows.entries(),
     sortedIds: ids.inOrder,
@@ -59,7 +61,7 @@ export function createTable<T>(): Table<T> {
         if (before === undefined) ids.add(id)
         rows.set(id, value)
       }
-      table.size = rows.size
+      table.size += Number(value !== undefined) - Number(before !== undefined)
     },
   }
   return table
@@ -69,8 +71,8 @@ export function createTable<T>(): Table<T> {
 const FEW = 100
 
 /** Ids in order. Many come and go between two looks, so they are put in their places at a look. */
-function createIds() {
-  let sorted: string[] = []
+function createIds(first: string[]) {
+  let sorted = first
   /** How many ids at the front of `sorted` are gone already. */
   let gone = 0
   const added = new Set<string>()

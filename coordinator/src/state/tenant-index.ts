@@ -18,6 +18,7 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { type Amounts, addTo, amountsOf, classKey, deviceKey } from './amounts.ts'
+import { type Rows, rowsOver } from './layer.ts'
 import type { Write } from './records.ts'
 
 /** What one record takes of its tenant. */
@@ -64,6 +65,8 @@ export interface TenantIndex {
 export interface WritableTenantIndex extends TenantIndex {
   /** Takes `before` (the record it replaces) out and puts the write in. */
   replace(write: Write, before: unknown): void
+  /** An index that begins as this one, which must not change meanwhile. */
+  layer(): WritableTenantIndex
 }
 
 const NOTHING: Amounts = new Map()
@@ -192,10 +195,14 @@ type Own = { readonly [K in keyof Standing]: Map<string, number> }
 
 /** An empty index. */
 export function createTenantIndex(): WritableTenantIndex {
-  const standings = new Map<string, Own>()
-  const children = new Map<string, Set<string>>()
-  const isolated = new Set<string>()
+  return indexOf(new Map(), new Map(), new Set())
+}
 
+function indexOf(
+  standings: Rows<string, Own>,
+  children: Rows<string, Set<string>>,
+  isolated: Set<string>,
+): WritableTenantIndex {
   const standingOf = (tenant: string): Own => {
     const known = standings.get(tenant)
     if (known) return known
@@ -261,10 +268,16 @@ export function createTenantIndex(): WritableTenantIndex {
 
   return {
     isolated,
-    names: () => standings.keys(),
+    names: () => Array.from(standings.entries(), ([name]) => name),
     standing: (tenant) => standings.get(tenant) ?? NO_STANDING,
     load: (tenant, key) => loadOf(standings.get(tenant) ?? NO_STANDING, key),
     childrenOf: (tenant) => children.get(tenant) ?? NOBODY,
+    layer: () =>
+      indexOf(
+        rowsOver(standings, (own) => structuredClone(own)),
+        rowsOver(children, (names) => new Set(names)),
+        new Set(isolated),
+      ),
     replace(write, before) {
       if (write.kind === 'tenant') return indexTenant(write.id, write.value, before !== undefined)
       const was = useOf({ kind: write.kind, value: before } as Write)

@@ -69,6 +69,7 @@ export const CARE_VERBS: Readonly<Record<string, Verb>> = {
         ...{ nodes, isDrain: has('drain'), maximumAway: Number(flag('away') ?? 1) },
       }),
     ]
+      .filter((step) => step !== undefined)
       .map(({ copiedBytes, exposedVolumes, nodes: together, reasons }) =>
         [
           `${together.join(' and ')}: ${formatSize(copiedBytes)} to copy`,

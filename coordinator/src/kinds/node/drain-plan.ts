@@ -1,11 +1,17 @@
 /**
- * What a drain would move and where to. Everything is tried in a copy of the state, by the
+ * What a drain would move and where to. Everything is tried in a trial of the state, by the
  * decisions that carry a drain out.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, isDiskful, type Move } from '@keelson/shared/model'
 import { fleetView, playSteps, worldOfView } from '../../placement/index.ts'
-import { type ClusterState, poolId, type StateView, type Write } from '../../state/index.ts'
+import {
+  type ClusterState,
+  createTrial,
+  poolId,
+  type StateView,
+  type Write,
+} from '../../state/index.ts'
 import type { DrainPlan, Stamp } from '../common/command.ts'
 import { createDraft, type Draft } from '../common/draft.ts'
 import { findNode, findPool } from '../common/lookup.ts'
@@ -16,7 +22,6 @@ import { beginMove } from '../rebalance/step.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
 import { withoutAttachment, withStatus } from '../replica/volume.ts'
 import { asArrived } from '../vm/move.ts'
-import { createTrial } from './trial.ts'
 
 /**
  * Where everything there would go, and what cannot leave as things are. Each move is decided as it
@@ -32,7 +37,7 @@ export function planDrain(
   return emptyTrial(emptyingTrial(state, emptied, isEvicted), stamp, emptied)
 }
 
-/** A copy of the state in which nothing new comes; FAILED_PRECONDITION if the host is not there. */
+/** A trial in which nothing new comes; FAILED_PRECONDITION if the host is not there. */
 function emptyingTrial(state: StateView, emptied: Emptied, isEvicted: boolean): ClusterState {
   const { node } = emptied
   if (state.nodes.get(node)?.status.phase !== 'Online')

@@ -10,7 +10,7 @@ it('takes as long as the last reboot, not as long as the host has been up since'
     world.run('SetNodePhase', 'n1', { node: 'n1', phase: 'Offline', reason: 'silent' })
   const tookMs = () => {
     const wish = { nodes: ['n1'], isDrain: false, maximumAway: 1 }
-    return [...planMaintenance(world.state, world.stamp('plan'), wish)][0]?.durationMs
+    return [...planMaintenance(world.state, world.stamp('plan'), wish)].find(Boolean)?.durationMs
   }
   isBack('b1')
   goes()

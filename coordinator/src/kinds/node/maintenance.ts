@@ -1,12 +1,13 @@
 /** What maintenance of several hosts would be, asked before it begins: nothing is changed. */
 import { isDiskful, type Replica } from '@keelson/shared/model'
+import { prepareView } from '../../placement/index.ts'
 import type { ClusterState, StateView } from '../../state/index.ts'
 import type { Stamp } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
 import { closed, emptyTrial } from './drain-plan.ts'
 import { drainTime, median } from './drain-time.ts'
 import { whyNotReboot } from './reboot-check.ts'
-import { createTrial } from './trial.ts'
+import { copyState } from './state-copy.ts'
 
 /** What is planned. */
 export interface MaintenanceWish {
@@ -33,17 +34,18 @@ export interface MaintenanceStep {
 
 /**
  * The steps in their order, one at a time, because each can take a while. Each is judged as things
- * are after the ones before it, in a copy of the state as it was at the first.
+ * are after the ones before it, in a copy of the state as it was at the first. While that is made,
+ * nothing is yielded now and then.
  */
 export function* planMaintenance(
   state: StateView,
   stamp: Stamp,
   wish: MaintenanceWish,
-): Generator<MaintenanceStep, void> {
+): Generator<MaintenanceStep | undefined, void> {
   const nodes = [...new Set(wish.nodes)]
   for (const node of nodes) findNode(state, node)
   const history = { awayMs: absences(state) }
-  const trial = createTrial(state)
+  const trial = yield* copyState(state)
   yield* wish.isDrain
     ? planDrains(trial, stamp, nodes, state)
     : planAbsences(trial, { ...wish, nodes }, history)
@@ -61,9 +63,10 @@ function* planDrains(
   stamp: Stamp,
   nodes: readonly string[],
   before: StateView,
-): Generator<MaintenanceStep, void> {
+): Generator<MaintenanceStep | undefined, void> {
   const writes = nodes.map((node) => closed(trial, { node }))
   trial.apply(writes, trial.revision)
+  yield* prepareView(trial)
   for (const node of nodes) {
     if (trial.nodes.get(node)?.status.phase !== 'Online') {
       yield { ...NOTHING, nodes: [node], reasons: [`${node} is offline: it cannot be asked`] }

@@ -27,26 +27,44 @@ export function stockOf(fleet: Fleet): readonly Stock[] {
   return stock
 }
 
-/**
- * Scales are those that the hosts were described with: a failure or a cordon sets capacities to
- * zero for a while, which must not change every price.
- */
 function createStock(fleet: Fleet): readonly Stock[] {
-  return fleet.columns.map(({ capacity, name, standby, used }, column) => {
-    const amounts = fleet.hosts
-      .map((host) => host.capacity[name] ?? 0)
-      .filter((one) => one > 0 && one < UNLIMITED)
-    // Every host has some link: one whose speed nobody tells is not worth more or less for it.
-    const isRare = fleet.hostCount > 0 && !name.startsWith(LINK_COLUMN)
-    return {
-      capacity,
-      used,
-      reserve: standby?.reserve ?? new Float64Array(fleet.hostCount),
-      usual: meanOf(amounts),
-      largest: column === MEMORY ? amounts.reduce((most, one) => Math.max(most, one), 0) : 0,
-      rarity: isRare ? 1 - amounts.length / fleet.hostCount : 0,
-    }
+  const scales = scalesOf(fleet)
+  return fleet.columns.map(({ capacity, standby, used }, column) => {
+    const reserve = standby?.reserve ?? new Float64Array(fleet.hostCount)
+    const { largest, rarity, usual } = scales[column]!
+    return { capacity, used, reserve, usual, largest, rarity }
   })
+}
+
+type Scale = Pick<Stock, 'usual' | 'largest' | 'rarity'>
+
+const knownScales = new WeakMap<Fleet['hosts'], Map<string, Scale>>()
+
+/**
+ * Scales are those that the hosts were described with, and are found once for a fleet and its
+ * clones: a failure or a cordon sets capacities to zero for a while, which must not change prices.
+ */
+function scalesOf({ columns, hosts }: Fleet): readonly Scale[] {
+  const known = knownScales.get(hosts) ?? new Map<string, Scale>()
+  knownScales.set(hosts, known)
+  return columns.map(({ name }, column) => {
+    const scale = known.get(name) ?? scaleOf(hosts, name, column === MEMORY)
+    known.set(name, scale)
+    return scale
+  })
+}
+
+function scaleOf(hosts: Fleet['hosts'], name: string, hasHoles: boolean): Scale {
+  const amounts = hosts
+    .map((host) => host.capacity[name] ?? 0)
+    .filter((one) => one > 0 && one < UNLIMITED)
+  // Every host has some link: one whose speed nobody tells is not worth more or less for it.
+  const isRare = hosts.length > 0 && !name.startsWith(LINK_COLUMN)
+  return {
+    usual: meanOf(amounts),
+    largest: hasHoles ? amounts.reduce((most, one) => Math.max(most, one), 0) : 0,
+    rarity: isRare ? 1 - amounts.length / hosts.length : 0,
+  }
 }
 
 /** The pools of a fleet, ready for pricing. */

@@ -54,11 +54,12 @@ export function volumeToMove(
   pool: number,
   missingBytes: number,
 ): string {
-  const movable: PlacedVolume[] = []
-  for (const placed of fleet.volumes.values())
-    if (placed.pools.includes(pool) && !placed.pinned && placed.sizeBytes >= missingBytes)
-      movable.push(placed)
-  movable.sort((a, b) => a.sizeBytes - b.sizeBytes || (a.name < b.name ? -1 : 1))
+  const movable = fleet.volumes
+    .byName(
+      ({ pinned, pools, sizeBytes }) =>
+        sizeBytes >= missingBytes && !pinned && pools.includes(pool),
+    )
+    .sort((a, b) => a.sizeBytes - b.sizeBytes)
   if (movable.length === 0) return ''
   const trial = fleet.clone()
   for (const placed of movable.slice(0, MOST_TRIALS)) {
@@ -114,9 +115,8 @@ export function machineToMove(
   const takes = ({ amounts }: PlacedMachine) =>
     amounts.find((amount) => amount.column === column)?.amount ?? 0
   const movable = fleet.machines
-    .values()
-    .filter((placed) => placed.host === host && !placed.pinned && takes(placed) >= missing)
-    .sort((a, b) => takes(a) - takes(b) || (a.name < b.name ? -1 : 1))
+    .byName((placed) => placed.host === host && !placed.pinned && takes(placed) >= missing)
+    .sort((a, b) => takes(a) - takes(b))
   if (movable.length === 0) return ''
   const trial = fleet.clone()
   for (const placed of movable.slice(0, MOST_TRIALS)) {

@@ -1,5 +1,6 @@
 import { assert } from '@keelson/shared/errors'
 import { createChanges, type HostChanges } from './changes.ts'
+import { layoutOf } from './layout.ts'
 import type { Amount } from './request.ts'
 import { createRoster, type Roll, type Roster } from './roster.ts'
 import { createStandbyBook, type StandbyBook } from './standby.ts'
@@ -183,19 +184,11 @@ interface Contents {
   readonly hostVersion: Uint32Array
 }
 
-function fleetOf(contents: Contents): Fleet {
+function fleetOf(contents: Contents, layout = layoutOf(contents.options)): Fleet {
   const { options, columns, hostVersion, poolCapacity, poolPromised } = contents
   let { machines, volumes } = contents
   const { hosts, pools } = options
-  const hostRows = new Map(hosts.map(({ name }, row) => [name, row]))
-  const poolHost = new Int32Array(pools.map(({ host }) => host))
-  const poolsByHost: number[][] = hosts.map(() => [])
-  for (const [row, { host }] of pools.entries()) poolsByHost[host]!.push(row)
-  const poolStarts = new Int32Array(hosts.length + 1)
-  for (const [host, rows] of poolsByHost.entries())
-    poolStarts[host + 1] = poolStarts[host]! + rows.length
-  const domains = createDomains(hosts)
-  const lossDomains = lossDomainsOf(domains(options.lossLabel))
+  const { domains, hostRows, lossDomains, poolHost, poolRows, poolsByHost, poolStarts } = layout
   const changes = createChanges(hosts.length)
 
   function touch(host: number): void {
@@ -232,7 +225,7 @@ function fleetOf(contents: Contents): Fleet {
     poolCapacity,
     poolPromised,
     poolsOf: (host) => poolsByHost[host]!,
-    poolRows: Int32Array.from(poolsByHost.flat()),
+    poolRows,
     poolStarts,
     domainsOf: domains,
     lossLabel: options.lossLabel,
@@ -283,22 +276,25 @@ function fleetOf(contents: Contents): Fleet {
           columns[column]!.standby?.add(standby, lossDomains[host]!, amount)
     },
     describedAs: (rows) =>
-      fleetOf({ ...contents, machines, volumes, options: { ...options, ...rows } }),
+      fleetOf({ ...contents, machines, volumes, options: { ...options, ...rows } }, layout),
     clone: () =>
-      fleetOf({
-        options,
-        columns: columns.map((column) => ({
-          ...column,
-          capacity: column.capacity.slice(),
-          used: column.used.slice(),
-          standby: column.standby?.clone(),
-        })),
-        poolCapacity: poolCapacity.slice(),
-        poolPromised: poolPromised.slice(),
-        machines: machines.copy(),
-        volumes: volumes.copy(),
-        hostVersion: hostVersion.slice(),
-      }),
+      fleetOf(
+        {
+          options,
+          columns: columns.map((column) => ({
+            ...column,
+            capacity: column.capacity.slice(),
+            used: column.used.slice(),
+            standby: column.standby?.clone(),
+          })),
+          poolCapacity: poolCapacity.slice(),
+          poolPromised: poolPromised.slice(),
+          machines: machines.copy(),
+          volumes: volumes.copy(),
+          hostVersion: hostVersion.slice(),
+        },
+        layout,
+      ),
   }
 }
 
@@ -324,29 +320,4 @@ function movedVolume(volume: PlacedVolume, rows: NewRows): PlacedVolume {
 
 function moveNumbers(from: Float64Array, to: Float64Array, rows: readonly number[]): void {
   for (let row = 0; row < from.length; row++) if (rows[row]! >= 0) to[rows[row]!] = from[row]!
-}
-
-/** Numbers the values of a label in the order of hosts, once per label. */
-function createDomains(hosts: readonly HostInput[]): (label: string) => Int32Array {
-  const known = new Map<string, Int32Array>()
-  return (label) => {
-    let rows = known.get(label)
-    if (rows) return rows
-    const numbers = new Map<string, number>()
-    rows = Int32Array.from(hosts, ({ labels }, row) => {
-      if (label === '') return row
-      const value = labels[label]
-      if (value === undefined) return -1
-      if (!numbers.has(value)) numbers.set(value, numbers.size)
-      return numbers.get(value)!
-    })
-    known.set(label, rows)
-    return rows
-  }
-}
-
-/** Nobody knows what a host without the label is lost with, so such hosts are lost together. */
-function lossDomainsOf(domains: Int32Array): Int32Array {
-  const unknown = domains.reduce((largest, domain) => Math.max(largest, domain), -1) + 1
-  return domains.map((domain) => (domain < 0 ? unknown : domain))
 }

@@ -15,6 +15,8 @@ export interface Roll<T extends Named> {
   has(name: string): boolean
   /** As they are now: later changes do not show in the list. */
   values(): T[]
+  /** All, or those that pass a test, in the order of their names: the same however they came. */
+  byName(test?: (thing: T) => boolean): T[]
   /** A roster of its own; `change` keeps names, and leaves a thing out by undefined. */
   copy(change?: (thing: T) => T | undefined): Roster<T>
 }
@@ -62,6 +64,10 @@ function rosterOf<T extends Named>(
       return size
     },
     values,
+    byName: (test = () => true) =>
+      (things.filter((thing) => thing !== undefined && test(thing)) as T[]).sort((a, b) =>
+        a.name < b.name ? -1 : 1,
+      ),
     get: (name) => at(placeOf(name)),
     has: (name) => at(placeOf(name)) !== undefined,
     put(thing) {

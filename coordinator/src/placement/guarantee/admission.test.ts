@@ -153,8 +153,8 @@ describe('assigning standbys', () => {
     const [n2, n3] = [fleet.hostRow('n2'), fleet.hostRow('n3')]
     expect(impossible).toEqual(['there'])
     expect(assigned).toEqual([
-      { machine: 'small', standby: n3 },
       { machine: 'large', standby: n2 },
+      { machine: 'small', standby: n3 },
     ])
   })
 })

@@ -41,16 +41,12 @@ export function assignStandbys(fleet: Fleet, rules: PlacedRules): StandbyAssignm
     if (standby >= 0) trial.putMachine({ ...machine, standby })
   }
   const left = (all: Fleet) =>
-    all.machines.values().filter(({ standby, ...machine }) => standby < 0 && covers(rules, machine))
+    all.machines.byName((machine) => machine.standby < 0 && covers(rules, machine))
   const domains = new Set(left(trial).map(({ host }) => fleet.lossDomains[host]!))
   for (const domain of [...domains].slice(0, MOST_REARRANGED)) rearrange(trial, rules, domain)
   const assigned = trial.machines
-    .values()
-    .flatMap(({ name, standby }) =>
-      standby >= 0 && standby !== fleet.machines.get(name)!.standby
-        ? { machine: name, standby }
-        : [],
-    )
+    .byName(({ name, standby }) => standby >= 0 && standby !== fleet.machines.get(name)!.standby)
+    .map(({ name, standby }) => ({ machine: name, standby }))
   return { assigned, impossible: left(trial).map(({ name }) => name) }
 }
 
@@ -68,7 +64,7 @@ export function covers(
  */
 export function uselessStandbys(fleet: Fleet, rules: PlacedRules): PlacedMachine[] {
   const short = new Map<string, boolean>()
-  return fleet.machines.values().filter((machine) => {
+  return fleet.machines.byName((machine) => {
     if (!covers(rules, machine)) return false
     const { host, standby } = machine
     if (standby < 0 || !mayStandBy(fleet, rules, machine, standby)) return true
@@ -111,9 +107,9 @@ export function mayStandBy(
 function rearrange(trial: Fleet, rules: PlacedRules, domain: number): void {
   const { lossDomains } = trial
   const hosts = [...lossDomains.keys()].filter((host) => lossDomains[host] === domain)
-  const machines = trial.machines
-    .values()
-    .filter((machine) => lossDomains[machine.host] === domain && covers(rules, machine))
+  const machines = trial.machines.byName(
+    (machine) => lossDomains[machine.host] === domain && covers(rules, machine),
+  )
   const { restarts } = judgeLoss(trial, rules, { name: '', hosts, machines, volumes: [] })
   const before = machines.filter(({ name, standby }) => standby >= 0 && restarts.has(name)).length
   if (restarts.size <= before) return

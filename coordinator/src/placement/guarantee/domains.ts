@@ -35,7 +35,7 @@ export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): 
     volumes: [] as PlacedVolume[],
   }))
   for (const [host, domain] of of.entries()) list[domain]!.hosts.push(host)
-  for (const machine of fleet.machines.values()) list[of[machine.host]!]!.machines.push(machine)
+  for (const machine of fleet.machines.byName()) list[of[machine.host]!]!.machines.push(machine)
   const add = (volume: PlacedVolume, domain: number) => {
     const { volumes } = list[domain]!
     if (volumes.at(-1) !== volume) volumes.push(volume)

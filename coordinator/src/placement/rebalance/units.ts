@@ -172,8 +172,5 @@ export function inPosition(from: Place, to: Place): Place {
 }
 
 function namesOf(things: Fleet['machines' | 'volumes']): string[] {
-  return things
-    .values()
-    .map(({ name }) => name)
-    .sort()
+  return things.byName().map(({ name }) => name)
 }

@@ -44,8 +44,22 @@ export function keepNothing(structure: Structure): Kept {
   return kept
 }
 
+/** A copy for a trial, which has yet to take in all that the trial has changed. */
+export function keptFor(trial: StateView, kept: Kept): Kept {
+  const { links, poolRows, pools } = kept
+  return {
+    ...{ state: trial, fleet: kept.fleet.clone(), hostNames: kept.hostNames, poolRows },
+    pools: Array.from(poolRows, ([id, row]) => trial.hosts.candidate(id) ?? pools[row]!),
+    ...{ nodes: [...kept.nodes], facts: [...kept.facts], capacities: [...kept.capacities] },
+    links: { ...links, ofNetwork: new Map(links.ofNetwork) },
+    ...{ hostChanges: createRowChanges(), poolChanges: createRowChanges() },
+    snapshotPools: new Map(kept.snapshotPools),
+    ...{ tainted: new Set(kept.tainted), bound: new Set(kept.bound) },
+  }
+}
+
 /** Takes in every record of the state, in steps between which the state must not change. */
-export function* takeEverything(structure: Structure): Generator<void, Kept> {
+export function* takeEverything(structure: Structure): Generator<undefined, Kept> {
   const { state } = structure
   const kept = keepNothing(structure)
   function* takeAll(names: readonly string[], takeOne: (kept: Kept, name: string) => void) {

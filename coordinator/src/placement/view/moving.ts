@@ -2,23 +2,30 @@
  * Hosts and pools come and go, and all others get new rows. What is placed on those is moved there
  * as it is: reading its records again takes several times as long.
  */
-import { sameData } from '@keelson/shared/model'
-import type { Change, RecordKind } from '../../state/index.ts'
+import { sameData, type VirtualMachine } from '@keelson/shared/model'
+import { type Change, createSelection, type RecordKind } from '../../state/index.ts'
 import { type Kept, keepNothing, take, takePools } from './keeping.ts'
 import { hostOfSection, readStructure, type Structure } from './structure.ts'
 
 /** Kinds of records that are about one host, and named after it. */
 const OF_HOSTS: ReadonlySet<RecordKind> = new Set(['node', 'inventory', 'pool', 'ovsBridge'])
 
-/** Whether a change is about one host. */
-export const isOfHost = ({ kind }: Change): boolean => OF_HOSTS.has(kind)
+const isOfHost = ({ kind }: Change): boolean => OF_HOSTS.has(kind)
+
+/** Whether what is placed can be moved to the structure that a change makes. */
+export const isMovedBy = (change: Change): boolean => isOfHost(change) || change.kind === 'policy'
+
+/** Machines that take what policies say, since their records do not. */
+const unreserved = createSelection(
+  ({ status }: VirtualMachine) => status.node !== '' && status.reserved === undefined,
+)
 
 /**
- * What is kept after changes of which only those of hosts make another structure. Undefined if
- * machines would take from other columns now.
+ * What is kept after changes of which only those of hosts and policies make another structure.
+ * Undefined if machines would take from other columns now.
  */
 export function moved(before: Kept, changes: readonly Change[]): Kept | undefined {
-  const { hosts } = before.state
+  const { hosts, virtualMachines } = before.state
   const changed = new Set(
     changes.filter(isOfHost).map(({ id, kind }) => (kind === 'node' ? id : hostOfSection(id))),
   )
@@ -32,6 +39,9 @@ export function moved(before: Kept, changes: readonly Change[]): Kept | undefine
     for (const id of hosts.machinesOn(host)) take(kept, { kind: 'virtualMachine', id })
   }
   for (const change of changes) if (!isOfHost(change)) take(kept, change)
+  if (changes.some(({ kind }) => kind === 'policy'))
+    for (const { meta } of unreserved(virtualMachines))
+      take(kept, { kind: 'virtualMachine', id: meta.name })
   takePools(kept)
   return kept
 }

@@ -1,7 +1,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import type { StateView } from '../../state/index.ts'
+import { createTrial, type StateView } from '../../state/index.ts'
 import { commandsOf, createPopulatedWorld, runs, walks } from '../../testing/index.ts'
 import { createScene, GIB, volumeDemand } from '../fixture.ts'
 import { compileVolume } from '../rules/index.ts'
@@ -26,8 +26,8 @@ function contentOf(view: FleetView) {
     })),
     poolCapacity: [...fleet.poolCapacity],
     poolPromised: [...fleet.poolPromised],
-    machines: fleet.machines.values().sort((a, b) => (a.name < b.name ? -1 : 1)),
-    volumes: fleet.volumes.values().sort((a, b) => (a.name < b.name ? -1 : 1)),
+    machines: fleet.machines.byName(),
+    volumes: fleet.volumes.byName(),
     facts: rows.map(view.facts),
     known: rows.map(view.capacityKnown),
     tainted: new Set(view.tainted),
@@ -53,6 +53,31 @@ describe('a view', () => {
             }
             expectSame(world.state)
           }
+      }),
+      runs(20),
+    )
+  })
+
+  it('of a trial equals one built anew, and leaves that of its origin alone', () => {
+    fc.assert(
+      fc.property(walks(30), walks(30), (first, then) => {
+        const [origin, ahead] = [createPopulatedWorld(), createPopulatedWorld()]
+        const walk = function* (world: typeof origin, actions: typeof first) {
+          for (const action of actions)
+            for (const command of commandsOf(world, action))
+              try {
+                yield world.decide(command).writes
+              } catch (error) {
+                if (!(error instanceof KeelsonError)) throw error
+              }
+        }
+        for (const world of [origin, ahead]) Array.from(walk(world, first))
+        const trial = createTrial(origin.state)
+        for (const writes of walk(ahead, then)) {
+          trial.apply(writes, ahead.state.revision)
+          expectSame(trial)
+        }
+        expectSame(origin.state)
       }),
       runs(20),
     )
@@ -114,7 +139,7 @@ describe('a view', () => {
 
   it('equals one built anew however hosts and pools come and go below what is placed', () => {
     const [host, name] = [fc.constantFrom('n1', 'n2', 'n3', 'n4'), fc.constantFrom('x', 'y', 'z')]
-    const step = fc.record({ act: fc.nat(7), host, other: host, name, looks: fc.boolean() })
+    const step = fc.record({ act: fc.nat(10), host, other: host, name, looks: fc.boolean() })
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
         const scene = createScene()
@@ -137,6 +162,14 @@ describe('a view', () => {
             () => scene.write({ kind: 'volume', id: name, value: undefined }),
             () => placeMachine('standbyNode'),
             () => placeMachine('targetNode'),
+            () => {
+              placeMachine('targetNode')
+              const machine = scene.state.virtualMachines.get(name)!
+              const { reserved: _, ...status } = machine.status
+              scene.write({ kind: 'virtualMachine', id: name, value: { ...machine, status } })
+            },
+            () => scene.policy({ guarantees: [], cpuOvercommitPercent: 200 }),
+            () => scene.policy({ guarantees: [{ ...guarantee, failureDomain: '' }] }),
           ]
           acts[act]!()
           if (looks) expectSame(scene.state)

@@ -1,13 +1,13 @@
 import type { Node } from '@keelson/shared/model'
-import { type Candidate, replicationOf, type StateView } from '../../state/index.ts'
+import { type Candidate, originOf, replicationOf, type StateView } from '../../state/index.ts'
 import { type Chooser, createChooser } from '../choose/index.ts'
 import type { Fleet } from '../fleet/index.ts'
 import { type EffectivePolicy, effectivePolicy, type PolicySubject } from '../policy/index.ts'
 import type { HostFacts } from './host-facts.ts'
-import { type Kept, take, takeEverything } from './keeping.ts'
+import { type Kept, keptFor, take, takeEverything } from './keeping.ts'
 import type { LinkColumns } from './link-columns.ts'
 import { createMaskCache, type MaskCache } from './masks.ts'
-import { isOfHost, moved } from './moving.ts'
+import { isMovedBy, moved } from './moving.ts'
 import { keepsStructure, readStructure, resized } from './structure.ts'
 
 /** The cluster as placement sees it. It follows its state; ask `fleetView` for it each time. */
@@ -45,11 +45,12 @@ export interface FleetView {
 
 /** A view with what keeps it. */
 interface KeptView extends FleetView {
+  readonly kept: Kept
   /** Changes of the state that it has not taken in. */
   behind(): number
   /**
-   * Takes in what changed. Gives another view if hosts, pools, their sizes or labels have, and none
-   * if policies or columns are others now.
+   * Takes in what changed. Gives another view if hosts, pools, their sizes, labels or policies
+   * have, and none if columns are others now.
    */
   catchUp(): KeptView | undefined
 }
@@ -64,9 +65,17 @@ const views = new WeakMap<StateView, KeptView>()
  * what changed.
  */
 export function fleetView(state: StateView): FleetView {
-  const view = views.get(state)?.catchUp() ?? createView(state)
+  const view = (views.get(state) ?? viewOfTrial(state))?.catchUp() ?? createView(state)
   views.set(state, view)
   return view
+}
+
+/** That of a trial begins as the view of its origin. */
+function viewOfTrial(trial: StateView): KeptView | undefined {
+  const origin = originOf(trial)
+  if (!origin) return undefined
+  fleetView(origin)
+  return viewOf(keptFor(trial, views.get(origin)!.kept), 0)
 }
 
 /** A view made from nothing. */
@@ -75,7 +84,7 @@ export function createFleetView(state: StateView): FleetView {
 }
 
 /** Builds the view of a state that stays as it is meanwhile, in steps of some milliseconds. */
-export function* prepareView(state: StateView): Generator<void, void> {
+export function* prepareView(state: StateView): Generator<undefined, void> {
   views.set(state, viewOf(yield* takeEverything(readStructure(state))))
 }
 
@@ -96,10 +105,11 @@ function createView(state: StateView): KeptView {
   }
 }
 
-function viewOf(kept: Kept): KeptView {
+/** `since` is the position in the journal up to which `kept` has taken in the changes. */
+function viewOf(kept: Kept, since = kept.state.journal.position): KeptView {
   const { bound, capacities, facts, fleet, hostChanges, links, nodes, poolChanges, poolRows } = kept
   const { pools, state, tainted } = kept
-  let position = state.journal.position
+  let position = since
   const policies = new Map<string, EffectivePolicy>()
   const choosers = new Map<string, Chooser>()
   let newest: { readonly weights: object; readonly chooser: Chooser } | undefined
@@ -107,6 +117,7 @@ function viewOf(kept: Kept): KeptView {
   let modules: Int32Array | undefined
   let areModulesKnown = false
   const view: KeptView = {
+    kept,
     state,
     fleet,
     nodes,
@@ -151,7 +162,7 @@ function viewOf(kept: Kept): KeptView {
       if (journal.position === position) return view
       const changes = journal.since(position)
       const others = changes?.filter((change) => !keepsStructure(kept, change))
-      if (!changes || !others?.every(isOfHost)) return undefined
+      if (!changes || !others?.every(isMovedBy)) return undefined
       if (others.length > 0) {
         const next = moved(kept, changes)
         return next && viewOf(next)

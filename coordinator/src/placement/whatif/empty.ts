@@ -19,8 +19,7 @@ export function emptyHost(play: Play, host: number, notes: Notes): Remains {
   close(play, host)
   const chooser = createChooser(fleet)
   const machines = fleet.machines
-    .values()
-    .filter((machine) => machine.host === host)
+    .byName((machine) => machine.host === host)
     .filter((machine) => machine.pinned || !migrate(play, chooser, machine, notes))
   const volumes = moveReplicas(play, host, notes)
   protect(play)
@@ -91,9 +90,9 @@ function moveReplicas(play: Play, host: number, notes: Notes): PlacedVolume[] {
   const finder = createPoolFinder(fleet)
   const remaining: PlacedVolume[] = []
   let missingBytes = 0
-  for (const volume of fleet.volumes.values()) {
-    const index = volume.pools.findIndex((pool) => fleet.poolHost[pool] === host)
-    if (index < 0) continue
+  const isHere = (pool: number) => fleet.poolHost[pool] === host
+  for (const volume of fleet.volumes.byName(({ pools }) => pools.some(isHere))) {
+    const index = volume.pools.findIndex(isHere)
     const rule = rules.votes(volume.name)
     const from = volume.pools[index]!
     const others = volume.pools.filter((pool) => pool !== from).map((pool) => fleet.poolHost[pool]!)

@@ -262,10 +262,11 @@ function stopUsersOf(play: Play, lost: Unusable, notes: Notes): void {
 export function protect(play: Play): void {
   const { closed, down, fleet, machinesBefore, rules } = play
   if (!fleet.columns.some(({ standby }) => standby)) return
-  for (const machine of fleet.machines.values()) {
-    const { host, name, pinned, standby } = machine
-    const lost = standby >= 0 ? closed[standby] === 1 : machinesBefore.has(name)
-    if (!lost || pinned || down[host] === 1 || rules.machine(name).standby === 'None') continue
+  const hasLost = ({ name, standby }: PlacedMachine) =>
+    standby >= 0 ? closed[standby] === 1 : machinesBefore.has(name)
+  for (const machine of fleet.machines.byName(hasLost)) {
+    const { host, name, pinned } = machine
+    if (pinned || down[host] === 1 || rules.machine(name).standby === 'None') continue
     remember(machinesBefore, machine)
     const bare = { ...machine, standby: -1 }
     fleet.putMachine(bare)

@@ -162,8 +162,8 @@ describe('a step', () => {
   it('empties a host', () => {
     expect(play(smallCluster(), [{ type: 'DrainNode', node: 'n1' }])).toMatchInlineSnapshot(`
       "n1 is emptied: 4 moves, 122 GiB to copy
-        1. Migrate vm/db n1 -> n2, 8 GiB
-        2. Migrate vm/ci n1 -> n4, 4 GiB
+        1. Migrate vm/ci n1 -> n2, 4 GiB
+        2. Migrate vm/db n1 -> n3, 8 GiB
         3. Replica volume/data n1/p -> n6/p, 100 GiB
         4. Replica volume/scratch n1/p -> n2/p, 10 GiB"
     `)
@@ -339,15 +339,13 @@ const anyStep: fc.Arbitrary<WhatIfStep> = fc.oneof(
 
 /** Everything there is to know of a fleet, whatever the order it was put in. */
 function contentsOf(fleet: Fleet) {
-  const byName = (things: Fleet['machines' | 'volumes']) =>
-    things.values().sort((a, b) => (a.name < b.name ? -1 : 1))
   return {
     columns: fleet.columns.map(({ capacity, standby, used }) => ({
       ...{ capacity: [...capacity], used: [...used], reserve: [...(standby?.reserve ?? [])] },
     })),
     pools: [[...fleet.poolCapacity], [...fleet.poolPromised]],
-    machines: byName(fleet.machines),
-    volumes: byName(fleet.volumes),
+    machines: fleet.machines.byName(),
+    volumes: fleet.volumes.byName(),
   }
 }
 

@@ -1,0 +1,43 @@
+import { type Rows, rowsOver } from './layer.ts'
+
+/** Sets by key. Two records may name the same pair for a moment: it stays until both have gone. */
+export interface Multimap<V> {
+  get(key: string): ReadonlySet<V>
+  /** Adds a member, or with -1 removes it. */
+  update(key: string, member: V, sign: 1 | -1): void
+  /** One that begins as this one, which must not change meanwhile. */
+  layer(): Multimap<V>
+}
+
+/** One without sets. */
+export function createMultimap<V>(): Multimap<V> {
+  return multimapOf<V>(new Map(), new Map())
+}
+
+/** `again` has members once more for each further record that names them. */
+function multimapOf<V>(sets: Rows<string, Set<V>>, again: Rows<string, V[]>): Multimap<V> {
+  const empty: ReadonlySet<V> = new Set<V>()
+
+  function add(key: string, member: V): void {
+    const set = sets.get(key)
+    if (!set) sets.set(key, new Set([member]))
+    else if (set.size === set.add(member).size) again.set(key, [...(again.get(key) ?? []), member])
+  }
+  function remove(key: string, member: V): void {
+    const more = again.get(key)
+    const set = sets.get(key)
+    if (more?.includes(member)) {
+      more.splice(more.indexOf(member), 1)
+      if (more.length === 0) again.delete(key)
+    } else if (set?.delete(member) && set.size === 0) sets.delete(key)
+  }
+  return {
+    get: (key) => sets.get(key) ?? empty,
+    update: (key, member, sign) => (sign > 0 ? add : remove)(key, member),
+    layer: () =>
+      multimapOf(
+        rowsOver(sets, (set) => new Set(set)),
+        rowsOver(again, (members) => [...members]),
+      ),
+  }
+}

@@ -1,0 +1,104 @@
+import { KeelsonError } from '@keelson/shared/errors'
+import type { VirtualMachine } from '@keelson/shared/model'
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import { commandsOf, createPopulatedWorld, NODES, runs, VOLUMES, walks } from '../testing/index.ts'
+import { createClusterState, createTrial, type StateView } from './cluster-state.ts'
+import { RECORD_KINDS } from './record-forms.ts'
+import type { Write } from './records.ts'
+import type { ReadonlyTable } from './table.ts'
+
+const inOrder = <T>(table: ReadonlyTable<T>) => table.sortedIds().map((id) => table.get(id)!)
+
+/** All that a state says, as a copy that can be compared. */
+function contentOf(state: StateView) {
+  const { hosts, plugged, tenancy } = state
+  const onHost = [
+    ...[hosts.volumesOn, hosts.snapshotsOn, hosts.machinesOn, hosts.poolsOn],
+    ...[hosts.minorsOn, hosts.portsOn],
+  ]
+  return structuredClone({
+    counts: [state.revision, state.lastEventSequence],
+    tables: RECORD_KINDS.map((kind) => {
+      const table = state.table(kind)
+      return [table.size, table.sortedIds(), new Map(table.entries()), [...table.values()].length]
+    }),
+    candidates: new Map(hosts.candidates().map((one) => [one.pool.meta.uid, one])),
+    onHosts: NODES.map((node) => onHost.map((on) => on(node))),
+    ofVolumes: VOLUMES.map((name) => [hosts.machinesOf(name), hosts.snapshotsOf(name)]),
+    byUid: inOrder(state.volumes).map(({ meta }) => hosts.volumeByUid(meta.uid)),
+    running: inOrder(state.operations).map((one) => state.runningOperation(one.kind, one.subject)),
+    tenants: new Map(Array.from(tenancy.names(), (name) => [name, tenancy.standing(name)])),
+    network: [plugged.of('lan'), plugged.hasMac('mac-1'), plugged.hasMac('mac-2')],
+  })
+}
+
+type Transaction = readonly [writes: readonly Write[], revision: number]
+
+/** Those from `first` on are tried; a state that has applied them all is the measure. */
+function expectTrialOf(all: readonly Transaction[], first: number): void {
+  const stateAfter = (transactions: readonly Transaction[]) => {
+    const state = createClusterState()
+    for (const transaction of transactions) state.apply(...transaction)
+    return state
+  }
+  const origin = stateAfter(all.slice(0, first))
+  const before = contentOf(origin)
+  const trial = createTrial(origin)
+  for (const transaction of all.slice(first)) trial.apply(...transaction)
+  expect(contentOf(trial)).toEqual(contentOf(stateAfter(all)))
+  expect(contentOf(origin)).toEqual(before)
+}
+
+/** A machine of a tenant with a port in a network, as far as indexes read it. */
+function machine(key: number): Write {
+  const port = { name: 'eth0', network: 'lan', portKey: key, macAddress: `mac-${key}` }
+  const value = {
+    meta: { name: `m${key}`, uid: `m${key}`, labels: {}, tenant: 'acme' },
+    spec: { runPolicy: 'Halted' },
+    status: {
+      ...{ node: 'n1', targetNode: '', standbyNode: '', disks: [] },
+      interfaces: [{ ...port, ipAddresses: [`10.0.0.${key}`] }],
+    },
+  }
+  return { kind: 'virtualMachine', id: `m${key}`, value: value as unknown as VirtualMachine }
+}
+
+describe('a trial', () => {
+  it('is what its origin would become on any walk, and leaves that alone', () => {
+    fc.assert(
+      fc.property(walks(60), fc.nat(), (actions, cut) => {
+        const world = createPopulatedWorld()
+        const { state } = world
+        const all = RECORD_KINDS.map((kind): Transaction => {
+          const entries = [...state.table(kind).entries()]
+          return [entries.map(([id, value]) => ({ kind, id, value }) as Write), state.revision]
+        })
+        for (const action of actions)
+          for (const command of commandsOf(world, action))
+            try {
+              all.push([world.decide(command).writes, state.revision])
+            } catch (error) {
+              if (!(error instanceof KeelsonError)) throw error
+            }
+        expectTrialOf(all, cut % all.length)
+      }),
+      runs(40),
+    )
+  })
+
+  it('does the same with ports and with what tenants use', () => {
+    const gone: Write = { kind: 'virtualMachine', id: 'm1', value: undefined }
+    const all = [machine(1), machine(2), gone].map((write, at): Transaction => [[write], at + 1])
+    expectTrialOf(all.slice(0, 2), 1)
+    expectTrialOf(all, 1)
+    expectTrialOf(all, 2)
+  })
+
+  it('ends when its origin changes', () => {
+    const origin = createClusterState()
+    const trial = createTrial(origin)
+    origin.apply([machine(1)], 1)
+    expect(() => trial.apply([machine(2)], 2)).toThrow('the origin of a trial has changed')
+  })
+})
