@@ -1,8 +1,10 @@
 /** A running coordinator: terms behind its ports. */
+
 import { join } from 'node:path'
 import type { KeelsonError } from '@keelson/shared/errors'
 import { createAuthority } from '@keelson/shared/pki'
 import { type Clock, sleep } from '@keelson/shared/runtime'
+import { createAside } from './aside/index.ts'
 import { type Front, openFront } from './front.ts'
 import { answerFrom } from './listener.ts'
 import { timeCommits } from './metrics/index.ts'
@@ -38,10 +40,12 @@ export async function startCoordinator(parts: CoordinatorParts): Promise<Coordin
   const { leader, open, recall, turnAt } = await openerOf(parts)
   const commits = timeCommits()
   const readings = createReadingHistory(join(data.path, 'readings'), rng)
+  const aside = createAside()
+  const { ask } = aside
   const starting = startTerms({
     ...{ clock, rng, log, limits: DEFAULT_LIMITS },
     checked: options.checked,
-    readings,
+    ...{ ask, readings },
     signal: given.signal,
     openStore: async (signal) => commits.watch(await open(signal)),
     createAuthority: (clusterId) =>
@@ -56,7 +60,13 @@ export async function startCoordinator(parts: CoordinatorParts): Promise<Coordin
       parts,
       state,
       answerFrom(() => terms, recall),
-      { commits, leader, readings, term: () => (terms?.isLeading() ? terms.current() : undefined) },
+      {
+        ask,
+        commits,
+        leader,
+        readings,
+        term: () => (terms?.isLeading() ? terms.current() : undefined),
+      },
     )
     front = opened
     const started = await starting
@@ -68,6 +78,7 @@ export async function startCoordinator(parts: CoordinatorParts): Promise<Coordin
       port: opened.port,
       outdated: outdated.promise,
       async stop() {
+        aside.close()
         await opened.close()
         await started.stop()
         await data.close()
@@ -75,6 +86,7 @@ export async function startCoordinator(parts: CoordinatorParts): Promise<Coordin
     }
   } catch (error) {
     given.abort(error)
+    aside.close()
     await front?.close()
     await starting.then(
       (started) => started.stop(),

@@ -6,7 +6,7 @@ import { REVISION_HEADER } from '@keelson/shared/grpc'
 import { readPages } from '@keelson/shared/http'
 import { type Authority, loadAuthority, validityOf } from '@keelson/shared/pki'
 import { type Health, serveApi } from './api/index.ts'
-import { createAside } from './aside/index.ts'
+import type { Ask } from './aside/index.ts'
 import { browserCertificate } from './browser-certificate.ts'
 import { type DataDirectory, readProfileLibrary } from './config/index.ts'
 import { listenerOf, type TermFor, takesRecalled } from './listener.ts'
@@ -53,11 +53,12 @@ export async function openFront(
   state: StateView,
   termFor: TermFor,
   {
+    ask,
     leader,
     readings,
     ...source
   }: Pick<MetricsSource, 'commits' | 'term'> &
-    Pick<Opener, 'leader'> & { readonly readings: ReadingHistory },
+    Pick<Opener, 'leader'> & { readonly ask: Ask; readonly readings: ReadingHistory },
 ): Promise<Front> {
   const { clock, data, options, rng, version } = parts
   const clusterId = state.cluster.get('info')?.clusterId
@@ -75,7 +76,6 @@ export async function openFront(
       return address === undefined ? undefined : { address, authorityPem: authority.certificatePem }
     },
   })
-  const aside = createAside()
   let startMs = 0
   let address = ''
   const health = serveApi(server, {
@@ -84,8 +84,7 @@ export async function openFront(
       if (term.isRecalled) context?.tell(REVISION_HEADER, String(term.store.revision))
       return term
     },
-    ...{ authority, caExpiresAt, clock, readings, rng, version },
-    ask: aside.ask,
+    ...{ ask, authority, caExpiresAt, clock, readings, rng, version },
     uploads: openUploads(join(data.path, 'images')),
     userOf: (token) => authenticate(termFor(), clock, token),
     library: await readProfileLibrary(PROFILES),
@@ -117,7 +116,6 @@ export async function openFront(
     async close() {
       identity.renewal.timer?.cancel()
       await copies.stop()
-      aside.close()
       metrics?.close()
       await server.close(STOP_GRACE_MS)
     },

@@ -3,10 +3,12 @@
  * transaction, what is in memory may be ahead of it, so the term ends, everything is loaded anew,
  * and the next one begins. No network here: the simulation runs this same code.
  */
+
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import type { CurrentTerm, Term } from './api/index.ts'
+import type { Ask } from './aside/index.ts'
 import {
   checkForms,
   createAdmission,
@@ -66,6 +68,8 @@ export interface TermsOptions {
   readonly checked: boolean
   /** Where readings are kept for weeks; nowhere unless told. */
   readonly readings?: ReadingHistory
+  /** Answers what takes long; this thread unless told. */
+  readonly ask?: Ask
   /** How records are stored; as this version does it unless told. */
   readonly forms?: RecordForms
   /**
@@ -247,6 +251,7 @@ async function startTerm(
       expel: dispatcher.expel,
       coordinators: async () => (await store.status()).coordinators ?? [],
       readings: options.readings,
+      ask: options.ask,
       ...limits,
       onError: (controller, err) => log.warn({ controller, err }, 'controller failed'),
     })

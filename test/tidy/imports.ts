@@ -48,7 +48,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   uploads: [],
   layer: [],
   dispatch: ['commit', 'kinds', 'readings', 'state'],
-  controllers: ['commit', 'dispatch', 'kinds', 'readings', 'state'],
+  controllers: ['aside', 'commit', 'dispatch', 'kinds', 'readings', 'state'],
   findings: ['kinds', 'state'],
   metrics: ['api', 'findings', 'kinds', 'state', 'store'],
   aside: ['placement', 'state'],

@@ -87,8 +87,9 @@ describe('a thread aside', () => {
     const second = aside.ask(state, 'whatIf', steps, gone.signal)
     await Promise.resolve()
     gone.abort(new Error('the client went away'))
-    expect((await first).answer).toHaveLength(2)
-    await expect(second).rejects.toThrow('the client went away')
+    const left = { status: 'rejected', reason: new Error('the client went away') }
+    expect(await Promise.allSettled([first, second])).toEqual([left, left])
+    expect((await aside.ask(state, 'capacity', capacity)).answer).toHaveLength(2)
   })
 
   it('raises what the question raises, and goes on', async () => {

@@ -12,6 +12,7 @@ import {
   fleetView,
   type PlanRequest,
   planMoves,
+  planStandbys,
   playSteps,
   worldOfView,
 } from '../placement/index.ts'
@@ -35,6 +36,8 @@ export const QUESTIONS = {
   /** Moves that make the cluster better. */
   rebalance: (state: StateView, request: PlanRequest): Omit<RebalancePlan, 'id'> =>
     planMoves(state, request),
+  /** What brings the standbys in order. */
+  standbys: (state: StateView, _: null) => planStandbys(state),
 }
 
 /** The kinds of records that the questions look at, in the order they refer to each other. */
@@ -58,7 +61,7 @@ export interface Answered<Q extends Question> {
 
 /**
  * Answers a question about a state as it is now, or raises what the question raises. One that
- * nobody waits for any more when its turn comes, as `signal` says, is left.
+ * nobody waits for any more, as `signal` says, raises at once, and is left if its turn is to come.
  */
 export type Ask = <Q extends Question>(
   state: StateView,

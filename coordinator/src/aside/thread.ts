@@ -3,7 +3,7 @@
  * serves everybody else. Tables tell what was written since the last question, and only that is
  * copied, a few at a time.
  */
-import { once } from 'node:events'
+import { addAbortListener, once } from 'node:events'
 import { setImmediate } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -80,9 +80,15 @@ export function createAside({ idleMs = IDLE_MS } = {}): Aside {
       })
       last = turn.catch(() => undefined)
       // The compiler does not see that the answer is to this question.
-      return turn as never
+      return (signal ? unlessAborted(turn, signal) : turn) as never
     },
   }
+}
+
+function unlessAborted(turn: Promise<unknown>, signal: AbortSignal): Promise<unknown> {
+  const { promise, reject } = Promise.withResolvers<never>()
+  const listening = addAbortListener(signal, () => reject(signal.reason))
+  return Promise.race([turn, promise]).finally(() => listening[Symbol.dispose]())
 }
 
 const stopping = () => new KeelsonError('CANCELLED', 'the coordinator is stopping')

@@ -39,13 +39,17 @@ import { keepReadings, type ReadingKeeperParts } from './readings.ts'
 import { advanceRebalances } from './rebalance.ts'
 import { createFormKeeper, type RecordFormParts } from './record-forms.ts'
 import { createResyncKeeper, type ResyncKeeper } from './resyncs.ts'
-import { standbyKeeper } from './standbys.ts'
+import { type StandbyParts, standbyKeeper } from './standbys.ts'
 import { countUse, isNobodys, makeTenants } from './tenants.ts'
 import { createThrottle } from './throttle.ts'
 import { volumeKeeper } from './volume-state.ts'
 
 /** What controllers need. */
-export interface ControllerOptions extends LivenessParts, RecordFormParts, ReadingKeeperParts {
+export interface ControllerOptions
+  extends LivenessParts,
+    RecordFormParts,
+    ReadingKeeperParts,
+    StandbyParts {
   readonly rng: Rng
   readonly keepEvents: number
   readonly keepOperations: number

@@ -1,32 +1,41 @@
+import { type Ask, askHere } from '../aside/index.ts'
 import type { Pipeline } from '../commit/index.ts'
-import { type Admission, pendingStandbys } from '../kinds/index.ts'
+import { type Admission, hasStandbys, pendingStandbys } from '../kinds/index.ts'
 
 /** What the controller needs. */
 export interface StandbyParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
+  /** Plans for large clusters; this thread unless told. */
+  readonly ask?: Ask | undefined
 }
 
 /** Standbys put right per transaction; each writes one record. */
 const STANDBYS_PER_COMMAND = 100
+/** A plan for so many machines takes up to 50 ms; for more, a thread is worth its memory. */
+export const MOST_PLANNED_HERE = 2_000
 
 /**
  * Brings standbys in order: a guarantee that was turned on gets them, hosts that have become
  * useless are exchanged. A pass plans once, so one that helps nobody is no endless work, and looks
  * at nothing while the state stays as the last pass left it.
  */
-export function standbyKeeper({ admission, pipeline }: StandbyParts): () => Promise<void> {
+export function standbyKeeper(parts: StandbyParts): (signal: AbortSignal) => Promise<void> {
+  const { admission, ask = askHere, pipeline } = parts
   const { state } = pipeline
   let settledAt = -1
-  return async () => {
-    if (state.revision === settledAt) return
-    const standbys = pendingStandbys(state)
-    for (let i = 0; i < standbys.length; i += STANDBYS_PER_COMMAND)
+  return async (signal) => {
+    if (state.revision === settledAt || !hasStandbys(state)) return
+    const planner = state.virtualMachines.size > MOST_PLANNED_HERE ? ask : askHere
+    // What changes meanwhile does no harm: each standby is judged again when it is assigned.
+    const { answer, revision } = await planner(state, 'standbys', null, signal)
+    const standbys = pendingStandbys(state, answer)
+    for (let i = 0; i < standbys.length && !signal.aborted; i += STANDBYS_PER_COMMAND)
       await pipeline.submit(
         admission.plain('AssignStandbys', 'controller/standbys', {
           standbys: standbys.slice(i, i + STANDBYS_PER_COMMAND),
         }),
       )
-    if (standbys.length === 0) settledAt = state.revision
+    if (standbys.length === 0) settledAt = revision
   }
 }

@@ -34,14 +34,18 @@ export function isCovered(state: StateView, machine: VirtualMachine): boolean {
   return standbyMode(fleetView(state), demandOfMachine(machine), []) !== 'None'
 }
 
+/** Whether there are standbys to look after: some guarantee asks for them, or some are left. */
+export function hasStandbys(state: StateView): boolean {
+  return enforcedForMachines(state).length > 0 || withStandby(state.virtualMachines).length > 0
+}
+
 /**
  * What brings the standbys in order: those no guarantee asks for go, machines without one get one,
  * and useless ones are exchanged or, if there is no better, taken away. Empty if nothing is left to
  * be done; then a machine that is covered and has none is one for which there is no room.
  */
 export function planStandbys(state: StateView): readonly StandbyChange[] {
-  const isKept = enforcedForMachines(state).length > 0
-  if (!isKept && withStandby(state.virtualMachines).length === 0) return []
+  if (!hasStandbys(state)) return []
   const view = fleetView(state)
   const rules = enforcedRules(view)
   const fleet = view.fleet.clone()

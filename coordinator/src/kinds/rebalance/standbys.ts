@@ -11,6 +11,8 @@ import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { GUARANTEED, placeAgain, withPlace, withTruth } from '../vm/place.ts'
 import { nameOf } from './next-moves.ts'
 
+export { hasStandbys } from '../../placement/index.ts'
+
 /** Machines whose standby follows one replica, at most: all are in one transaction. */
 const MACHINES_OF_A_VOLUME = 4
 
@@ -81,10 +83,17 @@ function withoutStandby(machine: VirtualMachine, now: number): VirtualMachine {
   return { ...machine, status: { ...machine.status, conditions } }
 }
 
-/** What brings the standbys in order, without what was told already and cannot be helped. */
-export function pendingStandbys(state: StateView): readonly StandbyChange[] {
-  return planStandbys(state).filter(({ machine: name, standbyNode }) => {
-    const machine = state.virtualMachines.get(name)!
+/**
+ * What brings the standbys in order, without what was told already and cannot be helped. The plan
+ * may be of an earlier state.
+ */
+export function pendingStandbys(
+  state: StateView,
+  plan = planStandbys(state),
+): readonly StandbyChange[] {
+  return plan.filter(({ machine: name, standbyNode }) => {
+    const machine = state.virtualMachines.get(name)
+    if (!machine) return false
     return standbyNode !== machine.status.standbyNode || !isBroken(machine)
   })
 }
