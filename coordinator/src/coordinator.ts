@@ -1,5 +1,4 @@
 /** A running coordinator: terms behind its ports. */
-
 import { join } from 'node:path'
 import type { KeelsonError } from '@keelson/shared/errors'
 import { createAuthority } from '@keelson/shared/pki'

@@ -105,10 +105,8 @@ type Tables = { readonly [K in RecordKind]: Table<RecordTypes[K]> }
 
 /** An empty state at revision 0. */
 export function createClusterState(): ClusterState {
-  const indexes = {
-    ...{ hosts: createHostIndex(), tenancy: createTenantIndex(), plugged: createNetworkIndex() },
-  }
-  return stateOf({ ...indexes, running: new Map() }, undefined)
+  const [hosts, tenancy, plugged] = [createHostIndex(), createTenantIndex(), createNetworkIndex()]
+  return stateOf({ hosts, tenancy, plugged, running: new Map() }, undefined)
 }
 
 interface Indexes {

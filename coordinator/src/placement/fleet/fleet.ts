@@ -213,7 +213,8 @@ function fleetOf(contents: Contents, layout = layoutOf(contents.options)): Fleet
     }
   }
 
-  return {
+  // No getters: V8 would keep the fleet as a dictionary, and every price reads it.
+  const fleet: Fleet = {
     hostCount: hosts.length,
     hosts,
     hostRow: (name) => hostRows.get(name) ?? -1,
@@ -230,12 +231,8 @@ function fleetOf(contents: Contents, layout = layoutOf(contents.options)): Fleet
     domainsOf: domains,
     lossLabel: options.lossLabel,
     lossDomains,
-    get machines() {
-      return machines
-    },
-    get volumes() {
-      return volumes
-    },
+    machines,
+    volumes,
     hostVersion,
     changes,
     putMachine(machine) {
@@ -267,6 +264,7 @@ function fleetOf(contents: Contents, layout = layoutOf(contents.options)): Fleet
     adopt(from, rows) {
       machines = from.machines.copy((machine) => movedMachine(machine, rows))
       volumes = from.volumes.copy((volume) => movedVolume(volume, rows))
+      Object.assign(fleet, { machines, volumes })
       moveNumbers(from.poolPromised, poolPromised, rows.pools)
       for (const [column, { used }] of columns.entries())
         moveNumbers(from.columns[column]!.used, used, rows.hosts)
@@ -296,6 +294,7 @@ function fleetOf(contents: Contents, layout = layoutOf(contents.options)): Fleet
         layout,
       ),
   }
+  return fleet
 }
 
 function movedMachine(machine: PlacedMachine, { hosts }: NewRows): PlacedMachine | undefined {

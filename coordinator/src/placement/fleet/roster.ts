@@ -43,7 +43,7 @@ export function createRoster<T extends Named>(): Roster<T> {
 /** `shared` is never changed. `own` has what came since, and goes first. */
 function rosterOf<T extends Named>(
   things: (T | undefined)[],
-  size: number,
+  count: number,
   shared: Places,
   own: Places,
 ): Roster<T> {
@@ -59,10 +59,8 @@ function rosterOf<T extends Named>(
     for (let place = 0; place < all.length; place++) own.set(all[place]!.name, place)
   }
 
-  return {
-    get size() {
-      return size
-    },
+  const roster: Roster<T> & { size: number } = {
+    size: count,
     values,
     byName: (test = () => true) =>
       (things.filter((thing) => thing !== undefined && test(thing)) as T[]).sort((a, b) =>
@@ -75,9 +73,9 @@ function rosterOf<T extends Named>(
       const before = at(place)
       if (before) things[place] = thing
       else {
-        if (things.length > 2 * size + SLACK) closeGaps()
+        if (things.length > 2 * roster.size + SLACK) closeGaps()
         own.set(thing.name, things.push(thing) - 1)
-        size++
+        roster.size++
       }
       return before
     },
@@ -87,13 +85,13 @@ function rosterOf<T extends Named>(
       if (!before) return undefined
       things[place] = undefined
       own.delete(name)
-      size--
+      roster.size--
       return before
     },
     copy(change) {
-      if (shared.size > 0 && own.size > size / 4 + SLACK) closeGaps()
+      if (shared.size > 0 && own.size > roster.size / 4 + SLACK) closeGaps()
       if (shared.size === 0) [shared, own] = [own, new Map()]
-      if (!change) return rosterOf(things.slice(), size, shared, new Map(own))
+      if (!change) return rosterOf(things.slice(), roster.size, shared, new Map(own))
       let left = 0
       const changed = things.map((thing) => {
         const next = thing && change(thing)
@@ -103,4 +101,5 @@ function rosterOf<T extends Named>(
       return rosterOf(changed, left, shared, new Map(own))
     },
   }
+  return roster
 }
