@@ -92,6 +92,8 @@ describe('a guest', () => {
     from.want(present())
     await expect.poll(two.counted).toBeGreaterThan(3)
     expect(await stateOnTheWay(from, to)).toMatch(/^running/)
+    await expect.poll(() => stateOf(to)).toBe('Running')
+    await goesOn()
     expect(await follow(from, to)).toBe(to)
     // It was moved, not started: a guest that starts takes seconds to count.
     expect(to.state()).toMatch(/^running \((unpaused|migrated)\)/)

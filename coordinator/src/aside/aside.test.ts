@@ -1,5 +1,5 @@
 import type { Flavor, WhatIfStep } from '@keelson/shared/model'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, vi } from 'vitest'
 import { createScene, GIB, machineDemand, type Scene, volumeDemand } from '../placement/fixture.ts'
 import { type Aside, type Ask, askHere, createAside } from './index.ts'
 
@@ -84,12 +84,15 @@ describe('a thread aside', () => {
     const { state } = sceneOf(3)
     const gone = new AbortController()
     const first = aside.ask(state, 'capacity', capacity, gone.signal)
-    const second = aside.ask(state, 'whatIf', steps, gone.signal)
+    const other = sceneOf(3).state
+    const read = vi.spyOn(other, 'table')
+    const second = aside.ask(other, 'whatIf', steps, gone.signal)
     await Promise.resolve()
     gone.abort(new Error('the client went away'))
     const left = { status: 'rejected', reason: new Error('the client went away') }
     expect(await Promise.allSettled([first, second])).toEqual([left, left])
     expect((await aside.ask(state, 'capacity', capacity)).answer).toHaveLength(2)
+    expect(read).not.toHaveBeenCalled()
   })
 
   it('raises what the question raises, and goes on', async () => {
