@@ -3,7 +3,6 @@
  * transaction, what is in memory may be ahead of it, so the term ends, everything is loaded anew,
  * and the next one begins. No network here: the simulation runs this same code.
  */
-
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'

@@ -62,7 +62,12 @@ export interface Progress {
 const TIMEOUT_MS = 60_000
 const MOVE_MS = 24 * 3_600_000
 const MOVE = [
-  ...['--p2p', '--tunnelled', '--suspend', '--persistent', '--undefinesource', '--abort-on-error'],
+  '--p2p',
+  '--tunnelled',
+  '--suspend',
+  '--persistent',
+  '--undefinesource',
+  '--abort-on-error',
 ]
 /** A guest that writes faster than the network is slowed down, and gets there at last. */
 const LIVE = ['--live', '--auto-converge']

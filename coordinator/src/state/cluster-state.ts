@@ -127,8 +127,13 @@ export function createTrial(state: StateView): ClusterState {
   const below = madeOf.get(state)?.indexes
   assert(below, 'a trial begins as a whole state')
   const { hosts, plugged, running, tenancy } = below
-  const layers = { hosts: hosts.layer(), tenancy: tenancy.layer(), plugged: plugged.layer() }
-  return stateOf({ ...layers, running: new Map(running) }, state)
+  const indexes = {
+    hosts: hosts.forTrial(),
+    tenancy: tenancy.forTrial(),
+    plugged: plugged.forTrial(),
+    running: new Map(running),
+  }
+  return stateOf(indexes, state)
 }
 
 /** The state that a trial began as; undefined for all others. */

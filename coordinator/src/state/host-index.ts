@@ -12,9 +12,9 @@ import {
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
-import { type Rows, rowsOver } from './layer.ts'
 import { createMultimap, type Multimap } from './multimap.ts'
 import { poolId, type Write } from './records.ts'
+import { type Rows, rowsOver } from './rows.ts'
 
 /** A pool as placement sees it, with the sums it needs. */
 export interface Candidate {
@@ -73,7 +73,7 @@ export interface WritableHostIndex extends HostIndex {
   /** Takes `before` (the record it replaces) out and puts the write in. */
   replace(write: Write & { kind: IndexedKind }, before: unknown): void
   /** An index that begins as this one, which must not change meanwhile. */
-  layer(): WritableHostIndex
+  forTrial(): WritableHostIndex
 }
 
 /** What is added up per pool. */
@@ -105,8 +105,13 @@ interface Kept {
 }
 
 const NAMES = [
-  ...(['volumesOn', 'snapshotsOn', 'poolsOn', 'snapshotsOf', 'machinesOn', 'machinesOf'] as const),
-]
+  'volumesOn',
+  'snapshotsOn',
+  'poolsOn',
+  'snapshotsOf',
+  'machinesOn',
+  'machinesOf',
+] as const
 
 /** An empty index. */
 export function createHostIndex(): WritableHostIndex {
@@ -116,7 +121,7 @@ export function createHostIndex(): WritableHostIndex {
 function keptOver(below: Kept | undefined): Kept {
   const candidates: Kept['candidates'] = new Map()
   for (const [id, candidate] of below?.candidates ?? []) candidates.set(id, { ...candidate })
-  const names = NAMES.map((name) => [name, below?.names[name].layer() ?? createMultimap()])
+  const names = NAMES.map((name) => [name, below?.names[name].forTrial() ?? createMultimap()])
   return {
     candidates,
     orphans: rowsOver(below?.orphans, (sums) => ({ ...sums })),
@@ -124,8 +129,8 @@ function keptOver(below: Kept | undefined): Kept {
     volumeByUid: rowsOver(below?.volumeByUid),
     snapshotByUid: rowsOver(below?.snapshotByUid),
     names: Object.fromEntries(names),
-    minorsOn: below?.minorsOn.layer() ?? createMultimap(),
-    portsOn: below?.portsOn.layer() ?? createMultimap(),
+    minorsOn: below?.minorsOn.forTrial() ?? createMultimap(),
+    portsOn: below?.portsOn.forTrial() ?? createMultimap(),
   }
 }
 
@@ -235,7 +240,7 @@ function indexOf(kept: Kept): WritableHostIndex {
     portsOn: portsOn.get,
     volumeByUid: (uid) => volumeByUid.get(uid),
     snapshotByUid: (uid) => snapshotByUid.get(uid),
-    layer: () => indexOf(keptOver(kept)),
+    forTrial: () => indexOf(keptOver(kept)),
     replace(write, before) {
       switch (write.kind) {
         case 'node':

@@ -1,4 +1,4 @@
-import { type Rows, rowsOver } from './layer.ts'
+import { type Rows, rowsOver } from './rows.ts'
 
 /** Sets by key. Two records may name the same pair for a moment: it stays until both have gone. */
 export interface Multimap<V> {
@@ -6,7 +6,7 @@ export interface Multimap<V> {
   /** Adds a member, or with -1 removes it. */
   update(key: string, member: V, sign: 1 | -1): void
   /** One that begins as this one, which must not change meanwhile. */
-  layer(): Multimap<V>
+  forTrial(): Multimap<V>
 }
 
 /** One without sets. */
@@ -34,7 +34,7 @@ function multimapOf<V>(sets: Rows<string, Set<V>>, again: Rows<string, V[]>): Mu
   return {
     get: (key) => sets.get(key) ?? empty,
     update: (key, member, sign) => (sign > 0 ? add : remove)(key, member),
-    layer: () =>
+    forTrial: () =>
       multimapOf(
         rowsOver(sets, (set) => new Set(set)),
         rowsOver(again, (members) => [...members]),

@@ -9,8 +9,8 @@ import type {
   VirtualMachine,
   VirtualMachineInterfaceStatus,
 } from '@keelson/shared/model'
-import { type Rows, rowsOver } from './layer.ts'
 import type { Write } from './records.ts'
+import { type Rows, rowsOver } from './rows.ts'
 
 /** An interface of a machine in a network of ours. */
 export interface Port {
@@ -60,7 +60,7 @@ export interface WritableNetworkIndex extends NetworkIndex {
   /** Puts the write in, in place of what its record had before. */
   replace(write: Write): void
   /** An index that begins as this one, which must not change meanwhile. */
-  layer(): WritableNetworkIndex
+  forTrial(): WritableNetworkIndex
 }
 
 /** Something that takes room in a network. */
@@ -181,7 +181,7 @@ function indexOver(below: Seating | undefined): WritableNetworkIndex {
       return plugged
     },
     hasMac: (macAddress) => macAddresses.has(macAddress),
-    layer: () => indexOver({ networks, macAddresses, seats }),
+    forTrial: () => indexOver({ networks, macAddresses, seats }),
     replace({ id, kind, value }) {
       if (!isSeated(kind)) return
       const key = `${kind}/${id}`

@@ -1,4 +1,4 @@
-import { rowsOver } from './layer.ts'
+import { rowsOver } from './rows.ts'
 
 /** Read access to the records of one kind. */
 export interface ReadonlyTable<T> {

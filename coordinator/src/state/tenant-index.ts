@@ -18,8 +18,8 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { type Amounts, addTo, amountsOf, classKey, deviceKey } from './amounts.ts'
-import { type Rows, rowsOver } from './layer.ts'
 import type { Write } from './records.ts'
+import { type Rows, rowsOver } from './rows.ts'
 
 /** What one record takes of its tenant. */
 export interface Use {
@@ -66,7 +66,7 @@ export interface WritableTenantIndex extends TenantIndex {
   /** Takes `before` (the record it replaces) out and puts the write in. */
   replace(write: Write, before: unknown): void
   /** An index that begins as this one, which must not change meanwhile. */
-  layer(): WritableTenantIndex
+  forTrial(): WritableTenantIndex
 }
 
 const NOTHING: Amounts = new Map()
@@ -272,7 +272,7 @@ function indexOf(
     standing: (tenant) => standings.get(tenant) ?? NO_STANDING,
     load: (tenant, key) => loadOf(standings.get(tenant) ?? NO_STANDING, key),
     childrenOf: (tenant) => children.get(tenant) ?? NOBODY,
-    layer: () =>
+    forTrial: () =>
       indexOf(
         rowsOver(standings, (own) => structuredClone(own)),
         rowsOver(children, (names) => new Set(names)),

@@ -35,7 +35,7 @@ export interface MaintenanceStep {
 /**
  * The steps in their order, one at a time, because each can take a while. Each is judged as things
  * are after the ones before it, in a copy of the state as it was at the first. While that is made,
- * nothing is yielded now and then.
+ * it yields undefined wherever others may have a turn.
  */
 export function* planMaintenance(
   state: StateView,

@@ -61,13 +61,13 @@ export interface Place {
 /** The units of a fleet, and where each is; the same order for the same names. */
 export function unitsOf(fleet: Fleet, rules: MoveRules): { units: Unit[]; places: Place[] } {
   const users = new Map<string, string[]>()
-  for (const name of namesOf(fleet.machines)) {
+  const machines = namesOf(fleet.machines)
+  for (const name of machines) {
     for (const volume of fleet.machines.get(name)!.volumes) {
       if (fleet.volumes.has(volume)) users.set(volume, [...(users.get(volume) ?? []), name])
     }
   }
   const alone = namesOf(fleet.volumes).filter((name) => users.get(name)?.length !== 1)
-  const machines = namesOf(fleet.machines)
   const volumeRows = new Map(alone.map((name, index) => [name, machines.length + index]))
   const machineRows = new Map(machines.map((name, row) => [name, row]))
   const volumesOf = (machine: string, own: boolean) =>

@@ -3,6 +3,7 @@ import type { HardwareSection, Node, StoragePool } from '@keelson/shared/model'
 import { isThin } from '@keelson/shared/model'
 import {
   type Candidate,
+  createTable,
   type PolicyHistory,
   poolId,
   type ReadonlyTable,
@@ -76,20 +77,7 @@ function overlayTable<T>(
   over: ReadonlyMap<string, T> = new Map(),
 ): ReadonlyTable<T> {
   if (over.size === 0) return base
-  const added = [...over.keys()].filter((id) => !base.has(id))
-  const ids = added.length > 0 ? [...base.sortedIds(), ...added].sort(compare) : base.sortedIds()
-  const get = (id: string) => over.get(id) ?? base.get(id)
-  return {
-    get,
-    has: (id) => over.has(id) || base.has(id),
-    size: ids.length,
-    values: () => ids.map((id) => get(id)!),
-    entries: () => ids.map((id): [string, T] => [id, get(id)!]),
-    sortedIds: () => ids,
-    idsWithPrefix: (prefix) => ids.filter((id) => id.startsWith(prefix)),
-  }
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0
+  const table = createTable(base)
+  for (const [id, record] of over) table.set(id, record)
+  return table
 }
