@@ -64,6 +64,7 @@ export async function startCoordinator(parts: CoordinatorParts): Promise<Coordin
         commits,
         leader,
         readings,
+        recall,
         term: () => (terms?.isLeading() ? terms.current() : undefined),
       },
     )

@@ -5,6 +5,7 @@ import { assert, KeelsonError } from '@keelson/shared/errors'
 import { REVISION_HEADER } from '@keelson/shared/grpc'
 import { readPages } from '@keelson/shared/http'
 import { type Authority, loadAuthority, validityOf } from '@keelson/shared/pki'
+import { type Among, startAmongOthers } from './among.ts'
 import { type Health, serveApi } from './api/index.ts'
 import type { Ask } from './aside/index.ts'
 import { browserCertificate } from './browser-certificate.ts'
@@ -19,7 +20,6 @@ import {
 } from './metrics/index.ts'
 import type { Opener } from './opener.ts'
 import type { CoordinatorParts } from './parts.ts'
-import { startReadingCopies } from './reading-copies.ts'
 import type { ReadingHistory } from './readings/index.ts'
 import { addressOf, serverIdentity } from './server-identity.ts'
 import type { StateView } from './state/index.ts'
@@ -56,9 +56,10 @@ export async function openFront(
     ask,
     leader,
     readings,
+    recall,
     ...source
   }: Pick<MetricsSource, 'commits' | 'term'> &
-    Pick<Opener, 'leader'> & { readonly ask: Ask; readonly readings: ReadingHistory },
+    Pick<Opener, 'leader' | 'recall'> & { readonly ask: Ask; readonly readings: ReadingHistory },
 ): Promise<Front> {
   const { clock, data, options, rng, version } = parts
   const clusterId = state.cluster.get('info')?.clusterId
@@ -68,9 +69,12 @@ export async function openFront(
   const authority = await loadAuthority(keys, { clock, rng })
   const caExpiresAt = validityOf(authority.certificatePem).notAfter
   const identity = await serverIdentity(authority, options, parts)
+  let among: Among | undefined
   const server = listenerOf(parts, identity.source, termFor, {
     ...{ clusterId, pages: await readPages(fileURLToPath(CONSOLE)) },
     certificateFor: await browserCertificate(options, parts),
+    divert: (head, lane, here) =>
+      among?.forwarding ? among.forwarding.divert(head, lane, here) : here(),
     elsewhere() {
       const address = leader()
       return address === undefined ? undefined : { address, authorityPem: authority.certificatePem }
@@ -98,15 +102,13 @@ export async function openFront(
   const metrics = await offerMetrics(parts, {
     ...source,
     authorityExpiresAt: caExpiresAt,
+    forwardedCount: () => among?.forwarding?.sessionCount() ?? 0,
     certificate: identity.source.current,
     authenticate: (token) => authenticateForAll(termFor(takesRecalled), clock, token),
   })
-  const copies = startReadingCopies({
-    ...{ authority, clock, clusterId, log: parts.log, readings, rng },
-    async others() {
-      const { coordinators = [] } = await termFor(takesRecalled).store.status()
-      return coordinators.flatMap((one) => (one.address === address ? [] : [one.address]))
-    },
+  among = startAmongOthers(parts, {
+    ...{ address, authority, clusterId, leader, readings, recall, termFor },
+    ...{ behindMs: server.behindMs, isLeading: () => source.term() !== undefined },
   })
   return {
     ...{ authority, health, port },
@@ -115,7 +117,7 @@ export async function openFront(
     },
     async close() {
       identity.renewal.timer?.cancel()
-      await copies.stop()
+      await among.stop()
       metrics?.close()
       await server.close(STOP_GRACE_MS)
     },

@@ -55,7 +55,7 @@ export function listenerOf(
   { clock, log, options, port, rng }: CoordinatorParts,
   certificates: CertificateSource,
   termFor: TermFor,
-  web: Omit<HttpApiOptions, 'checkReady'> & Pick<ServerOptions, 'certificateFor'>,
+  web: Omit<HttpApiOptions, 'checkReady'> & Pick<ServerOptions, 'certificateFor' | 'divert'>,
 ): Server {
   return createServer({
     listen: options.listen,
@@ -72,6 +72,7 @@ export function listenerOf(
     },
     ...{ log, port, reports, rng },
     certificateFor: web.certificateFor,
+    divert: web.divert,
     web: createHttpApi({ ...web, checkReady: () => void termFor() }),
   })
 }

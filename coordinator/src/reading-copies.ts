@@ -6,9 +6,8 @@
 import { CoordinatorServiceService } from '@keelson/shared/api'
 import { int64 } from '@keelson/shared/codec'
 import { errorChain, isCode } from '@keelson/shared/errors'
-import { callUnary, createCertificateSource, createChannel } from '@keelson/shared/grpc'
+import { type CertificateSource, callUnary, createChannel } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
-import { type Authority, issueCoordinatorClient } from '@keelson/shared/pki'
 import {
   type Clock,
   type ReconcileLoop,
@@ -22,20 +21,18 @@ export interface ReadingCopiesParts {
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Pick<Logger, 'warn'>
-  readonly authority: Authority
-  readonly clusterId: string
+  /** What proves to the others that this is a coordinator. */
+  certificates(): Promise<CertificateSource>
   readonly readings: ReadingHistory
   /** Addresses of the other coordinators that are there. */
   others(): Promise<readonly string[]>
 }
 
 const PERIOD_MS = 60_000
-/** A certificate is made for each round. */
-const CERTIFICATE_VALID_FOR_MS = 3_600_000
 
 /** Copies again and again. */
 export function startReadingCopies(parts: ReadingCopiesParts): ReconcileLoop {
-  const { authority, clock, clusterId, log, others, readings, rng } = parts
+  const { clock, log, others, readings, rng } = parts
   /** What was last wrong, by address: it is told once. */
   const problems = new Map<string, string>()
   return startReconcileLoop({
@@ -43,8 +40,7 @@ export function startReadingCopies(parts: ReadingCopiesParts): ReconcileLoop {
     async pass(signal) {
       const addresses = await others()
       if (addresses.length === 0) return
-      const pair = await issueCoordinatorClient(authority, clusterId, CERTIFICATE_VALID_FOR_MS)
-      const certificates = createCertificateSource(authority.certificatePem, pair)
+      const certificates = await parts.certificates()
       for (const address of addresses) {
         const channel = createChannel({ servers: [address], certificates })
         try {

@@ -1,13 +1,20 @@
 /** As whom a coordinator speaks: its address, and a certificate made anew at each start. */
 import { isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
-import { createCertificateSource } from '@keelson/shared/grpc'
+import { type CertificateSource, createCertificateSource } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
-import { type Authority, issueServerCertificate, renewalTime } from '@keelson/shared/pki'
+import {
+  type Authority,
+  issueCoordinatorClient,
+  issueServerCertificate,
+  renewalTime,
+} from '@keelson/shared/pki'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 import type { RunOptions } from './config/index.ts'
 
 const SERVER_CERTIFICATE_VALID_FOR_MS = 30 * 24 * 3600 * 1000
+/** It is looked at when a call begins. */
+const CLIENT_CERTIFICATE_VALID_FOR_MS = 3_600_000
 /** Longest delay of a timer; certificates live longer. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1
 
@@ -39,6 +46,15 @@ export async function serverIdentity(
   }
   schedule()
   return { source, renewal }
+}
+
+/** A new certificate with which to call other coordinators. */
+export async function clientIdentity(
+  authority: Authority,
+  clusterId: string,
+): Promise<CertificateSource> {
+  const pair = await issueCoordinatorClient(authority, clusterId, CLIENT_CERTIFICATE_VALID_FOR_MS)
+  return createCertificateSource(authority.certificatePem, pair)
 }
 
 /** How clients reach this coordinator; `own` stands for it when it listens on every address. */

@@ -60,11 +60,12 @@ const COUNT = [0, 1, 2] as const
 
 /**
  * Starts everything in `directory`, and makes a pool named "p" on every host. With `breakable`,
- * clocks and disks are some that can be set and filled, as far as this machine has them.
+ * clocks and disks are some that can be set and filled, as far as this machine has them; with
+ * `spread`, standbys take hosts as those of a large cluster do.
  */
 export async function startChaosCluster(
   directory: string,
-  { breakable = false } = {},
+  { breakable = false, spread = false } = {},
 ): Promise<ChaosCluster> {
   const base = await freePort(9)
   const clientPort = (index: number) => base + index
@@ -101,6 +102,7 @@ export async function startChaosCluster(
       fileURLToPath(new URL('../../keelson-coordinator', import.meta.url)),
       ...['run', '--data', join(directory, `coordinator-${index}`), '--store', `etcd://${store}`],
       ...['--listen', `127.0.0.1:${serverPort(index)}`, '--log-level', 'warn'],
+      ...(spread ? ['--spread-from', '0'] : []),
       ...(index === 0 ? ['--cli-context', context] : []),
     ])
   }

@@ -4,7 +4,8 @@
  * acknowledged has to be there, once, in every later read, and nothing may be seen that was never
  * asked for.
  *
- * The seed repeats the same choices (`--seed`), though the machine's timing stays its own.
+ * The seed repeats the same choices (`--seed`), though the machine's timing stays its own. With an
+ * even one, standbys take hosts.
  */
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -45,7 +46,10 @@ if (!existsSync(ETCD)) {
 }
 process.stdout.write(`chaos: ${values.minutes} minutes, seed ${seed}\n`)
 await using directory = await temporaryDirectory()
-await using cluster = await startChaosCluster(directory.path, { breakable: true })
+await using cluster = await startChaosCluster(directory.path, {
+  breakable: true,
+  spread: seed % 2 === 0,
+})
 if (!cluster.coordinators[0]?.setClock)
   process.stdout.write('  no clock is set: that needs libfaketime (Debian: faketime)\n')
 if (!cluster.members[0]?.fillDisk) process.stdout.write('  no disk is filled: that needs root\n')

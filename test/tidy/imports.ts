@@ -47,6 +47,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   readings: ['state'],
   uploads: [],
   layer: [],
+  forwarding: [],
   dispatch: ['commit', 'kinds', 'readings', 'state'],
   controllers: ['aside', 'commit', 'dispatch', 'kinds', 'readings', 'state'],
   findings: ['kinds', 'state'],
@@ -54,7 +55,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   aside: ['placement', 'state'],
   api: [
     ...['aside', 'commit', 'controllers', 'dispatch', 'findings', 'kinds', 'placement', 'state'],
-    ...['layer', 'readings', 'store', 'uploads'],
+    ...['forwarding', 'layer', 'readings', 'store', 'uploads'],
   ],
 }
 

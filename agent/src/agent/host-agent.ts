@@ -118,7 +118,7 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
     rng,
     log,
   })
-  const transport = createGrpcTransport({ servers, credentials })
+  const transport = createGrpcTransport({ node, servers, credentials })
   let watch: InventoryWatch | undefined
   const agent = createAgent({
     node,

@@ -175,7 +175,7 @@ async function switchOn(
     rng,
     log,
   })
-  const transport = createGrpcTransport({ servers, credentials })
+  const transport = createGrpcTransport({ node: name, servers, credentials })
   const { cpuCount, memoryBytes } = hardware
   const useOf = inventGuestUse()
   const storage = createFakeStorage({

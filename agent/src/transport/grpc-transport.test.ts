@@ -3,7 +3,7 @@ import { createCertificateSource } from '@keelson/shared/grpc'
 import { createSigningRequest, signAgentCertificate } from '@keelson/shared/pki'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { CLUSTER, startTestCoordinator, type TestCoordinator } from '../identity/fixture.ts'
-import { createGrpcTransport, type GrpcTransport } from './grpc-transport.ts'
+import { createGrpcTransport, type GrpcTransport, inOwnOrder } from './grpc-transport.ts'
 
 let coordinator: TestCoordinator
 let transport: GrpcTransport
@@ -23,6 +23,7 @@ beforeEach(async () => {
   coordinator = await startTestCoordinator()
   source = createCertificateSource(coordinator.authority.certificatePem, await certificate())
   transport = createGrpcTransport({
+    node: 'n1',
     servers: [coordinator.address],
     credentials: { source: async () => source, disowned: () => disowned++ },
   })
@@ -96,4 +97,16 @@ describe('the session over gRPC', () => {
     await coordinator.close()
     await expect(transport.connect(signal)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   })
+})
+
+it('spreads hosts evenly over the orders of three coordinators, however they are listed', () => {
+  const servers = ['a:7443', 'b:7443', 'c:7443']
+  const orders = Array.from({ length: 3_000 }, (_, number) => {
+    const node = `n${number}`
+    const order = inOwnOrder({ node, servers })
+    expect(inOwnOrder({ node, servers: servers.toReversed() })).toEqual(order)
+    return order.join()
+  })
+  const counts = [...Map.groupBy(orders, String).values()].map(({ length }) => length)
+  expect(counts.map((count) => Math.abs(count - 500) < 75)).toEqual(Array(6).fill(true))
 })

@@ -1,4 +1,5 @@
 /** The session over gRPC: here, and nowhere else in the agent, messages are protobuf. */
+import { createHash } from 'node:crypto'
 import { AgentServiceService } from '@keelson/shared/agent-api'
 import { agentMessageCodec, coordinatorMessageCodec } from '@keelson/shared/codec'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
@@ -21,6 +22,7 @@ export interface CredentialSource {
 
 /** What a transport needs. */
 export interface GrpcTransportOptions {
+  readonly node: string
   /** "host:port" of the coordinators. */
   readonly servers: readonly string[]
   readonly credentials: CredentialSource
@@ -32,7 +34,9 @@ export interface GrpcTransport extends SessionTransport, Pick<RoomHost, 'readUpl
 }
 
 /** A transport to the coordinators of one cluster. */
-export function createGrpcTransport({ servers, credentials }: GrpcTransportOptions): GrpcTransport {
+export function createGrpcTransport(options: GrpcTransportOptions): GrpcTransport {
+  const { credentials } = options
+  const servers = inOwnOrder(options)
   let channel: Channel | undefined
   let shown: KeyPairPem | undefined
 
@@ -89,6 +93,13 @@ export function createGrpcTransport({ servers, credentials }: GrpcTransportOptio
       channel = undefined
     },
   }
+}
+
+/** Each host has its own order, whatever that of the list: hosts spread over the coordinators. */
+export function inOwnOrder({ node, servers }: Omit<GrpcTransportOptions, 'credentials'>): string[] {
+  const rankOf = (server: string) =>
+    createHash('sha256').update(`${node} ${server}`).digest().readUInt32BE()
+  return servers.toSorted((one, other) => rankOf(one) - rankOf(other))
 }
 
 type SessionResponseOf = Parameters<typeof coordinatorMessageCodec.read>[0]

@@ -1,5 +1,9 @@
 /** EnrollmentService and AgentService: the border between hosts and the coordinator. */
-import { AgentServiceService, type EnrollmentServiceService } from '@keelson/shared/api'
+import {
+  AgentServiceService,
+  type CoordinatorServiceService,
+  type EnrollmentServiceService,
+} from '@keelson/shared/api'
 import { coordinatorMessageCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Server, ServiceHandlers } from '@keelson/shared/grpc'
@@ -10,8 +14,10 @@ import {
   provenKey,
   signAgentCertificate,
 } from '@keelson/shared/pki'
+import type { Clock } from '@keelson/shared/runtime'
+import { takeForwarded } from '../forwarding/index.ts'
 import { enrollNodeCommand, findNode } from '../kinds/index.ts'
-import { agent } from './access.ts'
+import { agent, coordinator } from './access.ts'
 import { createAgentReader } from './agent-reader.ts'
 import type { CurrentTerm } from './term.ts'
 
@@ -73,22 +79,27 @@ export const AGENT_SERVICE = {
   },
 }
 
+/** What hosts said longer ago than this should have been heard. */
+const MOST_BEHIND_MS = 3_000
+
 /** Its sessions. */
 export function agentHandlers(
   current: CurrentTerm,
-  { isBehind, turn }: Pick<Server, 'isBehind' | 'turn'>,
+  { behindMs, turn }: Pick<Server, 'behindMs' | 'turn'>,
 ): ServiceHandlers<typeof AGENT_SERVICE> {
   return {
     async session(stream, context) {
       const node = agent(context)
       const { dispatcher } = current()
+      const { way } = context
       const session = dispatcher.accept({
         node,
         address: context.peer.replace(/:\d+$/, ''),
         offer: (message) => stream.offer(coordinatorMessageCodec.write(message)),
         close: (error) => stream.close(error),
         turn,
-        isBehind,
+        isBehind: () => (way ? way.behindMs() : behindMs()) > MOST_BEHIND_MS,
+        isCutOff: way?.isLost,
       })
       const read = createAgentReader()
       try {
@@ -96,6 +107,20 @@ export function agentHandlers(
       } finally {
         session.ended()
       }
+    },
+  }
+}
+
+/** The sessions that hosts have with standbys. */
+export function forwardedHandlers(
+  { clock, current }: { readonly clock: Clock; readonly current: CurrentTerm },
+  server: Pick<Server, 'adopt'>,
+): ServiceHandlers<typeof CoordinatorServiceService> {
+  return {
+    async forwardSessions(line, context) {
+      coordinator(context)
+      current()
+      await takeForwarded(line, server, clock)
     },
   }
 }

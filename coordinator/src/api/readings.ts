@@ -101,7 +101,7 @@ export function readingHandlers({ clock, current, readings }: ReadingApiOptions)
   }
 }
 
-/** CoordinatorService, which every coordinator answers, whether it leads or not. */
+/** What every coordinator answers the others, whether it leads or not. */
 export function coordinatorHandlers({
   readings,
 }: Pick<ReadingApiOptions, 'readings'>): ServiceHandlers<typeof CoordinatorServiceService> {

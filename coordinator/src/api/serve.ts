@@ -19,7 +19,13 @@ import type { Ask } from '../aside/index.ts'
 import type { ProfileLibrary } from '../kinds/index.ts'
 import { KINDS } from '../kinds/index.ts'
 import { nameOf } from './access.ts'
-import { AGENT_SERVICE, type AgentApiOptions, agentHandlers, enrollmentHandlers } from './agents.ts'
+import {
+  AGENT_SERVICE,
+  type AgentApiOptions,
+  agentHandlers,
+  enrollmentHandlers,
+  forwardedHandlers,
+} from './agents.ts'
 import { appHandlers } from './apps.ts'
 import { type ClusterApiOptions, clusterHandlers } from './cluster.ts'
 import { consoleHandlers } from './consoles.ts'
@@ -114,7 +120,10 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   serve(ReplicationServiceService, replicationHandlers(current))
   const { getResourceReadings } = readings
   serve(ResourceServiceService, { ...labelHandlers(current), getResourceReadings })
-  serve(CoordinatorServiceService, coordinatorHandlers(options))
+  serve(CoordinatorServiceService, {
+    ...coordinatorHandlers(options),
+    ...forwardedHandlers(options, server),
+  })
   serve(EventServiceService, eventHandlers(current))
   serve(ClusterServiceService, clusterHandlers({ ...options, methodsOf }))
   serve(EnrollmentServiceService, enrollmentHandlers(options))

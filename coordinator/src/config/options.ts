@@ -38,6 +38,8 @@ export interface RunOptions {
   readonly advertise: readonly string[]
   /** "host:port" of every coordinator, for those who read the context; empty for this one alone. */
   readonly servers: readonly string[]
+  /** In a cluster with so many hosts or more a standby takes sessions, too. */
+  readonly spreadFromHosts: number
   /** Where to write a CLI context with an admin token, if there is none yet; empty for nowhere. */
   readonly cliContext: string
   readonly logLevel: LogLevel
@@ -70,6 +72,7 @@ Flags of run:
                       of them leads (default: a store of its own in --data)
   --store-ca FILE     authority of etcd; with --store-cert FILE and --store-key FILE for itself
   --store-user NAME   user of etcd, with --store-password-file FILE
+  --spread-from N     with N hosts or more, hosts may connect here while another leads (default 1000)
   --console-cert FILE  certificate that browsers trust, with --console-key FILE: shown to who comes
                       by one of its names, which hosts and the command line must not use
   --log-level LEVEL   trace, debug, info, warn, error (default info)
@@ -122,6 +125,7 @@ export function parseInvocation(args: readonly string[]): Invocation {
       metricsListen: metricsAddress(values['metrics-listen']),
       advertise: values.advertise,
       servers: values.servers === '' ? [] : values.servers.split(','),
+      spreadFromHosts: checkCount(values['spread-from'], '--spread-from'),
       cliContext: values['cli-context'],
       logLevel: checkLevel(values['log-level']),
       logPretty: values['log-pretty'],
@@ -151,6 +155,7 @@ function parse(args: readonly string[]) {
       'metrics-listen': { type: 'string', default: '' },
       advertise: { type: 'string', multiple: true, default: [] },
       servers: { type: 'string', default: '' },
+      'spread-from': { type: 'string', default: '1000' },
       'cli-context': { type: 'string', default: '' },
       'console-cert': { type: 'string' },
       'console-key': { type: 'string' },
@@ -204,6 +209,11 @@ function checkListen(listen: string, flag = '--listen'): string {
   const port = Number(/:(\d+)$/.exec(listen)?.[1])
   if (Number.isInteger(port) && port <= 65_535) return listen
   throw new KeelsonError('INVALID_ARGUMENT', `${flag} "${listen}" is not HOST:PORT`)
+}
+
+function checkCount(text: string, flag: string): number {
+  if (/^\d+$/.test(text)) return Number(text)
+  throw new KeelsonError('INVALID_ARGUMENT', `${flag} "${text}" is not a whole number`)
 }
 
 function metricsAddress(text: string): string {

@@ -65,3 +65,31 @@ it('does not take a host that is heard while it looks for one from the future', 
   }
   expect(expelled).toEqual([])
 })
+
+it('gives hosts whose standby is lost the time of a start, and more while they crowd in', async () => {
+  let cutOffAt: number | undefined
+  let nowMs = 0
+  const back = new Set<string>()
+  const { clock, expelled, judge, names } = await start((node) =>
+    cutOffAt === undefined || back.has(node)
+      ? { ...PRESENT, lastSeenAt: nowMs }
+      : { ...PRESENT, lastSeenAt: cutOffAt - 5_000, cutOffAt },
+  )
+  async function pass(seconds: number): Promise<void> {
+    for (let second = 0; second < seconds; second++) {
+      await clock.advance(1_000)
+      nowMs = clock.now()
+      await judge()
+    }
+  }
+  await pass(5)
+  cutOffAt = clock.now()
+  await pass(2)
+  for (let count = 20; count <= 100; count += 20) {
+    for (const name of names.slice(0, count)) back.add(name)
+    await pass(1)
+  }
+  expect(expelled).toEqual([])
+  await pass(3)
+  expect(expelled).toEqual(names.slice(100))
+})

@@ -12,7 +12,7 @@ export interface LivenessParts {
   readonly expel: (node: string) => void
   /** A host silent for longer is offline. */
   readonly livenessTimeoutMs: number
-  /** Hosts get this long to come back after a start before any is judged. */
+  /** Hosts get this long to come back after a start, or after their standby was lost. */
   readonly startGraceMs: number
 }
 
@@ -20,7 +20,7 @@ export interface LivenessParts {
 export const LIVENESS_PERIOD_MS = 1_000
 /** A look that comes this much after the one before was held up by the coordinator itself. */
 const STALL_MS = 3 * LIVENESS_PERIOD_MS
-/** While so many are heard for the first time between two looks, others are still to be let in. */
+/** While so many that were awaited are heard between two looks, others are still to be let in. */
 const CROWD = 20
 
 /**
@@ -42,24 +42,18 @@ export function nodeJudge(options: LivenessParts): () => Promise<void> {
       listeningSince = now
     }
     lookedAt = now
-    const suspects: { readonly name: string; readonly heardAt: number | undefined }[] = []
-    for (const name of pipeline.state.nodes.sortedIds()) {
-      const heardAt = presence(name)?.lastSeenAt
-      // Not from `now`: who is held back counts as heard at the very moment of asking.
-      const agoMs = clock.now() - (heardAt ?? Number.NEGATIVE_INFINITY)
-      if (agoMs >= 0 && agoMs <= livenessTimeoutMs) continue
-      if (pipeline.state.nodes.get(name)!.status.phase === 'Online')
-        suspects.push({ name, heardAt })
-    }
-    const unheard = suspects.filter(({ heardAt }) => heardAt === undefined).length
+    const suspects = suspectsOf(options)
+    const unheard = suspects.filter(isAwaited).length
     if (unheardBefore - unheard >= CROWD) crowdedAt = now
     unheardBefore = unheard
     if (now - startedAt < options.startGraceMs) return
     const seenAt = (node: string) => presence(node)?.lastSeenAt ?? startedAt
     // All at one moment: while one verdict is written down the others go on talking.
-    const silent = suspects.flatMap(({ heardAt, name }) => {
+    const silent = suspects.flatMap((suspect) => {
+      const { cutOffAt = Number.NEGATIVE_INFINITY, heardAt, name } = suspect
+      if (Math.abs(now - cutOffAt) < options.startGraceMs) return []
       // It may be waiting for its turn behind thousands of others.
-      if (Math.abs(now - crowdedAt) < livenessTimeoutMs && heardAt === undefined) return []
+      if (Math.abs(now - crowdedAt) < livenessTimeoutMs && isAwaited(suspect)) return []
       const lastSeenAt = heardAt ?? startedAt
       const silentMs = now - Math.max(lastSeenAt > now ? 0 : lastSeenAt, listeningSince)
       return silentMs > livenessTimeoutMs ? [{ name, lastSeenAt, silentMs }] : []
@@ -78,4 +72,30 @@ export function nodeJudge(options: LivenessParts): () => Promise<void> {
     }
     lookedAt = clock.now()
   }
+}
+
+/** A host that counts as online and is silent. */
+interface Suspect {
+  readonly name: string
+  readonly heardAt: number | undefined
+  readonly cutOffAt: number | undefined
+}
+
+function suspectsOf({ clock, livenessTimeoutMs, pipeline, presence }: LivenessParts): Suspect[] {
+  const { nodes } = pipeline.state
+  const suspects: Suspect[] = []
+  for (const name of nodes.sortedIds()) {
+    const seen = presence(name)
+    // The time is read anew: who is held back counts as heard at the very moment of asking.
+    const agoMs = clock.now() - (seen?.lastSeenAt ?? Number.NEGATIVE_INFINITY)
+    if (agoMs >= 0 && agoMs <= livenessTimeoutMs) continue
+    if (nodes.get(name)!.status.phase === 'Online')
+      suspects.push({ name, heardAt: seen?.lastSeenAt, cutOffAt: seen?.cutOffAt })
+  }
+  return suspects
+}
+
+/** Whether it has to dial, by no fault of its own. */
+function isAwaited({ cutOffAt, heardAt }: Suspect): boolean {
+  return heardAt === undefined || cutOffAt !== undefined
 }

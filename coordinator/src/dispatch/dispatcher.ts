@@ -121,8 +121,13 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     }
   }
 
+  function ended(session: Session): void {
+    if (session.link.isCutOff?.()) session.cutOffAt = clock.now()
+    consoles.lost(session.link)
+  }
+
   return {
-    accept: (link) => acceptSession((...said) => begin(link, ...said), handle, consoles.lost),
+    accept: (link) => acceptSession((...said) => begin(link, ...said), handle, ended),
     readings,
     async holdersOf(node, volumeUids) {
       const session = sessions.get(node)
@@ -160,7 +165,8 @@ function presenceOf(
   if (lastSeenAt === undefined) return undefined
   const connected = session !== undefined && !session.over
   const appliedGeneration = session?.appliedGeneration ?? 0
-  return { connected, lastSeenAt, appliedGeneration, readings: session?.readings }
+  const { cutOffAt, readings } = session ?? {}
+  return { connected, lastSeenAt, appliedGeneration, readings, cutOffAt }
 }
 
 function endAll(
@@ -195,7 +201,7 @@ function welcomeTo(
 function acceptSession(
   begin: (hello: Hello, isOver: () => boolean) => Promise<Session>,
   handle: (session: Session, message: AgentMessage) => Promise<void>,
-  forget: (link: AgentLink) => void,
+  forget: (session: Session) => void,
 ): AgentSession {
   let session: Session | undefined
   let over = false
@@ -222,7 +228,7 @@ function acceptSession(
       session.over ??= new KeelsonError('CANCELLED', 'the session is over')
       session.sent = undefined
       session.timer?.cancel()
-      forget(session.link)
+      forget(session)
     },
   }
 }

@@ -17,6 +17,8 @@ export interface AgentLink {
   turn?(): Promise<void>
   /** Whether what hosts said seconds ago may still wait to be heard. */
   isBehind?(): boolean
+  /** Whether the standby that it came by is lost: then its end says nothing of the host. */
+  readonly isCutOff?: (() => boolean) | undefined
 }
 
 /** A session that has said hello. */
@@ -44,6 +46,8 @@ export interface Session {
   sentGeneration: number
   sentAt: number
   timer: Timer | undefined
+  /** When it ended with the standby that it came by. */
+  cutOffAt: number | undefined
   /** Why it is over; undefined while it is not. */
   over: KeelsonError | undefined
 }
@@ -57,7 +61,7 @@ export function newSession(
   const { bootId, ledgerGeneration } = hello
   return {
     ...{ link, ...begun, bootId, lastSeenAt: begun.begunAt, isHeldBack: false },
-    ...{ appliedGeneration: 0, ledgerGeneration, readings: undefined },
+    ...{ appliedGeneration: 0, ledgerGeneration, readings: undefined, cutOffAt: undefined },
     takesDeltas: hello.takesDeltas === true,
     tellsHolders: hello.tellsHolders === true,
     opensConsoles: hello.opensConsoles === true,

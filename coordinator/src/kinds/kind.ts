@@ -30,6 +30,8 @@ export function defineKind<T extends Command['type']>(kind: Kind<T>): Kind<T> {
 export interface Presence {
   readonly connected: boolean
   readonly lastSeenAt: number
+  /** When its session ended with the standby that it came by, if it did. */
+  readonly cutOffAt?: number | undefined
   readonly appliedGeneration: number
   readonly readings: HardwareReadings | undefined
 }

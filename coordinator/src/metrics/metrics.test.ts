@@ -118,7 +118,7 @@ async function leaderMetrics(): Promise<string> {
     controllers: { status: () => [controller], resyncs: () => [{ state: 'Running' }] },
   } as unknown as Term
   const text = await renderMetrics({
-    ...{ version: '1.0', commits, authorityExpiresAt: 9_000 },
+    ...{ version: '1.0', commits, authorityExpiresAt: 9_000, forwardedCount: () => 0 },
     term: () => term,
   })
   dispatcher.stop(new KeelsonError('CANCELLED', 'end of the test'))
@@ -179,7 +179,8 @@ describe('the metrics of a coordinator that leads', () => {
 
 it('a coordinator that stands by tells of itself only', async () => {
   const source = { version: '1.0', commits: timeCommits(), authorityExpiresAt: 0 }
-  const text = await renderMetrics({ ...source, term: () => undefined })
+  const text = await renderMetrics({ ...source, term: () => undefined, forwardedCount: () => 7 })
+  expect(text).toContain('keelson_forwarded_sessions 7\n')
   expect(text).toContain('keelson_coordinator_leading 0\n')
   expect(text).toMatch(/^process_resident_memory_bytes \d+$/m)
   expect(text).not.toContain('keelson_nodes')

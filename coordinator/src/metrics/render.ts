@@ -9,6 +9,8 @@ export interface MetricsSource {
   readonly version: string
   /** The term it leads; undefined while it does not. */
   term(): Term | undefined
+  /** Sessions of hosts that it passes on to the leader. */
+  forwardedCount(): number
   readonly commits: CommitTimes
   /** When the certificate authority ends; undefined before it is known. */
   readonly authorityExpiresAt: number
@@ -22,6 +24,7 @@ export async function renderMetrics(source: MetricsSource): Promise<string> {
   return expose([
     one('build_info', 'Version of the coordinator.', 1, { version: source.version }),
     one('coordinator_leading', 'Whether this coordinator leads.', Number(term !== undefined)),
+    one('forwarded_sessions', 'Hosts that reach the leader by this one.', source.forwardedCount()),
     one(
       'authority_expiry_timestamp_seconds',
       'When the certificate authority of the cluster ends, since the epoch.',

@@ -16,6 +16,14 @@ export const RECALL_HEADER = 'keelson-recall'
 /** Header of an answer that is old: the revision it shows. */
 export const REVISION_HEADER = 'keelson-revision'
 
+/** What carries calls from the port of another server. */
+export interface Way {
+  /** All that clients said there longer ago than this has been heard. */
+  behindMs(): number
+  /** Whether it has ended, and its calls with it. */
+  isLost(): boolean
+}
+
 /** What a protocol knows of a call besides the request. */
 export interface IncomingCall {
   /** "/package.Service/Method". */
@@ -30,13 +38,15 @@ export interface IncomingCall {
   tell(name: string, value: string): void
   /** The client's certificate as DER, if TLS has verified it and the client holds its key. */
   readonly certificate: Uint8Array | undefined
+  /** Undefined for a call that came to this server's own port. */
+  readonly way?: Way | undefined
   /** Calls `listener` when the client has gone away or its deadline has passed, maybe later too. */
   onGone(listener: () => void): void
 }
 
 /** What a handler knows of its call besides the request. */
 export interface CallContext
-  extends Pick<IncomingCall, 'method' | 'peer' | 'deadlineMs' | 'header' | 'tell'> {
+  extends Pick<IncomingCall, 'method' | 'peer' | 'deadlineMs' | 'header' | 'tell' | 'way'> {
   readonly identity: Identity
   /** Aborts when the client goes away or its deadline passes; the reason is a KeelsonError. */
   readonly signal: AbortSignal
@@ -188,9 +198,9 @@ function contextOf(
   authenticator: Authenticator,
   signal: AbortSignal,
 ): CallContext {
-  const { deadlineMs, header, method, peer, tell } = call
+  const { deadlineMs, header, method, peer, tell, way } = call
   const identity = identify(call, authenticator)
-  return { deadlineMs, header, identity, method, peer, signal, tell }
+  return { deadlineMs, header, identity, method, peer, signal, tell, way }
 }
 
 /** The token that an authorization header shows; undefined if it has none. */

@@ -3,10 +3,17 @@ import { CODES, KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
 import type { CallHead, Lane } from '../port/index.ts'
 import type { FittingAnswer } from './answers.ts'
-import type { Calls, IncomingCall, SessionHandler, StreamHandler, UnaryHandler } from './calls.ts'
+import type {
+  Calls,
+  IncomingCall,
+  SessionHandler,
+  StreamHandler,
+  UnaryHandler,
+  Way,
+} from './calls.ts'
 import { createDuplexSession, drained } from './duplex.ts'
 import type { Method } from './methods.ts'
-import { type ReportCodec, toServiceError } from './status.ts'
+import { failureOf, type ReportCodec } from './status.ts'
 
 /** A method with what answers it, if anything does; sessions are for gRPC alone. */
 export interface ServedMethod {
@@ -23,6 +30,9 @@ export interface Taking {
   readonly reports?: ReportCodec
 }
 
+/** How a call comes; the request of a session is empty. */
+export type Arrival = [head: CallHead, lane: Lane, request: Buffer, way?: Way]
+
 /** As grpc-js refuses bytes that are not the message. */
 const UNREADABLE = 'Error deserializing request'
 
@@ -30,10 +40,10 @@ const UNREADABLE = 'Error deserializing request'
 export async function takeCall(
   taking: Taking,
   { method, session, stream, unary }: ServedMethod,
-  [head, lane, bytes]: readonly [CallHead, Lane, Buffer],
+  [head, lane, bytes, way]: Arrival,
 ): Promise<void> {
   const { calls, reports } = taking
-  const call = incoming(head, lane)
+  const call = incoming(head, lane, way)
   const end = (error?: KeelsonError) => lane.end(error && failureOf(error, reports))
   if (session) return hold(taking, session, { call, end, lane, method })
   let request: unknown
@@ -97,17 +107,17 @@ function hold(
   return calls.hold(handler, owned, call, () => lane.head(200, {}))
 }
 
-function failureOf(error: KeelsonError, reports: ReportCodec | undefined) {
-  const { code, details, metadata } = toServiceError(error, reports)
-  return { code, details, trailers: metadata.toHttp2Headers() }
-}
-
-function incoming({ certificate, deadlineMs, headers, path, peer }: CallHead, lane: Lane) {
+function incoming(
+  { certificate, deadlineMs, headers, path, peer }: CallHead,
+  lane: Lane,
+  way: Way | undefined,
+) {
   return {
     method: path,
     peer,
     deadlineMs,
     certificate,
+    way,
     header: (name) => headers[name.toLowerCase()]?.toString(),
     tell: (name, value) => lane.head(200, { [name]: value }),
     onGone: (listener) => void lane.on('gone', listener),

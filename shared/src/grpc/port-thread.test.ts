@@ -64,14 +64,14 @@ it('it answers no pings for a server that hangs, which knows that it is behind',
   const workerData = { address, answers, ca: cluster.authority.certificatePem }
   await using pinger = new Worker(PINGER, { eval: true, workerData })
   await once(pinger, 'online')
-  await vi.waitUntil(() => count() > 30 && !server.isBehind(), PATIENCE)
+  await vi.waitUntil(() => count() > 30 && server.behindMs() < 3_000, PATIENCE)
 
   const hang = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
   let [before, rounds] = [-1, 0]
-  for (; rounds < 60 && !(before === count() && server.isBehind()); rounds++) {
+  for (; rounds < 60 && !(before === count() && server.behindMs() > 3_000); rounds++) {
     before = count()
     hang(1_000)
   }
   expect(rounds).toBeLessThan(60)
-  await vi.waitUntil(() => count() > before && !server.isBehind(), PATIENCE)
+  await vi.waitUntil(() => count() > before && server.behindMs() < 3_000, PATIENCE)
 }, 400_000)

@@ -7,6 +7,8 @@ import { setLogger } from '@grpc/grpc-js'
 import { KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
 import {
+  type CallHead,
+  type Lane,
   type OpenPort,
   openPort,
   type PortMethod,
@@ -22,9 +24,10 @@ import {
   type SessionHandler,
   type StreamHandler,
   type UnaryHandler,
+  type Way,
 } from './calls.ts'
 import type { CertificateSource } from './certificates.ts'
-import { type ServedMethod, takeCall } from './handlers.ts'
+import { type Arrival, type ServedMethod, takeCall } from './handlers.ts'
 import { KEEPALIVE, type LimitOptions, MESSAGE_LIMIT_BYTES, transportLimits } from './limits.ts'
 import type { DuplexMethod, Method, ServiceMethods, StreamMethod, UnaryMethod } from './methods.ts'
 import type { ReportCodec } from './status.ts'
@@ -42,6 +45,8 @@ export interface ServerOptions
   /** Who holds the connections; this thread unless told. */
   readonly port?: StartedPort | undefined
   readonly reports?: ReportCodec
+  /** Sees each call of gRPC first: passes it on to another server, or has it taken `here`. */
+  readonly divert?: ((head: CallHead, lane: Lane, here: () => void) => void) | undefined
   /** Makes who answers requests that are not gRPC; without it they are refused. */
   readonly web?: (served: Served) => WebListener
 }
@@ -82,21 +87,25 @@ export interface Server {
   close(graceMs: number): Promise<void>
   /** Resolves when it is the caller's turn, for work that thousands may bring at once. */
   turn(): Promise<void>
-  /** Whether what clients said seconds ago may still wait to be heard. */
-  isBehind(): boolean
+  /** All that clients said at its port longer ago than this has been heard. */
+  behindMs(): number
+  /** Takes a session that has come by `way` from the port of another server. */
+  adopt(head: CallHead, lane: Lane, way: Way): void
 }
 
 /** Makes a server; nothing listens yet. */
 export function createServer(options: ServerOptions): Server {
-  const { certificateFor, certificates, keepalive = KEEPALIVE, listen, log, reports } = options
+  const { certificateFor, certificates, divert, listen, log, reports } = options
+  const { keepalive = KEEPALIVE } = options
   const maxMessageBytes = options.maxMessageBytes ?? MESSAGE_LIMIT_BYTES
   const calls = createCalls(options)
   const taking = { calls, log, ...(reports && { reports }) }
   const methods = new Map<string, ServedMethod>()
   const offered: PortMethod[] = []
   const web = options.web?.({ ...taking, limits: { keepalive, maxMessageBytes }, methods })
+  const take = (...call: Arrival) => void takeCall(taking, methods.get(call[0].path)!, call)
   const takers: Takers = {
-    call: (...call) => void takeCall(taking, methods.get(call[0].path)!, call),
+    call: divert ? (...call) => divert(call[0], call[1], () => take(...call)) : take,
     request: web && ((head, lane) => takeRequest(web, head, lane)),
     certificateFor,
   }
@@ -104,7 +113,8 @@ export function createServer(options: ServerOptions): Server {
 
   return {
     turn: calls.turns.next,
-    isBehind: () => options.port?.pulse?.isBehind() === true,
+    behindMs: () => options.port?.pulse?.behindMs() ?? 0,
+    adopt: (head, lane, way) => take(head, lane, Buffer.alloc(0), way),
 
     serve(service, functions) {
       for (const [name, method] of Object.entries(service)) {

@@ -8,6 +8,7 @@
 import { Metadata, type ServiceError, status } from '@grpc/grpc-js'
 import { CODES, type Code, KeelsonError, type Reason } from '../errors/index.ts'
 import { ErrorDetail, RpcStatus } from '../gen/keelson/v1/error.ts'
+import type { Failure } from '../port/index.ts'
 
 const TRAILER = 'grpc-status-details-bin'
 const DETAIL_TYPE = 'type.googleapis.com/keelson.v1.ErrorDetail'
@@ -64,6 +65,12 @@ export function toServiceError(error: KeelsonError, reports?: ReportCodec): Serv
   metadata.set(TRAILER, encodeStatus(status))
   const details = shorten(message, MESSAGE_LIMIT_CHARACTERS)
   return Object.assign(new Error(message), { code, details, metadata })
+}
+
+/** The same for a port, which ends a call with it. */
+export function failureOf(error: KeelsonError, reports?: ReportCodec): Failure {
+  const { code, details, metadata } = toServiceError(error, reports)
+  return { code, details, trailers: metadata.toHttp2Headers() }
 }
 
 /** An error as a caller receives it; `address` is the server's. */

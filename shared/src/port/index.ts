@@ -3,8 +3,9 @@
  * given. It knows nothing of what is said: messages pass as bytes, each call in a lane.
  */
 export { AT_ONCE, PATIENCE_MS } from './handshakes.ts'
-export type { Lane } from './lane.ts'
+export { type Lane, type Lanes, openLane } from './lane.ts'
 export * from './link.ts'
-export type { CallHead, Head, PortMethod, RequestHead } from './notes.ts'
+export * from './notes.ts'
 export * from './start.ts'
 export * from './turns.ts'
+export { type Send, sendTo } from './wire.ts'

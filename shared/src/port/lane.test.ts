@@ -8,7 +8,7 @@ function open() {
   const [lanes, sent]: [Lanes, OfServer[]] = [new Map(), []]
   const lane = openLane(7, lanes, (note) => sent.push(note))
   const hear = (...notes: OfClient[]) => {
-    for (const note of notes) lanes.get(7)?.hear(note)
+    for (const note of notes) lanes.get(7)?.(note)
   }
   return { hear, lane, lanes, sent }
 }

@@ -6,6 +6,8 @@ import { ROOM, ROOM_STEP } from './wire.ts'
 
 /** Emits "drain" when there is room again, and "gone" when the client has left before the end. */
 export interface Lane extends EventEmitter {
+  /** The port's number for the call. */
+  readonly id: number
   readonly writableNeedDrain: boolean
   /** Sends headers ahead of the answer. */
   head(status: number, headers: OutgoingHttpHeaders): void
@@ -24,15 +26,15 @@ export interface Lane extends EventEmitter {
   incoming(): AsyncGenerator<Buffer, void, undefined>
   /** The same without a promise that waits for the next; raises only what `take` raises. */
   each(take: (bytes: Buffer) => Promise<void>): Promise<void>
+  /**
+   * In place of all that: `listener` hears what the client does, and the function that is returned
+   * speaks for the server. Room is their business. Undefined when the client has left.
+   */
+  pass(listener: (note: OfClient) => void): ((note: OfServer) => void) | undefined
 }
 
-/** A lane, and what feeds it. */
-export interface FedLane extends Lane {
-  hear(note: OfClient): void
-}
-
-/** Calls that are under way, by their numbers. */
-export type Lanes = Map<number, FedLane>
+/** Who hears the clients of calls that are under way, by the numbers of those. */
+export type Lanes = Map<number, (note: OfClient) => void>
 
 /** A lane that is among `lanes` until it is over. */
 export function openLane(id: number, lanes: Lanes, send: (note: OfServer) => void): Lane {
@@ -101,6 +103,7 @@ export function openLane(id: number, lanes: Lanes, send: (note: OfServer) => voi
   }
 
   const lane = Object.assign(new EventEmitter(), {
+    id,
     writableNeedDrain: false,
     head: (status: number, headers: OutgoingHttpHeaders) => say(['head', id, status, headers]),
     write(bytes: Buffer): boolean {
@@ -113,8 +116,27 @@ export function openLane(id: number, lanes: Lanes, send: (note: OfServer) => voi
     cut: () => finish(['cut', id]),
     incoming,
     each,
-    hear,
+    pass: (listener: (note: OfClient) => void) => passOn(id, lanes, send, listener),
   })
-  lanes.set(id, lane)
+  lanes.set(id, hear)
   return lane
+}
+
+const LAST_NOTES: ReadonlySet<OfServer[0]> = new Set(['answer', 'end', 'cut'])
+
+function passOn(
+  id: number,
+  lanes: Lanes,
+  send: (note: OfServer) => void,
+  listener: (note: OfClient) => void,
+): ReturnType<Lane['pass']> {
+  if (!lanes.has(id)) return undefined
+  lanes.set(id, (note) => {
+    if (note[0] === 'gone') lanes.delete(id)
+    listener(note)
+  })
+  return (note) => {
+    if (LAST_NOTES.has(note[0])) lanes.delete(id)
+    send(note)
+  }
 }

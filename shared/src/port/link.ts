@@ -57,7 +57,7 @@ export async function openPort(
       case 'pulse':
         return pulse?.hear(note[1])
       default:
-        return lanes.get(note[1])?.hear(note)
+        return lanes.get(note[1])?.(note)
     }
   }
 
@@ -68,7 +68,7 @@ export async function openPort(
   })
   const closed = once(line, 'close').then(async () => {
     await turns.next()
-    for (const [id, lane] of lanes) lane.hear(['gone', id])
+    for (const [id, tell] of lanes) tell(['gone', id])
   })
   const offers = { asksNames: Boolean(takers.certificateFor), hasWeb: Boolean(takers.request) }
   send(['listen', { ...order, ...offers }])

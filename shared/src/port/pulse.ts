@@ -8,8 +8,6 @@ import { uptime } from 'node:process'
 const PERIOD_MS = 500
 /** A port goes on while its server has not heard so many pulses. */
 const MOST_UNHEARD = 3
-/** What clients said longer ago than this should have been heard. */
-const MOST_BEHIND_MS = 3_000
 
 /** The same on all threads, and never set back. */
 const nowMs = () => uptime() * 1_000
@@ -21,8 +19,8 @@ export type Heard = Int32Array<SharedArrayBuffer>
 export interface Pulse {
   readonly heard: Heard
   hear(readUntilMs: number): void
-  /** Whether what clients said seconds ago may still wait to be heard. */
-  isBehind(): boolean
+  /** All that clients said longer ago than this has been heard. */
+  behindMs(): number
 }
 
 /** A pulse that has not begun. */
@@ -36,7 +34,7 @@ export function createPulse(): Pulse {
       Atomics.add(heard, 0, 1)
       Atomics.notify(heard, 0)
     },
-    isBehind: () => nowMs() - heardUntilMs > MOST_BEHIND_MS,
+    behindMs: () => Math.max(0, nowMs() - heardUntilMs),
   }
 }
 

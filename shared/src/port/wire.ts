@@ -1,5 +1,4 @@
 /** Notes between two threads. Waking the other one is the dear part, so they go in bundles. */
-import type { MessagePort } from 'node:worker_threads'
 
 /** A bundle is worked off without a break. */
 const BUNDLE = 64
@@ -11,7 +10,7 @@ const PATIENCE_MS = 10
 export type Send<Note> = (note: Note, canWait?: boolean) => void
 
 /** Makes a function that sends notes to the other end of a line. */
-export function sendTo<Note>(line: Pick<MessagePort, 'postMessage'>): Send<Note> {
+export function sendTo<Note>(line: { postMessage(bundle: Note[]): void }): Send<Note> {
   let bundle: Note[] = []
   let isDue = false
   /** Runs from when a note that could wait was sent. */

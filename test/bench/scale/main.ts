@@ -1,11 +1,9 @@
 /**
- * Two coordinators on an etcd with 10,000 hosts, ten times as many volumes and machines, and a
+ * Three coordinators on an etcd with 10,000 hosts, ten times as many volumes and machines, and a
  * session from every host.
  */
-import { fork } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { createEtcdClient } from '@keelson/coordinator/store'
 import { ClusterServiceService } from '@keelson/shared/api'
 import {
@@ -18,6 +16,7 @@ import {
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { freePort } from '@keelson/shared/testing'
 import { openEtcdStore } from '../../../coordinator/src/store/etcd.ts'
+import { campaign } from '../../../coordinator/src/store/etcd-election.ts'
 import { startEtcd } from '../../../coordinator/src/store/etcd-fixture.ts'
 import {
   connect,
@@ -30,12 +29,10 @@ import {
 import type { Note } from '../figures.ts'
 import { type PauseWatch, watchPauses } from '../pauses.ts'
 import type { BareOrder } from './bare-server.ts'
-import type { SessionsOrder, SessionsReport } from './sessions.ts'
+import { makeSessions, type Sessions } from './hosts.ts'
 import { largeCluster } from './state.ts'
 
 const SIZES = (process.env.BENCH_HOSTS ?? '10000').split(',').map(Number)
-/** Hosts that one process of clients has. */
-const HOSTS_PER_PROCESS = 5_000
 const WATCHED_MS = Number(process.env.BENCH_MS ?? 20_000)
 /** Records written together. */
 const BATCH = 100
@@ -63,7 +60,7 @@ async function measure(hosts: number, note: Note): Promise<void> {
   note({ name: 'etcd alone, reading all records', value: readMs, ...SOONER })
   const pauses = watchPauses(directory.path)
 
-  const ports = [await freePort(), await freePort()]
+  const ports = [await freePort(), await freePort(), await freePort()]
   const coordinators: Program[] = []
   const clients = ports.map((port) => connect(`127.0.0.1:${port}`, authority.certificatePem, text))
   const serve = (index: number) => {
@@ -85,25 +82,19 @@ async function measure(hosts: number, note: Note): Promise<void> {
     const coldMs = performance.now() - began - readMs
     note({ name: 'cold start, beyond the reading of etcd', value: coldMs, goal: 6_000, ...SOONER })
     note(await memoryOf(coordinators[0]!, 'memory before any is connected'))
-    const dialled = Date.now()
-    sessions.dial()
-    note({ name: 'all dial at once', value: await sessions.connected(), goal: 60_000, ...SOONER })
-    note({ name: 'attempts made twice', value: sessions.attempts() - hosts, goal: 0, ...FEWER })
-    note({ name: 'longest pause of the hosts themselves', value: sessions.stillMs(), ...SOONER })
-    for (const why of sessions.lastEnds()) process.stderr.write(`    one ended while ${why}\n`)
-    await measureRest(coordinators[0]!, note)
-    note(await pauses.longest('while they dial and rest', dialled))
-    const portMs = await pauses.longestOfPortMs(dialled)
-    if (portMs)
-      note({ name: 'longest pause of its port meanwhile', value: portMs, goal: 100, ...SOONER })
-    const collectionMs = await pauses.longestCollectionMs(dialled)
-    note({ name: 'its bound: the longest collection of garbage', value: collectionMs, ...SOONER })
-    serve(1)
-    await until('a warm standby', () => isWarm(clients[0]!, ports[1]!), 300_000)
     await coordinators[0]!.stop('SIGKILL')
-    await measureTakeover(clients[1]!, sessions, note)
-    await coordinators[1]!.stop('SIGKILL')
-    await measureBare(authority, ports[0]!, { pauses, sessions }, note)
+    await whileNoneLeads(etcd.endpoint, `127.0.0.1:${ports[0]}`, async () => {
+      for (const index of ports.keys()) serve(index)
+      for (const client of clients) await until('a warm standby', () => isUp(client), 300_000)
+    })
+    const leader = await leaderOf(clients)
+    // The others learn of it within a second.
+    await delay(2_000)
+    await measureDialling(coordinators, leader, { pauses, sessions }, note)
+    await coordinators[leader]!.stop('SIGKILL')
+    await measureTakeover(clients.toSpliced(leader, 1), sessions, note)
+    await Promise.all(coordinators.map((coordinator) => coordinator.stop('SIGKILL')))
+    await measureBare(authority, ports, { pauses, sessions }, note)
   } finally {
     sessions.stop()
     for (const client of clients) client.close()
@@ -118,23 +109,63 @@ function statusOf(client: PlainClient) {
   )
 }
 
-/** Whether the coordinator at a port has all records at hand; undefined while it has not. */
-async function isWarm(client: PlainClient, port: number): Promise<true | undefined> {
-  // To answer, etcd counts all its keys.
-  await delay(1_000)
-  const { coordinators = [], revision } = (await statusOf(client)) ?? {}
-  const standby = coordinators.find(({ address }) => address.endsWith(`:${port}`))
-  return standby !== undefined && standby.revision === revision ? true : undefined
+/** Hosts that do not come soon after a leader has begun are offline: all three are loaded first. */
+async function whileNoneLeads(endpoint: string, name: string, act: () => Promise<void>) {
+  const client = await createEtcdClient({ endpoints: [endpoint] })
+  const lead = await campaign(client, { ...parts, name, leaseMs: 60_000 }, AbortSignal.any([]))
+  await act()
+  await lead.resign()
+  client.close()
 }
 
-/** What sessions cost that have nothing to say but that they are there. */
-async function measureRest(coordinator: Program, note: Note): Promise<void> {
+/** A coordinator opens its port when it has all records. */
+function isUp(client: PlainClient): Promise<true | undefined> {
+  return client.call(ClusterServiceService.getClusterStatus, {}).then(
+    () => true,
+    ({ details }) => String(details).includes('stands by') || undefined,
+  )
+}
+
+/** Which of them takes a write, as soon as one does. */
+function leaderOf(clients: readonly PlainClient[]): Promise<number> {
+  const request = { validForSeconds: 1, uses: 1, node: '' }
+  const write = (client: PlainClient, index: number) =>
+    client.call(ClusterServiceService.createJoinToken, request).then(() => index)
+  return until('a leader', () => Promise.any(clients.map(write)).catch(() => undefined), 120_000)
+}
+
+type Watched = { readonly pauses: PauseWatch; readonly sessions: Sessions }
+
+/** All dial, and then have nothing to say but that they are there. */
+async function measureDialling(
+  coordinators: readonly Program[],
+  leader: number,
+  { pauses, sessions }: Watched,
+  note: Note,
+): Promise<void> {
+  const dialled = Date.now()
+  sessions.dial()
+  note({ name: 'all dial at once', value: await sessions.connected(), goal: 60_000, ...SOONER })
+  note({ name: 'attempts made twice', value: sessions.spareAttempts(), goal: 0, ...FEWER })
+  note({ name: 'longest pause of the hosts themselves', value: sessions.stillMs(), ...SOONER })
+  for (const why of sessions.lastEnds()) process.stderr.write(`    one ended while ${why}\n`)
   await delay(10_000)
-  const before = await coordinator.cpuSeconds()
+  const usedSeconds = () => Promise.all(coordinators.map((one) => one.cpuSeconds()))
+  const before = await usedSeconds()
   await delay(WATCHED_MS)
-  const share = ((await coordinator.cpuSeconds()) - before) / (WATCHED_MS / 1_000)
-  note({ name: 'at rest, of a core', value: share * 100, unit: '%', better: 'lower', goal: 50 })
-  note({ ...(await memoryOf(coordinator, 'memory with all connected')), goal: 1_536 })
+  const used = (await usedSeconds()).map((after, at) => ((after - before[at]!) * 1e5) / WATCHED_MS)
+  const standby = (leader + 1) % coordinators.length
+  for (const [who, at] of Object.entries({ 'the leader': leader, 'a standby': standby })) {
+    const name = `${who} at rest, of a core`
+    note({ name, value: used[at]!, unit: '%', better: 'lower', goal: 50 })
+    note({ ...(await memoryOf(coordinators[at]!, `memory of ${who}, all connected`)), goal: 1_536 })
+  }
+  note(await pauses.longest('while they dial and rest', dialled))
+  const portMs = await pauses.longestOfPortMs(dialled)
+  if (portMs)
+    note({ name: 'longest pause of a port meanwhile', value: portMs, goal: 100, ...SOONER })
+  const collectionMs = await pauses.longestCollectionMs(dialled)
+  note({ name: 'their bound: the longest collection of garbage', value: collectionMs, ...SOONER })
 }
 
 async function memoryOf(coordinator: Program, name: string) {
@@ -143,12 +174,10 @@ async function memoryOf(coordinator: Program, name: string) {
 }
 
 /** From the death of the leader on: when can be written, and when all hosts are back. */
-async function measureTakeover(next: PlainClient, sessions: Sessions, note: Note): Promise<void> {
+async function measureTakeover(others: readonly PlainClient[], sessions: Sessions, note: Note) {
   const killed = performance.now()
-  const request = { validForSeconds: 1, uses: 1, node: '' }
-  const write = () =>
-    next.call(ClusterServiceService.createJoinToken, request).catch(() => undefined)
-  await until('the standby to take over', write, 120_000)
+  const handshakesBefore = sessions.handshakes()
+  const next = others[await leaderOf(others)]!
   const takeoverMs = performance.now() - killed
   note({
     name: 'kill -9 of the leader to the next write',
@@ -159,35 +188,40 @@ async function measureTakeover(next: PlainClient, sessions: Sessions, note: Note
   await sessions.connected()
   const stormMs = performance.now() - killed
   note({ name: 'the same, to all connected again', value: stormMs, goal: 60_000, ...SOONER })
+  const handshakes = sessions.handshakes() - handshakesBefore
+  note({ name: 'connections made anew for that', value: handshakes, ...FEWER })
   // Whoever is judged is judged by then.
   await delay(15_000)
   const judged = (await statusOf(next))?.counts['nodes.offline'] ?? 0n
   note({ name: 'wrongly judged offline', value: Number(judged), goal: 0, ...FEWER })
 }
 
-/** The same hosts on a server that does nothing for them: what the libraries alone take. */
+/** The same hosts on servers that do nothing for them: what the libraries alone take. */
 async function measureBare(
   authority: KeyPairPem,
-  port: number,
-  { pauses, sessions }: { readonly pauses: PauseWatch; readonly sessions: Sessions },
+  ports: readonly number[],
+  { pauses, sessions }: Watched,
   note: Note,
 ): Promise<void> {
   const pair = await issueServerCertificate(await loadAuthority(authority, parts), {
     ...{ commonName: 'bare', dnsNames: [], ipAddresses: ['127.0.0.1'], validForMs: 3_600_000 },
   })
-  const order: BareOrder = { port, authorityPem: authority.certificatePem, ...pair }
-  const environment = { ...pauses.environment, BENCH_BARE_SERVER: JSON.stringify(order) }
-  const server = start('test/bench/scale/bare-server.ts', [], environment)
+  const servers = ports.map((port) => {
+    const order: BareOrder = { port, authorityPem: authority.certificatePem, ...pair }
+    const environment = { ...pauses.environment, BENCH_BARE_SERVER: JSON.stringify(order) }
+    return start('test/bench/scale/bare-server.ts', [], environment)
+  })
   try {
     await delay(1_000)
     const began = Date.now()
-    note({ name: 'all dial a bare grpc-js server', value: await sessions.connected(), ...SOONER })
+    const name = 'bound of dialling: all dial three bare servers of grpc-js'
+    note({ name, value: await sessions.connected(), ...SOONER })
     await delay(10_000)
-    note(await memoryOf(server, 'memory of that server with all connected'))
+    note(await memoryOf(servers[0]!, 'memory of one of those, all connected'))
     const { value } = await pauses.longest('', began)
-    note({ name: 'longest pause of that server', value, ...SOONER })
+    note({ name: 'longest pause of those', value, ...SOONER })
   } finally {
-    await server.stop('SIGKILL')
+    await Promise.all(servers.map((server) => server.stop('SIGKILL')))
   }
 }
 
@@ -216,64 +250,4 @@ async function fill(
   await store.close()
   client.close()
   return readMs
-}
-
-/** The hosts of all processes. */
-interface Sessions {
-  dial(): void
-  /** How often they have dialled. */
-  attempts(): number
-  /** Longest time that a process of hosts stood still; from 4.5 s on they may be judged offline. */
-  stillMs(): number
-  /** Why sessions have ended, one for each process in which any has. */
-  lastEnds(): readonly string[]
-  /** Resolves when all are connected anew, to how long that took. */
-  connected(): Promise<number>
-  stop(): void
-}
-
-/** Hosts in processes of their own; they dial when told. */
-async function makeSessions(
-  hosts: number,
-  order: Omit<SessionsOrder, 'from' | 'to'>,
-): Promise<Sessions> {
-  const reports: SessionsReport[] = []
-  const children = Array.from({ length: Math.ceil(hosts / HOSTS_PER_PROCESS) }, (_, index) => {
-    const from = index * HOSTS_PER_PROCESS
-    const to = Math.min(hosts, from + HOSTS_PER_PROCESS)
-    const script = fileURLToPath(new URL('./sessions.ts', import.meta.url))
-    const child = fork(script, [JSON.stringify({ ...order, from, to })])
-    process.once('exit', () => child.kill('SIGKILL'))
-    child.on('message', (report) => {
-      reports[index] = report as SessionsReport
-    })
-    return child
-  })
-  await until(
-    'the hosts to be made',
-    () => (children.every((_, index) => reports[index]?.ready) ? true : undefined),
-    600_000,
-  )
-  const sumOf = (key: 'attempts' | 'connected') => reports.reduce((sum, one) => sum + one[key], 0)
-  let attemptsBefore = 0
-  return {
-    dial() {
-      for (const child of children) child.send('dial')
-    },
-    attempts: () => sumOf('attempts'),
-    stillMs: () => Math.max(...reports.map(({ stillMs }) => stillMs)),
-    lastEnds: () => reports.map(({ lastEnd }) => lastEnd).filter(Boolean),
-    async connected() {
-      const began = performance.now()
-      // A process that is busy with thousands of ends has not told of them yet.
-      const areNew = () => sumOf('attempts') >= attemptsBefore + hosts
-      const areAll = () => (areNew() && sumOf('connected') === hosts) || undefined
-      await until('every host to be connected', areAll, 300_000)
-      attemptsBefore = sumOf('attempts')
-      return performance.now() - began
-    },
-    stop() {
-      for (const child of children) child.kill('SIGKILL')
-    },
-  }
 }

@@ -5,18 +5,19 @@
  */
 
 import { createPublicKey } from 'node:crypto'
-import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
 import {
-  connect as connectTls,
-  createSecureContext,
-  type SecureContext,
-  type TLSSocket,
-} from 'node:tls'
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  connect,
+  type IncomingHttpHeaders,
+} from 'node:http2'
+import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
 import { createConnectionMachine } from '@keelson/agent/session'
 import { inventHardware } from '@keelson/agent/sim'
 import { helloOf, observedPool, observedReplica, reportOf } from '@keelson/coordinator/testing'
 import { AgentServiceService } from '@keelson/shared/agent-api'
 import { agentMessageCodec, coordinatorMessageCodec } from '@keelson/shared/codec'
+import { CODES } from '@keelson/shared/errors'
 import type { AgentMessage, DesiredState } from '@keelson/shared/model'
 import { createSigningRequest, type KeyPairPem, loadAuthority, nodeUri } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
@@ -38,6 +39,9 @@ export interface SessionsReport {
   /** Hosts whose session was welcomed. */
   readonly connected: number
   readonly attempts: number
+  readonly handshakes: number
+  /** Sessions that were welcomed so far. */
+  readonly welcomes: number
   /** Why a session ended last; empty if none has. */
   readonly lastEnd: string
   /** Longest time in which none of these hosts could send a heartbeat. */
@@ -59,16 +63,14 @@ const publicKey = new Uint8Array(
 )
 const hosts: Awaited<ReturnType<typeof createHost>>[] = []
 for (let index = order.from; index < order.to; index++) hosts.push(await createHost(index))
-let attempts = 0
+let [attempts, handshakes, welcomes] = [0, 0, 0]
 let lastEnd = ''
 let dialsLeft = 0
 let stillMs = 0
 const tell = () =>
   process.send!({
     ready: true,
-    attempts,
-    lastEnd,
-    stillMs,
+    ...{ attempts, handshakes, welcomes, lastEnd, stillMs },
     connected: hosts.filter((host) => host.isActive()).length,
   })
 tell()
@@ -99,7 +101,9 @@ async function createHost(index: number) {
   const secureContext = createSecureContext({ ca, cert, key: privateKeyPem })
   let session: ClientHttp2Session | undefined
   let stream: ClientHttp2Stream | undefined
-  let server = 0
+  // Each of the orders in which agents try their coordinators is that of as many hosts.
+  const ports = index % 2 === 0 ? order.ports : order.ports.toReversed()
+  let server = Math.floor(index / 2)
   let ledgerGeneration = 0
   let readAt = Date.now() - systemRng.next() * READINGS_EVERY_MS
 
@@ -109,38 +113,38 @@ async function createHost(index: number) {
     head.writeUInt32BE(bytes.length, 1)
     stream?.write(Buffer.concat([head, bytes]))
   }
-  function end(): void {
-    if (session === undefined) return
-    const ended = session
-    session = undefined
+  /** As agents do, it keeps a connection whose server has only asked it to call again. */
+  function end(code?: unknown): void {
+    if (stream === undefined) return
+    stream.destroy()
     stream = undefined
-    ended.destroy()
-    server++
     machine.failed(Date.now(), 'UNAVAILABLE')
+    if (Number(code) === CODES.CANCELLED) return
+    session?.destroy()
+    session = undefined
+    server++
   }
   function dial(): void {
     attempts++
     dialsLeft--
-    const port = order.ports[server % order.ports.length]!
-    const own = connect(`https://127.0.0.1:${port}`, {
-      createConnection: () => connectTo(port, secureContext),
-    })
-    session = own
-    let said = ''
-    const over = (cause?: unknown) => {
-      if (session !== own) return
-      lastEnd = `${machine.state()}: ${said || String(cause ?? 'closed')}`
-      end()
-    }
-    own.on('error', over).on('close', over).on('goaway', over)
+    if (!session || session.closed || session.destroyed)
+      session = connectTo(ports[server % ports.length]!, secureContext)
     const headers = { 'content-type': 'application/grpc', te: 'trailers' }
-    stream = own.request({ ':method': 'POST', ':path': path, ...headers })
-    stream.on('error', over).on('end', over)
-    stream.on('trailers', (trailers) => {
-      said = decodeURIComponent(String(trailers['grpc-message'] ?? ''))
+    const own = session.request({ ':method': 'POST', ':path': path, ...headers })
+    stream = own
+    let said: IncomingHttpHeaders = {}
+    const over = (cause?: unknown) => {
+      if (stream !== own) return
+      const why = decodeURIComponent(String(said['grpc-message'] ?? ''))
+      lastEnd = `${machine.state()}: ${why || String(cause ?? 'closed')}`
+      end(said['grpc-status'])
+    }
+    own.on('error', over).on('end', over).on('close', over)
+    own.on('trailers', (trailers) => {
+      said = trailers
     })
     let rest: Buffer = Buffer.alloc(0)
-    stream.on('data', (data: Buffer) => {
+    own.on('data', (data: Buffer) => {
       rest = Buffer.concat([rest, data])
       while (rest.length >= 5 && rest.length >= 5 + rest.readUInt32BE(1)) {
         const length = rest.readUInt32BE(1)
@@ -152,10 +156,11 @@ async function createHost(index: number) {
   }
   function hear(bytes: Buffer): void {
     const message = coordinatorMessageCodec.read(responseDeserialize(bytes), 'message')
-    if (message.type === 'welcome')
+    if (message.type === 'welcome') {
+      welcomes++
       machine.welcomed(Date.now(), message.welcome.heartbeatIntervalMs)
-    // Whole documents only: the hello asks for no others.
-    else if (message.type === 'desired') {
+    } else if (message.type === 'desired') {
+      // Whole documents only: the hello asks for no others.
       ledgerGeneration = message.desired.generation
       send({ type: 'observed', observed: reportOn(message.desired) })
     }
@@ -177,13 +182,16 @@ async function createHost(index: number) {
   }
 }
 
-/** Reading the server's name is a tenth of a host's work here, and none of the server's. */
-function connectTo(port: number, secureContext: SecureContext): TLSSocket {
+/** Its streams tell when it breaks. */
+function connectTo(port: number, secureContext: SecureContext): ClientHttp2Session {
   const socket = connectTls({
     ...{ host: '127.0.0.1', port, secureContext, ALPNProtocols: ['h2'] },
     checkServerIdentity: () => undefined,
   })
-  return Object.assign(socket, { getPeerCertificate: () => ({}) })
+  socket.once('secureConnect', () => handshakes++)
+  // Reading the server's name is a tenth of a host's work here, and none of the server's.
+  const createConnection = () => Object.assign(socket, { getPeerCertificate: () => ({}) })
+  return connect(`https://127.0.0.1:${port}`, { createConnection }).on('error', () => undefined)
 }
 
 /** Everything is as it was told, and as it was reported before. */

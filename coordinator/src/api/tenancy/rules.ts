@@ -260,6 +260,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   ReadImageFile: 'closed',
   ListReadingFiles: 'closed',
   ReadReadingFile: 'closed',
+  ForwardSessions: 'closed',
   ServerReflectionInfo: 'open',
   Check: 'open',
   Watch: 'open',

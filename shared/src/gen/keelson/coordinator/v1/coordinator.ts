@@ -10,8 +10,10 @@ import {
   type CallOptions,
   type ChannelCredentials,
   Client,
+  type ClientDuplexStream,
   type ClientOptions,
   type ClientUnaryCall,
+  type handleBidiStreamingCall,
   type handleUnaryCall,
   makeGenericClientConstructor,
   type Metadata,
@@ -55,6 +57,77 @@ export interface ReadReadingFileRequest {
 export interface ReadReadingFileResponse {
   /** At most 256 KiB; empty at the end of the file. */
   data: Buffer;
+}
+
+/** What a standby passes on from hosts. */
+export interface ForwardSessionsRequest {
+  /** In the order in which they came. */
+  notes: SessionNote[];
+}
+
+/** What the leader has for them. */
+export interface ForwardSessionsResponse {
+  /** In the order in which they are to leave. */
+  notes: SessionNote[];
+}
+
+/** One step of a session. */
+export interface SessionNote {
+  /** The standby's number for the session; 0 with a pulse. */
+  session: bigint;
+  /** One of these; a note with none is passed over. */
+  note:
+    | //
+    /** From the standby: a host calls. */
+    { $case: "begin"; value: SessionBegin }
+    | //
+    /** From the leader: the host's certificate is good. */
+    { $case: "letIn"; value: boolean }
+    | //
+    /** A piece of a large message, which the next notes go on with. */
+    { $case: "part"; value: Buffer }
+    | //
+    /** A message of the session, or its last piece. */
+    { $case: "message"; value: Buffer }
+    | //
+    /** The other side may send so many messages more. The leader begins with 32, the host with none. */
+    { $case: "room"; value: number }
+    | //
+    /** This side has said all. */
+    { $case: "end"; value: SessionEnd }
+    | //
+    /** This side has left before its end. */
+    { $case: "gone"; value: boolean }
+    | //
+    /**
+     * From the leader: its time, in milliseconds since any moment. The standby answers with the time,
+     * by that clock, until which it has passed on all that hosts said.
+     */
+    { $case: "pulseMs"; value: number }
+    | undefined;
+}
+
+/** Who calls. */
+export interface SessionBegin {
+  /** Address and port of the host. */
+  peer: string;
+  /** Its certificate as DER; TLS has verified it, and that the host holds its key. */
+  certificate: Buffer;
+}
+
+/** How a call of gRPC ends. */
+export interface SessionEnd {
+  /** Code of gRPC; 0 for a good end. */
+  code: number;
+  /** Why, for people. */
+  details: string;
+  /** Trailers, as HTTP/2 carries them. */
+  trailers: { [key: string]: string };
+}
+
+export interface SessionEnd_TrailersEntry {
+  key: string;
+  value: string;
 }
 
 function createBaseListReadingFilesRequest(): ListReadingFilesRequest {
@@ -425,13 +498,702 @@ export const ReadReadingFileResponse: MessageFns<ReadReadingFileResponse> = {
   },
 };
 
-/**
- * Copies of readings, so that they outlive the coordinator that wrote them. The client certificate
- * must be that of a coordinator; every one answers, whether it leads or not.
- */
+function createBaseForwardSessionsRequest(): ForwardSessionsRequest {
+  return { notes: [] };
+}
+
+export const ForwardSessionsRequest: MessageFns<ForwardSessionsRequest> = {
+  encode(message: ForwardSessionsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.notes) {
+      SessionNote.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForwardSessionsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForwardSessionsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.notes.push(SessionNote.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ForwardSessionsRequest {
+    return {
+      notes: globalThis.Array.isArray(object?.notes) ? object.notes.map((e: any) => SessionNote.fromJSON(e)) : [],
+    };
+  },
+
+  toJSON(message: ForwardSessionsRequest): unknown {
+    const obj: any = {};
+    if (message.notes?.length) {
+      obj.notes = message.notes.map((e) => SessionNote.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ForwardSessionsRequest>, I>>(base?: I): ForwardSessionsRequest {
+    return ForwardSessionsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ForwardSessionsRequest>, I>>(object: I): ForwardSessionsRequest {
+    const message = createBaseForwardSessionsRequest();
+    message.notes = object.notes?.map((e) => SessionNote.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseForwardSessionsResponse(): ForwardSessionsResponse {
+  return { notes: [] };
+}
+
+export const ForwardSessionsResponse: MessageFns<ForwardSessionsResponse> = {
+  encode(message: ForwardSessionsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.notes) {
+      SessionNote.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForwardSessionsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForwardSessionsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.notes.push(SessionNote.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ForwardSessionsResponse {
+    return {
+      notes: globalThis.Array.isArray(object?.notes) ? object.notes.map((e: any) => SessionNote.fromJSON(e)) : [],
+    };
+  },
+
+  toJSON(message: ForwardSessionsResponse): unknown {
+    const obj: any = {};
+    if (message.notes?.length) {
+      obj.notes = message.notes.map((e) => SessionNote.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ForwardSessionsResponse>, I>>(base?: I): ForwardSessionsResponse {
+    return ForwardSessionsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ForwardSessionsResponse>, I>>(object: I): ForwardSessionsResponse {
+    const message = createBaseForwardSessionsResponse();
+    message.notes = object.notes?.map((e) => SessionNote.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseSessionNote(): SessionNote {
+  return { session: 0n, note: undefined };
+}
+
+export const SessionNote: MessageFns<SessionNote> = {
+  encode(message: SessionNote, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.session !== 0n) {
+      if (BigInt.asUintN(64, message.session) !== message.session) {
+        throw new globalThis.Error("value provided for field message.session of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.session);
+    }
+    switch (message.note?.$case) {
+      case "begin":
+        SessionBegin.encode(message.note.value, writer.uint32(18).fork()).join();
+        break;
+      case "letIn":
+        writer.uint32(24).bool(message.note.value);
+        break;
+      case "part":
+        writer.uint32(34).bytes(message.note.value);
+        break;
+      case "message":
+        writer.uint32(42).bytes(message.note.value);
+        break;
+      case "room":
+        writer.uint32(48).uint32(message.note.value);
+        break;
+      case "end":
+        SessionEnd.encode(message.note.value, writer.uint32(58).fork()).join();
+        break;
+      case "gone":
+        writer.uint32(64).bool(message.note.value);
+        break;
+      case "pulseMs":
+        writer.uint32(73).double(message.note.value);
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SessionNote {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSessionNote();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.session = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.note = { $case: "begin", value: SessionBegin.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.note = { $case: "letIn", value: reader.bool() };
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.note = { $case: "part", value: Buffer.from(reader.bytes()) };
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.note = { $case: "message", value: Buffer.from(reader.bytes()) };
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.note = { $case: "room", value: reader.uint32() };
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.note = { $case: "end", value: SessionEnd.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.note = { $case: "gone", value: reader.bool() };
+            continue;
+          }
+          case 9: {
+            if (tag !== 73) {
+              break;
+            }
+
+            message.note = { $case: "pulseMs", value: reader.double() };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SessionNote {
+    return {
+      session: isSet(object.session) ? BigInt(object.session) : 0n,
+      note: isSet(object.begin)
+        ? { $case: "begin", value: SessionBegin.fromJSON(object.begin) }
+        : isSet(object.letIn)
+        ? { $case: "letIn", value: globalThis.Boolean(object.letIn) }
+        : isSet(object.let_in)
+        ? { $case: "letIn", value: globalThis.Boolean(object.let_in) }
+        : isSet(object.part)
+        ? { $case: "part", value: Buffer.from(bytesFromBase64(object.part)) }
+        : isSet(object.message)
+        ? { $case: "message", value: Buffer.from(bytesFromBase64(object.message)) }
+        : isSet(object.room)
+        ? { $case: "room", value: globalThis.Number(object.room) }
+        : isSet(object.end)
+        ? { $case: "end", value: SessionEnd.fromJSON(object.end) }
+        : isSet(object.gone)
+        ? { $case: "gone", value: globalThis.Boolean(object.gone) }
+        : isSet(object.pulseMs)
+        ? { $case: "pulseMs", value: globalThis.Number(object.pulseMs) }
+        : isSet(object.pulse_ms)
+        ? { $case: "pulseMs", value: globalThis.Number(object.pulse_ms) }
+        : undefined,
+    };
+  },
+
+  toJSON(message: SessionNote): unknown {
+    const obj: any = {};
+    if (message.session !== 0n) {
+      obj.session = message.session.toString();
+    }
+    if (message.note?.$case === "begin") {
+      obj.begin = SessionBegin.toJSON(message.note.value);
+    } else if (message.note?.$case === "letIn") {
+      obj.letIn = message.note.value;
+    } else if (message.note?.$case === "part") {
+      obj.part = base64FromBytes(message.note.value);
+    } else if (message.note?.$case === "message") {
+      obj.message = base64FromBytes(message.note.value);
+    } else if (message.note?.$case === "room") {
+      obj.room = Math.round(message.note.value);
+    } else if (message.note?.$case === "end") {
+      obj.end = SessionEnd.toJSON(message.note.value);
+    } else if (message.note?.$case === "gone") {
+      obj.gone = message.note.value;
+    } else if (message.note?.$case === "pulseMs") {
+      obj.pulseMs = floatToJson(message.note.value);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SessionNote>, I>>(base?: I): SessionNote {
+    return SessionNote.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SessionNote>, I>>(object: I): SessionNote {
+    const message = createBaseSessionNote();
+    message.session = (object.session !== undefined && object.session !== null) ? BigInt(object.session) : 0n;
+    switch (object.note?.$case) {
+      case "begin": {
+        if (object.note?.value !== undefined && object.note?.value !== null) {
+          message.note = { $case: "begin", value: SessionBegin.fromPartial(object.note.value) };
+        }
+        break;
+      }
+      case "letIn": {
+        if (object.note?.value !== undefined && object.note?.value !== null) {
+          message.note = { $case: "letIn", value: object.note.value };
+        }
+        break;
+      }
+      case "part": {
+        if (object.note?.value !== undefined && object.note?.value !== null) {
+          message.note = { $case: "part", value: object.note.value };
+        }
+        break;
+      }
+      case "message": {
+        if (object.note?.value !== undefined && object.note?.value !== null) {
+          message.note = { $case: "message", value: object.note.value };
+        }
+        break;
+      }
+      case "room": {
+        if (object.note?.value !== undefined && object.note?.value !== null) {
+          message.note = { $case: "room", value: object.note.value };
+        }
+        break;
+      }
+      case "end": {
+        if (object.note?.value !== undefined && object.note?.value !== null) {
+          message.note = { $case: "end", value: SessionEnd.fromPartial(object.note.value) };
+        }
+        break;
+      }
+      case "gone": {
+        if (object.note?.value !== undefined && object.note?.value !== null) {
+          message.note = { $case: "gone", value: object.note.value };
+        }
+        break;
+      }
+      case "pulseMs": {
+        if (object.note?.value !== undefined && object.note?.value !== null) {
+          message.note = { $case: "pulseMs", value: object.note.value };
+        }
+        break;
+      }
+    }
+    return message;
+  },
+};
+
+function createBaseSessionBegin(): SessionBegin {
+  return { peer: "", certificate: Buffer.alloc(0) };
+}
+
+export const SessionBegin: MessageFns<SessionBegin> = {
+  encode(message: SessionBegin, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.peer !== "") {
+      writer.uint32(10).string(message.peer);
+    }
+    if (message.certificate.length !== 0) {
+      writer.uint32(18).bytes(message.certificate);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SessionBegin {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSessionBegin();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.peer = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.certificate = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SessionBegin {
+    return {
+      peer: isSet(object.peer) ? globalThis.String(object.peer) : "",
+      certificate: isSet(object.certificate) ? Buffer.from(bytesFromBase64(object.certificate)) : Buffer.alloc(0),
+    };
+  },
+
+  toJSON(message: SessionBegin): unknown {
+    const obj: any = {};
+    if (message.peer !== "") {
+      obj.peer = message.peer;
+    }
+    if (message.certificate.length !== 0) {
+      obj.certificate = base64FromBytes(message.certificate);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SessionBegin>, I>>(base?: I): SessionBegin {
+    return SessionBegin.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SessionBegin>, I>>(object: I): SessionBegin {
+    const message = createBaseSessionBegin();
+    message.peer = object.peer ?? "";
+    message.certificate = object.certificate ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseSessionEnd(): SessionEnd {
+  return { code: 0, details: "", trailers: {} };
+}
+
+export const SessionEnd: MessageFns<SessionEnd> = {
+  encode(message: SessionEnd, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.code !== 0) {
+      writer.uint32(8).uint32(message.code);
+    }
+    if (message.details !== "") {
+      writer.uint32(18).string(message.details);
+    }
+    globalThis.Object.entries(message.trailers).forEach(([key, value]: [string, string]) => {
+      SessionEnd_TrailersEntry.encode({ key: key as any, value }, writer.uint32(26).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SessionEnd {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSessionEnd();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.code = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.details = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            const entry3 = SessionEnd_TrailersEntry.decode(reader, reader.uint32());
+            if (entry3.value !== undefined) {
+              message.trailers[entry3.key] = entry3.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SessionEnd {
+    return {
+      code: isSet(object.code) ? globalThis.Number(object.code) : 0,
+      details: isSet(object.details) ? globalThis.String(object.details) : "",
+      trailers: isObject(object.trailers)
+        ? (globalThis.Object.entries(object.trailers) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
+    };
+  },
+
+  toJSON(message: SessionEnd): unknown {
+    const obj: any = {};
+    if (message.code !== 0) {
+      obj.code = Math.round(message.code);
+    }
+    if (message.details !== "") {
+      obj.details = message.details;
+    }
+    if (message.trailers) {
+      const entries = globalThis.Object.entries(message.trailers) as [string, string][];
+      if (entries.length > 0) {
+        obj.trailers = {};
+        entries.forEach(([k, v]) => {
+          obj.trailers[k] = v;
+        });
+      }
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SessionEnd>, I>>(base?: I): SessionEnd {
+    return SessionEnd.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SessionEnd>, I>>(object: I): SessionEnd {
+    const message = createBaseSessionEnd();
+    message.code = object.code ?? 0;
+    message.details = object.details ?? "";
+    message.trailers = (globalThis.Object.entries(object.trailers ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseSessionEnd_TrailersEntry(): SessionEnd_TrailersEntry {
+  return { key: "", value: "" };
+}
+
+export const SessionEnd_TrailersEntry: MessageFns<SessionEnd_TrailersEntry> = {
+  encode(message: SessionEnd_TrailersEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SessionEnd_TrailersEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSessionEnd_TrailersEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SessionEnd_TrailersEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: SessionEnd_TrailersEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SessionEnd_TrailersEntry>, I>>(base?: I): SessionEnd_TrailersEntry {
+    return SessionEnd_TrailersEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SessionEnd_TrailersEntry>, I>>(object: I): SessionEnd_TrailersEntry {
+    const message = createBaseSessionEnd_TrailersEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+/** The client certificate must be that of a coordinator. */
 export type CoordinatorServiceService = typeof CoordinatorServiceService;
 export const CoordinatorServiceService = {
-  /** Lists the files of readings. */
+  /**
+   * Lists the files of readings, which are copied so that they outlive the coordinator that wrote
+   * them. Every coordinator answers, whether it leads or not.
+   */
   listReadingFiles: {
     path: "/keelson.coordinator.v1.CoordinatorService/ListReadingFiles" as const,
     requestStream: false as const,
@@ -455,17 +1217,43 @@ export const CoordinatorServiceService = {
       Buffer.from(ReadReadingFileResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReadReadingFileResponse => ReadReadingFileResponse.decode(value),
   },
+  /**
+   * Carries the calls of AgentService.Session that hosts have with a standby. UNAVAILABLE unless this
+   * coordinator leads; if it does, it begins with a pulse.
+   */
+  forwardSessions: {
+    path: "/keelson.coordinator.v1.CoordinatorService/ForwardSessions" as const,
+    requestStream: true as const,
+    responseStream: true as const,
+    requestSerialize: (value: ForwardSessionsRequest): Buffer =>
+      Buffer.from(ForwardSessionsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ForwardSessionsRequest => ForwardSessionsRequest.decode(value),
+    responseSerialize: (value: ForwardSessionsResponse): Buffer =>
+      Buffer.from(ForwardSessionsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ForwardSessionsResponse => ForwardSessionsResponse.decode(value),
+  },
 } as const;
 
 export interface CoordinatorServiceServer extends UntypedServiceImplementation {
-  /** Lists the files of readings. */
+  /**
+   * Lists the files of readings, which are copied so that they outlive the coordinator that wrote
+   * them. Every coordinator answers, whether it leads or not.
+   */
   listReadingFiles: handleUnaryCall<ListReadingFilesRequest, ListReadingFilesResponse>;
   /** Returns a piece of such a file; NOT_FOUND if there is none of that name, or none any more. */
   readReadingFile: handleUnaryCall<ReadReadingFileRequest, ReadReadingFileResponse>;
+  /**
+   * Carries the calls of AgentService.Session that hosts have with a standby. UNAVAILABLE unless this
+   * coordinator leads; if it does, it begins with a pulse.
+   */
+  forwardSessions: handleBidiStreamingCall<ForwardSessionsRequest, ForwardSessionsResponse>;
 }
 
 export interface CoordinatorServiceClient extends Client {
-  /** Lists the files of readings. */
+  /**
+   * Lists the files of readings, which are copied so that they outlive the coordinator that wrote
+   * them. Every coordinator answers, whether it leads or not.
+   */
   listReadingFiles(
     request: ListReadingFilesRequest,
     callback: (error: ServiceError | null, response: ListReadingFilesResponse) => void,
@@ -497,6 +1285,16 @@ export interface CoordinatorServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReadReadingFileResponse) => void,
   ): ClientUnaryCall;
+  /**
+   * Carries the calls of AgentService.Session that hosts have with a standby. UNAVAILABLE unless this
+   * coordinator leads; if it does, it begins with a pulse.
+   */
+  forwardSessions(): ClientDuplexStream<ForwardSessionsRequest, ForwardSessionsResponse>;
+  forwardSessions(options: Partial<CallOptions>): ClientDuplexStream<ForwardSessionsRequest, ForwardSessionsResponse>;
+  forwardSessions(
+    metadata: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientDuplexStream<ForwardSessionsRequest, ForwardSessionsResponse>;
 }
 
 export const CoordinatorServiceClient = makeGenericClientConstructor(
@@ -516,6 +1314,10 @@ function base64FromBytes(arr: Uint8Array): string {
   return globalThis.Buffer.from(arr).toString("base64");
 }
 
+function floatToJson(value: number | null | undefined): number | string | null | undefined {
+  return typeof value === "number" && !globalThis.Number.isFinite(value) ? globalThis.String(value) : value;
+}
+
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
 export type DeepPartial<T> = T extends bigint ? string | number | bigint
@@ -528,6 +1330,10 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
 type KeysOfUnion<T> = T extends T ? keyof T : never;
 export type Exact<P, I extends P> = P extends Builtin ? P
   : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
+
+function isObject(value: any): boolean {
+  return typeof value === "object" && value !== null;
+}
 
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;

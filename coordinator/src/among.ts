@@ -1,0 +1,59 @@
+/** What a coordinator does with the other coordinators, once it knows its own address. */
+import type { Server } from '@keelson/shared/grpc'
+import type { Authority } from '@keelson/shared/pki'
+import { type Forwarding, startForwarding } from './forwarding/index.ts'
+import { type TermFor, takesRecalled } from './listener.ts'
+import type { Opener } from './opener.ts'
+import type { CoordinatorParts } from './parts.ts'
+import { startReadingCopies } from './reading-copies.ts'
+import type { ReadingHistory } from './readings/index.ts'
+import { clientIdentity } from './server-identity.ts'
+
+/** One coordinator, as the others concern it. */
+export interface Member extends Pick<Opener, 'leader' | 'recall'>, Pick<Server, 'behindMs'> {
+  readonly address: string
+  readonly authority: Authority
+  readonly clusterId: string
+  readonly readings: ReadingHistory
+  readonly termFor: TermFor
+  isLeading(): boolean
+}
+
+/** What runs; nothing is forwarded where no store is shared. */
+export interface Among {
+  readonly forwarding: Forwarding | undefined
+  stop(): Promise<void>
+}
+
+/** Copies their readings, and takes hosts for the one that leads. */
+export function startAmongOthers(
+  { clock, log, options, rng }: CoordinatorParts,
+  member: Member,
+): Among {
+  const { address, behindMs, isLeading, leader, readings, recall, termFor } = member
+  const certificates = () => clientIdentity(member.authority, member.clusterId)
+  const copies = startReadingCopies({
+    ...{ certificates, clock, log, readings, rng },
+    async others() {
+      const { coordinators = [] } = await termFor(takesRecalled).store.status()
+      return coordinators.flatMap((one) => (one.address === address ? [] : [one.address]))
+    },
+  })
+  let hostCount = 0
+  const forwarding =
+    options.etcd &&
+    startForwarding({
+      ...{ behindMs, certificates, clock, isLeading, log },
+      // After a restart the lease of its own last life may still run.
+      leader: () => (leader() === address ? undefined : leader()),
+      isWanted() {
+        // Nothing is recalled while it takes over.
+        hostCount = recall()?.pipeline.state.nodes.size ?? hostCount
+        return hostCount >= options.spreadFromHosts
+      },
+    })
+  return {
+    forwarding,
+    stop: async () => void (await Promise.all([copies.stop(), forwarding?.stop()])),
+  }
+}

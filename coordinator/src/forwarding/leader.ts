@@ -1,0 +1,56 @@
+/** The leader's end: sessions that a standby brings are taken like those of its own port. */
+import { AgentServiceService } from '@keelson/shared/api'
+import type { Server, Way } from '@keelson/shared/grpc'
+import { createTurns, type Lanes, openLane } from '@keelson/shared/port'
+import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
+import { type Line, listenOn, type Note, sendOn } from './line.ts'
+
+const PULSE_PERIOD_MS = 500
+/** All that a standby can ask for in the name of others. */
+const SESSION = { path: AgentServiceService.session.path, deadlineMs: Infinity, headers: {} }
+
+/** Has `server` take the sessions of a line; they end with it. Settles as the line does. */
+export async function takeForwarded(
+  line: Line,
+  server: Pick<Server, 'adopt'>,
+  clock: Clock,
+): Promise<void> {
+  const steady = createSteadyClock(clock)
+  const send = sendOn(line)
+  const lanes: Lanes = new Map()
+  const turns = createTurns()
+  let heardUntilMs = steady.now()
+  let isLost = false
+  const way: Way = { behindMs: () => steady.now() - heardUntilMs, isLost: () => isLost }
+
+  function beat(): void {
+    send(['pulse', 0, steady.now()])
+    timer = steady.after(PULSE_PERIOD_MS, beat)
+  }
+  function hear(note: Note): void {
+    switch (note[0]) {
+      case 'begin': {
+        const [, id, peer, certificate] = note
+        return server.adopt({ ...SESSION, peer, certificate }, openLane(id, lanes, send), way)
+      }
+      case 'pulse':
+        heardUntilMs = note[2]
+        return
+      case 'end':
+        return lanes.get(note[1])?.(['end', note[1]])
+      case 'data':
+      case 'room':
+      case 'gone':
+        return lanes.get(note[1])?.(note)
+    }
+  }
+
+  let timer = steady.after(0, beat)
+  try {
+    await listenOn(line, turns.next, hear)
+  } finally {
+    timer.cancel()
+    isLost = true
+    for (const [id, tell] of lanes) void turns.next().then(() => tell(['gone', id]))
+  }
+}
