@@ -1,4 +1,5 @@
 import { type HardwareReadings, NO_READINGS } from '@keelson/shared/model'
+import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createReadingLog, READING_PERIODS } from './reading-log.ts'
 
@@ -63,6 +64,43 @@ describe('the readings of a host', () => {
     expect(count(7)).toBe(384)
     for (let minute = 7; minute < 1500; minute += 15) log.add('n1', at(minute), load(1, names('g')))
     expect(count(1500)).toBe(63)
+  })
+
+  it('are the last of each interval, however they come, stay, change and go', () => {
+    const report = fc.record({
+      laterMinutes: fc.constantFrom(0, 0.5, 1, 1, 7, 70, 1_500),
+      changes: fc.array(fc.constantFrom(1, 1, 1, 1, 1, 1, 2, undefined), { minLength: 3 }),
+    })
+    fc.assert(
+      fc.property(fc.array(report, { size: 'medium' }), (reports) => {
+        const log = createReadingLog()
+        const entered: { minute: number; changes: readonly (number | undefined)[] }[] = []
+        let minute = 0
+        for (const { changes, laterMinutes } of reports) {
+          minute += laterMinutes
+          const links = changes.flatMap((carrierChanges, number) =>
+            carrierChanges === undefined ? [] : { name: `l${number}`, carrierChanges },
+          )
+          log.add('n1', at(minute), { ...load(0), links })
+          if (Math.floor(entered.at(-1)?.minute ?? -1) === Math.floor(minute)) entered.pop()
+          entered.push({ minute, changes })
+        }
+        for (const period of READING_PERIODS) {
+          const { intervalMs, slots } = period
+          const startOf = (one: number) => at(one) - (at(one) % intervalMs)
+          const kept = entered.filter(
+            (one) => startOf(minute) - startOf(one.minute) < slots * intervalMs,
+          )
+          const series = log.read('n1', at(minute), period)
+          for (const number of [0, 1, 2]) {
+            const came = kept.filter(({ changes }) => changes[number] !== undefined)
+            const last = new Map(came.map((one) => [startOf(one.minute), one.changes[number]]))
+            const { points = [] } = series.find(({ name }) => name.includes(`[l${number}]`)) ?? {}
+            expect(points.map((point) => [point.at, point.value])).toEqual([...last])
+          }
+        }
+      }),
+    )
   })
 
   it('go with the host', () => {

@@ -1,7 +1,8 @@
 /**
  * Readings of all hosts over the last day, in memory only. Each reading has as many slots as its
  * periods have intervals, and a slot keeps the last value that came in its time: a host takes the
- * same memory however long and however often it reports.
+ * same memory however long and however often it reports. A reading that has never changed, as
+ * counts of errors mostly have not, needs no slots.
  */
 import { eachReading, type HardwareReadings } from '@keelson/shared/model'
 
@@ -43,9 +44,17 @@ function sumOfSlots(periods: readonly ReadingPeriod[]): number {
   return periods.reduce((sum, { slots }) => sum + slots, 0)
 }
 
+/** A reading that came with this value whenever its host reported. */
+interface Steady {
+  readonly value: number
+  /** Number of the first of the shortest intervals that has it. */
+  readonly since: number
+}
+
 /** One table, since an array for each reading would take twice as much as its numbers. */
 interface Host {
-  /** Of each reading, by its name. */
+  readonly steady: Map<string, Steady>
+  /** Of each other reading, by its name. */
   readonly columns: Map<string, number>
   /** Number of the interval that each row is of; 0 for one that was never used. */
   readonly intervals: Int32Array
@@ -89,11 +98,11 @@ export function createReadingLog(): ReadingLog {
       if (!host) return []
       enterNewest(host)
       const rows = rowsOf(host, READING_PERIODS.indexOf(period), Math.max(now, host.at))
-      return [...host.columns]
-        .map(([name, column]) => {
+      return [...host.steady.keys(), ...host.columns.keys()]
+        .map((name) => {
           const points = rows.map((row) => ({
             at: host.intervals[row]! * period.intervalMs,
-            value: host.values[row * host.columns.size + column]!,
+            value: valueAt(host, name, row),
           }))
           return { name, points: points.filter(({ value }) => !Number.isNaN(value)) }
         })
@@ -106,25 +115,34 @@ export function createReadingLog(): ReadingLog {
 
 function newHost(): Host {
   const [intervals, values] = [new Int32Array(ROWS), new Float32Array(0)]
-  return { columns: new Map(), intervals, values, at: 0, newest: undefined }
+  return { steady: new Map(), columns: new Map(), intervals, values, at: 0, newest: undefined }
 }
 
 function enterNewest(host: Host): void {
-  const { at, newest } = host
+  const { at, columns, newest, steady } = host
   if (!newest) return
   host.newest = undefined
+  const read = new Map<string, number>()
+  eachReading(newest, (name, value) => read.set(name, Math.fround(value)))
+  const changed = steady.keys().filter((name) => read.get(name) !== steady.get(name)!.value)
+  rearrange(host, [...columns.keys(), ...changed])
   const rows = READING_PERIODS.map((_, period) => rowFor(host, period, intervalOf(at, period)))
-  const put = (name: string, value: number) => {
-    const column = host.columns.get(name)
-    if (column === undefined) return false
-    for (const row of rows) host.values[row * host.columns.size + column] = value
-    return true
+  for (const [name, value] of read) {
+    const column = columns.get(name)
+    if (column !== undefined)
+      for (const row of rows) host.values[row * columns.size + column] = value
+    else if (!steady.has(name) && steady.size + columns.size < MOST_SERIES)
+      steady.set(name, { value, since: intervalOf(at, 0) })
   }
-  const others = new Map<string, number>()
-  eachReading(newest, (name, value) => put(name, value) || others.set(name, value))
-  if (others.size === 0 || host.columns.size === MOST_SERIES) return
-  rearrange(host, [...host.columns.keys(), ...others.keys()].slice(0, MOST_SERIES))
-  for (const [name, value] of others) put(name, value)
+}
+
+/** NaN where no value came. */
+function valueAt({ columns, intervals, steady, values }: Host, name: string, row: number): number {
+  const known = steady.get(name)
+  if (!known) return values[row * columns.size + columns.get(name)!]!
+  const period = FIRST_ROWS.findLastIndex((first) => first <= row)
+  const since = intervalOf(known.since * READING_PERIODS[0]!.intervalMs, period)
+  return intervals[row]! >= since ? known.value : Number.NaN
 }
 
 function intervalOf(at: number, period: number): number {
@@ -162,17 +180,19 @@ function namesLeft(host: Host, now: number): readonly string[] {
   return [...columns].flatMap(([name, column]) => (hasValue(column) ? name : []))
 }
 
-/** Gives a host these readings, which are more or fewer than it has, or the same. */
+/** Gives a host columns for these readings, which are more or fewer than it has, or the same. */
 function rearrange(host: Host, names: readonly string[]): void {
-  const { columns, intervals, values } = host
+  const { columns, intervals, steady } = host
   if (names.length === columns.size) return
-  const from = names.map((name) => columns.get(name))
-  host.values = new Float32Array(ROWS * names.length)
+  const values = new Float32Array(ROWS * names.length)
   for (const [row, interval] of intervals.entries())
     if (interval > 0)
-      for (const [column, old] of from.entries())
-        host.values[row * names.length + column] =
-          old === undefined ? Number.NaN : values[row * columns.size + old]!
+      for (const [column, name] of names.entries())
+        values[row * names.length + column] = valueAt(host, name, row)
+  host.values = values
   columns.clear()
-  for (const [column, name] of names.entries()) columns.set(name, column)
+  for (const [column, name] of names.entries()) {
+    columns.set(name, column)
+    steady.delete(name)
+  }
 }
