@@ -1,4 +1,8 @@
-import type { MoveReplicaRequest, VolumeServiceService } from '@keelson/shared/api'
+import {
+  CreateVolumeRequest,
+  type MoveReplicaRequest,
+  type VolumeServiceService,
+} from '@keelson/shared/api'
 import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
@@ -40,13 +44,28 @@ async function start() {
       }),
     )
   const term = { pipeline, admission } as unknown as Term
-  const { moveReplica } = volumeHandlers(() => term) as Required<
+  const { createVolume, moveReplica } = volumeHandlers(() => term) as Required<
     ServiceHandlers<typeof VolumeServiceService>
   >
   const fromNode = state.volumes.get('data')!.status.replicas[0]!.node
   const request = { volume: 'data', fromNode, toNode: '', toPool: '', dryRun: false }
-  return { moveReplica, request, state }
+  return { createVolume, moveReplica, request, state }
 }
+
+it('CreateVolume leaves its report out for who asks so, but not that of a refusal', async () => {
+  const { createVolume } = await start()
+  const create = (name: string, omitReport?: boolean, sizeBytes = 2n ** 30n) =>
+    createVolume(
+      CreateVolumeRequest.fromPartial({ name, omitReport, spec: { sizeBytes, replicas: 1 } }),
+      context('admin'),
+    )
+  expect((await create('told')).placementReport).toMatchObject({ placeable: true })
+  const { placementReport, volume } = await create('untold', true)
+  expect([placementReport, volume?.status?.replicas.length]).toEqual([undefined, 1])
+  await expect(create('large', true, 2n ** 49n)).rejects.toMatchObject({
+    report: { placeable: false },
+  })
+})
 
 describe('MoveReplica', () => {
   it('only says where it would go in a dry run', async () => {

@@ -42,7 +42,7 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
         )
       const results = requests.map(async (request) => {
         try {
-          const command = { ...creation(call, request), isUnreported: true as const }
+          const command = creation(call, { ...request, omitReport: true })
           const committed = await call.term.pipeline.submit(command)
           const volume = left(call.term, volumes, request.name, committed)
           return { volume, code: 0, message: '' }
@@ -147,7 +147,8 @@ function attachmentHandlers(current: CurrentTerm): ServiceHandlers<typeof Volume
 
 function creation({ actor, term }: Changing, request: CreateVolumeRequest) {
   const spec = required(volumeSpecCodec).read(request.spec, 'spec')
-  return createVolumeCommand(term.admission, actor, request, spec)
+  const command = createVolumeCommand(term.admission, actor, request, spec)
+  return request.omitReport ? { ...command, isUnreported: true as const } : command
 }
 
 /** A dry run begins nothing that could be watched. */

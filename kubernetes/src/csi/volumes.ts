@@ -155,7 +155,7 @@ async function make(
     else if (source) await api.volumes.cloneVolume({ ...copy, volume: source.name, name })
     else {
       const spec = { nodes: [...nodes], pool, replicas, rules, sizeBytes, storageClass }
-      await api.volumes.createVolume({ ...owner, labels, name, spec })
+      await api.volumes.createVolume({ ...owner, labels, name, spec, omitReport: true })
     }
   } catch (error) {
     if (isCode(error, 'RESOURCE_EXHAUSTED') && others.length > 0)

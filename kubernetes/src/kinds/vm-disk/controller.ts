@@ -81,7 +81,7 @@ export function keepDisks(world: World): Controller {
     }
     const earlyMs = Date.parse(creationTimestamp) + TOGETHER_MS - now()
     if (earlyMs > 0) return earlyMs
-    await cluster.api.volumes.createVolume({ ...wanted, ...owner })
+    await cluster.api.volumes.createVolume({ ...wanted, ...owner, omitReport: true })
     return undefined
   }
 

@@ -578,7 +578,14 @@ export interface CreateVolumeRequest {
    * Claim of Kubernetes that it is made for. Its size is taken out of what the namespace was granted
    * of the tenant's quota.
    */
-  kubernetes?: KubernetesObject | undefined;
+  kubernetes?:
+    | KubernetesObject
+    | undefined;
+  /**
+   * Leaves the report out of the answer unless it has warnings; it is a tenth of the work. A refusal
+   * has its report all the same.
+   */
+  omitReport?: boolean | undefined;
 }
 
 export interface CreateVolumeRequest_LabelsEntry {
@@ -592,7 +599,7 @@ export interface CreateVolumeResponse {
   volume:
     | Volume
     | undefined;
-  /** Why it is where it is; absent if the volume existed. */
+  /** Why it is where it is; absent if the volume existed, or with `omit_report`. */
   placementReport: PlacementReport | undefined;
 }
 
@@ -3803,7 +3810,15 @@ export const CloneVolumeResponse: MessageFns<CloneVolumeResponse> = {
 };
 
 function createBaseCreateVolumeRequest(): CreateVolumeRequest {
-  return { name: "", spec: undefined, labels: {}, dryRun: false, tenant: "", kubernetes: undefined };
+  return {
+    name: "",
+    spec: undefined,
+    labels: {},
+    dryRun: false,
+    tenant: "",
+    kubernetes: undefined,
+    omitReport: undefined,
+  };
 }
 
 export const CreateVolumeRequest: MessageFns<CreateVolumeRequest> = {
@@ -3825,6 +3840,9 @@ export const CreateVolumeRequest: MessageFns<CreateVolumeRequest> = {
     }
     if (message.kubernetes !== undefined) {
       KubernetesObject.encode(message.kubernetes, writer.uint32(50).fork()).join();
+    }
+    if (message.omitReport !== undefined) {
+      writer.uint32(56).bool(message.omitReport);
     }
     return writer;
   },
@@ -3893,6 +3911,14 @@ export const CreateVolumeRequest: MessageFns<CreateVolumeRequest> = {
             message.kubernetes = KubernetesObject.decode(reader, reader.uint32());
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.omitReport = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3930,6 +3956,11 @@ export const CreateVolumeRequest: MessageFns<CreateVolumeRequest> = {
         : false,
       tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
       kubernetes: isSet(object.kubernetes) ? KubernetesObject.fromJSON(object.kubernetes) : undefined,
+      omitReport: isSet(object.omitReport)
+        ? globalThis.Boolean(object.omitReport)
+        : isSet(object.omit_report)
+        ? globalThis.Boolean(object.omit_report)
+        : undefined,
     };
   },
 
@@ -3959,6 +3990,9 @@ export const CreateVolumeRequest: MessageFns<CreateVolumeRequest> = {
     if (message.kubernetes !== undefined) {
       obj.kubernetes = KubernetesObject.toJSON(message.kubernetes);
     }
+    if (message.omitReport !== undefined) {
+      obj.omitReport = message.omitReport;
+    }
     return obj;
   },
 
@@ -3985,6 +4019,7 @@ export const CreateVolumeRequest: MessageFns<CreateVolumeRequest> = {
     message.kubernetes = (object.kubernetes !== undefined && object.kubernetes !== null)
       ? KubernetesObject.fromPartial(object.kubernetes)
       : undefined;
+    message.omitReport = object.omitReport ?? undefined;
     return message;
   },
 };
