@@ -124,7 +124,7 @@ function enterNewest(host: Host): void {
   host.newest = undefined
   const read = new Map<string, number>()
   eachReading(newest, (name, value) => read.set(name, Math.fround(value)))
-  const changed = steady.keys().filter((name) => read.get(name) !== steady.get(name)!.value)
+  const changed = [...steady.keys()].filter((name) => read.get(name) !== steady.get(name)!.value)
   rearrange(host, [...columns.keys(), ...changed])
   const rows = READING_PERIODS.map((_, period) => rowFor(host, period, intervalOf(at, period)))
   for (const [name, value] of read) {
