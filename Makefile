@@ -7,7 +7,7 @@ SEEDS ?= 100
 KUBE = $(if $(filter command,$(firstword $(origin KUBECONFIG))),$(abspath $(KUBECONFIG)))
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH)
 
-.PHONY: help run demo ha-demo agent test lab operators check fmt gen freeze pictures golden sim bench bench-placement bench-scale bench-kubernetes bench-storage bench-ha torture chaos install
+.PHONY: help run demo ha-demo agent test lab operators check fmt gen freeze pictures golden sim bench bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
 
 help: ## List the targets
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 12
@@ -101,6 +101,9 @@ bench-ha: node_modules/.installed ## Measure three coordinators beside etcd itse
 
 bench-scale: node_modules/.installed ## Measure 10,000 hosts with their sessions [BENCH_HOSTS=n,…]
 	BENCH_ONLY=hosts node test/bench/main.ts
+
+bench-machines: node_modules/.installed ## Measure guests that start and move, beside virsh by hand
+	BENCH_ONLY=machines,many-machines node test/bench/main.ts
 
 bench-kubernetes: node_modules/.installed ## Measure the layer before a real API server, with thousands of objects
 	BENCH_ONLY=kubernetes,restart,orders node test/bench/main.ts

@@ -6,7 +6,7 @@ import { ClusterServiceService, NodeServiceService } from '@keelson/shared/api'
 import { freePort } from '@keelson/shared/testing'
 import { access, connect, start, temporaryDirectory, until } from '../programs/index.ts'
 import type { Note } from './figures.ts'
-import { median } from './measure.ts'
+import { median, timed } from './measure.ts'
 import { ROOT } from './versions.ts'
 
 const SECTIONS = 8
@@ -53,19 +53,21 @@ export async function benchAgent(note: Note): Promise<void> {
       ({ hardware }) => ((hardware?.sections.length ?? 0) >= SECTIONS ? true : undefined),
       () => undefined,
     )
-  const startsMs: number[] = []
+  const [startsMs, loadsMs]: [number[], number[]] = [[], []]
   for (let round = 0; round < STARTS; round++) {
     const began = performance.now()
     const early = run(`start-${round}`)
     await until('the first report', hardwareOf(`start-${round}`))
     startsMs.push(performance.now() - began)
     await early.stop()
+    loadsMs.push(await timed(() => execFileSync(packed, ['--version'])))
   }
   const agent = run('bench')
   await until('the first report', hardwareOf('bench'))
   const less = { better: 'lower' } as const
   const name = 'agent start to full hardware report'
   note({ name, value: median(startsMs), unit: 'ms', goal: 400, ...less })
+  note({ name: 'of that, to load Node and the code', value: median(loadsMs), unit: 'ms', ...less })
   await new Promise((resolve) => setTimeout(resolve, 10_000))
   const [cpu, revision] = [await agent.cpuSeconds(), (await status())!.revision]
   await new Promise((resolve) => setTimeout(resolve, REST_MS))

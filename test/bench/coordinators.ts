@@ -27,7 +27,7 @@ export async function benchCoordinators(note: Note): Promise<void> {
   await using cluster = await startChaosCluster(directory.path)
   const joined = await rateOfEtcd(cluster, 1, JOINED)
   const alone = await rateOfEtcd(cluster, 16, 1)
-  const tokens = await rate(128, RUN_MS, () =>
+  const tokens = await measureCalls(cluster, 128, () =>
     callUnary(cluster.channel, ClusterServiceService.createJoinToken, {
       ...{ validForSeconds: 1, uses: 1, node: '' },
     }),
@@ -45,6 +45,10 @@ export async function benchCoordinators(note: Note): Promise<void> {
   note({
     name: 'etcd: processor time of a create in the coordinators, beside that in etcd',
     ...{ value: coordinatorsUs, peer: etcdUs, unit: 'µs', better: 'lower', goal: 0.75 },
+  })
+  note({
+    name: 'etcd: the same of a join token, the smallest durable call, beside a create in etcd',
+    ...{ value: tokens.coordinatorsUs, peer: etcdUs, unit: 'µs', better: 'lower' },
   })
   const failoversMs = await measureFailovers(cluster)
   const killed = 'etcd: kill -9 of the leader to the next write'
@@ -68,17 +72,27 @@ async function rateOfEtcd({ endpoints }: ChaosCluster, concurrency: number, volu
   ).finally(() => etcd.close())
 }
 
-async function measureCreates(cluster: ChaosCluster, concurrency: number) {
+function measureCreates(cluster: ChaosCluster, concurrency: number) {
+  return measureCalls(cluster, concurrency, (index) => {
+    const request = createVolume(`c${concurrency}-${index}`)
+    return callUnary(cluster.channel, VolumeServiceService.createVolume, request)
+  })
+}
+
+async function measureCalls(
+  cluster: ChaosCluster,
+  concurrency: number,
+  call: (index: number) => Promise<unknown>,
+) {
   const before = await cluster.cpuSeconds()
   let made = 0
-  const creates = await rate(concurrency, RUN_MS, async (index) => {
-    const request = createVolume(`c${concurrency}-${index}`)
-    await callUnary(cluster.channel, VolumeServiceService.createVolume, request)
+  const calls = await rate(concurrency, RUN_MS, async (index) => {
+    await call(index)
     made++
   })
   const after = await cluster.cpuSeconds()
   const eachUs = (name: 'coordinators' | 'etcd') => ((after[name] - before[name]) * 1e6) / made
-  return { ...creates, coordinatorsUs: eachUs('coordinators'), etcdUs: eachUs('etcd') }
+  return { ...calls, coordinatorsUs: eachUs('coordinators'), etcdUs: eachUs('etcd') }
 }
 
 async function measureFailovers(cluster: ChaosCluster): Promise<readonly number[]> {

@@ -18,28 +18,30 @@ const NEW = 1_000
 /** 100 hosts; empty calls, single creates and batches take turns. */
 export async function benchCreates(note: Note): Promise<void> {
   await using cluster = await startCluster(100)
-  const { client } = cluster
-  const found: Record<'emptyUs' | 'createUs' | 'single' | 'batched', number>[] = []
+  type Round = Record<'emptyUs' | 'createUs' | 'single' | 'batched' | 'bound', number>
+  const found: Round[] = []
   const began = Date.now()
   await withServers([join(ROOT, BARE)], async ([peer]) => {
     // The first round warms both.
     for (let round = 0; round <= ROUNDS; round++) {
       const emptyUs = await costUs(peer!, () => repeat(MANY, CALLERS, peer!.call))
       let single = 0
+      const first = await usedSeconds(cluster)
       const createUs = await costUs(cluster, async () => {
         single = await createEach(cluster, `s${round}`, MANY)
         await cluster.quiet()
       })
-      const batches = await repeat(MANY / BATCH, 4, (index) => {
-        const names = Array.from({ length: BATCH }, (_, at) => `b${round}-${index}-${at}`)
-        const requests = names.map(createVolume)
-        return client.call(VolumeServiceService.batchCreateVolumes, { requests })
-      })
+      const second = await usedSeconds(cluster)
+      const batched = await createInBatches(cluster, `b${round}`)
       await cluster.quiet()
-      if (round > 0) found.push({ emptyUs, createUs, single, batched: batches * BATCH })
+      const third = await usedSeconds(cluster)
+      // What the coordinator spends on a volume in a batch it spends on a single one, too.
+      const own = third.coordinator - second.coordinator
+      const bound = (second.all - first.all - own) / (third.all - second.all - own)
+      if (round > 0) found.push({ emptyUs, createUs, single, batched, bound })
     }
   })
-  const of = (key: keyof (typeof found)[number]) => median(found.map((round) => round[key]))
+  const of = (key: keyof Round) => median(found.map((round) => round[key]))
   note({
     name: 'a create until its host has made it, deciding thread, beside an empty call',
     ...{ value: of('createUs'), peer: of('emptyUs'), unit: 'µs', better: 'lower', goal: 1 / 0.45 },
@@ -48,7 +50,29 @@ export async function benchCreates(note: Note): Promise<void> {
     name: 'volumes in batches of 64, beside single ones',
     ...{ value: of('batched'), peer: of('single'), unit: '/s', better: 'higher', goal: 5 },
   })
+  note({
+    name: 'bound of that ratio on shared cores: if a volume cost the coordinator nothing',
+    ...{ value: of('bound'), unit: '×', better: 'higher' },
+  })
   note(await cluster.longestPause('creates', began))
+}
+
+/** Processor time so far of the coordinator, and of it with the hosts and this client. */
+async function usedSeconds(cluster: BenchCluster) {
+  const { coordinator, hosts } = await cluster.cpuSeconds()
+  const { system, user } = process.cpuUsage()
+  return { coordinator, all: coordinator + hosts + (system + user) / 1e6 }
+}
+
+/** Resolves to volumes in a second. */
+async function createInBatches({ client }: BenchCluster, prefix: string): Promise<number> {
+  const batches = await repeat(MANY / BATCH, 4, (index) => {
+    const names = Array.from({ length: BATCH }, (_, at) => `${prefix}-${index}-${at}`)
+    return client.call(VolumeServiceService.batchCreateVolumes, {
+      requests: names.map(createVolume),
+    })
+  })
+  return batches * BATCH
 }
 
 /** Two clusters of 30 hosts in turns; what a round makes is deleted after it. */
@@ -86,7 +110,11 @@ async function readyAfterMs(cluster: BenchCluster): Promise<number> {
 
 function createEach({ client }: BenchCluster, prefix: string, count: number): Promise<number> {
   return repeat(count, CALLERS, (index) =>
-    client.call(VolumeServiceService.createVolume, createVolume(`${prefix}-${index}`)),
+    client.call(VolumeServiceService.createVolume, {
+      ...createVolume(`${prefix}-${index}`),
+      // As a batch, which has none either.
+      omitReport: true,
+    }),
   )
 }
 

@@ -18,11 +18,11 @@ import { type Figure, figureOf, printFigures, short } from './figures.ts'
 import { print } from './measure.ts'
 import { addRound, checkOut, compare, ROOT, type Rounds, runSuite } from './versions.ts'
 
-/** Those of Kubernetes take a quarter of an hour and more: they are `make bench-kubernetes`. */
+/** Guests take ten minutes more, Kubernetes fifteen: `make bench-machines`, `bench-kubernetes`. */
 const USUAL = [
   ...['agent', 'calls', 'store', 'creates', 'many-volumes', 'volumes', 'coordinators', 'hosts'],
   ...['decisions', 'joining', 'packing', 'storage', 'apps', 'lists', 'quotas', 'networks'],
-  ...['machines', 'many-machines', 'console'],
+  'console',
 ]
 const { BASE = '', BENCH_ONLY, OUT = '' } = process.env
 const SUITES = BENCH_ONLY?.split(',') ?? USUAL
