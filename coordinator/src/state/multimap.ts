@@ -21,7 +21,9 @@ function multimapOf<V>(sets: Rows<string, Set<V>>, again: Rows<string, V[]>): Mu
   function add(key: string, member: V): void {
     const set = sets.get(key)
     if (!set) sets.set(key, new Set([member]))
-    else if (set.size === set.add(member).size) again.set(key, [...(again.get(key) ?? []), member])
+    else if (!set.has(member)) set.add(member)
+    else if (again.has(key)) again.get(key)!.push(member)
+    else again.set(key, [member])
   }
   function remove(key: string, member: V): void {
     const more = again.get(key)
