@@ -142,12 +142,13 @@ export async function startCluster(hosts: number): Promise<BenchCluster> {
       const [list, again] = ['volume list, page of 500', 'restart after kill -9 to serving']
       const less = { better: 'lower' } as const
       note({ name: list, value: pages.p50Ms, unit: 'ms', goal: 50, ...less })
+      // After the restart hosts are busy coming back.
+      await idle(coordinator, sim, note)
       await coordinator.stop('SIGKILL')
       const began = performance.now()
       coordinator = run()
       await until('the coordinator to serve again', answers)
       note({ name: again, value: performance.now() - began, unit: 'ms', goal: 5_000, ...less })
-      await idle(coordinator, sim, note)
     },
     async [Symbol.asyncDispose]() {
       client.close()
