@@ -1,8 +1,8 @@
 /**
  * Readings of all hosts over the last day, in memory only. Each reading has as many slots as its
- * periods have intervals, and a slot keeps the last value that came in its time: a host takes the
- * same memory however long and however often it reports. A reading that has never changed, as
- * counts of errors mostly have not, needs no slots.
+ * periods have intervals, and a slot keeps the last value that came in its time: a reading takes no
+ * more memory however long and however often it comes. One that has never changed, as counts of
+ * errors mostly have not, needs no slots.
  */
 import { eachReading, type HardwareReadings } from '@keelson/shared/model'
 
