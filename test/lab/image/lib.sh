@@ -15,6 +15,14 @@ key() {
   done | sha256sum | cut -c1-16
 }
 
+# discard DIRECTORY: removes what an interrupted build left, which may have /proc mounted in it.
+discard() {
+  [ -e "$1" ] || return 0
+  findmnt --list --noheadings --output TARGET |
+    awk -v below="$(realpath "$1")/" 'index($0, below) == 1' | sort -r | xargs -r -d '\n' umount
+  rm -rf --one-file-system "$1"
+}
+
 # cached NAME COMMAND...: prints the directory $cache/NAME. If it is missing, COMMAND fills an
 # empty directory, whose path it gets as last argument, and only a complete one gets the name.
 cached() {
@@ -25,7 +33,7 @@ cached() {
     flock 9
     [ -d "$target" ] && exit
     say "building $name"
-    rm -rf "$target.part" && mkdir "$target.part"
+    discard "$target.part" && mkdir "$target.part" || exit 1
     "$@" "$target.part" >"$target.log" 2>&1 9>&- || {
       tail -n 30 "$target.log" >&2
       say "$name failed; the whole log is $target.log"
