@@ -57,6 +57,8 @@ export interface EtcdClient {
 
 /** Etcd takes requests of 1.5 MiB, and answers with as much as it was asked for. */
 const MESSAGE_BYTES = 64 * 1024 * 1024
+/** A page of records comes while the one before is read, not 64 KiB in each round trip. */
+const WINDOW_BYTES = 16 * 1024 * 1024
 const TIMEOUT_MS = 2_500
 /** An unreachable member must not cost the leader its lease. */
 const CONNECT_TIMEOUT_MS = 1_000
@@ -74,6 +76,7 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
     address,
     client: new Client(address, own?.channelTo(hostOf(address)) ?? INSECURE, {
       ...transportLimits({ maxMessageBytes: MESSAGE_BYTES }),
+      'grpc-node.flow_control_window': WINDOW_BYTES,
       'grpc.initial_reconnect_backoff_ms': 100,
       'grpc.max_reconnect_backoff_ms': 1_000,
       'grpc.enable_http_proxy': 0,

@@ -8,6 +8,7 @@ import { KVService, type RangeResponse, type TxnRequest } from '@keelson/shared/
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import { type EtcdClient, isPassing } from './etcd-client.ts'
 import { listMembers } from './etcd-members.ts'
+import { FIRST_ON_A_PAGE, firstSpan, MOST_ON_A_PAGE, type Span, spanAfter } from './etcd-pages.ts'
 import { compacted, findMoment, readWriter } from './etcd-revisions.ts'
 import {
   countJoined,
@@ -33,15 +34,12 @@ export interface EtcdStoreOptions {
   readonly rng: Rng
   /** How long a commit is tried while etcd has no leader, or is not reached; 15 s unless told. */
   readonly patienceMs?: number
-  /** Most records on a page of `range`; as many as have 8 MiB unless told. */
+  /** Most records on a page of `range`; as many as have 4 MiB unless told. */
   readonly pageRecords?: number
   /** Whether nobody else may write from now on, even before the first commit. */
   readonly takeOver?: boolean
 }
 
-/** For every page etcd counts all records that follow, so that small pages take minutes. */
-const PAGE_BYTES = 8 * 2 ** 20
-const [FIRST_ON_A_PAGE, MOST_ON_A_PAGE] = [1_000, 16_000]
 const LARGE_PAGE = { timeoutMs: 10_000 }
 const RETRY = { initialMs: 20, maximumMs: 500 }
 
@@ -141,32 +139,30 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
       assertOpen()
       const { at, writer: then } = await insist(() => readWriter(client, layout))
       const { revision } = then
-      const rangeEnd = endOf(layout.records + prefix)
-      const read = (key: string, limit: number): Promise<RangeResponse> =>
+      const read = (span: Span): Promise<RangeResponse> =>
         rangeOf(
-          key,
-          { rangeEnd, limit: BigInt(limit), revision: BigInt(at) },
-          limit > FIRST_ON_A_PAGE ? LARGE_PAGE : {},
+          span.key,
+          { rangeEnd: Buffer.from(span.end), limit: BigInt(span.limit), revision: BigInt(at) },
+          span.limit > FIRST_ON_A_PAGE ? LARGE_PAGE : {},
         ).catch((error) => {
           if (isCode(error, 'OUT_OF_RANGE')) throw compacted(revision, error)
           // Records are small, but for a few; a page of those alone is too large for one answer.
-          if (limit === 1 || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
-          return read(key, Math.ceil(limit / 8))
+          if (span.limit === 1 || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+          return read({ ...span, limit: Math.ceil(span.limit / 8) })
         })
-      let next: Promise<RangeResponse> | undefined
-      next = read(layout.records + prefix, Math.min(pageRecords, FIRST_ON_A_PAGE))
-      while (next) {
+      const whole = firstSpan(layout, prefix, pageRecords)
+      let span: Span | undefined = whole
+      for (let next = read(whole); span; ) {
         const page: RangeResponse = await next
         const { kvs } = page
         assertOpen()
-        const last = page.more ? kvs.at(-1) : undefined
-        const sizeBytes = kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
-        const limit = Math.min(pageRecords, Math.ceil((PAGE_BYTES * kvs.length) / sizeBytes))
-        // From the shortest key that comes after it, while this page is taken in.
-        next = last && read(`${last.key.toString('latin1')}\0`, limit)
-        next?.catch(() => undefined)
+        if (span === whole && kvs.length === 0) yield { revision, records: [] }
+        span = spanAfter(layout, whole, span, page, pageRecords)
+        // It comes while this page is taken in.
+        if (span) next = read(span)
+        next.catch(() => undefined)
         // In parts: texts that wait long for their turn are moved about by the garbage collector.
-        for (let from = 0; from === 0 || from < kvs.length; from += FIRST_ON_A_PAGE) {
+        for (let from = 0; from < kvs.length; from += FIRST_ON_A_PAGE) {
           const part = kvs.slice(from, from + FIRST_ON_A_PAGE)
           yield { revision, records: part.map((record) => recordOf(record, layout)) }
         }
