@@ -170,16 +170,22 @@ function shownRows(
   const { also, chosen } = frame
   const most = mostOf(frame)
   if (chosen.length > 0 && !explain) return chosen
-  const all = Array.from(stages.keys())
-  if (full || (explain && all.length <= most)) return all
-  const named = [...new Set([...chosen, ...(also ?? [])])]
-  const came = (row: number) => (stages[row]! < 0 ? judge.steps.length : stages[row]!)
-  const costs = new Map<number, number>()
-  for (const row of all) if (stages[row]! < 0) costs.set(row, judge.cost(row))
-  const rest = all
-    .filter((row) => !named.includes(row))
-    .sort((a, b) => came(b) - came(a) || (costs.get(a) ?? 0) - (costs.get(b) ?? 0) || a - b)
-  return [...named, ...rest].slice(0, Math.max(most, named.length))
+  if (full || (explain && stages.length <= most)) return Array.from(stages.keys())
+  const shown = new Set([...chosen, ...(also ?? [])])
+  const rowsAt = (stage: number) => {
+    const rows: number[] = []
+    for (let row = stages.indexOf(stage); row >= 0; row = stages.indexOf(stage, row + 1))
+      rows.push(row)
+    return rows
+  }
+  const show = (rows: readonly number[]) => {
+    for (let at = 0; at < rows.length && shown.size < most; at++) shown.add(rows[at]!)
+  }
+  const passed = rowsAt(-1).map((row) => ({ row, cost: judge.cost(row) }))
+  show(passed.sort((a, b) => a.cost - b.cost || a.row - b.row).map(({ row }) => row))
+  for (let stage = judge.steps.length - 1; stage >= 0 && shown.size < most; stage--)
+    show(rowsAt(stage))
+  return [...shown]
 }
 
 function groupsOf(judge: Judge, stages: Int32Array): VerdictGroup[] {
