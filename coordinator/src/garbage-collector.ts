@@ -1,15 +1,29 @@
 /** The collector of garbage, set for a process that keeps a large state and many connections. */
-import { setFlagsFromString } from 'node:v8'
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
-/** How much the heap may grow between two walks over it. Little of what is loaded is garbage. */
-const GROWTH_PERCENT = { loading: 100, serving: 30 }
+/** How much the heap may grow between two walks over it, within these parts of its size. */
+const GROWTH_BYTES = 96 * 2 ** 20
+const [LEAST_PERCENT, MOST_PERCENT] = [10, 100]
+const LOOK_MS = 10_000
 
 /**
  * V8 13 walks the whole state after every 64 MiB of buffers: while hosts dial, every two seconds.
  * Told to count them with the heap, it would let that grow fourfold.
  */
-export function tuneCollector(phase: keyof typeof GROWTH_PERCENT): void {
-  if (!process.versions.v8.startsWith('13.')) return
+export function tuneCollector(): { readonly loaded: () => void } {
+  if (!process.versions.v8.startsWith('13.')) return { loaded: () => undefined }
+  const grow = (percent: number) => setFlagsFromString(`--heap-growing-percent=${percent}`)
+  const follow = () => {
+    const percent = Math.round((100 * GROWTH_BYTES) / getHeapStatistics().used_heap_size)
+    grow(Math.max(LEAST_PERCENT, Math.min(MOST_PERCENT, percent)))
+  }
   setFlagsFromString('--external-memory-accounted-in-global-limit')
-  setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT[phase]}`)
+  // Little of what is loaded is garbage.
+  grow(MOST_PERCENT)
+  return {
+    loaded() {
+      follow()
+      setInterval(follow, LOOK_MS).unref()
+    },
+  }
 }

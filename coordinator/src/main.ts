@@ -54,7 +54,7 @@ function exitCodeOf({ code, reason }: KeelsonError): number {
 }
 
 async function run(options: RunOptions): Promise<void> {
-  tuneCollector('loading')
+  const collector = tuneCollector()
   const log = createLogger({
     process: 'coordinator',
     level: options.logLevel,
@@ -70,7 +70,7 @@ async function run(options: RunOptions): Promise<void> {
       rng: systemRng,
       log,
       port: startPortThread(log),
-      onLoaded: () => tuneCollector('serving'),
+      onLoaded: collector.loaded,
       version,
       startedAt,
     })
