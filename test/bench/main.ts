@@ -30,7 +30,7 @@ const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 3)
 /** Two versions in several rounds take their time: each of them has less to do. */
 const LESS = {
   ...{ BENCH_MS: '2000', BENCH_REST_MS: '20000' },
-  ...{ BENCH_APPS: '300', BENCH_HOSTS: '200', BENCH_OBJECTS: '500', BENCH_VOLUMES: '5000' },
+  ...{ BENCH_APPS: '300', BENCH_HOSTS: '1000', BENCH_OBJECTS: '500', BENCH_VOLUMES: '5000' },
 }
 
 const say = (line: string) => process.stderr.write(`${line}\n`)

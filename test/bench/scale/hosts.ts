@@ -6,6 +6,8 @@ import type { SessionsOrder, SessionsReport } from './sessions.ts'
 
 /** Hosts that one process of clients has. */
 const HOSTS_PER_PROCESS = 5_000
+/** Else it walks over all its hosts every two seconds, on the cores of the coordinators. */
+const COLLECTOR = ['--external-memory-accounted-in-global-limit']
 
 /** The hosts of all processes. */
 export interface Sessions {
@@ -33,7 +35,7 @@ export async function makeSessions(
     const from = index * HOSTS_PER_PROCESS
     const to = Math.min(hosts, from + HOSTS_PER_PROCESS)
     const script = fileURLToPath(new URL('./sessions.ts', import.meta.url))
-    const child = fork(script, [JSON.stringify({ ...order, from, to })])
+    const child = fork(script, [JSON.stringify({ ...order, from, to })], { execArgv: COLLECTOR })
     process.once('exit', () => child.kill('SIGKILL'))
     child.on('message', (report) => {
       reports[index] = report as SessionsReport
