@@ -3,7 +3,7 @@
  * session from every host.
  */
 import { join } from 'node:path'
-import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
+import { setTimeout as delay } from 'node:timers/promises'
 import { createEtcdClient } from '@keelson/coordinator/store'
 import { ClusterServiceService } from '@keelson/shared/api'
 import {
@@ -27,7 +27,6 @@ import {
   until,
 } from '../../programs/index.ts'
 import type { Note } from '../figures.ts'
-import { timed } from '../measure.ts'
 import { type PauseWatch, watchPauses } from '../pauses.ts'
 import type { BareOrder } from './bare-server.ts'
 import { makeSessions, type Sessions } from './hosts.ts'
@@ -57,7 +56,7 @@ async function measure(hosts: number, note: Note): Promise<void> {
   const authority = await createAuthority({ ...parts, name: 'bench' })
   const { id, secretHash, text } = createUserToken(systemRng)
   const token = { id, secretSha256: secretHash }
-  const { parsedMs, readMs } = await fill(etcd.endpoint, hosts, { clusterId, authority, token })
+  const readMs = await fill(etcd.endpoint, hosts, { clusterId, authority, token })
   note({ name: 'etcd alone, reading all records', value: readMs, ...SOONER })
   const pauses = watchPauses(directory.path)
 
@@ -84,8 +83,6 @@ async function measure(hosts: number, note: Note): Promise<void> {
     note({ name: 'cold start', value: coldMs, ...SOONER })
     const beyond = 'cold start, beyond the reading of etcd'
     note({ name: beyond, value: coldMs - readMs, goal: 6_000, ...SOONER })
-    const bound = 'what JSON.parse of all records adds to that reading'
-    note({ name: bound, value: parsedMs - readMs, ...SOONER })
     note(await memoryOf(coordinators[0]!, 'memory before any is connected'))
     await coordinators[0]!.stop('SIGKILL')
     await whileNoneLeads(etcd.endpoint, `127.0.0.1:${ports[0]}`, async () => {
@@ -230,12 +227,12 @@ async function measureBare(
   }
 }
 
-/** Writes the cluster into etcd; resolves to how long it takes to read it, and to parse it too. */
+/** Writes the cluster into etcd; resolves to how long it takes to read it back. */
 async function fill(
   endpoint: string,
   hosts: number,
   founders: Parameters<typeof largeCluster>[1],
-): Promise<{ readonly readMs: number; readonly parsedMs: number }> {
+): Promise<number> {
   const client = await createEtcdClient({ endpoints: [endpoint] })
   const store = await openEtcdStore(client, parts)
   let operations: { type: 'put'; key: string; value: string }[] = []
@@ -249,17 +246,10 @@ async function fill(
     if (operations.push({ type: 'put', key, value }) === BATCH) await flush()
   await flush()
   await last
-  const readingMs = (take: (text: string) => unknown) =>
-    timed(async () => {
-      const kept: unknown[] = []
-      for await (const { records } of store.range('')) {
-        for (const { value } of records) kept.push(take(value))
-        // The next page comes meanwhile, as it does in a coordinator.
-        await nextTurn()
-      }
-    })
-  const [readMs, parsedMs] = [await readingMs(() => 0), await readingMs(JSON.parse)]
+  const began = performance.now()
+  for await (const _ of store.range(''));
+  const readMs = performance.now() - began
   await store.close()
   client.close()
-  return { readMs, parsedMs }
+  return readMs
 }
