@@ -103,6 +103,13 @@ describe('the readings of a host', () => {
     )
   })
 
+  it('begin with the first value that is a number', () => {
+    const log = createReadingLog()
+    for (const [minute, value] of [Number.NaN, 1e300, 3, 4].entries())
+      log.add('n1', at(minute), load(value))
+    expect(loads(log, 3)).toEqual([3, 4])
+  })
+
   it('go with the host', () => {
     const log = logOf(3)
     log.forget('n1')

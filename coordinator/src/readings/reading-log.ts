@@ -44,16 +44,16 @@ function sumOfSlots(periods: readonly ReadingPeriod[]): number {
   return periods.reduce((sum, { slots }) => sum + slots, 0)
 }
 
-/** A reading that came with this value whenever its host reported. */
-interface Steady {
-  readonly value: number
-  /** Number of the first of the shortest intervals that has it. */
-  readonly since: number
-}
+/**
+ * Readings that came with one value whenever their host reported, by name; with the number of the
+ * first of the shortest intervals that has it.
+ */
+type Steady = Map<string, readonly [value: number, since: number]>
 
 /** One table, since an array for each reading would take twice as much as its numbers. */
 interface Host {
-  readonly steady: Map<string, Steady>
+  /** As JSON: it is read once a minute, and as objects it takes four times as much. */
+  steady: string
   /** Of each other reading, by its name. */
   readonly columns: Map<string, number>
   /** Number of the interval that each row is of; 0 for one that was never used. */
@@ -89,7 +89,8 @@ export function createReadingLog(): ReadingLog {
       const host = known && !isSetBack ? known : newHost()
       hosts.set(node, host)
       if (intervalOf(at, 0) !== intervalOf(host.at, 0)) enterNewest(host)
-      if (intervalOf(at, -1) !== intervalOf(host.at, -1)) rearrange(host, namesLeft(host, at))
+      if (intervalOf(at, -1) !== intervalOf(host.at, -1))
+        rearrange(host, new Map(), namesLeft(host, at))
       host.at = at
       host.newest = readings
     },
@@ -98,11 +99,12 @@ export function createReadingLog(): ReadingLog {
       if (!host) return []
       enterNewest(host)
       const rows = rowsOf(host, READING_PERIODS.indexOf(period), Math.max(now, host.at))
-      return [...host.steady.keys(), ...host.columns.keys()]
+      const steady = steadyOf(host)
+      return [...steady.keys(), ...host.columns.keys()]
         .map((name) => {
           const points = rows.map((row) => ({
             at: host.intervals[row]! * period.intervalMs,
-            value: valueAt(host, name, row),
+            value: valueAt(host, steady, name, row),
           }))
           return { name, points: points.filter(({ value }) => !Number.isNaN(value)) }
         })
@@ -115,34 +117,42 @@ export function createReadingLog(): ReadingLog {
 
 function newHost(): Host {
   const [intervals, values] = [new Int32Array(ROWS), new Float32Array(0)]
-  return { steady: new Map(), columns: new Map(), intervals, values, at: 0, newest: undefined }
+  return { steady: '[]', columns: new Map(), intervals, values, at: 0, newest: undefined }
 }
 
+const steadyOf = (host: Host): Steady => new Map(JSON.parse(host.steady))
+
 function enterNewest(host: Host): void {
-  const { at, columns, newest, steady } = host
+  const { at, columns, newest } = host
   if (!newest) return
   host.newest = undefined
+  const steady = steadyOf(host)
   const read = new Map<string, number>()
   eachReading(newest, (name, value) => read.set(name, Math.fround(value)))
-  const changed = [...steady.keys()].filter((name) => read.get(name) !== steady.get(name)!.value)
-  rearrange(host, [...columns.keys(), ...changed])
+  const changed = [...steady.keys()].filter((name) => read.get(name) !== steady.get(name)![0])
+  rearrange(host, steady, [...columns.keys(), ...changed])
+  const kept = steady.size
+  const hasRoom = () => steady.size + columns.size < MOST_SERIES
   const rows = READING_PERIODS.map((_, period) => rowFor(host, period, intervalOf(at, period)))
   for (const [name, value] of read) {
     const column = columns.get(name)
     if (column !== undefined)
       for (const row of rows) host.values[row * columns.size + column] = value
-    else if (!steady.has(name) && steady.size + columns.size < MOST_SERIES)
-      steady.set(name, { value, since: intervalOf(at, 0) })
+    else if (!steady.has(name) && hasRoom() && Number.isFinite(value))
+      steady.set(name, [value, intervalOf(at, 0)])
   }
+  if (changed.length > 0 || steady.size > kept) host.steady = JSON.stringify([...steady])
 }
 
 /** NaN where no value came. */
-function valueAt({ columns, intervals, steady, values }: Host, name: string, row: number): number {
+function valueAt(host: Host, steady: Steady, name: string, row: number): number {
+  const { columns, intervals, values } = host
   const known = steady.get(name)
   if (!known) return values[row * columns.size + columns.get(name)!]!
+  const [value, since] = known
   const period = FIRST_ROWS.findLastIndex((first) => first <= row)
-  const since = intervalOf(known.since * READING_PERIODS[0]!.intervalMs, period)
-  return intervals[row]! >= since ? known.value : Number.NaN
+  const first = intervalOf(since * READING_PERIODS[0]!.intervalMs, period)
+  return intervals[row]! >= first ? value : Number.NaN
 }
 
 function intervalOf(at: number, period: number): number {
@@ -180,15 +190,18 @@ function namesLeft(host: Host, now: number): readonly string[] {
   return [...columns].flatMap(([name, column]) => (hasValue(column) ? name : []))
 }
 
-/** Gives a host columns for these readings, which are more or fewer than it has, or the same. */
-function rearrange(host: Host, names: readonly string[]): void {
-  const { columns, intervals, steady } = host
+/**
+ * Gives a host columns for these readings, which are more or fewer than it has, or the same. Those
+ * that had none are taken out of `steady`.
+ */
+function rearrange(host: Host, steady: Steady, names: readonly string[]): void {
+  const { columns, intervals } = host
   if (names.length === columns.size) return
   const values = new Float32Array(ROWS * names.length)
   for (const [row, interval] of intervals.entries())
     if (interval > 0)
       for (const [column, name] of names.entries())
-        values[row * names.length + column] = valueAt(host, name, row)
+        values[row * names.length + column] = valueAt(host, steady, name, row)
   host.values = values
   columns.clear()
   for (const [column, name] of names.entries()) {

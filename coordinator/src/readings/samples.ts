@@ -28,6 +28,9 @@ const SENSOR_UNITS: ReadonlySet<string> = new Set(['degrees C', 'Watts'])
 /** As many of a kind as the reading log has. */
 const MOST_PARTS = 64
 
+/** The few lists of names that pools, volumes and machines have: each is kept once. */
+const NAME_LISTS = new Map<string, readonly string[]>()
+
 /** What a thing is called among readings. */
 export const subjectOf = (noun: string, { uid }: ObjectMeta): string => `${noun}/${uid}`
 
@@ -97,7 +100,9 @@ function sample(
     numbers.push(rounded(values[name]))
   }
   // Hundreds of thousands are kept, and a list that has grown has room for many more.
-  return { of: subjectOf(noun, meta), names: names.slice(), numbers: numbers.slice() }
+  const key = names.join()
+  if (!NAME_LISTS.has(key)) NAME_LISTS.set(key, names)
+  return { of: subjectOf(noun, meta), names: NAME_LISTS.get(key)!, numbers: numbers.slice() }
 }
 
 function sampleOfHost(meta: ObjectMeta, readings: HardwareReadings): Sample {

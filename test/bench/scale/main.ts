@@ -33,7 +33,8 @@ import { makeSessions, type Sessions } from './hosts.ts'
 import { largeCluster } from './state.ts'
 
 const SIZES = (process.env.BENCH_HOSTS ?? '10000').split(',').map(Number)
-const WATCHED_MS = Number(process.env.BENCH_MS ?? 20_000)
+/** Readings are written down once in this time: a shorter look would meet that or not. */
+const WATCHED_MS = Number(process.env.BENCH_MS ?? 60_000)
 /** Records written together. */
 const BATCH = 100
 const parts = { clock: systemClock, rng: systemRng }
