@@ -9,6 +9,7 @@ import {
   type Write,
 } from '../state/index.ts'
 import type { Change, Copier, Page, Store } from '../store/index.ts'
+import { shareEmptyParts } from './empty-parts.ts'
 
 /** Records read between two turns of others: some milliseconds. */
 const RECORDS_AT_ONCE = 1_000
@@ -75,7 +76,8 @@ function takeChanges(
 
 function writeOf(key: string, text: string | undefined, forms: RecordForms): Write {
   const { kind, id } = parseRecordKey(key)
-  return { kind, id, value: text === undefined ? undefined : forms.decode(kind, id, text) } as Write
+  const value = text === undefined ? undefined : shareEmptyParts(forms.decode(kind, id, text))
+  return { kind, id, value } as Write
 }
 
 function uidOf(record: object | undefined): string | undefined {
