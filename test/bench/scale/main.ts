@@ -27,6 +27,7 @@ import {
   until,
 } from '../../programs/index.ts'
 import type { Note } from '../figures.ts'
+import { timed } from '../measure.ts'
 import { type PauseWatch, watchPauses } from '../pauses.ts'
 import type { BareOrder } from './bare-server.ts'
 import { makeSessions, type Sessions } from './hosts.ts'
@@ -57,8 +58,8 @@ async function measure(hosts: number, note: Note): Promise<void> {
   const authority = await createAuthority({ ...parts, name: 'bench' })
   const { id, secretHash, text } = createUserToken(systemRng)
   const token = { id, secretSha256: secretHash }
-  const readMs = await fill(etcd.endpoint, hosts, { clusterId, authority, token })
-  note({ name: 'etcd alone, reading all records', value: readMs, ...SOONER })
+  await fill(etcd.endpoint, hosts, { clusterId, authority, token })
+  await measureReading(etcd.endpoint, note)
   const pauses = watchPauses(directory.path)
 
   const ports = [await freePort(), await freePort(), await freePort()]
@@ -80,10 +81,7 @@ async function measure(hosts: number, note: Note): Promise<void> {
     const began = performance.now()
     serve(0)
     await until('the first coordinator', () => statusOf(clients[0]!), 300_000)
-    const coldMs = performance.now() - began
-    note({ name: 'cold start', value: coldMs, ...SOONER })
-    const beyond = 'cold start, beyond the reading of etcd'
-    note({ name: beyond, value: coldMs - readMs, goal: 6_000, ...SOONER })
+    note({ name: 'cold start', value: performance.now() - began, goal: 6_000, ...SOONER })
     note(await memoryOf(coordinators[0]!, 'memory before any is connected'))
     await coordinators[0]!.stop('SIGKILL')
     await whileNoneLeads(etcd.endpoint, `127.0.0.1:${ports[0]}`, async () => {
@@ -228,12 +226,12 @@ async function measureBare(
   }
 }
 
-/** Writes the cluster into etcd; resolves to how long it takes to read it back. */
+/** Writes the cluster into etcd. */
 async function fill(
   endpoint: string,
   hosts: number,
   founders: Parameters<typeof largeCluster>[1],
-): Promise<number> {
+): Promise<void> {
   const client = await createEtcdClient({ endpoints: [endpoint] })
   const store = await openEtcdStore(client, parts)
   let operations: { type: 'put'; key: string; value: string }[] = []
@@ -247,10 +245,26 @@ async function fill(
     if (operations.push({ type: 'put', key, value }) === BATCH) await flush()
   await flush()
   await last
-  const began = performance.now()
-  for await (const _ of store.range(''));
-  const readMs = performance.now() - began
   await store.close()
   client.close()
-  return readMs
+}
+
+/** What a cold start cannot do without: to get the records, and to make objects of them. */
+async function measureReading(endpoint: string, note: Note): Promise<void> {
+  const client = await createEtcdClient({ endpoints: [endpoint] })
+  const store = await openEtcdStore(client, parts)
+  const readMs = (take: (text: string) => unknown) =>
+    timed(async () => {
+      const kept: unknown[] = []
+      for await (const { records } of store.range(''))
+        for (const { value } of records) kept.push(take(value))
+    })
+  // The first reading maps the file of etcd into memory, which the coordinator is spared, too.
+  await readMs(() => 0)
+  for (const [what, take] of Object.entries({ alone: () => 0, 'and parsing': JSON.parse })) {
+    const name = `bound of a cold start: reading all records of etcd ${what}`
+    note({ name, value: await readMs(take), ...SOONER })
+  }
+  await store.close()
+  client.close()
 }
