@@ -24,8 +24,10 @@ export async function openerOf(parts: CoordinatorParts): Promise<Opener> {
   const { clock, data, log, options, rng } = parts
   const isNew = () => data.clusterId === undefined
   if (!options.etcd) {
+    // Watches of clients follow the pipeline's feed; nobody asks this store what has changed.
+    const history = { maxChanges: 0 }
     const open = async () => ({
-      store: await openLmdbStore({ directory: data.storePath, create: isNew() }),
+      store: await openLmdbStore({ directory: data.storePath, create: isNew(), history }),
     })
     return { open, turnAt: () => undefined, leader: () => undefined, recall: () => undefined }
   }
