@@ -94,23 +94,6 @@ describe('holes', () => {
     expect(broken).toBeCloseTo(halves + between * Math.SQRT1_2, 9)
   })
 
-  it('are those that counting size by size finds, also on a host that is overfull or has grown', () => {
-    const chance = chanceOf(1)
-    const largest = 2 ** 38 + 12_345
-    for (let round = 0; round < 2_000; round++) {
-      const fleet = fleetOf([largest])
-      const left = Math.floor(largest * (4 * chance() - 1))
-      const amount = Math.floor(largest * 2 ** (1 - 24 * chance()))
-      const stock = stockOf(fleet)[0]!
-      fleet.setCapacity(0, 0, left)
-      let counted = 0
-      for (const first of [largest, largest * Math.SQRT1_2])
-        for (let hole = first; hole >= amount; hole /= 2)
-          counted += (Math.floor(left / hole) - Math.floor((left - amount) / hole)) * hole
-      expect(brokenHoles(stock, 0, amount), `round ${round}`).toBeCloseTo(counted / largest, 9)
-    }
-  })
-
   it('are kept: a small machine goes where no room for a large one is lost', () => {
     const fleet = fleetOf([128, 128])
     fleet.putMachine({ ...OLD, host: 1, amounts: [{ column: 0, amount: 24 }] })

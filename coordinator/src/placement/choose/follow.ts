@@ -10,30 +10,26 @@ export function createFollower({ changes }: Fleet, update: (hosts: Int32Array) =
   }
 }
 
-/** The thing for a request: one that was made for a like request lately, or a new one. */
-export type Recent<R, T> = (request: R) => T
+/** A cache of the things used last. */
+export interface Recent<T> {
+  /** The thing of this key, made if there is none. */
+  get(key: string, make: () => T): T
+}
 
-/** Keeps up to `capacity` things, none at 0. They are few: looking at all is quicker than a key. */
-export function createRecent<R, T>(
-  capacity: number,
-  areAlike: (a: R, b: R) => boolean,
-  make: (request: R) => T,
-): Recent<R, T> {
-  const kept: { readonly request: R; readonly thing: T; usedAt: number }[] = []
-  let uses = 0
-  return (request) => {
-    let oldest = 0
-    for (let at = 0; at < kept.length; at++) {
-      const one = kept[at]!
-      if (areAlike(one.request, request)) {
-        one.usedAt = ++uses
-        return one.thing
-      }
-      if (one.usedAt < kept[oldest]!.usedAt) oldest = at
-    }
-    const thing = make(request)
-    if (capacity > 0)
-      kept[kept.length < capacity ? kept.length : oldest] = { request, thing, usedAt: ++uses }
-    return thing
+/** Keeps up to `capacity` things; none at 0. */
+export function createRecent<T>(capacity: number): Recent<T> {
+  const things = new Map<string, T>()
+  let newest: { readonly key: string; readonly thing: T } | undefined
+  return {
+    get(key, make) {
+      if (newest?.key === key) return newest.thing
+      const thing = things.get(key) ?? make()
+      if (capacity === 0) return thing
+      things.delete(key)
+      things.set(key, thing)
+      newest = { key, thing }
+      if (things.size > capacity) things.delete(things.keys().next().value!)
+      return thing
+    },
   }
 }

@@ -19,7 +19,6 @@ export interface Ranking {
   at(place: number): number
 }
 
-/** A power of two. */
 const BLOCK = 64
 
 /** A ranking of `count` rows that are all out of question. */
@@ -43,7 +42,7 @@ export function createRanking(count: number): Ranking {
     return smallest
   }
   function rowAt(block: number, turn: number): number {
-    return block * BLOCK + ((turn + firstTurn) & (BLOCK - 1))
+    return block * BLOCK + ((turn + firstTurn) % BLOCK)
   }
   /** The first turn of a block that has its least cost. */
   function opening(block: number): number {
@@ -91,9 +90,8 @@ export function createRanking(count: number): Ranking {
 
   function set(row: number, cost: number): void {
     const block = (row / BLOCK) | 0
-    // No branch on the old cost: it is seldom in the processor's cache, and others need not wait.
-    doubts[block]! |= +(costs[row] === least[block])
     if (cost < least[block]!) least[block] = cost
+    else if (costs[row] === least[block]) doubts[block] = 1
     costs[row] = cost
   }
 

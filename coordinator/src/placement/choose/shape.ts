@@ -4,12 +4,12 @@
  * priced again. What the search sees is what pricing everything anew would show.
  */
 import type { Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
-import { areMachinesAlike, areReplicasAlike, areShapesAlike, areSpreadsAlike } from './alike.ts'
 import type { Costs } from './cost.ts'
 import { createFollower, createRecent } from './follow.ts'
+import { createShapeKeys } from './keys.ts'
 import { createRanking, type Ranking } from './ranking.ts'
 import { createVolumeView, type VolumeView } from './replicas.ts'
-import { createSpreadRules } from './spread.ts'
+import { createSpreadRules, type SpreadRules } from './spread.ts'
 
 /** The priced hosts of one shape of request. */
 export interface Shape {
@@ -148,34 +148,42 @@ export interface ShapeCache {
 
 /** Keeps up to `capacity` shapes and twice as many of their parts; none at 0. */
 export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): ShapeCache {
-  const machineOf = createRecent(2 * capacity, areMachinesAlike, (request) =>
-    createMachinePart(fleet, costs, request),
-  )
-  const volumeOf = createRecent(2 * capacity, areReplicasAlike, (request) =>
-    createVolumePart(fleet, costs, request),
-  )
-  const spreadOf = createRecent(2 * capacity, areSpreadsAlike, ({ replicas, spread }) =>
-    createSpreadRules(spread, replicas, fleet.hostCount),
-  )
-  const shapeOf = createRecent(capacity, areShapesAlike, (request): Shape => {
-    const machine = machineOf(request)
-    const parts = request.volumes.map(volumeOf)
-    const views = request.volumes.map((volume, index) =>
-      createVolumeView(volume, spreadOf(volume), parts[index]!, costs),
+  const keys = createShapeKeys()
+  const shapes = createRecent<Shape>(capacity)
+  const machines = createRecent<MachinePart>(2 * capacity)
+  const volumes = createRecent<VolumePart>(2 * capacity)
+  const spreads = createRecent<SpreadRules>(2 * capacity)
+
+  function viewOf(request: VolumeRequest): { view: VolumeView; part: VolumePart } {
+    const part = volumes.get(keys.volume(request), () => createVolumePart(fleet, costs, request))
+    const spread = spreads.get(keys.spread(request), () =>
+      createSpreadRules(request.spread, request.replicas, fleet.hostCount),
     )
-    const shape = createShape(fleet, request, machine, views)
+    return { part, view: createVolumeView(request, spread, part, costs) }
+  }
+  function make(request: MachineRequest): Shape {
+    const machine = machines.get(keys.machine(request), () =>
+      createMachinePart(fleet, costs, request),
+    )
+    const views = request.volumes.map(viewOf)
+    const shape = createShape(
+      fleet,
+      request,
+      machine,
+      views.map(({ view }) => view),
+    )
     return {
       ...shape,
       refresh() {
         machine.refresh()
-        for (const part of parts) part.refresh()
+        for (const { part } of views) part.refresh()
         shape.refresh()
       },
     }
-  })
+  }
   return {
     get(request) {
-      const shape = shapeOf(request)
+      const shape = shapes.get(keys.whole(request), () => make(request))
       shape.refresh()
       return shape
     },

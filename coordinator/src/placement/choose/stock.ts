@@ -142,28 +142,10 @@ export function brokenHoles(stock: Stock, host: number, amount: number): number 
   return halves + Math.SQRT1_2 * brokenOf(before / between, after / between, amount / between)
 }
 
-/** What is smaller than the largest host halved so often is no hole. */
-const MOST_HALVINGS = 24
-
 /** Of the holes 1, ½, ¼, … down to the amount; all in the size of the largest. */
 function brokenOf(before: number, after: number, amount: number): number {
-  if (amount > 1) return 0
-  const halvings = 31 - Math.clz32(Math.min(1 / amount, 1 << MOST_HALVINGS))
-  return (holesIn(before, halvings) - holesIn(after, halvings)) / (1 << halvings)
-}
-
-/**
- * Room in whole holes, summed over their sizes, in the smallest. Bit n of the room lies in holes of
- * n + 1 sizes; each mask picks the bits whose n has a certain bit.
- */
-function holesIn(room: number, halvings: number): number {
-  const smallest = Math.floor(room * (1 << halvings))
-  const bits = smallest & ((1 << halvings) - 1)
-  const byPlace =
-    (bits & 0xaaaaaa) +
-    2 * (bits & 0xcccccc) +
-    4 * (bits & 0xf0f0f0) +
-    8 * (bits & 0x00ff00) +
-    16 * (bits & 0xff0000)
-  return bits + byPlace + (smallest - bits) * (halvings + 1)
+  let broken = 0
+  for (let hole = 1, count = 1; hole >= amount; hole *= 0.5, count *= 2)
+    broken += (Math.floor(before * count) - Math.floor(after * count)) * hole
+  return broken
 }
