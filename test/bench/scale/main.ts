@@ -249,7 +249,7 @@ async function fill(
   client.close()
 }
 
-/** What a cold start cannot do without: to get the records, and to make objects of them. */
+/** To get the records, which no cold start can do without, and to parse every one of them. */
 async function measureReading(endpoint: string, note: Note): Promise<void> {
   const client = await createEtcdClient({ endpoints: [endpoint] })
   const store = await openEtcdStore(client, parts)
@@ -259,7 +259,7 @@ async function measureReading(endpoint: string, note: Note): Promise<void> {
       for await (const { records } of store.range(''))
         for (const { value } of records) kept.push(take(value))
     })
-  // The first reading maps the file of etcd into memory, which the coordinator is spared, too.
+  // The first reading takes about twice as long, and the coordinator is spared it, too.
   await readMs(() => 0)
   for (const [what, take] of Object.entries({ alone: () => 0, 'and parsing': JSON.parse })) {
     const name = `bound of a cold start: reading all records of etcd ${what}`
