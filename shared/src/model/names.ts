@@ -44,12 +44,3 @@ export function nodeNameOf(hostName: string): string {
     .slice(0, 63)
   return label.replaceAll(/^-+|-+$/g, '')
 }
-
-let collator: Intl.Collator | undefined
-
-/** Order of names with numbers in them: sda2 before sda10. */
-export function byName(a: string, b: string): number {
-  // The first one takes 15 ms, which programs that sort nothing need not wait for.
-  collator ??= new Intl.Collator('en', { numeric: true })
-  return collator.compare(a, b)
-}
