@@ -26,6 +26,7 @@ export interface Figure {
   /** Value by peer. */
   readonly ratio: number | null
   readonly goal: string | null
+  /** Null with a goal, too, where noise leaves it open. */
   readonly met: boolean | null
 }
 
@@ -66,6 +67,6 @@ export function printFigures(figures: readonly Figure[]): void {
     row(
       ...[name, `${short(value)} ${unit}`, peer === null ? '' : `${short(peer)} ${unit}`],
       ...[ratio === null ? '' : short(ratio), goal ?? ''],
-      met === null ? '' : met ? 'met' : 'MISSED',
+      goal === null ? '' : met === null ? 'unclear' : met ? 'met' : 'MISSED',
     )
 }

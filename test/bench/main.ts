@@ -6,7 +6,7 @@
  *   BASE=commit       measures that version, too, in turns, and it is the peer of every figure
  *   OUT=file.json     keeps the figures, as a list of {name, value, unit, peer, ratio, goal, met}
  *   BENCH_ONLY=a,b    only these suites; `suite.ts` has them all
- *   BENCH_ROUNDS=3    how often each version is measured beside BASE
+ *   BENCH_ROUNDS=3    how often each version is measured beside BASE, at least
  *   BENCH_MS, BENCH_REST_MS, BENCH_HOSTS, BENCH_VOLUMES, BENCH_OBJECTS, BENCH_APPS
  *                     how long and how much; less beside BASE
  */
@@ -27,6 +27,8 @@ const USUAL = [
 const { BASE = '', BENCH_ONLY, OUT = '' } = process.env
 const SUITES = BENCH_ONLY?.split(',') ?? USUAL
 const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 3)
+/** A suite with an unclear figure gets more rounds, until it has had this much time. */
+const PATIENCE_MS = 180_000
 /** Two versions in several rounds take their time: each of them has less to do. */
 const LESS = {
   ...{ BENCH_MS: '2000', BENCH_REST_MS: '20000' },
@@ -35,6 +37,14 @@ const LESS = {
 
 const say = (line: string) => process.stderr.write(`${line}\n`)
 
+for (const [name, value = ''] of Object.entries(process.env)) {
+  if (!/^BENCH_(HOSTS|MS|REST_MS|ROUNDS|VOLUMES|OBJECTS|APPS|TENANTS|FAILOVERS)$/.test(name))
+    continue
+  const numbers = name === 'BENCH_HOSTS' ? value.split(',') : [value]
+  if (numbers.every((number) => Number(number) > 0)) continue
+  say(`error: ${name} has to be a number above 0, not "${value}"`)
+  process.exit(2)
+}
 print('machine', `${cpus()[0]?.model} × ${cpus().length}, ${Math.round(totalmem() / 2 ** 30)} GiB`)
 print('node', process.version)
 const figures = BASE === '' ? await measureToday() : await measureBeside(BASE)
@@ -76,10 +86,14 @@ async function measureBeside(commit: string): Promise<readonly Figure[]> {
         for (const figures of found[at]!) addRound(rounds, figures)
       continue
     }
-    for (let round = 0; round < ROUNDS; round++)
+    const until = performance.now() + PATIENCE_MS
+    const unclear = () => compare(versions[0].rounds, versions[1].rounds).unclear.length
+    const ofEarlierSuites = unclear()
+    const goesOn = () => unclear() > ofEarlierSuites && performance.now() < until
+    for (let round = 0; round < ROUNDS || goesOn(); round++)
       // Whoever comes second finds a warmer machine: they take turns at that, too.
       for (const { name, rounds, tree } of round % 2 === 0 ? versions : versions.toReversed()) {
-        say(`${suite}, round ${round + 1} of ${ROUNDS}, ${name}`)
+        say(`${suite}, round ${round + 1}${round < ROUNDS ? ` of ${ROUNDS}` : ''}, ${name}`)
         await runSuite(tree, suite, LESS).then(
           (found) => addRound(rounds, found),
           (error: Error) => say(`  left out: ${error.message}`),

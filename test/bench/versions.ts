@@ -13,6 +13,8 @@ import { median } from './measure.ts'
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 /** A difference below this is none, however quiet the machine is. */
 const LEAST_DIFFERENCE = 0.1
+/** A loss of so many standard errors is no noise. */
+const STANDARD_ERRORS = 3
 
 /** Runs one suite in a tree; progress goes to stderr. Fails when the suite does. */
 export async function runSuite(
@@ -71,32 +73,46 @@ export function addRound(rounds: Rounds, found: readonly Measured[]): void {
 export interface Comparison {
   readonly figures: readonly Figure[]
   readonly spreads: ReadonlyMap<string, number>
+  /** What looks worse, by no more than noise explains: neither met nor missed. */
+  readonly unclear: readonly string[]
   /** What only one of the two versions could measure. */
   readonly leftOut: readonly string[]
 }
 
-/**
- * Medians of both. The goal is to be no worse than the other version, by more than a tenth and by
- * more than the rounds of one version differ among themselves.
- */
+/** Medians of both. The goal is to be no worse than the other version by more than a tenth. */
 export function compare(today: Rounds, other: Rounds): Comparison {
   const figures: Figure[] = []
   const spreads = new Map<string, number>()
+  const unclear: string[] = []
   for (const [name, rounds] of today) {
     const peers = other.get(name)
     if (!peers) continue
     const { better, unit } = rounds[0]!
-    const spread = Math.max(spreadOf(rounds), spreadOf(peers))
-    const most = 1 + Math.max(LEAST_DIFFERENCE, spread)
-    const goal = better === 'higher' ? 1 / most : most
+    const most = 1 + LEAST_DIFFERENCE
     const [value, peer] = [medianOf(rounds), medianOf(peers)]
-    spreads.set(name, spread)
-    figures.push(figureOf({ name, value, unit, better, ...(peer > 0 && { peer, goal }) }))
+    // What was nothing has no ratio, and is the goal itself.
+    const held = peer > 0 ? { peer, goal: better === 'higher' ? 1 / most : most } : { goal: peer }
+    const figure = figureOf({ name, value, unit, better, ...held })
+    const isClear = figure.met || isWorseBeyondNoise(rounds, peers)
+    if (!isClear) unclear.push(name)
+    figures.push(isClear ? figure : { ...figure, met: null })
+    spreads.set(name, Math.max(spreadOf(rounds), spreadOf(peers)))
   }
   const leftOut = [...new Set([...today.keys(), ...other.keys()])].filter(
     (name) => !(today.has(name) && other.has(name)),
   )
-  return { figures, spreads, leftOut }
+  return { figures, spreads, unclear, leftOut }
+}
+
+/** Round by round: what was measured one after the other has met much the same machine. */
+function isWorseBeyondNoise(rounds: readonly Measured[], peers: readonly Measured[]): boolean {
+  const losses = rounds
+    .slice(0, peers.length)
+    .map(({ better, value }, at) => (value - peers[at]!.value) * (better === 'lower' ? 1 : -1))
+  const count = losses.length
+  const mean = losses.reduce((sum, loss) => sum + loss, 0) / count
+  const squares = losses.reduce((sum, loss) => sum + (loss - mean) ** 2, 0)
+  return count > 1 && mean > STANDARD_ERRORS * Math.sqrt(squares / (count - 1) / count)
 }
 
 function medianOf(rounds: readonly Measured[]): number {
@@ -108,5 +124,5 @@ function spreadOf(rounds: readonly Measured[]): number {
   const median = medianOf(rounds)
   return median === 0
     ? 0
-    : Math.max(...rounds.map(({ value }) => Math.abs(value - median))) / median
+    : Math.max(...rounds.map(({ value }) => Math.abs(value - median))) / Math.abs(median)
 }
