@@ -261,10 +261,9 @@ async function measureReading(endpoint: string, note: Note): Promise<void> {
     })
   // The first reading takes about twice as long, and the coordinator is spared it, too.
   await readMs(() => 0)
-  for (const [what, take] of Object.entries({ alone: () => 0, 'and parsing': JSON.parse })) {
-    const name = `bound of a cold start: reading all records of etcd ${what}`
-    note({ name, value: await readMs(take), ...SOONER })
-  }
+  const name = 'bound of a cold start: reading all records of etcd alone'
+  note({ name, value: await readMs(() => 0), ...SOONER })
+  note({ name: 'reading and parsing each of them', value: await readMs(JSON.parse), ...SOONER })
   await store.close()
   client.close()
 }

@@ -73,8 +73,10 @@ async function benchBoot({ client, cluster, lab, note }: Bench): Promise<void> {
   if (more.length > 0) await createVolumes(client, more.map(nameOf))
   const host = lab.hosts[0]!
   const peer = await bootByHand(host, AFTER_BOOT)
+  // An agent runs the same tools, and not before Node has started.
+  const leastMs = peer + (await timed(() => host.ok('/opt/keelson/node --eval 0')))
+  note({ name: 'bound of a boot: bare Node, then the tools', value: leastMs, peer, ...SOONER })
   await cluster.untilNode(host.name, 'OFFLINE')
-  // The bound: an agent has to start before it runs the same tools.
   const startMs = await timed(async () => {
     await cluster.startAgent(host.name)
     await cluster.untilNode(host.name, 'ONLINE')
