@@ -68,7 +68,11 @@ export async function benchAgent(note: Note): Promise<void> {
   const name = 'agent start to full hardware report'
   note({ name, value: median(startsMs), unit: 'ms', goal: 400, ...less })
   note({ name: 'of that, to load Node and the code', value: median(loadsMs), unit: 'ms', ...less })
-  await new Promise((resolve) => setTimeout(resolve, 10_000))
+  // V8 tidies up after a start, for up to 17 s.
+  await new Promise((resolve) => setTimeout(resolve, 20_000))
+  // That the early ones have left is written down, too, and is none of this agent's doing.
+  const haveLeft = async () => Number((await status())?.counts['nodes.offline']) === STARTS
+  await until('the early ones to be offline', async () => (await haveLeft()) || undefined)
   const [cpu, revision] = [await agent.cpuSeconds(), (await status())!.revision]
   await new Promise((resolve) => setTimeout(resolve, REST_MS))
   const percent = (((await agent.cpuSeconds()) - cpu) * 100_000) / REST_MS
