@@ -9,6 +9,7 @@ const RANKS = Int8Array.from({ length: 128 }, (_, code) => {
   return /[a-z]/.test(character) ? character.charCodeAt(0) : SIGNS.indexOf(character)
 })
 const END = -2
+/** What `indexOf` gives for any other character. */
 const UNKNOWN = -1
 
 let collator: Intl.Collator | undefined
