@@ -67,17 +67,18 @@ const putRecord = (store: Store, key: string, sizeBytes = 50_000) =>
   })
 const keysOf = async (store: Store) => (await readAll(store, 'k')).records.map(({ key }) => key)
 
-/** Commits `k100`, `k101` and so on, two at a time, until it fails; what was acknowledged. */
+/** Commits `k100`, `k101` and so on, two at a time, until it fails; what became of them. */
 async function commitUntilFailure(
   store: Store,
-): Promise<{ acknowledged: string[]; error: unknown }> {
+): Promise<{ acknowledged: string[]; failed: string[]; error: unknown }> {
   const acknowledged: string[] = []
   for (let index = 100; ; index += 2) {
     const keys = [`k${index}`, `k${index + 1}`]
     const results = await Promise.allSettled(keys.map((key) => putRecord(store, key)))
     acknowledged.push(...keys.filter((_, at) => results[at]?.status === 'fulfilled'))
-    const failed = results.find((result) => result.status === 'rejected')
-    if (failed) return { acknowledged, error: failed.reason }
+    const failed = keys.filter((key) => !acknowledged.includes(key))
+    const first = results.find((result) => result.status === 'rejected')
+    if (first) return { acknowledged, failed, error: first.reason }
   }
 }
 
@@ -164,7 +165,7 @@ describe('a store on a disk that fails', () => {
     for (const key of ['k001', 'k002']) await putRecord(store, key)
     const failure = commitUntilFailure(store)
     await promisify(execFile)('xfs_io', ['-x', '-c', 'shutdown', backing])
-    const { acknowledged, error } = await failure
+    const { acknowledged, failed, error } = await failure
     acknowledged.unshift('k001', 'k002')
     expect(error).toMatchObject({
       code: 'UNAVAILABLE',
@@ -181,7 +182,10 @@ describe('a store on a disk that fails', () => {
     spawnSync('e2fsck', ['-fy', image])
     mountImage('failing', image)
     store = await openLmdbStore({ directory, create: false })
-    expect(await keysOf(store)).toEqual(acknowledged)
+    // A disk can write what it then fails to confirm: the last group is there whole, or not at all.
+    const keys = await keysOf(store)
+    expect([acknowledged, [...acknowledged, ...failed]]).toContainEqual(keys)
+    expect((await store.get('newest'))?.value).toBe(keys.at(-1))
     await putRecord(store, 'k-repaired')
     await store.close()
   })
