@@ -14,9 +14,9 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { cpus, totalmem } from 'node:os'
 import { dirname } from 'node:path'
 import { compareCalls } from './calls.ts'
-import { type Figure, figureOf, printFigures, short } from './figures.ts'
+import { type Figure, figureOf, type Measured, printFigures, short } from './figures.ts'
 import { print } from './measure.ts'
-import { addRound, checkOut, compare, ROOT, type Rounds, runSuite } from './versions.ts'
+import { addRound, checkOut, compare, isCommit, ROOT, type Rounds, runSuite } from './versions.ts'
 
 /** Guests take ten minutes more, Kubernetes fifteen: `make bench-machines`, `bench-kubernetes`. */
 const USUAL = [
@@ -43,6 +43,10 @@ for (const [name, value = ''] of Object.entries(process.env)) {
   const numbers = name === 'BENCH_HOSTS' ? value.split(',') : [value]
   if (numbers.every((number) => Number(number) > 0)) continue
   say(`error: ${name} has to be a number above 0, not "${value}"`)
+  process.exit(2)
+}
+if (BASE !== '' && !isCommit(BASE)) {
+  say(`error: BASE has to be a commit of this repository, not "${BASE}"`)
   process.exit(2)
 }
 print('machine', `${cpus()[0]?.model} × ${cpus().length}, ${Math.round(totalmem() / 2 ** 30)} GiB`)
@@ -90,15 +94,22 @@ async function measureBeside(commit: string): Promise<readonly Figure[]> {
     const unclear = () => compare(versions[0].rounds, versions[1].rounds).unclear.length
     const ofEarlierSuites = unclear()
     const goesOn = () => unclear() > ofEarlierSuites && performance.now() < until
-    for (let round = 0; round < ROUNDS || goesOn(); round++)
+    for (let round = 0; round < ROUNDS || goesOn(); round++) {
+      const found = new Map<Rounds, readonly Measured[]>()
       // Whoever comes second finds a warmer machine: they take turns at that, too.
       for (const { name, rounds, tree } of round % 2 === 0 ? versions : versions.toReversed()) {
         say(`${suite}, round ${round + 1}${round < ROUNDS ? ` of ${ROUNDS}` : ''}, ${name}`)
-        await runSuite(tree, suite, LESS).then(
-          (found) => addRound(rounds, found),
-          (error: Error) => say(`  left out: ${error.message}`),
-        )
+        try {
+          found.set(rounds, await runSuite(tree, suite, LESS))
+        } catch (error) {
+          say(`  ${tree === ROOT ? 'error' : 'left out'}: ${(error as Error).message}`)
+          if (tree === ROOT) process.exitCode = 1
+        }
       }
+      // Rounds are judged in pairs: half a pair would shift all later ones.
+      if (found.size === versions.length)
+        for (const [rounds, measured] of found) addRound(rounds, measured)
+    }
   }
   const { figures, leftOut, spreads } = compare(versions[0].rounds, versions[1].rounds)
   printFigures(figures)

@@ -1,5 +1,5 @@
 /** Two versions of the project, measured by the same benchmarks in turns. */
-import { execFileSync, spawn } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { cp, mkdir, readdir, rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -30,6 +30,11 @@ export async function runSuite(
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'exit')])
   if (code !== 0) throw new Error(`the suite "${suite}" ended with ${code}`)
   return JSON.parse(output) as Measured[]
+}
+
+/** Whether git knows a commit by that name. */
+export function isCommit(name: string): boolean {
+  return spawnSync('git', ['-C', ROOT, 'rev-parse', '--verify', `${name}^{commit}`]).status === 0
 }
 
 /**
