@@ -48,6 +48,9 @@ export async function askAll(served: Served): Promise<Answers> {
 /** Streams last for ever unless told otherwise. */
 const PATIENCE = { timeoutMs: 30_000 }
 
+/** Endless streams whose first message shows their shape. */
+const WITHOUT_BOOKMARK = ['WatchEvents', 'WatchChanges', 'OpenConsole']
+
 const refusal = (error: unknown) => {
   const { code, reason } = KeelsonError.from(error)
   return { refused: code, ...(reason && { reason }) }
@@ -72,8 +75,7 @@ async function ask(channel: Channel, name: string, json: object): Promise<Answer
     // A backup has everything that the other answers have.
     if (name === 'BackupCluster') answer.data = ''
     seen.push(answer)
-    // Events have no bookmark; the first tells their shape.
-    if (answer.type === 'WATCH_TYPE_BOOKMARK' || name === 'WatchEvents') break
+    if (answer.type === 'WATCH_TYPE_BOOKMARK' || WITHOUT_BOOKMARK.includes(name)) break
   }
   return seen
 }

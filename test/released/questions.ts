@@ -23,6 +23,13 @@ const hostOf = (volume: string) => (answers: Answers) =>
   answers.ListVolumes.volumes.find((one: Answer) => one.meta.name === volume).status.replicas[0]
     .node
 
+/** A dry run that sends back the spec which an earlier call returned. */
+const withSpecOf = (call: string, field: string, name: string) => (answers: Answers) => ({
+  name,
+  spec: answers[call][field]?.spec,
+  dryRun,
+})
+
 /** Requests by call. */
 export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => object)>> = {
   GetClusterStatus: {},
@@ -141,7 +148,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   CreateVirtualMachine: { name: 'next', spec: machine, dryRun },
   BatchCreateVirtualMachines: { requests: [{ name: 'next', spec: machine, dryRun }] },
   UpdateVirtualMachine: { name: 'web', setLabels: { a: 'b' }, dryRun },
-  PowerVirtualMachine: { name: 'web', action: 'POWER_ACTION_RESTART', dryRun },
+  PowerVirtualMachine: { name: 'shop-1', action: 'POWER_ACTION_RESTART', dryRun },
   MoveVirtualMachine: { name: 'web', dryRun },
   DeleteVirtualMachine: { name: 'web', dryRun },
   ReportVirtualMachine: { name: 'none' },
@@ -168,18 +175,55 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   DeleteJoinToken: ({ ListJoinTokens }) => ({ id: ListJoinTokens.joinTokens[0].id }),
 
   ListNetworks: {},
-  GetNetwork: { name: 'green' },
+  GetNetwork: { name: 'lan' },
   WatchNetworks: {},
-  CreateNetwork: { name: 'green', spec: { kind: 'NETWORK_KIND_VXLAN' }, dryRun },
-  UpdateNetwork: { name: 'green', dryRun },
-  DeleteNetwork: { name: 'green', dryRun },
-  ListNetworkPorts: { network: 'green' },
+  CreateNetwork: withSpecOf('GetNetwork', 'network', 'green'),
+  UpdateNetwork: withSpecOf('GetNetwork', 'network', 'lan'),
+  DeleteNetwork: { name: 'spare', dryRun },
+  ListNetworkPorts: { network: 'lan' },
+  TracePackets: { from: 'shop-1', to: 'shop-2', protocol: 'TRAFFIC_PROTOCOL_TCP', port: 443 },
+  ListRouters: {},
+  GetRouter: { name: 'edge' },
+  WatchRouters: {},
+  CreateRouter: { name: 'next', spec: { networks: ['spare'] }, tenant: 'shop', dryRun },
+  UpdateRouter: withSpecOf('GetRouter', 'router', 'edge'),
+  DeleteRouter: { name: 'inner', dryRun },
+  ListSecurityGroups: {},
+  GetSecurityGroup: { name: 'https' },
+  WatchSecurityGroups: {},
+  CreateSecurityGroup: withSpecOf('GetSecurityGroup', 'securityGroup', 'next'),
+  UpdateSecurityGroup: withSpecOf('GetSecurityGroup', 'securityGroup', 'https'),
+  DeleteSecurityGroup: { name: 'https', dryRun },
+  ListLoadBalancers: {},
+  GetLoadBalancer: { name: 'front' },
+  WatchLoadBalancers: {},
+  CreateLoadBalancer: (answers) => ({
+    ...withSpecOf('GetLoadBalancer', 'loadBalancer', 'front')(answers),
+    tenant: 'shop',
+  }),
+  UpdateLoadBalancer: withSpecOf('GetLoadBalancer', 'loadBalancer', 'front'),
+  DeleteLoadBalancer: { name: 'front', dryRun },
+
   ListTenants: {},
-  GetTenant: { name: 'acme' },
+  GetTenant: { name: 'shop' },
   WatchTenants: {},
-  CreateTenant: { name: 'acme', spec: {}, dryRun },
-  UpdateTenant: { name: 'acme', dryRun },
-  DeleteTenant: { name: 'acme', dryRun },
-  GrantQuota: { tenant: 'acme' },
+  CreateTenant: { name: 'bank', spec: { quota: {} }, dryRun },
+  UpdateTenant: { name: 'shop', setLabels: { a: 'b' }, dryRun },
+  DeleteTenant: { name: 'shop-test', dryRun },
+  GrantQuota: { tenant: 'shop', enforced: {}, used: {} },
   ListTenantUsage: {},
+
+  GetImage: { name: 'base' },
+  CreateImage: withSpecOf('GetImage', 'image', 'next'),
+  DeleteImage: { name: 'unused', dryRun },
+  UploadImageFile: { sha256: 'b'.repeat(64), sizeBytes: '1024' },
+  OpenConsole: { virtualMachine: 'batch-3' },
+  WriteConsole: { console: 'none' },
+  CaptureScreen: { virtualMachine: 'batch-3' },
+  SummarizeNodes: { failureDomain: 'rack', withNodes: true },
+  WatchChanges: {},
+  GetIdentity: {},
+  CreateSignInCode: {},
+  SignIn: ({ CreateSignInCode }) => ({ code: CreateSignInCode.code }),
+  SignOut: {},
 }

@@ -49,6 +49,8 @@ async function record(checkout: string, out: string): Promise<void> {
   // Its disk is a simulated one, and nobody else has such.
   await keep('host.json', json(await readFiles(host, '.bin')))
   await keep('etcd.json', json(await inEtcd(checkout, data, temporary.path)))
+  // The sample has no metrics history, so the answers must not depend on it.
+  await rm(join(data, 'readings'), { recursive: true, force: true })
   const { startCoordinator } = await import(join(checkout, 'coordinator/src/coordinator.ts'))
   await using served = await serveStored(startCoordinator, data)
   await keep('answers.json', json(await askAll(served)))

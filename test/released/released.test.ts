@@ -40,6 +40,19 @@ const versions = (await readdir(import.meta.dirname, { withFileTypes: true }))
 /** Times that are left out when they are less than a millisecond. */
 const BRIEF = /(startMs|lastDurationMs) /
 
+/** Lists whose specs must come back unchanged. */
+const FIRST_LISTS = ['nodes', 'volumes', 'snapshots', 'storagePools', 'storageClasses']
+const LISTS = [
+  ...FIRST_LISTS,
+  'virtualMachines',
+  'images',
+  'tenants',
+  'networks',
+  'routers',
+  'securityGroups',
+  'loadBalancers',
+]
+
 describe.each(versions)('what version %s has left', (version) => {
   const sample = async (name: string) =>
     gunzipSync(await readFile(join(import.meta.dirname, version, `${name}.gz`)))
@@ -83,7 +96,7 @@ describe.each(versions)('what version %s has left', (version) => {
     await restoreBackup(path, store)
     const records = contentOf(await loadState(store))
     expect(Object.keys(records).length).toBeGreaterThan(200)
-    expect(records).toEqual(await embedded())
+    expect(records).toEqual(beforeBackup(await embedded()))
   })
 
   it('is the same cluster in etcd', async () => {
@@ -100,7 +113,7 @@ describe.each(versions)('what version %s has left', (version) => {
     await store.close()
     client.close()
     // The coordinator that led there gave its first user a token, and told of it.
-    expect(records).toMatchObject(await embedded())
+    expect(records).toMatchObject(underNewLeader(await embedded()))
   })
 
   it('is answered for as it was', async () => {
@@ -116,7 +129,7 @@ describe.each(versions)('what version %s has left', (version) => {
       const lost = [...shapeOf(answer)].filter((line) => !shape.has(line) && !BRIEF.test(line))
       expect([call, lost, now[call]?.refused]).toEqual([call, [], undefined])
     }
-    for (const list of ['nodes', 'volumes', 'snapshots', 'storagePools', 'storageClasses'])
+    for (const list of version === '0.1.0' ? FIRST_LISTS : LISTS)
       expect(wanted(now, list)).toEqual(wanted(then, list))
   })
 
@@ -149,4 +162,22 @@ function wanted(answers: Answers, list: string): unknown[] {
     const { createdAt: _, resourceVersion: __, ...named } = meta
     return { ...named, spec }
   })
+}
+
+/** The store records a backup after making it, so the backup lacks that time and event. */
+function beforeBackup(records: Answers): Answers {
+  const { lastBackupAt: _, ...info } = records['cluster/info']
+  const earlier = Object.entries(records).filter(([, { reason }]) => reason !== 'BackupMade')
+  return { ...Object.fromEntries(earlier), 'cluster/info': info }
+}
+
+/** A new leader may send nodes their networks again, with a new checksum and generation. */
+function underNewLeader(records: Answers): Answers {
+  const expected = { ...records }
+  for (const [key, item] of Object.entries(records)) {
+    if (!key.startsWith('hostItem/') || item.kind !== 'network') continue
+    expected[key] = { ...item, told: expect.any(String) }
+    expected[`generation/${item.node}`] = { generation: expect.any(Number) }
+  }
+  return expected
 }
