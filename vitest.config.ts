@@ -14,6 +14,7 @@ export default defineConfig({
     setupFiles: ['test/suites/seed.ts'],
     // Loading the product anew for each file takes a fifth of the time.
     isolate: false,
+    fsModuleCache: true,
     // Vitest would leave one of two processors to others.
     maxWorkers: availableParallelism(),
   },
