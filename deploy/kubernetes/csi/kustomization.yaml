@@ -12,4 +12,4 @@ resources:
   - deployment.yaml
 images:
   - name: keelson-coordinator
-    newTag: 0.1.0
+    newTag: 0.3.0
