@@ -327,7 +327,7 @@ it('takes a tenant away from the leaves, and never what was made in Keelson', as
 
 it('does what the manual says', async () => {
   const { directory, run } = driver.keelson
-  const manual = await readFile(join(ROOT, 'docs/how-to/tenants.md'), 'utf8')
+  const manual = await readFile(join(ROOT, 'docs/how-to/kubernetes/tenants.md'), 'utf8')
   const blocks = [...manual.matchAll(/^```\n(.*?)^```/gms)].map(([, block]) => block)
   expect(blocks).toHaveLength(8)
   const script = join(directory, 'manual')

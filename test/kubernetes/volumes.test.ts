@@ -153,7 +153,7 @@ it('does what the manual says, with copies on simulated hosts', async () => {
       await register(driver.kubernetes, name)
     }
     await kubectl('cordon', driver.keelson.node)
-    const manual = join(ROOT, 'docs/how-to/kubernetes.md')
+    const manual = join(ROOT, 'docs/tutorial/first-kubernetes-volume.md')
     const [, text = ''] = (await readFile(manual, 'utf8')).split('## A pod with a volume')
     const lines = [...text.matchAll(/^```\n(kubectl.*?)^```/gms)].map(([, block]) => block)
     expect(lines).toHaveLength(2)

@@ -131,7 +131,7 @@ export function createLayers(clock: Clock): Layers {
 function nobodyThere(): KeelsonError {
   return new KeelsonError('FAILED_PRECONDITION', 'no Kubernetes layer is connected', {
     details: [
-      'apps and bundles live in Kubernetes: docs/how-to/kubernetes.md says how to connect one',
+      'apps and bundles live in Kubernetes: docs/tutorial/first-kubernetes-volume.md says how to connect one',
       'one that runs is older than the coordinator, or has neither --in-cluster nor --kubeconfig',
     ],
   })

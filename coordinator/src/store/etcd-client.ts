@@ -244,7 +244,7 @@ function explain(
   if (code === 'RESOURCE_EXHAUSTED' && FULL.test(message))
     return new KeelsonError(code, 'etcd has reached its quota and takes no changes', {
       cause: error,
-      details: ['compact, defragment, disarm: docs/operations/several-coordinators.md#no-space'],
+      details: ['compact, defragment, disarm: docs/how-to/cluster/high-availability.md#no-space'],
     })
   // The end of a connection does not say whose certificate it was for.
   if (certificate !== undefined && (isPassing(error) || code === 'UNAUTHENTICATED'))

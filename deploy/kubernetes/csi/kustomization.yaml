@@ -1,4 +1,4 @@
-# Volumes of Keelson for pods. Kinds and controller of snapshots come first: docs/how-to/kubernetes.md.
+# Volumes of Keelson for pods. Kinds and controller of snapshots come first: docs/tutorial/first-kubernetes-volume.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: keelson-csi

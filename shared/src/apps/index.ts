@@ -1,6 +1,7 @@
 /**
  * Managed apps as data: one YAML file says which fields an app has, which objects it becomes, when
- * it is ready, and what its users may see. The format is in docs/how-to/apps.md.
+ * it is ready, and what its users may see. The format is in
+ * docs/how-to/kubernetes/apps.md.
  */
 export * from './app.ts'
 export { type Definition, type Judge, judgeBy } from './definitions.ts'

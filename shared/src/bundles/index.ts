@@ -1,6 +1,7 @@
 /**
  * Bundles: whole platforms as data. A file in `bundles/` names components with their charts; it is
- * chosen from, compared with a cluster, and given to Flux. The format is in docs/how-to/bundles.md.
+ * chosen from, compared with a cluster, and given to Flux. The format is in
+ * docs/how-to/kubernetes/bundles.md.
  */
 export { type Bundle, type Component, loadBundle, type Setting } from './bundle.ts'
 export { type Chosen, choose, type Wishes } from './choose.ts'
