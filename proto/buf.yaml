@@ -6,3 +6,5 @@ lint:
   disallow_comment_ignores: true
 breaking:
   use: [FILE]
+  # The released files have no go_package. Lint keeps it the same within each package.
+  except: [FILE_SAME_GO_PACKAGE]
