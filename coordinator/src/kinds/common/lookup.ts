@@ -8,6 +8,7 @@ import {
   type OffConfirmation,
   type Snapshot,
   type StoragePool,
+  sameData,
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
@@ -93,18 +94,24 @@ export function newMeta(
 }
 
 /**
- * Whether there is one of that name with these parameters; refused while it is being deleted, and
- * if it has others.
+ * Whether a create request repeats an existing resource. Refused while the resource is being
+ * deleted, and if its spec differs or, for kinds that tenants own, its `tenant`.
  */
 export function isThere<T extends object>(
   kind: string,
   existing: { readonly meta: ObjectMeta; readonly spec: T } | undefined,
   wanted: T,
+  tenant?: string,
 ): boolean {
   if (!existing) return false
   const { deletionRequestedAt, name } = existing.meta
   if (deletionRequestedAt !== undefined) stillDeleting(kind, name)
-  const changed = differences(existing.spec, wanted)
+  const owner = existing.meta.tenant ?? ''
+  const omitted = Object.fromEntries(Object.keys(existing.spec).map((key) => [key, undefined]))
+  const changed = [
+    ...differences({ tenant: owner }, { tenant: tenant ?? owner }),
+    ...differences<object>(existing.spec, { ...omitted, ...wanted }),
+  ]
   if (changed.length > 0) conflicting(kind, name, changed)
   return true
 }
@@ -128,7 +135,7 @@ export function stillDeleting(kind: string, name: string): never {
 export function differences<T extends object>(existing: T, wanted: T): string[] {
   const keys = Object.keys(wanted) as (keyof T & string)[]
   return keys
-    .filter((key) => JSON.stringify(existing[key]) !== JSON.stringify(wanted[key]))
+    .filter((key) => !sameData(existing[key], wanted[key]))
     .map((key) => `${key} is ${show(existing[key])}, asked for ${show(wanted[key])}`)
 }
 

@@ -5,15 +5,7 @@ import type { RecordTypes, StateView } from '../../state/index.ts'
 import type { Labels, Stamp } from './command.ts'
 import { createDraft, type Decision } from './draft.ts'
 import { type HostSide, hostSide } from './host-side.ts'
-import {
-  checkVersion,
-  conflicting,
-  differences,
-  findNode,
-  found,
-  newMeta,
-  stillDeleting,
-} from './lookup.ts'
+import { checkVersion, findNode, found, isThere, newMeta, stillDeleting } from './lookup.ts'
 import { type OnHostKind, type OnHostRules, type Shelf, type SpecOf, shelfOf } from './things.ts'
 
 interface Creation<Spec> {
@@ -67,8 +59,7 @@ function create<K extends OnHostKind>(
   const existing = shelf.get(state, id)
   if (existing) {
     if (existing.status.phase === 'Deleting') stillDeleting(noun, id)
-    const changed = differences<object>(existing.spec, spec)
-    if (changed.length > 0) conflicting(noun, id, changed)
+    isThere<object>(noun, { ...existing, meta: { ...existing.meta, name: id } }, spec)
     return draft.decision({ name: id })
   }
   check(shelf, state, name, spec)

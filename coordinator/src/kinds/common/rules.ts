@@ -1,18 +1,17 @@
 /** What can be said about placement rules without the state. */
 import { KeelsonError } from '@keelson/shared/errors'
-import type {
-  AffinityRule,
-  GroupRule,
-  PlacementRules,
-  ReplicaRule,
-  Toleration,
-} from '@keelson/shared/model'
 import {
+  type AffinityRule,
   checkLabelKey,
   checkLabelValue,
   checkName,
+  type GroupRule,
   NO_RULES,
+  type PlacementRules,
   parseSelector,
+  type ReplicaRule,
+  sameData,
+  type Toleration,
 } from '@keelson/shared/model'
 
 /** Most entries of a list of names, and of rules of one sort: what is stored has to stay small. */
@@ -70,7 +69,7 @@ export function admitRules(rules: PlacementRules, path: string): PlacementRules 
 
 /** Whether rules leave everything open. */
 export function bindsNothing(rules: PlacementRules): boolean {
-  return JSON.stringify({ ...NO_RULES, ...rules }) === JSON.stringify(NO_RULES)
+  return sameData({ ...NO_RULES, ...rules }, NO_RULES)
 }
 
 /** Rules about replicas; INVALID_ARGUMENT. */

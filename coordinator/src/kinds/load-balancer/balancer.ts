@@ -1,6 +1,6 @@
 /** Load balancers are created, changed and deleted. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { type LoadBalancerSpec, plural } from '@keelson/shared/model'
+import { type LoadBalancerSpec, plural, sameData } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
@@ -19,7 +19,7 @@ export function decideCreateBalancer(
 ): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isThere('load-balancer', state.table('loadBalancer').get(name), spec))
+  if (isThere('load-balancer', state.table('loadBalancer').get(name), spec, tenant))
     return draft.decision({ name })
   const router = routerFor(state, tenant, spec)
   const place = placeOf(router, spec)
@@ -44,7 +44,7 @@ export function decideUpdateBalancer(
     if (spec[field] !== before.spec[field])
       forbid(`load balancer "${name}": ${field} stays as created, ${before.spec[field] || 'unset'}`)
   const draft = createDraft(state, stamp)
-  if (JSON.stringify(spec) === JSON.stringify(before.spec)) return draft.decision({ name })
+  if (sameData(spec, before.spec)) return draft.decision({ name })
   const isSame = spec.address === '' || spec.address === before.status.address
   const address = isSame ? before.status.address : takeAddress(draft, before.place, spec.address)
   if (!spec.unchecked) takeProbes(draft, spec.router)

@@ -1,6 +1,6 @@
 /** Networks are created, changed and deleted. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { checkLabels, type NetworkSpec, plural } from '@keelson/shared/model'
+import { checkLabels, type NetworkSpec, plural, sameData } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision } from '../common/draft.ts'
@@ -24,14 +24,15 @@ export function decideCreateNetwork(
 ): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isThere('network', state.table('network').get(name), spec)) return draft.decision({ name })
+  if (isThere('network', state.table('network').get(name), spec, tenant))
+    return draft.decision({ name })
   refuseUsedName(state, name)
   refuseOverlaps(state, name, spec, tenant)
   const [key = 0] = freeKeys(state, 1, spec.vni)
   const vlanId = spec.kind === 'Vlan' ? vlanFor(state, spec) : 0
   const meta = newMeta(name, labels, stamp, command)
   const isTunnel = spec.kind === 'Geneve'
-  const mtuBytes = spec.mtuBytes || (isTunnel ? TUNNEL_BYTES : ETHERNET_BYTES)
+  const mtuBytes = mtuOf(spec)
   draft.put('network', name, {
     meta,
     spec,
@@ -45,6 +46,10 @@ export function decideCreateNetwork(
   const where = isTunnel ? `segment ${key}` : `${spec.physicalNetwork}, VLAN ${vlanId || 'none'}`
   draft.event('Normal', 'NetworkCreated', `network/${name}`, where)
   return draft.decision({ name })
+}
+
+function mtuOf({ kind, mtuBytes }: NetworkSpec): number {
+  return mtuBytes || (kind === 'Geneve' ? TUNNEL_BYTES : ETHERNET_BYTES)
 }
 
 /** Replaces labels and what of the spec may change. */
@@ -62,10 +67,10 @@ export function decideUpdateNetwork(
   for (const key of removeLabels) delete labels[key]
   checkLabels(labels)
   const spec = command.spec ?? before.spec
-  const changed = JSON.stringify(spec) !== JSON.stringify(before.spec)
+  const changed = !sameData(spec, before.spec)
   if (changed) checkChange(state, before, spec)
   const generation = before.meta.generation + (changed ? 1 : 0)
-  const mtuBytes = spec.mtuBytes || before.status.mtuBytes
+  const mtuBytes = spec.mtuBytes === before.spec.mtuBytes ? before.status.mtuBytes : mtuOf(spec)
   const meta = { ...before.meta, labels, generation }
   draft.put('network', name, { ...before, meta, spec, status: { ...before.status, mtuBytes } })
   const { router } = state.plugged.of(name)

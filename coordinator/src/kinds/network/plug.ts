@@ -45,7 +45,8 @@ export function plugIn(
     const network = draft.get('network', one.network)
     if (!network) return { ...one, observedIpAddresses, message: '' }
     if (had?.portKey !== undefined && keeps(one, had)) return had
-    const port = choosePort(draft, owner, network, one, taken)
+    const previous = before.find(({ name, portKey }) => name === one.name && portKey !== undefined)
+    const port = choosePort(draft, owner, network, { ...one, previous }, taken)
     for (const address of [port.macAddress, ...port.ipAddresses])
       taken.add(`${one.network} ${address}`)
     return { ...one, ...port, observedIpAddresses, message: '' }
@@ -69,11 +70,16 @@ function keeps(asked: VirtualMachineInterface, had: VirtualMachineInterfaceStatu
   )
 }
 
+/** An interface keeps the MAC address, port and IP addresses that a change does not name. */
+interface PortRequest extends VirtualMachineInterface {
+  readonly previous: VirtualMachineInterfaceStatus | undefined
+}
+
 function choosePort(
   draft: Draft,
   owner: Owner,
   network: NetworkRecord,
-  asked: VirtualMachineInterface,
+  asked: PortRequest,
   takenHere: ReadonlySet<string>,
 ): Pick<VirtualMachineInterfaceStatus, 'macAddress' | 'ipAddresses' | 'portKey' | 'outside'> {
   const { last, meta, spec } = network
@@ -86,9 +92,12 @@ function choosePort(
   )
   const taken = new Set([...known, ...here])
   const addresses = { ...last.addresses }
+  const kept = asked.previous?.network === name ? asked.previous : undefined
   const ipAddresses = spec.subnets.map((subnet) => {
     const { family } = networkOf(subnet.cidr)!
     const wish = asked.ipAddresses.find((one) => addressOf(one)?.family === family)
+    const own = kept?.ipAddresses.find((one) => addressOf(one)?.family === family)
+    if (own !== undefined && plainAddress(wish ?? own) === own) return own
     const address = chooseAddress(network, subnet, taken, wish)
     if (wish === undefined) addresses[subnet.cidr] = address
     return address
@@ -98,11 +107,10 @@ function choosePort(
       'INVALID_ARGUMENT',
       `network "${name}" has no subnet for ${asked.ipAddresses.join(' and ')}`,
     )
-  const portKey = nextPortKey(name, keys, last.portKey)
-  const macAddress = asked.macAddress || newMac(draft, `${owner.uid}-${asked.name}`, taken)
-  if (asked.macAddress !== '' && (draft.state.plugged.hasMac(macAddress) || taken.has(macAddress)))
-    throw new KeelsonError('ALREADY_EXISTS', `${macAddress} belongs to another interface`)
-  draft.put('network', name, { ...network, last: { portKey, addresses } })
+  const portKey = kept?.portKey ?? nextPortKey(name, keys, last.portKey)
+  const macAddress = chooseMac(draft, owner, asked, taken)
+  const lastKey = kept ? last.portKey : portKey
+  draft.put('network', name, { ...network, last: { portKey: lastKey, addresses } })
   return { macAddress, ipAddresses, portKey, ...(spec.kind !== 'Geneve' && { outside: true }) }
 }
 
@@ -145,6 +153,18 @@ function exhausted(network: string, cidr: string, total: bigint): KeelsonError {
     `network "${network}" has no address left in ${cidr}: all ${total} are taken`,
     { details: [`who has them: keelson network ports ${network}`] },
   )
+}
+
+function chooseMac(
+  draft: Draft,
+  owner: Owner,
+  { macAddress, name, previous }: PortRequest,
+  taken: ReadonlySet<string>,
+): string {
+  if (previous && ['', previous.macAddress].includes(macAddress)) return previous.macAddress
+  if (macAddress === '') return newMac(draft, `${owner.uid}-${name}`, taken)
+  if (!draft.state.plugged.hasMac(macAddress) && !taken.has(macAddress)) return macAddress
+  throw new KeelsonError('ALREADY_EXISTS', `${macAddress} belongs to another interface`)
 }
 
 /** A local address made of the interface's name, or the next that nobody has. */

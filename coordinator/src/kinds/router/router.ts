@@ -1,6 +1,6 @@
 /** Routers are created, changed and deleted. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { plural, type RouterExit, type RouterSpec } from '@keelson/shared/model'
+import { plural, type RouterExit, type RouterSpec, sameData } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
@@ -19,7 +19,8 @@ import { connectPeers } from './peers.ts'
 export function decideCreateRouter(state: StateView, command: CommandOf<'CreateRouter'>): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isThere('router', state.table('router').get(name), spec)) return draft.decision({ name })
+  if (isThere('router', state.table('router').get(name), spec, tenant))
+    return draft.decision({ name })
   const [key = 0, joinKey = 0] = freeKeys(state, 2)
   const meta = newMeta(name, labels, stamp, command)
   const parts = layOut(draft, { name, tenant }, spec)
@@ -36,7 +37,7 @@ export function decideUpdateRouter(state: StateView, command: CommandOf<'UpdateR
   if (before.meta.deletionRequestedAt !== undefined) stillDeleting('router', name)
   checkVersion('router', name, before.meta, expectedResourceVersion)
   const draft = createDraft(state, stamp)
-  if (JSON.stringify(spec) === JSON.stringify(before.spec)) return draft.decision({ name })
+  if (sameData(spec, before.spec)) return draft.decision({ name })
   refuseStranded(state, name, spec)
   const parts = layOut(draft, { name, tenant: before.meta.tenant ?? '' }, spec, before)
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
@@ -175,13 +176,17 @@ function openExit(
       draft.put('network', exit.network, { ...network, last: { ...network.last, addresses } })
     return address
   }
-  const exitAddress = choose(had?.exitAddress ?? '')
-  const floatingAddresses = exit.floatingAddresses.map(({ address, virtualMachine }) => {
+  // Requested and kept addresses come first, so that no automatic choice takes one of them.
+  const keptExit = had?.exitAddress && choose(had.exitAddress)
+  const fixed = exit.floatingAddresses.map(({ address, virtualMachine }) => {
     if (addressWithin(state, networks, virtualMachine) === undefined)
       forbid(`machine "${virtualMachine}" has no IPv4 address in a network of the router`)
     const earlier = had?.floatingAddresses.find((one) => one.virtualMachine === virtualMachine)
-    return { virtualMachine, address: choose(address || (earlier?.address ?? '')) }
+    const wish = address || earlier?.address
+    return { virtualMachine, address: wish && choose(wish) }
   })
+  const exitAddress = keptExit || choose('')
+  const floatingAddresses = fixed.map((one) => ({ ...one, address: one.address || choose('') }))
   // A host that is gone for a while is better than none.
   const exitNode = exitNodeFor(state, exit.network, had?.exitNode) || (had?.exitNode ?? '')
   return { exitNode, exitAddress, floatingAddresses }

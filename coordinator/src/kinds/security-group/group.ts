@@ -1,6 +1,6 @@
 /** Security groups are created, changed and deleted. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { plural, type SecurityGroupSpec } from '@keelson/shared/model'
+import { plural, type SecurityGroupSpec, sameData } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision } from '../common/draft.ts'
@@ -13,7 +13,7 @@ export function decideCreateGroup(
 ): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isThere('security-group', state.table('securityGroup').get(name), spec))
+  if (isThere('security-group', state.table('securityGroup').get(name), spec, tenant))
     return draft.decision({ name })
   checkGroups(state, tenant, name, spec)
   const meta = newMeta(name, labels, stamp, command)
@@ -32,7 +32,7 @@ export function decideUpdateGroup(
   checkVersion('security-group', name, before.meta, expectedResourceVersion)
   checkGroups(state, before.meta.tenant ?? '', name, spec)
   const draft = createDraft(state, stamp)
-  if (JSON.stringify(spec) === JSON.stringify(before.spec)) return draft.decision({ name })
+  if (sameData(spec, before.spec)) return draft.decision({ name })
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   draft.put('securityGroup', name, { ...before, meta, spec })
   draft.event('Normal', 'SecurityGroupUpdated', `security-group/${name}`, describe(spec))

@@ -4,6 +4,7 @@ import {
   lineOfTenant,
   parentTenant,
   ROOT_TENANT,
+  sameData,
   type Tenant,
   type TenantSpec,
 } from '@keelson/shared/model'
@@ -82,7 +83,7 @@ export function decideUpdateTenant(state: StateView, command: CommandOf<'UpdateT
   checkQuota(state, name, had!, has!)
   checkClasses(state, spec)
   const draft = createDraft(state, stamp)
-  const isChanged = differences(before.spec, spec).length > 0
+  const isChanged = !sameData(before.spec, spec)
   const generation = before.meta.generation + (isChanged ? 1 : 0)
   const meta = { ...before.meta, labels, generation, ...(kubernetes && { kubernetes }) }
   if (!isChanged && differences(before.meta, meta).length === 0) return draft.decision({ name })

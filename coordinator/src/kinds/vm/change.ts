@@ -2,6 +2,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import {
   checkLabels,
   type KubernetesObject,
+  sameData,
   type VirtualMachine,
   type VirtualMachineDisk,
   type VirtualMachineSpec,
@@ -40,9 +41,10 @@ export function decideUpdateVirtualMachine(
   checkLabels(labels)
   const spec = changedSpec(state, before, command)
   const draft = createDraft(state, stamp)
-  const changed = !same(spec, before.spec)
-  const isElsewhere = !same(kubernetes, before.meta.kubernetes)
-  if (!changed && !isElsewhere && same(labels, before.meta.labels)) return draft.decision({ name })
+  const changed = !sameData(spec, before.spec)
+  const isElsewhere = !sameData(kubernetes, before.meta.kubernetes)
+  if (!changed && !isElsewhere && sameData(labels, before.meta.labels))
+    return draft.decision({ name })
   const generation = before.meta.generation + (changed ? 1 : 0)
   const { kubernetes: _, ...meta } = before.meta
   const owner = { uid: meta.uid, tenant: meta.tenant ?? '' }
@@ -73,10 +75,6 @@ export function decideUpdateVirtualMachine(
   return draft.decision({ name, ...(placement && { report: tellCosts(draft, next, placement) }) })
 }
 
-function same(a: unknown, b: unknown): boolean {
-  return JSON.stringify(a) === JSON.stringify(b)
-}
-
 /** Where the machine is changed from now on; refused if that is elsewhere, or if it goes. */
 function changedOrigin(
   { meta }: VirtualMachine,
@@ -104,8 +102,13 @@ function changedSpec(
   { name, runPolicy, spec }: CommandOf<'UpdateVirtualMachine'>,
 ): VirtualMachineSpec {
   if (!spec) return { ...before.spec, ...(runPolicy && { runPolicy }) }
-  for (const node of spec.rules.nodes) found(state.nodes.get(node), 'node', node)
-  const completed = completeDisks(state, spec)
+  for (const node of spec.rules.nodes)
+    if (!before.spec.rules.nodes.includes(node)) found(state.nodes.get(node), 'node', node)
+  // A storage class may have changed since a disk was created with it.
+  const disks = spec.disks.flatMap((disk) =>
+    needsNoVolume(before, disk) ? disk : completeDisks(state, { ...spec, disks: [disk] }).disks,
+  )
+  const completed = { ...spec, disks }
   const known = new Set(before.spec.disks.map(volumeOf))
   for (const disk of completed.disks) refuseMaking(before, disk)
   checkAttachable(
@@ -116,16 +119,19 @@ function changedSpec(
   return completed
 }
 
+/** Whether a disk names an existing volume, or one that was created with the VM. */
+function needsNoVolume({ spec }: VirtualMachine, disk: VirtualMachineDisk): boolean {
+  if (disk.source.type === 'Volume') return true
+  const wanted = disk.source.newVolume
+  return spec.disks.some(
+    ({ source }) =>
+      source.type === 'NewVolume' && sameData({ ...source.newVolume, keep: wanted.keep }, wanted),
+  )
+}
+
 /** Volumes are made with a machine, not later: then one exists, and is named. */
-function refuseMaking({ spec }: VirtualMachine, disk: VirtualMachineDisk): void {
-  if (disk.source.type === 'Volume') return
-  const { keep: _, ...wanted } = disk.source.newVolume
-  const made = spec.disks.some(({ source }) => {
-    if (source.type === 'Volume') return false
-    const { keep, ...there } = source.newVolume
-    return same(there, wanted)
-  })
-  if (made) return
+function refuseMaking(machine: VirtualMachine, disk: VirtualMachineDisk): void {
+  if (needsNoVolume(machine, disk)) return
   throw new KeelsonError(
     'INVALID_ARGUMENT',
     `spec.disks: disk "${disk.name}" asks for another new volume than the machine was made with`,
@@ -143,7 +149,7 @@ function placementFor(
   const { lastNode = '', node, targetNode } = before.status
   if (!wantsPlace(machine.spec) || machine.meta.deletionRequestedAt !== undefined) return undefined
   if (node !== '') {
-    if (same(machine.spec.compute, before.spec.compute)) return undefined
+    if (sameData(machine.spec.compute, before.spec.compute)) return undefined
     if (targetNode !== '')
       refuseMachine(
         ...([before.meta.name, `is on its way from ${node} to ${targetNode}`] as const),
@@ -193,7 +199,7 @@ export function decideRefreshVirtualMachines(
       continue
     }
     const next = withTruth(state, machine, command.stamp.now)
-    if (!same(next, machine)) draft.put('virtualMachine', name, next)
+    if (!sameData(next, machine)) draft.put('virtualMachine', name, next)
   }
   return draft.decision({ name: '' })
 }

@@ -53,7 +53,8 @@ export function decideRestoreSnapshot(
   const base = copiedSpec(state, { ...source.spec, replicas: replicas.length }, command)
   const spec = { ...base, sizeBytes, sourceSnapshot: command.snapshot }
   const draft = createDraft(state, stamp)
-  if (isThere('volume', state.volumes.get(name), spec)) return draft.decision({ name })
+  const { tenant = '' } = originOf(command, source)
+  if (isThere('volume', state.volumes.get(name), spec, tenant)) return draft.decision({ name })
   if (snapshot.status.phase !== 'Ready')
     forbid(
       `snapshot "${command.snapshot}" is ${snapshot.status.phase}, only a Ready one can be restored`,
@@ -75,7 +76,8 @@ export function decideCloneVolume(state: StateView, command: CommandOf<'CloneVol
   const { sizeBytes: least } = volume.spec
   const sizeBytes = atLeast(least, command.sizeBytes, `volume "${command.volume}"`, 'a copy')
   const spec = { ...copiedSpec(state, volume.spec, command), sizeBytes, sourceSnapshot: snapshot }
-  if (isThere('volume', existing, spec)) return draft.decision({ name })
+  const { tenant = '' } = originOf(command, volume)
+  if (isThere('volume', existing, spec, tenant)) return draft.decision({ name })
   if (state.snapshots.has(snapshot))
     throw new KeelsonError('ABORTED', `snapshot "${snapshot}" exists; try again`)
   const sources = sourcesOf(state, volume)
