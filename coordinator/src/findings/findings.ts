@@ -17,6 +17,7 @@ import {
 import { poolId, type StateView, usedBy } from '../state/index.ts'
 import { type Case, createFinder, type Found } from './cases.ts'
 import { casesInHardware } from './hardware.ts'
+import { invalidRecords } from './invalid-records.ts'
 import { networkTroubles } from './networks.ts'
 import { type Trouble, withCases } from './trouble.ts'
 
@@ -67,6 +68,7 @@ export function findingsOf(state: StateView, around: Surroundings): readonly Fin
     ...networkTroubles(state),
     ...clusterTroubles(state, around),
     ...tenantTroubles(state),
+    invalidRecords(state),
   ]
   return inOrder(troubles.filter(({ cases }) => cases.length > 0)).map(findingOf)
 }

@@ -23,3 +23,11 @@ export function withCases(
 ): readonly Trouble[] {
   return troubles.map((trouble) => ({ ...trouble, cases: cases.get(trouble.reason) ?? [] }))
 }
+
+const MAX_LISTED = 10
+
+/** The first subjects, for a summary that names them. */
+export function listSubjects(cases: readonly Case[]): string {
+  const listed = cases.slice(0, MAX_LISTED).map(({ subject }) => subject)
+  return `${listed.join(', ')}${cases.length > MAX_LISTED ? ', …' : ''}`
+}

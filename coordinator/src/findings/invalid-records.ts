@@ -1,0 +1,42 @@
+/** Stored records that this release would refuse. */
+import { KINDS, VALIDATED_KINDS, whyInvalid } from '../kinds/index.ts'
+import type { RecordKind, StateView } from '../state/index.ts'
+import type { Case } from './cases.ts'
+import { listSubjects, type Trouble } from './trouble.ts'
+
+/** Per table, the ids that changed since the last check or failed it. */
+const suspects = new WeakMap<object, Set<string>>()
+
+/** The finding that names invalid records. */
+export function invalidRecords(state: StateView): Trouble {
+  const cases = VALIDATED_KINDS.flatMap((kind) => invalidOfKind(state, kind))
+  const first = cases[0]?.subject ?? ''
+  return {
+    reason: 'RecordInvalid',
+    urgency: 'Soon',
+    one: `${first} is no longer valid`,
+    many: `{} records are no longer valid: ${listSubjects(cases)}`,
+    command: `keelson ${first.replace('/', ' show ')}`,
+    cases,
+  }
+}
+
+function invalidOfKind(state: StateView, kind: RecordKind): readonly Case[] {
+  const table = state.table(kind)
+  // A tenant's view hides records that the rules need.
+  if (!table.follow) return []
+  let ids = suspects.get(table)
+  if (!ids) {
+    ids = table.follow()
+    for (const id of table.sortedIds()) ids.add(id)
+    suspects.set(table, ids)
+  }
+  const noun = KINDS.find(({ resource }) => resource?.kind === kind)?.resource?.noun ?? kind
+  const cases: Case[] = []
+  for (const id of [...ids].sort()) {
+    const message = whyInvalid(state, kind, id)
+    if (message === undefined) ids.delete(id)
+    else cases.push({ subject: `${noun}/${id}`, message })
+  }
+  return cases
+}

@@ -1,0 +1,43 @@
+/**
+ * Validation of records that an earlier release accepted. Loading a store never validates; a record
+ * that breaks a rule listed here stays in use and is reported by `cluster status`.
+ */
+import { errorChain } from '@keelson/shared/errors'
+import type { RecordKind, RecordTypes, StateView } from '../state/index.ts'
+import { admitBridgeSpec } from './bridge/admit.ts'
+import { admitLoadBalancerSpec } from './load-balancer/resource.ts'
+import { admitNetworkSpec } from './network/admit.ts'
+import { admitRouterSpec } from './router/resource.ts'
+import { admitSecurityGroupSpec } from './security-group/resource.ts'
+import { admitMachineSpec } from './vm/admit.ts'
+
+/** Throws the error that a request for this record would get today. */
+type StoredRule<K extends RecordKind> = (state: StateView, record: RecordTypes[K]) => unknown
+
+const RULES: { readonly [K in RecordKind]?: readonly StoredRule<K>[] } = {
+  loadBalancer: [(_, { spec }) => admitLoadBalancerSpec(spec)],
+  network: [(_, { spec }) => admitNetworkSpec(spec)],
+  ovsBridge: [(_, { spec }) => admitBridgeSpec(spec)],
+  router: [(_, { spec }) => admitRouterSpec(spec)],
+  securityGroup: [(_, { spec }) => admitSecurityGroupSpec(spec)],
+  virtualMachine: [(_, { meta, spec }) => admitMachineSpec(meta.name, spec)],
+}
+
+/** Kinds of records that have rules. */
+export const VALIDATED_KINDS = Object.keys(RULES) as readonly RecordKind[]
+
+/** Why a stored record would be refused today; undefined if it is valid or does not exist. */
+export function whyInvalid<K extends RecordKind>(
+  state: StateView,
+  kind: K,
+  id: string,
+): string | undefined {
+  const record = state.table(kind).get(id)
+  if (record === undefined) return undefined
+  try {
+    for (const rule of RULES[kind] ?? []) rule(state, record)
+    return undefined
+  } catch (error) {
+    return errorChain(error)
+  }
+}
