@@ -67,7 +67,7 @@ export async function startDemo(): Promise<Demo> {
       void execFileSync('pkill', [
         '-KILL',
         '-f',
-        `coordinator/src/main.ts run --data ${directory.path}`,
+        `coordinator/src/.* run --data ${directory.path}`,
       ]),
     async [Symbol.asyncDispose]() {
       await running.stop()

@@ -1,0 +1,111 @@
+/** The launcher of a checkout and its bundles, with a small program in place of the CLI. */
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import {
+  cpSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+
+const ROOT = join(import.meta.dirname, '../..')
+const WORD = 'shared/src/word.ts'
+const MAIN = `
+if (process.argv[2] === 'wait') {
+  console.error('waiting')
+  await process.stdin.toArray()
+}
+const { word } = await import('../../${WORD}')
+process.stdout.write(word + ' from ' + (process.argv[1].endsWith('.ts') ? 'source' : 'bundle'))`
+const run = promisify(execFile)
+const env = { PATH: process.env.PATH }
+
+let checkout: string
+
+/** Every file gets the same modification time, as from an archive. */
+function write(path: string, text: string): void {
+  const file = join(checkout, path)
+  mkdirSync(dirname(file), { recursive: true })
+  writeFileSync(file, text)
+  utimesSync(file, 1, 1)
+}
+
+const setWord = (word: string) => write(WORD, `export const word: string = '${word}'`)
+const bundles = () => globSync('node_modules/.cache/bundles/**/main.mjs', { cwd: checkout })
+
+async function keelson(...wrapper: string[]): Promise<string> {
+  const { stdout, stderr } = await run('env', [...wrapper, join(checkout, 'keelson')], { env })
+  return stdout + stderr
+}
+
+beforeEach(() => {
+  checkout = mkdtempSync(join(tmpdir(), 'keelson checkout '))
+  for (const path of ['keelson', 'package.json', 'tsconfig.json'])
+    cpSync(join(ROOT, path), join(checkout, path))
+  for (const path of ['deploy/bin', 'deploy/local', 'deploy/npm'])
+    cpSync(join(ROOT, path), join(checkout, path), { recursive: true })
+  write('node_modules/.package-lock.json', '{}')
+  for (const path of ['node_modules/.bin', 'node_modules/rolldown'])
+    symlinkSync(join(ROOT, path), join(checkout, path))
+  write('cli/src/main.ts', MAIN)
+  setWord('one')
+})
+
+afterEach(() => rmSync(checkout, { recursive: true, force: true }))
+
+it('builds one bundle for concurrent starts', async () => {
+  const outputs = await Promise.all([keelson(), keelson(), keelson(), keelson()])
+  expect(outputs).toEqual(Array(4).fill('one from bundle'))
+  expect(bundles()).toHaveLength(1)
+})
+
+it('rebuilds after every edit and keeps the bundle of a running program', async () => {
+  const running = run(join(checkout, 'keelson'), ['wait'], { env })
+  await once(running.child.stderr!, 'data')
+  for (const word of ['two', 'six', 'ten']) {
+    setWord(word)
+    expect(await keelson()).toBe(`${word} from bundle`)
+  }
+  expect(bundles()).toHaveLength(3)
+  running.child.stdin!.end()
+  expect((await running).stdout).toBe('one from bundle')
+})
+
+it('reports broken or deleted source instead of running the previous bundle', async () => {
+  await keelson()
+  write(WORD, 'export const = ')
+  await expect(keelson()).rejects.toThrow('SyntaxError')
+  rmSync(join(checkout, WORD))
+  await expect(keelson()).rejects.toThrow('ERR_MODULE_NOT_FOUND')
+})
+
+it('uses a current bundle in a read-only checkout, and otherwise the source', async () => {
+  const script = 'mount --bind -o ro "$0" "$0" && exec "$1"'
+  const readOnly = () => keelson('unshare', '--mount', 'sh', '-c', script, checkout)
+  expect(await readOnly()).toBe('one from source')
+  await keelson()
+  expect(await readOnly()).toBe('one from bundle')
+  setWord('two')
+  expect(await readOnly()).toBe('two from source')
+})
+
+it('runs the source with KEELSON_FROM_SOURCE', async () => {
+  expect(await keelson('KEELSON_FROM_SOURCE=1')).toBe('one from source')
+})
+
+it.each(['keelson', 'keelson-agent', 'keelson-sim-agent', 'keelson-coordinator'])(
+  'starts the real %s from a bundle',
+  async (program) => {
+    const NODE_OPTIONS = '--import=data:text/javascript,console.log(process.argv[1]);process.exit()'
+    const { stdout } = await run(join(ROOT, program), { env: { ...env, NODE_OPTIONS } })
+    expect(stdout).toMatch(/\/main\.mjs\n$/)
+  },
+)
