@@ -112,7 +112,7 @@ export const resizeVolume: Method<{ readonly name?: string; readonly sizeBytes?:
   answer: () => ResizeVolumeResponseShape,
 }
 
-export const moveReplica: Method<{ readonly volume?: string; readonly fromNode?: string; readonly toNode?: string; readonly toPool?: string; readonly dryRun?: boolean }, MoveReplicaResponse> = {
+export const moveReplica: Method<{ readonly volume?: string; readonly fromNode?: string; readonly toNode?: string; readonly toPool?: string; readonly dryRun?: boolean; readonly requireDetached?: boolean }, MoveReplicaResponse> = {
   path: '/keelson.v1.VolumeService/MoveReplica',
   answer: () => MoveReplicaResponseShape,
 }
@@ -2016,6 +2016,7 @@ const ReplicaMoveShape: Shape = {
   fromNode: '',
   toNode: '',
   operation: '',
+  offline: { maybe: false },
 }
 
 const AttachmentShape: Shape = {
@@ -2184,6 +2185,7 @@ const SnapshotReplicaShape: Shape = {
   allocatedBytes: 0,
   copiedBytes: 0,
   message: '',
+  transferOperation: { maybe: '' },
 }
 
 const SnapshotMomentShape: Shape = {
@@ -2555,6 +2557,7 @@ const NodeStatusShape: Shape = {
   offlineSince: { maybe: TIME },
   confirmedOff: { maybe: () => OffConfirmationShape },
   podUse: { maybe: () => PodUseShape },
+  transferAddress: { maybe: '' },
 }
 
 const NodeResourcesShape: Shape = {

@@ -69,6 +69,7 @@ export const helloCodec = to.record<pb.Hello, model.Hello>({
   itemKinds: to.unlessEmpty(to.texts),
   opensConsoles: to.unless(false, to.bool),
   capturesScreens: to.optional(to.bool),
+  transferAddress: to.optional(to.text),
 })
 
 export const welcomeCodec = to.record<pb.Welcome, model.Welcome>({
@@ -166,6 +167,22 @@ export const desiredItemCodec = to.record<pb.DesiredItem, model.DesiredItem>({
   spec: to.required(to.plain),
 })
 
+export const transferPeerCodec = to.record<pb.TransferPeer, model.TransferPeer>({
+  node: to.text,
+  uid: to.text,
+  address: to.text,
+})
+
+export const desiredTransferCodec = to.record<pb.DesiredTransfer, model.DesiredTransfer>({
+  id: to.text,
+  source: to.required(transferPeerCodec),
+  target: to.required(transferPeerCodec),
+  snapshotUids: to.texts,
+  volumeUid: to.optional(to.text),
+  snapshotSizesBytes: to.list(to.int64),
+  replicated: to.bool,
+})
+
 export const desiredStateCodec = to.record<pb.DesiredState, model.DesiredState>({
   clusterId: to.text,
   node: to.text,
@@ -176,6 +193,7 @@ export const desiredStateCodec = to.record<pb.DesiredState, model.DesiredState>(
   holds: to.unlessEmpty(to.list(desiredHoldCodec)),
   diskTasks: to.unlessEmpty(to.list(desiredDiskTaskCodec)),
   items: to.unlessEmpty(to.list(desiredItemCodec)),
+  transfers: to.unlessEmpty(to.list(desiredTransferCodec)),
 })
 
 export const desiredDeltaCodec = to.record<pb.DesiredDelta, model.DesiredDelta>({
@@ -209,6 +227,8 @@ export const observedReplicaCodec = to.record<pb.ObservedReplica, model.Observed
   filesystem: to.unless('', to.text),
   verifiedToken: to.unless('', to.text),
   takenPort: to.unless(0, to.number),
+  copiedBytes: to.optional(to.int64),
+  receivedTransfer: to.optional(to.text),
 })
 
 export const observedSnapshotCodec = to.record<pb.ObservedSnapshot, model.ObservedSnapshot>({

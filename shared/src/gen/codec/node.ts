@@ -56,6 +56,7 @@ export const nodeStatusCodec = to.record<pb.NodeStatus, model.NodeStatus>({
   offlineSince: to.optional(to.time),
   confirmedOff: to.optional(offConfirmationCodec),
   podUse: to.optional(podUseCodec),
+  transferAddress: to.optional(to.text),
 })
 
 export const nodeCodec = to.record<pb.Node, model.Node>({

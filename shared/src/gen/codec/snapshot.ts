@@ -22,6 +22,7 @@ export const snapshotReplicaCodec = to.record<pb.SnapshotReplica, model.Snapshot
   allocatedBytes: to.int64,
   copiedBytes: to.int64,
   message: to.text,
+  transferOperation: to.optional(to.text),
 })
 
 export const snapshotMomentCodec = to.record<pb.SnapshotMoment, model.SnapshotMoment>({

@@ -46,6 +46,7 @@ export const replicaMoveCodec = to.record<pb.ReplicaMove, model.ReplicaMove>({
   fromNode: to.text,
   toNode: to.text,
   operation: to.text,
+  offline: to.optional(to.bool),
 })
 
 export const attachmentCodec = to.record<pb.Attachment, model.Attachment>({

@@ -116,6 +116,8 @@ export interface Hello {
   readonly opensConsoles?: boolean
   /** Whether the agent answers a ScreenQuestion. */
   readonly capturesScreens?: boolean
+  /** IP address on which the agent serves transfers; absent if it does not support them. */
+  readonly transferAddress?: string
 }
 
 /** Answer to Hello. */
@@ -304,6 +306,37 @@ export interface DesiredItem {
   readonly spec: object
 }
 
+/** One end of a transfer. */
+export interface TransferPeer {
+  /** Name of the node. */
+  readonly node: string
+  /** UUID of the node, which its certificate must name. */
+  readonly uid: string
+  /** IP address. */
+  readonly address: string
+}
+
+/**
+ * A copy of snapshots, and optionally of their unreplicated volume, from one node to another.
+ * Both nodes get the same message. The target connects to the source.
+ */
+export interface DesiredTransfer {
+  /** Name of the operation. */
+  readonly id: string
+  /** Node that has the data. */
+  readonly source: TransferPeer
+  /** Node that receives the data. */
+  readonly target: TransferPeer
+  /** UUIDs of the snapshots, in copy order. The target receives them instead of taking them. */
+  readonly snapshotUids: readonly string[]
+  /** UUID of the volume to copy after the snapshots. Neither node offers its device meanwhile. */
+  readonly volumeUid?: string
+  /** Size of each snapshot's data in bytes, which excludes DRBD metadata. */
+  readonly snapshotSizesBytes: readonly number[]
+  /** Whether the snapshots are of a DRBD backing device. Otherwise whole devices are copied. */
+  readonly replicated: boolean
+}
+
 /**
  * Everything one host should be, in one document. Names, minors and ports are decided: the agent
  * makes no choices.
@@ -327,6 +360,8 @@ export interface DesiredState {
   readonly diskTasks?: readonly DesiredDiskTask[]
   /** Things of all other kinds, in any order. */
   readonly items?: readonly DesiredItem[]
+  /** Transfers that this node sends or receives. */
+  readonly transfers?: readonly DesiredTransfer[]
 }
 
 /** What turns the document sent before into the next one. */
@@ -393,6 +428,10 @@ export interface ObservedReplica {
   readonly verifiedToken?: string
   /** Its DRBD port, when another program has it: the coordinator chooses another one. */
   readonly takenPort?: number
+  /** Bytes that a running transfer has copied. */
+  readonly copiedBytes?: number
+  /** Id of the transfer that has filled, flushed and verified the replica. */
+  readonly receivedTransfer?: string
 }
 
 /** How a snapshot fares. */

@@ -98,6 +98,8 @@ export interface NodeStatus {
   readonly confirmedOff?: OffConfirmation
   /** What pods of Kubernetes have there; machines get the rest. Absent where nobody reports it. */
   readonly podUse?: PodUse
+  /** IP address for snapshot transfers and offline moves; absent if the agent is too old for them. */
+  readonly transferAddress?: string
 }
 
 /** A host that runs a Keelson agent. */

@@ -32,6 +32,8 @@ export interface SnapshotReplica {
   readonly copiedBytes: number
   /** What the host says, when it is not well. */
   readonly message: string
+  /** Operation that is transferring this copy. The copy cannot be restored while this is set. */
+  readonly transferOperation?: string
 }
 
 /** One moment, the same for several replicas and volumes: writes are held back while it is taken. */
@@ -52,7 +54,7 @@ export interface SnapshotStatus {
   readonly phase: SnapshotPhase
   /** "Ready" and its reason. */
   readonly conditions: readonly Condition[]
-  /** Where it is, one per replica of the volume. */
+  /** Its copies. After a move, a snapshot may have fewer copies than its volume has replicas. */
   readonly replicas: readonly SnapshotReplica[]
   /** Size of the volume when it was taken, in bytes. */
   readonly sizeBytes: number

@@ -72,10 +72,12 @@ export interface Replica {
 export interface ReplicaMove {
   /** Host it leaves. */
   readonly fromNode: string
-  /** Host it goes to. */
+  /** Node it goes to; empty if only snapshots leave from_node. */
   readonly toNode: string
   /** Name of the operation. */
   readonly operation: string
+  /** Whether the volume is unreplicated, and therefore unusable until the move ends. */
+  readonly offline?: boolean
 }
 
 /** Leave to use a volume on a host. */

@@ -182,7 +182,11 @@ export interface NodeStatus {
     | OffConfirmation
     | undefined;
   /** What pods of Kubernetes have there; machines get the rest. Absent where nobody reports it. */
-  podUse?: PodUse | undefined;
+  podUse?:
+    | PodUse
+    | undefined;
+  /** IP address for snapshot transfers and offline moves; absent if the agent is too old for them. */
+  transferAddress?: string | undefined;
 }
 
 /** What the pods of a host ask for together. */
@@ -1015,6 +1019,7 @@ function createBaseNodeStatus(): NodeStatus {
     offlineSince: undefined,
     confirmedOff: undefined,
     podUse: undefined,
+    transferAddress: undefined,
   };
 }
 
@@ -1076,6 +1081,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     }
     if (message.podUse !== undefined) {
       PodUse.encode(message.podUse, writer.uint32(138).fork()).join();
+    }
+    if (message.transferAddress !== undefined) {
+      writer.uint32(146).string(message.transferAddress);
     }
     return writer;
   },
@@ -1229,6 +1237,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             message.podUse = PodUse.decode(reader, reader.uint32());
             continue;
           }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.transferAddress = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1296,6 +1312,11 @@ export const NodeStatus: MessageFns<NodeStatus> = {
         : isSet(object.pod_use)
         ? PodUse.fromJSON(object.pod_use)
         : undefined,
+      transferAddress: isSet(object.transferAddress)
+        ? globalThis.String(object.transferAddress)
+        : isSet(object.transfer_address)
+        ? globalThis.String(object.transfer_address)
+        : undefined,
     };
   },
 
@@ -1352,6 +1373,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     if (message.podUse !== undefined) {
       obj.podUse = PodUse.toJSON(message.podUse);
     }
+    if (message.transferAddress !== undefined) {
+      obj.transferAddress = message.transferAddress;
+    }
     return obj;
   },
 
@@ -1391,6 +1415,7 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     message.podUse = (object.podUse !== undefined && object.podUse !== null)
       ? PodUse.fromPartial(object.podUse)
       : undefined;
+    message.transferAddress = object.transferAddress ?? undefined;
     return message;
   },
 };

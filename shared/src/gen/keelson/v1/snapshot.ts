@@ -246,7 +246,7 @@ export interface SnapshotStatus {
   phase: SnapshotPhase;
   /** "Ready" and its reason. */
   conditions: Condition[];
-  /** Where it is, one per replica of the volume. */
+  /** Its copies. After a move, a snapshot may have fewer copies than its volume has replicas. */
   replicas: SnapshotReplica[];
   /** Size of the volume when it was taken, in bytes. */
   sizeBytes: bigint;
@@ -291,6 +291,8 @@ export interface SnapshotReplica {
   copiedBytes: bigint;
   /** What the host says, when it is not well. */
   message: string;
+  /** Operation that is transferring this copy. The copy cannot be restored while this is set. */
+  transferOperation?: string | undefined;
 }
 
 /** Volumes to take snapshots of. */
@@ -1077,7 +1079,16 @@ export const SnapshotMoment_HeldMsEntry: MessageFns<SnapshotMoment_HeldMsEntry> 
 };
 
 function createBaseSnapshotReplica(): SnapshotReplica {
-  return { node: "", pool: "", phase: 0, method: 0, allocatedBytes: 0n, copiedBytes: 0n, message: "" };
+  return {
+    node: "",
+    pool: "",
+    phase: 0,
+    method: 0,
+    allocatedBytes: 0n,
+    copiedBytes: 0n,
+    message: "",
+    transferOperation: undefined,
+  };
 }
 
 export const SnapshotReplica: MessageFns<SnapshotReplica> = {
@@ -1108,6 +1119,9 @@ export const SnapshotReplica: MessageFns<SnapshotReplica> = {
     }
     if (message.message !== "") {
       writer.uint32(58).string(message.message);
+    }
+    if (message.transferOperation !== undefined) {
+      writer.uint32(66).string(message.transferOperation);
     }
     return writer;
   },
@@ -1181,6 +1195,14 @@ export const SnapshotReplica: MessageFns<SnapshotReplica> = {
             message.message = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.transferOperation = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1210,6 +1232,11 @@ export const SnapshotReplica: MessageFns<SnapshotReplica> = {
         ? BigInt(object.copied_bytes)
         : 0n,
       message: isSet(object.message) ? globalThis.String(object.message) : "",
+      transferOperation: isSet(object.transferOperation)
+        ? globalThis.String(object.transferOperation)
+        : isSet(object.transfer_operation)
+        ? globalThis.String(object.transfer_operation)
+        : undefined,
     };
   },
 
@@ -1236,6 +1263,9 @@ export const SnapshotReplica: MessageFns<SnapshotReplica> = {
     if (message.message !== "") {
       obj.message = message.message;
     }
+    if (message.transferOperation !== undefined) {
+      obj.transferOperation = message.transferOperation;
+    }
     return obj;
   },
 
@@ -1255,6 +1285,7 @@ export const SnapshotReplica: MessageFns<SnapshotReplica> = {
       ? BigInt(object.copiedBytes)
       : 0n;
     message.message = object.message ?? "";
+    message.transferOperation = object.transferOperation ?? undefined;
     return message;
   },
 };

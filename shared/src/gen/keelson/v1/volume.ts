@@ -368,10 +368,12 @@ export interface VolumeVerification {
 export interface ReplicaMove {
   /** Host it leaves. */
   fromNode: string;
-  /** Host it goes to. */
+  /** Node it goes to; empty if only snapshots leave from_node. */
   toNode: string;
   /** Name of the operation. */
   operation: string;
+  /** Whether the volume is unreplicated, and therefore unusable until the move ends. */
+  offline?: boolean | undefined;
 }
 
 /** One copy (or witness) of a volume on one host. */
@@ -733,6 +735,8 @@ export interface MoveReplicaRequest {
   toPool: string;
   /** Only check and place. */
   dryRun: boolean;
+  /** Refuse if the volume is attached on from_node. By default the move waits for the detach. */
+  requireDetached?: boolean | undefined;
 }
 
 /** The volume with its replica on the way. */
@@ -1834,7 +1838,7 @@ export const VolumeVerification: MessageFns<VolumeVerification> = {
 };
 
 function createBaseReplicaMove(): ReplicaMove {
-  return { fromNode: "", toNode: "", operation: "" };
+  return { fromNode: "", toNode: "", operation: "", offline: undefined };
 }
 
 export const ReplicaMove: MessageFns<ReplicaMove> = {
@@ -1847,6 +1851,9 @@ export const ReplicaMove: MessageFns<ReplicaMove> = {
     }
     if (message.operation !== "") {
       writer.uint32(26).string(message.operation);
+    }
+    if (message.offline !== undefined) {
+      writer.uint32(32).bool(message.offline);
     }
     return writer;
   },
@@ -1888,6 +1895,14 @@ export const ReplicaMove: MessageFns<ReplicaMove> = {
             message.operation = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.offline = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1913,6 +1928,7 @@ export const ReplicaMove: MessageFns<ReplicaMove> = {
         ? globalThis.String(object.to_node)
         : "",
       operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      offline: isSet(object.offline) ? globalThis.Boolean(object.offline) : undefined,
     };
   },
 
@@ -1927,6 +1943,9 @@ export const ReplicaMove: MessageFns<ReplicaMove> = {
     if (message.operation !== "") {
       obj.operation = message.operation;
     }
+    if (message.offline !== undefined) {
+      obj.offline = message.offline;
+    }
     return obj;
   },
 
@@ -1938,6 +1957,7 @@ export const ReplicaMove: MessageFns<ReplicaMove> = {
     message.fromNode = object.fromNode ?? "";
     message.toNode = object.toNode ?? "";
     message.operation = object.operation ?? "";
+    message.offline = object.offline ?? undefined;
     return message;
   },
 };
@@ -5378,7 +5398,7 @@ export const ResizeVolumeResponse: MessageFns<ResizeVolumeResponse> = {
 };
 
 function createBaseMoveReplicaRequest(): MoveReplicaRequest {
-  return { volume: "", fromNode: "", toNode: "", toPool: "", dryRun: false };
+  return { volume: "", fromNode: "", toNode: "", toPool: "", dryRun: false, requireDetached: undefined };
 }
 
 export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
@@ -5397,6 +5417,9 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(40).bool(message.dryRun);
+    }
+    if (message.requireDetached !== undefined) {
+      writer.uint32(48).bool(message.requireDetached);
     }
     return writer;
   },
@@ -5454,6 +5477,14 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.requireDetached = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5489,6 +5520,11 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      requireDetached: isSet(object.requireDetached)
+        ? globalThis.Boolean(object.requireDetached)
+        : isSet(object.require_detached)
+        ? globalThis.Boolean(object.require_detached)
+        : undefined,
     };
   },
 
@@ -5509,6 +5545,9 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.requireDetached !== undefined) {
+      obj.requireDetached = message.requireDetached;
+    }
     return obj;
   },
 
@@ -5522,6 +5561,7 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
     message.toNode = object.toNode ?? "";
     message.toPool = object.toPool ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.requireDetached = object.requireDetached ?? undefined;
     return message;
   },
 };
@@ -5866,7 +5906,9 @@ export const VolumeServiceService = {
   },
   /**
    * Moves one replica to another host: added there first, dropped here once it is equal.
-   * FAILED_PRECONDITION while the volume has snapshots, grows, moves, or has no other healthy copy.
+   * Snapshots that no other replica has are transferred. An unreplicated volume moves offline.
+   * FAILED_PRECONDITION while the volume grows, moves, has no healthy copy, or is unreplicated and
+   * in use.
    */
   moveReplica: {
     path: "/keelson.v1.VolumeService/MoveReplica" as const,
@@ -5987,7 +6029,9 @@ export interface VolumeServiceServer extends UntypedServiceImplementation {
   resizeVolume: handleUnaryCall<ResizeVolumeRequest, ResizeVolumeResponse>;
   /**
    * Moves one replica to another host: added there first, dropped here once it is equal.
-   * FAILED_PRECONDITION while the volume has snapshots, grows, moves, or has no other healthy copy.
+   * Snapshots that no other replica has are transferred. An unreplicated volume moves offline.
+   * FAILED_PRECONDITION while the volume grows, moves, has no healthy copy, or is unreplicated and
+   * in use.
    */
   moveReplica: handleUnaryCall<MoveReplicaRequest, MoveReplicaResponse>;
   /** Deletes a volume and its data; FAILED_PRECONDITION while it has snapshots. */
@@ -6107,7 +6151,9 @@ export interface VolumeServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * Moves one replica to another host: added there first, dropped here once it is equal.
-   * FAILED_PRECONDITION while the volume has snapshots, grows, moves, or has no other healthy copy.
+   * Snapshots that no other replica has are transferred. An unreplicated volume moves offline.
+   * FAILED_PRECONDITION while the volume grows, moves, has no healthy copy, or is unreplicated and
+   * in use.
    */
   moveReplica(
     request: MoveReplicaRequest,
