@@ -2,11 +2,14 @@
  * Validation of records that an earlier release accepted. Loading a store never validates; a record
  * that breaks a rule listed here stays in use and is reported by `cluster status`.
  */
+
 import { errorChain } from '@keelson/shared/errors'
 import type { RecordKind, RecordTypes, StateView } from '../state/index.ts'
 import { admitBridgeSpec } from './bridge/admit.ts'
 import { admitLoadBalancerSpec } from './load-balancer/resource.ts'
 import { admitNetworkSpec } from './network/admit.ts'
+import { checkFloatingIps, checkRouterNetworks, storedRecords } from './network/dependents.ts'
+import { checkMtu, checkSegment } from './network/physical.ts'
 import { admitRouterSpec } from './router/resource.ts'
 import { admitSecurityGroupSpec } from './security-group/resource.ts'
 import { admitMachineSpec } from './vm/admit.ts'
@@ -16,9 +19,13 @@ type StoredRule<K extends RecordKind> = (state: StateView, record: RecordTypes[K
 
 const RULES: { readonly [K in RecordKind]?: readonly StoredRule<K>[] } = {
   loadBalancer: [(_, { spec }) => admitLoadBalancerSpec(spec)],
-  network: [(_, { spec }) => admitNetworkSpec(spec)],
+  network: [(_, { spec }) => admitNetworkSpec(spec), checkSegment, checkMtu],
   ovsBridge: [(_, { spec }) => admitBridgeSpec(spec)],
-  router: [(_, { spec }) => admitRouterSpec(spec)],
+  router: [
+    (_, { spec }) => admitRouterSpec(spec),
+    (state, router) => checkRouterNetworks(storedRecords(state), router),
+    (state, router) => checkFloatingIps(storedRecords(state), router),
+  ],
   securityGroup: [(_, { spec }) => admitSecurityGroupSpec(spec)],
   virtualMachine: [(_, { meta, spec }) => admitMachineSpec(meta.name, spec)],
 }

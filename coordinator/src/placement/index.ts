@@ -26,6 +26,7 @@ export {
   SHARED,
   SWITCH_LABEL,
   type Thing,
+  whyMtuTooLarge,
 } from './rules/index.ts'
 export * from './standbys.ts'
 export { betterTieBreaker, placeTieBreaker } from './tie-breaker.ts'
@@ -38,6 +39,7 @@ export {
   type FleetView,
   fleetView,
   followState,
+  NETWORK_LABEL_PREFIX,
   networkReservations,
   prepareView,
   promisableBytes,

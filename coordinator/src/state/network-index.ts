@@ -120,7 +120,9 @@ function seatsOfRouter({ meta, ports, probes, spec, status }: RouterSeats): read
     ...Object.entries(ports).map(([network, key]) => ({
       ...{ network, key, addresses: probes?.[network] ?? [], router: meta.name },
     })),
-    ...(spec.exit ? [{ network: spec.exit.network, addresses: outside }] : []),
+    ...(spec.exit && exitAddress !== ''
+      ? [{ network: spec.exit.network, addresses: outside }]
+      : []),
   ]
 }
 
@@ -199,7 +201,8 @@ function indexOver(below: Seating | undefined): WritableNetworkIndex {
 }
 
 function addedUp(seats: readonly Seat[]): Plugged {
-  const ports = seats.flatMap(({ port }) => port ?? [])
+  // Sorted, so that desired states do not depend on the order in which records were loaded.
+  const ports = seats.flatMap(({ port }) => port ?? []).sort((a, b) => a.key - b.key)
   const hosts = ports.flatMap(({ node, targetNode }) => [node, targetNode])
   return {
     ports: new Map(ports.map((port) => [port.key, port])),

@@ -3,14 +3,16 @@ import type { BridgeBond, BridgeSpec } from '@keelson/shared/model'
 import { checkLength, checkUnique, refuseField } from '../common/rules.ts'
 
 /** Linux has no longer names for devices. */
-const DEVICE = /^[^\s/:]{1,15}$/
+const DEVICE = /^(?!\.{1,2}$)[^\s/:]{1,15}$/
 /** Most bonds of a bridge, and most links of a bond. */
 const MOST = 64
+const MAX_PORTS = 1_024
 const PACKET_BYTES = { least: 1_280, most: 9_216 } as const
 
 /** The spec in one of the ways it can be written; INVALID_ARGUMENT with the path of the field. */
 export function admitBridgeSpec(spec: BridgeSpec): BridgeSpec {
   const { accessVlans, bonds = [], mtuBytes } = spec
+  checkLength('spec.ports', spec.ports, MAX_PORTS)
   const ports = devices(spec.ports, 'spec.ports')
   checkLength('spec.bonds', bonds, MOST)
   const admitted = bonds.map((bond, index) => admitBond(bond, `spec.bonds[${index}]`)).sort(byName)

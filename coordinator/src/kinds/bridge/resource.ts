@@ -3,7 +3,10 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { type BridgeSpec, checkName } from '@keelson/shared/model'
 import { findNode } from '../common/lookup.ts'
 import { onHosts } from '../common/on-host.ts'
+import { invalid } from '../common/refuse.ts'
 import { defineResource } from '../kind.ts'
+import { checkBridgeUnused } from '../network/physical.ts'
+import { OWN_BRIDGE } from '../network/records.ts'
 import { admitBridgeSpec } from './admit.ts'
 import { describePorts, toldBridge } from './told.ts'
 
@@ -17,9 +20,13 @@ export const rules = onHosts({
   missing: 'Open vSwitch does not answer there (Debian: apt-get install openvswitch-switch)',
   describe: describePorts,
   item: toldBridge,
+  checkUnused: checkBridgeUnused,
   check(name, spec, others) {
     checkName('bridge', name, LONGEST_NAME)
     const wanted = new Set(holdings(spec).map(({ device }) => device))
+    if (wanted.has(name)) invalid(`bridge "${name}" cannot have a port or bond of its own name`)
+    if (name === OWN_BRIDGE || wanted.has(OWN_BRIDGE))
+      invalid(`${OWN_BRIDGE} is reserved for overlay networks; use another name`)
     for (const other of others) {
       const taken = holdings(other.spec).find(({ device }) => wanted.has(device))
       if (taken === undefined) continue

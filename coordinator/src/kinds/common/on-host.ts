@@ -121,6 +121,7 @@ function remove<K extends OnHostKind>(
   const id = find(shelf, state, name, node)
   const thing = found(shelf.get(state, id), shelf.rules.noun, id)
   if (thing.status.phase === 'Deleting') return draft.decision({ name: id })
+  shelf.rules.checkUnused?.(state, thing.spec.node, thing.meta.name)
   const meta = { ...thing.meta, deletionRequestedAt: stamp.now }
   shelf.put(draft, id, { ...thing, meta, status: { phase: 'Deleting', message: '' } })
   draft.touchNode(thing.spec.node)

@@ -41,6 +41,8 @@ export interface OnHostRules<K extends OnHostKind> {
   item(thing: RecordTypes[K]): object
   /** Raises FAILED_PRECONDITION for what cannot stand beside the others of the host. */
   check?(name: string, spec: SpecOf<K>, others: readonly RecordTypes[K][]): void
+  /** Raises FAILED_PRECONDITION if it is in use and cannot be deleted. */
+  checkUnused?(state: StateView, node: string, name: string): void
 }
 
 /** The records of such a kind, as they are read and written here. */

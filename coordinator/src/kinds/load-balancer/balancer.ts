@@ -25,7 +25,7 @@ export function decideCreateBalancer(
   const place = placeOf(router, spec)
   const meta = newMeta(name, labels, stamp, command)
   const address = takeAddress(draft, place, spec.address)
-  if (!spec.unchecked) takeProbes(draft, spec.router)
+  if (!spec.unchecked) takeProbes(draft, spec.router, address)
   draft.put('loadBalancer', name, { meta, spec, place, status: { address, machines: [] } })
   const subject = `load-balancer/${name}`
   draft.event('Normal', 'LoadBalancerCreated', subject, describe(address, spec))
@@ -47,7 +47,7 @@ export function decideUpdateBalancer(
   if (sameData(spec, before.spec)) return draft.decision({ name })
   const isSame = spec.address === '' || spec.address === before.status.address
   const address = isSame ? before.status.address : takeAddress(draft, before.place, spec.address)
-  if (!spec.unchecked) takeProbes(draft, spec.router)
+  if (!spec.unchecked) takeProbes(draft, spec.router, address)
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   draft.put('loadBalancer', name, { ...before, meta, spec, status: { address, machines: [] } })
   const subject = `load-balancer/${name}`

@@ -1,8 +1,10 @@
 /** What can be said about a network's spec without the state. */
+
 import { isIP } from 'node:net'
 import type { DhcpOptions, NetworkSpec, Subnet } from '@keelson/shared/model'
 import { checkName, parseSelector } from '@keelson/shared/model'
 import { at, checkLength, refuseField } from '../common/rules.ts'
+import { OWN_BRIDGE } from './records.ts'
 import {
   addressOf,
   freeRanges,
@@ -19,7 +21,23 @@ const MOST = 64
 const LEASE_SECONDS = 3_600
 const PACKET_BYTES = { least: 1_280, most: 9_216 } as const
 const DOMAIN = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/i
-const BRIDGE = /^[^\s/:]{1,15}$/
+/** Names that agents accept for the bridge of an external network. */
+export const BRIDGE_NAME = /^(?!\.{1,2}$)[\w.-]{1,15}$/
+/** The range that agents accept. */
+const LEASE_RANGE = { least: 60, most: 2 ** 31 } as const
+/** Ranges whose addresses cannot be assigned to VMs. */
+const RESERVED = Object.entries({
+  '0.0.0.0/8': 'unspecified addresses',
+  '127.0.0.0/8': 'loopback',
+  '169.254.169.254/32': 'the metadata service',
+  '169.254.253.0/30': 'links between routers',
+  '169.254.254.0/30': 'links between routers',
+  '224.0.0.0/4': 'multicast',
+  '::/80': 'loopback and IPv4-mapped addresses',
+  'fd6b:6565:6c73::/63': 'links between routers',
+  'fe80::/10': 'link-local addresses',
+  'ff00::/8': 'multicast',
+}).map(([cidr, purpose]) => ({ cidr, purpose, range: networkOf(cidr)! }))
 
 /** The spec in one of the ways it can be written; INVALID_ARGUMENT with the path of the field. */
 export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
@@ -46,7 +64,9 @@ export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
   for (const [index, { bridge, nodeSelector }] of bridgeMappings.entries()) {
     const path = `spec.bridge_mappings[${index}]`
     at(`${path}.node_selector`, () => parseSelector(nodeSelector))
-    if (!BRIDGE.test(bridge)) refuseField(`${path}.bridge`, `"${bridge}" names no bridge`)
+    if (bridge === OWN_BRIDGE)
+      refuseField(`${path}.bridge`, `${bridge} is reserved for overlay networks`)
+    if (!BRIDGE_NAME.test(bridge)) refuseField(`${path}.bridge`, `"${bridge}" names no bridge`)
   }
   const admitted = subnets.map((subnet, index) => admitSubnet(subnet, `spec.subnets[${index}]`))
   const families = admitted.map(({ cidr }) => networkOf(cidr)!.family)
@@ -69,12 +89,24 @@ function admitSubnet(subnet: Subnet, path: string): Subnet {
       `"${cidr.slice(0, 80)}" is not like "10.20.0.0/24"${nearest(cidr)}`,
     )
   if (sizeOf([whole]) < 4n) refuseField(`${path}.cidr`, `${cidr} has no room for two guests`)
+  const reserved = RESERVED.find(({ range }) => overlaps(range, whole))
+  if (reserved)
+    refuseField(
+      `${path}.cidr`,
+      `${cidr} overlaps ${reserved.cidr}, which is reserved for ${reserved.purpose}`,
+    )
   const isInside = (one: string) => {
     const range = rangeOf(one)
     return range && overlaps(whole, range) && range.first >= whole.first && range.last <= whole.last
   }
   if (gateway !== '' && (isIP(gateway) === 0 || !isInside(gateway)))
     refuseField(`${path}.gateway`, `"${gateway.slice(0, 80)}" is no address within ${cidr}`)
+  const gatewayAt = addressOf(gateway)?.first
+  if (whole.family === 4 && (gatewayAt === whole.first || gatewayAt === whole.last))
+    refuseField(
+      `${path}.gateway`,
+      `${gateway} is the ${gatewayAt === whole.first ? 'network' : 'broadcast'} address of ${cidr}; use a host address`,
+    )
   checkLength(`${path}.excluded_ranges`, excludedRanges, MOST)
   for (const [index, one] of excludedRanges.entries())
     if (!isInside(one))
@@ -103,6 +135,12 @@ function nearest(cidr: string): string {
 
 function admitDhcp(dhcp: DhcpOptions, family: 4 | 6, path: string): DhcpOptions {
   const { dnsServers, leaseSeconds, ntpServers, routes, searchDomains } = dhcp
+  const { least, most } = LEASE_RANGE
+  if (leaseSeconds !== 0 && (leaseSeconds < least || leaseSeconds > most))
+    refuseField(
+      `${path}.lease_seconds`,
+      `must be between ${least} and ${most}, got ${leaseSeconds}`,
+    )
   const addresses = { dns_servers: dnsServers, ntp_servers: ntpServers }
   for (const [field, list] of Object.entries(addresses)) {
     checkLength(`${path}.${field}`, list, MOST)
@@ -119,7 +157,11 @@ function admitDhcp(dhcp: DhcpOptions, family: 4 | 6, path: string): DhcpOptions 
       refuseField(`${path}.search_domains[${index}]`, `"${one.slice(0, 80)}" is no domain`)
   checkLength(`${path}.routes`, routes, MOST)
   for (const [index, { destination, nextHop }] of routes.entries())
-    if (networkOf(destination)?.family !== family || isIP(nextHop) !== family)
+    if (
+      networkOf(destination)?.family !== family ||
+      isIP(nextHop) !== family ||
+      `${destination}${nextHop}`.includes('%')
+    )
       refuseField(`${path}.routes[${index}]`, 'needs a network and the address of the next hop')
   return {
     ...dhcp,

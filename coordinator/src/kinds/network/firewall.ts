@@ -1,7 +1,9 @@
 /** Security groups as hosts are told of them: rules with addresses, for ports by their ids. */
+
 import { type DesiredItem, parseSelector, type SecurityGroup } from '@keelson/shared/model'
 import type { Plugged, Port, StateView } from '../../state/index.ts'
 import type { NetworkRecord } from './records.ts'
+import { routedNetworks } from './routed-networks.ts'
 
 /** Security groups in one network, for all hosts that have it. */
 interface Firewall {
@@ -30,10 +32,11 @@ export function groupItems(
   network: NetworkRecord,
   node: string,
 ): readonly DesiredItem[] {
-  const groups = [...state.table('securityGroup').values()]
+  const table = state.table('securityGroup')
+  const groups = table.sortedIds().map((name) => table.get(name)!)
   if (groups.length === 0) return []
   const plugged = state.plugged.of(network.meta.name)
-  const within = withinReach(state, network.meta.name)
+  const within = routedNetworks(state, network.meta.name).map((name) => state.plugged.of(name))
   const basis = [...groups, ...within]
   const known = firewalls.get(plugged)
   const isSame =
@@ -45,12 +48,6 @@ export function groupItems(
   return firewall.itemsByNode.get(node) ?? []
 }
 
-/** What is plugged into a network and those that its router leads to: addresses mean one thing. */
-function withinReach(state: StateView, network: string): readonly Plugged[] {
-  const router = state.table('router').get(state.plugged.of(network).router)
-  return (router?.spec.networks ?? [network]).map((name) => state.plugged.of(name))
-}
-
 function makeItems(
   groups: readonly SecurityGroup[],
   network: NetworkRecord,
@@ -59,17 +56,24 @@ function makeItems(
 ): ReadonlyMap<string, readonly DesiredItem[]> {
   const ports = [...plugged.ports.values()]
   const near = within.flatMap((one) => [...one.ports.values()])
+  const byName = new Map(groups.map((group) => [group.meta.name, group]))
+  const resolved = new Map<string, readonly string[]>()
+  function addressesOf(name: string, tenant: string | undefined): readonly string[] {
+    const group = byName.get(name)
+    if (!group || group.meta.tenant !== tenant) return []
+    if (!resolved.has(name))
+      resolved.set(
+        name,
+        near.filter(memberOf(group)).flatMap(({ ipAddresses }) => ipAddresses),
+      )
+    return resolved.get(name)!
+  }
   const byNode = new Map<string, DesiredItem[]>()
   for (const group of groups) {
     const members = ports.filter(memberOf(group))
     if (members.length === 0) continue
     const rules = group.spec.rules.map((rule) => {
-      const others = groups.filter(
-        ({ meta }) => rule.groups.includes(meta.name) && meta.tenant === group.meta.tenant,
-      )
-      const addresses = near
-        .filter((port) => others.some((other) => memberOf(other)(port)))
-        .flatMap(({ ipAddresses }) => ipAddresses)
+      const addresses = rule.groups.flatMap((name) => addressesOf(name, group.meta.tenant))
       const { direction, fromPort, protocol, toPort } = rule
       const isForAll = rule.cidrs.length + rule.groups.length === 0
       const peers = [...new Set([...rule.cidrs, ...addresses])].sort()

@@ -1,12 +1,16 @@
 /** Networks are created, changed and deleted. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkLabels, type NetworkSpec, plural, sameData } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { checkVersion, found, isThere, newMeta } from '../common/lookup.ts'
 import { endDeletion } from './deletion.ts'
+import { checkDependents } from './dependents.ts'
 import { freeKeys, lowestFree } from './keys.ts'
+import { checkMappings, checkMtu, checkSegment } from './physical.ts'
+import { takeProbes } from './probing.ts'
 import { ETHERNET_BYTES, isBelow, type NetworkRecord } from './records.ts'
 import { refuseSharedAddresses } from './shared-addresses.ts'
 import { addressOf, freeRanges, networkOf, overlaps } from './subnets.ts'
@@ -43,6 +47,7 @@ export function decideCreateNetwork(
     key,
     last: { portKey: 0, addresses: {} },
   })
+  checkSegment(state, draft.get('network', name)!)
   const where = isTunnel ? `segment ${key}` : `${spec.physicalNetwork}, VLAN ${vlanId || 'none'}`
   draft.event('Normal', 'NetworkCreated', `network/${name}`, where)
   return draft.decision({ name })
@@ -73,11 +78,23 @@ export function decideUpdateNetwork(
   const mtuBytes = spec.mtuBytes === before.spec.mtuBytes ? before.status.mtuBytes : mtuOf(spec)
   const meta = { ...before.meta, labels, generation }
   draft.put('network', name, { ...before, meta, spec, status: { ...before.status, mtuBytes } })
-  const { router } = state.plugged.of(name)
-  if (changed && router !== '') refuseSharedAddresses(draft, router)
+  if (changed) followChange(draft, before)
   if (changed)
     draft.event('Normal', 'NetworkUpdated', `network/${name}`, `generation ${generation}`)
   return draft.decision({ name })
+}
+
+/** Checks the changed network in the draft against the nodes and records that use it. */
+function followChange(draft: Draft, before: NetworkRecord): void {
+  const { state } = draft
+  const network = draft.get('network', before.meta.name)!
+  checkSegment(state, network)
+  checkMappings(state, before, network.spec)
+  checkMtu(state, network)
+  checkDependents(draft, before)
+  const { router } = state.plugged.of(before.meta.name)
+  if (router !== '') refuseSharedAddresses(draft, router)
+  if (draft.get('router', router)?.probes) takeProbes(draft, router)
 }
 
 /** Deletes a network without machines; its segment is free when every host has let go of it. */

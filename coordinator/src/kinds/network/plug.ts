@@ -24,6 +24,8 @@ interface Owner {
   readonly uid: string
   /** Empty for the operator. */
   readonly tenant: string
+  /** KubeVirt runs the VM, and assigns the MAC addresses of interfaces on node bridges. */
+  readonly isKubeVirt: boolean
 }
 
 /**
@@ -43,9 +45,12 @@ export function plugIn(
     const had = before.find(({ name, network }) => name === one.name && network === one.network)
     const observedIpAddresses = had?.observedIpAddresses ?? []
     const network = draft.get('network', one.network)
-    if (!network) return { ...one, observedIpAddresses, message: '' }
+    const previous = before.find(({ macAddress, name }) => name === one.name && macAddress !== '')
+    if (!network) {
+      const macAddress = one.macAddress || bridgedMac(draft, owner, { ...one, previous })
+      return { ...one, macAddress, observedIpAddresses, message: '' }
+    }
     if (had?.portKey !== undefined && keeps(one, had)) return had
-    const previous = before.find(({ name, portKey }) => name === one.name && portKey !== undefined)
     const port = choosePort(draft, owner, network, { ...one, previous }, taken)
     for (const address of [port.macAddress, ...port.ipAddresses])
       taken.add(`${one.network} ${address}`)
@@ -102,10 +107,11 @@ function choosePort(
     if (wish === undefined) addresses[subnet.cidr] = address
     return address
   })
-  if (asked.ipAddresses.length > ipAddresses.length)
+  const unmet = asked.ipAddresses.filter((one) => !ipAddresses.includes(plainAddress(one)))
+  if (unmet.length > 0)
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      `network "${name}" has no subnet for ${asked.ipAddresses.join(' and ')}`,
+      `network "${name}" has no subnet for ${unmet.join(' and ')}`,
     )
   const portKey = kept?.portKey ?? nextPortKey(name, keys, last.portKey)
   const macAddress = chooseMac(draft, owner, asked, taken)
@@ -155,6 +161,10 @@ function exhausted(network: string, cidr: string, total: bigint): KeelsonError {
   )
 }
 
+function bridgedMac(draft: Draft, owner: Owner, asked: PortRequest): string {
+  return owner.isKubeVirt && !asked.previous ? '' : chooseMac(draft, owner, asked, new Set())
+}
+
 function chooseMac(
   draft: Draft,
   owner: Owner,
@@ -163,7 +173,8 @@ function chooseMac(
 ): string {
   if (previous && ['', previous.macAddress].includes(macAddress)) return previous.macAddress
   if (macAddress === '') return newMac(draft, `${owner.uid}-${name}`, taken)
-  if (!draft.state.plugged.hasMac(macAddress) && !taken.has(macAddress)) return macAddress
+  const isTaken = draft.state.plugged.hasMac(macAddress) || taken.has(macAddress)
+  if (!isTaken && !isRouterMac(draft, macAddress)) return macAddress
   throw new KeelsonError('ALREADY_EXISTS', `${macAddress} belongs to another interface`)
 }
 
@@ -177,4 +188,11 @@ function newMac(draft: Draft, id: string, taken: ReadonlySet<string>): string {
     if (!draft.state.plugged.hasMac(address) && !taken.has(address)) return address
     number = (number + 1) % 2 ** 40
   }
+}
+
+/** The MAC addresses of a router are 06, its key, and the number of a port. */
+function isRouterMac({ state }: Draft, macAddress: string): boolean {
+  if (!macAddress.startsWith('06:')) return false
+  const key = Number.parseInt(macAddress.slice(3, 11).replaceAll(':', ''), 16)
+  return [...state.table('router').values()].some((router) => router.key === key)
 }

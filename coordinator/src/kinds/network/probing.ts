@@ -5,33 +5,37 @@ import type { HostItem } from '../common/host-item.ts'
 import { chooseAddress } from './plug.ts'
 import type { RouterRecord } from './records.ts'
 
-/** Gives a router an address in each subnet of its networks, unless it has one there. */
-export function takeProbes(draft: Draft, name: string): void {
+/**
+ * Gives a router a health check address in each subnet of its networks that lacks one. `reserved`
+ * is an address that the same decision has assigned.
+ */
+export function takeProbes(draft: Draft, name: string, reserved = ''): void {
   const router = draft.get('router', name)!
   const probes = Object.fromEntries(
     router.spec.networks.map((network) => [
       network,
-      router.probes?.[network] ?? takeAddresses(draft, network),
+      takeAddresses(draft, network, router.probes?.[network] ?? [], reserved),
     ]),
   )
   draft.put('router', name, { ...router, probes })
 }
 
-function takeAddresses(draft: Draft, name: string): readonly string[] {
-  const network = draft.get('network', name)!
-  const taken = draft.state.plugged.of(name).addresses
-  const last = { ...network.last.addresses }
-  const addresses = network.spec.subnets.map((subnet) => {
-    const address = chooseAddress(
-      { ...network, last: { ...network.last, addresses: last } },
-      subnet,
-      taken,
-    )
-    last[subnet.cidr] = address
+function takeAddresses(
+  draft: Draft,
+  name: string,
+  held: readonly string[],
+  reserved: string,
+): readonly string[] {
+  return draft.get('network', name)!.spec.subnets.map((subnet) => {
+    const kept = held.find((one) => one.includes(':') === subnet.cidr.includes(':'))
+    if (kept !== undefined) return kept
+    const network = draft.get('network', name)!
+    const taken = new Set(draft.state.plugged.of(name).addresses).add(reserved)
+    const address = chooseAddress(network, subnet, taken)
+    const addresses = { ...network.last.addresses, [subnet.cidr]: address }
+    draft.put('network', name, { ...network, last: { ...network.last, addresses } })
     return address
   })
-  draft.put('network', name, { ...network, last: { ...network.last, addresses: last } })
-  return addresses
 }
 
 /** Keeps which of its own machines a host got no answer from. */
@@ -45,10 +49,12 @@ export function recordSilence(draft: Draft, { name, node }: HostItem, seen?: Obs
   const next = silent.length > 0 ? { ...others, [node]: silent } : others
   draft.put('router', name, { ...router, silent: next })
   const subject = `router/${name}`
-  for (const end of silent)
-    if (!before.includes(end)) draft.event('Warning', 'NoAnswer', subject, `${end} on ${node}`)
-  for (const end of before)
-    if (!silent.includes(end)) draft.event('Normal', 'AnswersAgain', subject, `${end} on ${node}`)
+  // One event for all: a load balancer can lose more backends at once than a transaction holds.
+  const [was, is] = [new Set(before), new Set(silent)]
+  const failed = silent.filter((end) => !was.has(end)).join(', ')
+  const recovered = before.filter((end) => !is.has(end)).join(', ')
+  if (failed) draft.event('Warning', 'NoAnswer', subject, `${failed} on ${node}`)
+  if (recovered) draft.event('Normal', 'AnswersAgain', subject, `${recovered} on ${node}`)
 }
 
 /** Ends that no host may send anything to, but for the host that has found it out. */

@@ -66,7 +66,9 @@ function exitOf(
   const host = state.nodes.get(exitNode)
   const bridge = network && host && bridgeTo(network.spec, host.meta.labels)
   if (!spec.exit || !network || bridge === undefined) return undefined
-  const subnet = subnetOutside(network)!
+  const subnet = subnetOutside(network)
+  // Earlier releases let the external network lose its gateway; internal routing still works.
+  if (!subnet) return undefined
   return {
     ...{ node: exitNode, tunnelAddress: tunnelAddressOf(host), joinKey },
     physical: { bridge, vlanId: network.status.vlanId },

@@ -17,7 +17,7 @@ export function addressOf(text: string): Range | undefined {
   const family = isIP(text)
   if (family !== 4 && family !== 6) return undefined
   const value = ipaddr
-    .parse(text)
+    .parse(text.replace(/%.*/, ''))
     .toByteArray()
     .reduce((sum, byte) => sum * 256n + BigInt(byte), 0n)
   return { family, first: value, last: value }

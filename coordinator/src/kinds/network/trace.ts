@@ -1,11 +1,22 @@
 /** Whether packets get from a machine to another, and what decides it. */
+
 import type { SecurityGroup, SecurityRule, TraceStep } from '@keelson/shared/model'
-import type { Port, StateView } from '../../state/index.ts'
+import type { StateView } from '../../state/index.ts'
 import { hostItemId } from '../common/host-item.ts'
 import { findMachine, isOnline } from '../common/lookup.ts'
 import { dealOut, type Packets } from './dealt.ts'
 import { memberOf } from './firewall.ts'
+import { routedNetworks } from './routed-networks.ts'
 import { addressOf, networkOf, overlaps, plainAddress } from './subnets.ts'
+import {
+  afterDnat,
+  afterSnat,
+  type End,
+  externalNetworkOf,
+  findPort,
+  routeStep,
+  unassignedStep,
+} from './trace-route.ts'
 
 /** How far they get, and what they meet. */
 export interface Trace {
@@ -14,13 +25,6 @@ export interface Trace {
 }
 
 type Packet = Pick<Packets, 'protocol' | 'port'>
-
-/** One end: a machine's port, or only an address. */
-interface End {
-  readonly network: string
-  readonly address: string
-  readonly port?: Port
-}
 
 /** Follows packets. Raises NOT_FOUND for a machine that is not there. */
 export function tracePackets(state: StateView, { from, port, protocol, to }: Packets): Trace {
@@ -71,10 +75,10 @@ function endsOf(state: StateView, machine: string): readonly End[] {
 
 /** Who has an address in the networks that the sources reach; else it is outside of them. */
 function endsAt(state: StateView, sources: readonly End[], address: string): readonly End[] {
-  const near = new Set(sources.flatMap(({ network }) => [network, ...joinedWith(state, network)]))
-  for (const network of near)
-    for (const port of state.plugged.of(network).ports.values())
-      if (port.ipAddresses.includes(address)) return [{ network, address, port }]
+  const near = new Set(sources.flatMap(({ network }) => routedNetworks(state, network)))
+  for (const { network } of sources) near.add(externalNetworkOf(state, network) ?? network)
+  const owner = findPort(state, near, address)
+  if (owner) return [owner]
   const range = addressOf(address)!
   const inside = [...near].find((name) =>
     (state.table('network').get(name)?.spec.subnets ?? []).some(({ cidr }) =>
@@ -84,19 +88,19 @@ function endsAt(state: StateView, sources: readonly End[], address: string): rea
   return [{ network: inside ?? '', address }]
 }
 
-function joinedWith(state: StateView, network: string): readonly string[] {
-  const routers = routersNear(state, network)
-  return routers.flatMap((name) => state.table('router').get(name)?.spec.networks ?? [])
-}
-
 function follow(state: StateView, from: End, to: End, packet: Packet): Trace {
   const steps: TraceStep[] = []
+  const dnat = afterDnat(state, to)
+  const target = dnat?.end ?? to
+  const isRouted = routedNetworks(state, from.network).includes(to.network)
+  const source = isRouted ? from : afterSnat(state, from)
   const checks = [
     () => hostStep(state, from),
     () => groupStep(state, from, to, packet, 'Egress'),
-    () => wayStep(state, from, to),
-    () => hostStep(state, to),
-    () => groupStep(state, to, from, packet, 'Ingress'),
+    () => routeStep(state, from, to),
+    () => dnat?.step ?? unassignedStep(state, to),
+    () => hostStep(state, target),
+    () => groupStep(state, target, source, packet, 'Ingress'),
   ]
   for (const check of checks) {
     const step = check()
@@ -121,41 +125,10 @@ function hostStep(state: StateView, { network, port }: End): TraceStep | undefin
   return { subject, passes, message }
 }
 
-/** How the networks of both ends are connected. */
-function wayStep(state: StateView, from: End, to: End): TraceStep {
-  const router = state.plugged.of(from.network).router
-  if (from.network === to.network) {
-    const { isolatePorts } = state.table('network').get(from.network)!.spec
-    const subject = `network/${from.network}`
-    if (isolatePorts)
-      return { subject, passes: false, message: 'its machines reach only the gateway' }
-    return { subject, passes: true, message: `${from.address} to ${to.address}` }
-  }
-  if (router === '')
-    return {
-      ...{ subject: `network/${from.network}`, passes: false },
-      message: `no router leads from it to ${to.network === '' ? to.address : `"${to.network}"`}`,
-    }
-  const { spec, status } = state.table('router').get(router)!
-  const subject = `router/${router}`
-  if (spec.networks.includes(to.network))
-    return { subject, passes: true, message: `from "${from.network}" to "${to.network}"` }
-  const peer = status.connectedPeers?.find((name) =>
-    state.table('router').get(name)?.spec.networks.includes(to.network),
-  )
-  if (peer !== undefined) return { subject, passes: true, message: `over router "${peer}"` }
-  if (to.port) return { subject, passes: false, message: `it is not in "${to.network}"` }
-  if (!spec.exit || from.address.includes(':'))
-    return { subject, passes: false, message: `it has no way out to ${to.address}` }
-  if (status.exitNode === '' || !isOnline(state, status.exitNode))
-    return { subject, passes: false, message: `no host carries its way out` }
-  return { subject, passes: true, message: `out by ${status.exitNode} as ${status.exitAddress}` }
-}
-
 /** What the security groups of one end say of the other. */
 function groupStep(
   state: StateView,
-  { port }: End,
+  { network, port }: End,
   other: End,
   packet: Packet,
   direction: SecurityRule['direction'],
@@ -169,7 +142,9 @@ function groupStep(
   )
   const isOpen = groups.length === 0 || (direction === 'Egress' && rules.length === 0)
   if (isOpen) return undefined
-  const found = rules.find(({ rule }) => lets(state, rule, other, packet, groups))
+  const isRouted = routedNetworks(state, network).includes(other.network)
+  const peer = isRouted ? other : { network: other.network, address: other.address }
+  const found = rules.find(({ rule }) => lets(state, rule, peer, packet, groups))
   const way = direction === 'Ingress' ? `into ${port.machine}` : `out of ${port.machine}`
   if (found)
     return { subject: `security-group/${found.group}`, passes: true, message: `lets it ${way}` }

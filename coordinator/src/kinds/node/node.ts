@@ -5,6 +5,7 @@ import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { findNode, found, newMeta } from '../common/lookup.ts'
+import { checkNetworkLabels } from '../network/physical.ts'
 import { adoptProfiles } from '../profile/profile.ts'
 import { endDrain } from '../rebalance/life.ts'
 import { REPLACED } from '../volume/heal.ts'
@@ -213,6 +214,7 @@ export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNod
   const tainted = !same(taints, node.spec.taints ?? [])
   const profile = namedProfile(draft, node, command)
   const labelled = !same(labels, node.meta.labels)
+  if (labelled) checkNetworkLabels(state, node, labels)
   const profiled = profile !== node.spec.profile
   if (schedulable === node.spec.schedulable && !labelled && !tainted && !profiled)
     return draft.decision({ name })

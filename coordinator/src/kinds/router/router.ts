@@ -6,12 +6,12 @@ import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { checkVersion, found, isThere, newMeta, stillDeleting } from '../common/lookup.ts'
 import { endDeletion } from '../network/deletion.ts'
+import { checkFloatingIps, checkRouterNetworks } from '../network/dependents.ts'
 import { freeKeys, nextPortKey } from '../network/keys.ts'
 import { chooseAddress } from '../network/plug.ts'
 import { takeProbes } from '../network/probing.ts'
 import { mayUse, type NetworkRecord, type RouterRecord } from '../network/records.ts'
 import { addressWithin, subnetOutside } from '../network/routing.ts'
-import { networkOf, overlaps } from '../network/subnets.ts'
 import { exitNodeFor } from './exit.ts'
 import { connectPeers } from './peers.ts'
 
@@ -24,7 +24,7 @@ export function decideCreateRouter(state: StateView, command: CommandOf<'CreateR
   const [key = 0, joinKey = 0] = freeKeys(state, 2)
   const meta = newMeta(name, labels, stamp, command)
   const parts = layOut(draft, { name, tenant }, spec)
-  draft.put('router', name, { meta, spec, key, joinKey, ...parts })
+  putRouter(draft, { meta, spec, key, joinKey, ...parts })
   connectPeers(draft, name)
   draft.event('Normal', 'RouterCreated', `router/${name}`, describe(spec, parts))
   return draft.decision({ name })
@@ -41,7 +41,7 @@ export function decideUpdateRouter(state: StateView, command: CommandOf<'UpdateR
   refuseStranded(state, name, spec)
   const parts = layOut(draft, { name, tenant: before.meta.tenant ?? '' }, spec, before)
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
-  draft.put('router', name, { ...before, meta, spec, ...parts })
+  putRouter(draft, { ...before, meta, spec, ...parts })
   if (before.probes) takeProbes(draft, name)
   connectPeers(draft, name, before.status.connectedPeers)
   draft.event('Normal', 'RouterUpdated', `router/${name}`, describe(spec, parts))
@@ -99,12 +99,7 @@ interface Owner {
 
 /** What a router takes in its networks, with what it had before. */
 function layOut(draft: Draft, owner: Owner, spec: RouterSpec, before?: RouterRecord): Parts {
-  const networks = spec.networks.map((name) => {
-    const network = usable(draft, owner, name)
-    checkInside(draft.state, owner, network)
-    return network
-  })
-  refuseOverlaps(networks)
+  for (const name of spec.networks) checkInside(draft.state, owner, usable(draft, owner, name))
   const ports = Object.fromEntries(
     spec.networks.map((name) => [name, before?.ports[name] ?? takePort(draft, name)]),
   )
@@ -134,14 +129,10 @@ function checkInside(state: StateView, owner: Owner, { meta, spec }: NetworkReco
     forbid(`network "${meta.name}" has no gateway`, 'a router answers at the gateways of subnets')
 }
 
-function refuseOverlaps(networks: readonly NetworkRecord[]): void {
-  const subnets = networks.flatMap(({ meta, spec }) =>
-    spec.subnets.map(({ cidr }) => ({ cidr, name: meta.name, range: networkOf(cidr)! })),
-  )
-  for (const [index, one] of subnets.entries())
-    for (const other of subnets.slice(index + 1))
-      if (one.name !== other.name && overlaps(one.range, other.range))
-        forbid(`${one.cidr} of "${one.name}" overlaps ${other.cidr} of "${other.name}"`)
+function putRouter(draft: Draft, router: RouterRecord): void {
+  checkRouterNetworks(draft, router)
+  checkFloatingIps(draft, router)
+  draft.put('router', router.meta.name, router)
 }
 
 function takePort(draft: Draft, name: string): number {

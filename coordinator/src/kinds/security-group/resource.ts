@@ -51,7 +51,7 @@ function admitRule(rule: SecurityRule, path: string): SecurityRule {
   if (toPort > 0 && fromPort === 0) refuseField(`${path}.from_port`, 'needs the first port, too')
   checkLength(`${path}.cidrs`, cidrs, MOST)
   for (const [index, cidr] of cidrs.entries())
-    if (!networkOf(cidr))
+    if (!networkOf(cidr) || cidr.includes('%'))
       refuseField(`${path}.cidrs[${index}]`, `"${cidr.slice(0, 80)}" is not like "10.0.0.0/8"`)
   checkLength(`${path}.groups`, groups, MOST)
   for (const [index, name] of groups.entries())

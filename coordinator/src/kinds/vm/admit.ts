@@ -163,6 +163,8 @@ function checkInterface(item: VirtualMachineInterface, path: string): void {
     )
   if (macAddress !== '' && Number.parseInt(macAddress.slice(0, 2), 16) % 2 === 1)
     refuseField(`${path}.mac_address`, `${macAddress} is an address of a group`)
+  if (macAddress === '00:00:00:00:00:00')
+    refuseField(`${path}.mac_address`, 'must not be all zeros; omit it to have one assigned')
   const families = ipAddresses.map((address, index) => {
     const family = isIP(address)
     if (family === 0)

@@ -14,9 +14,11 @@ import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { refuseElsewhere } from '../common/elsewhere.ts'
 import { findMachine, found, stillDeleting } from '../common/lookup.ts'
 import { notPlaceable } from '../common/refuse.ts'
+import { keepFloatingIps } from '../network/floating-ips.ts'
 import { plugIn, withObserved } from '../network/plug.ts'
 import { volumeOf } from '../volume/writers.ts'
 import { canGo, endDeletion } from './delete.ts'
+import { LIBVIRT } from './libvirt.ts'
 import { tellCosts } from './move.ts'
 import { isOnHost, machinePhase, wantsPlace } from './phase.ts'
 import { placeAgain, refuseMachine, withoutPlace, withPlace, withTruth } from './place.ts'
@@ -47,7 +49,6 @@ export function decideUpdateVirtualMachine(
     return draft.decision({ name })
   const generation = before.meta.generation + (changed ? 1 : 0)
   const { kubernetes: _, ...meta } = before.meta
-  const owner = { uid: meta.uid, tenant: meta.tenant ?? '' }
   const machine: VirtualMachine = {
     ...before,
     meta: { ...meta, labels, generation, ...(kubernetes && { kubernetes }) },
@@ -56,7 +57,7 @@ export function decideUpdateVirtualMachine(
       ...withPower(before, spec),
       disks: diskStatuses(spec),
       interfaces: withObserved(
-        plugIn(draft, owner, spec.interfaces, before.status.interfaces),
+        plugIn(draft, interfaceOwner(before), spec.interfaces, before.status.interfaces),
         before.status.engine,
       ),
     },
@@ -71,8 +72,14 @@ export function decideUpdateVirtualMachine(
       ? withTruth(state, machine, stamp.now)
       : withoutPlace(state, machine, stamp.now)
   draft.put('virtualMachine', name, next)
+  if (command.spec) keepFloatingIps(draft, before)
   sayChange(draft, before, next)
   return draft.decision({ name, ...(placement && { report: tellCosts(draft, next, placement) }) })
+}
+
+function interfaceOwner({ meta, status }: VirtualMachine): Parameters<typeof plugIn>[1] {
+  const isKubeVirt = status.engine ? status.engine.name !== LIBVIRT : meta.kubernetes !== undefined
+  return { uid: meta.uid, tenant: meta.tenant ?? '', isKubeVirt }
 }
 
 /** Where the machine is changed from now on; refused if that is elsewhere, or if it goes. */

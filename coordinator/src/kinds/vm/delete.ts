@@ -3,6 +3,7 @@
  * first: its record stays until the engine has nothing of it any more, and its hosts have let go of
  * its volumes.
  */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
@@ -11,6 +12,7 @@ import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { refuseElsewhere } from '../common/elsewhere.ts'
 import { findMachine, findVolume, isOnline } from '../common/lookup.ts'
 import { failOperations } from '../common/operation.ts'
+import { releaseFloatingIps } from '../network/floating-ips.ts'
 import { refuseAttached, refuseWithSnapshots } from '../replica/busy.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
 import { markDeleting } from '../volume/volume.ts'
@@ -45,13 +47,15 @@ export function decideDeleteVirtualMachine(
   return draft.decision({ name, volumes })
 }
 
-function removeMachine(draft: Draft, { meta }: VirtualMachine, volumes: readonly string[]): void {
+function removeMachine(draft: Draft, machine: VirtualMachine, volumes: readonly string[]): void {
+  const { meta } = machine
   const subject = `vm/${meta.name}`
   failOperations(draft, subject, 'the machine was deleted')
   for (const volume of volumes) {
     markDeleting(draft, findVolume(draft.state, volume))
     draft.event('Normal', 'VolumeDeleting', `volume/${volume}`, `it goes with ${subject}`)
   }
+  releaseFloatingIps(draft, machine)
   draft.remove('virtualMachine', meta.name)
   draft.event('Normal', 'VirtualMachineDeleted', subject, 'deletion requested')
 }

@@ -87,7 +87,11 @@ function newMachine(
       node: '',
       targetNode: '',
       disks: diskStatuses(spec),
-      interfaces: plugIn(draft, { uid: stamp.uid, tenant }, spec.interfaces),
+      interfaces: plugIn(
+        draft,
+        { uid: stamp.uid, tenant, isKubeVirt: command.kubernetes !== undefined },
+        spec.interfaces,
+      ),
       standbyNode: '',
     },
   }

@@ -4,6 +4,7 @@ export { compileVolume, domainRule, volumeRules, withClass } from './compile-vol
 export * from './compiled.ts'
 export * from './contradictions.ts'
 export { commonModel } from './cpu-models.ts'
+export { whyMtuTooLarge } from './mtu.ts'
 export { idOf, neighbourRules, type PlacedThing, shortLabel, type Thing } from './neighbours.ts'
 export { linkRule, reachingHosts, SHARED, SWITCH_LABEL } from './networks.ts'
 export * from './numa.ts'

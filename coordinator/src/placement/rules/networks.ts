@@ -1,4 +1,5 @@
 /** Which hosts reach a network. */
+
 import type { NetworkReservation } from '@keelson/shared/model'
 import type { RecordTypes, StateView } from '../../state/index.ts'
 import {
@@ -11,6 +12,7 @@ import {
   TUNNELS,
   wayOf,
 } from '../view/index.ts'
+import { whyMtuTooLarge } from './mtu.ts'
 
 /** What agents call it when they can give machines a network of ours. */
 const CAPABILITY = 'network'
@@ -44,7 +46,7 @@ export function reachingHosts(state: StateView, name: string): readonly string[]
 }
 
 function missingFor(
-  { facts, fleet, nodes }: FleetView,
+  { facts, fleet, nodes, state }: FleetView,
   { meta, spec }: RecordTypes['network'],
   host: number,
 ): string | null {
@@ -53,6 +55,8 @@ function missingFor(
     return `node cannot have network "${meta.name}" (${owner} has its Open vSwitch)`
   if (!nodes[host]?.status.capabilities.includes(CAPABILITY))
     return `node cannot have network "${meta.name}" (Open vSwitch or OVN does not answer there)`
+  const mtuProblem = whyMtuTooLarge(state, nodes[host], spec)
+  if (mtuProblem) return `node cannot carry network "${meta.name}" (${mtuProblem})`
   if (spec.kind === 'Geneve') return null
   const bridge = bridgeTo(spec, fleet.hosts[host]!.labels)
   if (bridge !== undefined && facts(host).links.has(bridge)) return null

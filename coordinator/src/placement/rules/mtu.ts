@@ -1,0 +1,35 @@
+/** Whether the links of a node can carry the MTU that a network asks for. */
+import type { NetworkLink, NetworkSpec, NicFacts, Node } from '@keelson/shared/model'
+import { type StateView, tunnelAddressOf } from '../../state/index.ts'
+import { bridgeTo, TUNNEL_LABEL } from '../view/index.ts'
+
+/** Outer IP, UDP and Geneve headers with OVN's option, and the inner Ethernet header. */
+const GENEVE_OVERHEAD_BYTES = { ipv4: 58, ipv6: 78 } as const
+
+/** Why the MTU is too large; undefined if it fits, is not set, or the link is not known. */
+export function whyMtuTooLarge(
+  state: StateView,
+  node: Node,
+  spec: NetworkSpec,
+): string | undefined {
+  if (spec.mtuBytes === 0) return undefined
+  const nics = state.inventory.get(`${node.meta.name}/nics`)?.facts as NicFacts | undefined
+  const links = nics?.links ?? []
+  const isOverlay = spec.kind === 'Geneve'
+  const bridge = isOverlay ? undefined : bridgeTo(spec, node.meta.labels)
+  const link = isOverlay ? tunnelLink(node, links) : links.find(({ name }) => name === bridge)
+  const underlay = tunnelAddressOf(node).split(':').length > 2 ? 'ipv6' : 'ipv4'
+  const neededBytes = spec.mtuBytes + (isOverlay ? GENEVE_OVERHEAD_BYTES[underlay] : 0)
+  if (link?.mtu === undefined || link.mtu >= neededBytes) return undefined
+  return `MTU ${spec.mtuBytes} needs a link MTU of ${neededBytes}, and ${link.name} has ${link.mtu}`
+}
+
+/** The link that tunnels use or, if that is not known, the NIC with the largest MTU. */
+function tunnelLink(node: Node, links: readonly NetworkLink[]): NetworkLink | undefined {
+  const address = tunnelAddressOf(node)
+  return (
+    links.find(({ name }) => name === node.meta.labels[TUNNEL_LABEL]) ??
+    links.find(({ ipAddresses }) => ipAddresses?.includes(address)) ??
+    links.filter(({ kind }) => kind === 'PHYSICAL').sort((a, b) => (b.mtu ?? 0) - (a.mtu ?? 0))[0]
+  )
+}
