@@ -112,7 +112,7 @@ it('a machine comes back with the volumes that were made with it, whatever the o
   await answer('vm delete box')
   const files = '-f volumes.yaml -f box.yaml'
   expect(await keelson(`diff ${files}`)).toMatchObject({ code: 10 })
-  expect(await answer(`apply ${files}`)).toContain('volume/box-root comes with vm/box\n')
+  expect(await answer(`apply ${files}`)).toContain('volume/box-root is created with vm/box\n')
   expect(await answer(`diff ${files}`)).toBe('')
 })
 

@@ -102,7 +102,7 @@ describe('machines', () => {
       ...'vm create api --cpu 2 --memory 4GiB --count 4 --spread api:rack:1'.split(' '),
     )
     expect(ran.code).toBe(3)
-    expect(ran.stderr).toContain('error: 1 of 4 machines were not created')
+    expect(ran.stderr).toContain('error: 1 of 4 VMs were not created')
     const { virtualMachines } = await answer('vm list --match api-')
     const racks = virtualMachines.map(({ status }: { status: { node: string } }) =>
       rackOf(status.node),

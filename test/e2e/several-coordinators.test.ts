@@ -83,7 +83,7 @@ it('show what they last knew when none of them can lead, to those who ask for it
   expect(refused.stderr).toContain('--last-known')
   const shown = await keelson('class', 'list', '--last-known', '-o', 'name')
   expect(shown.stdout).toBe('class/gold\n')
-  expect(shown.stderr).toMatch(/^warning: no coordinator leads; .* revision \d+$/m)
+  expect(shown.stderr).toMatch(/^warning: the cluster has no leader; .* revision \d+$/m)
   const written = await keelson('class', 'create', 'more', '--replicas', '1', '--last-known')
   expect(written.code).toBe(9)
   // Somebody would switch a host off because of the answer.

@@ -29,7 +29,7 @@ function sitDown(command: string) {
 
 it('types and reads in a terminal, and gives it back as it was', async () => {
   const { shown, type } = sitDown('vm console web')
-  await expect.poll(shown).toContain('Connected to web; Ctrl-] leaves.')
+  await expect.poll(shown).toContain('Connected to web; press Ctrl-] to detach.')
   // The guest may still boot, and has no ears then.
   const answer = () => {
     type('\r')
@@ -63,7 +63,7 @@ it('shows the screen, and ends with the machine', async () => {
   const { shown } = sitDown('vm console web')
   await expect.poll(shown).toContain('Connected')
   expect((await cluster.keelson('vm', 'stop', 'web')).code).toBe(0)
-  await expect.poll(shown).toMatch(/Machine web has stopped\..*ended with 0/s)
+  await expect.poll(shown).toMatch(/VM web has stopped\..*ended with 0/s)
   const late = await cluster.keelson('vm', 'screen', 'web')
   expect(late.stderr).toContain('it has a console while it runs')
 })
@@ -74,7 +74,7 @@ it('gets the same image again from the same file, and the coordinator lets go of
   const from = ['--from', join(cluster.directory, 'coordinator/images', sum!)]
   const create = (...more: string[]) => cluster.keelson('image', 'create', 'guest', ...more)
   expect(await create(...from, '--sha256', sum!.toUpperCase())).toMatchObject({ code: 0 })
-  expect((await create(...from, '--sha256', '0'.repeat(64))).stderr).toMatch('another checksum')
+  expect((await create(...from, '--sha256', '0'.repeat(64))).stderr).toMatch('checksum mismatch')
   expect((await create('--from', 'none.qcow2')).stderr).toMatch('nor a file that can be read')
   expect(await cluster.keelson('image', 'delete', 'guest')).toMatchObject({ code: 0 })
   expect(await files()).toEqual([])

@@ -59,7 +59,7 @@ export function createClient(target: Target, options: ClientOptions): Client {
     const revision = header(REVISION_HEADER)
     if (isTold || revision === undefined) return
     isTold = true
-    onRecall?.(`no coordinator leads; this is what one last knew, revision ${revision}`)
+    onRecall?.(`the cluster has no leader; showing the last known state, revision ${revision}`)
   }
   return {
     async call(method, request) {
@@ -85,7 +85,10 @@ export function createClient(target: Target, options: ClientOptions): Client {
 }
 
 function withHint(error: KeelsonError): KeelsonError {
-  const details = [...error.details, '--last-known shows what one of them knew before']
+  const details = [
+    ...error.details,
+    "use --last-known to read a standby coordinator's last known state",
+  ]
   return new KeelsonError(error.code, error.message, { details, cause: error.cause })
 }
 

@@ -103,7 +103,7 @@ describe('waiting until something is ready', () => {
       details: [
         'last state: Failed: no space',
         'Failed: no space',
-        'the work goes on; --timeout waits longer',
+        'the work continues in the background; raise --timeout to wait longer',
       ],
     })
   })
@@ -122,7 +122,10 @@ describe('waiting until something is ready', () => {
   it('says so when it was deleted meanwhile', async () => {
     const gone = [step(WATCH_TYPE_DELETED, thing('Pending'))]
     const { error } = await outcome('ready', thing('Pending'), gone)
-    expect(error).toMatchObject({ code: 'NOT_FOUND', message: 'thing/t was deleted meanwhile' })
+    expect(error).toMatchObject({
+      code: 'NOT_FOUND',
+      message: 'thing/t was deleted while waiting for it',
+    })
   })
 
   it('stops when the user has seen enough', async () => {
@@ -130,7 +133,7 @@ describe('waiting until something is ready', () => {
     await clock.settle()
     stop.abort()
     expect((await ended).error).toBeDefined()
-    expect(told).toContain('note thing/t goes on without anybody waiting')
+    expect(told).toContain('note stopped waiting; thing/t continues in the background')
   })
 })
 

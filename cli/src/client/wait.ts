@@ -73,15 +73,16 @@ export async function waitFor<T extends Resource>(wait: Wait<T>, options: WaitOp
     for await (const found of states(wait, options, signal)) {
       if (found === 'gone') {
         if (wait.verdict === undefined) return last
-        throw new KeelsonError('NOT_FOUND', `${wait.subject} was deleted meanwhile`)
+        throw new KeelsonError('NOT_FOUND', `${wait.subject} was deleted while waiting for it`)
       }
       last = found
       if (settled(wait, last, progress)) return last
     }
-    throw new KeelsonError('UNAVAILABLE', `the coordinator stopped telling about ${wait.subject}`)
+    throw new KeelsonError('UNAVAILABLE', `the coordinator closed the watch on ${wait.subject}`)
   } catch (error) {
     if (deadline.signal.aborted) throw tooLate(wait, last, options.timeoutMs)
-    if (options.signal.aborted) progress.note(`${wait.subject} goes on without anybody waiting`)
+    if (options.signal.aborted)
+      progress.note(`stopped waiting; ${wait.subject} continues in the background`)
     throw error
   } finally {
     timer.cancel()
@@ -138,7 +139,11 @@ function tooLate<T extends Resource>(wait: Wait<T>, last: T, timeoutMs: number):
     'DEADLINE_EXCEEDED',
     `${wait.subject} is not ${goal} after ${duration(timeoutMs)}`,
     {
-      details: [`last state: ${summary}`, ...troubles, 'the work goes on; --timeout waits longer'],
+      details: [
+        `last state: ${summary}`,
+        ...troubles,
+        'the work continues in the background; raise --timeout to wait longer',
+      ],
     },
   )
 }

@@ -28,17 +28,17 @@ export function drainView(subject: string, drain: Drain, json: unknown, dryRun: 
       const to = describe(paint, wide)
       to.table(stepColumns, steps)
       if (blockers.length > 0)
-        to.section('Cannot leave:', (inner) => inner.table(blockerColumns, blockers))
+        to.section('Cannot be moved:', (inner) => inner.table(blockerColumns, blockers))
       const what = steps.length === 0 ? 'nothing to move' : `${steps.length} to move`
       const bytes = copyBytes === 0n ? '' : `, ${size(copyBytes)} to copy`
       to.line(`${subject}: ${what}${bytes}${operation === '' ? '' : ` (${operation})`}`)
       if (drain.durationMs !== undefined) {
-        const basis = drain.durationAssumed ? 'at assumed speeds' : 'as moves took lately'
-        to.line(`That takes about ${duration(Number(drain.durationMs))}, ${basis}.`)
+        const basis = drain.durationAssumed ? 'at assumed speeds' : 'based on recent moves'
+        to.line(`Estimated duration: ${duration(Number(drain.durationMs))}, ${basis}.`)
       }
       if (dryRun) to.line('Dry run: nothing was changed.')
       if (planId !== undefined)
-        to.line(`--plan ${planId} carries out exactly this, until ${timestamp(expiresAt)}.`)
+        to.line(`--plan ${planId} runs exactly this plan; it expires at ${timestamp(expiresAt)}.`)
       return to.text()
     },
   }
@@ -57,9 +57,13 @@ export async function finishDrain(
   }
   if (blockers.length === 0) return
   const name = subject.slice(subject.indexOf('/') + 1)
-  throw new KeelsonError('FAILED_PRECONDITION', `${blockers.length} cannot leave ${name}`, {
-    reason: 'breaks-redundancy',
-  })
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `${blockers.length} resources cannot be moved off ${name}`,
+    {
+      reason: 'breaks-redundancy',
+    },
+  )
 }
 
 const stepColumns: readonly Column<DrainStep>[] = [

@@ -122,7 +122,8 @@ function findFlag(word: string, flags: Flags): [name: string | undefined, value?
   const at = word.indexOf('=')
   const long = at < 0 ? word : word.slice(0, at)
   for (const [name, flag] of Object.entries(flags)) {
-    if (long === `--${flagName(name)}`) return at < 0 ? [name] : [name, word.slice(at + 1)]
+    if (long === `--${flagName(name)}` || (flag.alias && long === `--${flag.alias}`))
+      return at < 0 ? [name] : [name, word.slice(at + 1)]
     if (flag.short && word.startsWith(`-${flag.short}`) && !word.startsWith('--'))
       return word.length === 2 ? [name] : [name, word.slice(2)]
   }
@@ -161,8 +162,11 @@ function flagWords(flags: Flags): Expected {
     word: flag.negatable ? `--no-${flagName(name)}` : `--${flagName(name)}`,
     summary: flag.summary,
   }))
+  const aliases = Object.values(flags).flatMap(({ alias, summary }) =>
+    alias ? [{ word: `--${alias}`, summary }] : [],
+  )
   return {
     kind: 'words',
-    candidates: [...candidates, { word: '--help', summary: 'explain the command' }],
+    candidates: [...candidates, ...aliases, { word: '--help', summary: 'show help' }],
   }
 }

@@ -58,9 +58,13 @@ export async function readContextFile(terminal: Terminal): Promise<ContextFile |
     return { path, exposed: (mode & 0o077) !== 0, ...(await parseContexts(text, path)) }
   }
   if (terminal.env.KEELSON_CONFIG)
-    throw new KeelsonError('INVALID_ARGUMENT', `there is no ${terminal.env.KEELSON_CONFIG}`, {
-      details: ['KEELSON_CONFIG names it'],
-    })
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `context file ${terminal.env.KEELSON_CONFIG} does not exist`,
+      {
+        details: ['the path comes from KEELSON_CONFIG'],
+      },
+    )
   return undefined
 }
 
@@ -96,10 +100,10 @@ async function parseContexts(
   if (!Array.isArray(content.contexts)) return refuse('"contexts" is not a list')
   const contexts = content.contexts.map((entry: unknown, index): Context => {
     const at = `contexts[${index}]`
-    if (!isRecord(entry)) return refuse(`${at} has no fields`)
+    if (!isRecord(entry)) return refuse(`${at} must be a mapping`)
     const text = (key: string) => {
       const value = entry[key] ?? ''
-      return typeof value === 'string' ? value : refuse(`${at}.${key} is not a text`)
+      return typeof value === 'string' ? value : refuse(`${at}.${key} must be a string`)
     }
     const { servers } = entry
     if (!Array.isArray(servers) || !servers.every((server) => typeof server === 'string'))
@@ -107,7 +111,7 @@ async function parseContexts(
     return { name: text('name'), servers, authorityPem: text('authority'), token: text('token') }
   })
   const current = content.currentContext ?? contexts[0]?.name ?? ''
-  if (typeof current !== 'string') return refuse('"currentContext" is not a text')
+  if (typeof current !== 'string') return refuse('"currentContext" must be a string')
   return { currentContext: current, contexts }
 }
 

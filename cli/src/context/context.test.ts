@@ -59,7 +59,7 @@ describe('where a context comes from', () => {
     expect(await target({}, env)).toMatchObject({ token: 'token of elsewhere' })
     await expect(target({}, { KEELSON_CONFIG: 'missing.yaml' })).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
-      message: 'there is no missing.yaml',
+      message: 'context file missing.yaml does not exist',
     })
   })
 
@@ -122,9 +122,9 @@ describe('flags count before the environment, and that before the file', () => {
 
 describe('what is refused, with what to do about it', () => {
   it.each<[string, string | undefined, ContextFlags, RegExp]>([
-    ['no server', undefined, {}, /no server/],
-    ['no authority', undefined, { server: 'a:1' }, /no authority/],
-    ['no file for --context', undefined, { context: 'x' }, /no context file/],
+    ['no server', undefined, {}, /no coordinator address/],
+    ['no CA', undefined, { server: 'a:1' }, /no CA/],
+    ['no file for --context', undefined, { context: 'x' }, /a context file/],
     ['an unknown context', file('here'), { context: 'x' }, /no context "x"/],
     [
       'a token file that is missing',

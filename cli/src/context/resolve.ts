@@ -45,15 +45,21 @@ export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Pr
   const file = complete ? undefined : await readContextFile(terminal)
   const context = file && chosen(file, flags.context)
   if (flags.context !== undefined && context === undefined)
-    throw new KeelsonError('INVALID_ARGUMENT', 'there is no context file to take --context from')
+    throw new KeelsonError('INVALID_ARGUMENT', '--context needs a context file, but none was found')
   const servers = server ? server.split(',').map((each) => each.trim()) : (context?.servers ?? [])
   if (servers.length === 0)
-    throw new KeelsonError('INVALID_ARGUMENT', 'no server to talk to', { details: NO_SERVER })
+    throw new KeelsonError('INVALID_ARGUMENT', 'no coordinator address is configured', {
+      details: NO_SERVER,
+    })
   const authorityPem = caPath ? await readNamed(caPath, terminal) : context?.authorityPem
   if (!authorityPem)
-    throw new KeelsonError('INVALID_ARGUMENT', `no authority to trust ${servers[0]} by`, {
-      details: ['give the PEM file of the cluster with --ca or KEELSON_CA'],
-    })
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `no CA certificate is configured for ${servers[0]}`,
+      {
+        details: ["pass the cluster's CA certificate (PEM) with --ca or KEELSON_CA"],
+      },
+    )
   const token = firstLine(given || context?.token || '')
   const leaks = file?.exposed && !given && token !== ''
   return {
@@ -72,8 +78,8 @@ function firstLine(text: string): string {
 }
 
 const NO_SERVER = [
-  '`make run` starts one and writes .keelson/config.yaml here',
-  'elsewhere: set KEELSON_CONFIG, or give --server, --ca and --token',
+  '`make run` starts a local coordinator and writes .keelson/config.yaml',
+  'for a remote cluster, set KEELSON_CONFIG or pass --server, --ca and --token',
 ]
 
 function chosen(file: ContextFile, wanted: string | undefined): Context {
@@ -82,7 +88,7 @@ function chosen(file: ContextFile, wanted: string | undefined): Context {
   if (context) return context
   const known = file.contexts.map((each) => each.name).join(', ')
   throw new KeelsonError('INVALID_ARGUMENT', `${file.path} has no context "${name}"`, {
-    details: [known ? `it has: ${known}` : 'it has none'],
+    details: [known ? `available contexts: ${known}` : 'the file defines no contexts'],
   })
 }
 

@@ -46,7 +46,7 @@ function contentOf(
 function invisible(text: string, offset: number): string[] {
   const line = text.slice(text.lastIndexOf('\n', offset - 1) + 1).split('\n', 1)[0] ?? ''
   return /[\u00a0\u2000-\u200f\u202f\u3000]/.test(line)
-    ? ['the line has a space that is no plain one, as it comes from web pages: type it anew']
+    ? ['the line contains a non-ASCII space, often pasted from a web page; retype it']
     : []
 }
 
@@ -63,7 +63,7 @@ function repeatedKey(document: Document.Parsed, { isScalar, visit }: typeof impo
       for (const { key } of items) {
         if (!isScalar(key)) continue
         if (keys.has(key.value)) {
-          found = { pos: [key.range?.[0] ?? 0], message: `"${key.value}" is there twice` }
+          found = { pos: [key.range?.[0] ?? 0], message: `duplicate key "${key.value}"` }
           return visit.BREAK
         }
         keys.add(key.value)

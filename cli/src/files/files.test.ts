@@ -37,7 +37,7 @@ describe('a file', () => {
     await truncate(path, 3 * 1024 ** 3)
     await expect(readText(path, 'big.yaml')).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
-      message: 'big.yaml is too large: it has 3 GiB, at most 1 MiB are read',
+      message: 'big.yaml is too large: 3 GiB, the limit is 1 MiB',
     })
   })
 
@@ -47,7 +47,7 @@ describe('a file', () => {
       60_000,
     )
     const path = await save(`a: 1\n${keys.join('')}b: 2\na: 3\n`)
-    await expect(readDocument(path, 'k.yaml')).rejects.toThrow('k.yaml:60003:1: "a" is there twice')
+    await expect(readDocument(path, 'k.yaml')).rejects.toThrow('k.yaml:60003:1: duplicate key "a"')
   })
 
   it('that is no YAML says where', async () => {
@@ -55,7 +55,7 @@ describe('a file', () => {
     await expect(readDocument(path, 'b.yaml')).rejects.toThrow(/^b\.yaml:3:1: Tabs are not allowed/)
     await expect(readDocument(await save('a:\u00a01\nb: 2\n'), 'n.yaml')).rejects.toMatchObject({
       message: expect.stringMatching(/^n.yaml:1:1: /),
-      details: [expect.stringContaining('the line has a space that is no plain one')],
+      details: [expect.stringContaining('the line contains a non-ASCII space')],
     })
     await expect(readDocument('nowhere.yaml')).rejects.toThrow('it does not exist')
   })

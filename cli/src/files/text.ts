@@ -29,6 +29,6 @@ async function readBytes(path: string, shown: string): Promise<Buffer> {
     throw unreadable(shown, cause)
   }
   throw usageError(
-    `${shown} is too large: it has ${formatSize(size)}, at most ${formatSize(LARGEST_BYTES)} are read`,
+    `${shown} is too large: ${formatSize(size)}, the limit is ${formatSize(LARGEST_BYTES)}`,
   )
 }

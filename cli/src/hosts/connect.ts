@@ -10,12 +10,12 @@ import { readKnownHosts, rememberHost } from './known-hosts.ts'
 
 /** Flags of every verb that logs in to hosts. */
 export const login = {
-  identityFile: text('file', 'private key to log in with, beside those of ssh-agent', {
+  identityFile: text('file', 'SSH private key to use in addition to those in ssh-agent', {
     complete: 'file',
   }),
   hostKey: text(
     'fingerprint',
-    'key the host must show, "SHA256:…"; else the first one is asked about',
+    'expected SSH host key fingerprint, "SHA256:…" (default: ask on first use)',
   ),
 } as const
 
@@ -53,12 +53,16 @@ export async function connectHost(
       shown = fingerprint
       if (expected === undefined) return confirm(terminal, ssh, fingerprint)
       if (fingerprint === expected) return true
-      throw new KeelsonError('FAILED_PRECONDITION', `${ssh} shows another key than expected`, {
-        details: [
-          ...[`expected ${expected}`, `shown    ${fingerprint}`],
-          'it was installed anew, or somebody stands in between; --host-key takes the right one',
-        ],
-      })
+      throw new KeelsonError(
+        'FAILED_PRECONDITION',
+        `the SSH host key of ${ssh} does not match the expected key`,
+        {
+          details: [
+            ...[`expected ${expected}`, `shown    ${fingerprint}`],
+            'the server was reinstalled or the connection is intercepted; verify the key and pass it with --host-key',
+          ],
+        },
+      )
     },
   })
   if (known?.key !== shown)
@@ -68,14 +72,16 @@ export async function connectHost(
 
 async function confirm(terminal: Terminal, ssh: string, fingerprint: string): Promise<boolean> {
   if (terminal.ask === undefined)
-    throw new KeelsonError('FAILED_PRECONDITION', `the key of ${ssh} is not known yet`, {
+    throw new KeelsonError('FAILED_PRECONDITION', `the SSH host key of ${ssh} is not known yet`, {
       details: [
-        `it shows ${fingerprint}`,
+        `its fingerprint is ${fingerprint}`,
         'compare on the host: ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub',
-        `if it is the same: --host-key ${fingerprint}`,
+        `if it matches, pass --host-key ${fingerprint}`,
       ],
     })
-  const answer = await terminal.ask(`${ssh} shows the key ${fingerprint}\nIs that right? [y/N] `)
+  const answer = await terminal.ask(
+    `${ssh} has the host key ${fingerprint}\nTrust this key? [y/N] `,
+  )
   return /^y(es)?$/i.test(answer.trim())
 }
 

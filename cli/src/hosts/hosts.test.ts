@@ -97,12 +97,12 @@ describe('the preflight', () => {
 
   const cases: [changes: Record<string, string>, name: string, result: string, text: string][] = [
     [{ family: 'fedora ' }, 'system', 'warning', 'only Debian is tested'],
-    [{ machine: 'aarch64' }, 'architecture', 'fails', 'aarch64, and the agent is for x86_64'],
-    [{ systemd: '' }, 'services', 'fails', 'systemd does not run'],
+    [{ machine: 'aarch64' }, 'architecture', 'fails', 'aarch64, but the agent is built for x86_64'],
+    [{ systemd: '' }, 'services', 'fails', 'systemd is not running'],
     [{ clock: '1006000' }, 'clock', 'warning', '5s ahead'],
     [{ clock: '800000' }, 'clock', 'fails', '3m20s behind'],
-    [{ unreachable: '10.0.0.1:7443' }, 'coordinators', 'fails', '10.0.0.1:7443 not reached'],
-    [{ free: '199' }, 'room', 'fails', '199B free below /opt, 200B needed'],
+    [{ unreachable: '10.0.0.1:7443' }, 'coordinators', 'fails', '10.0.0.1:7443 not reachable'],
+    [{ free: '199' }, 'room', 'fails', '199B free in /opt, 200B needed'],
     [{ package: 'lvm2' }, 'tools', 'warning', 'missing: lvm2'],
     [{ module: 'drbd' }, 'kernel modules', 'warning', 'missing: drbd'],
     [{ listening: '7001' }, 'ports', 'warning', '7001'],

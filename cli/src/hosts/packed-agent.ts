@@ -22,7 +22,7 @@ export interface PackedAgent {
 /** Flag of every verb that brings the agent to hosts. */
 export const agentFlag = text(
   'file',
-  'executable of the agent (default: packed from this source)',
+  'agent executable to install (default: built from this source tree)',
   {
     complete: 'file',
   },

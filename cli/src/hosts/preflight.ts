@@ -44,10 +44,14 @@ export function preflight(survey: Survey, membership: Membership): Check[] {
     ),
     machine === membership.machine
       ? check('architecture', 'ok', machine)
-      : check('architecture', 'fails', `${machine}, and the agent is for ${membership.machine}`),
+      : check(
+          'architecture',
+          'fails',
+          `${machine}, but the agent is built for ${membership.machine}`,
+        ),
     hasSystemd
       ? check('services', 'ok', 'systemd')
-      : check('services', 'fails', 'systemd does not run here, and the agent needs it'),
+      : check('services', 'fails', 'systemd is not running, but the agent requires it'),
     check(
       'clock',
       clock > CLOCK_LIMIT_MS ? 'fails' : clock > CLOCK_WARNING_MS ? 'warning' : 'ok',
@@ -58,26 +62,30 @@ export function preflight(survey: Survey, membership: Membership): Check[] {
       : check(
           'coordinators',
           'fails',
-          `${survey.unreachable.join(', ')} not reached from there; --coordinator gives other addresses`,
+          `${survey.unreachable.join(', ')} not reachable from the server; pass other addresses with --coordinator`,
         ),
     check(
       'room',
       freeBytes < neededBytes ? 'fails' : 'ok',
-      `${size(freeBytes)} free below /opt, ${size(neededBytes)} needed`,
+      `${size(freeBytes)} free in /opt, ${size(neededBytes)} needed`,
     ),
     missingPackages.length === 0
-      ? check('tools', 'ok', 'all there')
+      ? check('tools', 'ok', 'all installed')
       : check(
           'tools',
           'warning',
-          `missing: ${missingPackages.join(' ')}; --install-packages brings them`,
+          `missing: ${missingPackages.join(' ')}; use --install-packages to install them`,
         ),
     missingModules.length === 0
-      ? check('kernel modules', 'ok', 'all there')
+      ? check('kernel modules', 'ok', 'all installed')
       : check('kernel modules', 'warning', `missing: ${missingModules.join(' ')}`),
     survey.takenPorts.length === 0
       ? check('ports', 'ok', 'free')
-      : check('ports', 'warning', `taken, so no volume gets them: ${survey.takenPorts.join(' ')}`),
+      : check(
+          'ports',
+          'warning',
+          `in use, so not available for DRBD: ${survey.takenPorts.join(' ')}`,
+        ),
     foreign
       ? check('agent', 'fails', `member ${agent.node} of another cluster, ${agent.clusterId}`)
       : check('agent', 'ok', agentText(survey, membership.presence)),
@@ -89,12 +97,16 @@ const OWN_NAME = ['ok', 'its own'] as const
 /** What is to be said of the name of a host that is no member yet. */
 const NAMES: Readonly<Record<Presence, readonly [result: Check['result'], text: string]>> = {
   unknown: ['ok', 'free'],
-  away: ['warning', 'of a node that is away; if that is another host, --name gives another name'],
-  online: ['fails', 'of another host, which is online; --name gives another name'],
+  away: [
+    'warning',
+    'used by an offline node; if that is a different server, choose another with --name',
+  ],
+  online: ['fails', 'used by another node, which is online; choose another with --name'],
 }
 
 function agentText({ agent }: Survey, presence: Presence): string {
-  if (agent.clusterId === '') return agent.digest === '' ? 'none yet' : 'begun, not a member yet'
+  if (agent.clusterId === '')
+    return agent.digest === '' ? 'none yet' : 'partly installed, not enrolled yet'
   const member = presence === 'unknown' ? 'deleted member' : 'member'
   return `${member} ${agent.node}, ${agent.isRunning ? 'running' : 'stopped'}`
 }

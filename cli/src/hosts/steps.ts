@@ -13,8 +13,8 @@ export const STEP_TEXTS: Readonly<Record<Step, string>> = {
   packages: 'install missing Debian packages',
   agent: 'send the agent',
   service: 'write unit and settings',
-  token: 'give a join token',
-  start: 'start the agent and wait until the host is online',
+  token: 'install a join token',
+  start: 'start the agent and wait until the node is online',
 }
 
 /** What a host is to have. */

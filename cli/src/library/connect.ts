@@ -72,4 +72,4 @@ async function targetOf(options: ConnectOptions): Promise<Target> {
   }
 }
 
-const HINT = 'give servers, authority and token, or a context file'
+const HINT = 'pass the options servers, authority and token, or a context file'

@@ -112,7 +112,7 @@ export function outcomeOf(
   { action, differences, madeWith, subject }: Plan,
   dryRun: boolean,
 ): string {
-  if (madeWith) return `${subject} comes with ${madeWith}`
+  if (madeWith) return `${subject} is created with ${madeWith}`
   if (action === 'keep') return `${subject} is as it should be`
   const done = action === 'create' ? 'created' : 'changed'
   const what = differences.map(differenceText).join(', ')

@@ -118,7 +118,7 @@ function problemOfMaking({ definition, manifest, subject }: Subject): KeelsonErr
 function problemOfLeaving({ manifest, subject }: Subject, meta: ObjectMeta): KeelsonError[] {
   if (!meta.deletionRequestedAt) return []
   const problem = `${manifest.shown}: ${subject} is being deleted`
-  const details = ['once it is gone, the file makes it anew']
+  const details = ['apply the file again once the deletion has finished']
   return [new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'deleting', details })]
 }
 
@@ -133,8 +133,8 @@ function problemOfChange(
   const verb = part === 'spec' ? verbs[field] : undefined
   return [
     usageError(
-      `${manifest.shown}: ${subject}: ${differenceText(difference)} cannot be done by a file`,
-      verb ? `keelson ${verb} changes it` : 'it stays as it was made',
+      `${manifest.shown}: ${subject}: ${differenceText(difference)} cannot be applied from a manifest`,
+      verb ? `keelson ${verb} changes it` : 'the field is immutable',
     ),
   ]
 }

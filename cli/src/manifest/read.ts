@@ -41,7 +41,7 @@ export async function readManifests(
     const path = shown === '-' ? '/dev/stdin' : resolve(directory, shown)
     found.push(...(await parseManifests(await readText(path, shown), shown, nouns)))
   }
-  if (found.length === 0) throw usageError(`there is nothing in ${paths.join(', ')}`)
+  if (found.length === 0) throw usageError(`no resources found in ${paths.join(', ')}`)
   return found
 }
 
@@ -83,7 +83,10 @@ type Found = readonly [noun: Nameable, value: unknown]
  */
 function resourcesIn(document: unknown, shown: string, nouns: readonly Nameable[]): Found[] {
   if (typeof document !== 'object' || document === null || Array.isArray(document))
-    throw usageError(`${shown} has no resource in it`, 'show -o yaml prints what one looks like')
+    throw usageError(
+      `${shown} has no resource in it`,
+      'use show -o yaml to see the manifest format',
+    )
   const known = nouns.flatMap((noun) =>
     noun.resource ? [{ noun, resource: noun.resource, ...contractOf(noun.resource) }] : [],
   )

@@ -9,7 +9,7 @@ import { type Session, text } from '../verb/index.ts'
 
 /** The flag that chooses. */
 export const choosing = {
-  selector: text('selector', 'all with matching labels, instead of names', { short: 'l' }),
+  selector: text('selector', 'select by labels instead of by name', { short: 'l' }),
 } as const
 
 /** The items that a filter leaves, from all pages. */
@@ -49,9 +49,9 @@ export async function chosenNames(
 ): Promise<readonly string[]> {
   if (labelSelector === undefined) {
     if (names.length > 0) return names
-    throw usageError("missing required argument 'name'", '-l chooses by labels')
+    throw usageError("missing required argument 'name'", 'or select by labels with -l')
   }
-  if (names.length > 0) throw usageError('names and --selector do not go together')
+  if (names.length > 0) throw usageError('names and --selector are mutually exclusive')
   const { items } = await listAll(session, resource, { labelSelector })
   if (items.length === 0) session.progress.note(`no ${kind.plural} match "${labelSelector}"`)
   return items.map((item) => kind.id(item))
@@ -69,7 +69,7 @@ export async function getOne<T>(
   const answer = await client.call(get, requestFor(get, address?.request(name, values) ?? { name }))
   const found = (answer as Readonly<Record<string, T | undefined>>)[item]
   if (found !== undefined) return { item: found, json: answerJson(get, answer) }
-  throw new KeelsonError('INTERNAL', `the coordinator's answer has no ${kind.singular} "${name}"`)
+  throw new KeelsonError('INTERNAL', `the coordinator's response has no ${kind.singular} "${name}"`)
 }
 
 /**

@@ -16,6 +16,7 @@ import {
   type Verb,
   waiting,
 } from '../verb/index.ts'
+import { withArticle } from './article.ts'
 import { choosing, chosenNames, forEach } from './choose.ts'
 
 /** `delete`: by name, or by selector with somebody's consent. */
@@ -25,12 +26,12 @@ export function deleteVerb<R extends ResourceName>(definition: Resource<R>): Ver
   return defineVerb({
     name: 'delete',
     aliases: ['rm', ...(remove.alias ? [remove.alias] : [])],
-    summary: remove.summary ?? `delete a ${noun}`,
+    summary: remove.summary ?? `delete ${withArticle(noun)}`,
     ...(remove.description && { description: remove.description }),
-    args: { name: optionalArguments(`name of the ${noun}; may be several`, noun) },
+    args: { name: optionalArguments(`one or more ${noun} names`, noun) },
     flags: {
       ...{ ...address?.flags, ...remove.flags, ...choosing, ...mutating, ...(wait && waiting) },
-      yes: toggle('with --selector: do not ask'),
+      yes: toggle('with --selector: skip the confirmation prompt'),
     },
     examples: [
       ...(remove.examples ?? [`${noun} delete ${example}`]),
@@ -82,7 +83,7 @@ async function askFor<R extends ResourceName>(
   { kind }: Resource<R>,
   names: readonly string[],
 ): Promise<void> {
-  if (!terminal.ask) throw usageError('there is nobody to ask: it needs --yes')
+  if (!terminal.ask) throw usageError('cannot ask for confirmation without a terminal; pass --yes')
   const lines = names.map((name) => `${kind.singular}/${name}\n`).join('')
   const answer = await terminal.ask(`${lines}Delete ${names.length} ${kind.plural}? [y/N] `)
   if (!/^y(es)?$/i.test(answer.trim())) throw usageError('nothing was deleted')

@@ -3,10 +3,11 @@ import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../errors/index.ts'
 import { outcomeView, type Resource, subjectOf, type Values } from '../resource/index.ts'
 import { argument, defineVerb, mutating, type Session, type Verb, waiting } from '../verb/index.ts'
+import { withArticle } from './article.ts'
 import { getOne } from './choose.ts'
 
 const HINT =
-  '# What is saved is applied; an unchanged file changes nothing. What is left out is unset.\n'
+  '# Save to apply your changes, or leave the file unchanged to cancel. Removed fields are unset.\n'
 
 /** `edit`: the resource as a file in an editor. */
 export function editVerb<R extends ResourceName>(definition: Resource<R>): Verb {
@@ -14,8 +15,8 @@ export function editVerb<R extends ResourceName>(definition: Resource<R>): Verb 
   const { singular: noun } = kind
   return defineVerb({
     name: 'edit',
-    summary: `change a ${noun} in an editor (EDITOR, VISUAL or vi)`,
-    description: 'A change that is refused comes back with the reason as a comment.',
+    summary: `edit ${withArticle(noun)} in a text editor (EDITOR, VISUAL or vi)`,
+    description: 'If the change is rejected, the editor reopens with the error as a comment.',
     args: { name: argument(`name of the ${noun}`, noun) },
     flags: { ...address?.flags, ...mutating, ...waiting },
     examples: [`${noun} edit ${example}`, `${noun} edit ${example} --dry-run`],
@@ -85,12 +86,15 @@ async function save<R extends ResourceName>(
   const { kind, resource } = definition
   const noun = { name: kind.singular, resource }
   const [manifest, ...others] = await parseManifests(edited, 'the file', [noun])
-  if (!manifest || others.length > 0) throw usageError(`the file is about one ${kind.singular}`)
+  if (!manifest || others.length > 0)
+    throw usageError(`the file must contain exactly one ${kind.singular}`)
   if ((await readOne(session, definition, name, values)).text !== original.text)
-    throw new KeelsonError('ABORTED', `${kind.singular} "${name}" has changed meanwhile`)
+    throw new KeelsonError(
+      'ABORTED',
+      `${kind.singular} "${name}" was modified while you were editing it`,
+    )
   const plan = await planFor(session, definition, manifest, { whole: true })
-  if (plan.subject !== original.subject)
-    throw usageError('meta.name: another name is another resource')
+  if (plan.subject !== original.subject) throw usageError('meta.name: a resource cannot be renamed')
   const dryRun = values.dryRun === true
   await carryOut(session, [plan], { dryRun, wait: values.wait === true })
   const outcome = outcomeOf(plan, dryRun).slice(plan.subject.length + 1)

@@ -15,7 +15,10 @@ export function labelVerb<R extends ResourceName>(definition: Resource<R>): Verb
     name: 'label',
     summary: 'set labels (key=value) and remove them (key-)',
     args: {
-      name: optionalArguments('names, then changes: key=value sets, key- removes a label', noun),
+      name: optionalArguments(
+        'resource names, followed by key=value to set a label or key- to remove one',
+        noun,
+      ),
     },
     flags: { ...choosing, ...mutating },
     examples: [

@@ -37,7 +37,7 @@ export function listVerb<R extends ResourceName>(definition: Resource<R>): Verb 
       if (!flags.watch) return printList(session, definition, names, { ...flags, filter })
       const others = [...given, ...['match', 'limit', 'sortBy'].filter((name) => values[name])]
       if (names.length > 1 || others.length > 0 || flags.where.length > 0)
-        throw usageError('--watch goes with --selector or one name, and no other filter')
+        throw usageError('--watch can only be filtered by --selector or a single name')
       await watchAll(session, definition, names[0], flags.selector)
     },
   })
@@ -71,7 +71,8 @@ async function printList<R extends ResourceName>(
   const { items: field, list } = contractOf(resource)
   const limit = all ? undefined : flags.limit
   const asked = { ...filter, labelSelector: selector, nameFilter: match, where }
-  if (names.length > 0 && where.length > 0) throw usageError('names and --where do not go together')
+  if (names.length > 0 && where.length > 0)
+    throw usageError('names and --where are mutually exclusive')
   // The least can only be found among all.
   const found =
     names.length > 0
@@ -92,7 +93,7 @@ async function printList<R extends ResourceName>(
   const isTable = session.format === 'table' || session.format === 'wide'
   if (isTable && items.length === 0) session.progress.note(`no ${kind.plural}`)
   if (isTable && (nextPageToken !== '' || items.length < found.items.length))
-    session.progress.note(`there are more ${kind.plural} than these ${items.length}`)
+    session.progress.note(`showing only the first ${items.length} ${kind.plural}`)
   for (const item of items)
     for (const warning of definition.list?.warningsOf?.(item) ?? []) session.progress.warn(warning)
 }

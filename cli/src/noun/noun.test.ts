@@ -66,7 +66,7 @@ describe('several at once', () => {
 
   it.each([
     ['volume delete', "missing required argument 'name'"],
-    ['volume show a -l b=c', 'names and --selector do not go together'],
+    ['volume show a -l b=c', 'names and --selector are mutually exclusive'],
     ['volume label a', 'missing changes'],
   ])('%s is a mistake', async (line, message) => {
     const { code, stderr } = await cluster.run(line)
@@ -95,8 +95,10 @@ it('a refused change comes back in the editor with the reason, and may be given 
     return texts.length === 1 ? text.replace('name: data', 'name: other') : text
   }
   const { code, stderr } = await cluster.run('volume edit data', { answer: '', edit })
-  expect([code, stderr]).toEqual([2, expect.stringContaining('another name')])
-  expect(texts[1]).toMatch(/^#.*\n#\n# .*another name.*\nvolume:\n {2}meta:\n {4}name: other\n/)
+  expect([code, stderr]).toEqual([2, expect.stringContaining('cannot be renamed')])
+  expect(texts[1]).toMatch(
+    /^#.*\n#\n# .*cannot be renamed.*\nvolume:\n {2}meta:\n {4}name: other\n/,
+  )
 })
 
 describe('list --where', () => {
@@ -127,7 +129,7 @@ describe('list --where', () => {
 
   it('chooses among all, not among those that are named', async () => {
     const { code, stderr } = await cluster.run('volume list a --where spec.pool=b')
-    expect([code, stderr]).toEqual([2, expect.stringContaining('do not go together')])
+    expect([code, stderr]).toEqual([2, expect.stringContaining('are mutually exclusive')])
   })
 })
 

@@ -14,7 +14,7 @@ export function parseOnHost(
 
 /** How something on a host is named in requests; `noun` is "pool". */
 export function onHost(noun: string): Address {
-  const summary = `host of the ${noun}, when several have one of the name`
+  const summary = `node of the ${noun}, if the name exists on several nodes`
   return {
     flags: { node: text('name', summary, { complete: 'node' }) },
     request: (name, { node }) => parseOnHost(name, node as string | undefined),

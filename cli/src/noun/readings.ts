@@ -6,6 +6,7 @@ import {
 } from '@keelson/shared/api'
 import { type Column, duration, renderTable, size, timestamp } from '../output/index.ts'
 import { argument, defineVerb, durationMs, type Session, text, type Verb } from '../verb/index.ts'
+import { withArticle } from './article.ts'
 
 const HOUR_MS = 3_600_000
 /** Longest line: a day by the quarter of an hour. */
@@ -21,14 +22,14 @@ export function readingsVerb({
 }): Verb {
   return defineVerb({
     name: 'readings',
-    summary: `show what was measured of a ${noun}, up to five weeks back`,
+    summary: `show the metrics history of ${withArticle(noun)}, up to five weeks back`,
     description:
-      'A dot stands for a time of which nothing is known. There is a value for each minute of the ' +
-      'last hour, for each quarter of an hour of a week, and for every two hours of five weeks.',
+      'A dot marks missing data. The resolution is one minute for the last hour, 15 minutes ' +
+      'for the last week, and two hours for five weeks.',
     args: { name: argument(`name of the ${noun}`, noun) },
     flags: {
-      since: durationMs('how far back; an hour unless told'),
-      filter: text('text', 'only readings with this in their name'),
+      since: durationMs('time range to show (default: 1h)'),
+      filter: text('text', 'only metrics whose name contains this text'),
     },
     examples: [`${noun} readings ${example}`, `${noun} readings ${example} --since 7d`],
     async run({ args: { name }, flags: { filter = '', since = HOUR_MS }, session }) {
@@ -72,7 +73,7 @@ export async function printReadings(
     json: GetReadingsResponse.toJSON(response),
     names: series.map(({ name }) => name),
     human: (style) =>
-      series.length === 0 ? 'no readings yet\n' : renderTable(columns, series, style),
+      series.length === 0 ? 'no metrics yet\n' : renderTable(columns, series, style),
   })
 }
 

@@ -2,6 +2,7 @@ import { answerJson, contractOf, type MessageOf, type ResourceName } from '@keel
 import { type Description, describe, type View } from '../output/index.ts'
 import { listJson, type Resource, subjectOf } from '../resource/index.ts'
 import { defineVerb, optionalArguments, type Session, type Verb } from '../verb/index.ts'
+import { withArticle } from './article.ts'
 import { choosing, chosenNames, getOne } from './choose.ts'
 
 /** `show`: all there is to say about one, or about several. */
@@ -12,8 +13,8 @@ export function showVerb<R extends ResourceName>(definition: Resource<R>): Verb 
   return defineVerb({
     name: 'show',
     aliases: ['describe'],
-    summary: show.summary ?? `show a ${noun}`,
-    args: { name: optionalArguments(`name of the ${noun}; may be several`, noun) },
+    summary: show.summary ?? `show ${withArticle(noun)}`,
+    args: { name: optionalArguments(`one or more ${noun} names`, noun) },
     flags: { ...address?.flags, ...choosing },
     examples: [
       ...(show.examples ?? [`${noun} show ${example}`]),

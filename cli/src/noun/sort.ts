@@ -39,7 +39,7 @@ async function valueBy<T>(
         by,
         columns.map(({ title }) => title),
       )}`,
-      'a field is written as in -o json: status.phase',
+      'write fields as in -o json, such as status.phase',
     )
   const { fieldAt } = await import('@keelson/shared/fields')
   try {

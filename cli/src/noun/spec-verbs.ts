@@ -69,8 +69,10 @@ export function specVerbs<T extends object, Spec, Values>(
       args: { name: argument(`name of the ${noun}`) },
       flags: {
         ...specFlags,
-        tenant: text('name', 'whose it is (nobody: the operator)', { complete: 'tenant' }),
-        label: labels('labels; may be repeated'),
+        tenant: text('name', 'owning tenant (default: none, owned by the administrator)', {
+          complete: 'tenant',
+        }),
+        label: labels('labels to set; may be repeated'),
         ...mutating,
       },
       async run({ args: { name }, flags, session }) {

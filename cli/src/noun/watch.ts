@@ -9,9 +9,9 @@ export function watchVerb<R extends ResourceName>(definition: Resource<R>): Verb
   const { singular: noun } = kind
   return defineVerb({
     name: 'watch',
-    summary: `follow ${title} as they change`,
+    summary: `watch ${title} for changes`,
     args: { name: optionalArgument(`only this ${noun}`, noun) },
-    flags: { selector: text('selector', 'only those with matching labels', { short: 'l' }) },
+    flags: { selector: text('selector', 'filter by label selector', { short: 'l' }) },
     examples: [`${noun} watch`, `${noun} watch ${example}`, `${noun} watch -o json`],
     async run({ args: { name }, flags: { selector }, session }) {
       await watchAll(session, definition, name, selector)

@@ -13,15 +13,15 @@ import {
 
 /** The flags, by camelCase name. */
 export const GLOBAL_FLAGS = {
-  server: text('host:port', 'coordinators to try, joined by commas (KEELSON_SERVER)'),
-  token: text('token', 'who the user is (KEELSON_TOKEN); others see it in the process list'),
-  tokenFile: text('file', 'file that holds the token', { complete: 'file' }),
-  ca: text('file', "PEM file of the cluster's authority (KEELSON_CA)", { complete: 'file' }),
-  context: text('name', 'context of the context file'),
-  output: choice(FORMATS, 'format of the result', { short: 'o' }),
-  headers: negatable('leave out the titles above tables'),
-  timeout: durationMs('patience for an answer or for waiting (30s, for copies a day)'),
-  lastKnown: toggle('if no coordinator leads, show what one of them last knew'),
+  server: text('host:port', 'comma-separated coordinator addresses (KEELSON_SERVER)'),
+  token: text('token', 'API token (KEELSON_TOKEN); as a flag, it is visible in the process list'),
+  tokenFile: text('file', 'file that contains the API token', { complete: 'file' }),
+  ca: text('file', 'cluster CA certificate in PEM format (KEELSON_CA)', { complete: 'file' }),
+  context: text('name', 'context to use from the context file'),
+  output: choice(FORMATS, 'output format', { short: 'o' }),
+  headers: negatable('omit table headers'),
+  timeout: durationMs('timeout for requests and waits (default: 30s, or 1d when data is copied)'),
+  lastKnown: toggle("if the cluster has no leader, read a standby coordinator's last known state"),
 } as const
 
 /** What they say. */

@@ -25,9 +25,18 @@ describe('help', () => {
   it('without words it lists the nouns in groups and is a result, not an error', async () => {
     const { code, stdout, stderr } = await run()
     expect([code, stderr]).toEqual([0, ''])
-    for (const heading of ['Hosts:', 'Storage:', 'Running the cluster:', 'This program:'])
+    for (const heading of ['Nodes:', 'Storage:', 'Cluster administration:', 'Client:'])
       expect(stdout).toContain(`\n${heading}\n`)
     for (const { name, summary } of nouns) expect(stdout).toMatch(new RegExp(`${name} +${summary}`))
+  })
+
+  it.each([
+    ['vm migrate', 'vm move|migrate'],
+    ['vm screenshot', 'vm screen|screenshot'],
+    ['vm create', '--anti-affinity, --apart-from'],
+    ['image show', 'show an image'],
+  ])('of %s contains "%s"', async (command, text) => {
+    expect((await run(...command.split(' '), '--help')).stdout).toContain(text)
   })
 
   it('of a noun it lists its verbs, and knows three ways to be asked', async () => {
@@ -81,7 +90,7 @@ describe('mistakes end with exit code 2, and a suggestion where there is one', (
     ['volume crate x', "unknown command 'crate'", 'Did you mean create?'],
     ['volume list --nod n1', "unknown option '--nod'", 'Did you mean --node?'],
     ['volume list --sever x', "unknown option '--sever'", 'Did you mean --server?'],
-    ['volume create x', '--size is needed, or an --image'],
+    ['volume create x', 'specify --size or --image'],
     ['image create x', "required option '--from <"],
     ['volume show', "missing required argument 'name'"],
     ['volume watch a b', 'too many arguments'],
@@ -90,7 +99,7 @@ describe('mistakes end with exit code 2, and a suggestion where there is one', (
     ['volume create x --size 1XB', '--size: "1XB" is not a size'],
     ['volume list --timeout soon', '--timeout: "soon" is not a duration'],
     ['cluster token revoke', "unknown command 'revoke'"],
-    ['volume list', 'no server to talk to', 'make run'],
+    ['volume list', 'no coordinator address is configured', 'make run'],
   ])('%s', async (line, message, hint = '') => {
     const { code, stdout, stderr } = await run(...line.split(' '))
     expect(stderr).toMatch(/^error: /)

@@ -74,10 +74,10 @@ function rewriteHelp(words: readonly string[]): string[] {
 function createProgram({ nouns, version, stdout, openSession }: ProgramOptions): Command {
   const helpWidth = () => Math.min(stdout.columns ?? 100, 120)
   const program = new Command('keelson')
-    .description('Racks of servers as one placed, replicated cloud.')
+    .description('Manage VMs, replicated storage and tenant networks in a Keelson cluster.')
     .usage('<noun> <verb> [name] [flags]')
     .version(version, '-V, --version', 'print the version')
-    .helpOption('-h, --help', 'explain a command')
+    .helpOption('-h, --help', 'show help')
     .helpCommand(false)
     .exitOverride()
     // Errors go their own way, in the user's format; only help is written here.
@@ -151,6 +151,10 @@ function addFlags(command: Command, flags: Flags): void {
     for (const option of optionsOf(name, flag)) command.addOption(option)
 }
 
+function negate(name: string): string {
+  return name.startsWith('no-') ? name.slice('no-'.length) : `no-${name}`
+}
+
 /** The long name of a flag: "poolSelector" is "pool-selector". */
 export function flagName(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
@@ -160,14 +164,17 @@ export function flagName(name: string): string {
 function optionsOf(name: string, flag: Flag<any>): Option[] {
   const short = flag.short ? `-${flag.short}, ` : ''
   const long = flagName(name)
+  // Commander stores the value under the last name, so the alias comes first.
+  const names = flag.alias ? `--${flag.alias}, --${long}` : `${short}--${long}`
+  const negatedAlias = flag.alias ? `--${negate(flag.alias)}, ` : ''
   if (flag.negatable)
     return [
-      new Option(`--${long}`, flag.summary).default(flag.absent).hideHelp(),
-      new Option(`--no-${long}`, flag.summary),
+      new Option(names, flag.summary).default(flag.absent).hideHelp(),
+      new Option(`${negatedAlias}--no-${long}`, flag.summary),
     ]
-  if (flag.placeholder === '') return [new Option(`${short}--${long}`, flag.summary)]
+  if (flag.placeholder === '') return [new Option(names, flag.summary)]
   const summary = flag.required ? `${flag.summary} (required)` : flag.summary
-  const option = new Option(`${short}--${long} <${flag.placeholder}>`, summary)
+  const option = new Option(`${names} <${flag.placeholder}>`, summary)
   // That it is there is checked when the verb runs: the parser would not tell of a misspelt one.
   option.argParser((value, before) => {
     try {

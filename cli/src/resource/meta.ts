@@ -23,7 +23,7 @@ export function identityFields(meta: ObjectMeta | undefined): Field[] {
     ['Name', meta?.name ?? ''],
     ['Uid', meta?.uid ?? ''],
     ['Tenant', meta?.tenant ?? ''],
-    ['Changed in Kubernetes', objectOf(meta)],
+    ['Managed in Kubernetes', objectOf(meta)],
     ['Labels', labels(meta?.labels)],
   ]
 }
@@ -81,5 +81,5 @@ export function changeWord(type: WatchType): string {
 /** A message that a well-formed answer has; INTERNAL without it. */
 export function present<T>(message: T | undefined, what: string): T {
   if (message !== undefined) return message
-  throw new KeelsonError('INTERNAL', `the coordinator's answer has no ${what}`)
+  throw new KeelsonError('INTERNAL', `the coordinator's response has no ${what}`)
 }

@@ -44,6 +44,6 @@ describe('a talosconfig', () => {
 
   it('that is something else is refused', () => {
     expect(() => readTalosConfig('- a list')).toThrow('no context ""')
-    expect(() => readTalosConfig('{')).toThrow('is no YAML')
+    expect(() => readTalosConfig('{')).toThrow('is not valid YAML')
   })
 })

@@ -32,7 +32,9 @@ export function readTalosConfig(text: string, { context, node }: TalosChoice = {
   if (!Object.hasOwn(contexts, name))
     throw usageError(
       `the talosconfig has no context "${name}"`,
-      names.length === 0 ? 'it has none' : `it has: ${names.join(', ')}`,
+      names.length === 0
+        ? 'the file defines no contexts'
+        : `available contexts: ${names.join(', ')}`,
     )
   const chosen = asRecord(contexts[name])
   const pem = (key: string) => {
@@ -47,7 +49,10 @@ export function readTalosConfig(text: string, { context, node }: TalosChoice = {
   const wanted = node ?? only
   const endpoints = asTexts(chosen.endpoints)
   if (endpoints.length === 0 && wanted === undefined)
-    throw usageError(`context "${name}" has neither endpoints nor nodes`, 'give one with --node')
+    throw usageError(
+      `context "${name}" has neither endpoints nor nodes`,
+      'select a node with --node',
+    )
   return {
     endpoints: (endpoints.length > 0 ? endpoints : [wanted!]).map(withPort),
     // A host that is called itself needs nobody to hand the call on.
@@ -66,7 +71,9 @@ function parsed(text: string): unknown {
     // Without types: a name that looks like a number stays a name.
     return parse(text, { schema: 'failsafe' })
   } catch (cause) {
-    throw usageError(`the talosconfig is no YAML: ${(cause as Error).message.split('\n')[0]}`)
+    throw usageError(
+      `the talosconfig is not valid YAML: ${(cause as Error).message.split('\n')[0]}`,
+    )
   }
 }
 

@@ -103,7 +103,7 @@ function noteMissing(disks: readonly PhysicalDisk[], gap: TalosView['gap']): voi
   const note = (fact: string, names: string, rest = '') => {
     if (names !== '') gap(`disks.${fact}`, `Talos has none for ${names}${rest}`)
   }
-  const other = ', whose identity and uid are not those that an agent gives them'
+  const other = ', whose identity and uid differ from those that an agent reports'
   note(
     'serial',
     without(({ serial }) => serial === undefined),

@@ -43,7 +43,7 @@ export function talosInventory(answers: TalosAnswers, period: TalosPeriod): Hard
   ) => {
     const gaps: Gap[] = []
     const silent = NOT_TOLD[name]?.replaceAll(' ', ', ')
-    if (silent) gaps.push({ path: name, reason: `Talos does not tell ${silent}` })
+    if (silent) gaps.push({ path: name, reason: `Talos does not report ${silent}` })
     const facts = factsOf({
       answers,
       list(kind) {

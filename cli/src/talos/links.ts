@@ -38,7 +38,7 @@ export function nicFacts({ list, gap }: TalosView): NicFacts {
     shown
       .filter(({ spec }) => numberOf(spec, 'masterIndex') === numberOf(master, 'index'))
       .map(({ id }) => id)
-  gap('links.permanentMac', 'Talos tells it for adapters only')
+  gap('links.permanentMac', 'Talos reports this only for physical adapters')
   return { links: shown.map((link) => describe(link, pci, nameOf, slavesOf)) }
 }
 

@@ -152,7 +152,7 @@ export function pciFacts({ list, gap }: TalosView): PciFacts {
       driver: textOf(spec, 'driver'),
     })
   })
-  gap('devices.class', 'Talos tells class and subclass, not the programming interface')
+  gap('devices.class', 'Talos reports class and subclass, but not the programming interface')
   const isDisplay = (device: PciDevice) => device.class?.startsWith('0x03') ?? false
   return {
     devices,

@@ -4,36 +4,38 @@ import { negatable, repeated, text, toggle, wholeNumber } from './flags.ts'
 
 /** For every verb that changes something. */
 export const mutating = {
-  dryRun: toggle('only check and say what would happen'),
+  dryRun: toggle('validate and show what would happen, without changing anything'),
 } as const
 
 /** For verbs whose work the hosts do after the answer. */
 export const waiting = {
-  wait: negatable('return at once instead of waiting until the hosts have done it'),
+  wait: negatable('return immediately instead of waiting for completion'),
 } as const
 
 /** For verbs that list. */
 export const listing = {
-  selector: text('selector', 'only those with matching labels, such as "rack=a,!spare"', {
+  selector: text('selector', 'filter by label selector, such as "rack=a,!spare"', {
     short: 'l',
   }),
   where: repeated(
     'condition',
-    'only those whose field has a value, such as status.phase=Degraded; repeated: all hold',
+    'filter by field value, such as status.phase=Degraded; if repeated, all must match',
     (condition) => condition,
   ),
-  match: text('part', 'only those with this in their name'),
-  limit: wholeNumber('count', 'at most this many', [1, 1_000_000]),
-  all: toggle('all pages (the default, unless --limit is given)'),
-  sortBy: text('column', 'order by a column, or by a field such as status.phase'),
-  watch: toggle('go on with every change', { short: 'w' }),
+  match: text('part', 'filter by a substring of the name'),
+  limit: wholeNumber('count', 'maximum number of results', [1, 1_000_000]),
+  all: toggle('fetch all pages (the default, unless --limit is given)'),
+  sortBy: text('column', 'sort by a column, or by a field such as status.phase'),
+  watch: toggle('keep watching for changes', { short: 'w' }),
 } as const
 
 /** For verbs that forget what is gone for good. */
 export function losing(what: string) {
   return {
-    lost: toggle(`the ${what} is gone for good: forget what was on it too`),
-    acceptDataLoss: toggle('with --lost: volumes whose only copy was there are lost'),
+    lost: toggle(
+      `the ${what} is permanently lost: also remove its replicas from the cluster state`,
+    ),
+    acceptDataLoss: toggle('with --lost: accept losing volumes that have no other replica'),
   } as const
 }
 
@@ -41,6 +43,6 @@ export function losing(what: string) {
 export function checkLosing<T extends { readonly lost: boolean; readonly acceptDataLoss: boolean }>(
   flags: T,
 ): T {
-  if (flags.acceptDataLoss && !flags.lost) throw usageError('--accept-data-loss goes with --lost')
+  if (flags.acceptDataLoss && !flags.lost) throw usageError('--accept-data-loss requires --lost')
   return flags
 }

@@ -38,7 +38,7 @@ describe('values of flags', () => {
   ])('%# %s', (of, text, value) => expect(of.parse(text, undefined as never)).toBe(value))
 
   it.each([
-    [size, '0', 'of no use'],
+    [size, '0', 'must be greater than 0'],
     [size, '-1GiB', 'negative'],
     [size, '1XB', 'not a size'],
     [size, '99999999TiB', 'larger than'],
@@ -47,7 +47,7 @@ describe('values of flags', () => {
     [replicas, '1.5', 'from 1 to 8'],
     [replicas, '', 'from 1 to 8'],
     [factor, '0.5', 'from 1 to 100'],
-    [timeout, '0', 'of no use'],
+    [timeout, '0', 'must be greater than 0'],
     [name, '', 'empty'],
     [mode, 'sam', 'not one of same, different'],
   ])('%# %s is refused', (of, text, message) => {

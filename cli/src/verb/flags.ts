@@ -14,6 +14,8 @@ export interface Flag<T> {
   readonly placeholder: string
   /** One letter. */
   readonly short?: string
+  /** A second long name, without dashes. For a negatable switch, it names the positive form. */
+  readonly alias?: string
   readonly required: boolean
   /** A switch that `--no-…` turns off. */
   readonly negatable: boolean
@@ -28,6 +30,7 @@ export interface Flag<T> {
 /** What most flags leave as it is. */
 export interface FlagExtras {
   readonly short?: string
+  readonly alias?: string
   readonly complete?: Completion
 }
 
@@ -57,7 +60,7 @@ function notEmpty(value: string): string {
 export function sizeBytes(summary: string) {
   return valueFlag('size', summary, (value) => {
     const bytes = parseSize(value)
-    if (bytes === 0) throw usageError('a size of 0 is of no use')
+    if (bytes === 0) throw usageError('the size must be greater than 0')
     return BigInt(bytes)
   })
 }
@@ -95,7 +98,7 @@ export function durationMs(summary: string) {
   return valueFlag('duration', summary, (value) => {
     // "16.1s" is a little less than 16100 ms in binary numbers.
     const ms = Math.round(parseDuration(value))
-    if (ms === 0) throw usageError('a duration of 0 is of no use')
+    if (ms === 0) throw usageError('the duration must be greater than 0')
     return ms
   })
 }
@@ -190,8 +193,8 @@ export function negatable(summary: string): Flag<boolean> {
 }
 
 /** A switch that stays as it is unless `--…` or `--no-…` is given; the summary is of `--no-…`. */
-export function eitherWay(summary: string): Flag<boolean | undefined> {
-  return { ...negatable(summary), absent: undefined, parse: () => true }
+export function eitherWay(summary: string, extras: FlagExtras = {}): Flag<boolean | undefined> {
+  return { ...negatable(summary), ...extras, absent: undefined, parse: () => true }
 }
 
 /** The same flag, without which the verb does not run. */

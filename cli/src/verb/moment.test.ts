@@ -16,5 +16,5 @@ it.each([
   ['tomorrow', 'is not a time'],
   ['', 'is not a time'],
   ['2026-13-01', 'is not a time'],
-  ['2026-12-18', 'is yet to come'],
+  ['2026-12-18', 'is in the future'],
 ])('"%s" %s', (text, problem) => expect(() => parseMoment(text, now)).toThrow(problem))

@@ -14,7 +14,7 @@ export function parseMoment(text: string, nowMs: number): number {
     ? new Date(text.includes('T') ? text : `${text}T00:00`).getTime()
     : nowMs - (text === 'yesterday' ? DAY_MS : durationOf(text))
   if (Number.isNaN(at)) throw notMoment(text)
-  if (at > nowMs) throw usageError(`"${text}" is yet to come`)
+  if (at > nowMs) throw usageError(`"${text}" is in the future`)
   return at
 }
 

@@ -161,7 +161,10 @@ describe('a bare host', () => {
     const bad = await cluster.run(
       ...['node', 'upgrade', 'n1', '--agent', file('broken'), '--timeout', '30s', ...login],
     )
-    expect([bad.code, bad.stderr]).toEqual([6, expect.stringContaining('has its former agent')])
+    expect([bad.code, bad.stderr]).toEqual([
+      6,
+      expect.stringContaining('was rolled back to its previous agent'),
+    ])
     expect(await host.ok(`sha256sum ${AGENT}`)).toBe(digest)
   })
 
@@ -215,7 +218,7 @@ describe('a bare host', () => {
     const before = await sizeOf()
     await host.ok(`mkfs.ext4 -q ${host.disk('nvme')} && udevadm settle`)
     const disk = async () => (await cluster.run('disk', 'show', `n1/${serial}`)).stdout
-    await expect.poll(disk).toMatch(/Found on it: +ext4/)
+    await expect.poll(disk).toMatch(/Contents: +ext4/)
     const refused = await cluster.run('disk', 'adopt', `n1/${serial}`, '--pool', 'bulk')
     expect(refused.stderr).toContain('keelson disk wipe n1/nvme0n1')
     await cluster.ask('disk', 'wipe', 'n1/nvme0n1', '--yes', '--timeout', '2m')
@@ -244,13 +247,13 @@ describe('a bare host', () => {
     const refused = await cluster.run('node', 'unenroll', 'n1', ...login)
     expect([refused.code, refused.stderr]).toEqual([
       6,
-      expect.stringContaining('n1 has 1 volumes, 0 machines, 2 pools'),
+      expect.stringContaining('n1 has 1 volumes, 0 VMs, 2 pools'),
     ])
     await cluster.ask('volume', 'delete', 'data', '--timeout', '5m')
     for (const pool of ['local', 'bulk'])
       await cluster.ask('pool', 'delete', pool, '--timeout', '5m')
     const left = await cluster.run('node', 'unenroll', 'n1', ...login)
-    expect([left.code, left.stdout]).toEqual([0, 'node/n1 taken out; its host is clean\n'])
+    expect([left.code, left.stdout]).toEqual([0, 'node/n1 removed; its agent is uninstalled\n'])
     expect((await cluster.ask('node', 'list')).nodes).toEqual([])
     const files = "find / -xdev -iname '*keelson*' -not -path '/proc/*' -not -path '/tmp/*'"
     expect(await host.ok(files)).toBe('')

@@ -45,7 +45,7 @@ it('hosts reboot one after the other, and their volume is whole again', TIMEOUT,
   const { code, stderr } = await rebooting
   const told = stderr.split('\n').filter((line) => line.startsWith('node/'))
   expect(told.map((line) => line.split(' ', 3).join(' '))).toEqual([
-    ...['node/n1 reboots', 'node/n1 is back', 'node/n2 reboots', 'node/n2 is back'],
+    ...['node/n1 is rebooting', 'node/n1 is back', 'node/n2 is rebooting', 'node/n2 is back'],
   ])
   expect(code).toBe(0)
   expect((await cluster.run('event', 'list')).stdout).not.toContain('SplitBrain')

@@ -34,12 +34,12 @@ it('lint takes what is right, and names what is not', async () => {
   expect(odd.stderr).toContain('spec.replicsa is not known; did you mean "replicas"?')
   expect(odd.stderr).toContain('spec.tls does nothing')
   expect((await app('lint', 'app.yaml')).stderr).toContain('app.yaml:3:8: reddy: is not known')
-  expect((await app('lint', 'db.yaml')).stderr).toContain('no file is the app Postgres')
+  expect((await app('lint', 'db.yaml')).stderr).toContain('none of the files defines app Postgres')
 })
 
 it('render shows what an order becomes, and what waits', async () => {
   const { code, stdout } = await app('render', POSTGRES, 'db.yaml')
   expect([code, stdout]).toEqual([0, expect.stringContaining('instances: 3')])
   expect(stdout).toContain('# ca waits for live.operatorCa.data["ca.crt"]')
-  expect((await app('test', POSTGRES)).stdout).toMatch(/app Postgres makes \d+ objects/)
+  expect((await app('test', POSTGRES)).stdout).toMatch(/app Postgres generates \d+ objects/)
 })

@@ -53,7 +53,7 @@ export async function readFiles(session: Session, names: readonly string[]): Pro
 export function appFor({ apps }: Files, { kind }: Order): App {
   const found = apps.find((app) => app.kind === kind)
   if (found) return found
-  throw new KeelsonError('INVALID_ARGUMENT', `no file is the app ${kind}`, {
-    details: ['name its file, too, such as bundles/apps/postgres.yaml'],
+  throw new KeelsonError('INVALID_ARGUMENT', `none of the files defines app ${kind}`, {
+    details: ['also pass its definition file, such as bundles/apps/postgres.yaml'],
   })
 }

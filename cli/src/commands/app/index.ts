@@ -9,6 +9,6 @@ import { test } from './test.ts'
 /** The noun. */
 export const app: VerbGroup = {
   name: 'app',
-  summary: 'databases and other managed apps: how they fare, what files of apps make',
+  summary: 'inspect managed apps such as databases, and develop app definitions',
   verbs: [list, show, lint, render, test, manifest],
 }

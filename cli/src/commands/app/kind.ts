@@ -38,7 +38,7 @@ export const appKind: Kind<App> = {
       ['Version', status?.version ?? ''],
       ['Storage', status?.storage ?? ''],
       ['Last backup', timeAndAge(status?.lastBackupAt, nowMs)],
-      ['Answers at', status?.endpoints.join(', ') ?? ''],
+      ['Endpoints', status?.endpoints.join(', ') ?? ''],
       ['Secrets', status?.secrets.join(', ') ?? ''],
       ['Spec', spec],
       ...lifeFields(meta, nowMs),

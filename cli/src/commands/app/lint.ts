@@ -6,11 +6,11 @@ import { appFor, readFiles } from './files.ts'
 /** `app lint`. */
 export const lint = defineVerb({
   name: 'lint',
-  summary: 'check files of apps, and manifests that order them',
+  summary: 'validate app definitions and app manifests',
   description:
-    'Every mistake is told at once, with its line and column. Fields that an app does not know, or ' +
-    'that do nothing, are mistakes here; Kubernetes keeps them and says so in a condition.',
-  args: { file: restArguments('files of apps, and of what is ordered', 'file') },
+    'Reports all errors with line and column. Unknown fields and fields without effect count ' +
+    'as errors, although Kubernetes accepts them and reports them in a condition.',
+  args: { file: restArguments('app definition files and app manifests', 'file') },
   examples: ['app lint bundles/apps/postgres.yaml', 'app lint bundles/apps/postgres.yaml db.yaml'],
   async run({ args: { file: names }, session }) {
     const files = await readFiles(session, names)

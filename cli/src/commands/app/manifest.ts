@@ -6,9 +6,9 @@ import { readAppText } from './files.ts'
 /** `app manifest`. */
 export const manifest = defineVerb({
   name: 'manifest',
-  summary: 'wrap an app for a cluster, so that it can be ordered there',
-  description: 'What is printed is applied with kubectl. A changed file is applied again.',
-  args: { file: argument('file of the app', 'file') },
+  summary: 'print the Kubernetes manifest that installs an app definition',
+  description: 'Apply the output with kubectl, and again whenever the definition changes.',
+  args: { file: argument('app definition file', 'file') },
   examples: ['app manifest cache.yaml | kubectl apply -f -'],
   async run({ args: { file: name }, session }) {
     const file = await readAppText(session, name)

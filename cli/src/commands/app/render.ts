@@ -6,13 +6,13 @@ import { appFor, type Order, readFiles } from './files.ts'
 /** `app render`. */
 export const render = defineVerb({
   name: 'render',
-  summary: 'show what an app becomes',
+  summary: 'print the Kubernetes objects that an app generates',
   description:
-    'Of its own example, or of a manifest that orders it. Nothing is applied, and passwords are ' +
-    'made up. What waits for an operator is told in comments.',
+    'Renders the example in the definition, or the given manifest. Nothing is applied, and ' +
+    'passwords are placeholders. Comments mark objects that wait for an operator.',
   args: {
-    file: argument('file of the app', 'file'),
-    order: optionalArgument('manifest that orders it (its own example)', 'file'),
+    file: argument('app definition file', 'file'),
+    order: optionalArgument('app manifest (default: the example in the definition)', 'file'),
   },
   examples: [
     'app render bundles/apps/postgres.yaml',

@@ -36,5 +36,7 @@ it('lists apps page after page, and shows one', async () => {
   const shown = await cluster.run('app show tenant-shop/Postgres/db')
   expect(shown.stdout).toContain('{"replicas":2}')
   expect((await cluster.run('app show tenant-shop/Postgres/no')).stderr).toContain('there is no')
-  expect((await cluster.run('app show db')).stderr).toContain('is not like tenant-shop/Postgres/db')
+  expect((await cluster.run('app show db')).stderr).toContain(
+    'expected namespace/kind/name, such as tenant-shop/Postgres/db',
+  )
 })

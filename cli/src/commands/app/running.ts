@@ -13,10 +13,13 @@ const { match, selector, where } = listing
 export const list = defineVerb({
   name: 'list',
   aliases: ['ls'],
-  summary: 'list apps that were ordered, those with trouble first',
+  summary: 'list managed apps, unhealthy ones first',
   flags: {
     ...{ match, selector, where },
-    sortBy: text('field', 'order by a field such as meta.name; with "-" the greatest comes first'),
+    sortBy: text(
+      'field',
+      'sort by a field such as meta.name; prefix it with "-" for descending order',
+    ),
   },
   examples: [
     'app list',
@@ -44,14 +47,16 @@ export const list = defineVerb({
 /** `app show`. */
 export const show = defineVerb({
   name: 'show',
-  summary: 'show an app: how it fares and where it answers',
+  summary: "show an app's status and endpoints",
   args: { app: argument('namespace, kind and name, such as tenant-shop/Postgres/db') },
-  flags: { spec: toggle('with what was ordered; it may have passwords in it') },
+  flags: { spec: toggle("include the app's spec, which may contain passwords") },
   examples: ['app show tenant-shop/Postgres/db', 'app show tenant-shop/Postgres/db --spec'],
   async run({ args, flags, session }) {
     const [namespace = '', kind = '', name = '', ...rest] = args.app.split('/')
     if (name === '' || rest.length > 0)
-      throw usageError(`"${args.app}" is not like tenant-shop/Postgres/db`)
+      throw usageError(
+        `invalid app "${args.app}": expected namespace/kind/name, such as tenant-shop/Postgres/db`,
+      )
     const client = await session.client()
     const asked = { kind, namespace, name, withSpec: flags.spec }
     const response = await client.call(AppServiceService.getApp, asked)

@@ -9,11 +9,11 @@ import { readFiles } from './files.ts'
 /** `app test`. */
 export const test = defineVerb({
   name: 'test',
-  summary: 'hold what apps become to the definitions of their operators',
+  summary: "validate the objects that apps generate against their operators' CRDs",
   description:
-    'Each is rendered as its example says, and without any field. Objects of kinds that the ' +
-    'directory does not define pass.',
-  args: { file: restArguments('files of apps', 'file') },
+    'Renders each app twice: from its example and with an empty spec. Kinds without a CRD in ' +
+    'the directory are not checked.',
+  args: { file: restArguments('app definition files', 'file') },
   flags: {
     definitions: text('directory', 'CustomResourceDefinitions of operators, as YAML', {
       complete: 'file',
@@ -32,12 +32,16 @@ export const test = defineVerb({
       ),
     )
     if (details.length > 0)
-      throw new KeelsonError('INVALID_ARGUMENT', `${details.length} mistakes in objects`, {
-        details: [...new Set(details)],
-      })
+      throw new KeelsonError(
+        'INVALID_ARGUMENT',
+        `${details.length} errors in the generated objects`,
+        {
+          details: [...new Set(details)],
+        },
+      )
     const lines = apps.map((app) => {
       const count = objectsOf(app, app.example).length
-      return `app ${app.kind} makes ${count} objects of its example\n`
+      return `app ${app.kind} generates ${count} objects from its example\n`
     })
     await session.print({
       json: { valid: apps.map(({ kind }) => kind) },

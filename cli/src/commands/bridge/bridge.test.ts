@@ -82,10 +82,10 @@ describe('what flags make of a bridge', () => {
   })
 
   it.each([
-    ['--port eth1 --lacp active', '--bond-mode and --lacp are for bonds: they need --bond'],
-    ['--bond bond0=eth1', '"bond0=eth1" is not like bond0=eth1,eth2'],
-    ['--bond eth1,eth2', '"eth1,eth2" is not like bond0=eth1,eth2'],
-    ['--port eth1:4095', '"4095" is no VLAN: they are 1 to 4094'],
+    ['--port eth1 --lacp active', '--bond-mode and --lacp require --bond'],
+    ['--bond bond0=eth1', '"bond0=eth1" must have the form bond0=eth1,eth2'],
+    ['--bond eth1,eth2', '"eth1,eth2" must have the form bond0=eth1,eth2'],
+    ['--port eth1:4095', 'invalid VLAN ID "4095": expected 1 to 4094'],
   ])('create %s is refused', async (flags, message) => {
     const { code, stderr } = await cluster.run(`bridge create br-vms --node n1 ${flags}`)
     expect([code, stderr]).toEqual([2, expect.stringContaining(message)])

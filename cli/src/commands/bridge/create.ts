@@ -16,10 +16,10 @@ import { waitForBridge } from './wait.ts'
 /** `bridge create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'make an Open vSwitch bridge on a host',
+  summary: 'create an Open vSwitch bridge on a node',
   args: { name: argument('name of the bridge, at most 15 characters') },
   flags: {
-    node: required(text('name', 'host that gets it', { complete: 'node' })),
+    node: required(text('name', 'node to create the bridge on', { complete: 'node' })),
     ...specFlags,
     label: labels('labels of the bridge; may be repeated'),
     ...mutating,

@@ -37,7 +37,7 @@ export const bridgeKind: Kind<Bridge> = {
       ['Phase', phase, toneOf(phase)],
       ['Message', item.status?.message ?? '', 'warning'],
       ['Ports', portsOf(item).join(', ') || 'none'],
-      ['Largest packet', item.spec?.mtuBytes ? `${item.spec.mtuBytes} bytes` : ''],
+      ['MTU', item.spec?.mtuBytes ? `${item.spec.mtuBytes} bytes` : ''],
       ['Datapath', datapath(item)],
       ...lifeFields(item.meta, nowMs),
     ])

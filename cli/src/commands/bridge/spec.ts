@@ -35,26 +35,29 @@ interface BondValue {
 export const specFlags = {
   port: texts(
     'device[:vlan]',
-    'network device of the host to put into it, all VLANs or only one; may be repeated',
+    'interface to add as a port, as a trunk or with one VLAN; may be repeated',
   ),
   bond: repeated(
     'name=device,device[:vlan]',
-    'network devices to put into it as one port; may be repeated',
+    'interfaces to add as one bonded port; may be repeated',
     parseBond,
   ),
   bondMode: choice(
     ['active-backup', 'balance-slb', 'balance-tcp'],
-    'how bonds use their devices (active-backup: one, the others wait)',
+    'bonding mode (default: active-backup)',
   ),
   lacp: choice(
     ['off', 'active', 'passive'],
-    'whether bonds agree with the switch on their devices (off; balance-tcp: active)',
+    'LACP mode of bonds (default: off, or active with balance-tcp)',
   ),
-  mtu: wholeNumber('bytes', 'largest packet of its devices (as they are)', [1_280, 9_216]),
-  datapath: choice(['system', 'userspace'], 'what forwards packets (system: the kernel)'),
+  mtu: wholeNumber('bytes', "MTU of the bridge's interfaces (default: unchanged)", [1_280, 9_216]),
+  datapath: choice(
+    ['system', 'userspace'],
+    'Open vSwitch datapath type (default: system, the kernel datapath)',
+  ),
   trial: toggle(
-    'also take in the device that leads to the coordinator, with its addresses; the host puts ' +
-      'everything back unless a coordinator answers within a minute',
+    'allow moving the management interface and its addresses into the bridge; the node rolls ' +
+      'back unless it reaches a coordinator within a minute',
   ),
 }
 
@@ -92,7 +95,7 @@ export function changedSpec(spec: BridgeSpec, flags: SpecValues): BridgeSpec {
     (one) => withSettings(one, flags),
   )
   if (bonds.length === 0 && (flags.bondMode ?? flags.lacp))
-    throw usageError('--bond-mode and --lacp are for bonds: they need --bond')
+    throw usageError('--bond-mode and --lacp require --bond')
   const all = [...ports, ...bonds.map(({ name }) => name)]
   const replaced = new Set([...named, ...bond.map(({ name }) => name)])
   const before = Object.entries(spec.accessVlans).filter(([name]) => !replaced.has(name))
@@ -112,9 +115,9 @@ export function changedSpec(spec: BridgeSpec, flags: SpecValues): BridgeSpec {
 export function trialNote({ bonds, node, ports }: BridgeSpec): string {
   const devices = [...ports, ...bonds.flatMap(({ links }) => links)].join(' or ')
   return (
-    `${node} would move the addresses and routes of ${devices} into the bridge if it leads to the ` +
-    'coordinator, and back unless a coordinator answers within a minute; without --trial it ' +
-    'changes nothing and names them'
+    `${node} would move the addresses and routes of ${devices} into the bridge if it is the ` +
+    'management interface, and roll back unless it reaches a coordinator within a minute; ' +
+    'without --trial it only reports them'
   )
 }
 
@@ -133,7 +136,7 @@ function withSettings(bond: BridgeBond, { bondMode, lacp }: SpecValues): BridgeB
 
 function parsePort(value: string) {
   const [, name = '', vlan] = /^([^:]+)(?::(.*))?$/.exec(value) ?? []
-  if (name === '') throw usageError(`--port: "${value}" is not like eth1 or eth1:100`)
+  if (name === '') throw usageError(`--port: "${value}" must have the form eth1 or eth1:100`)
   return { name, vlanId: vlan === undefined ? undefined : vlanOf(vlan) }
 }
 
@@ -141,12 +144,12 @@ function parseBond(value: string): BondValue {
   const [, name = '', links = '', vlan] = /^([^=]+)=([^:]+)(?::(.*))?$/.exec(value) ?? []
   const all = links.split(',').map((link) => link.trim())
   if (all.length < 2 || all.includes(''))
-    throw usageError(`"${value}" is not like bond0=eth1,eth2 or bond0=eth1,eth2:100`)
+    throw usageError(`"${value}" must have the form bond0=eth1,eth2 or bond0=eth1,eth2:100`)
   return { name, links: all, vlanId: vlan === undefined ? undefined : vlanOf(vlan) }
 }
 
 function vlanOf(text: string): number {
   const id = Number(text)
   if (/^\d{1,4}$/.test(text) && id >= 1 && id <= 4_094) return id
-  throw usageError(`"${text}" is no VLAN: they are 1 to 4094`)
+  throw usageError(`invalid VLAN ID "${text}": expected 1 to 4094`)
 }

@@ -9,14 +9,14 @@ import { waitForBridge } from './wait.ts'
 /** `bridge update`. */
 export const update = defineVerb({
   name: 'update',
-  summary: 'change the devices of a bridge, and how it uses them',
+  summary: "change a bridge's ports, bonds and settings",
   description:
-    'What is not named stays; --port and --bond replace all ports and all bonds. A device that ' +
-    'they name leaves the port or bond it was in. Refused if somebody else changed the bridge in ' +
-    'between.',
+    'Omitted settings are unchanged. --port replaces all ports and --bond all bonds; an ' +
+    'interface that they name leaves its current port or bond. Fails if the bridge was ' +
+    'modified concurrently.',
   args: { name: argument('name of the bridge', 'bridge') },
   flags: {
-    node: text('name', 'host of the bridge, when several have one of the name', {
+    node: text('name', 'node of the bridge, if the name exists on several nodes', {
       complete: 'node',
     }),
     ...specFlags,

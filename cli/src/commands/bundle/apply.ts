@@ -9,10 +9,10 @@ import { bundleArgument } from './wishes.ts'
 /** `bundle plan`. */
 export const plan = defineVerb({
   name: 'plan',
-  summary: 'say what a bundle would change on a cluster',
+  summary: 'preview the changes that a bundle would make to a Kubernetes cluster',
   description:
-    'In the order in which it would happen, and what the cluster lacks. Nothing is changed. What ' +
-    'others have installed is left alone.',
+    'Lists the changes in order, and any missing prerequisites. Nothing is changed. Components ' +
+    'installed by other tools are skipped.',
   args: { bundle: bundleArgument },
   flags: planning,
   examples: [
@@ -29,10 +29,10 @@ export const plan = defineVerb({
 /** `bundle apply`. */
 export const apply = defineVerb({
   name: 'apply',
-  summary: 'install a bundle, or change it',
+  summary: 'install or reconfigure a bundle',
   description:
-    'Answers are kept on the cluster: the next time, only what is new has to be told. Nothing is ' +
-    'ever removed. Where Flux is missing, helm installs it with the network that it needs.',
+    'Settings are stored in the cluster, so later runs need only the changed ones. Nothing is ' +
+    'removed. If Flux is missing, Helm installs it together with the CNI plugin.',
   args: { bundle: bundleArgument },
   flags: { ...planning, ...mutating, ...waiting },
   examples: [
@@ -46,8 +46,8 @@ export const apply = defineVerb({
 /** `bundle upgrade`. */
 export const upgrade = defineVerb({
   name: 'upgrade',
-  summary: 'go over to the versions that this program knows',
-  description: 'The bundle that the cluster has, with the answers it was given.',
+  summary: 'upgrade the installed bundle to the chart versions of this release',
+  description: 'Keeps the settings that the bundle was installed with.',
   flags: { ...planning, ...mutating, ...waiting },
   examples: ['bundle upgrade --kubeconfig admin.conf --dry-run'],
   run: ({ flags, session }) => change(session, undefined, flags),

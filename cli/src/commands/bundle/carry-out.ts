@@ -20,11 +20,11 @@ export async function carryOut(
 ): Promise<void> {
   await kubectl.apply(plan.foundation, OWNER)
   for (const chosen of plan.first) {
-    progress.show(`helm installs ${chosen.component.name}`)
+    progress.show(`installing ${chosen.component.name} with Helm`)
     await install(kubectl, chosen, wishes.mirror)
   }
   if (plan.first.length > 0) {
-    progress.show('Flux starts')
+    progress.show('waiting for Flux to start')
     const definitions = FLUX_KINDS.map((kind) => `crd/${kind}`)
     await kubectl.run('wait', '--for=create', '--timeout=10m', ...definitions)
     await kubectl.run('wait', '--for=condition=Established', '--timeout=1m', ...definitions)
@@ -70,7 +70,7 @@ export async function awaitReady(session: Session, kubectl: Kubectl): Promise<vo
     const next = open.find(({ state }) => state === 'starting')?.component
     progress.show(`${all.length - open.length} of ${all.length} ready${next ? `; ${next}` : ''}`)
     if (terminal.clock.now() >= until)
-      throw new KeelsonError('DEADLINE_EXCEEDED', `${open.length} components do not work yet`, {
+      throw new KeelsonError('DEADLINE_EXCEEDED', `${open.length} components are not ready yet`, {
         details: troubles,
       })
     await sleep(terminal.clock, LOOK_MS, terminal.signal)

@@ -8,6 +8,6 @@ import { status } from './status.ts'
 /** The noun. */
 export const bundle: VerbGroup = {
   name: 'bundle',
-  summary: 'whole platforms for Kubernetes: network, operators, monitoring',
+  summary: 'install bundles of Kubernetes add-ons: networking, operators, monitoring',
   verbs: [list, show, plan, apply, status, upgrade, render],
 }

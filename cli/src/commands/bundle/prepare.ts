@@ -13,15 +13,18 @@ import { keptAnswers, readBundle, type WishFlags, wishesOf, wishing } from './wi
 
 /** The flag of every verb that needs a cluster. */
 export const onCluster = {
-  kubeconfig: required(text('file', 'leads to the cluster', { complete: 'file' })),
+  kubeconfig: required(text('file', 'kubeconfig of the target cluster', { complete: 'file' })),
 } as const
 
 /** Flags of the verbs that plan. */
 export const planning = {
   ...onCluster,
   ...wishing,
-  takeOver: texts('component', 'install some although the cluster has them from others'),
-  replace: toggle('let the cluster go over from another bundle; what only that one has runs on'),
+  takeOver: texts(
+    'component',
+    'install these components even if another tool has already installed them',
+  ),
+  replace: toggle('allow switching from another bundle; its remaining components keep running'),
 } as const
 
 /** The flags, as a verb gets them. */
@@ -51,14 +54,15 @@ export async function prepare(
   const kept = await keptAnswers(kubectl)
   const wanted = name ?? kept?.data['bundle-name']
   if (!wanted)
-    throw new KeelsonError('NOT_FOUND', 'the cluster has no bundle yet', {
-      details: ['name one: keelson bundle list'],
+    throw new KeelsonError('NOT_FOUND', 'no bundle is installed on the cluster', {
+      details: ['specify a bundle; see keelson bundle list'],
     })
   const bundle = await readBundle(session, wanted)
   const before = readSettings(kept?.data ?? {}, bundle, kept?.isCozystack ?? false)
   const now = await wishesOf(session, bundle, flags)
   const ignored = [...before.ignored, ...now.ignored]
-  if (ignored.length > 0) session.progress.warn(`does nothing here: ${ignored.join(', ')}`)
+  if (ignored.length > 0)
+    session.progress.warn(`ignoring unsupported settings: ${ignored.join(', ')}`)
   const wishes = joined(before, now)
   const plan = planBundle(bundle, wishes, await readCluster(kubectl), flags)
   return { wishes, plan, kubectl }

@@ -6,11 +6,10 @@ import { readBundle, wishesOf, wishing } from './wishes.ts'
 /** `bundle render`. */
 export const render = defineVerb({
   name: 'render',
-  summary: 'print what a bundle gives to Flux',
+  summary: "print a bundle's Flux manifests",
   description:
-    'For those who keep their platform in a repository that Flux reads. Nothing is applied, and ' +
-    'no cluster is looked at.',
-  args: { bundle: argument('name of a bundle, or a file of your own', 'file') },
+    'Use the output in a GitOps repository that Flux reads. Does not contact any cluster.',
+  args: { bundle: argument('bundle name or bundle file', 'file') },
   flags: wishing,
   examples: ['bundle render paas-full --set root-host=example.org > platform.yaml'],
   async run({ args, flags, session }) {

@@ -23,7 +23,7 @@ const COMPONENTS: readonly Column<Component>[] = [
 export const list = defineVerb({
   name: 'list',
   aliases: ['ls'],
-  summary: 'list the bundles that there are',
+  summary: 'list available bundles',
   examples: ['bundle list'],
   async run({ session }) {
     const bundles = await Promise.all(BUNDLE_NAMES.map((name) => readBundle(session, name)))
@@ -38,8 +38,8 @@ export const list = defineVerb({
 /** `bundle show`. */
 export const show = defineVerb({
   name: 'show',
-  summary: 'show the components of a bundle, and what it asks',
-  args: { bundle: argument('name of a bundle, or a file of your own', 'file') },
+  summary: "show a bundle's components and settings",
+  args: { bundle: argument('bundle name or bundle file', 'file') },
   examples: ['bundle show paas-full', 'bundle show paas-full -o wide'],
   async run({ args, session }) {
     const bundle = await readBundle(session, args.bundle)

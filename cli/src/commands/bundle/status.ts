@@ -9,14 +9,14 @@ import { statusView } from './views.ts'
 /** `bundle status`. */
 export const status = defineVerb({
   name: 'status',
-  summary: 'say how the components of a cluster fare, and why one does not work',
+  summary: "show the status of the installed bundle's components",
   flags: onCluster,
   examples: ['bundle status --kubeconfig admin.conf'],
   async run({ flags, session }) {
     const kubectl = createKubectl(flags.kubeconfig, session.terminal)
     const components = statusOf(await readFlux(kubectl))
     if (components.length === 0)
-      throw new KeelsonError('NOT_FOUND', 'the cluster has no component of a bundle')
+      throw new KeelsonError('NOT_FOUND', 'no bundle components are installed on the cluster')
     await session.print(statusView(components))
   },
 })

@@ -28,13 +28,16 @@ export const BUNDLE_NAMES = readdirSync(BUNDLES)
 
 /** Flags that say what is wanted. */
 export const wishing = {
-  enable: texts('component', 'have optional ones, too'),
-  disable: texts('component', 'leave some out'),
-  set: repeated('key=value', 'answer a question of the bundle, such as root-host', keyAndValue),
-  values: text('file', 'YAML with values for charts, by component, or a ConfigMap of Cozystack', {
+  enable: texts('component', 'optional components to enable'),
+  disable: texts('component', 'components to disable'),
+  set: repeated('key=value', 'set a bundle setting, such as root-host', keyAndValue),
+  values: text('file', 'YAML file with Helm values by component, or a Cozystack ConfigMap', {
     complete: 'file',
   }),
-  mirror: text('address', 'host that has copies of all addresses, each below its own name'),
+  mirror: text(
+    'address',
+    'mirror host that serves each upstream source under its original host name',
+  ),
 } as const
 
 /** The flags, as a verb gets them. */
@@ -48,7 +51,7 @@ export interface WishFlags {
 
 /** The argument that names a bundle, where a cluster may know it. */
 export const bundleArgument = optionalArgument(
-  `name of a bundle, or a file of your own (${BUNDLE_NAMES.join(', ')})`,
+  `bundle name (${BUNDLE_NAMES.join(', ')}) or bundle file`,
   'file',
 )
 
@@ -64,18 +67,18 @@ export async function readBundle({ terminal }: Session, name: string): Promise<B
   let own = name
   const isFile = /[/.]/.test(name)
   if (!isFile && !BUNDLE_NAMES.includes(name))
-    throw usageError(`there is no bundle "${name}"`, `there are ${BUNDLE_NAMES.join(', ')}`)
+    throw usageError(`unknown bundle "${name}"`, `available bundles: ${BUNDLE_NAMES.join(', ')}`)
   if (isFile) {
     const path = resolve(terminal.directory, name)
     own = basename(path).replace(/\.ya?ml$/, '')
     if (BUNDLE_NAMES.includes(own) && path !== join(BUNDLES, `${own}.yaml`))
-      throw usageError(`${name} has the name of another bundle`)
+      throw usageError(`${name} uses the name of a built-in bundle; rename it`)
     files.set(own, await readText(path, name))
   }
   for (const one of BUNDLE_NAMES) files.set(one, await readText(join(BUNDLES, `${one}.yaml`)))
   return loadBundle(own, (wanted) => {
     const found = files.get(wanted)
-    if (found === undefined) throw usageError(`there is no bundle "${wanted}"`)
+    if (found === undefined) throw usageError(`unknown bundle "${wanted}"`)
     return found
   })
 }

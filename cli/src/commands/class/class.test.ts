@@ -66,7 +66,9 @@ describe('class show', () => {
     expect(stdout).toContain('Failure domain:  topology.kubernetes.io/rack (prefer-different)')
     expect(stdout).toContain('Kinds:           any')
     expect(stdout).toContain('Replicated:      with two or more replicas')
-    expect(stdout).toContain('Protocol:        C (a write is done when it is on every connected')
-    expect(stdout).toContain('Without quorum:  suspend-io (writes wait')
+    expect(stdout).toContain(
+      'Protocol:        C (synchronous: a write completes once it is on every connected',
+    )
+    expect(stdout).toContain('Without quorum:  suspend-io (I/O is suspended')
   })
 })

@@ -18,18 +18,22 @@ import { policyOf, replicationFlags } from './replication.ts'
 /** `class create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'make a storage class',
-  description: 'class edit changes its rules later, for volumes that are placed from then on.',
+  summary: 'create a storage class',
+  description:
+    'Use class edit to change the class later. Changes apply to volumes placed afterwards.',
   args: { name: argument('name of the class') },
   flags: {
-    replicas: required(wholeNumber('count', 'copies of the data of each volume', [1, 8])),
-    pool: text('name', 'only pools of this name', { complete: 'pool' }),
-    kind: choices(POOL_KINDS, 'only pools of these kinds; may be repeated'),
-    poolSelector: text('selector', 'only pools with matching labels, such as "tier=gold"'),
-    failureDomain: text('label', 'node label whose values are failure domains (the rack)'),
-    failureDomainMode: choice(MODES, 'how replicas stand to them (prefer-different)'),
+    replicas: required(wholeNumber('count', 'number of replicas of each volume', [1, 8])),
+    pool: text('name', 'use only pools with this name', { complete: 'pool' }),
+    kind: choices(POOL_KINDS, 'use only pools of these kinds; may be repeated'),
+    poolSelector: text('selector', 'use only pools with matching labels, such as "tier=gold"'),
+    failureDomain: text('label', 'node label that defines failure domains (default: rack)'),
+    failureDomainMode: choice(
+      MODES,
+      'how replicas are spread over failure domains (default: prefer-different)',
+    ),
     ...replicationFlags,
-    filesystem: choice(['ext4', 'xfs'], 'file system that new volumes get (none)'),
+    filesystem: choice(['ext4', 'xfs'], 'file system to create on new volumes (default: none)'),
     label: labels('labels of the class; may be repeated'),
     ...mutating,
   },

@@ -5,13 +5,13 @@ import { classKind } from './kind.ts'
 
 /** The noun. */
 export const storageClass = defineNoun(
-  'storage classes: rules that volumes choose by name',
+  'manage storage classes',
   {
     resource: 'StorageClass',
     kind: classKind,
     title: 'storage classes',
     example: 'replicated',
-    show: { summary: 'show the rules of a storage class' },
+    show: { summary: 'show a storage class' },
     remove: { summary: 'delete a storage class that no volume uses' },
     manifest: { spec: 'completed' },
   },

@@ -40,23 +40,28 @@ const TIE_BREAKERS = {
 export const replicationFlags = {
   protocol: choice(
     wordsOf(PROTOCOLS),
-    'a write is done when sent (A), received by the others (B), on all disks (C, the default)',
+    'DRBD protocol: A (asynchronous), B (memory-synchronous) or C (synchronous, the default)',
   ),
   quorum: choice(
     wordsOf(QUORUMS),
-    'whether a majority is needed to write: with three or more voters (auto), always, never',
+    'when writes require DRBD quorum; auto enables it with three or more voting replicas',
   ),
-  onNoQuorum: choice(wordsOf(NO_QUORUM), 'without it writes wait (suspend-io), or fail'),
+  onNoQuorum: choice(
+    wordsOf(NO_QUORUM),
+    'suspend or fail I/O when quorum is lost (default: suspend-io)',
+  ),
   drbdOption: repeated(
     'section.name=value',
-    'option of DRBD, such as net.ping-int=20; may be repeated',
+    'DRBD option, such as net.ping-int=20; may be repeated',
     parseOption,
   ),
   tieBreaker: choice(
     wordsOf(TIE_BREAKERS),
-    'whether volumes with an even number of replicas get a witness',
+    'whether volumes with an even number of replicas get a diskless tie-breaker',
   ),
-  alwaysReplicated: toggle('volumes with one replica can move and get more too'),
+  alwaysReplicated: toggle(
+    'use DRBD for single-replica volumes too, so that they can move and gain replicas',
+  ),
 } as const
 
 /** What the user gave of `replicationFlags`. */
@@ -109,25 +114,25 @@ export function policyFields(given: ReplicationPolicy | undefined): Field[] {
 type Meanings = Readonly<Record<string, string>>
 
 const PROTOCOL_MEANINGS: Meanings = {
-  A: 'a write is done when it is on the local disk and on its way',
-  B: 'a write is done when the other hosts have it in memory',
-  C: 'a write is done when it is on every connected disk',
+  A: 'asynchronous: a write completes once it is on the local disk and sent',
+  B: 'memory-synchronous: a write completes once the peers have received it',
+  C: 'synchronous: a write completes once it is on every connected disk',
 }
 
 const QUORUM_MEANINGS: Meanings = {
-  auto: 'a majority is needed to write where there are three or more voters',
-  majority: 'a majority is always needed to write',
-  off: 'after a cut both sides may be written',
+  auto: 'writes require quorum with three or more voting replicas',
+  majority: 'writes always require quorum',
+  off: 'a network partition can cause split brain',
 }
 
 const NO_QUORUM_MEANINGS: Meanings = {
-  'suspend-io': 'writes wait until there is one',
+  'suspend-io': 'I/O is suspended until quorum returns',
   'io-error': 'writes fail',
 }
 
 const TIE_BREAKER_MEANINGS: Meanings = {
-  auto: 'a witness beside an even number of replicas',
-  never: 'no witness',
+  auto: 'added to an even number of replicas',
+  never: 'no tie-breaker',
 }
 
 function withMeaning(word: string, meanings: Meanings): string {

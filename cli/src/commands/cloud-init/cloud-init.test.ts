@@ -25,7 +25,7 @@ it('reads keys and user data in whatever form they were saved', async () => {
 it.each([
   ['-----BEGIN OPENSSH PRIVATE KEY-----\nsecret\n', 'id is a private key'],
   ['PuTTY-User-Key-File-3: ssh-ed25519\nsecret\n', 'id is a private key'],
-  ['# nothing\n', 'id has no key in it'],
+  ['# nothing\n', 'id contains no SSH key'],
 ])('refuses what is no public key: %j', async (content, message) => {
   await writeFile(join(directory, 'id'), content)
   const refused = cloudInitOf(directory, { sshKey: ['id'], userData: undefined })

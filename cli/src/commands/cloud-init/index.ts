@@ -7,10 +7,10 @@ import { text, texts } from '../../verb/index.ts'
 
 /** Keys and user data. */
 export const cloudInitFlags = {
-  sshKey: texts('file', 'public SSH keys that may log in, such as ~/.ssh/id_ed25519.pub', {
+  sshKey: texts('file', 'SSH public key files to authorize, such as ~/.ssh/id_ed25519.pub', {
     complete: 'file',
   }),
-  userData: text('file', 'for cloud-init: #cloud-config, a script or MIME, at most 32 KiB', {
+  userData: text('file', 'cloud-init user data: #cloud-config, a script or MIME, at most 32 KiB', {
     complete: 'file',
   }),
 } as const
@@ -37,9 +37,9 @@ export async function cloudInitOf(
 async function readKeys(directory: string, file: string): Promise<string[]> {
   const content = await readText(resolve(directory, file), file)
   if (/PRIVATE KEY|^PuTTY-User-Key-File/m.test(content))
-    throw usageError(`${file} is a private key, which nobody else may see`, `try ${file}.pub`)
+    throw usageError(`${file} is a private key; pass the public key instead`, `try ${file}.pub`)
   const lines = content.split('\n').map((line) => line.trim())
   const keys = lines.filter((line) => line !== '' && !line.startsWith('#'))
-  if (keys.length === 0) throw usageError(`${file} has no key in it`)
+  if (keys.length === 0) throw usageError(`${file} contains no SSH key`)
   return keys
 }

@@ -11,10 +11,11 @@ import { argument, defineVerb, type Session, streamEnd, toggle } from '../../ver
 /** `cluster backup`. */
 export const backup = defineVerb({
   name: 'backup',
-  summary: 'write a consistent backup of the cluster to a file',
+  summary: 'back up the cluster state to a file',
   description:
-    'The cluster goes on meanwhile. The file appears when it is complete and durable, and only ' +
-    "its owner may read it: it holds the cluster's keys. It has no data of volumes.",
+    'Takes a consistent online backup, without volume data. The file appears only once it is ' +
+    "complete and synced. It contains the cluster's private keys, so only its owner can read " +
+    'it.',
   args: { file: argument('file to write', 'file') },
   flags: { force: toggle('replace the file if it exists') },
   examples: ['cluster backup keelson.backup', 'cluster backup nightly.backup --force'],
@@ -22,7 +23,7 @@ export const backup = defineVerb({
     const path = resolve(session.terminal.directory, file)
     if (!force && (await exists(path)))
       throw new KeelsonError('ALREADY_EXISTS', `${file} exists`, {
-        details: ['--force replaces it'],
+        details: ['use --force to overwrite the file'],
       })
     const partial = `${path}.partial`
     try {
@@ -74,7 +75,10 @@ async function receive(
   } catch (error) {
     if (!end.aborted) throw error
     const { timeoutMs } = session
-    throw new KeelsonError('DEADLINE_EXCEEDED', `no backup within ${duration(timeoutMs)}`)
+    throw new KeelsonError(
+      'DEADLINE_EXCEEDED',
+      `the backup did not finish within ${duration(timeoutMs)}`,
+    )
   } finally {
     progress.clear()
     await file.close()

@@ -61,7 +61,7 @@ describe('cluster verify', () => {
     const { code, stdout, stderr } = await cluster.run('cluster verify')
     expect(code).toBe(1)
     expect(stdout).toContain('minor-unique  volume/data  n1: minor 1000 twice')
-    expect(stderr).toContain('error: 1 invariants are broken\n  7 records checked')
+    expect(stderr).toContain('error: 1 consistency checks failed\n  7 records checked')
   })
 })
 
@@ -207,12 +207,12 @@ describe('cluster replication', () => {
     ])
     expect(stdout).toBe(
       [
-        'Lost replicas:              are not replaced',
-        'Once a host is gone for:    120m',
-        'Unless more are gone than:  34% of all hosts',
-        'Pools on failing disks:     are emptied',
-        'Copies at once on a host:   4',
-        'Copying:                    goes on',
+        'Lost replicas:                are not replaced',
+        'After a node is offline for:  120m',
+        'Unless offline nodes exceed:  34% of all nodes',
+        'Pools on failing disks:       are evacuated',
+        'Concurrent resyncs per node:  4',
+        'Copying:                      enabled',
         '',
       ].join('\n'),
     )

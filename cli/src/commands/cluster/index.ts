@@ -12,6 +12,6 @@ import { verify } from './verify.ts'
 /** The noun. */
 export const cluster: VerbGroup = {
   name: 'cluster',
-  summary: 'health, verification, backups, tokens',
+  summary: 'manage cluster health, backups, tokens and replication',
   verbs: [status, verify, backup, restore, replication, token, joinToken, adopt],
 }

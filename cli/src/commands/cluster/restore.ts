@@ -9,11 +9,11 @@ import { argument, defineVerb, required, text } from '../../verb/index.ts'
  */
 export const restore = defineVerb({
   name: 'restore',
-  summary: "put a backup in place of a stopped coordinator's store",
+  summary: 'show how to restore the cluster state from a backup',
   description:
-    'Runs on the host of the coordinator, with the coordinator stopped. The store that was there ' +
-    'is kept beside it.',
-  args: { file: argument('the backup', 'file') },
+    "A restore runs on the coordinator's host while the coordinator is stopped. The previous " +
+    'store is kept next to the restored one.',
+  args: { file: argument('backup file', 'file') },
   flags: {
     data: required(text('directory', "the coordinator's data directory", { complete: 'file' })),
   },
@@ -22,11 +22,15 @@ export const restore = defineVerb({
     const { directory } = session.terminal
     const file = resolve(directory, args.file)
     const data = resolve(directory, flags.data)
-    throw new KeelsonError('UNIMPLEMENTED', 'a backup is restored by the coordinator itself', {
-      details: [
-        'stop the coordinator, then run on its host:',
-        `  keelson-coordinator restore --data ${data} ${file}`,
-      ],
-    })
+    throw new KeelsonError(
+      'UNIMPLEMENTED',
+      'backups are restored with keelson-coordinator, not with the CLI',
+      {
+        details: [
+          'stop the coordinator, then run on its host:',
+          `  keelson-coordinator restore --data ${data} ${file}`,
+        ],
+      },
+    )
   },
 })

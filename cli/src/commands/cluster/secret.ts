@@ -20,7 +20,7 @@ export function secretView({ json, name, secret, fields }: NewSecret): View {
       const end = (time: Date | undefined) =>
         time === undefined ? '' : `${timestamp(time)} (${until(time, nowMs)})`
       description.fields([['Token', secret, 'strong'], ...fields(end)])
-      description.line('Keep it now: it is not shown again.', 'warning')
+      description.line('Save the token now: it is not shown again.', 'warning')
       return description.text()
     },
   }

@@ -25,7 +25,7 @@ import { defineVerb } from '../../verb/index.ts'
 /** `cluster status`. */
 export const status = defineVerb({
   name: 'status',
-  summary: 'show how the cluster is',
+  summary: 'show cluster health',
   examples: ['cluster status', 'cluster status -o json'],
   async run({ session }) {
     const client = await session.client()
@@ -60,7 +60,7 @@ function operating(cluster: ClusterStatus, nowMs: number): [label: string, value
     ['Serving since', cluster.leader && timeAndAge(cluster.servingSince, nowMs)],
     ['Started in', duration(cluster.startMs)],
     ['Store', `${storeEngine}, revision ${revision}, ${size(storeSizeBytes)}`],
-    ['Authority until', timestamp(cluster.caExpiresAt)],
+    ['CA expires', timestamp(cluster.caExpiresAt)],
     ['Last backup', timeAndAge(cluster.lastBackupAt, nowMs) || 'none is known'],
   ]
 }
@@ -74,7 +74,7 @@ function describeStatus(cluster: ClusterStatus, to: Description, nowMs: number):
     ...(cluster.storeEngine === '' ? [] : operating(cluster, nowMs)),
   ])
   if (cluster.findings.length > 0)
-    to.section('Needs a person:', (inner) => inner.table(FINDINGS, cluster.findings))
+    to.section('Needs attention:', (inner) => inner.table(FINDINGS, cluster.findings))
   const behind = ({ revision }: CoordinatorMember) =>
     revision === 0n ? 'all' : count(Math.max(0, Number(cluster.revision - revision)))
   const isLeader = ({ address }: CoordinatorMember) => address === cluster.leader

@@ -13,8 +13,8 @@ const columns: readonly Column<Violation>[] = [
 /** `cluster verify`. */
 export const verify = defineVerb({
   name: 'verify',
-  summary: 'check every invariant over the whole state and the store',
-  description: 'The exit code is 0 only if nothing is broken. Nothing is changed.',
+  summary: 'check the consistency of the cluster state and its store',
+  description: 'Exits with 0 only if all checks pass. Nothing is changed.',
   examples: ['cluster verify', 'cluster verify -o json', 'cluster verify --timeout 5m'],
   async run({ session }) {
     const client = await session.client()
@@ -30,7 +30,7 @@ export const verify = defineVerb({
           : renderTable(columns, violations, style),
     })
     if (violations.length > 0)
-      throw new KeelsonError('DATA_LOSS', `${violations.length} invariants are broken`, {
+      throw new KeelsonError('DATA_LOSS', `${violations.length} consistency checks failed`, {
         details: [checked],
       })
   },

@@ -8,8 +8,8 @@ export const completion = defineVerb({
   name: 'completion',
   summary: 'print a completion script for a shell',
   description:
-    'Nouns, verbs, flags and their values are completed, and names of what is there: those are ' +
-    'asked of the cluster, which gets one second to answer.',
+    'Completes commands, flags, values and resource names. Names are fetched from the cluster ' +
+    'with a one-second timeout.',
   args: { shell: argument('bash, zsh or fish', SHELLS) },
   examples: [
     'completion bash > /etc/bash_completion.d/keelson',
@@ -19,7 +19,7 @@ export const completion = defineVerb({
   async run({ args: { shell }, session }) {
     const known = SHELLS.find((each) => each === shell)
     if (known === undefined)
-      throw usageError(`there is no completion for "${shell}"`, `it is one of ${SHELLS.join(', ')}`)
+      throw usageError(`unsupported shell "${shell}"`, `supported shells: ${SHELLS.join(', ')}`)
     session.terminal.stdout.write(completionScript(known))
   },
 })

@@ -23,10 +23,10 @@ export const webConsole = defineVerb({
   name: 'console',
   summary: 'open the web console in a browser, signed in',
   description:
-    'The link works once, for a minute; the browser then stays signed in for 12 hours, as you. On a ' +
-    'machine without a browser open the link elsewhere, where the address of the coordinator is ' +
-    "reached, too. Browsers do not know the cluster's authority and warn once.",
-  flags: { open: negatable('only print the link') },
+    'The sign-in link works once and expires after a minute; the session lasts 12 hours. You ' +
+    'can open the link on any computer that reaches the coordinator. Browsers show a ' +
+    'certificate warning unless they trust the cluster CA.',
+  flags: { open: negatable('print the sign-in link without opening a browser') },
   examples: ['console', 'console --no-open', 'console -o json'],
   async run({ flags, session }) {
     const client = await session.client()

@@ -18,15 +18,21 @@ const LOCALITIES = {
 
 /** What the guest gets. */
 export const computeFlags = {
-  cpu: wholeNumber('count', 'virtual CPUs', [1, 1024]),
-  memory: sizeBytes('memory the guest sees, such as 16GiB'),
-  dedicated: toggle('each virtual CPU has a logical one to itself'),
-  hugepages: choice(['2MiB', '1GiB'], 'size of the pages that back its memory (ordinary ones)'),
-  numa: choice(['single', 'spread'], 'on one NUMA node, or in equal parts over several (anywhere)'),
-  cpuFeature: texts('name', 'CPU features the host must have; may be repeated'),
+  cpu: wholeNumber('count', 'number of vCPUs', [1, 1024]),
+  memory: sizeBytes('guest memory, such as 16GiB'),
+  dedicated: toggle('pin each vCPU to a dedicated logical CPU (CPU pinning)'),
+  hugepages: choice(
+    ['2MiB', '1GiB'],
+    'back guest memory with huge pages of this size (default: normal pages)',
+  ),
+  numa: choice(
+    ['single', 'spread'],
+    'keep the VM on one NUMA node, or spread it evenly over several (default: any)',
+  ),
+  cpuFeature: texts('name', 'CPU features the node must have; may be repeated'),
   device: repeated(
     'resource[=count]',
-    'host devices: a resource name, or a PCI id such as 10de:1eb8; may be repeated',
+    'device for PCI passthrough: a resource name or a PCI ID such as 10de:1eb8; may be repeated',
     parseDevice,
   ),
 } as const
@@ -34,7 +40,7 @@ export const computeFlags = {
 /** Where its data is. */
 export const locality = choice(
   ['required', 'preferred', 'ignored'],
-  'how close it is to the data of its disks (preferred)',
+  'whether the VM must run on a node with replicas of its disks (default: preferred)',
 )
 
 /** What `computeFlags` give. */
@@ -52,7 +58,7 @@ export interface ComputeValues {
 export function computeOf(flags: ComputeValues, base?: ComputeDemand): ComputeDemand {
   const vcpus = flags.cpu ?? base?.vcpus
   const memoryBytes = flags.memory ?? base?.memoryBytes
-  if (!vcpus || !memoryBytes) throw usageError('--cpu and --memory are needed, or a --file')
+  if (!vcpus || !memoryBytes) throw usageError('specify --cpu and --memory, or --file')
   const compute = base ?? ComputeDemand.fromPartial({})
   return {
     ...compute,

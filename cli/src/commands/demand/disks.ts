@@ -22,12 +22,12 @@ export interface VolumeWanted {
 export const diskFlags = {
   disk: repeated(
     'size[,…]',
-    'disk with a new volume: its size, then name=, replicas=, class=, pool=, keep; may be repeated',
+    'add a disk on a new volume: size, then optional name=, replicas=, class=, pool=, keep; may be repeated',
     parseDisk,
   ),
   volume: repeated(
     'name[,ro|cd]',
-    'disk with a volume that exists, ro to read it only, cd for a CD; may be repeated',
+    'attach an existing volume; add ro for read-only or cd for a CD-ROM; may be repeated',
     (value): VolumeWanted => {
       const [volume = '', mode, ...rest] = value.split(',')
       if (rest.length > 0 || ![undefined, 'ro', 'cd'].includes(mode))
@@ -95,6 +95,6 @@ function parseDisk(value: string): DiskWanted {
     tieBreakerMode: TieBreakerMode.TIE_BREAKER_MODE_UNSPECIFIED,
   })
   const [unknown] = given.keys()
-  if (unknown !== undefined) throw usageError(`"${value}": "${unknown}" is no option of a disk`)
+  if (unknown !== undefined) throw usageError(`"${value}": unknown disk option "${unknown}"`)
   return { name: name === '' ? '' : checkName('disk', name), keep, spec }
 }

@@ -26,7 +26,7 @@ describe('an interface on the command line', () => {
     ['lan,reserve=2GB/s', '"2GB/s" is not a rate; write 2Gbit/s, 500Mbit/s or 64kbit/s'],
     ['lan,reserve=', '"" is not a rate'],
     ['lan,reserve=0Gbit/s', '"0Gbit/s" is not a rate'],
-    ['lan,reserve=1Gbit/s,reserve=2Gbit/s', 'reserves once'],
+    ['lan,reserve=1Gbit/s,reserve=2Gbit/s', 'only once per interface'],
     ['lan,10.1.0.5', 'addresses come after "=", such as lan=10.1.0.5'],
     ['lan=', '"" is neither an IP nor a MAC address'],
     ['lan=there', '"there" is neither an IP nor a MAC address'],

@@ -14,8 +14,8 @@ const MAC = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/i
 /** Networks it is plugged into. */
 export const network = repeated(
   'name[=address,…][,reserve=rate]',
-  'network it is plugged into, its IP or MAC addresses there (free ones), and what its host keeps ' +
-    'of its links for it, such as reserve=2Gbit/s; may be repeated',
+  'add an interface on this network, with optional IP or MAC addresses (default: allocated) ' +
+    'and a bandwidth reservation such as reserve=2Gbit/s; may be repeated',
   parseInterface,
   { complete: 'network' },
 )
@@ -45,9 +45,9 @@ function parseInterface(value: string): InterfaceWanted {
   const wrong = ipAddresses.find((one) => isIP(one) === 0)
   if (wrong !== undefined) throw usageError(`"${wrong}" is neither an IP nor a MAC address`)
   const [macAddress = '', ...more] = macs
-  if (more.length > 0) throw usageError(`"${value}": an interface has one MAC address`)
+  if (more.length > 0) throw usageError(`"${value}": an interface can have only one MAC address`)
   const [rate, ...rest] = rates
-  if (rest.length > 0) throw usageError(`"${value}": an interface reserves once`)
+  if (rest.length > 0) throw usageError(`"${value}": reserve= can be given only once per interface`)
   return {
     network: checkName('network', name),
     macAddress: macAddress.toLowerCase(),

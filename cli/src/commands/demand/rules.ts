@@ -28,46 +28,53 @@ const SHORT_LABELS: Readonly<Record<string, string>> = {
   zone: 'topology.kubernetes.io/zone',
 }
 
-const DOMAIN = 'host, rack, zone or another node label'
+const DOMAIN = 'node, rack, zone or another node label'
 
 /** What binds a volume or a machine to hosts and to others; `node` is each verb's own. */
 export const ruleFlags = {
-  nodeSelector: text('selector', 'only hosts with matching labels, such as "tier=gold"'),
-  excludeNode: texts('name', 'none of these hosts; may be repeated', { complete: 'node' }),
+  nodeSelector: text('selector', 'only nodes with matching labels, such as "tier=gold"'),
+  excludeNode: texts('name', 'exclude these nodes; may be repeated', { complete: 'node' }),
   toleration: repeated(
     'taint',
-    'taint it puts up with: key, key=value or key=value:Effect; may be repeated',
+    'tolerate a node taint: key, key=value or key=value:Effect; may be repeated',
     parseToleration,
   ),
   spread: repeated(
     'group[:label[:max]]',
-    `member of a group of which each domain gets at most max (1); label: ${DOMAIN}`,
+    `join an anti-affinity group with at most max members (default: 1) per failure domain; label: ${DOMAIN}`,
     (value) => parseGroup(value, RULE_RELATION_APART),
   ),
-  pack: repeated('group[:label]', 'member of a group that stays in one domain', (value) =>
-    parseGroup(value, RULE_RELATION_TOGETHER),
+  pack: repeated(
+    'group[:label]',
+    'join an affinity group whose members share one failure domain',
+    (value) => parseGroup(value, RULE_RELATION_TOGETHER),
   ),
   apartFrom: repeated(
     'kind=name[:label]',
-    'in another domain than vm=…, volume=… or tenant=…; may be repeated',
+    'place in a different failure domain from vm=…, volume=… or tenant=…; may be repeated',
     (value) => parseAffinity(value, RULE_RELATION_APART),
+    { alias: 'anti-affinity' },
   ),
   near: repeated(
     'kind=name[:label]',
-    'in the same domain as vm=…, volume=… or tenant=…; may be repeated',
+    'place in the same failure domain as vm=…, volume=… or tenant=…; may be repeated',
     (value) => parseAffinity(value, RULE_RELATION_TOGETHER),
+    { alias: 'affinity' },
   ),
-  pinned: toggle('it stays where it is: nothing moves it by itself'),
+  pinned: toggle('exclude from automatic moves, such as rebalancing'),
 } as const
 
 /** How the replicas of a volume keep apart. */
 export const spreadBy = repeated(
   'label[:max]',
-  `at most max (1) replicas in each domain; label: ${DOMAIN}`,
+  `allow at most max replicas (default: 1) per failure domain; label: ${DOMAIN}`,
   (value): ReplicaRule => {
     const [label = '', most] = value.split(':')
     const failureDomain = domainOf(label)
-    if (failureDomain === '') throw usageError('replicas of a volume are on different hosts anyway')
+    if (failureDomain === '')
+      throw usageError(
+        'replicas are always on different nodes; use a wider failure domain, such as rack',
+      )
     const mode = FailureDomainMode.FAILURE_DOMAIN_MODE_DIFFERENT
     return { failureDomain, mode, maxPerDomain: countOf(most) }
   },
@@ -117,7 +124,7 @@ function domainOf(word: string): string {
 
 function countOf(word: string | undefined): number {
   if (word === undefined) return 1
-  if (!/^[1-9]\d{0,5}$/.test(word)) throw usageError(`"${word}" is not a number from 1`)
+  if (!/^[1-9]\d{0,5}$/.test(word)) throw usageError(`"${word}" is not a positive integer`)
   return Number(word)
 }
 

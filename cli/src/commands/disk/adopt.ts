@@ -6,12 +6,12 @@ import { diskKind, parseDisk } from './kind.ts'
 /** `disk adopt`. */
 export const adopt = defineVerb({
   name: 'adopt',
-  summary: 'make a free disk part of a pool that is there',
+  summary: 'add an unused disk to an existing pool',
   description:
-    'The pool grows by it; its host does that when it next looks. For a new pool see pool create.',
+    'The pool grows when its node next reconciles. To create a new pool, use pool create.',
   args: { disk: argument('host/disk', 'disk') },
   flags: {
-    pool: required(text('name', 'pool of the same host', { complete: 'pool' })),
+    pool: required(text('name', 'pool to extend, on the same node', { complete: 'pool' })),
     ...mutating,
   },
   examples: ['disk adopt n1/sdd --pool fast --dry-run', 'disk adopt n1/sdd --pool fast'],

@@ -7,14 +7,15 @@ import { parseDisk } from './kind.ts'
 /** `disk drain`. */
 export const drain = defineVerb({
   name: 'drain',
-  summary: 'move everything out of the pool on a disk',
+  summary: 'evacuate the pool that uses a disk',
   description:
-    'The host keeps its other work. Every replica is added elsewhere and made equal before it ' +
-    'goes. The cluster begins with it by itself when a disk is about to fail, unless cluster ' +
-    'replication set --evacuate-failing-disks off says otherwise. disk restore ends it.',
+    "Each replica is recreated and synchronized elsewhere before it is removed. The node's " +
+    'other pools are not affected. Failing disks are drained automatically, unless disabled ' +
+    'with cluster replication set --evacuate-failing-disks off. Use disk restore to end the ' +
+    'drain.',
   args: { disk: argument('host/disk', 'disk') },
   flags: {
-    concurrency: wholeNumber('count', 'most moves at once (2)', [1, 64]),
+    concurrency: wholeNumber('count', 'maximum concurrent moves (default: 2)', [1, 64]),
     ...mutating,
     ...waiting,
   },
@@ -34,7 +35,7 @@ export const drain = defineVerb({
 /** `disk restore`. */
 export const restore = defineVerb({
   name: 'restore',
-  summary: 'let new volumes into the pool on a disk again',
+  summary: 'end a disk drain and allow new volumes in its pool',
   args: { disk: argument('host/disk', 'disk') },
   flags: mutating,
   examples: ['disk restore n1/sdb'],

@@ -27,6 +27,6 @@ export async function findDisk(
   if (found) return found
   const names = disks.map(({ disk }) => disk?.kernelName).join(', ')
   throw new KeelsonError('NOT_FOUND', `node "${node}" has no disk "${name}"`, {
-    details: [`it has ${names || 'none'}`],
+    details: [`its disks: ${names || 'none'}`],
   })
 }

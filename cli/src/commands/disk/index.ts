@@ -11,6 +11,6 @@ import { wipe } from './wipe.ts'
 /** The noun. */
 export const disk: VerbGroup = {
   name: 'disk',
-  summary: 'disks of hosts: health, place, replacement',
+  summary: 'inspect, locate and replace physical disks',
   verbs: [list, show, locate, replace, drain, restore, adopt, wipe],
 }

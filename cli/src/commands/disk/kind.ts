@@ -11,7 +11,7 @@ export function parseDisk(text: string): { readonly node: string; readonly disk:
   const [node = '', ...rest] = text.split('/')
   const disk = rest.join('/')
   if (node !== '' && disk !== '') return { node, disk }
-  throw usageError(`"${text}" is no disk`, 'write host/disk, such as n1/sdb or n1/S64HNE0R500123')
+  throw usageError(`invalid disk "${text}"`, 'use node/disk, such as n1/sdb or n1/S64HNE0R500123')
 }
 
 const healthOf = ({ health }: Disk) => (health ? verdictOf(health.verdict) : '')
@@ -57,7 +57,7 @@ export const diskKind: Kind<Disk> = {
       ['Bay', bayOf(one)],
       ['Locate LED lit until', timeAndAge(locateUntil, nowMs)],
       ['Usage', disk ? usageOf(disk) : ''],
-      ['Found on it', disk?.signature ?? ''],
+      ['Contents', disk?.signature ?? ''],
       ['Pool', pool],
       ['Pool is', poolClosed, 'warning'],
       ['Health', healthOf(one), verdictTone(healthOf(one))],
@@ -65,7 +65,7 @@ export const diskKind: Kind<Disk> = {
       ['Safe to pull', isSafe ? 'yes' : 'no', isSafe ? 'good' : 'warning'],
     ])
     const reasons = (health?.reasons ?? []).map(({ message }) => message)
-    if (reasons.length > 0) to.section('What speaks against it:', (inner) => lines(inner, reasons))
+    if (reasons.length > 0) to.section('Health problems:', (inner) => lines(inner, reasons))
     if (!isSafe) to.section('Do not pull it:', (inner) => lines(inner, pullBlockers))
   },
 }
@@ -85,9 +85,9 @@ function readingFields(reading: DiskReading | undefined): [string, string][] {
   return [
     ['Endurance used', percent(wearUsedPercent)],
     ['Temperature', temperatureCelsius === undefined ? '' : `${temperatureCelsius} °C`],
-    ['Hours under power', count(powerOnHours)],
+    ['Power-on hours', count(powerOnHours)],
     ['Media errors', count(mediaErrors)],
-    ['Replaced sectors', count(reallocatedSectors)],
+    ['Reallocated sectors', count(reallocatedSectors)],
     ['Unreadable sectors', count(pendingSectors)],
   ]
 }

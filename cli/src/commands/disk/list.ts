@@ -11,10 +11,10 @@ const { HEALTH_VERDICT_OK, HEALTH_VERDICT_UNKNOWN } = HealthVerdict
 export const list = defineVerb({
   name: 'list',
   aliases: ['get', 'ls'],
-  summary: 'list the disks of all hosts',
+  summary: 'list the disks of all nodes',
   flags: {
-    node: text('name', 'only disks of this host', { complete: 'node' }),
-    troubled: toggle('only those that something speaks against'),
+    node: text('name', 'only disks of this node', { complete: 'node' }),
+    troubled: toggle('only disks with health problems'),
     sortBy: listing.sortBy,
   },
   examples: ['disk list', 'disk list --node n1 -o wide', 'disk list --troubled'],

@@ -11,23 +11,25 @@ const DEFAULT_MS = 10 * 60_000
 /** `disk locate`. */
 export const locate = defineVerb({
   name: 'locate',
-  summary: "light the LED of a disk's bay",
-  description: 'The host turns it off by itself when the time is over.',
+  summary: "turn on the locate LED of a disk's bay",
+  description: 'The node turns the LED off when the duration ends.',
   args: { disk: argument('host/disk', 'disk') },
   flags: {
-    for: durationMs('how long (10m; a day at most)'),
-    off: toggle('turn it off'),
+    for: durationMs('how long the LED stays on (default: 10m, at most 1d)'),
+    off: toggle('turn the LED off'),
   },
   examples: ['disk locate n1/sdb', 'disk locate n1/sdb --for 1h', 'disk locate n1/sdb --off'],
   async run({ args, flags, session }) {
-    if (flags.off && flags.for !== undefined) throw usageError('--for does not go with --off')
+    if (flags.off && flags.for !== undefined)
+      throw usageError('--for and --off are mutually exclusive')
     const client = await session.client()
     const periodMs = flags.off ? 0 : (flags.for ?? DEFAULT_MS)
     const periodSeconds = Math.ceil(periodMs / 1_000)
     const asked = parseDisk(args.disk)
     const response = await client.call(DiskServiceService.locateDisk, { ...asked, periodSeconds })
     const disk = present(response.disk, `disk "${args.disk}"`)
-    if (response.task !== '') await waitForTask(session, asked.node, response.task, 'lighting it')
+    if (response.task !== '')
+      await waitForTask(session, asked.node, response.task, 'setting the locate LED')
     const slot = disk.disk?.bay?.slot
     const where = slot === undefined ? '' : ` at bay ${slot}`
     const outcome = flags.off ? 'LED is off' : `LED is lit${where} for ${duration(periodMs)}`

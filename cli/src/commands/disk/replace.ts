@@ -34,13 +34,13 @@ const LOOK_MS = 2_000
 /** `disk replace`. */
 export const replace = defineVerb({
   name: 'replace',
-  summary: 'exchange a disk, step by step',
+  summary: 'replace a disk with step-by-step guidance',
   description:
-    'Empties and takes away the pool on the disk, lights its bay, waits until it was exchanged, and ' +
-    'makes the same pool with the new one. What cannot leave the pool ends it before anything is ' +
-    'taken away. The exit code is 4 then. It waits for a day, unless --timeout says otherwise.',
+    "Drains and deletes the disk's pool, turns on the locate LED, waits for the swap, and " +
+    'recreates the pool with the new disk. If a volume cannot be moved, exits with 4 before ' +
+    'deleting anything. The default --timeout is one day.',
   args: { disk: argument('host/disk', 'disk') },
-  flags: { ...mutating, yes: toggle('do not ask') },
+  flags: { ...mutating, yes: toggle('skip the confirmation prompt') },
   examples: ['disk replace n1/sdb --dry-run', 'disk replace n1/sdb'],
   async run({ args, flags: { dryRun, yes }, session: given }) {
     const session = { ...given, timeoutMs: given.givenTimeoutMs ?? PATIENCE_MS }
@@ -65,7 +65,7 @@ export const replace = defineVerb({
     })
     // The new one often has the old one's name.
     const serials = [fresh, old].map(({ disk }) => disk?.serial ?? 'unknown')
-    session.progress.note(`${name} (${serials[0]}) is in the place of ${serials[1]}`)
+    session.progress.note(`${name} (${serials[0]}) replaces ${serials[1]}`)
     const answer = GetStoragePoolResponse.toJSON({ storagePool: made })
     await session.print(rowView(poolKind, made, answer))
   },
@@ -80,8 +80,8 @@ async function poolOf(client: Client, old: Disk): Promise<StoragePool | undefine
   if (pool?.spec && pool.spec.disks.length > 0) return pool
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `pool ${node}/${name} was not made of disks by Keelson: replace the disk by its own means`,
-    { details: [`to empty the pool first: keelson disk drain ${diskKind.id(old)}`] },
+    `pool ${node}/${name} uses storage that Keelson did not create; replace the disk with that storage's own tools`,
+    { details: [`to drain the pool first: keelson disk drain ${diskKind.id(old)}`] },
   )
 }
 
@@ -101,22 +101,26 @@ async function stepsFor(
   const request = { node: old.node, disk: old.disk?.uid ?? '', concurrency: 0, dryRun: true }
   const { blockers, steps } = await client.call(DiskServiceService.drainDisk, request)
   if (blockers.length > 0)
-    throw new KeelsonError('FAILED_PRECONDITION', `${blockers.length} cannot leave ${id}`, {
-      reason: 'breaks-redundancy',
-      details: blockers.map(({ reason, subject }) => `${subject}: ${reason}`),
-    })
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `${blockers.length} resources cannot be moved off ${id}`,
+      {
+        reason: 'breaks-redundancy',
+        details: blockers.map(({ reason, subject }) => `${subject}: ${reason}`),
+      },
+    )
   const name = poolKind.id(pool)
   return [
     `move ${steps.length} volumes out of pool ${name}`,
     `delete the pool`,
     ...exchange,
-    `make pool ${name} again with the new disk`,
+    `recreate pool ${name} with the new disk`,
   ]
 }
 
 async function confirm({ terminal }: Session): Promise<void> {
-  if (!terminal.ask) throw usageError('there is nobody to ask: it needs --yes')
-  const answer = await terminal.ask('Go on? [y/N] ')
+  if (!terminal.ask) throw usageError('cannot ask for confirmation without a terminal; pass --yes')
+  const answer = await terminal.ask('Continue? [y/N] ')
   if (!/^y(es)?$/i.test(answer.trim()))
     throw new KeelsonError('CANCELLED', 'not confirmed: nothing was changed')
 }
@@ -157,7 +161,7 @@ async function untilExchanged(session: Session, old: Disk): Promise<Disk> {
     progress.show(isOut ? 'waiting for the new disk' : 'waiting until the disk is pulled')
     await sleep(terminal.clock, LOOK_MS, terminal.signal)
   }
-  throw new KeelsonError('DEADLINE_EXCEEDED', `no new disk came to ${node}`)
+  throw new KeelsonError('DEADLINE_EXCEEDED', `no new disk was detected on node ${node}`)
 }
 
 async function light(session: Session, { disk, node }: Disk, periodSeconds: number): Promise<void> {
@@ -165,7 +169,7 @@ async function light(session: Session, { disk, node }: Disk, periodSeconds: numb
   const request = { node, disk: disk?.uid ?? '', periodSeconds }
   const { task } = await client.call(DiskServiceService.locateDisk, request)
   const patient = { ...session, timeoutMs: 30_000 }
-  if (task !== '') await waitForTask(patient, node, task, 'lighting the bay')
+  if (task !== '') await waitForTask(patient, node, task, 'turning on the locate LED')
 }
 
 /** The same pool, with the new disk instead of the old one. */
@@ -203,6 +207,9 @@ function withWayOn(error: unknown, { meta, spec }: StoragePool, disk: Disk): Kee
   const disks = disksAfter(spec?.disks ?? [], disk, disk).slice(0, -1)
   return new KeelsonError(known.code, known.message, {
     ...(known.reason && { reason: known.reason }),
-    details: [...known.details, `to go on: ${command} --disks ${[...disks, 'NEW-DISK'].join(',')}`],
+    details: [
+      ...known.details,
+      `to continue: ${command} --disks ${[...disks, 'NEW-DISK'].join(',')}`,
+    ],
   })
 }

@@ -8,7 +8,7 @@ import { diskKind, parseDisk } from './kind.ts'
 export const show = defineVerb({
   name: 'show',
   aliases: ['describe'],
-  summary: 'show a disk, and whether it can be pulled',
+  summary: 'show a disk and whether it is safe to remove',
   args: { disk: argument('host/disk', 'disk') },
   examples: ['disk show n1/sdb', 'disk show n1/S64HNE0R500123 -o json'],
   async run({ args, session }) {

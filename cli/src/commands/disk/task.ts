@@ -24,7 +24,7 @@ export async function waitForTask(
       if (phase === DiskTaskPhase.DISK_TASK_PHASE_FAILED)
         throw new KeelsonError('ABORTED', `${what} failed on ${node}: ${message}`)
       if (clock.now() >= giveUpAt)
-        throw new KeelsonError('DEADLINE_EXCEEDED', `${node} has not answered: ${what}`)
+        throw new KeelsonError('DEADLINE_EXCEEDED', `timed out waiting for node ${node}: ${what}`)
       progress.show(`waiting for ${node}: ${what}`)
       await sleep(clock, INTERVAL_MS, signal)
     }

@@ -9,13 +9,12 @@ import { waitForTask } from './task.ts'
 /** `disk wipe`. */
 export const wipe = defineVerb({
   name: 'wipe',
-  summary: 'destroy what is on a disk that nobody uses',
+  summary: 'wipe the partitions and signatures of an unused disk',
   description:
-    'Removes partitions and signatures, so that a pool can take the disk. What is mounted, held by ' +
-    'something, part of a pool or of the operating system is refused. Data is not overwritten: to ' +
-    'give a disk away, erase it by its own means.',
+    'Prepares the disk for use in a pool. Fails if the disk is mounted, in use, part of a pool ' +
+    'or a system disk. This is not a secure erase: the data is not overwritten.',
   args: { disk: argument('host/disk', 'disk') },
-  flags: { ...mutating, yes: toggle('do not ask') },
+  flags: { ...mutating, yes: toggle('skip the confirmation prompt') },
   examples: ['disk wipe n1/sdc --dry-run', 'disk wipe n1/sdc', 'disk wipe n1/sdc --yes'],
   async run({ args, flags: { dryRun, yes }, session }) {
     const client = await session.client()
@@ -24,7 +23,7 @@ export const wipe = defineVerb({
     const disk = present(tried.disk, `disk "${args.disk}"`)
     const subject = subjectOf(diskKind, disk)
     const { model = '', serial = '', signature = '', uid = '' } = disk.disk ?? {}
-    const loss = `${signature || 'what is on it'} (${model} ${serial})`
+    const loss = `${signature || 'its contents'} (${model} ${serial})`
     const json = WipeDiskResponse.toJSON(tried)
     if (dryRun) return session.print(outcomeView(subject, `would lose ${loss}`, json))
     if (!yes) await confirm(session.terminal.ask, diskKind.id(disk), loss)
@@ -43,10 +42,12 @@ async function confirm(
 ): Promise<void> {
   if (!ask)
     throw usageError(
-      'this destroys what is on the disk and there is nobody to ask: it needs --yes',
-      'try --dry-run first: it says what is on it',
+      "wiping destroys the disk's data and there is no terminal to confirm on; pass --yes",
+      "use --dry-run first to see the disk's contents",
     )
-  const answer = await ask(`${name} will lose ${loss}.\nType the disk's name (${name}) to go on: `)
+  const answer = await ask(
+    `${name} will lose ${loss}.\nType the disk's name (${name}) to continue: `,
+  )
   if (answer?.trim() !== name)
     throw new KeelsonError('CANCELLED', 'not confirmed: nothing was changed')
 }

@@ -3,4 +3,8 @@ import type { VerbGroup } from '../../verb/index.ts'
 import { list } from './list.ts'
 
 /** The noun. */
-export const event: VerbGroup = { name: 'event', summary: 'what happened', verbs: [list] }
+export const event: VerbGroup = {
+  name: 'event',
+  summary: "show the cluster's event log",
+  verbs: [list],
+}

@@ -9,14 +9,17 @@ import { followEvents } from './follow.ts'
 /** `event list`. */
 export const list = defineVerb({
   name: 'list',
-  summary: 'list the newest events, oldest first, and follow new ones',
+  summary: 'list recent events, oldest first, or follow new ones',
   description: 'With -o json, --follow prints one event per line.',
   flags: {
-    subject: texts('kind/name', 'only events on these or below them: volume, or volume/data'),
-    warnings: toggle('only what asks for attention'),
-    limit: wholeNumber('count', 'at most this many (100)', [1, 1_000]),
-    grouped: toggle('equal events in a row as one, with how many there were'),
-    follow: toggle('go on with what happens, until interrupted', { short: 'f' }),
+    subject: texts(
+      'kind/name',
+      'filter by resource kind or resource, such as volume or volume/data',
+    ),
+    warnings: toggle('only warnings'),
+    limit: wholeNumber('count', 'maximum number of events (default: 100)', [1, 1_000]),
+    grouped: toggle('collapse consecutive identical events into one with a count'),
+    follow: toggle('stream new events until interrupted', { short: 'f' }),
   },
   examples: [
     'event list',
@@ -27,8 +30,7 @@ export const list = defineVerb({
   ],
   async run({ flags, session }) {
     const { follow, grouped } = flags
-    if (follow && grouped)
-      throw usageError('--follow shows every event, and goes without --grouped')
+    if (follow && grouped) throw usageError('--follow and --grouped are mutually exclusive')
     const client = await session.client()
     const [subject = '', ...subjects] = flags.subject
     const filter = { subject, subjects, warningsOnly: flags.warnings }

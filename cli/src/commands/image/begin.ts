@@ -10,13 +10,17 @@ const SMALLEST_BYTES = 2n ** 20n
 
 /** What machines get of new volumes. */
 export const imageDiskFlags = {
-  image: text('name', 'image that its first disk begins with, in the size of --disk or its own', {
-    complete: 'image',
-  }),
+  image: text(
+    'name',
+    "image to create the first disk from; the disk has the image's size unless --disk sets one",
+    {
+      complete: 'image',
+    },
+  ),
   disk: repeated(
     'size[,…]',
-    'disk with a new volume: its size, then name=, image=, replicas=, class=, pool=, keep; may ' +
-      'be repeated',
+    'add a disk on a new volume: size, then optional name=, image=, replicas=, class=, pool=, ' +
+      'keep; may be repeated',
     (value): DiskWanted => {
       const image = IMAGE.exec(value)?.[1]
       const [disk] = diskFlags.disk.parse(value.replace(IMAGE, ''), [])

@@ -17,19 +17,17 @@ import { waitForImage } from './wait.ts'
 /** `image create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'get an image that disks of machines can begin with',
+  summary: 'import a VM disk image from a URL or a local file',
   description:
-    'A host gets the file, compares its checksum and looks at what is in it: qcow2, or a raw ' +
-    'disk. Pools get a copy when a volume there begins with it, so the address has to stay; ' +
-    'a file of yours is sent to the coordinator, which keeps it. ' +
-    'The same name with the same parameters is the same image.',
+    'A node downloads the file, verifies its checksum and detects its format (qcow2 or raw). ' +
+    'Each pool downloads a copy on first use, so the URL must stay available. A local file is ' +
+    'uploaded to the coordinator and stored there. Repeating the command with the same ' +
+    'parameters is safe.',
   args: { name: argument('name of the image') },
   flags: {
-    from: required(
-      text('url|file', 'where hosts get it by HTTP or HTTPS, or a file here', { complete: 'file' }),
-    ),
-    sha256: text('sum', 'SHA-256 of the file, which its publisher names'),
-    sha512: text('sum', 'the same as SHA-512'),
+    from: required(text('url|file', 'HTTP or HTTPS URL, or a local file', { complete: 'file' })),
+    sha256: text('sum', 'expected SHA-256 checksum of the file'),
+    sha512: text('sum', 'expected SHA-512 checksum of the file'),
     label: labels('labels of the image; may be repeated'),
     ...mutating,
     ...waiting,
@@ -45,7 +43,7 @@ export const create = defineVerb({
     if (isAddress && (sha256 === '') === (sha512 === ''))
       throw usageError(
         'one of --sha256 and --sha512 is needed',
-        `curl -L ${from} | sha256sum tells it`,
+        `to compute it: curl -L ${from} | sha256sum`,
       )
     const upload = () => uploadFile(session, { path: from, sha256, sha512 }, dryRun)
     const spec = isAddress

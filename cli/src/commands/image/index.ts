@@ -6,14 +6,15 @@ import { waitForImage } from './wait.ts'
 
 /** The noun. */
 export const image = defineNoun(
-  'disks of systems that machines begin with',
+  'manage VM disk images',
   {
     resource: 'Image',
     kind: imageKind,
     example: 'debian-13',
     remove: {
-      summary: 'delete an image with its copies',
-      description: 'Volumes that began with it stay. Refused while one is being made.',
+      summary: 'delete an image and its cached copies',
+      description:
+        'Volumes created from the image are not affected. Fails while a volume is being created from it.',
     },
     wait: waitForImage,
     manifest: { spec: 'completed' },

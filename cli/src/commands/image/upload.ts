@@ -31,7 +31,8 @@ export async function uploadFile(
     throw usageError(`--from ${path} is neither http://… nor a file that can be read (${code})`)
   })
   const found = await file.stat()
-  if (!found.isFile() || found.size === 0) throw usageError(`--from ${path} is empty, or no file`)
+  if (!found.isFile() || found.size === 0)
+    throw usageError(`--from ${path} is empty or not a regular file`)
   const sha256 = await checkedSum(file, wanted)
   if (dryRun) return sha256
   const client = await session.client()
@@ -48,7 +49,8 @@ export async function uploadFile(
       PIECE_BYTES,
       offsetBytes,
     )
-    if (bytesRead === 0) throw new KeelsonError('DATA_LOSS', `${path} has become shorter meanwhile`)
+    if (bytesRead === 0)
+      throw new KeelsonError('DATA_LOSS', `${path} was truncated during the upload`)
     data = buffer.subarray(0, bytesRead)
   }
 }
@@ -61,8 +63,8 @@ async function checkedSum(file: FileHandle, { path, ...told }: ImageFile): Promi
   const sums = hashes.map((hash) => hash.digest('hex'))
   for (const [index, kind] of kinds.entries())
     if (![sums[index], ''].includes(told[kind].trim().toLowerCase()))
-      throw new KeelsonError('DATA_LOSS', `${path} has another checksum: ${sums[index]}`, {
-        details: [`asked for ${told[kind]}`],
+      throw new KeelsonError('DATA_LOSS', `checksum mismatch: ${path} has ${sums[index]}`, {
+        details: [`expected ${told[kind]}`],
       })
   return sums[0]!
 }

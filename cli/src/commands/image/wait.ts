@@ -24,7 +24,7 @@ const waiter = waiterFor({
     if (status?.phase === ImagePhase.IMAGE_PHASE_FAILED)
       throw new KeelsonError('FAILED_PRECONDITION', `image "${meta?.name}": ${status.message}`, {
         details: [
-          `delete it, and create it with what is right: keelson image delete ${meta?.name}`,
+          `delete the image, then create it with the correct source and checksum: keelson image delete ${meta?.name}`,
         ],
       })
     return status?.phase === ImagePhase.IMAGE_PHASE_READY

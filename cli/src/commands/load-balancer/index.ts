@@ -6,14 +6,14 @@ import { changedSpec, EMPTY_SPEC, specFlags } from './spec.ts'
 
 /** The noun. */
 export const loadBalancer = defineNoun(
-  'one address for several machines',
+  'manage load balancers',
   {
     resource: 'LoadBalancer',
     kind: loadBalancerKind,
     title: 'load balancers',
     example: 'web',
     list: {
-      filters: { tenant: text('name', 'only those of this tenant', { complete: 'tenant' }) },
+      filters: { tenant: text('name', 'filter by tenant', { complete: 'tenant' }) },
     },
     manifest: { spec: 'completed' },
   },
@@ -21,21 +21,21 @@ export const loadBalancer = defineNoun(
     ...{ resource: 'LoadBalancer', kind: loadBalancerKind, flags: specFlags },
     ...{ empty: EMPTY_SPEC, changed: changedSpec },
     create: {
-      summary: 'give several machines one address',
+      summary: 'create a load balancer',
       description:
-        'Each host deals out what its own machines send there, and the host of the way out what ' +
-        'comes from outside. A connection stays with the machine that it began with. Machines ' +
-        'that do not run, or do not answer at a port, get nothing there.',
+        "Each node balances traffic from its own VMs, and the router's gateway node balances " +
+        'external traffic. A connection stays with one backend. VMs that are stopped or fail a ' +
+        "port's health check get no traffic on that port.",
       examples: [
         'load-balancer create web --router shop --select tier=web --port tcp:443=8443',
         'load-balancer create db --router shop --network shop-db --select tier=db --port tcp:5432',
       ],
     },
     update: {
-      summary: 'change ports, machines and address of a load balancer',
+      summary: "change a load balancer's ports, backends or address",
       description:
-        'What is not named stays; ports are replaced together. Router and network stay as they ' +
-        'were created. Refused if somebody else changed it in between.',
+        'Omitted settings are unchanged; --port replaces all ports. The router and network are ' +
+        'immutable. Fails if the load balancer was modified concurrently.',
       examples: [
         'load-balancer update web --port tcp:80=8080 --port tcp:443=8443',
         'load-balancer update web --select tier=web,stage=live --dry-run',

@@ -42,11 +42,11 @@ export const loadBalancerKind: Kind<LoadBalancer> = {
     to.fields([
       ...identityFields(meta),
       ['Address', status?.address ?? ''],
-      ['Network', spec?.network || 'the one outside'],
+      ['Network', spec?.network || "the router's external network"],
       ['Router', spec?.router ?? ''],
       ['Ports', portsText(balancer)],
-      ['Deals to', spec?.machineSelector || 'all machines of its owner'],
-      ['Checks', spec?.unchecked ? 'machines are not asked whether they answer' : ''],
+      ['Backends', spec?.machineSelector || 'all VMs of its tenant'],
+      ['Checks', spec?.unchecked ? 'health checks are disabled' : ''],
       ...lifeFields(meta, nowMs),
     ])
     to.section('Machines:', (inner) => inner.table(MACHINES, status?.machines ?? []))

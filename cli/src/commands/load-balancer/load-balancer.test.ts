@@ -65,7 +65,7 @@ it('update leaves what is not named', async () => {
 it.each([
   ['create web --port tcp:80', '--router is missing'],
   ['create web --router shop', '--port is missing'],
-  ['create web --router shop --port icmp:1', 'is not like tcp:443'],
+  ['create web --router shop --port icmp:1', 'must have the form tcp:443'],
 ])('refuses %s', async (line, message) => {
   const { code, stderr } = await cluster.run(`load-balancer ${line}`)
   expect([code, stderr, asked]).toEqual([2, expect.stringContaining(message), []])

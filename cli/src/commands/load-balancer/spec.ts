@@ -10,19 +10,19 @@ const PROTOCOLS = new Map([
 
 /** Flags of both `create` and `update`. */
 export const specFlags = {
-  router: text('name', 'router whose networks have the machines', { complete: 'router' }),
-  network: text('name', 'the network of it that the address is in (the one outside)', {
+  router: text('name', "router that connects the backend VMs' networks", { complete: 'router' }),
+  network: text('name', "network of the virtual IP (default: the router's external network)", {
     complete: 'network',
   }),
-  address: text('ip', 'the address (the next free one)'),
-  select: text('selector', 'the machines, by their labels (all of its owner)'),
+  address: text('ip', 'virtual IP (default: the next free address)'),
+  select: text('selector', 'label selector for the backend VMs (default: all VMs of the tenant)'),
   port: repeated(
     'protocol:port[=target]',
-    'what is dealt out, such as tcp:443=8443: target is the port of the machines (the same); may ' +
-      'be repeated',
+    'port to balance, such as tcp:443=8443; target is the backend port (default: the same ' +
+      'port); may be repeated',
     parsePort,
   ),
-  check: eitherWay('give machines their part whether they answer or not; --check asks them'),
+  check: eitherWay('disable backend health checks; --check enables them'),
 }
 
 /** A load balancer without anything. */
@@ -51,7 +51,8 @@ export function changedSpec(spec: LoadBalancerSpec, flags: SpecValues): LoadBala
     ports: flags.port.length > 0 ? [...flags.port] : spec.ports,
     unchecked: flags.check === undefined ? spec.unchecked : !flags.check,
   }
-  if (next.router === '') throw usageError('--router is missing: its networks have the machines')
+  if (next.router === '')
+    throw usageError("--router is missing: specify the router of the backend VMs' networks")
   if (next.ports.length === 0) throw usageError('--port is missing, such as --port tcp:443')
   return next
 }
@@ -60,6 +61,7 @@ function parsePort(value: string): LoadBalancerPort {
   const [, name = '', port = '', target = port] =
     /^([a-z]+):(\d{1,5})(?:=(\d{1,5}))?$/.exec(value) ?? []
   const protocol = PROTOCOLS.get(name)
-  if (protocol === undefined) throw usageError(`"${value}" is not like tcp:443 or udp:53=5353`)
+  if (protocol === undefined)
+    throw usageError(`"${value}" must have the form tcp:443 or udp:53=5353`)
   return { protocol, port: Number(port), targetPort: Number(target) }
 }

@@ -7,19 +7,21 @@ import { changedSpec, kindFlags, newSpec, newSwitches, specFlags } from './spec.
 /** `network create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'make a network that machines on any host can be plugged into',
+  summary: 'create an overlay, VLAN or flat network for VMs',
   description:
-    'It travels in tunnels between the hosts, or with --physical on a network outside. Machines ' +
-    'get an address of each subnet, and learn it and their gateway by DHCP. A machine in several ' +
-    'networks needs one gateway: give the others --gateway none. The same name with the same ' +
-    'parameters is the same network, so the command can be repeated.',
+    'Creates an overlay network, or with --physical an external network. Each VM gets an ' +
+    'address from each subnet, and its gateway, by DHCP. A VM on several networks should have ' +
+    'only one gateway: create the others with --gateway none. Repeating the command with the ' +
+    'same parameters is safe.',
   args: { name: argument('name of the network') },
   flags: {
     ...specFlags,
     ...newSwitches,
     ...kindFlags,
-    tenant: text('name', 'whose it is (nobody: the operator)', { complete: 'tenant' }),
-    label: labels('labels; may be repeated'),
+    tenant: text('name', 'owning tenant (default: none, owned by the administrator)', {
+      complete: 'tenant',
+    }),
+    label: labels('labels to set; may be repeated'),
     ...mutating,
   },
   examples: [

@@ -10,19 +10,19 @@ import { wait, waitForNetwork } from './wait.ts'
 
 /** The noun. */
 export const network = defineNoun(
-  'networks of machines, over any number of hosts',
+  'manage overlay, VLAN and flat networks',
   {
     resource: 'Network',
     kind: networkKind,
     example: 'lan',
     list: {
-      filters: { tenant: text('name', 'only those of this tenant', { complete: 'tenant' }) },
+      filters: { tenant: text('name', 'filter by tenant', { complete: 'tenant' }) },
       examples: ['network list', 'network list --tenant shop -o wide'],
     },
-    show: { summary: 'show a network: subnets, what machines are told, hosts' },
+    show: { summary: "show a network's subnets, DHCP options and nodes" },
     remove: {
-      summary: 'delete a network that no machine is plugged into',
-      description: 'Its segment is free once every host has let go of it.',
+      summary: 'delete a network that has no attached VMs',
+      description: 'The VNI or VLAN ID is released once every node has removed the network.',
     },
     wait: waitForNetwork,
     manifest: { spec: 'completed' },

@@ -104,15 +104,15 @@ describe('create', () => {
   })
 
   it.each([
-    ['--vlan 100', 'needs --physical'],
+    ['--vlan 100', 'requires --physical'],
     ['--physical a --vlan 4095', 'from 1 to 4094'],
-    ['--physical a --vni 7', 'is for tunnels'],
-    ['--bridge br-a', 'it needs one'],
+    ['--physical a --vni 7', 'applies only to'],
+    ['--bridge br-a', 'requires a physical network'],
     ['--subnet lan', '"lan" is not a network such as'],
     ['--subnet 10.1.0.0/24 --dns fd00::2', 'no IPv6 --subnet for fd00::2'],
     ['--subnet 10.1.0.0/24 --gateway router', '"router" is not an IP address'],
-    ['--subnet 10.1.0.0/24 --no-dhcp --domain a.example', 'told no servers'],
-    ['--subnet 10.1.0.0/24 --route 10.2.0.0/16', 'not like 10.30.0.0/16=10.1.0.9'],
+    ['--subnet 10.1.0.0/24 --no-dhcp --domain a.example', 'with DHCP options such as servers'],
+    ['--subnet 10.1.0.0/24 --route 10.2.0.0/16', 'have the form 10.30.0.0/16=10.1.0.9'],
   ])('refuses %s', async (flags, message) => {
     const { code, stderr } = await cluster.run(`network create lan ${flags}`)
     expect([code, stderr, asked]).toEqual([2, expect.stringContaining(message), []])
@@ -202,6 +202,6 @@ describe('trace', () => {
     const { code, stderr, stdout } = await cluster.run('network trace web 192.0.2.1')
     expect([code, packets]).toMatchObject([6, [{ protocol: 1, port: 0 }]])
     expect(stdout).toMatch(/^no +router\/edge +it has no way out/m)
-    expect(stderr).toContain('packets of web do not reach 192.0.2.1')
+    expect(stderr).toContain('packets from web do not reach 192.0.2.1')
   })
 })

@@ -48,12 +48,12 @@ function idOf({ interface: name, virtualMachine }: NetworkPort): string {
 /** `network ports`. */
 export const ports = defineVerb({
   name: 'ports',
-  summary: 'list who is plugged into a network, where, and with which addresses',
+  summary: "list a network's ports with their VMs, nodes and addresses",
   description:
-    'A port is a machine and its interface. Its id plugs a device of Open vSwitch in: whoever ' +
-    'runs the machine adds the device to the bridge with external_ids:iface-id=<id>.',
+    'A port is one interface of a VM. To bind an Open vSwitch interface to a port, add it to ' +
+    'the integration bridge with external_ids:iface-id=<id>.',
   args: { name: argument('name of the network', 'network') },
-  flags: { node: text('name', 'only those on this host', { complete: 'node' }) },
+  flags: { node: text('name', 'filter by node', { complete: 'node' }) },
   examples: ['network ports lan', 'network ports lan --node n1 -o json'],
   async run({ args: { name }, flags: { node = '' }, session }) {
     const client = await session.client()
@@ -67,6 +67,6 @@ export const ports = defineVerb({
     const json = ListNetworkPortsResponse.toJSON({ ...first, ports: items, nextPageToken: '' })
     await session.print(listView(portKind, items, listJson('ports', json)))
     const isTable = session.format === 'table' || session.format === 'wide'
-    if (isTable && items.length === 0) session.progress.note('no machine is plugged in')
+    if (isTable && items.length === 0) session.progress.note('no VM is attached')
   },
 })

@@ -8,9 +8,12 @@ const { NETWORK_KIND_FLAT, NETWORK_KIND_GENEVE, NETWORK_KIND_VLAN } = NetworkKin
 
 /** How a network gets from host to host: chosen once. */
 export const kindFlags = {
-  physical: text('name', 'on this network outside, such as "public", instead of in tunnels'),
-  vlan: text('id|auto', 'with --physical: the VLAN there, 1 to 4094 (untagged)'),
-  vni: wholeNumber('number', 'segment in the tunnels (the next free one)', [1, 2 ** 24 - 1]),
+  physical: text('name', 'physical network to use instead of an overlay, such as "public"'),
+  vlan: text('id|auto', 'with --physical: VLAN ID, 1 to 4094 (default: untagged)'),
+  vni: wholeNumber('number', 'VNI of the overlay network (default: the next free one)', [
+    1,
+    2 ** 24 - 1,
+  ]),
 }
 
 /** What can change later. */
@@ -18,28 +21,35 @@ export const specFlags = {
   ...subnetFlags,
   bridge: repeated(
     'bridge[:selector]',
-    'with --physical: Open vSwitch bridge that leads there, on hosts with matching labels ' +
-      '(the one of its name, or of the host label network.keelson.io/…); may be repeated',
+    'with --physical: Open vSwitch uplink bridge on nodes with matching labels (default: the ' +
+      'bridge named after the physical network, or in the node label network.keelson.io/…); may ' +
+      'be repeated',
     parseBridge,
   ),
-  names: text('domain|none', 'machines find each other in this domain, such as shop.internal'),
-  mtu: wholeNumber('bytes', 'largest packet (what tunnels or Ethernet leave)', [1_280, 9_216]),
+  names: text('domain|none', 'DNS domain for VM names, such as shop.internal'),
+  mtu: wholeNumber(
+    'bytes',
+    'MTU (default: the Ethernet MTU, less any tunnel overhead)',
+    [1_280, 9_216],
+  ),
 }
 
 /** What is off in a new network. */
 export const newSwitches = {
-  share: toggle('tenants below its owner may use it, too'),
-  metadata: toggle('machines may ask at 169.254.169.254 who they are'),
-  isolate: toggle('machines reach only the gateway, not each other'),
-  allowSpoofing: toggle('machines may send from other addresses than their own'),
+  share: toggle('share the network with descendant tenants'),
+  metadata: toggle('served at 169.254.169.254'),
+  isolate: toggle('VMs reach only the gateway, not each other'),
+  allowSpoofing: toggle('allow VMs to send from source addresses that are not their own'),
 }
 
 /** The same of one that exists. */
 export const switches = {
-  share: eitherWay('keep tenants below its owner out; --share lets them in'),
-  metadata: eitherWay('tell machines nothing at 169.254.169.254; --metadata answers them'),
-  isolate: eitherWay('let machines reach each other; --isolate: only the gateway'),
-  allowSpoofing: eitherWay('let them send from their own addresses only; --allow-spoofing: any'),
+  share: eitherWay('stop sharing the network with descendant tenants; --share shares it'),
+  metadata: eitherWay('disable the metadata service at 169.254.169.254; --metadata enables it'),
+  isolate: eitherWay('let VMs reach each other; --isolate restricts them to the gateway'),
+  allowSpoofing: eitherWay(
+    'drop packets with spoofed source addresses; --allow-spoofing allows them',
+  ),
 }
 
 /** What `specFlags` and the switches give. */
@@ -62,10 +72,9 @@ export interface KindValues {
 
 /** A spec to begin with. Raises INVALID_ARGUMENT for flags that do not go together. */
 export function newSpec({ physical, vlan, vni }: KindValues): NetworkSpec {
-  if (vlan !== undefined && physical === undefined)
-    throw usageError('--vlan is on a physical network: it needs --physical')
+  if (vlan !== undefined && physical === undefined) throw usageError('--vlan requires --physical')
   if (vni !== undefined && physical !== undefined)
-    throw usageError('--vni is for tunnels, and does not go with --physical')
+    throw usageError('--vni applies only to overlay networks and cannot be used with --physical')
   const isTagged = vlan !== undefined
   return {
     kind: !physical ? NETWORK_KIND_GENEVE : isTagged ? NETWORK_KIND_VLAN : NETWORK_KIND_FLAT,
@@ -80,7 +89,7 @@ export function newSpec({ physical, vlan, vni }: KindValues): NetworkSpec {
 /** The spec with what the flags say changed. Raises INVALID_ARGUMENT for what does not fit it. */
 export function changedSpec(spec: NetworkSpec, flags: SpecValues): NetworkSpec {
   if (flags.bridge.length > 0 && spec.physicalNetwork === '')
-    throw usageError('--bridge leads to a physical network: it needs one')
+    throw usageError('--bridge requires a physical network (--physical)')
   return {
     ...spec,
     bridgeMappings: flags.bridge.length > 0 ? [...flags.bridge] : spec.bridgeMappings,
@@ -105,6 +114,6 @@ function vlanOf(text: string): number {
 
 function parseBridge(value: string): BridgeMapping {
   const [, bridge = '', nodeSelector = ''] = /^([^:]+)(?::(.+))?$/.exec(value) ?? []
-  if (bridge === '') throw usageError(`"${value}" is not like br-public or br-public:rack=a`)
+  if (bridge === '') throw usageError(`"${value}" must have the form br-public or br-public:rack=a`)
   return { bridge, nodeSelector }
 }

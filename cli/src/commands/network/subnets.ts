@@ -12,20 +12,27 @@ const familyOf = (text: string) => isIP(addressIn(text))
 export const subnetFlags = {
   subnet: repeated(
     'cidr',
-    'addresses of its machines, such as 10.1.0.0/24; one IPv4 and one IPv6 at most',
+    'subnet in CIDR notation, such as 10.1.0.0/24; at most one IPv4 and one IPv6',
     (value) => withFamily(value, 'a network such as 10.1.0.0/24'),
   ),
   gateway: texts(
     'address|none',
-    'address of the router in a subnet (the first one); "none" for a network without a way out',
+    `gateway address of a subnet, or "none" (default: the subnet's first address)`,
   ),
-  exclude: texts('range', 'addresses not to give out, such as 10.1.0.2-10.1.0.9; may be repeated'),
-  dhcp: eitherWay('machines are told nothing, and set their addresses themselves'),
-  dns: texts('address', 'name servers that machines are told; may be repeated'),
-  domain: texts('name', 'domains they search names in; may be repeated'),
-  ntp: texts('address', 'time servers they are told; may be repeated'),
-  route: repeated('network=address', 'way to another network; may be repeated', parseRoute),
-  lease: durationMs('how long they may keep an address without asking again (1h)'),
+  exclude: texts(
+    'range',
+    'addresses to exclude from allocation, such as 10.1.0.2-10.1.0.9; may be repeated',
+  ),
+  dhcp: eitherWay('disable DHCP; guests must configure their addresses statically'),
+  dns: texts('address', 'DNS servers to announce by DHCP; may be repeated'),
+  domain: texts('name', 'DNS search domains to announce by DHCP; may be repeated'),
+  ntp: texts('address', 'NTP servers to announce by DHCP; may be repeated'),
+  route: repeated(
+    'network=address',
+    'static route to announce by DHCP; may be repeated',
+    parseRoute,
+  ),
+  lease: durationMs('DHCP lease time (default: 1h)'),
 }
 
 /** What `subnetFlags` give. */
@@ -115,7 +122,9 @@ function checkFamilies(flags: SubnetValues, subnets: readonly Subnet[]): void {
     }
   const isTold = Object.values(answers).flat().length + flags.domain.length > 0
   if (flags.dhcp === false && (isTold || flags.lease !== undefined))
-    throw usageError('--no-dhcp: then machines are told no servers, domains or routes, either')
+    throw usageError(
+      '--no-dhcp cannot be combined with DHCP options such as servers, domains or routes',
+    )
 }
 
 function withFamily(text: string, what: string, where = ''): string {
@@ -134,6 +143,6 @@ function firstAddress(cidr: string): string {
 function parseRoute(value: string): Route {
   const [destination = '', nextHop = '', ...rest] = value.split('=')
   if (familyOf(destination) === 0 || isIP(nextHop) === 0 || rest.length > 0)
-    throw usageError(`"${value}" is not like 10.30.0.0/16=10.1.0.9`)
+    throw usageError(`"${value}" must have the form 10.30.0.0/16=10.1.0.9`)
   return { destination, nextHop }
 }

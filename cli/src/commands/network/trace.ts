@@ -30,15 +30,17 @@ const STEPS: readonly Column<TraceStep>[] = [
 /** `network trace`. */
 export const trace = defineVerb({
   name: 'trace',
-  summary: 'say whether packets arrive, and what lets them through or stops them',
+  summary: 'check whether a VM can reach a destination, and which rule allows or blocks it',
   description:
-    'Hosts, networks, routers and security groups are looked at as they are wanted, and as hosts ' +
-    'say they are; nothing is sent. The exit code is 6 if packets do not arrive.',
+    'Evaluates the configuration and reported status of nodes, networks, routers and security ' +
+    'groups. No packet is sent. Exits with 6 if the destination is unreachable.',
   args: {
-    from: argument('machine that sends', 'vm'),
-    to: argument('machine or IP address that it is for', 'vm'),
+    from: argument('source VM', 'vm'),
+    to: argument('destination VM or IP address', 'vm'),
   },
-  flags: { port: text('protocol[:port]', 'what is sent, such as tcp:443 or icmp (anything)') },
+  flags: {
+    port: text('protocol[:port]', 'protocol and port, such as tcp:443 or icmp (default: any)'),
+  },
   examples: ['network trace web db --port tcp:5432', 'network trace web 192.0.2.1 --port icmp'],
   async run({ args: { from, to }, flags, session }) {
     const client = await session.client()
@@ -51,7 +53,7 @@ export const trace = defineVerb({
       human: (style) => renderTable(STEPS, steps, style),
     })
     if (!arrives)
-      throw new KeelsonError('FAILED_PRECONDITION', `packets of ${from} do not reach ${to}`)
+      throw new KeelsonError('FAILED_PRECONDITION', `packets from ${from} do not reach ${to}`)
   },
 })
 
@@ -60,6 +62,6 @@ function packetOf(value: string | undefined) {
   const [, word = '', port = '0'] = /^([a-z]+)(?::(\d{1,5}))?$/.exec(value) ?? []
   const protocol = PROTOCOLS.get(word)
   if (protocol === undefined)
-    throw usageError(`--port: "${value}" is not like tcp:443, udp:53 or icmp`)
+    throw usageError(`--port: "${value}" must have the form tcp:443, udp:53 or icmp`)
   return { protocol, port: Number(port) }
 }

@@ -7,11 +7,11 @@ import { changedSpec, specFlags, switches } from './spec.ts'
 /** `network update`. */
 export const update = defineVerb({
   name: 'update',
-  summary: 'change subnets, what machines are told, and who may use a network',
+  summary: "change a network's subnets, DHCP options or sharing",
   description:
-    'What is not named stays; a list is replaced. --subnet takes the place of the subnet of its ' +
-    'family. Refused if a machine would lose its address, or if somebody else changed the ' +
-    'network in between. Machines hear of it when they ask for their address again.',
+    'Omitted settings are unchanged; a list is replaced as a whole. --subnet replaces the ' +
+    'subnet of the same IP family. Fails if a VM would lose its address or the network was ' +
+    'modified concurrently. VMs get the change when they renew their DHCP lease.',
   args: { name: argument('name of the network', 'network') },
   flags: { ...specFlags, ...switches, ...mutating },
   examples: [

@@ -70,9 +70,9 @@ function verdict({ meta, status }: Network): 'done' | 'waiting' | KeelsonError {
 /** `network wait`. */
 export const wait = defineVerb({
   name: 'wait',
-  summary: 'wait until every host with a machine in a network has it',
+  summary: 'wait until a network is ready on all nodes that use it',
   args: { name: argument('name of the network', 'network') },
-  flags: { gone: toggle('until no host has it any more, and it is deleted') },
+  flags: { gone: toggle('wait until the network is deleted from all nodes') },
   examples: ['network wait lan --timeout 5m', 'network wait lan --gone'],
   async run({ args: { name }, flags: { gone }, session }) {
     const client = await session.client()

@@ -53,7 +53,7 @@ describe('a host whose agent was started anew', () => {
     const look = watchHealth(client, 'n1', await readyVolumes(client, 'n1'))
     volume = after
     const problems = [await look(), await look(), await look()].map((health) => health.problem)
-    expect(problems).toEqual(['the agent has no session', 'the agent has no session', problem])
+    expect(problems).toEqual(['the agent is not connected', 'the agent is not connected', problem])
   })
 
   it('is well without a volume that was deleted meanwhile', async () => {

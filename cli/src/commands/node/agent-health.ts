@@ -91,7 +91,7 @@ export function watchHealth(
     if (status?.lastSeenAt) seen.add(status.lastSeenAt.getTime())
     const isOnline = status?.phase === NodePhase.NODE_PHASE_ONLINE && seen.size >= SIGNS_OF_LIFE
     const isDone = isOnline && status.appliedGeneration >= status.desiredGeneration
-    if (!isDone) return { node, problem: 'the agent has no session' }
+    if (!isDone) return { node, problem: 'the agent is not connected' }
     const found = volumes.size === 0 ? [] : await volumesOn(client, name)
     return { node, problem: missingText(found, name, volumes) }
   }
@@ -144,7 +144,7 @@ export async function untilHealthy(
     if (clock.now() > deadline)
       throw new KeelsonError(
         'DEADLINE_EXCEEDED',
-        `node/${name} is not well after ${duration(timeoutMs)}`,
+        `node/${name} is not healthy after ${duration(timeoutMs)}`,
         { details: [problem] },
       )
     await sleep(clock, LOOK_MS, signal)

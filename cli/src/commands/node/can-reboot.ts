@@ -5,11 +5,11 @@ import { argument, defineVerb } from '../../verb/index.ts'
 /** `node can-reboot`. */
 export const canReboot = defineVerb({
   name: 'can-reboot',
-  summary: 'say whether a host can be rebooted now without harm',
+  summary: 'check whether a node is safe to reboot',
   description:
-    'Without harm means that every volume stays usable and keeps a safe copy meanwhile. The exit ' +
-    'code is 0 if so and 4 if not, so that scripts can wait for it.',
-  args: { name: argument('name of the host', 'node') },
+    'A reboot is safe if every volume stays available and keeps an up-to-date replica. Exits ' +
+    'with 0 if it is safe and 4 if not.',
+  args: { name: argument('name of the node', 'node') },
   examples: ['node can-reboot n1', 'node can-reboot n1 -o json'],
   async run({ args: { name }, session }) {
     const client = await session.client()
@@ -21,7 +21,7 @@ export const canReboot = defineVerb({
       human: ({ paint }) => (safe ? `node/${name} ${paint('can be rebooted', 'good')}\n` : ''),
     })
     if (!safe)
-      throw new KeelsonError('FAILED_PRECONDITION', `rebooting ${name} now would do harm`, {
+      throw new KeelsonError('FAILED_PRECONDITION', `node ${name} is not safe to reboot now`, {
         ...{ reason: 'breaks-redundancy', details: reasons },
       })
   },

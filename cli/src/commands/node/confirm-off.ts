@@ -6,13 +6,17 @@ import { argument, defineVerb, mutating, text } from '../../verb/index.ts'
 /** `node confirm-off`. */
 export const confirmOff = defineVerb({
   name: 'confirm-off',
-  summary: 'say that a host which does not answer is off, so that others can use its volumes',
+  summary: 'confirm that an unreachable node is powered off, to allow failover (manual fencing)',
   description:
-    'Only for a host that has no power, or whose kernel has stopped: one that is merely cut off ' +
-    'may still write, and what it writes is given up. Refused while the host is heard by anybody. ' +
-    'The word ends by itself when its agent is heard again.',
-  args: { name: argument('name of the host', 'node') },
-  flags: { reason: text('text', 'how that is known, for whoever looks later'), ...mutating },
+    'Use this only if the node has no power or its kernel has stopped. A partitioned node may ' +
+    "still be writing, and those writes are discarded. Fails while the node's agent is " +
+    'connected or another node can reach it. The confirmation is cleared when the agent ' +
+    'reconnects.',
+  args: { name: argument('name of the node', 'node') },
+  flags: {
+    reason: text('text', 'note for the record on how you verified that the node is off'),
+    ...mutating,
+  },
   examples: ['node confirm-off n3 --dry-run', 'node confirm-off n3 --reason "power cut by hand"'],
   async run({ args: { name }, flags: { dryRun, reason = '' }, session }) {
     const client = await session.client()
@@ -27,8 +31,8 @@ export const confirmOff = defineVerb({
       human(style) {
         const to = describe(style.paint)
         to.fields([
-          ['Free for others', releasedVolumes.join(', ')],
-          ['Machines that can move', virtualMachines.join(', ')],
+          ['Released volumes', releasedVolumes.join(', ')],
+          ['VMs that can fail over', virtualMachines.join(', ')],
           [`Only ${name} has their newest data`, waitingVolumes.join(', '), 'warning'],
         ])
         return view.human(style) + to.text()

@@ -7,14 +7,14 @@ import { nodeKind } from './kind.ts'
 /** `node cordon`. */
 export const cordon = scheduling({
   name: 'cordon',
-  summary: 'place nothing new on a host; what is there stays',
+  summary: 'mark a node unschedulable; existing VMs and replicas stay',
   schedulable: false,
 })
 
 /** `node uncordon`. */
 export const uncordon = scheduling({
   name: 'uncordon',
-  summary: 'place on a host again',
+  summary: 'mark a node schedulable again',
   schedulable: true,
 })
 
@@ -40,7 +40,7 @@ function scheduling(verb: {
   return defineVerb({
     name: verb.name,
     summary: verb.summary,
-    args: { name: argument('name of the host', 'node') },
+    args: { name: argument('name of the node', 'node') },
     flags: mutating,
     examples: [`node ${verb.name} n1`, `node ${verb.name} n1 --dry-run`],
     async run({ args: { name }, flags: { dryRun }, session }) {

@@ -23,7 +23,7 @@ export const nodeDefinition: Resource<'Node'> = {
     ],
   },
   show: {
-    summary: 'show a host: liveness, conditions, capacity, pools, hardware in a line',
+    summary: "show a node's status, conditions, capacity, pools and hardware summary",
     describe: describeNode,
   },
   async label(client, name, { dryRun, removeLabels, setLabels }) {
@@ -37,11 +37,11 @@ export const nodeDefinition: Resource<'Node'> = {
   },
   remove: {
     alias: 'remove',
-    summary: 'forget a host that is gone for good',
+    summary: 'remove a permanently offline node from the cluster',
     description:
-      'Refused while the host is online, and while it carries pools unless --lost is given: then ' +
-      'its pools and replicas are forgotten too, and what they held is copied anew elsewhere ' +
-      'from the other replicas.',
+      'Fails while the node is online. A node that has pools requires --lost, which also ' +
+      'removes its pools and replicas from the cluster state. Those replicas are rebuilt ' +
+      'elsewhere from the remaining ones.',
     flags: losing('host'),
     examples: ['node delete n7', 'node delete n7 --lost --dry-run', 'node delete n7 --lost'],
     check: (values) => void checkLosing(values as { lost: boolean; acceptDataLoss: boolean }),
@@ -60,7 +60,7 @@ function withLosses(view: View, { degradedVolumes, lostVolumes }: DeleteNodeResp
       const to = describe(style.paint)
       to.fields([
         ['Lost volumes', lostVolumes.join(', '), 'bad'],
-        ['One copy less', degradedVolumes.join(', '), 'warning'],
+        ['Lose one replica', degradedVolumes.join(', '), 'warning'],
       ])
       return view.human(style) + to.text()
     },

@@ -28,18 +28,18 @@ import { describeSteps, refuseSteps } from './maintenance-view.ts'
 /** `node drain`. */
 export const drain = defineVerb({
   name: 'drain',
-  summary: 'place nothing new on a host and move what is there away',
+  summary: 'cordon a node and move its VMs and replicas away (maintenance mode)',
   description:
-    'Every replica is added elsewhere and made equal before it goes. A drain goes on without ' +
-    'anybody waiting, also when the coordinator starts anew; cancelling its operation lets moves ' +
-    'under way end. The exit code is 4 when something cannot leave. node restore ends it. Where ' +
-    'Kubernetes runs pods, they are evicted first.',
-  args: { nodes: optionalArguments('names of the hosts', 'node') },
+    'Kubernetes pods are evicted first. Each replica is recreated and synchronized elsewhere ' +
+    'before it is removed. The drain runs in the background and survives a coordinator ' +
+    'restart; cancelling its operation lets running moves finish. Exits with 4 if something ' +
+    'cannot be moved. Use node restore to end the drain.',
+  args: { nodes: optionalArguments('names of the nodes', 'node') },
   flags: {
-    rack: text('name', 'every host of this rack'),
-    plan: text('id', 'carry out exactly what a dry run has shown, or nothing'),
-    bandwidth: sizeBytes('most bytes to copy per second, such as 100MiB'),
-    concurrency: wholeNumber('count', 'most moves at once from each host (2)', [1, 64]),
+    rack: text('name', 'select all nodes in this rack'),
+    plan: text('id', 'run exactly the plan with this ID from a dry run, or fail'),
+    bandwidth: sizeBytes('bandwidth limit in bytes per second, such as 100MiB'),
+    concurrency: wholeNumber('count', 'maximum concurrent moves per node (default: 2)', [1, 64]),
     ...mutating,
     ...waiting,
   },
@@ -53,7 +53,7 @@ export const drain = defineVerb({
   async run({ args, flags: { concurrency = 0, dryRun, rack, wait, ...flags }, session }) {
     const names = await nodesOrRack(session, args.nodes, rack)
     if (names.length > 1 && flags.plan !== undefined)
-      throw usageError(`--plan is about one host, these are ${names.length}`)
+      throw usageError(`--plan applies to one node, but ${names.length} are selected`)
     if (names.length > 1 && dryRun) return planDrains(session, names)
     const client = await session.client()
     // None of them takes what leaves another.
@@ -121,10 +121,10 @@ async function planDrains(session: Session, names: readonly string[]): Promise<v
 /** `node restore`. */
 export const restore = defineVerb({
   name: 'restore',
-  summary: 'use a drained host again',
+  summary: 'return a drained node to service',
   description:
-    'Ends its drain. What has left does not come back by itself: placement rebalance does it.',
-  args: { name: argument('name of the host', 'node') },
+    'Ends the drain. VMs and replicas do not move back automatically; use placement rebalance.',
+  args: { name: argument('name of the node', 'node') },
   flags: mutating,
   examples: ['node restore n1', 'node restore n1 --dry-run'],
   async run({ args: { name }, flags: { dryRun }, session }) {

@@ -37,8 +37,18 @@ describe('the check of the profile', () => {
   it.each([
     ['a new host', undefined, 'ok', 'dell, once it has joined'],
     ['a member that has it', member('dell'), 'ok', 'dell'],
-    ['one with another', member('hpe'), 'warning', `the member has hpe, and keeps it: ${apply}`],
-    ['one without', member(''), 'warning', `the member has none, and keeps it: ${apply}`],
+    [
+      'one with another',
+      member('hpe'),
+      'warning',
+      `the node is already enrolled and keeps its profile (hpe): ${apply}`,
+    ],
+    [
+      'one without',
+      member(''),
+      'warning',
+      `the node is already enrolled and keeps its profile (none): ${apply}`,
+    ],
   ])('of %s', (_, node, result, text) => {
     expect(checkProfile('dell', node)).toEqual({ name: 'profile', result, text })
   })
@@ -47,7 +57,7 @@ describe('the check of the profile', () => {
 describe('the comparison of a new member', () => {
   const { CONDITION_STATUS_FALSE, CONDITION_STATUS_TRUE, CONDITION_STATUS_UNKNOWN } =
     ConditionStatus
-  const more = '; keelson profile explain n1 tells more'
+  const more = '; see keelson profile explain n1'
   type Told = readonly [atSeconds: number, status: ConditionStatus, message: string]
   const cases: [what: string, told: Told[], endsAtSeconds: number, stderr: string][] = [
     ['is as expected', [[2, CONDITION_STATUS_TRUE, 'as expected']], 2, 'node/n1: as expected\n'],

@@ -25,7 +25,10 @@ export function checkProfile(wanted: string, member: Node | undefined): Check {
   const { meta, spec } = member
   if (spec?.profile === wanted) return check('ok', wanted)
   const change = `keelson profile apply ${meta?.name} --profile ${wanted}`
-  return check('warning', `the member has ${spec?.profile || 'none'}, and keeps it: ${change}`)
+  return check(
+    'warning',
+    `the node is already enrolled and keeps its profile (${spec?.profile || 'none'}): ${change}`,
+  )
 }
 
 /** Gives a new member its profile and tells whether it is as expected. Returns the node then. */
@@ -54,7 +57,7 @@ export async function untilCompared(
   let told = { message: '', since: startedAt }
   for (;;) {
     const node = await look()
-    if (!node) throw new KeelsonError('NOT_FOUND', `node "${name}" was deleted meanwhile`)
+    if (!node) throw new KeelsonError('NOT_FOUND', `node "${name}" was deleted during enrollment`)
     const found = node.status?.conditions.find(({ type }) => type === CONFORMANT)
     const { message = 'not compared yet', status } = found ?? {}
     const now = clock.now()
@@ -66,7 +69,7 @@ export async function untilCompared(
     const isLasting = now - told.since >= LASTING_MS
     const isKnown = status === ConditionStatus.CONDITION_STATUS_FALSE && isLasting
     if (isKnown || now - startedAt >= PATIENCE_MS) {
-      progress.warn(`node/${name}: ${message}; keelson profile explain ${name} tells more`)
+      progress.warn(`node/${name}: ${message}; see keelson profile explain ${name}`)
       return node
     }
     progress.show(`node/${name}: comparing it with its profile`)

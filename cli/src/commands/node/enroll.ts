@@ -59,19 +59,22 @@ const MACHINES: Readonly<Record<string, string>> = { x64: 'x86_64', arm64: 'aarc
 /** `node enroll`. */
 export const enroll = defineVerb({
   name: 'enroll',
-  summary: 'make a Debian host a member of the cluster, over ssh',
+  summary: 'enroll a Debian server as a node over SSH',
   description:
-    'Looks at the host first and says what it found; nothing on its disks is touched. Then the ' +
-    'agent is sent, started as a service, and waited for. It can be repeated: what is done already ' +
-    'is seen on the host. The key of a new host is confirmed by you, or given with --host-key.',
-  args: { address: argument('where the host is: ssh://root@10.0.0.5') },
+    'Runs preflight checks, installs the agent as a service and waits for the node to come ' +
+    'online. Data disks are not touched. The command is safe to repeat and skips completed ' +
+    'steps. Confirm a new SSH host key at the prompt, or pass --host-key.',
+  args: { address: argument('SSH address of the server, such as ssh://root@10.0.0.5') },
   flags: {
-    name: text('name', "name of the node (the host's own)"),
+    name: text('name', "node name (default: the server's hostname)"),
     label: labels('label of the node; may be repeated'),
-    profile: text('name', 'hardware profile that the host is to match', { complete: 'profile' }),
+    profile: text('name', 'hardware profile to assign to the node', { complete: 'profile' }),
     ...login,
     installPackages: toggle('install missing Debian packages: lvm2, drbd-utils, …'),
-    coordinator: texts('host:port', 'where the host reaches the coordinators (as you do)'),
+    coordinator: texts(
+      'host:port',
+      'coordinator addresses for the agent (default: those that the CLI uses)',
+    ),
     agent: agentFlag,
     ...mutating,
   },
@@ -93,7 +96,7 @@ export const enroll = defineVerb({
       flags.coordinator.length > 0 ? flags.coordinator : await session.servers()
     ).map(checkServer)
     const agent = await findAgent(session, flags.agent)
-    session.progress.show(`looking at ${sshUrl(address)}`)
+    session.progress.show(`checking ${sshUrl(address)}`)
     const host = await connectHost(session, address, flags)
     try {
       const survey = await surveyHost(host, servers, () => session.terminal.clock.now())
@@ -133,7 +136,7 @@ function presenceOf(node: Node | undefined): Presence {
 function refuseFailed({ checks, node }: Enrollment): void {
   const failed = checks.filter(({ result }) => result === 'fails')
   if (failed.length === 0) return
-  throw new KeelsonError('FAILED_PRECONDITION', `${node} cannot join as it is`, {
+  throw new KeelsonError('FAILED_PRECONDITION', `${node} cannot join: preflight checks failed`, {
     details: failed.map(({ name, text }) => `${name}: ${text}`),
   })
 }

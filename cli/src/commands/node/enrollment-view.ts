@@ -44,9 +44,10 @@ export function describeEnrollment(
   const to = describe(paint)
   to.table(checkColumns, checks)
   to.section('Disks:', (inner) => inner.table(diskColumns, survey.disks))
-  if (steps.length === 0) to.line(`node/${node} is a member and its agent runs: nothing to do`)
+  if (steps.length === 0)
+    to.line(`node/${node} is already enrolled and its agent is running: nothing to do`)
   else
-    to.section(`To make it node/${node}:`, (inner) => {
+    to.section(`Steps to enroll node/${node}:`, (inner) => {
       for (const step of steps) inner.line(STEP_TEXTS[step])
     })
   return to.text().trimEnd().split('\n')

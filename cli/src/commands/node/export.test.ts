@@ -99,7 +99,7 @@ describe('node export', () => {
   })
 
   it.each([
-    ['xml', '"xml" is none of csv, netbox-devices'],
+    ['xml', 'unknown format "xml"; use one of csv, netbox-devices'],
     ['netbox-devices', '--site NAME'],
   ])('%s is refused', async (format, problem) => {
     const { code, stderr } = await cluster.run(`node export ${format}`)

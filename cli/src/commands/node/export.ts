@@ -32,17 +32,17 @@ const FORMATS: Readonly<Record<string, Exporter>> = {
 /** `node export`. */
 export const exportHardware = defineVerb({
   name: 'export',
-  summary: 'write the hardware of hosts for spreadsheets and for NetBox',
+  summary: 'export the hardware inventory as CSV or for NetBox',
   description:
-    'csv has one row per part. The others fit the import forms of NetBox 4.2 and later, in this ' +
-    'order: netbox-devices, netbox-interfaces, netbox-mac-addresses, netbox-inventory-items. Site, ' +
-    'role, racks, manufacturers and device types have to be there before. -o json gives the same ' +
-    'rows as a list, which NetBox takes too.',
+    'csv has one row per component. The other formats are for bulk import into NetBox 4.2 or ' +
+    'later, in this order: netbox-devices, netbox-interfaces, netbox-mac-addresses, ' +
+    'netbox-inventory-items. The site, role, racks, manufacturers and device types must ' +
+    'already exist. NetBox also accepts the output of -o json.',
   args: { format: argument(Object.keys(FORMATS).join(', '), Object.keys(FORMATS)) },
   flags: {
     selector: listing.selector,
-    site: text('name', 'for netbox-devices: the site they are at'),
-    role: text('name', 'for netbox-devices: their role (Server)'),
+    site: text('name', 'for netbox-devices: NetBox site'),
+    role: text('name', 'for netbox-devices: NetBox device role (default: Server)'),
   },
   examples: [
     'node export csv > parts.csv',
@@ -52,9 +52,9 @@ export const exportHardware = defineVerb({
   async run({ args: { format }, flags: { role = 'Server', selector = '', site }, session }) {
     const exporter = FORMATS[format]
     if (exporter === undefined)
-      throw usageError(`"${format}" is none of ${Object.keys(FORMATS).join(', ')}`)
+      throw usageError(`unknown format "${format}"; use one of ${Object.keys(FORMATS).join(', ')}`)
     if (format === 'netbox-devices' && site === undefined)
-      throw usageError('NetBox wants to know the site of a device: --site NAME')
+      throw usageError('NetBox requires a site for each device; pass --site NAME')
     const hosts = await readFleet(await session.client(), selector)
     const rows = hosts.flatMap((host) => exporter(host, { role, site: site ?? '' }))
     await session.print({

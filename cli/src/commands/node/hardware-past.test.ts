@@ -59,12 +59,12 @@ describe('the past of a host', () => {
   it('is compared with today, as far as it is known', async () => {
     const { stderr, stdout } = await run('node hardware n1 --diff @yesterday')
     expect(stdout).toBe('PART            THEN    NOW\nmemory slot A2  64 GiB  32 GiB\n')
-    expect(stderr).toContain(`left out: cpu is known since ${timestamp(ago(2))}`)
+    expect(stderr).toContain(`skipped cpu: its history starts at ${timestamp(ago(2))}`)
     const same = await run('node hardware n1 --diff @1h')
-    expect(same.stdout).toBe(`n1 is built as it was at ${timestamp(ago(1))}\n`)
+    expect(same.stdout).toBe(`the hardware of n1 is the same as at ${timestamp(ago(1))}\n`)
     const unknown = await run('node hardware n1 --diff @30d')
     expect(unknown.code).toBe(7)
-    expect(unknown.stderr).toContain(`it is known since ${timestamp(ago(240))}`)
+    expect(unknown.stderr).toContain(`its history starts at ${timestamp(ago(240))}`)
   })
 
   it('has readings, drawn where there are any', async () => {
@@ -75,8 +75,8 @@ describe('the past of a host', () => {
   })
 
   it.each([
-    ['--history --readings', 'only one of --diff, --history and --readings'],
-    ['--since 1d', '--since goes with --history or --readings'],
+    ['--history --readings', 'use only one of --diff, --history and --readings'],
+    ['--since 1d', '--since requires --history or --readings'],
     ['--diff @soon', '"soon" is not a time'],
   ])('%s is refused', async (flags, problem) => {
     const { code, stderr } = await run(`node hardware n1 ${flags}`)

@@ -12,23 +12,23 @@ const HOUR_MS = 3_600_000
 /** `node hardware`. */
 export const hardware = defineVerb({
   name: 'hardware',
-  summary: "show a host's hardware report",
+  summary: "show a node's hardware report",
   description:
-    'What could not be read is listed under its section with the reason, never as a zero. ' +
-    '-o wide shows every column and long lists in full. Changes are kept for as long as the host is ' +
-    'known, the newest 100 of each section; all readings for a day, chosen ones for five weeks.',
-  args: { name: argument('name of the host', 'node') },
+    'Values that could not be read are listed under their section with the reason. -o wide ' +
+    'shows all columns and full lists. The last 100 changes of each section are kept. All ' +
+    'metrics are kept for a day, and selected ones for five weeks.',
+  args: { name: argument('name of the node', 'node') },
   flags: {
     section: choices(SECTIONS, 'only these sections; may be repeated'),
     diff: text(
       'node|@time|@profile',
-      'only what is different from this host, from what it was (@yesterday, @7d, @2026-12-01), or ' +
-        'from what its profile expects',
+      'show only differences from another node, from an earlier time (@yesterday, @7d, ' +
+        "@2026-12-01) or from the node's profile",
       { complete: 'node' },
     ),
-    history: toggle('what changed, and when'),
-    readings: toggle('memory, load, counters and the like over the last hour'),
-    since: durationMs('with --history or --readings: how far back'),
+    history: toggle('show the history of hardware changes'),
+    readings: toggle('show metrics such as memory and load for the last hour'),
+    since: durationMs('with --history or --readings: time range to show'),
   },
   examples: [
     'node hardware n1',
@@ -44,9 +44,9 @@ export const hardware = defineVerb({
   async run({ args: { name }, flags, session }) {
     const { diff, history, readings, section, since } = flags
     if ([diff !== undefined, history, readings].filter(Boolean).length > 1)
-      throw usageError('only one of --diff, --history and --readings')
+      throw usageError('use only one of --diff, --history and --readings')
     if (since !== undefined && !history && !readings)
-      throw usageError('--since goes with --history or --readings')
+      throw usageError('--since requires --history or --readings')
     if (diff === '@profile') return printDeviations(session, name)
     if (diff !== undefined) return printDifferences(session, section, name, diff)
     if (history) return printTimeline(session, section, name, since)

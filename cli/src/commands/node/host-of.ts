@@ -18,8 +18,8 @@ export async function addressOfNode(session: Session, name: string): Promise<Ssh
   const node = await findNode(await session.client(), name)
   const address = node?.status?.address
   if (address) return { user: 'root', host: address, port: 22 }
-  throw new KeelsonError('NOT_FOUND', `nobody knows where the host of node "${name}" is`, {
-    details: ['keelson node enroll ssh://… tells it'],
+  throw new KeelsonError('NOT_FOUND', `no SSH address is known for node "${name}"`, {
+    details: ['run keelson node enroll ssh://… to record it'],
   })
 }
 
@@ -29,7 +29,7 @@ export async function chosenNodes(
   names: readonly string[],
   isAll: boolean,
 ): Promise<string[]> {
-  if (isAll === names.length > 0) throw usageError('name hosts, or give --all')
+  if (isAll === names.length > 0) throw usageError('specify node names or --all')
   if (!isAll) return [...new Set(names)]
   // Simulated hosts have no machine to log in to.
   return namesOf((await nodesBy(session, '')).filter(({ status }) => !status?.simulated))
@@ -44,11 +44,11 @@ export async function nodesOrRack(
   names: readonly string[],
   rack: string | undefined,
 ): Promise<string[]> {
-  if ((rack !== undefined) === names.length > 0) throw usageError('name hosts, or give --rack')
+  if ((rack !== undefined) === names.length > 0) throw usageError('specify node names or --rack')
   if (rack === undefined) return [...new Set(names)]
   const found = namesOf(await nodesBy(session, `${RACK_LABEL}=${rack}`))
   if (found.length > 0) return found
-  throw new KeelsonError('NOT_FOUND', `no host is in rack "${rack}"`, {
+  throw new KeelsonError('NOT_FOUND', `no node is in rack "${rack}"`, {
     details: ['keelson node list shows the rack of each'],
   })
 }

@@ -15,8 +15,12 @@ import { unenroll } from './unenroll.ts'
 import { upgrade } from './upgrade.ts'
 
 /** The noun. */
-export const node = defineNoun('hosts: liveness, hardware, labels, scheduling', nodeDefinition, [
-  ...[hardware, readingsVerb(nodeDefinition), outliers, exportHardware, taint, cordon, uncordon],
-  ...[canReboot, reboot, drain, restore, confirmOff],
-  ...[enroll, upgrade, unenroll],
-])
+export const node = defineNoun(
+  'manage nodes: enrollment, hardware, labels, maintenance',
+  nodeDefinition,
+  [
+    ...[hardware, readingsVerb(nodeDefinition), outliers, exportHardware, taint, cordon, uncordon],
+    ...[canReboot, reboot, drain, restore, confirmOff],
+    ...[enroll, upgrade, unenroll],
+  ],
+)

@@ -110,10 +110,10 @@ function describeReplication(to: Description, replication: NodeReplication | und
     inner.fields([
       ['DRBD', `${moduleVersion}, tools ${toolsVersion}`],
       ['Address', address],
-      ['Replicas', `at most ${maximumReplicas} of a volume`],
+      ['Replicas', `at most ${maximumReplicas} per volume`],
       [
         'Quorum',
-        quorum ? 'yes, with tie-breakers and replicas without data' : 'no',
+        quorum ? 'yes, with tie-breakers and diskless replicas' : 'no',
         quorum ? 'plain' : 'warning',
       ],
     ])

@@ -66,7 +66,9 @@ describe('node drain', () => {
       },
     }
     const { stdout } = await cluster.run('node drain n1 --dry-run')
-    expect(stdout).toMatch(/^--plan drain-1 carries out exactly this, until 2026-05-01 .*\.$/m)
+    expect(stdout).toMatch(
+      /^--plan drain-1 runs exactly this plan; it expires at 2026-05-01 .*\.$/m,
+    )
     await cluster.run('node drain n1 --plan drain-1 --bandwidth 100MiB')
     expect(asked[1]).toMatchObject({
       ...{ name: 'n1', planId: 'drain-1', bandwidthBytesPerSecond: 100n * 2n ** 20n },
@@ -78,8 +80,8 @@ describe('node drain', () => {
   it('ends with 4 when something cannot leave, also when only tried', async () => {
     draining([{ subject: 'volume/log', reason: 'its only copy is here' }])
     const { code, stderr, stdout } = await cluster.run('node drain n1 --dry-run')
-    expect(stdout).toMatch(/Cannot leave:\n.*\n {2}volume\/log +its only copy is here\n/)
-    expect([code, stderr]).toEqual([4, 'error: 1 cannot leave n1\n'])
+    expect(stdout).toMatch(/Cannot be moved:\n.*\n {2}volume\/log +its only copy is here\n/)
+    expect([code, stderr]).toEqual([4, 'error: 1 resources cannot be moved off n1\n'])
   })
 })
 
@@ -107,19 +109,21 @@ describe('maintenance of several hosts', () => {
       { names: ['n1', 'n2'], labelSelector: '', drain: true, maxUnavailable: 1 },
     ])
     expect(stdout).toMatch(/ 1 {2}n1 +1GiB +~5m +data\n/)
-    expect(stdout).toMatch(/2 steps, about 5m if it goes as it did lately\nDry run: nothing/)
+    expect(stdout).toMatch(/2 steps, about 5m, based on recent runs\nDry run: nothing/)
     expect(code).toBe(0)
   })
 
   it('ends with 4 when something stands in the way', async () => {
-    planning(step, { ...step, nodes: ['n2'], reasons: ['vm/web cannot leave: no room'] })
+    planning(step, { ...step, nodes: ['n2'], reasons: ['vm/web cannot be moved: no room'] })
     const { code, stderr, stdout } = await cluster.run('node drain n1 n2 --dry-run')
-    expect(stdout).toMatch(/What stands in the way:\n {2}n2: vm\/web cannot leave: no room\n/)
-    expect([code, stderr]).toEqual([4, 'error: something stands in the way of n2\n'])
+    expect(stdout).toMatch(/Blockers:\n {2}n2: vm\/web cannot be moved: no room\n/)
+    expect([code, stderr]).toEqual([4, 'error: maintenance of n2 is blocked\n'])
   })
 
   it('is of named hosts or of a rack', async () => {
-    expect((await cluster.run('node drain --dry-run')).stderr).toMatch(/name hosts, or give --rack/)
+    expect((await cluster.run('node drain --dry-run')).stderr).toMatch(
+      /specify node names or --rack/,
+    )
     planning(step)
     await cluster.run('node drain --rack a --no-wait')
     expect(asked[0]).toEqual({ labelSelector: 'topology.kubernetes.io/rack=a' })
@@ -131,7 +135,7 @@ describe('node can-reboot', () => {
     [true, [], 0, 'node/n1 can be rebooted\n', ''],
     [
       ...([false, ['volume/data has its only equal copy here'], 4, ''] as const),
-      'error: rebooting n1 now would do harm\n  volume/data has its only equal copy here\n',
+      'error: node n1 is not safe to reboot now\n  volume/data has its only equal copy here\n',
     ],
   ] as const)('safe: %s', async (safe, reasons, code, stdout, stderr) => {
     cluster.services = { nodes: { checkReboot: async () => ({ safe, reasons: [...reasons] }) } }
@@ -165,7 +169,7 @@ describe('node confirm-off', () => {
     expect(stdout).toBe(
       [
         'node/n3 counts as off',
-        'Free for others:                data, log',
+        'Released volumes:               data, log',
         'Only n3 has their newest data:  scratch',
         '',
       ].join('\n'),
@@ -187,7 +191,9 @@ describe('node delete', () => {
       }
       const { stdout } = await cluster.run(`node ${verb} n7 --lost --accept-data-loss`)
       expect(asked).toEqual([{ name: 'n7', dryRun: false, lost: true, acceptDataLoss: true }])
-      expect(stdout).toBe('node/n7 deleted\nLost volumes:   scratch\nOne copy less:  data, log\n')
+      expect(stdout).toBe(
+        'node/n7 deleted\nLost volumes:      scratch\nLose one replica:  data, log\n',
+      )
     },
   )
 })
@@ -227,7 +233,7 @@ describe('node show', () => {
         'Replication:',
         '  DRBD:      8.4.11, tools 9.22.0',
         '  Address:   10.0.0.1',
-        '  Replicas:  at most 2 of a volume',
+        '  Replicas:  at most 2 per volume',
         '  Quorum:    no',
         '  DRBD 8.4 connects two hosts only',
         '',

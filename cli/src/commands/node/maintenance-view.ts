@@ -22,7 +22,7 @@ export function describeSteps(to: Description, steps: readonly MaintenanceStep[]
   )
   const reasons = reasonsOf(steps)
   if (reasons.length > 0)
-    to.section('What stands in the way:', (inner) => {
+    to.section('Blockers:', (inner) => {
       for (const reason of reasons) inner.line(reason)
     })
   to.line(`${steps.length} ${steps.length === 1 ? 'step' : 'steps'}, ${totalOf(steps)}`)
@@ -32,7 +32,7 @@ export function describeSteps(to: Description, steps: readonly MaintenanceStep[]
 export function refuseSteps(steps: readonly MaintenanceStep[]): void {
   const hosts = steps.filter(({ reasons }) => reasons.length > 0).flatMap(({ nodes }) => nodes)
   if (hosts.length === 0) return
-  const message = `something stands in the way of ${hosts.join(', ')}`
+  const message = `maintenance of ${hosts.join(', ')} is blocked`
   throw new KeelsonError('FAILED_PRECONDITION', message, { reason: 'breaks-redundancy' })
 }
 
@@ -49,9 +49,8 @@ function takes({ durationMs }: MaintenanceStep): string {
 function totalOf(steps: readonly MaintenanceStep[]): string {
   const known = steps.flatMap(({ durationMs }) => (durationMs === undefined ? [] : durationMs))
   const total = duration(Number(known.reduce((sum, ms) => sum + ms, 0n)))
-  if (known.length < steps.length)
-    return 'for how long nobody can say: nothing like it was done yet'
-  return `about ${total} if it goes as it did lately`
+  if (known.length < steps.length) return 'duration unknown: no earlier run to estimate from'
+  return `about ${total}, based on recent runs`
 }
 
 function named(volumes: readonly string[]): string {

@@ -96,7 +96,7 @@ describe('node hardware', () => {
     expect(lines.join('\n')).toBe(
       [
         'System (read 12s ago, unavailable)',
-        '  nothing is known',
+        '  no data',
         '  not readable: system: /sys/class/dmi does not exist',
         '',
         'Memory (read 12s ago, partial)',
@@ -148,7 +148,7 @@ describe('hosts that should be alike', () => {
     const { stdout } = await cluster.run('node hardware n1 --diff n3')
     expect(stdout).toBe('PART    N1     N3\nkernel  6.1.0  6.1.7\n')
     const alike = await cluster.run('node hardware n1 --diff n2')
-    expect(alike.stdout).toBe('n1 and n2 are built alike\n')
+    expect(alike.stdout).toBe('n1 and n2 have the same hardware\n')
     const { differences } = JSON.parse(
       (await cluster.run('node hardware n1 --diff n3 -o json')).stdout,
     )

@@ -6,10 +6,10 @@ import { outliers as findOutliers, type Outlier, readFleet } from './hardware/in
 /** `node outliers`. */
 export const outliers = defineVerb({
   name: 'outliers',
-  summary: 'find hosts that are built or set up unlike others of their kind',
+  summary: 'find nodes whose hardware or settings differ from others of the same model',
   description:
-    'Hosts with the same machine should be alike: a module that is missing, a disk with older ' +
-    'firmware, a link at half its speed. Shown is what differs from more than half of them.',
+    'Compares nodes of the same server model and shows where one differs from the majority, ' +
+    'such as a missing DIMM, older disk firmware or a slower link.',
   flags: { selector: listing.selector },
   examples: [
     'node outliers',
@@ -28,7 +28,7 @@ export const outliers = defineVerb({
       names: [...new Set(found.map(({ node }) => `node/${node}`))],
       human: ({ headers, paint }) =>
         found.length === 0
-          ? `none of ${hosts.size} hosts is unlike others of its kind\n`
+          ? `no outliers among ${hosts.size} nodes\n`
           : renderTable(columns, found, { headers, paint, wide: false }),
     })
   },

@@ -19,9 +19,9 @@ describe('node reboot', () => {
   afterAll(() => cluster.close())
 
   it.each([
-    ['node reboot', 'name hosts, or give --all'],
-    ['node reboot n1 --all', 'name hosts, or give --all'],
-    ['node reboot n1 n2', '2 hosts need --rolling'],
+    ['node reboot', 'specify node names or --all'],
+    ['node reboot n1 --all', 'specify node names or --all'],
+    ['node reboot n1 n2', '2 nodes requires --rolling'],
   ])('%s is refused: %s', async (words, message) => {
     const { code, stderr } = await cluster.run(words)
     expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
@@ -45,11 +45,11 @@ describe('node reboot', () => {
     expect(`${stdout}${stderr}`.split('\n')).toEqual([
       'NODE  RESULT  FOUND',
       expect.stringContaining(`n1    fails   no ssh connection to 127.0.0.1 port ${port}`),
-      'n2    fails   offline: mend it first',
+      'n2    fails   offline: bring it back first',
       ...(flag ? ['Dry run: nothing was changed.'] : []),
-      'error: n1, n2 cannot be rebooted now; nothing was done to any host',
+      'error: n1, n2 cannot be rebooted now; nothing was done to any node',
       expect.stringContaining('  n1: no ssh connection'),
-      '  n2: offline: mend it first',
+      '  n2: offline: bring it back first',
       '',
     ])
     expect(code).toBe(6)
@@ -65,18 +65,18 @@ describe('the preflight of a reboot', () => {
   const offline = { ...fine.sight, isOnline: false }
   const harm = ['n1 uses volume data', 'n1 runs virtual machine web']
   const cases: [what: string, found: Partial<Found>, checks: string[]][] = [
-    ['a good host', {}, ['ok nothing speaks against it']],
-    ['one that is offline', { sight: offline }, ['fails offline: mend it first']],
+    ['a good host', {}, ['ok safe to reboot']],
+    ['one that is offline', { sight: offline }, ['fails offline: bring it back first']],
     ['one without ssh', { unreachable: 'no key' }, ['fails no key']],
     ['one that others need', { reasons: harm }, harm.map((reason) => `fails ${reason}`)],
     [
       ...(['one that an earlier command rebooted', { sight: { ...offline, mark } }] as const),
-      ['waits rebooted by the command before, and not all is as it was yet'],
+      ['waits already rebooted by the previous run, but not yet recovered'],
     ],
     [
       'one that an earlier command is done with',
       { sight: { ...fine.sight, mark: { ...mark, duty: 'done' } } },
-      ['done rebooted by the command before'],
+      ['done already rebooted by the previous run'],
     ],
   ]
   it.each(cases)('of %s', (_, found, checks) => {

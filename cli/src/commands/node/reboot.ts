@@ -38,18 +38,22 @@ const PATIENCE_MS = 600_000
 /** `node reboot`. */
 export const reboot = defineVerb({
   name: 'reboot',
-  summary: 'reboot hosts over ssh, one after the other, without harm to volumes',
+  summary: 'reboot nodes over SSH in turn, keeping volumes available',
   description:
-    'Looks at all hosts first. Each is cordoned, reboots once that does no harm, and is used again ' +
-    'when every volume is ready that was ready before; then the next has its turn. If one does not ' +
-    'come back, it stays cordoned and no other begins. The same command then goes on where it was. ' +
-    '--timeout is the longest time in which nothing changes about a host (10m).',
-  args: { nodes: optionalArguments('names of the hosts', 'node') },
+    'Checks all nodes first. Each node is cordoned, rebooted once that is safe, and uncordoned ' +
+    'when its volumes are ready again. If a node does not return, it stays cordoned and the ' +
+    'run stops; repeat the command to resume. --timeout limits how long a node may make no ' +
+    'progress (default: 10m).',
+  args: { nodes: optionalArguments('names of the nodes', 'node') },
   flags: {
-    all: toggle('every host of the cluster'),
-    rolling: toggle('several hosts, each when it does no harm'),
-    maxUnavailable: wholeNumber('count', 'with --rolling: most hosts away at once (1)', [1, 100]),
-    drain: toggle('move away what is on a host before its reboot'),
+    all: toggle('select all nodes'),
+    rolling: toggle('reboot several nodes in turn, each once it is safe'),
+    maxUnavailable: wholeNumber(
+      'count',
+      'with --rolling: maximum number of unavailable nodes (default: 1)',
+      [1, 100],
+    ),
+    drain: toggle('drain each node before rebooting it'),
     ...login,
     ...mutating,
   },
@@ -65,7 +69,10 @@ export const reboot = defineVerb({
     const { clock, signal } = terminal
     const names = await chosenNodes(session, args.nodes, flags.all)
     if (names.length > 1 && !flags.rolling)
-      throw usageError(`${names.length} hosts need --rolling`, 'they reboot one after the other')
+      throw usageError(
+        `rebooting ${names.length} nodes requires --rolling`,
+        '--rolling reboots them one after the other',
+      )
     const client = await session.client()
     const fleet = createFleet({
       ...{ client, clock, isDraining: flags.drain },
@@ -135,7 +142,7 @@ async function lookAtAll(
   const client = await session.client()
   const found: Found[] = []
   for (const name of names) {
-    session.progress.show(`looking at node/${name}, ${found.length + 1} of ${names.length}`)
+    session.progress.show(`checking node/${name}, ${found.length + 1} of ${names.length}`)
     const sight = await fleet.look(name)
     // The others are under way already, or nobody can ask them.
     const isNext = sight.isOnline && stageOf(sight, NO_ORDERS) === 'waiting'
@@ -144,7 +151,7 @@ async function lookAtAll(
     if (isNext && flags.drain) {
       const request = { name, concurrency: 0, dryRun: true }
       const { blockers } = await client.call(NodeServiceService.drainNode, request)
-      reasons = blockers.map(({ reason, subject }) => `${subject} cannot leave: ${reason}`)
+      reasons = blockers.map(({ reason, subject }) => `${subject} cannot be moved: ${reason}`)
     } else if (isNext)
       reasons = (await client.call(NodeServiceService.checkReboot, { name })).reasons
     found.push({ name, sight, unreachable, reasons })
@@ -161,7 +168,7 @@ async function whyUnreachable(
 ): Promise<string> {
   try {
     const reached = await onHost(session, node, flags, readBootId)
-    return reached === bootId ? '' : 'its address leads to another machine'
+    return reached === bootId ? '' : 'its SSH address belongs to a different server'
   } catch (error) {
     session.terminal.signal.throwIfAborted()
     return errorChain(error)

@@ -29,7 +29,7 @@ export async function describeNode(session: Session, node: Node) {
     })
     to.section('Hardware:', (inner) => inner.line(summary))
     if (foreign !== undefined)
-      to.section('Machines of others, which are left alone and not counted:', (inner) =>
+      to.section('Unmanaged VMs (not counted against capacity):', (inner) =>
         inner.line(foreign, 'warning'),
       )
   }

@@ -7,13 +7,14 @@ import { nodeKind } from './kind.ts'
 /** `node taint`. */
 export const taint = defineVerb({
   name: 'taint',
-  summary: 'keep work away that does not put up with something (key=value:Effect, key-)',
+  summary: 'add or remove node taints (key=value:Effect, key-)',
   description:
-    'As in Kubernetes: NoSchedule keeps new work away, PreferNoSchedule does if there is room ' +
-    'elsewhere, NoExecute keeps new work away too. What is there stays until it is moved.',
+    'NoSchedule and NoExecute block new VMs and replicas that do not tolerate the taint. ' +
+    'PreferNoSchedule avoids the node if another has capacity. Existing VMs and replicas are ' +
+    'not evicted.',
   args: {
-    name: argument('name of the host', 'node'),
-    changes: restArguments('key=value:Effect sets a taint, key- removes all of that key'),
+    name: argument('name of the node', 'node'),
+    changes: restArguments('key=value:Effect adds a taint; key- removes all taints with that key'),
   },
   flags: mutating,
   examples: [

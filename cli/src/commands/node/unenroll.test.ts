@@ -15,7 +15,12 @@ describe('the host that is to lose its agent', () => {
   })
 
   it.each([
-    ['another member at its address', 'c1', 'n8', 'the host reached for node "n7" is n8'],
+    [
+      'another member at its address',
+      'c1',
+      'n8',
+      'the server at the SSH address of node "n7" is n8',
+    ],
     ['a member of another cluster', 'c2', 'n7', 'is n7 of another cluster, c2'],
   ])('is not %s', (_, clusterId, node, message) => {
     expect(refuse(clusterId, node)).toThrow(message)

@@ -29,11 +29,11 @@ const PATIENCE_MS = 120_000
 /** `node unenroll`. */
 export const unenroll = defineVerb({
   name: 'unenroll',
-  summary: 'take a host out of the cluster and the agent off the host',
+  summary: 'remove a node from the cluster and uninstall its agent',
   description:
-    'Refused while the host has volumes, pools or machines, also such as the cluster has forgotten. ' +
-    'Afterwards nothing of the agent is left on it; Debian packages stay.',
-  args: { name: argument('name of the host', 'node') },
+    'Fails while the node has volumes, pools or VMs, including orphaned ones. Removes all of ' +
+    "the agent's files; Debian packages stay installed.",
+  args: { name: argument('name of the node', 'node') },
   flags: { ...login, ...mutating },
   examples: ['node unenroll n7 --dry-run', 'node unenroll n7'],
   async run({ args: { name }, flags, session }) {
@@ -47,7 +47,7 @@ export const unenroll = defineVerb({
       refuseOther(found.agent, name, status?.clusterId ?? '')
       const things = await taggedThings(host)
       if (things.length > 0)
-        throw new KeelsonError('FAILED_PRECONDITION', `${name} still has data of the cluster`, {
+        throw new KeelsonError('FAILED_PRECONDITION', `node ${name} still holds cluster data`, {
           ...{ reason: 'in-use', details: things },
         })
       if (flags.dryRun)
@@ -66,12 +66,12 @@ export const unenroll = defineVerb({
         await client.call(NodeServiceService.deleteNode, request)
         break
       }
-      session.progress.show(`node/${name}: waiting until it counts as offline`)
+      session.progress.show(`node/${name}: waiting for it to go offline`)
       await sleep(clock, 500, signal)
     }
     session.progress.clear()
     await recordNode(session.terminal, name)
-    await session.print(outcomeView(`node/${name}`, 'taken out; its host is clean', { name }))
+    await session.print(outcomeView(`node/${name}`, 'removed; its agent is uninstalled', { name }))
   },
 })
 
@@ -83,9 +83,13 @@ export function refuseOther(found: SurveyedAgent, name: string, clusterId: strin
   const isOurs = found.clusterId === clusterId
   if (found.node === '' || (found.node === name && isOurs)) return
   const other = isOurs ? found.node : `${found.node} of another cluster, ${found.clusterId}`
-  throw new KeelsonError('FAILED_PRECONDITION', `the host reached for node "${name}" is ${other}`, {
-    details: [`keelson node enroll ssh://… tells where ${name} is`],
-  })
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `the server at the SSH address of node "${name}" is ${other}`,
+    {
+      details: [`run keelson node enroll ssh://… to update the address of ${name}`],
+    },
+  )
 }
 
 /** Raises FAILED_PRECONDITION with the numbers of what the host carries. */
@@ -108,7 +112,7 @@ async function refuseUsed(client: Client, node: string): Promise<void> {
   ])
   const counts = [
     `${volumes.items.length} volumes`,
-    `${machines.items.length} machines`,
+    `${machines.items.length} VMs`,
     `${pools.items.length} pools`,
   ]
   if (counts.every((count) => count.startsWith('0 '))) return

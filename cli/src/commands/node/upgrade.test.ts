@@ -22,8 +22,13 @@ describe('an upgrade', () => {
   const offline = Node.fromPartial({ status: { phase: NodePhase.NODE_PHASE_OFFLINE } })
   it.each([
     ['is not online, also if it has this agent', offline, 'n1', 'node/n1 is not online'],
-    ['is another', sampleNode(), 'n2', 'the host reached for node "n1" is n2'],
-    ['is no member', sampleNode(), '', 'the host reached for node "n1" is no member'],
+    ['is another', sampleNode(), 'n2', 'the server at the SSH address of node "n1" is n2'],
+    [
+      'is not enrolled',
+      sampleNode(),
+      '',
+      'the server at the SSH address of node "n1" is not enrolled',
+    ],
   ])('is refused for a host that %s', (_, node, name, message) => {
     expect(() => stepsToUpgrade('n1', node, { ...found, node: name }, wanted)).toThrow(message)
   })
@@ -31,7 +36,7 @@ describe('an upgrade', () => {
   it('is refused for a host of the same name in another cluster', () => {
     const other = { ...found, clusterId: 'c2' }
     expect(() => stepsToUpgrade('n1', sampleNode(), other, wanted)).toThrow(
-      'the host reached for node "n1" is n1 of another cluster, c2',
+      'the server at the SSH address of node "n1" is n1 of another cluster, c2',
     )
   })
 })

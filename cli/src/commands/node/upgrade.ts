@@ -28,14 +28,14 @@ const PATIENCE_MS = 300_000
 /** `node upgrade`. */
 export const upgrade = defineVerb({
   name: 'upgrade',
-  summary: 'give hosts a new agent, one after the other',
+  summary: 'upgrade node agents one at a time (rolling upgrade)',
   description:
-    'Volumes stay attached while an agent is replaced. The next host has its turn only when the ' +
-    'agent is back and every volume of its host is ready that was ready before; if not, the host ' +
-    'gets its former agent back and the rest is left alone.',
-  args: { nodes: optionalArguments('names of the hosts', 'node') },
+    'Volumes stay attached during the upgrade. The next node starts once the agent has ' +
+    'reconnected and its volumes are ready again. Otherwise the node rolls back to its ' +
+    'previous agent and the upgrade stops.',
+  args: { nodes: optionalArguments('names of the nodes', 'node') },
   flags: {
-    all: toggle('every host of the cluster'),
+    all: toggle('select all nodes'),
     ...login,
     agent: agentFlag,
     ...mutating,
@@ -69,15 +69,19 @@ export function stepsToUpgrade(
   if (found.node === '')
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `the host reached for node "${name}" is no member`,
+      `the server at the SSH address of node "${name}" is not enrolled`,
     )
   if (node?.status?.phase !== NodePhase.NODE_PHASE_ONLINE)
-    throw new KeelsonError('FAILED_PRECONDITION', `node/${name} is not online: mend it first`, {
-      details: [
-        'journalctl -u keelson-agent tells why, on the host',
-        `an upgrade keeps the agent before it as ${AGENT_DIRECTORY}/keelson-agent.former`,
-      ],
-    })
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `node/${name} is not online: bring it back first`,
+      {
+        details: [
+          'see journalctl -u keelson-agent on the node',
+          `the previous agent is kept as ${AGENT_DIRECTORY}/keelson-agent.former`,
+        ],
+      },
+    )
   if (found.digest !== digest) return ['agent', 'start']
   return found.isCurrent ? [] : ['start']
 }
@@ -103,7 +107,7 @@ async function upgradeOne(
       return undefined
     }
     if (flags.dryRun) {
-      progress.note(`node/${name} would get another agent`)
+      progress.note(`node/${name} would be upgraded`)
       return undefined
     }
     const volumes = await readyVolumes(client, name)
@@ -128,19 +132,22 @@ async function startOrRestore(
     await startAgent(host)
     const node = await untilHealthy(session, name, volumes, timeoutMs)
     if (await hasAgent(host, agent)) return node
-    throw new KeelsonError('ABORTED', 'the new agent kept ending, and the host took the former one')
+    throw new KeelsonError(
+      'ABORTED',
+      'the new agent kept exiting, so the node rolled back to the previous one',
+    )
   } catch (error) {
     if (session.terminal.signal.aborted) throw error
-    session.progress.warn(`node/${name}: ${errorChain(error)}; its former agent is put back`)
+    session.progress.warn(`node/${name}: ${errorChain(error)}; rolling back to the previous agent`)
     await restoreAgent(host)
     await startAgent(host)
     const after = await untilHealthy(session, name, volumes, timeoutMs).then(
-      () => 'all is as before',
-      (problem) => `with that one, too: ${errorChain(problem)}`,
+      () => 'the node has recovered',
+      (problem) => `the previous agent also fails: ${errorChain(problem)}`,
     )
     const { details } = KeelsonError.from(error)
-    throw new KeelsonError('ABORTED', `node/${name} has its former agent again`, {
-      details: [errorChain(error), ...details, after, 'hosts after it were left alone'],
+    throw new KeelsonError('ABORTED', `node/${name} was rolled back to its previous agent`, {
+      details: [errorChain(error), ...details, after, 'the remaining nodes were not upgraded'],
     })
   }
 }

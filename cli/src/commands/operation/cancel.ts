@@ -6,8 +6,9 @@ import { operationKind } from './kind.ts'
 /** `operation cancel`. */
 export const cancel = defineVerb({
   name: 'cancel',
-  summary: 'undo an operation that is under way',
-  description: 'Refused when it is past undoing; operation show says how far it is.',
+  summary: 'cancel a running operation and roll it back',
+  description:
+    'Fails if the operation can no longer be rolled back. Use operation show to see its progress.',
   args: { name: argument('name of the operation', 'operation') },
   flags: mutating,
   examples: ['operation cancel op-0f9d5c1e-2a6b', 'operation cancel op-0f9d5c1e-2a6b --dry-run'],

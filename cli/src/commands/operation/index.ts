@@ -9,14 +9,14 @@ export { waitForOperation } from './wait.ts'
 
 /** The noun. */
 export const operation = defineNoun(
-  'work under way, and what became of it',
+  'inspect and cancel long-running operations',
   {
     resource: 'Operation',
     kind: operationKind,
     title: 'operations, newest first',
     example: 'op-0f9d5c1e-2a6b',
     list: {
-      filters: { subject: text('kind/name', 'only those on this, such as volume/data') },
+      filters: { subject: text('kind/name', 'filter by resource, such as volume/data') },
       examples: ['operation list --subject volume/data', 'operation list --limit 5'],
     },
   },

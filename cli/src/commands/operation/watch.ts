@@ -7,8 +7,8 @@ import { isRunning, operationKind, operationPhase } from './kind.ts'
 /** `operation watch`. */
 export const watch = defineVerb({
   name: 'watch',
-  summary: 'follow operations; one of them until it has ended',
-  description: 'Of one operation, the exit code is 0 only if it succeeded.',
+  summary: 'watch all operations, or one until it finishes',
+  description: 'When watching one operation, exits with 0 only if it succeeds.',
   args: { name: optionalArgument('only this operation', 'operation') },
   examples: ['operation watch', 'operation watch op-0f9d5c1e-2a6b'],
   async run({ args: { name = '' }, session }) {

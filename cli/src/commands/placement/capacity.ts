@@ -35,18 +35,18 @@ function flavors(summary: string): Flag<readonly string[]> {
 /** `placement capacity`. */
 export const capacity = defineVerb({
   name: 'capacity',
-  summary: 'count how many more fit, and what runs out first',
+  summary: 'count how many more VMs or volumes fit, and which resource runs out first',
   description:
-    'Each flavor is counted by itself: as the cluster is, while any host may be lost, and while ' +
-    `any failure domain may be lost. ${FLAVOR_HELP}`,
+    'Each flavor is counted separately: with all nodes up, with N+1 reserve for any node, and ' +
+    `with reserve for any failure domain. ${FLAVOR_HELP}`,
   flags: {
-    vm: flavors('a virtual machine, such as 4cpu,16GiB,100GiB,r2; may be repeated'),
-    volume: flavors('a volume, such as 100GiB,r3,class=fast; may be repeated'),
-    flavors: text('path', 'YAML file with a list of flavors, or with names and flavors', {
+    vm: flavors('VM flavor, such as 4cpu,16GiB,100GiB,r2; may be repeated'),
+    volume: flavors('volume flavor, such as 100GiB,r3,class=fast; may be repeated'),
+    flavors: text('path', 'YAML file with a list of flavors, or a mapping of names to flavors', {
       complete: 'file',
     }),
-    domain: text('label', 'rack (the default), zone or a node label'),
-    selector: text('selector', 'only hosts with matching labels, such as "tier=gold"', {
+    domain: text('label', 'failure domain: rack (the default), zone or a node label'),
+    selector: text('selector', 'only nodes with matching labels, such as "tier=gold"', {
       short: 'l',
     }),
   },
@@ -63,7 +63,10 @@ export const capacity = defineVerb({
       ...(flags.flavors === undefined ? [] : await readFlavors(flags.flavors)),
     ]
     const domain = labelOf(flags.domain ?? 'rack')
-    if (domain === '') throw usageError('hosts are always counted; --domain takes a wider one')
+    if (domain === '')
+      throw usageError(
+        'node failures are always counted; --domain needs a wider failure domain, such as rack',
+      )
     const client = await session.client()
     const response = await client.call(PlacementServiceService.getCapacity, {
       flavors: asked.length > 0 ? asked : DEFAULTS.map(flavorOf),
@@ -89,7 +92,7 @@ async function readFlavors(path: string): Promise<Flavor[]> {
     throw usageError(`${path} has no flavors in it`, FLAVOR_HELP)
   return Object.entries(value).map(([key, flavor]) => {
     const at = Array.isArray(value) ? `${path}: flavor ${Number(key) + 1}` : `${path}: ${key}`
-    if (typeof flavor !== 'string') throw usageError(`${at} is no text`, FLAVOR_HELP)
+    if (typeof flavor !== 'string') throw usageError(`${at} must be a string`, FLAVOR_HELP)
     try {
       return { ...flavorOf(flavor), name: Array.isArray(value) ? flavor : key }
     } catch (error) {
@@ -107,12 +110,12 @@ function capacityView(response: GetCapacityResponse, domain: string): View {
       const to = describe(paint, wide)
       to.table(flavorColumns(domain), response.flavors)
       to.line(
-        `-1 NODE, -1 ${domain}: as many as keep room to start again when any one of them is lost.`,
+        `-1 NODE, -1 ${domain}: how many fit while reserving failover capacity for the loss of any one.`,
         'faint',
       )
       for (const { domains, flavor } of response.flavors)
         if (wide || response.flavors.length === 1)
-          to.section(`${flavor} by ${domain.toLowerCase()}, each by itself:`, (inner) =>
+          to.section(`${flavor} by ${domain.toLowerCase()}, counted separately:`, (inner) =>
             inner.table(domainColumns(domain), domains),
           )
       return to.text()

@@ -54,7 +54,7 @@ describe('placement explain volume', () => {
         'volume/data: 2 × 100 GiB on n1/nvme, n4/nvme',
         'Funnel:        40 candidates -> 22 (pool-kind) -> 9 (space) -> 2 chosen',
         'Closest miss:  n7 lacks 78.6 GiB in pool nvme',
-        'Verdicts (of scores, the higher is the better):',
+        'Verdicts (higher scores are better):',
         '  NODE  POOL  VERDICT  SCORE  SPACE  REASON',
         '  n1    nvme  chosen     1.8    1.8  -',
         '  n4    nvme  chosen       1      1  -',

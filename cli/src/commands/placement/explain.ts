@@ -15,19 +15,19 @@ import { FLAVOR_HELP, isFlavor, machineDemandOf, volumeDemandOf } from './flavor
 import { explanationView } from './report-view.ts'
 
 const flags = {
-  whyNot: text('node', 'explain this host in detail', { complete: 'node' }),
-  at: wholeNumber('revision', 'explain at this store revision (the newest)', [
+  whyNot: text('node', 'explain this node in detail', { complete: 'node' }),
+  at: wholeNumber('revision', 'explain at this store revision (default: the latest)', [
     1,
     Number.MAX_SAFE_INTEGER,
   ]),
-  full: toggle('the verdict of every candidate, not only of those that came furthest'),
+  full: toggle('show the result for every candidate, not only the closest ones'),
 } as const
 
 const volume = defineVerb({
   name: 'volume',
-  summary: 'why a volume is where it is, or where one would go',
+  summary: 'explain the placement of an existing or planned volume',
   description:
-    'A volume that exists is judged where it is, as if the rest of the cluster had come first. ' +
+    'An existing volume is evaluated on its current nodes, as if it had been placed last. ' +
     FLAVOR_HELP,
   args: { subject: argument('name of a volume, or a flavor such as 100GiB,r3', 'volume') },
   flags,
@@ -54,11 +54,11 @@ const volume = defineVerb({
 
 const machine = defineVerb({
   name: 'vm',
-  summary: 'why a virtual machine is where it is, or where one would go',
+  summary: 'explain the placement of an existing or planned VM',
   description:
-    'A machine that exists is judged where it is, as if the rest of the cluster had come first. ' +
+    'An existing VM is evaluated on its current node, as if it had been placed last. ' +
     FLAVOR_HELP,
-  args: { subject: argument('name of a machine, or a flavor such as 4cpu,16GiB,100GiB,r2', 'vm') },
+  args: { subject: argument('name of a VM, or a flavor such as 4cpu,16GiB,100GiB,r2', 'vm') },
   flags,
   examples: [
     'placement explain vm web',
@@ -84,6 +84,6 @@ const machine = defineVerb({
 /** `placement explain`. */
 export const explain: VerbGroup = {
   name: 'explain',
-  summary: 'why things are where they are, and why not elsewhere',
+  summary: 'explain why a node was chosen or rejected',
   verbs: [volume, machine],
 }

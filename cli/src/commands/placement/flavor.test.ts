@@ -72,12 +72,12 @@ describe('a flavor', () => {
   })
 
   it.each<[text: string, message: string]>([
-    ['100GiB,fast', '"fast" of "100GiB,fast" is not understood'],
-    ['100GiB,speed=9', '"speed=9" of'],
-    ['r3,class=fast', '"r3,class=fast" needs one size'],
-    ['1GiB,2GiB', '"1GiB,2GiB" needs one size'],
+    ['100GiB,fast', 'unknown option "fast" in flavor "100GiB,fast"'],
+    ['100GiB,speed=9', '"speed=9" in flavor'],
+    ['r3,class=fast', 'volume flavor "r3,class=fast" needs exactly one size'],
+    ['1GiB,2GiB', 'volume flavor "1GiB,2GiB" needs exactly one size'],
     ['4cpu', '"4cpu" needs CPUs and memory'],
-    ['', '"" of "" is not understood'],
+    ['', 'unknown option "" in flavor ""'],
   ])('"%s" is refused: %s', (text, message) => {
     expect(() => flavorOf(text)).toThrow(message)
   })
@@ -85,7 +85,7 @@ describe('a flavor', () => {
 
 describe('numbers of CPUs at the edges', () => {
   it.each(['0cpu,1GiB', '1025cpu,1GiB', '4294967296cpu,1GiB'])('%s is refused', (text) => {
-    expect(() => flavorOf(text)).toThrow('is not 1 to 1024 CPUs')
+    expect(() => flavorOf(text)).toThrow(': expected 1 to 1024')
   })
   it('1 and 1024 are machines', () => {
     for (const text of ['1cpu,1GiB', '1024cpu,1GiB'])

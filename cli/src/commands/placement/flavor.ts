@@ -18,11 +18,12 @@ import { usageError } from '../../errors/index.ts'
 
 /** What a flavor can say, for help texts. */
 export const FLAVOR_HELP =
-  'A volume is written as its size, such as 100GiB,r3,class=fast. A machine is written with CPUs ' +
-  'and memory, then the sizes of its new volumes, such as 4cpu,16GiB,100GiB,r2. Words: rN for ' +
-  'replicas, class=NAME, pool=NAME, tenant=NAME; for machines also dedicated, local (its data ' +
-  'must be on its host), hugepages=2MiB or 1GiB, device=VENDOR:PRODUCT or a resource, volume=NAME ' +
-  'for one that exists, network=NAME or network=NAME:2Gbit/s, which keeps a part of the links.'
+  'A volume flavor starts with its size, such as 100GiB,r3,class=fast. A VM flavor has CPUs, ' +
+  'memory and the sizes of new volumes, such as 4cpu,16GiB,100GiB,r2. Options: rN (replicas), ' +
+  'class=NAME, pool=NAME, tenant=NAME. VMs also take dedicated (CPU pinning), local (require ' +
+  'local replicas), hugepages=2MiB or 1GiB, device=VENDOR:PRODUCT or a resource name, ' +
+  'volume=NAME (an existing volume), and network=NAME or network=NAME:2Gbit/s (reserve ' +
+  'bandwidth).'
 
 const SIZE = /^\d+(\.\d+)?\s*([kKMGTP](i?B?)?|B)?$/
 const CPUS = /^(\d+)\s*v?cpus?$/i
@@ -62,7 +63,7 @@ function wordsOf(text: string): Words {
     else if (REPLICAS.test(word)) replicas = Number(REPLICAS.exec(word)![1])
     else if (SIZE.test(word)) sizes.push(parseSize(word))
     else if (SWITCHES.includes(word)) switches.add(word)
-    else throw usageError(`"${word}" of "${text}" is not understood`, FLAVOR_HELP)
+    else throw usageError(`unknown option "${word}" in flavor "${text}"`, FLAVOR_HELP)
   }
   return { cpus, sizes, replicas, switches, values }
 }
@@ -70,14 +71,15 @@ function wordsOf(text: string): Words {
 function cpusOf(word: string): number {
   const cpus = Number(CPUS.exec(word)![1])
   if (cpus >= 1 && cpus <= MOST_CPUS) return cpus
-  throw usageError(`"${word}" is not 1 to ${MOST_CPUS} CPUs`)
+  throw usageError(`invalid CPU count "${word}": expected 1 to ${MOST_CPUS}`)
 }
 
 /** The demand of a volume such as "100GiB,r3,class=fast"; a usage error if it is none. */
 export function volumeDemandOf(text: string): VolumeDemand {
   const words = wordsOf(text)
-  if (words.cpus > 0) throw usageError(`"${text}" has CPUs, so it is a machine and no volume`)
-  if (words.sizes.length !== 1) throw usageError(`"${text}" needs one size`)
+  if (words.cpus > 0)
+    throw usageError(`"${text}" has CPUs, so it is a VM flavor, not a volume flavor`)
+  if (words.sizes.length !== 1) throw usageError(`volume flavor "${text}" needs exactly one size`)
   return newVolume(words, words.sizes[0]!)
 }
 

@@ -10,6 +10,6 @@ import { whatIf } from './what-if.ts'
 /** The noun. */
 export const placement: VerbGroup = {
   name: 'placement',
-  summary: 'where things go and why, what fits, what survives',
+  summary: 'explain placement, plan capacity and rebalance',
   verbs: [explain, capacity, whatIf, verify, rebalance, policy],
 }

@@ -34,14 +34,14 @@ function check(domain: string, fields: Partial<GuaranteeCheck> = {}): GuaranteeC
     guarantee: { failureDomain: RACK, losses: 1, mode: 3 },
     domains: [domain],
     holds: true,
-    summary: `rack=${domain}: all 31 machines start again`,
+    summary: `rack=${domain}: all 31 VMs start again`,
     ...fields,
   })
 }
 
 const BROKEN = check('b', {
   holds: false,
-  summary: 'rack=b: 2 of 31 machines find no room: 12 GiB of memory short',
+  summary: 'rack=b: 2 of 31 VMs find no room: 12 GiB of memory short',
   breaks: [
     { subject: 'vm/db', kind: IMPACT_KIND_STOPS, reason: 'no host left has room' },
     { subject: 'volume/x', kind: IMPACT_KIND_UNAVAILABLE, reason: '1 of 3 votes are left' },
@@ -69,8 +69,8 @@ describe('placement verify', () => {
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toBe(
       'LOSS OF  HOLDS  BREAKS  PROOF\n' +
-        'rack=a   yes         0  all 31 machines start again\n' +
-        'rack=b   yes         0  all 31 machines start again\n' +
+        'rack=a   yes         0  all 31 VMs start again\n' +
+        'rack=b   yes         0  all 31 VMs start again\n' +
         'All hold at revision 42.\n',
     )
     expect(asked).toEqual([
@@ -85,18 +85,16 @@ describe('placement verify', () => {
     verifying(BROKEN, check('a'))
     const { code, stdout, stderr } = await cluster.run('placement verify')
     expect(code).toBe(4)
-    expect(stderr).toBe('error: 1 of 2 losses would stop something for good\n')
+    expect(stderr).toBe(
+      'error: 1 of 2 failure scenarios would leave VMs or volumes unable to recover\n',
+    )
     expect(stdout).toBe(
       'LOSS OF  HOLDS  BREAKS  PROOF\n' +
-        'rack=b   NO          3  2 of 31 machines find no room: 12 GiB of memory short\n' +
-        'rack=a   yes         0  all 31 machines start again\n' +
-        'rack=b would break 3:\n' +
-        '  SUBJECT   WHAT         WHY\n' +
-        '  vm/db     Stops        no host left has room\n' +
-        '  volume/x  Unavailable  1 of 3 votes are left\n' +
-        '  … and 1 more (--full lists them)\n' +
-        '  SHORT OF  MISSING  WHERE\n' +
-        '  memory      12GiB  cluster\n' +
+        'rack=b   NO          3  2 of 31 VMs find no room: 12 GiB of memory short\n' +
+        'rack=a   yes         0  all 31 VMs start again\n' +
+        'rack=b would break 3:\n  SUBJECT   WHAT         WHY\n  vm/db     Stops        no host ' +
+        'left has room\n  volume/x  Unavailable  1 of 3 votes are left\n  … and 1 more (--full ' +
+        'lists them)\n  SHORT OF  MISSING  WHERE\n  memory      12GiB  cluster\n' +
         '1 of 2 hold at revision 42.\n',
     )
     expect(asked[0]).toMatchObject({ guarantees: [] })
@@ -119,7 +117,7 @@ describe('placement verify', () => {
     const { code, stdout } = await cluster.run('placement verify')
     expect([code, stdout]).toEqual([
       0,
-      'No guarantee is in force. Ask for one: placement verify --domain rack\n',
+      'No failover guarantee is configured. To check one: placement verify --domain rack\n',
     ])
   })
 
@@ -170,11 +168,10 @@ describe('placement capacity', () => {
     expect(stdout).toBe(
       'FLAVOR                NOW  RUNS OUT   -1 NODE  -1 RACK\n' +
         '4cpu,16GiB,100GiB,r2  120  memory    110..112       80\n' +
-        '-1 NODE, -1 RACK: as many as keep room to start again when any one of them is lost.\n' +
-        '4cpu,16GiB,100GiB,r2 by rack, each by itself:\n' +
-        '  RACK  FIT  RUNS OUT\n' +
-        '  a      70  memory\n' +
-        '  -      50  memory\n',
+        '-1 NODE, -1 RACK: how many fit while reserving failover capacity for the loss of any ' +
+        'one.\n' +
+        '4cpu,16GiB,100GiB,r2 by rack, counted separately:\n  RACK  FIT  RUNS OUT\n  a      70  ' +
+        'memory\n  -      50  memory\n',
     )
     expect(asked[0]).toMatchObject({
       failureDomain: RACK,
@@ -222,9 +219,9 @@ describe('placement capacity', () => {
 
   it.each([
     ['--vm 100GiB', 'needs CPUs and memory'],
-    ['--volume 4cpu,1GiB', 'it is a machine and no volume'],
-    ['--vm 4cpu,16GiB,what', '"what" of "4cpu,16GiB,what" is not understood'],
-    ['--domain node', 'hosts are always counted'],
+    ['--volume 4cpu,1GiB', 'it is a VM flavor, not a volume flavor'],
+    ['--vm 4cpu,16GiB,what', 'unknown option "what" in flavor "4cpu,16GiB,what"'],
+    ['--domain node', 'node failures are always counted'],
     ['--flavors /nonexistent/a', '/nonexistent/a cannot be read: it does not exist'],
   ])('%s is refused', async (flags, message) => {
     const { code, stderr } = await cluster.run(`placement capacity ${flags}`)
@@ -271,24 +268,15 @@ describe('placement what-if', () => {
     const { code, stdout, stderr } = await cluster.run('placement what-if fail rack=a')
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toBe(
-      '1. fail rack=a\n' +
-        '  rack=a (2 hosts) fails: 1 machine stops; 1 machine starts again\n' +
-        '  Impacts (1 Stops, 4 Restarts):\n' +
-        '    SUBJECT  WHAT      WHY\n' +
-        '    vm/ci    Stops     no host left has room\n' +
-        '    vm/db    Restarts  it starts again on n3\n' +
-        '    … and 3 more (--full lists them)\n' +
-        '  Moves (2, 100GiB to copy):\n' +
-        '    #  MOVE        SUBJECT      FROM  TO       COPIES\n' +
-        '    1  Restart     vm/db        n1    n3            -\n' +
-        '    2  AddReplica  volume/data  -     n4/nvme  100GiB\n' +
-        '  Shortages:\n' +
-        '    SHORT OF   MISSING  WHERE\n' +
-        '    cpu       2.5 CPUs  rack=b\n' +
-        '  Guarantees that no longer hold:\n' +
-        '    LOSS OF  WHY\n' +
-        '    rack=b   2 of 31 machines find no room: 12 GiB of memory short\n' +
-        'Played from revision 42. Nothing was changed.\n',
+      '1. fail rack=a\n  rack=a (2 hosts) fails: 1 machine stops; 1 machine starts again\n  ' +
+        'Impacts (1 Stops, 4 Restarts):\n    SUBJECT  WHAT      WHY\n    vm/ci    Stops     no ' +
+        'host left has room\n    vm/db    Restarts  it starts again on n3\n    … and 3 more ' +
+        '(--full lists them)\n  Moves (2, 100GiB to copy):\n    #  MOVE        SUBJECT      ' +
+        'FROM  TO       COPIES\n    1  Restart     vm/db        n1    n3            -\n    2  ' +
+        'AddReplica  volume/data  -     n4/nvme  100GiB\n  Shortages:\n    SHORT OF   MISSING  ' +
+        'WHERE\n    cpu       2.5 CPUs  rack=b\n  Guarantees that no longer hold:\n    LOSS OF  ' +
+        'WHY\n    rack=b   2 of 31 VMs find no room: 12 GiB of memory short\n' +
+        'Simulated from revision 42. Nothing was changed.\n',
     )
     expect(asked[0]).toEqual({
       steps: [{ action: { $case: 'failDomain', value: { label: RACK, value: 'a' } } }],
@@ -356,14 +344,14 @@ describe('placement what-if', () => {
   const refusedSteps: [line: string, message: string][] = [
     ['explode n3', '"explode" is not a step'],
     ['fail', 'fail what?'],
-    ['fail n3 n4', '"n4" behind "fail n3" is too much'],
-    ['fail n3 then', 'there is no step beside "then"'],
+    ['fail n3 n4', 'unexpected "n4" after "fail n3"'],
+    ['fail n3 then', '"then" needs a step on each side'],
     ['drain rack=a', '"rack=a" is not a node'],
     ['add racks', 'only nodes can be added'],
     ['add nodes', 'needs profile=NAME or like=NODE'],
     ['add nodes profile=', '"profile=" needs a value'],
     ['place 4cpu,16GiB count=none', '"none" is not a count'],
-    ['place fast', 'is not understood'],
+    ['place fast', 'unknown option'],
   ]
   it.each(refusedSteps)('refuses "%s"', async (line, message) => {
     const { code, stderr } = await cluster.run(`placement what-if ${line}`)

@@ -57,7 +57,7 @@ function describeReasons(to: Description, report: PlacementReport, full: boolean
     ['Possible fix', suggestedFix, 'warning'],
   ])
   const shown = shownVerdicts(nodes, full)
-  to.section('Verdicts (of scores, the higher is the better):', (inner) => {
+  to.section('Verdicts (higher scores are better):', (inner) => {
     inner.table(verdictColumns(shown.nodes), shown.nodes)
     if (shown.leftOut > 0)
       inner.line(`… and ${shown.leftOut} more that are possible (--full lists them)`, 'faint')

@@ -23,15 +23,19 @@ const DETAILED = 3
 /** `placement verify`. */
 export const verify = defineVerb({
   name: 'verify',
-  summary: 'prove for every failure domain that its loss is survived',
+  summary: 'verify that workloads survive the loss of any failure domain',
   description:
-    'Without --domain the guarantees of the policies are checked. The exit code is 4 when the ' +
-    'loss of some domain would stop something for good. Nothing is changed.',
+    'Without --domain, checks the guarantees in the placement policies. Exits with 4 if a VM ' +
+    'or volume could not recover from the loss of a domain. Nothing is changed.',
   flags: {
-    domain: texts('label', 'node, rack, zone or a node label; may be repeated'),
-    losses: wholeNumber('count', 'how many domains may be lost at once (1)', [1, 8]),
-    tenant: text('name', 'only what this tenant owns'),
-    full: toggle('every domain, and everything that would break'),
+    domain: texts('label', 'failure domain: node, rack, zone or a node label; may be repeated'),
+    losses: wholeNumber(
+      'count',
+      'number of failure domains lost at the same time (default: 1)',
+      [1, 8],
+    ),
+    tenant: text('name', "check only this tenant's VMs and volumes"),
+    full: toggle('list every failure domain and every affected resource'),
   },
   examples: [
     'placement verify',
@@ -54,7 +58,7 @@ export const verify = defineVerb({
     if (broken > 0)
       throw new KeelsonError(
         'FAILED_PRECONDITION',
-        `${broken} of ${response.checks.length} losses would stop something for good`,
+        `${broken} of ${response.checks.length} failure scenarios would leave VMs or volumes unable to recover`,
         { reason: 'breaks-redundancy' },
       )
   },
@@ -68,7 +72,7 @@ function proofView(response: VerifyGuaranteesResponse, full: boolean): View {
     human({ paint, wide }) {
       const to = describe(paint, wide)
       if (checks.length === 0) {
-        to.line('No guarantee is in force. Ask for one: placement verify --domain rack')
+        to.line('No failover guarantee is configured. To check one: placement verify --domain rack')
         return to.text()
       }
       const broken = checks.filter(({ holds }) => !holds)
@@ -90,7 +94,7 @@ function proofView(response: VerifyGuaranteesResponse, full: boolean): View {
         })
       if (detailed.length < broken.length)
         to.line(
-          `… and what ${broken.length - detailed.length} more would break (--full lists it)`,
+          `… and ${broken.length - detailed.length} more failing scenarios (--full lists them)`,
           'faint',
         )
       const held = broken.length === 0 ? 'All hold' : `${holding.length} of ${checks.length} hold`

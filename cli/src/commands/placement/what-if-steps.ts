@@ -42,7 +42,7 @@ function splitSteps(words: readonly string[]): string[][] {
   for (const word of words)
     if (word === 'then') parts.push([])
     else parts.at(-1)!.push(word)
-  if (parts.some((part) => part.length === 0)) throw refused('there is no step beside "then"')
+  if (parts.some((part) => part.length === 0)) throw refused('"then" needs a step on each side')
   return parts
 }
 
@@ -56,7 +56,9 @@ function withFlags(parts: string[][], { count, labels, like, profile }: StepFlag
     const takers = parts.filter(([verb = '']) => verbs.includes(verb))
     if (takers.length === 0) throw refused(`no step takes ${words.join(' ')}`)
     if (takers.length !== words.length)
-      throw refused(`${words.join(' ')} could belong to several steps: write it behind its step`)
+      throw refused(
+        `${words.join(' ')} could belong to several steps: put it directly after its step`,
+      )
     for (const [index, word] of words.entries()) takers[index]!.push(word)
   }
   const pairs = Object.entries(labels).map(([key, value]) => `${key}=${value}`)
@@ -70,7 +72,9 @@ function withFlags(parts: string[][], { count, labels, like, profile }: StepFlag
   )
   const adding = parts.filter(([verb]) => verb === 'add')
   if (pairs.length > 0 && adding.length !== 1)
-    throw refused(`${pairs.join(' ')} could belong to several steps: write it behind its step`)
+    throw refused(
+      `${pairs.join(' ')} could belong to several steps: put it directly after its step`,
+    )
   adding[0]?.push(...pairs)
   return parts
 }
@@ -100,7 +104,7 @@ function actionOf([verb, ...words]: string[]):
 
 function only(verb: string, [word, ...rest]: readonly string[]): string {
   if (word === undefined) throw refused(`${verb} what?`)
-  if (rest.length > 0) throw refused(`"${rest.join(' ')}" behind "${verb} ${word}" is too much`)
+  if (rest.length > 0) throw refused(`unexpected "${rest.join(' ')}" after "${verb} ${word}"`)
   return word
 }
 

@@ -28,19 +28,17 @@ const SHOWN = 10
 /** `placement what-if`. */
 export const whatIf = defineVerb({
   name: 'what-if',
-  summary: 'play failures and changes on a copy of the cluster',
-  description:
-    'Steps are played one after the other, "then" stands between them; nothing is changed. ' +
-    `Steps: ${STEPS_HELP.join('; ')}.`,
-  args: { steps: restArguments('steps, with "then" between them') },
+  summary: 'simulate failures and changes without affecting the cluster',
+  description: `Simulates the steps in order; separate them with "then". Steps: ${STEPS_HELP.join('; ')}.`,
+  args: { steps: restArguments('steps to simulate, separated by "then"') },
   flags: {
-    profile: texts('name', 'hardware of the nodes to add; the same as profile=NAME'),
-    like: texts('node', 'node that those to add are like; the same as like=NODE', {
+    profile: texts('name', 'hardware profile of the nodes to add; same as profile=NAME'),
+    like: texts('node', 'existing node to use as a template for added nodes; same as like=NODE', {
       complete: 'node',
     }),
-    count: texts('count', 'how many to add or to place; the same as count=N'),
+    count: texts('count', 'number of nodes to add or workloads to place; same as count=N'),
     labels: labels('labels of the nodes to add; may be repeated'),
-    full: toggle('every impact and every move'),
+    full: toggle('list every affected resource and every move'),
   },
   examples: [
     'placement what-if fail rack=a',
@@ -69,7 +67,7 @@ function playView(response: WhatIfResponse, steps: readonly string[], full: bool
         to.section(`${index + 1}. ${steps[index] ?? ''}`, (inner) =>
           describeResult(inner, result, full ? Infinity : SHOWN),
         )
-      to.line(`Played from revision ${resourceVersion}. Nothing was changed.`, 'faint')
+      to.line(`Simulated from revision ${resourceVersion}. Nothing was changed.`, 'faint')
       return to.text()
     },
   }

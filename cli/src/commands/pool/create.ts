@@ -27,31 +27,27 @@ import { waitForPool } from './wait.ts'
 /** `pool create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'make a storage pool on a host',
+  summary: 'create a storage pool on a node',
   description:
-    'LVM, LVM_THIN, ZFS and ZFS_THIN are made of --disks, or take what is there by the name of ' +
-    '--path. A disk that is not empty is refused unless --wipe is given; one in use always is. ' +
-    'FILE preallocates every volume; FILE_THIN makes sparse files. What lies in their directory ' +
-    'already is never touched. Thin kinds may promise more than there is. The name is unique on ' +
-    'its host; pools of one name on many hosts are one choice for a volume.',
+    'LVM, LVM_THIN, ZFS and ZFS_THIN pools are created on --disks, or adopt the existing ' +
+    'storage named by --path. A disk that is not empty requires --wipe; a disk in use is ' +
+    'always rejected. FILE preallocates each volume and FILE_THIN uses sparse files; other ' +
+    'files in the directory are never touched. Thin pools can be overcommitted. Pool names are ' +
+    'unique per node; use the same name on several nodes to select those pools together.',
   args: { name: argument('name of the pool') },
   flags: {
-    node: required(text('name', 'host of the pool', { complete: 'node' })),
-    kind: required(choice(POOL_KINDS, 'how volumes are stored')),
-    disks: texts('device', 'disks to make it of, such as /dev/nvme1n1; may be repeated'),
+    node: required(text('name', 'node of the pool', { complete: 'node' })),
+    kind: required(choice(POOL_KINDS, 'storage backend')),
+    disks: texts('device', 'disks to create the pool on, such as /dev/nvme1n1; may be repeated'),
     path: text(
       'path',
-      'directory for FILE, or what exists: group (LVM), group/pool (LVM_THIN), pool (ZFS)',
+      'directory (FILE), or an existing volume group (LVM), group/pool (LVM_THIN) or zpool (ZFS)',
       { complete: 'file' },
     ),
-    wipe: toggle('destroy what is on the disks; asks first'),
-    yes: toggle('do not ask'),
-    overcommit: decimal(
-      'factor',
-      'thin kinds: how many times its size may be promised (2.0)',
-      [1, 100],
-    ),
-    label: labels('labels; may be repeated'),
+    wipe: toggle('wipe the disks first, after confirmation'),
+    yes: toggle('skip the confirmation prompt'),
+    overcommit: decimal('factor', 'overcommit ratio of a thin pool (default: 2.0)', [1, 100]),
+    label: labels('labels to set; may be repeated'),
     ...mutating,
     ...waiting,
   },
@@ -63,7 +59,7 @@ export const create = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const { disks, dryRun, node, wipe, yes, path = '' } = flags
-    if (wipe && disks.length === 0) throw usageError('--wipe is for pools made of --disks')
+    if (wipe && disks.length === 0) throw usageError('--wipe requires --disks')
     if (wipe && !yes && !dryRun) checkCanAsk(session)
     const client = await session.client()
     const request: CreateStoragePoolRequest = {

@@ -23,17 +23,21 @@ export function checkDisks(pool: string, plans: readonly DiskPlan[]): void {
   const unfit = plans.filter(({ problem }) => problem !== '')
   if (unfit.length === 0) return
   const count = `${unfit.length} of ${plans.length} ${plans.length === 1 ? 'disk' : 'disks'}`
-  throw new KeelsonError('FAILED_PRECONDITION', `${pool} cannot be made: ${count} cannot be used`, {
-    details: unfit.map(({ disk, problem }) => `${disk}: ${problem}`),
-  })
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `${pool} cannot be created: ${count} cannot be used`,
+    {
+      details: unfit.map(({ disk, problem }) => `${disk}: ${problem}`),
+    },
+  )
 }
 
 /** Raises INVALID_ARGUMENT where nobody could be asked whether disks may be wiped. */
 export function checkCanAsk({ terminal }: Session): void {
   if (terminal.ask) return
   throw usageError(
-    '--wipe destroys what is on the disks and there is nobody to ask: it needs --yes as well',
-    'try --dry-run first: it lists the disks and what is on them',
+    "--wipe destroys the disks' data and there is no terminal to confirm on; also pass --yes",
+    'use --dry-run first to list the disks and their contents',
   )
 }
 
@@ -44,7 +48,7 @@ export async function confirmWipe(
   disks: readonly string[],
 ): Promise<void> {
   const loss = `Everything on ${disks.join(', ')} will be lost.`
-  const answer = await terminal.ask?.(`${loss}\nType the pool's name (${name}) to go on: `)
+  const answer = await terminal.ask?.(`${loss}\nType the pool's name (${name}) to continue: `)
   if (answer?.trim() !== name)
     throw new KeelsonError('CANCELLED', 'not confirmed: nothing was changed')
 }

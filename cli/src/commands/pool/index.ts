@@ -10,7 +10,7 @@ export { poolKind, troublesOf } from './kind.ts'
 
 /** The noun. */
 export const pool = defineNoun(
-  'storage pools of hosts',
+  'manage storage pools',
   {
     resource: 'StoragePool',
     kind: poolKind,
@@ -18,7 +18,7 @@ export const pool = defineNoun(
     example: 'n1/local',
     address: onHost('pool'),
     list: {
-      filters: { node: text('name', 'only pools of this host', { complete: 'node' }) },
+      filters: { node: text('name', 'only pools of this node', { complete: 'node' }) },
       examples: ['pool list', 'pool list --node n1', 'pool list -l tier=gold -o json'],
       warningsOf: troublesOf,
     },
@@ -27,11 +27,11 @@ export const pool = defineNoun(
       examples: ['pool show local', 'pool show local --node n1'],
     },
     remove: {
-      summary: 'delete an empty storage pool, or forget one that is lost',
+      summary: 'delete an empty or permanently lost storage pool',
       description:
-        'Refused while the pool holds replicas or snapshots. A directory stays, and so does ' +
-        'everything in it that is not of the pool. --lost is for a pool that is gone for good: ' +
-        'what was in it is forgotten, and replaced elsewhere as far as there are other copies.',
+        "Fails while the pool holds replicas or snapshots. A file pool's directory and " +
+        'unrelated files in it are kept. Use --lost for a permanently lost pool: its replicas ' +
+        'are removed from the cluster state and rebuilt elsewhere if other replicas exist.',
       flags: losing('pool'),
       examples: [
         'pool delete local --node n1',

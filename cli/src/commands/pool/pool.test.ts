@@ -129,7 +129,7 @@ describe('pool create of disks', () => {
   })
 
   it.each([
-    ['nobody to ask', '--wipe', undefined, 2, 0, 'it needs --yes as well'],
+    ['no terminal to confirm on', '--wipe', undefined, 2, 0, 'also pass --yes'],
     ['the wrong word', '--wipe', 'yes', 1, 1, 'nothing was changed'],
     ['the name', '--wipe', 'fast', 0, 2, 'becomes part of'],
     ['--yes', '--wipe --yes', undefined, 0, 2, 'becomes part of'],

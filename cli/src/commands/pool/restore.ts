@@ -7,13 +7,13 @@ import { poolKind } from './kind.ts'
 /** `pool restore`. */
 export const restore = defineVerb({
   name: 'restore',
-  summary: 'let new volumes into a pool again',
+  summary: 'allow new volumes in a drained pool',
   description:
-    'A pool is closed when it is emptied: by disk drain, or by the cluster when a disk seems about ' +
-    'to fail. It stays closed when that was a false alarm. What still leaves it stays from now on.',
-  args: { name: argument('name of the pool, or host/name', 'pool') },
+    'A pool is closed to new volumes by disk drain, or automatically when a disk is predicted ' +
+    'to fail. It stays closed until you run this command, which also stops the evacuation.',
+  args: { name: argument('name of the pool, or node/name', 'pool') },
   flags: {
-    node: text('name', 'host of the pool, when several have one of the name', {
+    node: text('name', 'node of the pool, if the name exists on several nodes', {
       complete: 'node',
     }),
     ...mutating,

@@ -22,15 +22,15 @@ import { readSpecs, resolveIn } from './read.ts'
 /** `profile apply`. */
 export const apply = defineVerb({
   name: 'apply',
-  summary: 'give a host its profile, with the labels, reserve, pools and bridges of it',
+  summary: "apply a hardware profile's labels, reservations, pools and bridges to a node",
   description:
-    'Shows what would change and asks. Pools are made of free disks only: one with anything on it ' +
-    'is left alone, and what exists stays as it is. Can be repeated. Without --profile the one ' +
-    'that the host has is taken, or the one it matches.',
-  args: { node: argument('name of the host', 'node') },
+    'Shows the changes and asks for confirmation. Pools are created only on empty disks, and ' +
+    'existing resources are unchanged, so the command is safe to repeat. Without --profile, ' +
+    "uses the node's assigned or matching profile.",
+  args: { node: argument('name of the node', 'node') },
   flags: {
-    profile: text('name', 'the profile', { complete: 'profile' }),
-    yes: toggle('do not ask'),
+    profile: text('name', 'hardware profile to apply', { complete: 'profile' }),
+    yes: toggle('skip the confirmation prompt'),
     ...mutating,
   },
   examples: [
@@ -110,7 +110,7 @@ async function look(
   const profile = resolveIn(specs, chosen)
   const others = mismatches(profile, sections)
   if (others.length > 0)
-    throw new KeelsonError('FAILED_PRECONDITION', `profile "${chosen}" is for other hosts`, {
+    throw new KeelsonError('FAILED_PRECONDITION', `profile "${chosen}" does not match this node`, {
       details: others.map((one) => `${one.fact} is ${one.actual}, not ${one.expected}`),
     })
   const reserve = before === '' ? undefined : resolveIn(specs, before).spec.reserve
@@ -139,7 +139,10 @@ function onlyMatch(
 
 async function confirm({ terminal }: Session, { changes }: Plan): Promise<void> {
   if (!terminal.ask)
-    throw usageError('there is nobody to ask: it needs --yes', 'try --dry-run first')
+    throw usageError(
+      'cannot ask for confirmation without a terminal; pass --yes',
+      'try --dry-run first',
+    )
   const lines = changes.map(({ after, sign, what }) => `${sign} ${what}  ${after}\n`)
   const answer = await terminal.ask(`${lines.join('')}Apply this? [y/N] `)
   if (!/^y(es)?$/i.test(answer.trim()))

@@ -13,8 +13,8 @@ export const create = defineVerb({
   name: 'create',
   summary: 'create a hardware profile from a file',
   description:
-    'Nothing happens to any host until it names the profile: see profile apply. profile test ' +
-    'compares hosts with the file first.',
+    'Nodes are not affected until you assign the profile with profile apply. Use profile test ' +
+    'to compare nodes with the file first.',
   args: { file: argument('YAML file', 'file') },
   flags: mutating,
   examples: ['profile create rack-a.yaml', 'profile create rack-a.yaml --dry-run'],
@@ -33,9 +33,9 @@ export const create = defineVerb({
 /** `profile update`. */
 export const update = defineVerb({
   name: 'update',
-  summary: 'replace what a hardware profile expects',
-  description: 'Hosts that name the profile are compared with it at once.',
-  args: { file: argument('YAML file; its name says which profile', 'file') },
+  summary: 'update a hardware profile from a file',
+  description: 'Nodes that use the profile are checked against it immediately.',
+  args: { file: argument('YAML file; its name field selects the profile', 'file') },
   flags: mutating,
   examples: ['profile update rack-a.yaml', 'profile update rack-a.yaml --dry-run'],
   async run({ args: { file }, flags: { dryRun }, session }) {

@@ -29,7 +29,7 @@ export async function printDeviations(session: Session, name: string): Promise<v
     names: found.map(({ fact }) => fact),
     human: ({ headers, paint }) =>
       found.length === 0
-        ? `${name} is as profile ${profile} expects\n`
+        ? `${name} conforms to profile ${profile}\n`
         : renderTable(deviationColumns, found, { headers, paint, wide: false }),
   })
 }

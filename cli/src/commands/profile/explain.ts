@@ -17,8 +17,8 @@ interface Answer {
 /** `profile explain`. */
 export const explain = defineVerb({
   name: 'explain',
-  summary: 'which profile a host has, matches, and where it is not as expected',
-  args: { node: argument('name of the host', 'node') },
+  summary: "show a node's assigned and matching hardware profiles, and any deviations",
+  args: { node: argument('name of the node', 'node') },
   examples: ['profile explain n1', 'profile explain n1 -o json'],
   async run({ args: { node: name }, session }) {
     const client = await session.client()
@@ -49,7 +49,7 @@ export const explain = defineVerb({
           ['Matches', fitting.join(', ') || 'none'],
         ])
         if (compared !== '')
-          to.section(`Not as ${compared} expects:`, (inner) =>
+          to.section(`Deviations from ${compared}:`, (inner) =>
             deviations.length > 0
               ? inner.table(deviationColumns, deviations)
               : inner.line('nothing'),

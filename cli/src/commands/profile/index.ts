@@ -11,13 +11,13 @@ import { test } from './test.ts'
 
 /** The noun. */
 export const profile = defineNoun(
-  'hardware profiles: what hosts should be',
+  'manage hardware profiles',
   {
     resource: 'HardwareProfile',
     kind: profileKind,
     title: 'hardware profiles',
     example: 'rack-a',
-    remove: { summary: 'delete a hardware profile that nothing names' },
+    remove: { summary: 'delete an unused hardware profile' },
     manifest: { spec: 'as-written' },
   },
   [list, show, explain, apply, lint, test, create, update],

@@ -38,17 +38,17 @@ it('files that extend each other need nobody else', async () => {
 it('without a coordinator the rest is left unchecked, and that is said', async () => {
   const { code, stderr, stdout } = await lint('rack-a.yaml')
   expect([code, stdout]).toEqual([0, 'profile/rack-a is valid\n'])
-  expect(stderr).toMatch(/^warning: base cannot be looked at, no coordinator answers: no server/)
+  expect(stderr).toMatch(
+    /^warning: cannot check base, no coordinator is reachable: no coordinator address/,
+  )
 })
 
 it('the mistakes in all files are told at once', async () => {
   const { code, stderr } = await lint('wrong.yaml', 'base.yaml', 'twice.yaml', 'none.yaml')
   expect([code, stderr]).toEqual([
     2,
-    'error: 3 of 4 files are wrong\n' +
-      '  wrong.yaml is not a hardware profile\n' +
-      '    spec: "expects" is not known; did you mean "expect"?\n' +
-      '  twice.yaml:4:19: "match" is there twice\n' +
-      '  none.yaml cannot be read: it does not exist\n',
+    'error: 3 of 4 files are invalid\n  wrong.yaml is not a hardware profile\n    spec: ' +
+      '"expects" is not known; did you mean "expect"?\n  twice.yaml:4:19: duplicate key ' +
+      '"match"\n  none.yaml cannot be read: it does not exist\n',
   ])
 })

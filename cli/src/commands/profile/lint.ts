@@ -7,10 +7,10 @@ import { readProfileFile, readSpecs } from './read.ts'
 /** `profile lint`. */
 export const lint = defineVerb({
   name: 'lint',
-  summary: 'check profile files, and that what they extend exists',
+  summary: 'validate hardware profile files and their parent profiles',
   description:
-    'Every mistake is told at once. Needs no coordinator: one is asked only for what is extended ' +
-    'and not among the files, and if there is none, that is left unchecked, with a warning.',
+    'Reports all errors at once. The coordinator is contacted only for parent profiles that ' +
+    'are not among the files; if it is unreachable, they are skipped with a warning.',
   args: { file: restArguments('YAML files', 'file') },
   examples: ['profile lint rack-a.yaml', 'profile lint base.yaml rack-a.yaml rack-b.yaml'],
   async run({ args: { file: files }, session }) {
@@ -48,7 +48,7 @@ async function readAll(session: Session, files: readonly string[]): Promise<Prof
   if (first)
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      `${errors.length} of ${files.length} files are wrong`,
+      `${errors.length} of ${files.length} files are invalid`,
       {
         details: errors.flatMap((error) => [
           errorChain(error),
@@ -77,7 +77,7 @@ async function specsFor(session: Session, own: readonly ProfileFile[]): Promise<
   } catch (error) {
     const names = [...new Set(others)].join(', ')
     session.progress.warn(
-      `${names} cannot be looked at, no coordinator answers: ${errorChain(error)}`,
+      `cannot check ${names}, no coordinator is reachable: ${errorChain(error)}`,
     )
     return { known, complete: false }
   }

@@ -8,8 +8,9 @@ import { listProfiles } from './read.ts'
 /** `profile list`. */
 export const list = defineVerb({
   name: 'list',
-  summary: 'list hardware profiles, those of the library too',
-  description: 'A profile of the library is created when a host or another profile names it.',
+  summary: 'list hardware profiles, including built-in ones',
+  description:
+    'A built-in profile is added to the cluster when a node or another profile first refers to it.',
   flags: {
     selector: listing.selector,
     match: listing.match,

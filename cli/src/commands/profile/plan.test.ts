@@ -74,7 +74,7 @@ describe('the plan of a profile', () => {
       '! bridge br-vms none of 0 ports with role fast is free',
     ])
     expect(shown({ node: without, sections }, spec)).toEqual([
-      '! bridge br-vms Open vSwitch does not answer there',
+      '! bridge br-vms Open vSwitch is not responding on the node',
     ])
   })
 
@@ -86,8 +86,10 @@ describe('the plan of a profile', () => {
       return shown({ node: has('p'), sections: [nics] }, spec)
     }
     expect(cabled('tor-a12-1', 'tor-a12-2', 'spine1')).toEqual(['+ label rack a12'])
-    expect(cabled('tor-a12-1', 'tor-b07-2')).toEqual(['! label rack switches tell a12 and b07'])
-    expect(cabled('spine1')).toEqual(['! label rack no switch tells it by a name like tor-*-?'])
+    expect(cabled('tor-a12-1', 'tor-b07-2')).toEqual([
+      '! label rack switches disagree: a12 and b07',
+    ])
+    expect(cabled('spine1')).toEqual(['! label rack no LLDP switch name matches tor-*-?'])
   })
 
   it('is empty for a host that has it', () => {
@@ -115,7 +117,7 @@ describe('the plan of a profile', () => {
     ]
     const { changes, pools } = plan({ sections })
     expect(changes.at(-1)?.after).toBe(
-      'LVM_THIN of nvme0n1; left alone: nvme1n1 (ext4), nvme2n1 (not examined)',
+      'LVM_THIN of nvme0n1; skipped: nvme1n1 (ext4), nvme2n1 (not examined)',
     )
     expect(pools.map(({ spec }) => spec)).toEqual([
       expect.objectContaining({ disks: ['uid of nvme0n1'], wipe: false, node: 'n1' }),

@@ -72,10 +72,10 @@ function planSwitchLabels(
     const named = patternOf(pattern)
     const values = new Set(switches.flatMap((name) => named.exec(name)?.[1] ?? []))
     const [value] = values
-    const why = value === undefined ? `no switch tells it by a name like ${pattern}` : ''
+    const why = value === undefined ? `no LLDP switch name matches ${pattern}` : ''
     if (value !== undefined && values.size === 1) labels[key] = value
     else {
-      const different = `switches tell ${[...values].join(' and ')}`
+      const different = `switches disagree: ${[...values].join(' and ')}`
       problems.push({ sign: '!', what: `label ${key}`, before: '', after: why || different })
     }
   }
@@ -116,7 +116,7 @@ function planPool(
     return { change: { sign: '!', what, before: '', after } }
   }
   const taken = all.filter((disk) => !free.includes(disk)).map(whyNot)
-  const rest = taken.length > 0 ? `; left alone: ${taken.join(', ')}` : ''
+  const rest = taken.length > 0 ? `; skipped: ${taken.join(', ')}` : ''
   const after = `${kind} of ${free.map(({ kernelName }) => kernelName).join(', ')}${rest}`
   return {
     change: { sign: '+', what, before: '', after },

@@ -10,9 +10,9 @@ import { readSpecs } from './read.ts'
 /** `profile show`. */
 export const show = defineVerb({
   name: 'show',
-  summary: 'show a hardware profile as a file that apply, create and update take',
-  args: { name: optionalArguments('name of the profile; may be several', 'profile') },
-  flags: { resolved: toggle('with all it inherits'), ...choosing },
+  summary: 'print a hardware profile in the format that apply, create and update accept',
+  args: { name: optionalArguments('one or more profile names', 'profile') },
+  flags: { resolved: toggle('include inherited settings'), ...choosing },
   examples: [
     'profile show dell-r660-10nvme',
     'profile show mine --resolved',

@@ -13,11 +13,11 @@ interface Found extends Deviation {
 /** `profile test`. */
 export const test = defineVerb({
   name: 'test',
-  summary: 'compare hosts with a profile file, before it is created',
+  summary: 'compare nodes with a hardware profile file',
   description:
-    'Shows which hosts match it and where those are not as it expects. Nothing is changed.',
+    'Shows which nodes match the profile and how they deviate from it. Nothing is changed.',
   args: { file: argument('YAML file', 'file') },
-  flags: { against: required(text('node', 'a host, or all', { complete: 'node' })) },
+  flags: { against: required(text('node', 'node to compare, or "all"', { complete: 'node' })) },
   examples: ['profile test rack-a.yaml --against all', 'profile test rack-a.yaml --against n1'],
   async run({ args: { file }, flags: { against }, session }) {
     const own = await readProfileFile(session, file)
@@ -30,7 +30,9 @@ export const test = defineVerb({
     if (reports.length === 0)
       throw new KeelsonError(
         'NOT_FOUND',
-        against === 'all' ? 'no host has reported its hardware' : `node "${against}" has no report`,
+        against === 'all'
+          ? 'no node has reported its hardware'
+          : `node "${against}" has not reported its hardware`,
       )
     // A host that is named is compared whether it matches or not.
     const matching = reports.filter(
@@ -45,7 +47,7 @@ export const test = defineVerb({
       names: matching.map(([node]) => `node/${node}`),
       human: ({ headers, paint }) =>
         (found.length > 0 ? renderTable(columns, found, { headers, paint, wide: false }) : '') +
-        `${matching.length} of ${reports.length} hosts compared with ${own.name}, ${bad} deviate\n`,
+        `${matching.length} of ${reports.length} nodes compared with ${own.name}, ${bad} deviate\n`,
     })
   },
 })

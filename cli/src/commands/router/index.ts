@@ -6,13 +6,13 @@ import { changedSpec, specFlags } from './spec.ts'
 
 /** The noun. */
 export const router = defineNoun(
-  'routers between networks, and out of the cluster',
+  'manage routers, NAT gateways and floating IPs',
   {
     resource: 'Router',
     kind: routerKind,
     example: 'edge',
     list: {
-      filters: { tenant: text('name', 'only those of this tenant', { complete: 'tenant' }) },
+      filters: { tenant: text('name', 'filter by tenant', { complete: 'tenant' }) },
     },
     manifest: { spec: 'completed' },
   },
@@ -20,26 +20,26 @@ export const router = defineNoun(
     ...{ resource: 'Router', kind: routerKind, flags: specFlags, changed: changedSpec },
     empty: { networks: [], exit: undefined, peers: [] },
     create: {
-      summary: 'join networks, and lead out of the cluster',
+      summary: 'create a router between networks, optionally with a NAT gateway',
       description:
-        'It answers at the gateways of the networks, on each host for the machines there. With ' +
-        '--exit one host carries the way out, and another when that is gone: machines leave with ' +
-        'the address of the router, those with a floating address with their own. --peer reaches ' +
-        'the networks of another router, of another tenant too, once that one names this.',
+        'Routing is distributed: each node routes for its own VMs. With --external-network, ' +
+        'one node is the NAT gateway, with automatic failover. Outbound traffic uses the ' +
+        "router's address (SNAT) or the VM's floating IP. --peer sets up peering with another " +
+        'router, even of another tenant, once both routers name each other.',
       examples: [
         'router create shop --network shop-web --network shop-db --tenant shop',
-        'router create edge --network lan --exit public --floating web=192.0.2.109',
+        'router create edge --network lan --external-network public --floating-ip web=192.0.2.109',
         'router create shop --network shop-web --peer office --tenant shop',
       ],
     },
     update: {
-      summary: 'change which networks a router joins, its way out and its peers',
+      summary: "change a router's networks, external network, floating IPs or peers",
       description:
-        'What is not named stays; a list is replaced. Machines whose floating address is not ' +
-        'named anew lose it. Refused if somebody else changed the router in between.',
+        'Omitted settings are unchanged; a list is replaced as a whole, so --floating-ip must ' +
+        'name every floating IP to keep. Fails if the router was modified concurrently.',
       examples: [
         'router update edge --network lan --network db',
-        'router update edge --floating web=192.0.2.109 --floating mail',
+        'router update edge --floating-ip web=192.0.2.109 --floating-ip mail',
         'router update edge --peer none --dry-run',
       ],
     },

@@ -30,23 +30,22 @@ export const routerKind: Kind<Router> = {
       ['Phase', phase, toneOf(phase)],
       ['Message', status?.message ?? '', 'warning'],
       ['Networks', spec?.networks.join(', ') || 'none'],
-      ['Out through', spec?.exit?.network ?? 'nothing'],
-      ['By host', status?.exitNode ?? ''],
-      ['Address outside', status?.exitAddress ?? ''],
+      ['External network', spec?.exit?.network ?? 'nothing'],
+      ['Gateway node', status?.exitNode ?? ''],
+      ['External address', status?.exitAddress ?? ''],
       ['Peers', (spec?.peers ?? []).map((name) => peerText(name, router)).join(', ')],
-      ['Sources', spec?.exit?.keepSources ? 'machines keep their addresses outside' : ''],
+      ['Sources', spec?.exit?.keepSources ? 'VMs keep their source addresses (no SNAT)' : ''],
       ...lifeFields(meta, nowMs),
     ])
     const floating = status?.floatingAddresses ?? []
-    if (floating.length > 0)
-      to.section('Floating addresses:', (inner) => inner.table(FLOATING, floating))
+    if (floating.length > 0) to.section('Floating IPs:', (inner) => inner.table(FLOATING, floating))
   },
 }
 
 /** "office", or what it waits for. */
 function peerText(name: string, { meta, status }: Router): string {
   if (status?.connectedPeers.includes(name)) return name
-  return `${name} (once that names ${meta?.name ?? 'this'}, too)`
+  return `${name} (pending until it peers with ${meta?.name ?? 'this'})`
 }
 
 const FLOATING: readonly Column<FloatingAddress>[] = [

@@ -56,6 +56,13 @@ it.each([
   ['--exit none', { networks: ['lan'], exit: undefined }],
   ['--peer office', { networks: ['lan'], peers: ['office'] }],
   ['--keep-sources', { exit: { keepSources: true, floatingAddresses: [FLOATING] } }],
+  ['--no-snat', { exit: { keepSources: true } }],
+  ['--keep-sources --snat', { exit: { keepSources: false } }],
+  ['--external-network=uplink', { exit: { network: 'uplink' } }],
+  [
+    '--floating-ip a --floating b',
+    { exit: { floatingAddresses: [{ virtualMachine: 'a' }, { virtualMachine: 'b' }] } },
+  ],
 ])('update %s leaves the rest', async (flags, spec) => {
   expect(await cluster.run(`router update edge ${flags}`)).toMatchObject({ code: 0 })
   expect(asked).toMatchObject([spec])
@@ -63,11 +70,15 @@ it.each([
 
 it('refuses a floating address without a way out', async () => {
   const { code, stderr } = await cluster.run('router create edge --network lan --floating web')
-  expect([code, stderr, asked]).toEqual([2, expect.stringContaining('need --exit'), []])
+  expect([code, stderr, asked]).toEqual([
+    2,
+    expect.stringContaining('require --external-network'),
+    [],
+  ])
 })
 
 it('show tells who has which address outside, and which peers are missing', async () => {
   const { stdout } = await cluster.run('router show edge')
   expect(stdout).toMatch(/192.0.2.9 +web/)
-  expect(stdout).toMatch(/Peers: +lab, office \(once that names edge, too\)/)
+  expect(stdout).toMatch(/Peers: +lab, office \(pending until it peers with edge\)/)
 })

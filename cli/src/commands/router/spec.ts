@@ -5,21 +5,31 @@ import { eitherWay, repeated, text, texts } from '../../verb/index.ts'
 
 /** Flags of both `create` and `update`. */
 export const specFlags = {
-  network: texts('name', 'network to join with the others; may be repeated', {
+  network: texts('name', 'network to attach to the router; may be repeated', {
     complete: 'network',
   }),
-  exit: text('name|none', 'VLAN or flat network that leads out of the cluster', {
+  exit: text('name|none', 'external VLAN or flat network for the NAT gateway', {
+    alias: 'external-network',
     complete: 'network',
   }),
   floating: repeated(
-    'machine[=address]',
-    'address outside that leads to a machine (the next free one); may be repeated',
+    'vm[=address]',
+    'assign a floating IP to a VM (default: the next free address); may be repeated',
     parseFloating,
+    { alias: 'floating-ip' },
   ),
-  peer: texts('name|none', 'router whose networks it reaches once both say so; may be repeated', {
-    complete: 'router',
-  }),
-  keepSources: eitherWay('give packets the address of the router outside; --keep-sources does not'),
+  peer: texts(
+    'name|none',
+    'router to peer with; both routers must name each other; may be repeated',
+    {
+      complete: 'router',
+    },
+  ),
+  keepSources: eitherWay(
+    "SNAT outbound traffic to the router's address, as new routers do; --no-snat or " +
+      "--keep-sources keeps the VMs' source addresses",
+    { alias: 'no-snat' },
+  ),
 }
 
 /** What they give. */
@@ -39,7 +49,7 @@ export function changedSpec(spec: RouterSpec, flags: SpecValues): RouterSpec {
   const through = exit ?? spec.exit?.network ?? 'none'
   if (through === 'none') {
     if (floating.length > 0 || keepSources !== undefined)
-      throw usageError('--floating and --keep-sources are about the way out: they need --exit')
+      throw usageError('floating IPs and SNAT settings require --external-network (--exit)')
     return { networks, exit: undefined, peers }
   }
   return {
@@ -54,6 +64,6 @@ export function changedSpec(spec: RouterSpec, flags: SpecValues): RouterSpec {
 
 function parseFloating(value: string): FloatingAddress {
   const [virtualMachine = '', address = ''] = value.split('=')
-  if (virtualMachine === '') throw usageError(`"${value}" is not like web or web=192.0.2.9`)
+  if (virtualMachine === '') throw usageError(`"${value}" must have the form web or web=192.0.2.9`)
   return { virtualMachine, address }
 }

@@ -6,14 +6,14 @@ import { changedSpec, specFlags } from './spec.ts'
 
 /** The noun. */
 export const securityGroup = defineNoun(
-  'what may reach machines, and what they may reach',
+  'manage security groups, the firewall rules of VMs',
   {
     resource: 'SecurityGroup',
     kind: securityGroupKind,
     title: 'security groups',
     example: 'web',
     list: {
-      filters: { tenant: text('name', 'only those of this tenant', { complete: 'tenant' }) },
+      filters: { tenant: text('name', 'filter by tenant', { complete: 'tenant' }) },
     },
     manifest: { spec: 'completed' },
   },
@@ -21,21 +21,22 @@ export const securityGroup = defineNoun(
     ...{ resource: 'SecurityGroup', kind: securityGroupKind, flags: specFlags },
     ...{ empty: { machineSelector: '', rules: [] }, changed: changedSpec },
     create: {
-      summary: 'let only some packets through to machines',
+      summary: 'create a security group to filter VM traffic',
       description:
-        'A machine in a group receives only what a rule of one of its groups lets in. It may send ' +
-        'anything, until one of its groups has a rule for that. Answers always pass.',
+        'Ingress to a member VM is denied unless a rule in one of its groups allows it. Egress ' +
+        'is unrestricted until one of its groups has an egress rule. Rules are stateful: ' +
+        'replies always pass.',
       examples: [
         'security-group create web --select tier=web --in tcp:443 --in icmp --tenant shop',
         'security-group create db --select tier=db --in tcp:5432=web --out any=10.0.0.0/8',
       ],
     },
     update: {
-      summary: 'change what a security group lets through, and for whom',
+      summary: "change a security group's rules or members",
       description:
-        'What is not named stays. Rules for one direction are replaced together. Connections that ' +
-        'were let through go on only if they still are. Refused if somebody else changed the group ' +
-        'in between.',
+        'Omitted settings are unchanged. The rules of one direction are replaced as a whole. ' +
+        'Established connections continue only if the new rules allow them. Fails if the group ' +
+        'was modified concurrently.',
       examples: [
         'security-group update web --in tcp:80 --in tcp:443',
         'security-group update web --select tier=web,public=yes --dry-run',

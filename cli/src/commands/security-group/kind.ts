@@ -44,11 +44,11 @@ export const securityGroupKind: Kind<SecurityGroup> = {
     const { meta, spec, status } = group
     to.fields([
       ...identityFields(meta),
-      ['Holds for', spec?.machineSelector || 'all machines of its owner'],
+      ['Applies to', spec?.machineSelector || 'all VMs of its tenant'],
       ['Machines', String(status?.machineCount ?? 0)],
       ...lifeFields(meta, nowMs),
     ])
-    to.section('Lets through:', (inner) => inner.table(RULES, spec?.rules ?? []))
+    to.section('Allows:', (inner) => inner.table(RULES, spec?.rules ?? []))
   },
 }
 

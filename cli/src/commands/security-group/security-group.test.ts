@@ -60,5 +60,9 @@ it('update replaces the rules of one direction, and leaves the other', async () 
 
 it.each(['http', 'tcp:http', 'TCP:80', 'tcp:80='])('refuses "%s"', async (rule) => {
   const { code, stderr } = await cluster.run(`security-group create web --in ${rule}`)
-  expect([code, stderr, asked]).toEqual([2, expect.stringContaining('is not like tcp:443'), []])
+  expect([code, stderr, asked]).toEqual([
+    2,
+    expect.stringContaining('must have the form tcp:443'),
+    [],
+  ])
 })

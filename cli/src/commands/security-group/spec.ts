@@ -19,16 +19,16 @@ const RULE = /^([a-z]+)(?::(\d{1,5})(?:-(\d{1,5}))?)?(?:=(.+))?$/
 
 /** Flags of both `create` and `update`. */
 export const specFlags = {
-  select: text('selector', 'machines that it holds for, by their labels (all of its owner)'),
+  select: text('selector', 'label selector for member VMs (default: all VMs of the tenant)'),
   in: repeated(
     'protocol[:ports][=peers]',
-    'what may reach them, such as tcp:443, icmp or tcp:5432=web,10.0.0.0/8: peers are addresses ' +
-      'and security groups (anybody); may be repeated',
+    'ingress rule, such as tcp:443, icmp or tcp:5432=web,10.0.0.0/8; peers are addresses or ' +
+      'security groups (default: any); may be repeated',
     (value) => parseRule(value, TRAFFIC_DIRECTION_INGRESS),
   ),
   out: repeated(
     'protocol[:ports][=peers]',
-    'what they may reach (everything, until there is one); may be repeated',
+    'egress rule (default: allow all egress); may be repeated',
     (value) => parseRule(value, TRAFFIC_DIRECTION_EGRESS),
   ),
 }
@@ -53,7 +53,7 @@ function parseRule(value: string, direction: TrafficDirection): SecurityRule {
   const [, word = '', from = '0', to = '0', peers] = RULE.exec(value) ?? []
   const protocol = PROTOCOLS.get(word)
   if (protocol === undefined)
-    throw usageError(`"${value}" is not like tcp:443, udp:53=10.0.0.0/8, icmp or any=web`)
+    throw usageError(`"${value}" must have the form tcp:443, udp:53=10.0.0.0/8, icmp or any=web`)
   const ends = peers?.split(',') ?? []
   return {
     ...{ direction, protocol, fromPort: Number(from), toPort: Number(to) },

@@ -24,16 +24,15 @@ import { waitForSnapshot } from './wait.ts'
 /** `snapshot create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'take a snapshot of a volume, or of several at one moment',
+  summary: 'take a point-in-time snapshot of one or more volumes',
   description:
-    'Instant where the storage shares blocks; else a full copy, which takes time and space like ' +
-    'the volume itself. METHOD says which it was. Where several hosts have a part in it, writes ' +
-    'are held back for a moment, so that all of it is of one moment. Snapshots of several volumes ' +
-    'are called <name>-<volume>.',
+    'A snapshot is instant on copy-on-write storage, and a full copy otherwise; the METHOD ' +
+    'column shows which. If several nodes are involved, writes are suspended briefly to keep ' +
+    'the snapshot consistent. Snapshots of several volumes are named <name>-<volume>.',
   args: { name: argument('name of the snapshot') },
   flags: {
-    volume: required(texts('name', 'volume; may be repeated', { complete: 'volume' })),
-    label: labels('labels; may be repeated'),
+    volume: required(texts('name', 'volume to snapshot; may be repeated', { complete: 'volume' })),
+    label: labels('labels to set; may be repeated'),
     ...mutating,
     ...waiting,
   },

@@ -9,7 +9,7 @@ import { waitForSnapshot } from './wait.ts'
 
 /** The noun. */
 export const snapshot = defineNoun(
-  'points in time of volumes',
+  'manage volume snapshots',
   {
     resource: 'Snapshot',
     kind: snapshotKind,
@@ -18,10 +18,11 @@ export const snapshot = defineNoun(
       filters: { volume: text('name', 'only snapshots of this volume', { complete: 'volume' }) },
       examples: ['snapshot list', 'snapshot list --volume data', 'snapshot list -o name'],
     },
-    show: { summary: 'show a snapshot and where it is' },
+    show: { summary: 'show a snapshot and its replicas' },
     remove: {
       summary: 'delete a snapshot and its data',
-      description: 'Volumes restored from it stay; refused while one is still being restored.',
+      description:
+        'Volumes restored from the snapshot are not affected. Fails while a restore is in progress.',
     },
     wait: waitForSnapshot,
     manifest: { create: ({ volume }) => ({ volume }) },

@@ -75,8 +75,8 @@ function momentFields({ meta, status }: Snapshot): Field[] {
   )
   return [
     ['Moment', stage, stage === 'Taken' ? 'plain' : 'warning'],
-    ['Same moment as', others.join(', ')],
-    ['Writes held back', held.join(', ') || 'no: nobody was writing'],
+    ['Consistent with', others.join(', ')],
+    ['Writes suspended', held.join(', ') || 'no: there was no writer'],
   ]
 }
 

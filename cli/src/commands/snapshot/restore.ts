@@ -6,8 +6,8 @@ import { copyFlags, copyWish, volumeKind, waitForVolume } from '../volume/index.
 /** `snapshot restore`. */
 export const restore = defineVerb({
   name: 'restore',
-  summary: "make a new volume with a snapshot's data",
-  description: 'The volume the snapshot was taken of stays as it is.',
+  summary: 'restore a snapshot to a new volume',
+  description: 'The original volume is not changed.',
   args: { name: argument('name of the snapshot', 'snapshot') },
   flags: {
     ...copyFlags,
@@ -29,7 +29,7 @@ export const restore = defineVerb({
     })
     if (flags.dryRun) {
       const json = RestoreSnapshotResponse.toJSON(response)
-      const outcome = `would be made of snapshot/${name}`
+      const outcome = `would be created from snapshot/${name}`
       return session.print(outcomeView(`volume/${flags.to}`, outcome, json))
     }
     const begun = present(response.volume, `volume "${flags.to}"`)

@@ -11,10 +11,10 @@ import { volumeKind, waitForVolume } from '../volume/index.ts'
 /** `snapshot rollback`. */
 export const rollback = defineVerb({
   name: 'rollback',
-  summary: 'return a volume to a snapshot of it',
+  summary: 'roll a volume back to one of its snapshots',
   description:
-    'What was written since is lost; take a snapshot first if it may be needed. Refused while the ' +
-    'volume is attached. snapshot restore makes a new volume instead.',
+    'Data written after the snapshot is lost; take another snapshot first if you may need it. ' +
+    'Fails while the volume is attached. To create a new volume instead, use snapshot restore.',
   args: { name: argument('name of the snapshot', 'snapshot') },
   flags: { ...mutating, ...waiting },
   examples: ['snapshot rollback data-monday --dry-run', 'snapshot rollback data-monday'],

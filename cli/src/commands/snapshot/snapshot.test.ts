@@ -99,7 +99,7 @@ describe('snapshots of one moment', () => {
     cluster.services = { snapshots: { getSnapshot: async () => ({ snapshot: ofVolume('db') }) } }
     const { stdout } = await cluster.run('snapshot show monday-db')
     expect(stdout).toMatch(
-      /^Same moment as: +monday-log\nWrites held back: +38ms on n1, 41ms on n2$/m,
+      /^Consistent with: +monday-log\nWrites suspended: +38ms on n1, 41ms on n2$/m,
     )
   })
 })

@@ -10,16 +10,16 @@ import { describeHardware, SECTIONS } from '../node/hardware/index.ts'
 /** `talos hardware`. */
 export const hardware = defineVerb({
   name: 'hardware',
-  summary: 'show the hardware of a Talos host that has no agent',
+  summary: 'show the hardware of a Talos node that has no agent',
   description:
-    "Asks the host's own API, as talosctl does; a talosconfig of the role os:reader is enough. " +
-    'Needs no coordinator. The report is that of node hardware, and names under each section what ' +
-    'Talos does not tell. --context names a context of the talosconfig.',
+    'Queries the Talos API directly; the role os:reader is enough and no coordinator is ' +
+    'needed. The report has the format of node hardware and lists the fields that Talos does ' +
+    'not provide. --context selects a talosconfig context.',
   flags: {
-    talosconfig: text('file', 'whom to ask, and as whom (TALOSCONFIG, ~/.talos/config)', {
+    talosconfig: text('file', 'talosconfig file (default: TALOSCONFIG or ~/.talos/config)', {
       complete: 'file',
     }),
-    node: text('address', 'the host, if the context has several or none'),
+    node: text('address', 'Talos node to query, unless the context has exactly one'),
     section: choices(SECTIONS, 'only these sections; may be repeated'),
   },
   examples: [

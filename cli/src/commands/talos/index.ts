@@ -6,6 +6,6 @@ import { patch } from './patch.ts'
 /** The noun. */
 export const talos: VerbGroup = {
   name: 'talos',
-  summary: 'hardware and configuration of Talos hosts',
+  summary: 'inspect and configure Talos nodes',
   verbs: [hardware, patch],
 }

@@ -6,14 +6,14 @@ import { POOL_KINDS } from '../pool/kind.ts'
 /** `talos patch`. */
 export const patch = defineVerb({
   name: 'patch',
-  summary: 'print the configuration that a Talos host needs for an agent',
+  summary: 'print the Talos machine configuration patch that the agent needs',
   description:
-    'Kernel modules, the filter of LVM, and directories for the kubelet, as a patch of the machine ' +
-    'configuration for talosctl. It changes nothing by itself. Needs no coordinator.',
+    'The patch sets kernel modules, the LVM filter and kubelet mounts. Apply it with talosctl. ' +
+    'No coordinator is needed.',
   flags: {
-    kind: choices(POOL_KINDS, 'kinds of the pools that the host will have'),
-    replicated: toggle('volumes have copies on other hosts (DRBD)'),
-    coordinator: toggle('the host also runs a coordinator'),
+    kind: choices(POOL_KINDS, 'pool kinds that the node will use'),
+    replicated: toggle('enable DRBD replication'),
+    coordinator: toggle('prepare the node to run a coordinator too'),
   },
   examples: [
     'talos patch --kind LVM_THIN --replicated > patch.yaml',
@@ -21,7 +21,7 @@ export const patch = defineVerb({
   ],
   async run({ flags, session }) {
     if (flags.kind.length === 0)
-      throw usageError('no --kind is given', `choose some of ${POOL_KINDS.join(', ')}`)
+      throw usageError('--kind is required', `choose one or more of ${POOL_KINDS.join(', ')}`)
     const { kind: kinds, replicated, coordinator } = flags
     const { extensions, machine } = talosPatch({ kinds, replicated, coordinator })
     const { stringify } = await import('yaml')

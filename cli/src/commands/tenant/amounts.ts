@@ -7,21 +7,31 @@ import { decimal, repeated, sizeBytes, wholeNumber } from '../../verb/index.ts'
 
 /** What a tenant may use; what is left out stays, or has no bound. */
 export const amountFlags = {
-  cpu: decimal('count', 'virtual CPUs of machines that run, and of pods', [0, 10_000_000]),
-  memory: sizeBytes('memory of machines that run, and of pods'),
-  storage: sizeBytes('sizes of volumes'),
-  classStorage: repeated('class=size', 'the same of one storage class; may be repeated', (text) =>
-    pairOf(text, 'gold=100GiB', (amount) => BigInt(parseSize(amount))),
+  cpu: decimal('count', 'vCPU quota for running VMs and pods', [0, 10_000_000]),
+  memory: sizeBytes('memory quota for running VMs and pods'),
+  storage: sizeBytes('quota for the total size of volumes'),
+  classStorage: repeated(
+    'class=size',
+    'storage quota for one storage class; may be repeated',
+    (text) => pairOf(text, 'gold=100GiB', (amount) => BigInt(parseSize(amount))),
   ),
-  snapshots: sizeBytes('sizes of snapshots'),
-  machines: wholeNumber('count', 'virtual machines', [0, 1_000_000]),
+  snapshots: sizeBytes('quota for the total size of snapshots'),
+  machines: wholeNumber('count', 'maximum number of VMs', [0, 1_000_000]),
   networks: wholeNumber('count', 'networks', [0, 1_000_000]),
-  outsideAddresses: wholeNumber('count', 'addresses in networks that lead outside', [0, 1_000_000]),
-  device: repeated('resource=count', 'devices, such as nvidia.com/gpu=2; may be repeated', (text) =>
-    pairOf(text, 'nvidia.com/gpu=2', wholeAmount),
+  outsideAddresses: wholeNumber(
+    'count',
+    'maximum number of IP addresses on external networks',
+    [0, 1_000_000],
   ),
-  other: repeated('resource=count', 'what else Kubernetes counts; may be repeated', (text) =>
-    pairOf(text, 'services.loadbalancers=3', wholeAmount),
+  device: repeated(
+    'resource=count',
+    'device quota, such as nvidia.com/gpu=2; may be repeated',
+    (text) => pairOf(text, 'nvidia.com/gpu=2', wholeAmount),
+  ),
+  other: repeated(
+    'resource=count',
+    'any other Kubernetes ResourceQuota entry; may be repeated',
+    (text) => pairOf(text, 'services.loadbalancers=3', wholeAmount),
   ),
 }
 
@@ -29,7 +39,7 @@ type Pair = readonly [name: string, amount: bigint]
 
 function pairOf(text: string, example: string, read: (amount: string) => bigint): Pair {
   const at = text.lastIndexOf('=')
-  if (at <= 0) throw usageError(`"${text}" is not like ${example}`)
+  if (at <= 0) throw usageError(`"${text}" must have the form ${example}`)
   return [text.slice(0, at), read(text.slice(at + 1))]
 }
 
@@ -86,7 +96,7 @@ const PLAIN: readonly Sort[] = [
   { name: 'snapshots', read: ({ snapshotBytes }) => snapshotBytes, say: size },
   { name: 'machines', read: ({ virtualMachines }) => virtualMachines, say: count },
   { name: 'networks', read: ({ networks }) => networks, say: count },
-  { name: 'addresses outside', read: (one) => one.outsideAddresses, say: count },
+  { name: 'external addresses', read: (one) => one.outsideAddresses, say: count },
 ]
 const GROUPS = [
   ['classStorageBytes', 'storage of class ', size],

@@ -7,15 +7,17 @@ import { tenantKind } from './kind.ts'
 /** `tenant create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'make a tenant',
+  summary: 'create a tenant',
   description:
-    'Its name says whose child it is: "shop-web" is below "shop", "shop" below the root. What it ' +
-    'may use is taken out of what its parent may use; without an amount it shares that.',
+    'The name sets the parent: "shop-web" is a child of "shop", and "shop" of the root tenant. ' +
+    "A tenant's quota is deducted from its parent's; without one, it shares the parent's quota.",
   args: { name: argument('name of the tenant: words of a-z and 0-9 with "-" between them') },
   flags: {
     ...amountFlags,
-    class: texts('name', 'only these storage classes; may be repeated', { complete: 'class' }),
-    nodeSelector: text('selector', 'only hosts with matching labels'),
+    class: texts('name', 'allow only these storage classes; may be repeated', {
+      complete: 'class',
+    }),
+    nodeSelector: text('selector', 'only nodes with matching labels'),
     label: labels('labels of the tenant; may be repeated'),
     ...mutating,
   },

@@ -8,20 +8,22 @@ import { usage } from './usage.ts'
 
 /** The noun. */
 export const tenant = defineNoun(
-  'tenants: a tree of owners, and what each may use',
+  'manage tenants, quotas and usage',
   {
     resource: 'Tenant',
     kind: tenantKind,
     example: 'shop',
     list: {
       filters: {
-        ancestor: text('name', 'only those below this one, at any depth', { complete: 'tenant' }),
+        ancestor: text('name', 'only descendants of this tenant', { complete: 'tenant' }),
       },
       examples: ['tenant list', 'tenant list --ancestor shop -o json'],
     },
     remove: {
       summary: 'delete a tenant that has no children and owns nothing',
-      flags: { force: toggle('also if Kubernetes manages it, and is gone for good') },
+      flags: {
+        force: toggle('delete even if managed by a Kubernetes cluster that no longer exists'),
+      },
     },
     manifest: { spec: 'completed' },
   },

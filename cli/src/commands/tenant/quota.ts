@@ -7,14 +7,14 @@ import { tenantKind } from './kind.ts'
 /** `tenant quota`. */
 export const quota = defineVerb({
   name: 'quota',
-  summary: 'change what a tenant may use',
+  summary: "change a tenant's quota",
   description:
-    'Only what is named changes. It may be less than what is used: nothing is taken away, and ' +
-    'nothing new is allowed.',
+    'Omitted limits are unchanged. A quota below current usage removes nothing, but blocks new ' +
+    'resources.',
   args: { name: argument('name of the tenant', 'tenant') },
   flags: {
     ...amountFlags,
-    unbounded: texts('resource', 'no bound of its own any more, such as "storage"', {
+    unbounded: texts('resource', 'quota limits to remove, such as "storage"', {
       complete: [
         'cpu',
         'memory',

@@ -45,7 +45,7 @@ it('create hands down what the flags say', async () => {
   ])
   expect(stdout).toMatch(/^shop +0 of 1.5 +0B of 2GiB +0B of 10GiB/m)
   const wrong = await cluster.run('tenant create shop --device gpu')
-  expect([wrong.code, wrong.stderr]).toEqual([2, expect.stringContaining('not like nvidia.com')])
+  expect([wrong.code, wrong.stderr]).toEqual([2, expect.stringContaining('the form nvidia.com')])
 })
 
 it('quota changes what is named, and leaves the rest', async () => {

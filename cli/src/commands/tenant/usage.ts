@@ -8,15 +8,20 @@ const hours = (value: number) => (value === 0 ? '' : value.toFixed(2))
 /** `tenant usage`. */
 export const usage = defineVerb({
   name: 'usage',
-  summary: 'what tenants used by day, for bills',
+  summary: 'report daily resource usage per tenant, for billing',
   description:
-    'Amounts times hours, for each tenant without those below it. They are looked at every five ' +
-    'minutes: what came and went between two looks is not counted.',
-  args: { name: optionalArgument('tenant, with those below it (all)', 'tenant') },
+    'Reports resource-hours for each tenant, excluding its descendants. Usage is sampled every ' +
+    'five minutes, so resources that exist only between two samples are not counted.',
+  args: {
+    name: optionalArgument(
+      'report this tenant and its descendants (default: all tenants)',
+      'tenant',
+    ),
+  },
   flags: {
-    from: text('day', 'first day, such as 2026-12-01 (the oldest that is kept)'),
-    to: text('day', 'last day (today)'),
-    csv: toggle('as a table for spreadsheets'),
+    from: text('day', 'first day, such as 2026-12-01 (default: the oldest on record)'),
+    to: text('day', 'last day (default: today)'),
+    csv: toggle('print CSV'),
   },
   examples: [
     'tenant usage shop --from 2026-12-01 --to 2026-12-31',

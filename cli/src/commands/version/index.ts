@@ -10,8 +10,8 @@ export function programVersion(): string {
 /** The noun, which is a verb. */
 export const version = defineVerb({
   name: 'version',
-  summary: 'version of this program',
-  description: "The coordinator's own version is in cluster status.",
+  summary: 'print the CLI version',
+  description: "For the coordinator's version, see cluster status.",
   examples: ['version', 'version -o json'],
   async run({ session }) {
     const number = programVersion()

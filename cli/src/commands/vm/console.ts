@@ -14,14 +14,13 @@ const NEW_LINE = 0x0a
 /** `vm console`. */
 export const console = defineVerb({
   name: 'console',
-  summary: 'sit down at the serial console of a machine',
+  summary: "attach to a VM's serial console",
   description:
-    'Shows what it prints, and types what you type; Ctrl-] leaves. A login appears when you press ' +
-    'Enter. One can be there at a time: whoever comes later takes over. What comes from a pipe is ' +
-    'typed, too, and the command ends when the machine has been silent for 2 seconds after that. ' +
-    'With nothing to type it shows what is printed until the machine stops. A machine that is ' +
-    'being started is waited for.',
-  args: { name: argument('name of the machine', 'vm') },
+    'Press Enter for a login prompt and Ctrl-] to detach. A new connection replaces the ' +
+    'current one. Piped input is sent to the VM, and the command then exits after 2 seconds ' +
+    'without output. Without input, it streams output until the VM stops. If the VM is ' +
+    'starting, the command waits for it.',
+  args: { name: argument('name of the VM', 'vm') },
   flags: {},
   examples: [
     'vm console web',
@@ -31,7 +30,7 @@ export const console = defineVerb({
   async run({ args: { name }, session }) {
     const { progress, terminal } = session
     const { keys, stdout } = terminal
-    if (!keys) throw usageError('there is no keyboard here')
+    if (!keys) throw usageError('the serial console needs standard input')
     await waitForStart(session, name)
     const client = await session.client()
     const abort = new AbortController()
@@ -48,7 +47,7 @@ export const console = defineVerb({
       const stream = client.stream(openConsole, { virtualMachine: name }, signal)
       for await (const { console: id, output } of stream) {
         if (id !== '') {
-          progress.note(`Connected to ${name}${terminal.ask ? '; Ctrl-] leaves' : ''}.`)
+          progress.note(`Connected to ${name}${terminal.ask ? '; press Ctrl-] to detach' : ''}.`)
           // Only now: who is refused keeps the keyboard.
           typing = type(client, id, keys(signal)).then((end) => {
             if (end === 'Left') leave()
@@ -72,7 +71,7 @@ export const console = defineVerb({
       await typing?.catch(() => undefined)
       if (isMidLine && stdout.isTTY) stdout.write('\n')
     }
-    if (hasStopped) return progress.note(`Machine ${name} has stopped.`)
+    if (hasStopped) return progress.note(`VM ${name} has stopped.`)
     // Keys that did not arrive are no way to leave.
     await typing
   },

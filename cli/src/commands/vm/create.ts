@@ -58,34 +58,42 @@ const USUAL = { cpu: 2, memory: 2n ** 31n }
 /** `vm create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'place and create a machine with its volumes',
+  summary: 'create a VM and its volumes',
   description:
-    'Machine and new volumes are one decision: all of it has a place, or nothing is made. The ' +
-    'same name with the same parameters is the same machine, so the command can be repeated. ' +
-    '--file has the spec as the API writes it (vm show -o yaml), and flags add to it. A machine ' +
-    `with an --image gets ${USUAL.cpu} CPUs and 2GiB unless told.`,
-  args: { name: argument('name of the machine') },
+    'The VM and its new volumes are placed together: if any part does not fit, nothing is ' +
+    'created. Repeating the command with the same parameters is safe. --file takes a spec in ' +
+    'the format of vm show -o yaml, and flags add to it. With --image, the default size is ' +
+    `${USUAL.cpu} vCPUs and 2GiB.`,
+  args: { name: argument('name of the VM') },
   flags: {
     ...computeFlags,
-    firmware: choice(['bios', 'uefi', 'uefi-secure-boot'], 'what the guest starts from (bios)'),
-    tpm: toggle('it has a TPM, whose memory goes where the machine goes'),
+    firmware: choice(['bios', 'uefi', 'uefi-secure-boot'], 'boot firmware (default: bios)'),
+    tpm: toggle('add a virtual TPM, whose state moves with the VM'),
     cpuModel: text(
       'name',
-      'CPU that the guest sees; baseline for the newest that all its hosts have',
+      'guest CPU model; "baseline" selects the newest model that all eligible nodes support',
     ),
-    priority: wholeNumber('number', 'the higher gets room and starts first (0)', [0, 2 ** 31 - 1]),
+    priority: wholeNumber(
+      'number',
+      'scheduling priority; higher values get capacity and start first (default: 0)',
+      [0, 2 ** 31 - 1],
+    ),
     ...imageDiskFlags,
     volume: diskFlags.volume,
     network,
     ...cloudInitFlags,
     locality,
-    node: texts('name', 'only these hosts; may be repeated', { complete: 'node' }),
+    node: texts('name', 'place only on these nodes; may be repeated', { complete: 'node' }),
     ...ruleFlags,
-    halted: toggle('make it, and do not let it run yet'),
-    tenant: text('name', 'whose it is (nobody: the operator)'),
-    label: labels('labels; may be repeated'),
-    file: text('file', 'spec to begin with, YAML or JSON', { complete: 'file' }),
-    count: wholeNumber('count', 'this many, called name-1, name-2, …, placed as one', [1, 256]),
+    halted: toggle('create the VM without starting it'),
+    tenant: text('name', 'owning tenant (default: none, owned by the administrator)'),
+    label: labels('labels to set; may be repeated'),
+    file: text('file', 'YAML or JSON file with the VM spec', { complete: 'file' }),
+    count: wholeNumber(
+      'count',
+      'number of VMs to create as one batch, named name-1, name-2, …',
+      [1, 256],
+    ),
     ...mutating,
   },
   examples: [
@@ -214,7 +222,7 @@ function refusal(
 ): KeelsonError {
   const [first] = refused
   const code = codeOf(first?.result.code ?? 0)
-  return new KeelsonError(code, `${refused.length} of ${all} machines were not created`, {
+  return new KeelsonError(code, `${refused.length} of ${all} VMs were not created`, {
     details: refused.map(({ name, result: { message, placementReport: report } }) =>
       report?.closestMiss
         ? `vm/${name}: ${message}; closest: ${report.closestMiss}`

@@ -18,29 +18,29 @@ export { vmKind } from './kind.ts'
 
 /** The noun. */
 export const vm = defineNoun(
-  'virtual machines, placed with their volumes',
+  'manage virtual machines',
   {
     resource: 'VirtualMachine',
     kind: vmKind,
     example: 'web',
     list: {
       filters: {
-        node: text('name', 'only those placed on this host', { complete: 'node' }),
-        tenant: text('name', 'only those of this tenant'),
+        node: text('name', 'filter by node', { complete: 'node' }),
+        tenant: text('name', 'filter by tenant'),
       },
       examples: ['vm list', 'vm list --node n1 -o wide', 'vm list -l app=db -o json'],
     },
     show: {
-      summary: 'show a machine: place, rules, what its host sets aside, disks, conditions',
+      summary: "show a VM's node, placement rules, reservations, disks and conditions",
     },
     remove: {
-      summary: 'delete a machine, and the volumes that were made with it',
+      summary: 'delete a VM and the volumes created with it',
       description:
-        'Volumes that are to be kept, and volumes it only uses, stay; --dry-run ' +
-        'says which would go. A machine that runs is stopped first.',
+        'A running VM is stopped first. Volumes marked keep and volumes created separately are ' +
+        'not deleted. Use --dry-run to list the volumes that would be deleted.',
       flags: {
-        keepVolumes: toggle('keep all its volumes'),
-        force: toggle('also if Kubernetes manages it, and without waiting until it has stopped'),
+        keepVolumes: toggle("keep all of the VM's volumes"),
+        force: toggle('delete even if Kubernetes manages the VM, and do not wait for it to stop'),
       },
       examples: ['vm delete web', 'vm delete web --keep-volumes', 'vm delete web --dry-run'],
       view: withVolumes,

@@ -49,7 +49,7 @@ function runPolicy({ spec }: VirtualMachine): string {
 /** How machines are shown. */
 export const vmKind: Kind<VirtualMachine> = {
   singular: 'vm',
-  plural: 'machines',
+  plural: 'VMs',
   id: ({ meta }) => meta?.name ?? '',
   columns: (nowMs) => [
     { title: 'NAME', cell: ({ meta }) => meta?.name ?? '' },
@@ -74,18 +74,18 @@ export const vmKind: Kind<VirtualMachine> = {
       ['Phase', phase, toneOf(phase)],
       ['Runs', runPolicy(machine)],
       ['Node', status?.node ?? ''],
-      ['On its way to', status?.targetNode ?? '', 'warning'],
+      ['Migrating to', status?.targetNode ?? '', 'warning'],
       ...engineFields(status?.engine),
       ['Standby', status?.standbyNode ?? ''],
       ['Last node', status?.node ? '' : (status?.lastNode ?? '')],
       ...computeFields(spec?.compute),
-      ['When its host is emptied', word(evictionOf(machine), 'EVICTION_POLICY_')],
+      ['On node drain', word(evictionOf(machine), 'EVICTION_POLICY_')],
       ['Priority', spec?.priority ? String(spec.priority) : ''],
       ['Started', timeAndAge(status?.startedAt, nowMs)],
       ...lifeFields(meta, nowMs),
     ])
     to.section('Rules:', (inner) => inner.fields(ruleFields(spec?.rules)))
-    to.section('Set aside on its host:', (inner) => inner.fields(reservedFields(status?.reserved)))
+    to.section('Reserved on its node:', (inner) => inner.fields(reservedFields(status?.reserved)))
     describeConditions(to, status?.conditions ?? [], nowMs)
     to.section('Disks:', (inner) => inner.table(diskColumns, status?.disks ?? []))
     to.section('Interfaces:', (inner) =>
@@ -172,7 +172,10 @@ function reservedFields(reserved: HostReservation | undefined): Field[] {
   const { devices, hugepageBytes, hugepageSizeBytes, numaNodes } = reserved
   return [
     ['CPU', `${Number(reserved.cpuMillis) / 1000}`],
-    ['Memory', `${size(reserved.memoryBytes)}, ${size(reserved.overheadBytes)} of it to run it`],
+    [
+      'Memory',
+      `${size(reserved.memoryBytes)}, including ${size(reserved.overheadBytes)} of overhead`,
+    ],
     ['Hugepages', hugepageBytes > 0n ? `${size(hugepageBytes)} of ${size(hugepageSizeBytes)}` : ''],
     ['NUMA nodes', numaNodes.map(({ numaNode }) => String(numaNode)).join(', ')],
     ['Devices', devices.map(({ pciAddress }) => pciAddress || 'to be chosen').join(', ')],

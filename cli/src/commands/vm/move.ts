@@ -9,15 +9,16 @@ import { vmKind } from './kind.ts'
 /** `vm move`. */
 export const move = defineVerb({
   name: 'move',
-  summary: 'move a machine to another host',
+  aliases: ['migrate'],
+  summary: 'migrate a VM to another node (live migration if it is running)',
   description:
-    'One that runs is migrated live, which can be cancelled until it has arrived. Refused for a ' +
-    'machine that is pinned, or whose host is offline. The condition LiveMigratable of ' +
-    '"vm show" says whether it can be migrated live, and why not.',
-  args: { name: argument('name of the machine', 'vm') },
+    'A live migration can be cancelled until it completes. Fails if the VM is pinned or its ' +
+    'node is offline. The LiveMigratable condition in "vm show" reports whether live migration ' +
+    'is possible.',
+  args: { name: argument('name of the VM', 'vm') },
   flags: {
-    to: text('node', 'host it goes to (the best one)', { complete: 'node' }),
-    allowRestart: toggle('it may be shut down and started again if it cannot migrate live'),
+    to: text('node', 'target node (default: chosen by the scheduler)', { complete: 'node' }),
+    allowRestart: toggle('allow a shutdown and restart if live migration is not possible'),
     ...mutating,
     ...waiting,
   },
@@ -44,7 +45,7 @@ export const move = defineVerb({
       session.progress.note(`vm/${name} ${message} in ${duration(tookMs)}`)
     }
     const after = await client.call(getVirtualMachine, { name })
-    const virtualMachine = present(after.virtualMachine, `machine "${name}"`)
+    const virtualMachine = present(after.virtualMachine, `VM "${name}"`)
     const moved = MoveVirtualMachineResponse.toJSON({ ...response, virtualMachine })
     await session.print(rowView(vmKind, virtualMachine, moved))
   },

@@ -21,12 +21,12 @@ import { waitForRestart } from './wait.ts'
 
 const { getVirtualMachine, powerVirtualMachine, updateVirtualMachine } =
   VirtualMachineServiceService
-const NAME = { name: argument('name of the machine', 'vm') }
+const NAME = { name: argument('name of the VM', 'vm') }
 
 /** `vm start`. */
 export const start = running({
   name: 'start',
-  summary: 'let a machine run, on the host it had before if it can be',
+  summary: 'start a VM, on its previous node if possible',
   ...{ runPolicy: RunPolicy.RUN_POLICY_ALWAYS, action: PowerAction.POWER_ACTION_START },
   outcome: 'would be started',
 })
@@ -34,7 +34,7 @@ export const start = running({
 /** `vm stop`. */
 export const stop = running({
   name: 'stop',
-  summary: 'halt a machine: it keeps its volumes, and holds no CPU, memory or device',
+  summary: 'stop a VM and release its CPUs, memory and devices; its volumes are kept',
   ...{ runPolicy: RunPolicy.RUN_POLICY_HALTED, action: PowerAction.POWER_ACTION_STOP },
   outcome: 'would be stopped',
 })
@@ -42,10 +42,10 @@ export const stop = running({
 /** `vm restart`. */
 export const restart = defineVerb({
   name: 'restart',
-  summary: 'shut a machine down and start it again where it is',
+  summary: 'restart a VM on its current node',
   description:
-    'The guest is asked first, and switched off if it does not hear. It starts as its spec is by ' +
-    'now, with all that waited for the next start.',
+    'Requests a graceful shutdown, and powers the VM off if the guest does not respond. ' +
+    'Pending spec changes take effect when it starts.',
   args: NAME,
   flags: { ...mutating, ...waiting },
   examples: ['vm restart web', 'vm restart web --no-wait'],
@@ -78,7 +78,7 @@ function running(verb: {
   return defineVerb({
     name: verb.name,
     summary: verb.summary,
-    description: 'One with the run policy Manual that its host runs keeps its policy and its room.',
+    description: 'A libvirt VM with the run policy Manual keeps that policy and its reservation.',
     args: NAME,
     flags: mutating,
     examples: [`vm ${verb.name} web`, `vm ${verb.name} web --dry-run`],
@@ -105,7 +105,7 @@ function isByHand({ spec, status }: VirtualMachine): boolean {
 
 async function read(session: Session, name: string): Promise<VirtualMachine> {
   const { virtualMachine } = await (await session.client()).call(getVirtualMachine, { name })
-  return present(virtualMachine, `machine "${name}"`)
+  return present(virtualMachine, `VM "${name}"`)
 }
 
 async function power(
@@ -117,5 +117,5 @@ async function power(
   const name = meta?.name ?? ''
   const request = { name, action, dryRun, seenStarts: status?.starts ?? 0 }
   const { virtualMachine } = await (await session.client()).call(powerVirtualMachine, request)
-  return present(virtualMachine, `machine "${name}"`)
+  return present(virtualMachine, `VM "${name}"`)
 }

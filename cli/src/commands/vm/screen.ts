@@ -9,12 +9,13 @@ import { argument, defineVerb, text } from '../../verb/index.ts'
 /** `vm screen`. */
 export const screen = defineVerb({
   name: 'screen',
-  summary: 'take a picture of what a machine shows on its screen',
+  aliases: ['screenshot'],
+  summary: "take a screenshot of a VM's display",
   description:
-    'A PNG, for machines that say on the screen why they do not start. In a terminal it becomes a ' +
-    'new file in this directory, with name and time; a pipe gets the picture itself.',
-  args: { name: argument('name of the machine', 'vm') },
-  flags: { file: text('file', 'write it there, also over an older one') },
+    'Useful for diagnosing boot failures. On a terminal, saves a PNG named after the VM and ' +
+    'the time in the current directory. Otherwise writes the PNG to standard output.',
+  args: { name: argument('name of the VM', 'vm') },
+  flags: { file: text('file', 'file to write the PNG to; an existing file is overwritten') },
   examples: ['vm screen web', 'vm screen web --file web.png', 'vm screen web | display'],
   async run({ args: { name }, flags: { file }, session }) {
     const { clock, directory, stdout } = session.terminal

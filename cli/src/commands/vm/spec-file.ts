@@ -23,7 +23,7 @@ export async function readSpec(directory: string, file: string): Promise<SpecFil
   // It reads the whole contract, which other verbs need not wait for.
   const { findFieldProblem, withFullWords } = await import('@keelson/shared/fields')
   const problem = findFieldProblem('keelson.v1.VirtualMachineSpec', document)
-  if (problem !== undefined) throw usageError(`${file} is not the spec of a machine: ${problem}`)
+  if (problem !== undefined) throw usageError(`${file} is not a valid VM spec: ${problem}`)
   const spec = VirtualMachineSpec.fromJSON(withFullWords('keelson.v1.VirtualMachineSpec', document))
   // An editor may have taken the quotes away.
   const isVersion = /^\d+$/.test(String(version))

@@ -42,18 +42,18 @@ type Order = keyof typeof ORDERS
 /** `vm top`. */
 export const top = defineVerb({
   name: 'top',
-  summary: 'show what machines use now, the busiest first',
+  summary: 'show current resource usage of VMs, busiest first',
   description:
-    'CPU is how many processors a machine keeps busy, of those that it has; memory is what is in ' +
-    'use within it, without caches, if it tells. Known of machines that hosts run by themselves, ' +
-    'half a minute after they have started. Simulated hosts invent it.',
+    'CPU is the number of busy vCPUs. Memory is the usage that the guest reports, excluding ' +
+    'caches. Metrics are available for libvirt VMs 30 seconds after they start. Simulated ' +
+    'nodes report synthetic values.',
   flags: {
-    by: choice(Object.keys(ORDERS) as Order[], 'what the busiest are told by (default cpu)'),
-    node: text('name', 'only those on this host', { complete: 'node' }),
-    tenant: text('name', 'only those of this tenant'),
+    by: choice(Object.keys(ORDERS) as Order[], 'metric to sort by (default: cpu)'),
+    node: text('name', 'filter by node', { complete: 'node' }),
+    tenant: text('name', 'filter by tenant'),
     selector: listing.selector,
     limit: listing.limit,
-    watch: toggle('show it anew every 15 seconds', { short: 'w' }),
+    watch: toggle('refresh every 15 seconds', { short: 'w' }),
   },
   examples: ['vm top', 'vm top --by disk --limit 10', 'vm top --watch', 'vm top -o json'],
   async run({ flags: { by = 'cpu', limit, node, selector, tenant, watch }, session }) {
@@ -65,7 +65,7 @@ export const top = defineVerb({
     if (!watch) {
       const rows = await look()
       await session.print(viewOf(rows))
-      if (rows.length === 0 && session.format === 'table') session.progress.note('no machines')
+      if (rows.length === 0 && session.format === 'table') session.progress.note('no VMs')
       return
     }
     await watchBusiest(session, look)

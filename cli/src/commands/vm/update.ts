@@ -43,27 +43,28 @@ const RUN_POLICIES = {
 /** `vm update`. */
 export const update = defineVerb({
   name: 'update',
-  summary: 'change labels, compute, disks, networks, rules and when a machine runs',
+  summary: "change a VM's CPUs, memory, disks, networks, labels, rules or run policy",
   description:
-    'A machine keeps its place: what it gets more has to fit there. Disks, networks, and more ' +
-    'CPUs and memory reach a guest that its host runs at once if they can. A changed rule moves ' +
-    'nothing; the condition Compliant tells. --file replaces the whole spec, and may be what ' +
-    'vm show -o yaml has printed. Refused if somebody else changed the machine in between.',
-  args: { name: argument('name of the machine', 'vm') },
+    'The VM stays on its node, so added resources must fit there. Disks, interfaces and added ' +
+    'CPUs and memory are hotplugged into a running libvirt VM where possible. Changing a ' +
+    'placement rule does not move the VM; see its Compliant condition. --file replaces the ' +
+    'whole spec and accepts the output of vm show -o yaml. Fails if the VM was modified ' +
+    'concurrently.',
+  args: { name: argument('name of the VM', 'vm') },
   flags: {
-    cpu: wholeNumber('count', 'virtual CPUs', [1, 1024]),
-    memory: sizeBytes('memory the guest sees, such as 16GiB'),
+    cpu: wholeNumber('count', 'number of vCPUs', [1, 1024]),
+    memory: sizeBytes('guest memory, such as 16GiB'),
     volume: diskFlags.volume,
-    detach: texts('name', 'disks to take away, by name; their volumes stay'),
+    detach: texts('name', 'disks to detach, by name; their volumes are kept'),
     network,
-    unplug: texts('name', 'interfaces to take away, by name, such as eth1'),
+    unplug: texts('name', 'interfaces to remove, by name, such as eth1'),
     runPolicy: choice(
       ['always', 'halted', 'manual', 'rerun-on-failure', 'once'],
-      'when the machine runs',
+      'run policy of the VM',
     ),
     label: labels('labels to set; may be repeated'),
     removeLabel: texts('key', 'labels to remove; may be repeated'),
-    file: text('file', 'the whole new spec, YAML or JSON', { complete: 'file' }),
+    file: text('file', 'YAML or JSON file that replaces the whole spec', { complete: 'file' }),
     ...mutating,
   },
   examples: [
@@ -89,7 +90,7 @@ export const update = defineVerb({
     })
     if (changesSpec) {
       const { virtualMachine } = await client.call(getVirtualMachine, { name })
-      const machine = present(virtualMachine, `machine "${name}"`)
+      const machine = present(virtualMachine, `VM "${name}"`)
       const { directory } = session.terminal
       const read = file === undefined ? undefined : await readSpec(directory, file)
       const base = read?.spec ?? present(machine.spec, 'spec')
@@ -140,10 +141,10 @@ function changed(
 ): VirtualMachineSpec {
   const { cpu, detach, memory, network, unplug, volume } = flags
   const missing = detach.find((name) => !spec.disks.some((disk) => disk.name === name))
-  if (missing !== undefined) throw usageError(`--detach: it has no disk "${missing}"`)
+  if (missing !== undefined) throw usageError(`--detach: the VM has no disk "${missing}"`)
   const kept = spec.disks.filter(({ name }) => !detach.includes(name))
   const loose = unplug.find((name) => !spec.interfaces.some((one) => one.name === name))
-  if (loose !== undefined) throw usageError(`--unplug: it has no interface "${loose}"`)
+  if (loose !== undefined) throw usageError(`--unplug: the VM has no interface "${loose}"`)
   const plugged = spec.interfaces.filter(({ name }) => !unplug.includes(name))
   return {
     ...spec,

@@ -156,11 +156,11 @@ describe('vm create', () => {
   })
 
   it.each([
-    ['vm create web --memory 1GiB', '--cpu and --memory are needed'],
-    ['vm create web --cpu 1 --memory 1GiB --disk 1GiB,size=2', '"size" is no option of a disk'],
+    ['vm create web --memory 1GiB', 'specify --cpu and --memory'],
+    ['vm create web --cpu 1 --memory 1GiB --disk 1GiB,size=2', 'unknown disk option "size"'],
     ['vm create web --cpu 1 --memory 1GiB --volume data,rw', 'is not name or name,ro'],
     ['vm create web --cpu 1 --memory 1GiB --apart-from host=a', 'is not vm=name, volume=name'],
-    ['vm create web --cpu 1 --memory 1GiB --spread a:rack:0', '"0" is not a number from 1'],
+    ['vm create web --cpu 1 --memory 1GiB --spread a:rack:0', '"0" is not a positive integer'],
     ['vm create web --cpu 1 --memory 1GiB --pack a:rack:2', 'has too many parts'],
     ['vm create web --cpu 1 --memory 1GiB --device a=0', 'is not resource=count'],
     ['vm create web --cpu 1 --memory 1GiB --toleration a:Never', 'is not a toleration'],
@@ -252,9 +252,7 @@ describe('vm create', () => {
     )
     expect(asked.map(({ name }) => name)).toEqual(['web-1', 'web-2', 'web-3'])
     expect([code, stdout]).toEqual([3, 'vm/web-1\nvm/web-2\n'])
-    expect(stderr).toBe(
-      'error: 1 of 3 machines were not created\n  vm/web-3: 1 vCPU cannot be placed\n',
-    )
+    expect(stderr).toBe('error: 1 of 3 VMs were not created\n  vm/web-3: 1 vCPU cannot be placed\n')
   })
 })
 
@@ -305,7 +303,7 @@ describe('vm update', () => {
 
   it('cannot take away a disk that is not there', async () => {
     const { code, stderr } = await run('vm update web --detach ghost')
-    expect([code, stderr]).toEqual([2, expect.stringContaining('it has no disk "ghost"')])
+    expect([code, stderr]).toEqual([2, expect.stringContaining('the VM has no disk "ghost"')])
   })
 })
 
@@ -331,7 +329,9 @@ describe('the other verbs', () => {
   it('show tells place, reservation and disks', async () => {
     const { stdout } = await run('vm show web')
     expect(stdout).toMatch(/\nNode: +n1\n/)
-    expect(stdout).toMatch(/\nSet aside on its host:\n {2}CPU: +1\n {2}Memory: +17GiB, 1GiB of it/)
+    expect(stdout).toMatch(
+      /\nReserved on its node:\n {2}CPU: +1\n {2}Memory: +17GiB, including 1GiB of overhead/,
+    )
     expect(stdout).toMatch(/\nDisks:\n {2}NAME +VOLUME +LOCAL +MESSAGE\n {2}root +web-root +yes/)
     expect(JSON.parse((await run('vm show web -o json')).stdout).virtualMachine.meta.name).toBe(
       'web',
@@ -354,7 +354,7 @@ describe('the other verbs', () => {
     expect((await run('vm list -o wide')).stdout).toMatch(/\n.* KubeVirt +no agent /)
     const { stdout } = await run('vm show web')
     for (const [field, value] of [
-      ['Changed in Kubernetes', 'VMInstance shop/web'],
+      ['Managed in Kubernetes', 'VMInstance shop/web'],
       ['Engine', 'KubeVirt, says Running on n1'],
       ['Trouble', 'no agent'],
       ['Addresses', '10.0.0.7, fe80::1'],

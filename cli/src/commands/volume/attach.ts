@@ -22,18 +22,20 @@ import { type VolumeGoal, waitForVolume } from './wait.ts'
 /** `volume attach`. */
 export const attach = defineVerb({
   name: 'attach',
-  summary: 'let a replicated volume be used on a host',
+  summary: 'attach a replicated volume to a node',
   description:
-    'One host at a time. Where the host has no replica, the data is reached over the network. ' +
-    '--shared lets a second host use it for a while, so that a running machine can move. ' +
-    'A volume without replication can be used where it is, without being attached.',
+    'A volume is attached to one node at a time. A node without a replica attaches as a ' +
+    'diskless client. --shared temporarily allows a second node (dual-primary) for live ' +
+    'migration. Unreplicated volumes need no attachment.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
-    node: required(text('name', 'host that will use it', { complete: 'node' })),
-    shared: durationMs('for how long two hosts may use it, such as 60s (at most 1h)'),
+    node: required(text('name', 'node to attach the volume to', { complete: 'node' })),
+    shared: durationMs(
+      'allow dual-primary access from two nodes for this long, such as 60s (at most 1h)',
+    ),
     force: toggle(
-      'the host that used it is off for certain, or its data here may be old: what was written ' +
-        'elsewhere since is lost',
+      'attach even if the previous node is unreachable (it must be powered off) or this ' +
+        'replica may be outdated; newer writes on other nodes are lost',
     ),
     ...mutating,
     ...waiting,
@@ -67,11 +69,12 @@ export const attach = defineVerb({
 /** `volume detach`. */
 export const detach = defineVerb({
   name: 'detach',
-  summary: 'end the use of a replicated volume on a host',
-  description: 'Waits until the host has let go of it: what has it open there has to close it.',
+  summary: 'detach a replicated volume from a node',
+  description:
+    'Waits until the node has released the volume. Unmount or close the device there first.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
-    node: text('name', 'only from this host (all hosts)', { complete: 'node' }),
+    node: text('name', 'detach only from this node (default: all nodes)', { complete: 'node' }),
     ...mutating,
     ...waiting,
   },

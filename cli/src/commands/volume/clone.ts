@@ -8,8 +8,8 @@ import { volumeKind } from './kind.ts'
 /** `volume clone`. */
 export const clone = defineVerb({
   name: 'clone',
-  summary: 'make a new volume with the present data of another',
-  description: 'The data is of one moment; the volume stays in use meanwhile.',
+  summary: 'clone a volume',
+  description: 'The clone is a point-in-time copy. The source volume can stay in use.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
     ...copyFlags,
@@ -30,7 +30,7 @@ export const clone = defineVerb({
       dryRun: flags.dryRun,
     })
     if (flags.dryRun || !flags.wait) {
-      const outcome = flags.dryRun ? 'would be made of' : 'is being made of'
+      const outcome = flags.dryRun ? 'would be cloned from' : 'is being cloned from'
       const json = CloneVolumeResponse.toJSON(response)
       return session.print(outcomeView(`volume/${flags.to}`, `${outcome} volume/${name}`, json))
     }

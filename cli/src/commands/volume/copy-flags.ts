@@ -3,16 +3,16 @@ import { labels, required, sizeBytes, text, wholeNumber } from '../../verb/index
 /** What a new volume that is made of another one may have otherwise. */
 export const copyFlags = {
   to: required(text('volume', 'name of the new volume')),
-  size: sizeBytes('size of the new volume, at least that of the data (the same)'),
-  class: text('name', 'storage class of the new volume (that of the volume)', {
+  size: sizeBytes("size of the new volume (default and minimum: the source's size)"),
+  class: text('name', "storage class of the new volume (default: the source's class)", {
     complete: 'class',
   }),
   replicas: wholeNumber(
     'count',
-    'copies of the new volume (as the class says, else as many)',
+    'number of replicas (default: from the storage class, or else the source)',
     [1, 8],
   ),
-  tenant: text('name', 'tenant that owns the new volume (the one of the volume)'),
+  tenant: text('name', "tenant that owns the new volume (default: the source's tenant)"),
   label: labels('labels of the new volume; may be repeated'),
 }
 

@@ -118,7 +118,7 @@ describe('volume create', () => {
         'error: volume/data is not ready after 30s',
         '  last state: Pending: n1 Failed',
         '  replica on n1 is Failed: no space left (ENOSPC)',
-        '  the work goes on; --timeout waits longer',
+        '  the work continues in the background; raise --timeout to wait longer',
         '',
       ].join('\n'),
     })

@@ -22,23 +22,29 @@ import { waitForVolume } from './wait.ts'
 /** `volume create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'place and create a volume',
+  summary: 'create a volume',
   description:
-    'The same name with the same parameters is the same volume, so the command can be repeated. ' +
-    'When there is no place for it, every pool is listed with what it lacks.',
+    'Repeating the command with the same parameters is safe. If the volume cannot be placed, ' +
+    'the error lists why each pool was rejected.',
   args: { name: argument('name of the volume') },
   flags: {
-    size: sizeBytes('usable size, such as 10GiB (that of the image)'),
-    image: text('name', 'image that it begins with (zeros)', { complete: 'image' }),
-    class: text('name', 'storage class whose rules apply', { complete: 'class' }),
-    pool: text('name', 'only pools of this name', { complete: 'pool' }),
-    replicas: wholeNumber('count', "copies of the data (the class's number, or 1)", [1, 8]),
-    node: texts('name', 'only these hosts; may be repeated', { complete: 'node' }),
+    size: sizeBytes("usable size, such as 10GiB (default: the image's size)"),
+    image: text('name', 'image to create the volume from (default: an empty volume)', {
+      complete: 'image',
+    }),
+    class: text('name', 'storage class of the volume', { complete: 'class' }),
+    pool: text('name', 'use only pools with this name', { complete: 'pool' }),
+    replicas: wholeNumber(
+      'count',
+      'number of replicas (default: from the storage class, or 1)',
+      [1, 8],
+    ),
+    node: texts('name', 'place only on these nodes; may be repeated', { complete: 'node' }),
     ...ruleFlags,
     spreadBy,
-    tieBreaker: negatable('no witness beside an even number of replicas'),
-    tenant: text('name', 'whose it is (nobody: the operator)'),
-    label: labels('labels; may be repeated'),
+    tieBreaker: negatable('do not add a diskless tie-breaker to an even number of replicas'),
+    tenant: text('name', 'owning tenant (default: none, owned by the administrator)'),
+    label: labels('labels to set; may be repeated'),
     ...mutating,
     ...waiting,
   },
@@ -52,7 +58,7 @@ export const create = defineVerb({
   async run({ args: { name }, flags, session }) {
     const { image } = flags
     const size = flags.size ?? (image === undefined ? undefined : await sizeOfImage(session, image))
-    if (size === undefined) throw usageError('--size is needed, or an --image')
+    if (size === undefined) throw usageError('specify --size or --image')
     const client = await session.client()
     const response = await client.call(VolumeServiceService.createVolume, {
       name,

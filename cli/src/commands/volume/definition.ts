@@ -15,12 +15,12 @@ export const volumeDefinition: Resource<'Volume'> = {
   example: 'data',
   list: {
     filters: {
-      node: text('name', 'only those with a replica on this host', { complete: 'node' }),
+      node: text('name', 'only volumes with a replica on this node', { complete: 'node' }),
     },
     examples: ['volume list', 'volume list --node n1 -o wide', 'volume list -l app=db -o json'],
   },
   show: {
-    summary: 'show a volume with its replicas, how they are connected, and device paths',
+    summary: "show a volume's replicas, DRBD connections and device paths",
     async describe(session, volume: Volume) {
       const resyncs = await resyncsOf(session, volume)
       return (to, nowMs) => describeVolume(volume, to, nowMs, resyncs)
@@ -28,7 +28,7 @@ export const volumeDefinition: Resource<'Volume'> = {
   },
   remove: {
     summary: 'delete a volume and its data',
-    description: 'Refused while the volume has snapshots.',
+    description: 'Fails while the volume has snapshots.',
   },
   wait: waitForVolume,
   manifest: {

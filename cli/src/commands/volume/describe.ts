@@ -86,11 +86,14 @@ export function describeReplicas(
   )
   if (!isKnown || volume.status?.discardingNode) return
   for (const { from, to: peer } of links.filter(({ apart }) => apart))
-    to.section(`${from} and ${peer} went apart: each has changes the other lacks.`, (inner) => {
-      inner.line('Give up the changes of one of them. To try it first:')
-      for (const node of discardable(volume, [from, peer]))
-        inner.line(`  keelson volume resolve ${volume.meta?.name} --discard ${node} --dry-run`)
-    })
+    to.section(
+      `Split brain between ${from} and ${peer}: each has changes the other lacks.`,
+      (inner) => {
+        inner.line('Discard the changes of one replica. To preview the result:')
+        for (const node of discardable(volume, [from, peer]))
+          inner.line(`  keelson volume resolve ${volume.meta?.name} --discard ${node} --dry-run`)
+      },
+    )
 }
 
 function drawLinks(links: readonly Link[], to: Description): void {
@@ -122,7 +125,7 @@ function replicationFields({ status }: Volume, nowMs: number): Field[] {
     ['Device', replicas.some(isReplicated) ? distinct(replicas.map((one) => one.devicePath)) : ''],
     quorumField(heard),
     [
-      'Writes wait',
+      'Writes suspended',
       suspended
         .map((one) => `on ${one.node} (${one.replication?.suspended.join(', ')})`)
         .join(', '),
@@ -130,13 +133,13 @@ function replicationFields({ status }: Volume, nowMs: number): Field[] {
     ],
     ['Moving', move ? `${move.fromNode} → ${move.toNode} (${move.operation})` : '', 'warning'],
     [
-      'Returning to',
+      'Rolling back to',
       rollback ? `snapshot/${rollback.snapshot} (${rollback.operation})` : '',
       'warning',
     ],
-    ['Giving up', status.discardingNode && `the changes of ${status.discardingNode}`, 'warning'],
-    ['Copying', status.resyncPaused ? 'held by an operator' : '', 'warning'],
-    ['Copy priority', status.resyncPriority === 0 ? '' : count(status.resyncPriority)],
+    ['Discarding', status.discardingNode && `the changes of ${status.discardingNode}`, 'warning'],
+    ['Copying', status.resyncPaused ? 'paused by an administrator' : '', 'warning'],
+    ['Resync priority', status.resyncPriority === 0 ? '' : count(status.resyncPriority)],
     ['Compared', verification ? comparison(verification, nowMs) : ''],
   ]
 }
@@ -155,7 +158,7 @@ function comparison(
 ): string {
   if (finishedAt === undefined) {
     const done = comparedNodes.length === 0 ? '' : `, done on ${comparedNodes.join(', ')}`
-    return `under way (${operation})${done}`
+    return `in progress (${operation})${done}`
   }
   const found = outOfSyncBytes === 0n ? 'all equal' : `${size(outOfSyncBytes)} differ`
   return `${found}, ${timeAndAge(finishedAt, nowMs)}`

@@ -18,11 +18,7 @@ export { placementView } from './placement.ts'
 export { waitForVolume } from './wait.ts'
 
 /** The noun. */
-export const volume = defineNoun(
-  'block devices with one or more copies of their data',
-  volumeDefinition,
-  [
-    ...[create, watch, readingsVerb(volumeDefinition), attach, detach, resize, clone, move],
-    ...[replica, resync, verify, resolve],
-  ],
-)
+export const volume = defineNoun('manage block volumes and their replicas', volumeDefinition, [
+  ...[create, watch, readingsVerb(volumeDefinition), attach, detach, resize, clone, move],
+  ...[replica, resync, verify, resolve],
+])

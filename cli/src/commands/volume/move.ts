@@ -8,16 +8,15 @@ import { placementView } from './placement.ts'
 /** `volume move`. */
 export const move = defineVerb({
   name: 'move',
-  summary: 'move one replica to another host while in use',
+  summary: 'move a replica to another node while the volume is in use',
   description:
-    'The replica is added in the new place and made equal there before it is dropped in the old ' +
-    'one; until then the operation can be cancelled. Only replicated volumes without snapshots ' +
-    'can move.',
+    'The new replica is synchronized before the old one is removed; until then the operation ' +
+    'can be cancelled. Only replicated volumes without snapshots can move.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
-    from: required(text('node', 'host the replica leaves', { complete: 'node' })),
-    to: text('node', 'host it goes to (the best one)', { complete: 'node' }),
-    pool: text('name', 'pool it goes to (one the volume may use)', { complete: 'pool' }),
+    from: required(text('node', 'source node of the replica', { complete: 'node' })),
+    to: text('node', 'target node (default: chosen by the scheduler)', { complete: 'node' }),
+    pool: text('name', 'target pool (default: any eligible pool)', { complete: 'pool' }),
     ...mutating,
     ...waiting,
   },

@@ -96,8 +96,8 @@ describe('volume show of a replicated volume', () => {
       '  n1 ─╳╳─ n2  StandAlone on n1, Connecting on n2, 1GiB differ',
       '  n1 ════ n3  Connected',
       '  n2 ════ n3  Connected',
-      'n1 and n2 went apart: each has changes the other lacks.',
-      '  Give up the changes of one of them. To try it first:',
+      'Split brain between n1 and n2: each has changes the other lacks.',
+      '  Discard the changes of one replica. To preview the result:',
       '    keelson volume resolve data --discard n2 --dry-run',
     ])
   })
@@ -141,7 +141,7 @@ describe('volume show of a replicated volume', () => {
     const replication = { ...first!.replication!, quorum: false, suspended: ['quorum'] }
     const replicas = [{ ...first!, replication }, ...others]
     const text = await shown({ ...volume, status: { ...volume.status!, replicas } })
-    expect(text).toMatch(/^Quorum: +none on n1\nWrites wait: +on n1 \(quorum\)$/m)
+    expect(text).toMatch(/^Quorum: +none on n1\nWrites suspended: +on n1 \(quorum\)$/m)
   })
 })
 
@@ -283,7 +283,7 @@ describe('replicas, copies, comparisons', () => {
     [
       'volume resolve data --discard n2',
       { volume: 'data', discardNode: 'n2', dryRun: false },
-      /^volume\/data gave up the changes of n2$/m,
+      /^volume\/data discarded the changes of n2$/m,
     ],
     [
       'volume clone data --to copy --size 30GiB --label a=b --class safe',
@@ -331,7 +331,7 @@ describe('replicas, copies, comparisons', () => {
         '',
       ].join('\n'),
     )
-    expect(stderr).toBe('7.5GiB left in all\n')
+    expect(stderr).toBe('7.5GiB left in total\n')
   })
 
   it.each(['volume resync --pause', 'volume resync data --pause --resume'])(

@@ -9,12 +9,10 @@ import { waitForVolume } from './wait.ts'
 export const resize = defineVerb({
   name: 'resize',
   summary: 'grow a volume while it is in use',
-  description:
-    'A volume never shrinks: that would cut off data. The file system on it grows by itself only ' +
-    'if something on the host makes it.',
+  description: 'Volumes cannot shrink. The file system on the volume must be grown separately.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
-    size: required(sizeBytes('new size, at least the present one')),
+    size: required(sizeBytes('new size, at least the current size')),
     ...mutating,
     ...waiting,
   },

@@ -6,14 +6,17 @@ import { type VolumeGoal, waitForVolume } from './wait.ts'
 /** `volume resolve`. */
 export const resolve = defineVerb({
   name: 'resolve',
-  summary: 'end a split brain: give up the changes of one replica',
+  summary: 'resolve a split brain by discarding the changes of one replica',
   description:
-    'For replicas that were both written while they were not connected. What was written on the ' +
-    'discarded host since then is lost; it gets the data of the other one. volume show tells ' +
-    'which hosts went apart.',
+    'Data written on the discarded node since the split is lost, and its replica is ' +
+    'resynchronized from the survivor. Use volume show to see which replicas have diverged.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
-    discard: required(text('node', 'host whose changes are given up', { complete: 'node' })),
+    discard: required(
+      text('node', 'node whose changes are discarded (the split-brain victim)', {
+        complete: 'node',
+      }),
+    ),
     ...mutating,
     ...waiting,
   },
@@ -26,13 +29,13 @@ export const resolve = defineVerb({
     const asked = present(response.volume, `volume "${name}"`)
     const waits = wait && !dryRun
     const volume = waits ? await waitForVolume(session, asked, together) : asked
-    const gives = dryRun ? 'would give up' : waits ? 'gave up' : 'gives up'
+    const gives = dryRun ? 'would discard' : waits ? 'discarded' : 'is discarding'
     const json = ResolveSplitBrainResponse.toJSON({ volume })
     await session.print(outcomeView(`volume/${name}`, `${gives} the changes of ${discard}`, json))
   },
 })
 
 const together: VolumeGoal = {
-  what: 'in one piece again',
+  what: 'recovered from split brain',
   isReached: ({ status }) => status?.discardingNode === '',
 }

@@ -20,15 +20,19 @@ import {
 /** `volume resync`. */
 export const resync = defineVerb({
   name: 'resync',
-  summary: 'list what is being made equal, or hold, resume and reorder it',
+  summary: 'list, pause, resume or prioritize DRBD resyncs',
   description:
-    'Without flags: copies under way and waiting, in the order in which they go. cluster ' +
-    'replication set holds all of them, and says how many go at once.',
+    'Without flags, lists running and queued resyncs in order. Use cluster replication set to ' +
+    'pause all resyncs or limit their concurrency.',
   args: { name: optionalArgument('only this volume', 'volume') },
   flags: {
-    pause: toggle('hold the copies of the volume'),
-    resume: toggle('let them go on'),
-    priority: wholeNumber('number', 'place in the queue: larger ones go first (0)', [-1000, 1000]),
+    pause: toggle("pause the volume's resyncs"),
+    resume: toggle("resume the volume's resyncs"),
+    priority: wholeNumber(
+      'number',
+      'resync priority; higher values go first (default: 0)',
+      [-1000, 1000],
+    ),
     ...mutating,
   },
   examples: [
@@ -39,9 +43,9 @@ export const resync = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const { dryRun, pause, priority, resume } = flags
-    if (pause && resume) throw usageError('--pause and --resume exclude each other')
+    if (pause && resume) throw usageError('--pause and --resume are mutually exclusive')
     if (!pause && !resume && priority === undefined) return printQueue(session, name)
-    if (name === undefined) throw usageError('which volume is meant? Name it')
+    if (name === undefined) throw usageError('specify the volume to pause, resume or prioritize')
     const paused = pause || resume ? pause : undefined
     const client = await session.client()
     const { updateResync } = ReplicationServiceService
@@ -68,7 +72,9 @@ async function printQueue(session: Session, volume: string | undefined): Promise
   })
   if (session.format !== 'table' && session.format !== 'wide') return
   const left = resyncs.reduce((sum, { remainingBytes }) => sum + remainingBytes, 0n)
-  session.progress.note(resyncs.length === 0 ? 'nothing to copy' : `${size(left)} left in all`)
+  session.progress.note(
+    resyncs.length === 0 ? 'no resyncs in progress' : `${size(left)} left in total`,
+  )
 }
 
 function columnsOf(nowMs: number): readonly Column<Resync>[] {

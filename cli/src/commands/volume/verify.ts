@@ -8,10 +8,9 @@ import { waitForOperation } from '../operation/index.ts'
 /** `volume verify`. */
 export const verify = defineVerb({
   name: 'verify',
-  summary: 'compare all replicas of a volume block by block while in use',
+  summary: "compare a volume's replicas block by block (DRBD online verify)",
   description:
-    'Reads all data, which takes time, and changes nothing. The exit code is 0 only if all replicas ' +
-    'are equal.',
+    'Reads all data and changes nothing. Exits with 0 only if all replicas are identical.',
   args: { name: argument('name of the volume', 'volume') },
   flags: { ...mutating, ...waiting },
   examples: ['volume verify data --timeout 2h', 'volume verify data --no-wait'],

@@ -114,7 +114,7 @@ describe('volume list', () => {
     listing(1_500)
     const { stdout, stderr } = await run('volume list --limit 2 --no-headers')
     expect(stdout.trimEnd().split('\n')).toHaveLength(2)
-    expect(stderr).toBe('there are more volumes than these 2\n')
+    expect(stderr).toBe('showing only the first 2 volumes\n')
     const json = JSON.parse((await run('volume list --limit 2 -o json')).stdout)
     expect(json).toMatchObject({ nextPageToken: '2', resourceVersion: '42' })
     expect(json.volumes).toHaveLength(2)

@@ -6,11 +6,11 @@ import { drawVolume } from './live.ts'
 /** `volume watch`. */
 export const watch = defineVerb({
   name: 'watch',
-  summary: 'follow volumes as they change',
+  summary: 'watch volumes for changes',
   description:
-    'On a terminal one volume is drawn with its replicas and connections, anew with every change.',
+    'For a single volume on a terminal, shows a live view of its replicas and connections.',
   args: { name: optionalArgument('only this volume', 'volume') },
-  flags: { selector: text('selector', 'only those with matching labels', { short: 'l' }) },
+  flags: { selector: text('selector', 'filter by label selector', { short: 'l' }) },
   examples: ['volume watch', 'volume watch data', 'volume watch -o json'],
   async run({ args: { name }, flags: { selector }, session }) {
     const isDrawn = session.format === 'table' || session.format === 'wide'

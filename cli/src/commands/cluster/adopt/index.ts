@@ -25,23 +25,22 @@ const FILES = { suspend: 'suspend.sh', tenants: 'tenants.yaml', back: 'back.sh' 
 /** `cluster adopt`. */
 export const adopt = defineVerb({
   name: 'adopt',
-  summary: 'take tenants over from Cozystack',
+  summary: 'migrate tenants from Cozystack',
   description:
-    'Reads a cluster with kubectl and changes nothing there. Tenants and their quotas can be taken ' +
-    'over without a restart; machines and apps run on. With --to the files for it are written: ' +
-    'removing the APIService of Cozystack is the switch-over, and back.sh undoes what comes ' +
-    'before it.',
+    'Reads the cluster with kubectl, without changing it. Tenants and quotas migrate without a ' +
+    "restart; VMs and apps keep running. --to writes the migration files. Deleting Cozystack's " +
+    'APIService is the cutover; back.sh reverts the steps before it.',
   flags: {
-    kubeconfig: required(text('file', 'leads to the cluster of Cozystack', { complete: 'file' })),
-    to: text('directory', 'where to write the files for the switch-over', { complete: 'file' }),
-    dryRun: toggle('only tell what there is, and what becomes of it'),
+    kubeconfig: required(text('file', 'kubeconfig of the Cozystack cluster', { complete: 'file' })),
+    to: text('directory', 'directory to write the migration files to', { complete: 'file' }),
+    dryRun: toggle('only list the objects found and how each would be migrated'),
   },
   examples: [
     'cluster adopt --kubeconfig cozystack.yaml --dry-run',
     'cluster adopt --kubeconfig cozystack.yaml --to switch-over',
   ],
   async run({ flags: { dryRun, kubeconfig, to }, session }) {
-    if (!dryRun && to === undefined) throw usageError('it needs --to DIRECTORY, or --dry-run')
+    if (!dryRun && to === undefined) throw usageError('specify --to DIRECTORY or --dry-run')
     const verdicts = planAdoption(await readCozystack(createKubectl(kubeconfig, session.terminal)))
     const isWritten = !dryRun && to !== undefined
     if (isWritten) await writeFiles(to, verdicts)
@@ -79,9 +78,9 @@ function stepsIn(directory: string, kubeconfig: string): string {
   const path = (file: string) => join(directory, file)
   return [
     '',
-    'To switch over, where the Kubernetes layer of Keelson runs:',
+    "To cut over, once Keelson's Kubernetes layer is running:",
     `  export KUBECONFIG=${kubeconfig}`,
-    `  sh ${path(FILES.suspend)}    # the way back until here: sh ${path(FILES.back)}`,
+    `  sh ${path(FILES.suspend)}    # to roll back up to this step: sh ${path(FILES.back)}`,
     '  kubectl delete apiservice v1alpha1.apps.cozystack.io',
     `  kubectl apply -f ${path(FILES.tenants)}`,
     '',

@@ -5,7 +5,7 @@ import type { Found } from './plan.ts'
 /** Reads the cluster; raises FAILED_PRECONDITION without Flux, and what kubectl complains of. */
 export async function readCozystack(kubectl: Kubectl): Promise<Found> {
   const releases = await kubectl.list(['helmreleases.helm.toolkit.fluxcd.io']).catch((cause) => {
-    throw new KeelsonError('FAILED_PRECONDITION', 'the releases of Flux cannot be read', { cause })
+    throw new KeelsonError('FAILED_PRECONDITION', 'cannot read Flux HelmReleases', { cause })
   })
   return {
     releases,

@@ -35,10 +35,15 @@ it('takes tenants over, and says of machines and disks what they need', () => {
     verdicts.map(({ kind, message, name, outcome }) => [kind, name, outcome, message]),
   ).toEqual([
     ['Tenant', 'shop', 'taken over', 'with its quota: cpu 4, storage 1Ti'],
-    ['VMDisk', 'new', 'stays', '5Gi, a volume of Keelson already'],
+    ['VMDisk', 'new', 'stays', '5Gi, already a Keelson volume'],
     ['VMDisk', 'old', 'copy', '5Gi, on linstor.csi.linbit.com: its data has to be copied'],
-    ['VMInstance', 'web', 'stays', 'runs on as it is; its disks decide when it can be made anew'],
-    ['Postgres', 'db', 'stays', 'Flux goes on with its release'],
+    [
+      'VMInstance',
+      'web',
+      'stays',
+      'keeps running; it can be recreated once its disks are migrated',
+    ],
+    ['Postgres', 'db', 'stays', 'Flux keeps managing its release'],
   ])
   expect(verdicts[0]?.object).toEqual({
     ...{ apiVersion: 'apps.cozystack.io/v1alpha1', kind: 'Tenant' },

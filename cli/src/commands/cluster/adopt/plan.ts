@@ -83,8 +83,8 @@ export function planAdoption({ claims, releases, volumes }: Found): readonly Ver
       return [diskVerdict(thing, claim, drivers.get(claim?.spec?.volumeName ?? ''))]
     }
     const message = KINDS.has(app.kind)
-      ? 'runs on as it is; its disks decide when it can be made anew'
-      : 'Flux goes on with its release'
+      ? 'keeps running; it can be recreated once its disks are migrated'
+      : 'Flux keeps managing its release'
     return [{ ...thing, outcome: 'stays', message }]
   })
   return verdicts.sort(
@@ -132,7 +132,7 @@ function diskVerdict(
 ): Verdict {
   const size = claim?.spec?.resources?.requests?.storage ?? 'unknown size'
   if (driver === DRIVER)
-    return { ...thing, outcome: 'stays', message: `${size}, a volume of Keelson already` }
+    return { ...thing, outcome: 'stays', message: `${size}, already a Keelson volume` }
   const where = driver === undefined ? 'no volume yet' : `on ${driver}`
   return { ...thing, outcome: 'copy', message: `${size}, ${where}: its data has to be copied` }
 }

@@ -7,12 +7,16 @@ import { secretView } from '../secret.ts'
 /** `cluster join-token create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'make a token that hosts join with',
-  description: "The token is shown this once. It pins the cluster's authority.",
+  summary: 'create a join token for enrolling nodes',
+  description: 'The token is shown only once. It includes the fingerprint of the cluster CA.',
   flags: {
-    validFor: durationMs('how long it works (1h)'),
-    uses: wholeNumber('count', 'how many hosts may join with it (any number)', [1, 1_000_000]),
-    node: text('name', 'the only host that may join with it'),
+    validFor: durationMs('token lifetime (default: 1h)'),
+    uses: wholeNumber(
+      'count',
+      'maximum number of nodes that can use the token (default: unlimited)',
+      [1, 1_000_000],
+    ),
+    node: text('name', 'restrict the token to this node name'),
     ...mutating,
   },
   examples: [

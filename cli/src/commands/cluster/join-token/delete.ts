@@ -6,8 +6,8 @@ import { argument, defineVerb, mutating } from '../../../verb/index.ts'
 /** `cluster join-token delete`. */
 export const remove = defineVerb({
   name: 'delete',
-  summary: 'revoke a token that hosts join with',
-  description: 'Hosts that have joined with it stay.',
+  summary: 'revoke a join token',
+  description: 'Nodes that have already joined are not affected.',
   args: { id: argument('id of the token', 'join-token') },
   flags: mutating,
   examples: ['cluster join-token delete 5f3a9c'],

@@ -7,6 +7,6 @@ import { list } from './list.ts'
 /** The group. */
 export const joinToken: VerbGroup = {
   name: 'join-token',
-  summary: 'tokens that hosts join with: create, list, delete',
+  summary: 'manage join tokens for enrolling nodes',
   verbs: [create, list, remove],
 }

@@ -6,7 +6,7 @@ import { defineVerb } from '../../../verb/index.ts'
 /** `cluster join-token list`. */
 export const list = defineVerb({
   name: 'list',
-  summary: 'list tokens that hosts join with, without their secrets',
+  summary: 'list join tokens, without their secrets',
   examples: ['cluster join-token list'],
   async run({ session }) {
     const client = await session.client()

@@ -6,6 +6,6 @@ import { show } from './show.ts'
 /** The group. */
 export const replication: VerbGroup = {
   name: 'replication',
-  summary: 'how lost replicas are replaced, and how much is copied at once: show, set',
+  summary: 'configure automatic replica replacement and resync limits',
   verbs: [show, set],
 }

@@ -7,22 +7,24 @@ import { settingsView } from './view.ts'
 /** `cluster replication set`. */
 export const set = defineVerb({
   name: 'set',
-  summary: 'change how the cluster cares for replicas by itself',
-  description: 'What is not given stays as it is.',
+  summary: 'change the replica replacement and resync settings',
+  description: 'Omitted settings are unchanged.',
   flags: {
-    heal: choice(['on', 'off'], 'whether lost replicas are replaced'),
-    healAfter: durationMs('how long a host has to be gone before (at least 1m)'),
+    heal: choice(['on', 'off'], 'whether lost replicas are replaced automatically'),
+    healAfter: durationMs(
+      'how long a node must be offline before its replicas are replaced (at least 1m)',
+    ),
     healMaximumOffline: wholeNumber(
       'percent',
-      'replace nothing while more than this part of all hosts is gone',
+      'pause replica replacement while more than this percentage of nodes is offline',
       [0, 100],
     ),
-    resyncsPerNode: wholeNumber('count', 'most copies at once on one host', [1, 64]),
+    resyncsPerNode: wholeNumber('count', 'maximum concurrent resyncs per node', [1, 64]),
     evacuateFailingDisks: choice(
       ['on', 'off'],
-      'whether pools whose disks are about to fail are emptied',
+      'whether pools on failing disks are evacuated automatically',
     ),
-    resyncs: choice(['on', 'off'], 'whether any data is copied at all'),
+    resyncs: choice(['on', 'off'], 'pause or resume all resyncs in the cluster'),
     ...mutating,
   },
   examples: [
@@ -35,7 +37,8 @@ export const set = defineVerb({
     const { resyncs, resyncsPerNode } = flags
     const healing = [heal, healAfter, healMaximumOffline, evacuateFailingDisks]
     const given = [...healing, resyncs, resyncsPerNode]
-    if (given.every((value) => value === undefined)) throw usageError('there is nothing to change')
+    if (given.every((value) => value === undefined))
+      throw usageError('there is nothing to change; specify at least one setting')
     const client = await session.client()
     const { updateReplicationSettings } = ReplicationServiceService
     const response = await client.call(updateReplicationSettings, {
@@ -49,6 +52,6 @@ export const set = defineVerb({
     })
     const settings = present(response.settings, 'settings')
     const json = UpdateReplicationSettingsResponse.toJSON(response)
-    await session.print(settingsView(settings, json, dryRun ? 'It would be:' : ''))
+    await session.print(settingsView(settings, json, dryRun ? 'The settings would be:' : ''))
   },
 })

@@ -6,7 +6,7 @@ import { settingsView } from './view.ts'
 /** `cluster replication show`. */
 export const show = defineVerb({
   name: 'show',
-  summary: 'show how the cluster cares for replicas by itself',
+  summary: 'show the replica replacement and resync settings',
   examples: ['cluster replication show', 'cluster replication show -o json'],
   async run({ session }) {
     const client = await session.client()

@@ -14,11 +14,11 @@ export function settingsView(settings: ReplicationSettings, json: unknown, headi
       if (heading !== '') to.line(heading)
       to.fields([
         ['Lost replicas', heal ? 'are replaced' : 'are not replaced', heal ? 'plain' : 'warning'],
-        ['Once a host is gone for', duration(Number(healAfterMs))],
-        ['Unless more are gone than', `${healMaximumOfflinePercent}% of all hosts`],
-        ['Pools on failing disks', evacuateFailingDisks ? 'are emptied' : 'stay as they are'],
-        ['Copies at once on a host', `${resyncsPerNode || 2}`],
-        ['Copying', resyncPaused ? 'held' : 'goes on', resyncPaused ? 'warning' : 'plain'],
+        ['After a node is offline for', duration(Number(healAfterMs))],
+        ['Unless offline nodes exceed', `${healMaximumOfflinePercent}% of all nodes`],
+        ['Pools on failing disks', evacuateFailingDisks ? 'are evacuated' : 'are not evacuated'],
+        ['Concurrent resyncs per node', `${resyncsPerNode || 2}`],
+        ['Copying', resyncPaused ? 'held' : 'enabled', resyncPaused ? 'warning' : 'plain'],
       ])
       return to.text()
     },

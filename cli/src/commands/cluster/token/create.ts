@@ -12,13 +12,16 @@ const ROLES = {
 /** `cluster token create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'make a token for a user',
-  description: 'The token is shown this once; the cluster keeps only its hash.',
+  summary: 'create an API token for a user',
+  description: 'The token is shown only once; the cluster stores only its hash.',
   flags: {
-    user: required(text('name', 'name of the user, for events')),
-    role: required(choice(['admin', 'viewer', 'kubernetes'], 'what the user may do')),
-    tenant: text('name', 'tenant that it is limited to, with those below it (the whole cluster)'),
-    validFor: durationMs('how long it works, such as 30d (until it is deleted)'),
+    user: required(text('name', 'user name to record in events')),
+    role: required(choice(['admin', 'viewer', 'kubernetes'], 'RBAC role of the token')),
+    tenant: text(
+      'name',
+      'restrict the token to this tenant and its descendants (default: the whole cluster)',
+    ),
+    validFor: durationMs('token lifetime, such as 30d (default: no expiry)'),
     ...mutating,
   },
   examples: [
@@ -47,7 +50,7 @@ export const create = defineVerb({
           ['User', flags.user],
           ['Role', flags.role],
           ['Tenant', flags.tenant ?? ''],
-          ['Ends', end(userToken?.expiresAt) || 'when it is deleted'],
+          ['Ends', end(userToken?.expiresAt) || 'never'],
         ],
       }),
     )

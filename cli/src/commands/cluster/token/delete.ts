@@ -6,8 +6,8 @@ import { argument, defineVerb, mutating } from '../../../verb/index.ts'
 /** `cluster token delete`. */
 export const remove = defineVerb({
   name: 'delete',
-  summary: 'revoke a token of a user at once',
-  description: "Refused for the last admin's token: nobody could come in again.",
+  summary: 'revoke an API token immediately',
+  description: 'The last admin token cannot be revoked, because that would lock you out.',
   args: { id: argument('id of the token', 'user-token') },
   flags: mutating,
   examples: ['cluster token delete 5f3a9c'],

@@ -7,6 +7,6 @@ import { list } from './list.ts'
 /** The group. */
 export const token: VerbGroup = {
   name: 'token',
-  summary: 'tokens of users: create, list, delete',
+  summary: 'manage API tokens',
   verbs: [create, list, remove],
 }

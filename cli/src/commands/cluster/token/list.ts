@@ -11,7 +11,7 @@ import { defineVerb } from '../../../verb/index.ts'
 /** `cluster token list`. */
 export const list = defineVerb({
   name: 'list',
-  summary: 'list tokens of users, without their secrets',
+  summary: 'list API tokens, without their secrets',
   examples: ['cluster token list', 'cluster token list -o json'],
   async run({ session }) {
     const client = await session.client()

@@ -31,7 +31,7 @@ export interface Outlier {
  * which of them is the odd one.
  */
 export function outliers(hosts: ReadonlyMap<string, Parts>): readonly Outlier[] {
-  const kinds = Map.groupBy([...hosts], ([, parts]) => parts.get(MACHINE) ?? 'an unknown machine')
+  const kinds = Map.groupBy([...hosts], ([, parts]) => parts.get(MACHINE) ?? 'an unknown model')
   return [...kinds].flatMap(([machine, alike]) => {
     const parts = new Set(alike.flatMap(([, own]) => [...own.keys()]))
     return [...parts].flatMap((part) => {

@@ -68,7 +68,11 @@ async function twoHosts(
     return partsOf(sectionsOf(present(hardware, `hardware of node "${node}"`)))
   }
   const [own, other] = await Promise.all([read(here), read(there)])
-  return { here: [here, own], there: [there, other], alike: `${here} and ${there} are built alike` }
+  return {
+    here: [here, own],
+    there: [there, other],
+    alike: `${here} and ${there} have the same hardware`,
+  }
 }
 
 async function thenAndNow(
@@ -90,16 +94,16 @@ async function thenAndNow(
   const then = timestamp(new Date(at))
   if (known.length === 0) {
     const since = Math.min(...all.map((one) => one.since))
-    const details = all.length > 0 ? [`it is known since ${timestamp(new Date(since))}`] : []
-    throw new KeelsonError('NOT_FOUND', `nobody knows what node "${node}" was at ${then}`, {
+    const details = all.length > 0 ? [`its history starts at ${timestamp(new Date(since))}`] : []
+    throw new KeelsonError('NOT_FOUND', `node "${node}" has no hardware history for ${then}`, {
       details,
     })
   }
   for (const { section, since } of all.filter((one) => !known.includes(one)))
-    session.progress.note(`left out: ${section} is known since ${timestamp(new Date(since))}`)
+    session.progress.note(`skipped ${section}: its history starts at ${timestamp(new Date(since))}`)
   return {
     here: ['then', partsAt(known, at)],
     there: ['now', partsAt(known, now)],
-    alike: `${node} is built as it was at ${then}`,
+    alike: `the hardware of ${node} is the same as at ${then}`,
   }
 }

@@ -42,7 +42,7 @@ export function describeDisks(
     ...reading,
     name: names.get(reading.uid) ?? reading.uid,
   }))
-  to.section('What they tell of themselves:', (inner) => inner.table(readingColumns, told))
+  to.section('SMART data:', (inner) => inner.table(readingColumns, told))
   const partitions = disks.flatMap((disk) =>
     disk.partitions.map((partition) => ({ disk, partition })),
   )

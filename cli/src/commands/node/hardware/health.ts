@@ -35,7 +35,7 @@ export function describeVerdicts(
     ...of('controller', health.bmc ? [health.bmc] : []),
   ]
   const well = parts.filter(({ verdict }) => verdict === HealthVerdict.HEALTH_VERDICT_OK)
-  to.line(`${well.length} of ${parts.length} parts are well`)
+  to.line(`${well.length} of ${parts.length} components are healthy`)
   to.table(columns, wide ? parts : parts.filter((part) => !well.includes(part)))
 }
 
@@ -69,7 +69,7 @@ export function describeBmc(
   readings: HardwareReadings | undefined,
   to: Description,
 ): void {
-  if (!bmc.present) return to.line('there is none that the kernel can speak to')
+  if (!bmc.present) return to.line('no BMC is accessible from the kernel')
   const source = bmc.addressSource ? ` (${bmc.addressSource})` : ''
   to.fields([
     ['Controller', [bmc.vendor, bmc.product].filter(Boolean).join(' ')],

@@ -25,7 +25,7 @@ export function describeMemory(
   const faulty = (readings?.memoryModules ?? []).filter(
     ({ correctableErrors, uncorrectableErrors }) => correctableErrors + uncorrectableErrors > 0n,
   )
-  to.section('Errors since the host started:', (inner) => inner.table(errorColumns, faulty))
+  to.section('Errors since boot:', (inner) => inner.table(errorColumns, faulty))
 }
 
 const errorColumns: readonly Column<MemoryModuleReading>[] = [

@@ -106,6 +106,6 @@ function describeFacts(
     case 'health':
       return describeVerdicts(facts.value, to, style)
     case undefined:
-      return to.line('nothing is known', 'warning')
+      return to.line('no data', 'warning')
   }
 }

@@ -30,5 +30,5 @@ export function hardwareSummary(report: HardwareInventory | undefined): string {
         return ''
     }
   })
-  return parts.filter(Boolean).join(', ') || 'nothing is known'
+  return parts.filter(Boolean).join(', ') || 'no data'
 }

@@ -129,7 +129,7 @@ describe('a host of the cluster', () => {
       seen({ bootId: 'b0-2', lastSeenAt: new Date(second * 1_000) })
       pending.push((await fleet.look('n1')).pending)
     }
-    expect(pending).toEqual(['the agent has no session', 'the agent has no session', ''])
+    expect(pending).toEqual(['the agent is not connected', 'the agent is not connected', ''])
   })
 
   it('is emptied first where that is wanted, and waited for', async () => {
@@ -145,12 +145,14 @@ describe('a host of the cluster', () => {
     phase = OPERATION_PHASE_SUCCEEDED
     expect((await fleet.look('n1')).pending).toBe('')
     phase = OPERATION_PHASE_FAILED
-    await expect(fleet.look('n1')).rejects.toThrow('node/n1 could not be emptied')
+    await expect(fleet.look('n1')).rejects.toThrow('node/n1 could not be drained')
   })
 
   it('is not begun with when something cannot leave it, or it is offline', async () => {
     blockers = [{ subject: 'volume/log', reason: 'its only copy is here' }]
-    await expect(fleetOf({ isDraining: true }).begin('n1')).rejects.toThrow('1 cannot leave n1')
+    await expect(fleetOf({ isDraining: true }).begin('n1')).rejects.toThrow(
+      '1 resources cannot be moved off n1',
+    )
     seen({ bootId: 'b0-1', phase: NodePhase.NODE_PHASE_OFFLINE })
     await expect(fleetOf().begin('n1')).rejects.toThrow('node/n1 is not online')
   })

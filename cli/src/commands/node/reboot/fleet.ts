@@ -75,7 +75,7 @@ export function createFleet({ client, clock, isDraining, restart }: FleetOptions
     const { message, progressPercent } = operation
     if (isRunning(operation)) return `${progressPercent}%: ${message}`
     if (operationPhase(operation) === 'Succeeded') return ''
-    throw new KeelsonError('ABORTED', `node/${name} could not be emptied`, { details: [message] })
+    throw new KeelsonError('ABORTED', `node/${name} could not be drained`, { details: [message] })
   }
 
   async function missing(name: string): Promise<string> {
@@ -103,7 +103,10 @@ export function createFleet({ client, clock, isDraining, restart }: FleetOptions
     async begin(name) {
       const { bootId, mark, node } = await find(name)
       if (node.status?.phase !== NodePhase.NODE_PHASE_ONLINE)
-        throw new KeelsonError('FAILED_PRECONDITION', `node/${name} is not online: mend it first`)
+        throw new KeelsonError(
+          'FAILED_PRECONDITION',
+          `node/${name} is not online: bring it back first`,
+        )
       const duty = node.spec?.schedulable || mark?.duty === 'uncordon' ? 'uncordon' : 'keep'
       await update(name, { bootId, beganAt: clock.now(), duty }, false)
       if (!isDraining) return
@@ -111,10 +114,14 @@ export function createFleet({ client, clock, isDraining, restart }: FleetOptions
       const { blockers, operation } = await client.call(NodeServiceService.drainNode, request)
       // What cannot leave is told by the end of an operation, too; one may run since a while.
       if (operation === '' && blockers.length > 0)
-        throw new KeelsonError('FAILED_PRECONDITION', `${blockers.length} cannot leave ${name}`, {
-          reason: 'breaks-redundancy',
-          details: blockers.map(({ reason, subject }) => `${subject}: ${reason}`),
-        })
+        throw new KeelsonError(
+          'FAILED_PRECONDITION',
+          `${blockers.length} resources cannot be moved off ${name}`,
+          {
+            reason: 'breaks-redundancy',
+            details: blockers.map(({ reason, subject }) => `${subject}: ${reason}`),
+          },
+        )
       drains.set(name, operation)
     },
 

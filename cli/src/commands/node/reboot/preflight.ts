@@ -33,12 +33,12 @@ export function checkHosts(hosts: readonly Found[]): RebootCheck[] {
     const check = (result: RebootCheck['result'], text: string, isHarm = false) => ({
       ...{ node, result, text, isHarm },
     })
-    if (stages[index] === 'done') return [check('done', 'rebooted by the command before')]
+    if (stages[index] === 'done') return [check('done', 'already rebooted by the previous run')]
     if (stages[index] !== 'waiting')
-      return [check('waits', 'rebooted by the command before, and not all is as it was yet')]
-    if (!sight.isOnline) return [check('fails', 'offline: mend it first')]
+      return [check('waits', 'already rebooted by the previous run, but not yet recovered')]
+    if (!sight.isOnline) return [check('fails', 'offline: bring it back first')]
     if (unreachable !== '') return [check('fails', unreachable)]
-    if (reasons.length === 0) return [check('ok', 'nothing speaks against it')]
+    if (reasons.length === 0) return [check('ok', 'safe to reboot')]
     return reasons.map((reason) => check(isGoingOn ? 'waits' : 'fails', reason, !isGoingOn))
   })
 }
@@ -49,7 +49,7 @@ export function refuseFailed(checks: readonly RebootCheck[]): void {
   if (failed.length === 0) return
   const hosts = new Set(failed.map(({ node }) => node))
   const isHarm = failed.every((check) => check.isHarm)
-  const message = `${[...hosts].join(', ')} cannot be rebooted now; nothing was done to any host`
+  const message = `${[...hosts].join(', ')} cannot be rebooted now; nothing was done to any node`
   throw new KeelsonError('FAILED_PRECONDITION', message, {
     ...(isHarm && { reason: 'breaks-redundancy' as const }),
     details: failed.map(({ node, text }) => `${node}: ${text}`),

@@ -121,9 +121,9 @@ describe('a rolling reboot', () => {
     ])
     expect(stderr).toBe(
       [
-        'node/n1 reboots',
+        'node/n1 is rebooting',
         'node/n1 is back after 80s; 1 of 2 done, about 80s left',
-        'node/n2 reboots',
+        'node/n2 is rebooting',
         'node/n2 is back after 80s; 2 of 2 done',
         '',
       ].join('\n'),
@@ -150,32 +150,32 @@ describe('a rolling reboot', () => {
     [
       ...(['does not come back', { dead: ['n2'] }, 1] as const),
       [
-        'node/n2 is offline, and nothing changed for 10m',
+        'node/n2 is offline, with no progress for 10m',
         'done: n1',
-        'n2 is offline; it is cordoned; if it does not come back, look at its console',
+        'n2 is offline; the node is cordoned; if it does not come back, check its console',
         'not rebooted: n3',
       ],
     ],
     [
       ...(['does not come back while another waits', { dead: ['n1'] }, 2] as const),
       [
-        'node/n1 is offline, and nothing changed for 10m',
-        'n1 is offline; it is cordoned; if it does not come back, look at its console',
+        'node/n1 is offline, with no progress for 10m',
+        'n1 is offline; the node is cordoned; if it does not come back, check its console',
         'not rebooted: n2, n3',
       ],
     ],
     [
       ...(['can never go', { harm: { n1: 'n1 uses volume data' } }, 1] as const),
       [
-        'node/n1 waits until a reboot does no harm, and nothing changed for 10m',
+        'node/n1 is waiting until a reboot is safe, with no progress for 10m',
         'not rebooted: n1, n2, n3',
       ],
     ],
     [
       ...(['is asked about in vain', { silent: [20, 9_999] }, 1] as const),
       [
-        'node/n1 is offline, and nothing changed for 10m: no coordinator answers',
-        'n1 is offline; it is cordoned; if it does not come back, look at its console',
+        'node/n1 is offline, with no progress for 10m: no coordinator answers',
+        'n1 is offline; the node is cordoned; if it does not come back, check its console',
         'not rebooted: n2, n3',
       ],
     ],
@@ -184,7 +184,7 @@ describe('a rolling reboot', () => {
     const fake = createFakeFleet(['n1', 'n2', 'n3'], troubles)
     const { failure, rest } = await run(fake, { maxUnavailable })
     const message = [failure?.message, (failure?.cause as Error | undefined)?.message]
-    const last = 'the same command goes on from here; what is done is not done again'
+    const last = 'repeat the command to resume; completed nodes are skipped'
     expect([message.filter(Boolean).join(': '), ...rest]).toEqual([...told, last])
     const cordoned = [...fake.hosts].filter(([, { mark }]) => mark && mark.duty !== 'done')
     expect(cordoned.map(([name]) => name)).toEqual(

@@ -128,7 +128,7 @@ async function rebootOne(hosts: readonly HostRun[], { fleet, options }: Work): P
       run.isTold = reasons.length === 0
       change(run, run.isTold ? 'leaving' : run.stage, reasons.join('; '), options.clock)
     })
-    if (run.isTold) options.progress.note(`node/${run.name} reboots`)
+    if (run.isTold) options.progress.note(`node/${run.name} is rebooting`)
     if (run.isTold || !isKnown) return
   }
 }
@@ -168,7 +168,7 @@ async function attempt(
 }
 
 function tooLate({ name, stage, text }: HostRun, patienceMs: number, cause: unknown): KeelsonError {
-  const message = `node/${name} ${STAGE_TEXTS[stage]}, and nothing changed for ${duration(patienceMs)}`
+  const message = `node/${name} ${STAGE_TEXTS[stage]}, with no progress for ${duration(patienceMs)}`
   return new KeelsonError('DEADLINE_EXCEEDED', message, {
     details: text === '' ? [] : [text],
     ...(cause !== undefined && { cause }),

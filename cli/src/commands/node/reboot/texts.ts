@@ -5,23 +5,23 @@ import { isUnderWay, type Stage } from './plan.ts'
 
 /** A stage as the end of a sentence about the host. */
 export const STAGE_TEXTS: Readonly<Record<Stage, string>> = {
-  waiting: 'has not begun',
-  emptying: 'is being emptied',
-  cordoned: 'waits until a reboot does no harm',
-  leaving: 'was told to reboot and still runs',
+  waiting: 'has not started',
+  emptying: 'is being drained',
+  cordoned: 'is waiting until a reboot is safe',
+  leaving: 'has not shut down after the reboot request',
   away: 'is offline',
-  returning: 'runs again, but not all is as before',
-  back: 'is as before, but cordoned',
+  returning: 'is online but has not fully recovered',
+  back: 'has recovered but is still cordoned',
   done: 'is done',
 }
 
 /** What to do about a host that was left in a stage. */
 const REMEDIES: Readonly<Partial<Record<Stage, (name: string) => string>>> = {
-  emptying: (name) => `not rebooted, but cordoned: keelson node restore ${name} ends that`,
-  cordoned: (name) => `not rebooted, but cordoned: keelson node restore ${name} ends that`,
-  leaving: () => 'it is cordoned; look at what keeps it',
-  away: () => 'it is cordoned; if it does not come back, look at its console',
-  returning: () => 'it is cordoned; look at its volumes',
+  emptying: (name) => `not rebooted, but cordoned; to undo: keelson node restore ${name}`,
+  cordoned: (name) => `not rebooted, but cordoned; to undo: keelson node restore ${name}`,
+  leaving: () => 'the node is cordoned; check what blocks its shutdown',
+  away: () => 'the node is cordoned; if it does not come back, check its console',
+  returning: () => 'the node is cordoned; check its volumes',
 }
 
 /** One line about all that goes on. */
@@ -61,7 +61,7 @@ export function describeRest(runs: readonly HostRun[]): string[] {
     ...(done.length > 0 ? [`done: ${done.join(', ')}`] : []),
     ...runs.filter(({ stage }) => isUnderWay(stage)).map(describeLeft),
     ...(waiting.length > 0 ? [`not rebooted: ${waiting.join(', ')}`] : []),
-    'the same command goes on from here; what is done is not done again',
+    'repeat the command to resume; completed nodes are skipped',
   ]
 }
 

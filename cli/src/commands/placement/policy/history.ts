@@ -8,7 +8,7 @@ import { explainAbsence, scopeFlags, scopeOf, subjectOf } from './scope.ts'
 /** `placement policy history`. */
 export const history = defineVerb({
   name: 'history',
-  summary: 'list the versions of a policy that are kept, the newest first',
+  summary: 'list the stored versions of a placement policy, newest first',
   flags: scopeFlags,
   examples: ['placement policy history', 'placement policy history --class fast'],
   async run({ flags, session }) {

@@ -7,6 +7,6 @@ import { show } from './show.ts'
 /** The group. */
 export const policy: VerbGroup = {
   name: 'policy',
-  summary: 'weights, limits and guarantees of placement: show, set, history',
+  summary: 'manage placement policies: weights, limits and failover guarantees',
   verbs: [show, set, history],
 }

@@ -57,7 +57,7 @@ describe('placement policy', () => {
               {
                 guarantee: { failureDomain: 'topology.kubernetes.io/rack' },
                 domains: ['b'],
-                summary: 'rack=b: 1 of 3 machines find no room',
+                summary: 'rack=b: 1 of 3 VMs find no room',
               },
             ],
           })
@@ -69,7 +69,7 @@ describe('placement policy', () => {
     const { code, stdout } = await cluster.run(`placement policy set --file ${file}`)
     expect(asked).toEqual({ ...policy(4n), expectedVersion: 4n, dryRun: false })
     expect(stdout).toContain('policy of the cluster is version 5')
-    expect(stdout).toMatch(/^ {2}rack=b +1 of 3 machines find no room$/m)
+    expect(stdout).toMatch(/^ {2}rack=b +1 of 3 VMs find no room$/m)
     expect(code).toBe(0)
   })
 

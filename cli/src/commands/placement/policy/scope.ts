@@ -8,8 +8,8 @@ import { shortLabel } from '../label.ts'
 
 /** Flags that say whose; none means the cluster. */
 export const scopeFlags = {
-  class: text('name', 'the policy of this storage class', { complete: 'class' }),
-  tenant: text('name', 'the policy of this tenant'),
+  class: text('name', 'use the placement policy of this storage class', { complete: 'class' }),
+  tenant: text('name', 'use the placement policy of this tenant'),
 } as const
 
 /** Scope and name of these flags. */
@@ -18,7 +18,7 @@ export function scopeOf(flags: {
   readonly tenant: string | undefined
 }): { readonly scope: PolicyScope; readonly name: string } {
   if (flags.class !== undefined && flags.tenant !== undefined)
-    throw usageError('--class and --tenant name two policies; one at a time')
+    throw usageError('--class and --tenant are mutually exclusive')
   if (flags.class !== undefined)
     return { scope: PolicyScope.POLICY_SCOPE_STORAGE_CLASS, name: flags.class }
   if (flags.tenant !== undefined)
@@ -36,7 +36,7 @@ export function subjectOf({ name, scope }: Pick<PlacementPolicy, 'name' | 'scope
 export function explainAbsence(error: unknown): never {
   if (!(error instanceof KeelsonError) || error.code !== 'NOT_FOUND') throw error
   throw new KeelsonError(error.code, error.message, {
-    details: ['the wider scopes and the defaults hold: placement policy show --effective'],
+    details: ['inherited settings and defaults apply; see placement policy show --effective'],
   })
 }
 
@@ -65,7 +65,7 @@ function describePolicy(to: Description, policy: PlacementPolicy): void {
     ['CPU over-commit', percent(policy.cpuOvercommitPercent)],
     ['Data kept free', percent(policy.minFreeDataPercent)],
     ['Metadata kept free', percent(policy.minFreeMetadataPercent)],
-    ['Most wear', policy.maxWearPercent === 0 ? 'any' : percent(policy.maxWearPercent)],
+    ['Maximum wear', policy.maxWearPercent === 0 ? 'any' : percent(policy.maxWearPercent)],
     ['Missing labels', MISSING_LABELS[policy.missingLabelAction] ?? ''],
   ])
   to.section('Guarantees:', (inner) =>

@@ -15,16 +15,17 @@ import { subjectOf } from './scope.ts'
 /** `placement policy set`. */
 export const set = defineVerb({
   name: 'set',
-  summary: 'replace a policy by what a YAML file says',
+  summary: 'replace a placement policy from a YAML file',
   description:
-    'The file is what "policy show -o yaml" prints; what it leaves out is left to the wider ' +
-    'scope. Its version is the one it replaces: if another came between, nothing is changed.',
+    'The file has the format of "policy show -o yaml". Omitted settings are inherited from the ' +
+    'wider scope. Fails if the version in the file is no longer the current one.',
   flags: {
     file: required(text('path', 'YAML or JSON file', { complete: 'file' })),
-    replaces: wholeNumber('version', 'version it replaces (the one in the file)', [
-      0,
-      Number.MAX_SAFE_INTEGER,
-    ]),
+    replaces: wholeNumber(
+      'version',
+      'expected current version of the policy (default: the version in the file)',
+      [0, Number.MAX_SAFE_INTEGER],
+    ),
     ...mutating,
   },
   examples: [
@@ -80,7 +81,7 @@ function outcomeView(response: SetPolicyResponse, dryRun: boolean): View {
             : `${what} is version ${policy.version}`,
         )
       }
-      to.section('Guarantees that do not hold:', (inner) =>
+      to.section('Violated guarantees:', (inner) =>
         inner.table<GuaranteeCheck>(
           [
             { title: 'LOSS OF', cell: nameOf },

@@ -6,14 +6,17 @@ import { explainAbsence, policyView, scopeFlags, scopeOf, subjectOf } from './sc
 /** `placement policy show`. */
 export const show = defineVerb({
   name: 'show',
-  summary: 'show a policy',
+  summary: 'show a placement policy',
   description:
-    'With -o yaml the output is what "policy set" takes. A scope without a policy of its own is ' +
-    'not found unless --effective fills it from the wider scopes and the defaults.',
+    'The output of -o yaml is valid input for "policy set". For a scope without its own ' +
+    'policy, use --effective to see the inherited settings.',
   flags: {
     ...scopeFlags,
-    version: wholeNumber('number', 'this version (the newest)', [1, Number.MAX_SAFE_INTEGER]),
-    effective: toggle('what holds: wider scopes and defaults filled in'),
+    version: wholeNumber('number', 'policy version (default: the latest)', [
+      1,
+      Number.MAX_SAFE_INTEGER,
+    ]),
+    effective: toggle('include inherited settings and defaults'),
   },
   examples: [
     'placement policy show',

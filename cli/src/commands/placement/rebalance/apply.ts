@@ -22,17 +22,17 @@ import { planView, rebalanceView } from './view.ts'
 /** `placement rebalance apply`. */
 export const apply = defineVerb({
   name: 'apply',
-  summary: 'carry a plan out, or plan and carry out at once',
+  summary: 'run a saved rebalance plan, or plan and run in one step',
   description:
-    'Every move is judged again before it begins; one that would break a rule by now, or gain ' +
-    'nothing, is skipped. Cancelling its operation lets moves under way end. Limits that are not ' +
-    "given are those of the cluster's policy.",
-  args: { plan: optionalArgument('id of a plan; without it one is made with the flags') },
+    'Each move is checked again before it starts, and skipped if it would now violate a rule ' +
+    'or bring no benefit. Cancelling the operation lets running moves finish. Limits default ' +
+    "to the cluster's placement policy.",
+  args: { plan: optionalArgument('plan ID (default: create a plan from the flags)') },
   flags: {
     ...planFlags,
-    movesPerNode: wholeNumber('count', 'most moves at once from or to one host', [1, 64]),
-    movesPerDomain: wholeNumber('count', 'most moves at once from or to one rack', [1, 1024]),
-    bandwidth: sizeBytes('most bytes to copy per second, such as 100MiB'),
+    movesPerNode: wholeNumber('count', 'maximum concurrent moves per node', [1, 64]),
+    movesPerDomain: wholeNumber('count', 'maximum concurrent moves per rack', [1, 1024]),
+    bandwidth: sizeBytes('bandwidth limit in bytes per second, such as 100MiB'),
     ...mutating,
     ...waiting,
   },
@@ -47,7 +47,9 @@ export const apply = defineVerb({
       args.plan !== undefined &&
       (flags.objective ?? flags.budget ?? flags.maxMoves) !== undefined
     )
-      throw usageError('a plan that exists has its objective, budget and moves already')
+      throw usageError(
+        'the objective, budget and moves of a saved plan cannot be changed; omit these flags or the plan ID',
+      )
     const client = await session.client()
     const response = await client.call(PlacementServiceService.applyRebalance, {
       planId,

@@ -8,6 +8,6 @@ import { show } from './show.ts'
 /** The group. */
 export const rebalance: VerbGroup = {
   name: 'rebalance',
-  summary: 'moves that make the cluster better: plan, apply, show, pause, resume',
+  summary: 'rebalance VMs and replicas across nodes',
   verbs: [plan, apply, show, pause, resume],
 }

@@ -9,9 +9,11 @@ import { defineVerb, mutating, optionalArgument } from '../../../verb/index.ts'
 /** `placement rebalance pause`. */
 export const pause = defineVerb({
   name: 'pause',
-  summary: 'let moves under way end, and begin no further one',
-  description: 'A paused rebalance keeps its place; operation cancel ends it for good.',
-  args: { operation: optionalArgument('name of its operation (the one under way)', 'operation') },
+  summary: 'pause a rebalance after its running moves finish',
+  description: 'A paused rebalance keeps its progress. Use operation cancel to end it.',
+  args: {
+    operation: optionalArgument('operation name (default: the running rebalance)', 'operation'),
+  },
   flags: mutating,
   examples: ['placement rebalance pause', 'placement rebalance pause --dry-run'],
   async run({ args: { operation = '' }, flags: { dryRun }, session }) {
@@ -20,7 +22,7 @@ export const pause = defineVerb({
     const response = await client.call(pauseRebalance, { operation, dryRun })
     const { operation: name } = present(response.rebalance, 'the rebalance')
     const json = PauseRebalanceResponse.toJSON(response)
-    const outcome = dryRun ? 'would pause' : 'pauses once its moves under way have ended'
+    const outcome = dryRun ? 'would pause' : 'pauses once its running moves have finished'
     await session.print(outcomeView(`operation/${name}`, outcome, json))
   },
 })
@@ -28,8 +30,10 @@ export const pause = defineVerb({
 /** `placement rebalance resume`. */
 export const resume = defineVerb({
   name: 'resume',
-  summary: 'go on with a paused rebalance',
-  args: { operation: optionalArgument('name of its operation (the paused one)', 'operation') },
+  summary: 'resume a paused rebalance',
+  args: {
+    operation: optionalArgument('operation name (default: the paused rebalance)', 'operation'),
+  },
   flags: mutating,
   examples: ['placement rebalance resume'],
   async run({ args: { operation = '' }, flags: { dryRun }, session }) {
@@ -38,6 +42,6 @@ export const resume = defineVerb({
     const response = await client.call(resumeRebalance, { operation, dryRun })
     const { operation: name } = present(response.rebalance, 'the rebalance')
     const json = ResumeRebalanceResponse.toJSON(response)
-    await session.print(outcomeView(`operation/${name}`, dryRun ? 'would go on' : 'goes on', json))
+    await session.print(outcomeView(`operation/${name}`, dryRun ? 'would resume' : 'resumed', json))
   },
 })

@@ -6,10 +6,10 @@ import { planView } from './view.ts'
 /** `placement rebalance plan`. */
 export const plan = defineVerb({
   name: 'plan',
-  summary: 'find the moves that make the cluster better, and what they cost',
+  summary: 'plan a rebalance and show its moves and their cost',
   description:
-    'Moves are in an order in which no step breaks a rule; the beginning of a plan is its best ' +
-    'part, so a small budget takes that. The coordinator keeps a plan for 15 minutes.',
+    'Moves are ordered so that no step violates a rule and the most useful come first. A plan ' +
+    'expires after 15 minutes.',
   flags: planFlags,
   examples: [
     'placement rebalance plan',

@@ -21,11 +21,11 @@ type ObjectiveWord = keyof typeof OBJECTIVES
 export const planFlags = {
   objective: choice(
     Object.keys(OBJECTIVES) as ObjectiveWord[],
-    'what it is for: all hosts equally full (the default), room for more, equal load, equal wear',
+    'rebalance goal: even utilization (the default), capacity for more workloads, even load or even disk wear',
   ),
-  budget: sizeBytes('most bytes to copy, such as 200GiB'),
-  maxMoves: wholeNumber('count', 'most moves', [1, 1000]),
-  selector: text('selector', 'only from and to hosts with matching labels, such as "rack=a"', {
+  budget: sizeBytes('maximum data to copy, such as 200GiB'),
+  maxMoves: wholeNumber('count', 'maximum number of moves', [1, 1000]),
+  selector: text('selector', 'move only between nodes with matching labels, such as "rack=a"', {
     short: 'l',
   }),
 } as const

@@ -6,8 +6,10 @@ import { rebalanceView } from './view.ts'
 /** `placement rebalance show`. */
 export const show = defineVerb({
   name: 'show',
-  summary: 'show how far a rebalance is, and why its moves wait',
-  args: { operation: optionalArgument('name of its operation (the latest)', 'operation') },
+  summary: "show a rebalance's progress and why moves are waiting",
+  args: {
+    operation: optionalArgument('operation name (default: the latest rebalance)', 'operation'),
+  },
   examples: ['placement rebalance show', 'placement rebalance show op-0f9d5c1e-2a6b -o json'],
   async run({ args: { operation = '' }, session }) {
     const client = await session.client()

@@ -83,7 +83,10 @@ export function rebalanceView(rebalance: Rebalance, json: unknown): View {
         ['Operation', operation],
         ['Phase', phase, toneOf(phase)],
         ['Plan', plan?.summary ?? ''],
-        ['Moves at once', `${limits?.movesPerNode} per node, ${limits?.movesPerDomain} per domain`],
+        [
+          'Concurrent moves',
+          `${limits?.movesPerNode} per node, ${limits?.movesPerDomain} per domain`,
+        ],
         ['Bandwidth', rate === 0n ? '' : `${size(rate)}/s`],
       ])
       const statuses = new Map(rebalance.moves.map((status) => [status.number, status]))

@@ -8,12 +8,13 @@ import { placementView } from '../placement.ts'
 /** `volume replica add`. */
 export const add = defineVerb({
   name: 'add',
-  summary: 'add a replica to a volume and make it equal while in use',
-  description: 'Until it is equal the operation can be cancelled, which takes it away again.',
+  summary: 'add a replica to a volume and synchronize it online',
+  description:
+    'Cancelling the operation before the initial sync completes removes the new replica.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
-    node: text('name', 'host it goes to (the best one)', { complete: 'node' }),
-    pool: text('name', 'pool it goes to (one the volume may use)', { complete: 'pool' }),
+    node: text('name', 'target node (default: chosen by the scheduler)', { complete: 'node' }),
+    pool: text('name', 'target pool (default: any eligible pool)', { complete: 'pool' }),
     ...mutating,
     ...waiting,
   },

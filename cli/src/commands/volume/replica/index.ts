@@ -6,6 +6,6 @@ import { remove } from './remove.ts'
 /** The group. */
 export const replica: VerbGroup = {
   name: 'replica',
-  summary: 'copies of a volume: add, remove',
+  summary: 'add or remove volume replicas',
   verbs: [add, remove],
 }

@@ -8,11 +8,11 @@ import { type VolumeGoal, waitForVolume } from '../wait.ts'
 /** `volume replica remove`. */
 export const remove = defineVerb({
   name: 'remove',
-  summary: 'take a replica of a volume away',
-  description: 'Refused for the last healthy copy, and where the volume is used.',
+  summary: 'remove a replica from a volume',
+  description: 'Fails for the last healthy replica, and on a node where the volume is in use.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
-    node: required(text('name', 'host of the replica', { complete: 'node' })),
+    node: required(text('name', 'node of the replica', { complete: 'node' })),
     ...mutating,
     ...waiting,
   },
