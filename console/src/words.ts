@@ -23,8 +23,8 @@ const TROUBLES: Readonly<Record<string, Said>> = {
   HostDeviates: ['warn', 'Deviates'],
   PartSuspect: ['warn', 'Check a part'],
   LinkDown: ['warn', 'Link lost'],
-  LinkUnsteady: ['warn', 'Link unsteady'],
-  OneSwitch: ['warn', 'One switch'],
+  LinkUnsteady: ['warn', 'Link flapping'],
+  OneSwitch: ['warn', 'Single switch'],
 }
 
 const PHASES: Readonly<Record<NodePhase, Said>> = {
@@ -43,9 +43,9 @@ export function hostState({ phase, schedulable, trouble }: NodeSummary): Said {
 
 /** A volume; one that is copied somewhere else moves. */
 export const VOLUME_PHASES: Readonly<Record<VolumePhase, Said>> = {
-  Pending: ['work', 'Being made'],
+  Pending: ['work', 'Being created'],
   Ready: ['ok', 'Ready'],
-  Degraded: ['warn', 'Fewer copies'],
+  Degraded: ['warn', 'Degraded'],
   Failed: ['bad', 'Unavailable'],
   Deleting: ['work', 'Being deleted'],
 }

@@ -96,7 +96,7 @@ const part = (name: string) => page.locator('section', { has: page.getByRole('he
 async function reasonsEverywhere(): Promise<string[]> {
   const { status } = JSON.parse(await demo.keelson('cluster status -o json'))
   const findings = status.findings as { reason: string; summary: string; count: number }[]
-  const shown = await part('Needs a person').locator('article .strong').allInnerTexts()
+  const shown = await part('Needs attention').locator('article .strong').allInnerTexts()
   expect(shown).toEqual(findings.map(({ summary }) => summary))
   const metrics = await (await fetch(`http://${demo.metrics}/metrics`)).text()
   for (const { count, reason } of findings)
@@ -107,15 +107,15 @@ async function reasonsEverywhere(): Promise<string[]> {
 describe('an operator asks', () => {
   it('is anything lost or at risk?', async () => {
     await open('overview')
-    await reads('All data is there.')
-    await reads('Nobody is needed.')
+    await reads('All volumes are available.')
+    await reads('Nothing needs attention.')
     await demo.simulate('stop sim-b-02')
     await reads('sim-b-02 is offline', page.locator('h1'))
   })
 
   it('what must I do now, what can wait?', async () => {
     await demo.simulate('wear sim-c-03')
-    const needs = part('Needs a person')
+    const needs = part('Needs attention')
     await reads('sim-b-02 is offline', needs)
     await reads(/sim-c-03/, needs)
     const copies = await needs.getByRole('button').evaluateAll((all) => all.map((one) => one.title))
@@ -138,8 +138,8 @@ describe('an operator asks', () => {
   it('which cables make a host hang on one switch, or on one link?', async () => {
     await demo.simulate('one-switch sim-a-03')
     await open('fabric')
-    const wrong = page.getByRole('complementary', { name: 'What is wrong with links' })
-    await reads('both links end at tor-a-1', wrong)
+    const wrong = page.getByRole('complementary', { name: 'Link problems' })
+    await reads('both links connect to tor-a-1', wrong)
     await demo.simulate('unplug sim-c-05')
     await reads('eno2: no carrier', wrong)
     await demo.simulate('mend sim-c-05')
@@ -164,23 +164,23 @@ describe('an operator asks', () => {
     await open(`hosts/${node}`)
     await reads(`runs virtual machine ${name}`)
     await open('racks')
-    await reads(/^its loss stops \d+$/)
+    await reads(/^failure stops \d+$/)
   })
 
   it('why is this not placed, or why there?', async () => {
     await open('placement?cpus=900&memory=16&disk=40')
-    await reads('No host can take it.')
+    await reads('No node is eligible.')
     await open('placement/vm/atlas-db-1')
-    await reads('Who falls out where')
+    await reads('Candidates rejected by each rule')
     await reads(/^Why sim-/)
   })
 
   it('who is in this network, and which of its hosts is away?', async () => {
     await open('networks/atlas-lan')
-    const plugged = part('Plugged in')
+    const plugged = part('Attached VMs')
     await reads('10.1.0.2', plugged)
     // Hosts tell it once a minute, and the page asks as often.
-    const counted = plugged.getByTitle(/packets since it was plugged in/)
+    const counted = plugged.getByTitle(/packets since the port was attached/)
     await counted.first().waitFor()
     const { name, node } = await running()
     await plugged.getByRole('link', { name }).click()
@@ -194,17 +194,17 @@ describe('an operator asks', () => {
 
   it('where is room, what runs out first?', async () => {
     await open('capacity')
-    await reads(/until (memory|storage|vcpus) is gone/)
+    await reads(/limited by (memory|storage|vcpus)/)
   })
 
   it('what if a rack fails?', async () => {
     await page.getByRole('button', { name: 'rack-a fails' }).click()
-    await reads(/copied again|start again elsewhere/)
+    await reads(/are re-replicated|fail over/)
   })
 
   it('what will this plan do, and what is being copied?', async () => {
     await open('plans/drain?node=sim-a-01')
-    const approve = page.getByRole('button', { name: /^(Approve|Take it out)/ })
+    const approve = page.getByRole('button', { name: /^(Approve|Cordon)/ })
     const isOpen = async () => {
       const { node } = JSON.parse(await demo.keelson('node show sim-a-01 -o json'))
       return node.spec.schedulable ?? false
@@ -238,7 +238,7 @@ describe('somebody sits down at a machine', () => {
   it('sees what it shows, types, and leaves by a key', async () => {
     await demo.keelson(`vm create ${name} --cpu 1 --memory 1GiB --disk 1GiB,replicas=2`)
     await open(`machines/${name}`)
-    await page.getByRole('img', { name: `What ${name} shows now` }).waitFor()
+    await page.getByRole('img', { name: `Screenshot of ${name}` }).waitFor()
     await page.getByRole('button', { name: 'Open console' }).click()
     await prints(`Machine ${name} is simulated`)
     await page.keyboard.type('who is there?\n')
@@ -250,17 +250,17 @@ describe('somebody sits down at a machine', () => {
 
   it('is told who takes over, and takes it back', async () => {
     await page.getByRole('button', { name: 'Open console' }).click()
-    await reads('A login appears', dialog())
+    await reads('Press Enter for a login prompt', dialog())
     await demo.keelson(`vm console ${name} --timeout 1s`)
     await reads('Somebody else has opened this console.', dialog())
     // It has the focus.
     await page.keyboard.press('Enter')
-    await reads('A login appears', dialog())
+    await reads('Press Enter for a login prompt', dialog())
     await demo.keelson(`vm move ${name}`)
     const { virtualMachine } = JSON.parse(await demo.keelson(`vm show ${name} -o json`))
     await prints(`as its host ${virtualMachine.status.node}`)
     await demo.keelson(`vm stop ${name}`)
-    await reads('The machine has stopped.', dialog())
+    await reads('The VM has stopped.', dialog())
     await page.keyboard.press('Escape')
     await dialog().waitFor({ state: 'detached' })
     await demo.keelson(`vm delete ${name}`)
@@ -270,7 +270,7 @@ describe('somebody sits down at a machine', () => {
 describe('without a mouse', () => {
   it('chooses a host in its rack, and opens it', async () => {
     await open('racks?host=sim-a-01')
-    await reads('sim-a-01', page.getByRole('complementary', { name: 'Chosen host' }))
+    await reads('sim-a-01', page.getByRole('complementary', { name: 'Chosen node' }))
     await page.keyboard.press('j')
     await expect.poll(() => page.url()).toContain('host=sim-a-02')
     await page.keyboard.press('Enter')
@@ -305,7 +305,7 @@ it('shows markup as the text that it is', async () => {
 
 it('goes on after the coordinator was killed', async () => {
   await open('overview')
-  await reads('Needs a person')
+  await reads('Needs attention')
   demo.killCoordinator()
   await reads(/^No connection for/)
   await page.getByText(/^No connection for/).waitFor({ state: 'detached' })
@@ -333,10 +333,10 @@ describe('somebody else', () => {
     const token = await tokenFor('--user eve --role viewer')
     const theirs = await enter(await newVisitor(browser), token)
     await theirs.goto(new URL('/#/plans/drain?node=sim-a-02', theirs.url()).href)
-    await reads('eve has the role viewer, which may not do this', theirs)
+    await reads('eve has the role viewer, which does not permit this action', theirs)
     const { name } = await running()
     await theirs.goto(new URL(`/#/machines/${name}`, theirs.url()).href)
-    await reads('Over time', theirs)
+    await reads('Metrics', theirs)
     expect(await theirs.getByRole('button', { name: 'Open console' }).count()).toBe(0)
   })
 
@@ -349,7 +349,7 @@ describe('somebody else', () => {
     await reads('atlas-db-1-data', theirs)
     const { name } = await running()
     await theirs.goto(new URL(`/#/machines/${name}`, theirs.url()).href)
-    await theirs.getByRole('img', { name: `What ${name} shows now` }).waitFor()
+    await theirs.getByRole('img', { name: `Screenshot of ${name}` }).waitFor()
     expect(await theirs.getByText('borealis-web-1-root').count()).toBe(0)
     await theirs.goto(new URL('/#/networks', theirs.url()).href)
     await reads('atlas-lan', theirs)

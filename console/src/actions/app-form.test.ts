@@ -41,5 +41,5 @@ it('writes what was changed, and leaves the rest as it is', () => {
   })
   expect(spec.replicas).toBe(3)
   expect(specWith(SCHEMA, {}, { replicas: 'many' })).toEqual({ replicas: 'many' })
-  expect(() => specWith(SCHEMA, {}, { users: '{ann' })).toThrow(/^users is no JSON: /)
+  expect(() => specWith(SCHEMA, {}, { users: '{ann' })).toThrow(/^users is not valid JSON: /)
 })

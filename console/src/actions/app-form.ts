@@ -110,6 +110,6 @@ function dataIn(name: string, text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    throw new Error(`${name} is no JSON: ${(error as Error).message}`)
+    throw new Error(`${name} is not valid JSON: ${(error as Error).message}`)
   }
 }

@@ -13,8 +13,8 @@ export function appNamed({ meta }: Pick<App, 'meta'>) {
 
 const taken = (what: string, warnings: readonly string[]) =>
   warnings.length === 0
-    ? `Kubernetes takes ${what} as it is`
-    : `Kubernetes takes ${what}, and warns: ${warnings.join('; ')}`
+    ? `Kubernetes accepts ${what}`
+    : `Kubernetes accepts ${what} with warnings: ${warnings.join('; ')}`
 
 /** Orders an app of a kind; the thing it is done to is the kind. */
 export function orderOf(
@@ -23,7 +23,7 @@ export function orderOf(
 ): Action<{ readonly meta: { name: string } }> {
   const schema = JSON.parse(kind.schema)
   return {
-    ...{ title: 'Order', done: 'is ordered', method: 'ApplyApp' },
+    ...{ title: 'Create', done: 'is created', method: 'ApplyApp' },
     fieldsOf: () => [
       { name: '/name', label: 'Name', kind: 'text' },
       { name: '/tenant', label: 'Tenant', kind: 'tenant', initial: tenant },
@@ -64,7 +64,7 @@ export const DELETE_APP: Action<App> = {
     const { objects, storage } = app?.status ?? { objects: [], storage: '' }
     const disks = storage === '' ? 'its disks' : `its disks (${storage})`
     const goes = `${disks} and all data, its passwords and ${many(objects.length, 'object')}`
-    const stays = 'backups outside the cluster, and volumes whose class keeps them'
-    return `${row.meta.name} goes with ${goes}. What stays: ${stays}.`
+    const stays = 'external backups, and volumes whose storage class retains them'
+    return `Deleting ${row.meta.name} removes ${goes}. Kept: ${stays}.`
   },
 }

@@ -26,7 +26,7 @@ export function ActionButtons<Row extends Managed>({
   const hindranceOf = (action: Action<Row>) => {
     if (action.isForOne && rows.length > 1) return `One ${noun} at a time`
     const there = action.isElsewhere && rows.find(({ meta }) => meta.kubernetes !== undefined)
-    if (there) return `Kubernetes manages ${there.meta.name}: it is changed there`
+    if (there) return `${there.meta.name} is managed by Kubernetes: edit it there`
     return whyNot(who, action.method)
   }
   const take = (action: Action<Row> | undefined) => {

@@ -6,18 +6,23 @@ import { numberOf, quotaFields, quotaWith } from './quota.ts'
 
 /** Tenants are not told where, and what is there already is not placed again. */
 const placed = (name: string, report: PlacementReport | undefined) =>
-  `${name}: ${report?.summary ?? 'has a place'}`
+  `${name}: ${report?.summary ?? 'can be placed'}`
 
 /** Stands for what does not exist yet. */
 export const NOTHING: Managed = { meta: { name: '' } }
 
 const NAME: Field = { name: 'name', label: 'Name', kind: 'text' }
 const COPIES: Field = {
-  ...{ name: 'copies', label: 'Copies of its data', kind: 'text', initial: '2' },
+  ...{ name: 'copies', label: 'Replicas', kind: 'text', initial: '2' },
 }
 const OF: readonly Field[] = [
-  { name: 'class', label: 'Storage class', kind: 'class', hint: 'Empty: none.' },
-  { name: 'tenant', label: 'Tenant', kind: 'tenant', hint: 'Empty: your own.' },
+  {
+    name: 'class',
+    label: 'Storage class',
+    kind: 'class',
+    hint: 'Leave empty for no storage class.',
+  },
+  { name: 'tenant', label: 'Tenant', kind: 'tenant', hint: 'Leave empty for your own tenant.' },
 ]
 
 /** A new volume. */
@@ -43,7 +48,7 @@ export const CREATE_VOLUME: Action<Managed> = {
 
 /** A new machine with one disk. */
 export const CREATE_MACHINE: Action<Managed> = {
-  ...{ title: 'New machine', done: 'made', method: 'CreateVirtualMachine' },
+  ...{ title: 'New VM', done: 'made', method: 'CreateVirtualMachine' },
   makes: ({ name }) => `vm/${name}`,
   fieldsOf: () => [
     NAME,
@@ -74,7 +79,7 @@ export const CREATE_TENANT: Action<Managed> = {
   ...{ title: 'New tenant', done: 'made', method: 'CreateTenant' },
   makes: ({ name }) => `tenant/${name}`,
   fieldsOf: () => [
-    { ...NAME, hint: 'It says whose child it is: shop-web is below shop.' },
+    { ...NAME, hint: 'The name sets the parent: shop-web is a child of shop.' },
     ...quotaFields(UNBOUNDED),
   ],
   async run(_, { name = '', ...values }, dryRun) {

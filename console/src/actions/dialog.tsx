@@ -41,11 +41,11 @@ export function ActionDialog<Row extends Named>(props: ActionDialogProps<Row>) {
   const possible = checked?.filter(({ isWell }) => isWell).map(({ row }) => row) ?? []
   const word = things.length === 1 ? (things[0]?.meta.name ?? '') : String(possible.length)
   const hindrance = !checked
-    ? 'The coordinator is asked first.'
+    ? 'Waiting for the dry run.'
     : possible.length === 0
-      ? 'The coordinator refuses it.'
+      ? 'The dry run failed.'
       : action.loses && confirmed.trim() !== word
-        ? `Type ${word} to say that its data may go.`
+        ? `Type ${word} to confirm the data loss.`
         : undefined
   const act = async () => {
     if (hindrance !== undefined || isDoing) return
@@ -72,13 +72,13 @@ export function ActionDialog<Row extends Named>(props: ActionDialogProps<Row>) {
           ) : checked ? (
             <Outcomes of={checked} well="possible" />
           ) : (
-            <p class="wait">The coordinator is asked what would happen…</p>
+            <p class="wait">Running a dry run…</p>
           )}
         </div>
         {action.loses && !done && possible.length > 0 && (
           <label class="confirm">
             <span>
-              Data will be lost. Type <b>{word}</b> to go on.
+              Data will be lost. Type <b>{word}</b> to continue.
             </span>
             <input
               value={confirmed}

@@ -5,35 +5,35 @@ import { many } from '../format.ts'
 import type { Action } from './action.ts'
 
 const CORDON: Action<Node> = {
-  ...{ title: 'Cordon', done: 'closed to new work', method: 'UpdateNode' },
+  ...{ title: 'Cordon', done: 'is cordoned', method: 'UpdateNode' },
   async run({ meta: { name } }, _, dryRun) {
     await ask(updateNode, { name, schedulable: false, dryRun })
-    return 'Nothing new is placed there. What is there stays.'
+    return 'The node becomes unschedulable. Existing VMs and replicas stay.'
   },
 }
 
 const UNCORDON: Action<Node> = {
-  ...{ title: 'Uncordon', done: 'open to new work', method: 'UpdateNode' },
+  ...{ title: 'Uncordon', done: 'is uncordoned', method: 'UpdateNode' },
   async run({ meta: { name } }, _, dryRun) {
     await ask(updateNode, { name, schedulable: true, dryRun })
-    return 'New machines and copies may be placed there again.'
+    return 'New VMs and replicas can be placed on the node again.'
   },
 }
 
 const CONFIRM_OFF: Action<Node> = {
-  ...{ title: 'Confirm off', done: 'taken for off', method: 'ConfirmNodeOff' },
+  ...{ title: 'Confirm off', done: 'is confirmed off', method: 'ConfirmNodeOff' },
   fieldsOf: () => [
     {
-      ...{ name: 'reason', label: 'How that is known', kind: 'text' },
-      hint: 'A host that still runs would write what others write too: be sure that it has no power.',
+      ...{ name: 'reason', label: 'How you verified it', kind: 'text' },
+      hint: 'Make sure that the node is powered off. If it is still running, failover causes split brain.',
     },
   ],
   async run({ meta: { name } }, { reason = '' }, dryRun) {
     const { releasedVolumes, virtualMachines, waitingVolumes } = await ask(confirmNodeOff, {
       ...{ name, reason, dryRun },
     })
-    const waiting = `; ${many(waitingVolumes.length, 'volume')} have their newest data there and wait`
-    return `${many(releasedVolumes.length, 'volume')} can be used elsewhere, ${many(virtualMachines.length, 'machine')} can be moved${waitingVolumes.length > 0 ? waiting : ''}`
+    const waiting = `; ${many(waitingVolumes.length, 'volume')} must wait because only this node has the latest data`
+    return `${many(releasedVolumes.length, 'volume')} can be used elsewhere, ${many(virtualMachines.length, 'VM')} can be moved${waitingVolumes.length > 0 ? waiting : ''}`
   },
 }
 

@@ -16,22 +16,27 @@ export const MACHINE_ACTIONS: readonly Action<VirtualMachine>[] = [
   {
     ...{ title: 'Move', done: 'moves', method: 'MoveVirtualMachine' },
     fieldsOf: () => [
-      { name: 'to', label: 'To host', kind: 'host', hint: 'Empty: placement chooses.' },
-      { name: 'restart', label: 'Restart it if it cannot move while it runs', kind: 'flag' },
+      {
+        name: 'to',
+        label: 'To node',
+        kind: 'host',
+        hint: 'Leave empty to let the scheduler choose.',
+      },
+      { name: 'restart', label: 'Restart the VM if live migration is not possible', kind: 'flag' },
     ],
     async run({ meta, status }, { restart, to = '' }, dryRun) {
       const question = { name: meta.name, toNode: to, allowRestart: restart === 'yes', dryRun }
       const { placementReport, virtualMachine } = await ask(moveVirtualMachine, question)
       const target = virtualMachine?.status.targetNode || virtualMachine?.status.node
-      return placementReport?.summary || `from ${status.node || 'no host'} to ${target}`
+      return placementReport?.summary || `from ${status.node || 'no node'} to ${target}`
     },
   },
   {
-    ...{ title: 'Start or stop', done: 'has its new policy', method: 'UpdateVirtualMachine' },
+    ...{ title: 'Start or stop', done: 'has its new run policy', method: 'UpdateVirtualMachine' },
     isElsewhere: true,
     fieldsOf: ([machine]) => [
       {
-        ...{ name: 'runPolicy', label: 'Runs', kind: 'choice', options: POLICIES },
+        ...{ name: 'runPolicy', label: 'Run policy', kind: 'choice', options: POLICIES },
         initial: machine?.spec.runPolicy === 'Halted' ? 'Always' : 'Halted',
       },
     ],

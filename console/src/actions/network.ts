@@ -14,11 +14,11 @@ export const CREATE_NETWORK: Action<Managed> = {
     { name: 'subnet', label: 'Subnet', kind: 'text', initial: '10.1.0.0/24' },
     {
       ...{ name: 'gateway', label: 'Gateway', kind: 'text', initial: '10.1.0.1' },
-      hint: 'Address of a router in the subnet. Empty: none.',
+      hint: 'Router address in the subnet. Leave empty for no gateway.',
     },
-    { name: 'dns', label: 'Name servers', kind: 'text', hint: 'Empty: none.' },
-    { name: 'tenant', label: 'Tenant', kind: 'tenant', hint: 'Empty: your own.' },
-    { name: 'share', label: 'Tenants below may use it, too', kind: 'flag' },
+    { name: 'dns', label: 'DNS servers', kind: 'text', hint: 'Leave empty for none.' },
+    { name: 'tenant', label: 'Tenant', kind: 'tenant', hint: 'Leave empty for your own tenant.' },
+    { name: 'share', label: 'Share with descendant tenants', kind: 'flag' },
   ],
   async run(_, values, dryRun) {
     const { dns = '', gateway = '', name = '', share, subnet = '', tenant = '' } = values
@@ -36,7 +36,7 @@ export const NETWORK_ACTIONS: readonly Action<Network>[] = [
     ...{ title: 'Delete', done: 'is deleted', method: 'DeleteNetwork' },
     async run({ meta }, _, dryRun) {
       await ask(deleteNetwork, { name: meta.name, dryRun })
-      return 'no machine is plugged in'
+      return 'no VM is attached'
     },
   },
 ]

@@ -36,7 +36,7 @@ export function OrderApp() {
     const { appKind } = await ask(getAppKind, { kind })
     return { action: orderOf(appKind!, who?.tenant ?? 'root'), row: { meta: { name: kind } } }
   })
-  if (error && value) return <State tone="warn">What you see is old: {error.message}</State>
+  if (error && value) return <State tone="warn">Showing stale data: {error.message}</State>
   if (!value) return null
   const hindrance = whyNot(who, 'ApplyApp')
   const kinds = value.appKinds.filter(({ forTenants }) => forTenants || who?.tenant === undefined)
@@ -44,7 +44,7 @@ export function OrderApp() {
     <>
       <select
         class="order"
-        aria-label="Order an app"
+        aria-label="Create an app"
         disabled={hindrance !== undefined}
         title={hindrance}
         value=""
@@ -53,7 +53,7 @@ export function OrderApp() {
           event.currentTarget.value = ''
         }}
       >
-        <option value="">Order an app…</option>
+        <option value="">Create an app…</option>
         {kinds.map(({ description, kind }) => (
           <option key={kind} value={kind} title={description}>
             {kind}

@@ -2,7 +2,7 @@
 import { parseSize, type TenantResources } from '@keelson/shared/model'
 import type { Field, Values } from './action.ts'
 
-const hint = 'Empty: no bound of its own.'
+const hint = "Leave empty to share the parent's quota."
 const GIB = 2 ** 30
 const sizeOf = (sizeBytes: number | undefined) => {
   if (sizeBytes === undefined) return ''
@@ -18,7 +18,7 @@ export function quotaFields(quota: TenantResources): readonly Field[] {
     { name: 'memory', label: 'Memory', kind: 'size', initial: sizeOf(memoryBytes), hint },
     { name: 'storage', label: 'Volumes', kind: 'size', initial: sizeOf(storageBytes), hint },
     {
-      ...{ name: 'machines', label: 'Machines', kind: 'text', hint },
+      ...{ name: 'machines', label: 'VMs', kind: 'text', hint },
       initial: virtualMachines === undefined ? '' : String(virtualMachines),
     },
   ]

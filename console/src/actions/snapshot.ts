@@ -20,18 +20,18 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     },
   },
   {
-    ...{ title: 'Roll back', done: 'is returned to', method: 'RollbackSnapshot' },
+    ...{ title: 'Roll back', done: 'is rolled back', method: 'RollbackSnapshot' },
     loses: true,
     async run({ meta, spec }, _, dryRun) {
       await ask(rollbackSnapshot, { snapshot: meta.name, dryRun })
-      return `what was written to ${spec.volume} since is lost`
+      return `data written to ${spec.volume} after the snapshot is lost`
     },
   },
   {
     ...{ title: 'Delete', done: 'is deleted', method: 'DeleteSnapshot', loses: true },
     async run({ meta }, _, dryRun) {
       await ask(deleteSnapshot, { name: meta.name, dryRun })
-      return 'gone for good'
+      return 'permanently deleted'
     },
   },
 ]

@@ -14,7 +14,7 @@ export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
       const changed = { ...spec, quota: quotaWith(spec.quota, values) }
       const expectedResourceVersion = meta.resourceVersion
       await ask(updateTenant, { name: meta.name, spec: changed, expectedResourceVersion, dryRun })
-      return 'fits into what its parent has; nothing that is used is taken away'
+      return "fits within the parent's quota; existing resources are kept"
     },
   },
   {

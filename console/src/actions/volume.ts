@@ -26,11 +26,16 @@ const sharedHost =
   (volumes: readonly Volume[]): Field => {
     const [first, ...more] = volumes.map(hostsOf)
     const options = (first ?? []).filter((host) => more.every((hosts) => hosts.includes(host)))
-    const hint = options.length === 0 ? 'There is no host that has a copy of all of them.' : ''
+    const hint = options.length === 0 ? 'No node has a replica of all the selected volumes.' : ''
     return { name, label, kind: 'choice', options, initial: options[0] ?? '', hint }
   }
 const toHost: Field = {
-  ...{ name: 'to', label: 'To host', kind: 'host', hint: 'Empty: placement chooses.' },
+  ...{
+    name: 'to',
+    label: 'To node',
+    kind: 'host',
+    hint: 'Leave empty to let the scheduler choose.',
+  },
 }
 const place = (report: PlacementReport | undefined, otherwise: string) =>
   report?.summary || otherwise
@@ -42,8 +47,8 @@ const snapshot: Action<Volume> = {
   ...{ title: 'Snapshot', done: 'has a snapshot', method: 'CreateSnapshot' },
   fieldsOf: () => [
     {
-      ...{ name: 'end', label: 'Name ends with', kind: 'text', initial: stampNow() },
-      hint: 'It begins with the name of the volume.',
+      ...{ name: 'end', label: 'Name suffix', kind: 'text', initial: stampNow() },
+      hint: 'Appended to the name of the volume.',
     },
   ],
   async run({ meta }, { end = '' }, dryRun) {
@@ -69,7 +74,7 @@ const grow: Action<Volume> = {
 
 const move: Action<Volume> = {
   ...{ title: 'Move', done: 'moves', method: 'MoveReplica' },
-  fieldsOf: (volumes) => [sharedHost('from', 'Copy on')(volumes), toHost],
+  fieldsOf: (volumes) => [sharedHost('from', 'Replica on')(volumes), toHost],
   async run({ meta }, { from = '', to = '' }, dryRun) {
     const question = { volume: meta.name, fromNode: from, toNode: to, dryRun }
     const { placementReport } = await ask(moveReplica, question)
@@ -78,20 +83,20 @@ const move: Action<Volume> = {
 }
 
 const addCopy: Action<Volume> = {
-  ...{ title: 'Add copy', done: 'gets a copy', method: 'AddReplica' },
+  ...{ title: 'Add replica', done: 'gets a replica', method: 'AddReplica' },
   fieldsOf: () => [toHost],
   async run({ meta }, { to = '' }, dryRun) {
     const { placementReport } = await ask(addReplica, { volume: meta.name, node: to, dryRun })
-    return place(placementReport, 'one copy more')
+    return place(placementReport, 'one more replica')
   },
 }
 
 const removeCopy: Action<Volume> = {
-  ...{ title: 'Remove copy', done: 'has a copy less', method: 'RemoveReplica' },
-  fieldsOf: (volumes) => [sharedHost('node', 'Copy on')(volumes)],
+  ...{ title: 'Remove replica', done: 'has one replica fewer', method: 'RemoveReplica' },
+  fieldsOf: (volumes) => [sharedHost('node', 'Replica on')(volumes)],
   async run({ meta }, { node = '' }, dryRun) {
     await ask(removeReplica, { volume: meta.name, node, dryRun })
-    return `without the copy on ${node}`
+    return `removes the replica on ${node}`
   },
 }
 
@@ -99,13 +104,13 @@ const attach: Action<Volume> = {
   ...{ title: 'Attach', done: 'is attached', method: 'AttachVolume' },
   fieldsOf: ([volume]) => [
     {
-      ...{ name: 'node', label: 'To host', kind: 'host' },
+      ...{ name: 'node', label: 'To node', kind: 'host' },
       initial: volume ? (hostsOf(volume)[0] ?? '') : '',
     },
   ],
   async run({ meta }, { node = '' }, dryRun) {
     await ask(attachVolume, { volume: meta.name, node, dryRun })
-    return `may be written on ${node}`
+    return `becomes writable on ${node}`
   },
 }
 
@@ -114,32 +119,32 @@ const detach: Action<Volume> = {
   async run({ meta, status: { attachments = [] } }, _, dryRun) {
     await ask(detachVolume, { volume: meta.name, dryRun })
     return attachments.length === 0
-      ? 'is attached nowhere'
+      ? 'is not attached'
       : `no longer used on ${attachments.map(({ node }) => node).join(', ')}`
   },
 }
 
 const verify: Action<Volume> = {
-  ...{ title: 'Compare copies', done: 'is compared', method: 'VerifyVolume' },
+  ...{ title: 'Verify replicas', done: 'is being verified', method: 'VerifyVolume' },
   async run({ meta, spec }, _, dryRun) {
     await ask(verifyVolume, { volume: meta.name, dryRun })
-    return `reads all ${bytes(spec.sizeBytes)} of each copy, changes nothing`
+    return `reads all ${bytes(spec.sizeBytes)} of each replica, changes nothing`
   },
 }
 
 const resolve: Action<Volume> = {
-  ...{ title: 'Resolve split brain', done: 'is made equal', method: 'ResolveSplitBrain' },
+  ...{ title: 'Resolve split brain', done: 'is resynchronizing', method: 'ResolveSplitBrain' },
   loses: true,
   isForOne: true,
-  fieldsOf: (volumes) => [sharedHost('node', 'Give up the changes of')(volumes)],
+  fieldsOf: (volumes) => [sharedHost('node', 'Discard the changes of')(volumes)],
   async run({ meta }, { node = '' }, dryRun) {
     await ask(resolveSplitBrain, { volume: meta.name, discardNode: node, dryRun })
-    return `what ${node} wrote since the cut is lost`
+    return `data written on ${node} since the split is lost`
   },
 }
 
 const clone: Action<Volume> = {
-  ...{ title: 'Clone', done: 'is copied', method: 'CloneVolume', isForOne: true },
+  ...{ title: 'Clone', done: 'is cloned', method: 'CloneVolume', isForOne: true },
   fieldsOf: ([volume]) => [
     {
       ...{ name: 'name', label: 'Name of the new volume', kind: 'text' },
@@ -157,7 +162,7 @@ const remove: Action<Volume> = {
   async run({ meta, spec, status }, _, dryRun) {
     await ask(deleteVolume, { name: meta.name, dryRun })
     const copies = status.replicas.filter(isDiskful).length
-    return `${bytes(spec.sizeBytes)} with ${many(copies, 'copy', 'copies')}, gone for good`
+    return `${bytes(spec.sizeBytes)} with ${many(copies, 'replica')}, permanently deleted`
   },
 }
 

@@ -32,7 +32,7 @@ export function Charts({ of: subjects }: { readonly of: readonly Subject[] }) {
   const events = useEvents(MOST_EVENTS, ...names)
   return (
     <Section
-      title="Over time"
+      title="Metrics"
       aside={
         // biome-ignore lint/a11y/useSemanticElements: a fieldset is for what is sent
         <span class="switch" role="group" aria-label="Period">
@@ -93,7 +93,7 @@ interface DrawnProps {
 
 function Drawn({ events, intervalMs, periodMs, series, subject, until }: DrawnProps) {
   const measured = measuredOf(subject, series)
-  if (measured.length === 0) return <p class="dim">Nothing was measured in this time.</p>
+  if (measured.length === 0) return <p class="dim">No metrics for this period.</p>
   const [from, to] = [until - periodMs, until]
   const inside = events.filter(({ time }) => time >= from)
   return (
@@ -156,7 +156,7 @@ function Chart({ events, from, intervalMs, of, to }: ChartProps) {
         {event && <span class="dim event">{words(event.reason)}</span>}
       </figcaption>
       <div ref={place} role="img" aria-label={label}>
-        {isLost && 'The page has to be loaded anew to draw this.'}
+        {isLost && 'Reload the page to show this chart.'}
       </div>
     </figure>
   )

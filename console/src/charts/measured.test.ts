@@ -22,7 +22,7 @@ it('has a chart for each thing that is told, and none for the others', () => {
   expect(told).toEqual([
     ['Memory in use', ['25 %', '75 %']],
     ['Power', ['212 W', '1.25 kW']],
-    ['Inlet air', ['21 °C', '22 °C']],
+    ['Inlet temperature', ['21 °C', '22 °C']],
   ])
 })
 
@@ -43,7 +43,7 @@ it('has the readings of volumes, pools and machines', () => {
   const pool = [series('freeBytes', 2 ** 40), series('totalBytes', 3 * 2 ** 40)]
   expect(written('pool', ...pool, series('promisedBytes', 2 ** 41))).toEqual([
     'Written in data: 2 TiB',
-    'Promised in data: 2 TiB',
+    'Provisioned in data: 2 TiB',
   ])
   const used = [
     series('used.cpuMillis', 700),
@@ -51,6 +51,6 @@ it('has the readings of volumes, pools and machines', () => {
     series('reserved.cpuMillis', 1_500),
   ]
   expect(written('vm', series('running', 1), ...used)).toEqual([
-    ...['Running: yes', 'CPUs busy: 0.7', 'Read from disks: 3 MiB/s', 'CPUs held: 1.5'],
+    ...['Running: yes', 'CPUs busy: 0.7', 'Read from disks: 3 MiB/s', 'CPUs allocated: 1.5'],
   ])
 })

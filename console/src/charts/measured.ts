@@ -50,8 +50,8 @@ const KINDS: Readonly<
     amount(pointsOf, 'Written to disks', 'disks.writtenBytesPerSecond', rate),
     amount(pointsOf, 'Received', 'networks.receivedBytesPerSecond', rate),
     amount(pointsOf, 'Sent', 'networks.sentBytesPerSecond', rate),
-    amount(pointsOf, 'CPUs held', 'reserved.cpuMillis', (value) => rough(value / 1_000)),
-    amount(pointsOf, 'Memory held', 'reserved.memoryBytes', bytes),
+    amount(pointsOf, 'CPUs allocated', 'reserved.cpuMillis', (value) => rough(value / 1_000)),
+    amount(pointsOf, 'Memory allocated', 'reserved.memoryBytes', bytes),
   ],
 }
 
@@ -71,7 +71,7 @@ function ofPool(pointsOf: PointsOf, name: string): readonly Measured[] {
   const total = pointsOf((reading) => reading === 'totalBytes')[0]?.at(-1)?.value ?? 0
   return [
     { ...free, points: free.points.map(({ time, value }) => ({ time, value: total - value })) },
-    amount(pointsOf, `Promised in ${pool}`, 'promisedBytes', bytes),
+    amount(pointsOf, `Provisioned in ${pool}`, 'promisedBytes', bytes),
   ]
 }
 
@@ -93,7 +93,7 @@ function ofHost(pointsOf: PointsOf): readonly Measured[] {
       points: pointsOf((name) => /^bmc.*(system|consumption|total).*\.value$/i.test(name))[0] ?? [],
     },
     {
-      ...{ title: 'Inlet air', fromZero: false, write: celsius },
+      ...{ title: 'Inlet temperature', fromZero: false, write: celsius },
       points: pointsOf((name) => /^bmc.*(inlet|ambient).*\.value$/i.test(name))[0] ?? [],
     },
     {

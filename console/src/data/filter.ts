@@ -37,13 +37,13 @@ export function filterOf(text: string, grammar: Grammar): Filter {
     else if (part.includes(':')) {
       const condition = conditionOf(part, grammar)
       if (condition === undefined)
-        return { nameFilter: '', where: [], problem: `${part} is not known. ${wordsOf(grammar)}` }
+        return { nameFilter: '', where: [], problem: `Unknown filter ${part}. ${wordsOf(grammar)}` }
       where.push(condition)
     } else names.push(part.toLowerCase())
   }
   const [nameFilter = '', ...more] = names
   if (more.length > 0)
-    return { nameFilter, where, problem: 'Only one part of the name can be looked for at a time.' }
+    return { nameFilter, where, problem: 'The filter accepts only one name substring.' }
   return { nameFilter, where }
 }
 
@@ -73,7 +73,7 @@ export function wordsOf({ fields, is }: Grammar): string {
     ...Object.keys(is).map((word) => `is:${word}`),
     ...Object.keys(fields).map((word) => `${word}:`),
   ]
-  return `There are ${words.join(', ')}.`
+  return `Available filters: ${words.join(', ')}.`
 }
 
 /** Whether a text has a word. */

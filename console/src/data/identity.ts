@@ -12,5 +12,5 @@ export function whyNot(who: GetIdentityResponse | undefined, method: string): st
   if (!who || who.methods.includes(method)) return undefined
   const limit =
     who.tenant === undefined ? `the role ${who.role}` : `a token of tenant ${who.tenant}`
-  return `${who.user} has ${limit}, which may not do this`
+  return `${who.user} has ${limit}, which does not permit this action`
 }

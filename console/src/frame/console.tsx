@@ -72,7 +72,7 @@ function Guarded({ page: { title, view: View }, ...address }: Address & { readon
     <div class="page">
       <div class="refusal" role="alert">
         <p>
-          The page {title} has a fault: {String(error)}
+          The {title} page failed to render: {String(error)}
         </p>
         <button type="button" class="button small" onClick={again}>
           Try again

@@ -55,7 +55,7 @@ export function Dock({ onTab, tab }: { readonly tab: Tab; readonly onTab: (tab: 
             {clock(last.time)} {words(last.reason)}
           </span>
         )}
-        <kbd title="Opens and closes this">t</kbd>
+        <kbd title="Expand or collapse this panel">t</kbd>
       </div>
       {tab !== '' && (
         // Keys scroll it.
@@ -76,7 +76,7 @@ function Tasks() {
   const question = { orderBy: '-meta.createdAt', pageSize: 100 }
   const of = useAnswer(listOperations, question, { on: ['operation'] }).value?.operations
   if (!of) return null
-  if (of.length === 0) return <p class="dim">Nothing was done yet that takes time.</p>
+  if (of.length === 0) return <p class="dim">No tasks yet.</p>
   return (
     <table>
       <caption class="unseen">Tasks</caption>

@@ -7,8 +7,8 @@ const KEYS: readonly (readonly [key: string, what: string])[] = [
   ['Ctrl K', 'Find anything'],
   ['/', 'Filter this page'],
   ['j k', 'Next, previous'],
-  ['Enter', 'Open what is chosen'],
-  ['x', 'Pick a row for an action on many'],
+  ['Enter', 'Open the selected row'],
+  ['x', 'Select a row for a bulk action'],
   ['Esc', 'Close, leave the filter'],
   ['y', 'Copy this page as a command'],
   ['t', 'Tasks and events'],
@@ -17,7 +17,7 @@ const KEYS: readonly (readonly [key: string, what: string])[] = [
 
 export function KeysHelp({ onClose }: { readonly onClose: () => void }) {
   return (
-    <Dialog label="Keys" onClose={onClose}>
+    <Dialog label="Keyboard shortcuts" onClose={onClose}>
       <dl class="keys">
         {KEYS.map(([key, what]) => [
           <dt key={key}>

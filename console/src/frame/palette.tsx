@@ -32,7 +32,7 @@ function useFound(text: string): readonly Entry[] {
     ),
     ...hosts.map(
       ({ meta: { name }, status }): Entry => ({
-        ...{ text: name, hint: `host · ${status.phase.toLowerCase()}`, href: to('hosts', name) },
+        ...{ text: name, hint: `node · ${status.phase.toLowerCase()}`, href: to('hosts', name) },
         tone: status.phase === 'Online' ? 'ok' : 'bad',
       }),
     ),
@@ -44,7 +44,7 @@ function useFound(text: string): readonly Entry[] {
       ({ meta: { name }, status }): Entry => ({
         ...{
           text: name,
-          hint: `machine on ${status.node || 'no host'}`,
+          hint: `VM on ${status.node || 'no node'}`,
           href: to('machines', name),
         },
         tone: 'ok',
@@ -76,7 +76,7 @@ export function Palette({ onClose }: { readonly onClose: () => void }) {
   return (
     <Dialog kind="palette" label="Find" onClose={onClose}>
       <input
-        placeholder="Find a host, volume, machine, network or page"
+        placeholder="Find a node, volume, VM, network or page"
         role="combobox"
         aria-expanded="true"
         aria-controls="found"
@@ -107,7 +107,7 @@ export function Palette({ onClose }: { readonly onClose: () => void }) {
           </div>
         ))}
       </div>
-      {found.length === 0 && <p class="dim none">Nothing has that name.</p>}
+      {found.length === 0 && <p class="dim none">No matches.</p>}
     </Dialog>
   )
 }

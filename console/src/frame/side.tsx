@@ -15,8 +15,8 @@ function marksOf({ counts, findings = [] }: ClusterStatus): Readonly<Record<stri
   const short = (counts['volumes.degraded'] ?? 0) + (counts['volumes.failed'] ?? 0)
   return {
     overview: [urgent, 'bad', 'urgent'],
-    racks: [counts['nodes.offline'] ?? 0, 'bad', 'hosts offline'],
-    volumes: [short, counts['volumes.failed'] ? 'bad' : 'warn', 'volumes in trouble'],
+    racks: [counts['nodes.offline'] ?? 0, 'bad', 'nodes offline'],
+    volumes: [short, counts['volumes.failed'] ? 'bad' : 'warn', 'unhealthy volumes'],
   }
 }
 
@@ -69,7 +69,7 @@ export function Side({
         <p class="foot">
           Cluster {status.clusterId.slice(0, 8)}
           <br />
-          {status.counts.nodes !== undefined && `${many(status.counts.nodes, 'host')} · `}
+          {status.counts.nodes !== undefined && `${many(status.counts.nodes, 'node')} · `}
           {status.version}
         </p>
       )}

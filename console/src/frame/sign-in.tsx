@@ -33,13 +33,13 @@ export function SignIn({ code }: { readonly code: string }) {
         </p>
       )}
       <p>
-        On a machine where <code>keelson</code> knows this cluster:
+        Run this on a computer where <code>keelson</code> is configured for this cluster:
       </p>
       <div class="command">
         <code>keelson console</code>
         <CopyCommand command="keelson console" look="icon" />
       </div>
-      <p class="dim">It opens this page with a link that works once.</p>
+      <p class="dim">The command opens this page with a one-time sign-in link.</p>
       <form
         onSubmit={(event) => {
           event.preventDefault()

@@ -24,7 +24,7 @@ export function Top({
   return (
     <header id="top">
       <button type="button" class="find" onClick={onFind} aria-keyshortcuts="Control+K">
-        Find a host, volume, machine, network<kbd>Ctrl K</kbd>
+        Find a node, volume, VM, network<kbd>Ctrl K</kbd>
       </button>
       <div class="right">
         {lostAt === undefined ? (
@@ -32,7 +32,7 @@ export function Top({
         ) : (
           <span role="status">
             <State tone="warn">
-              No connection for {duration(now - lostAt)}. What you see is as old. Trying again
+              No connection for {duration(now - lostAt)}. Showing stale data while reconnecting
             </State>
           </span>
         )}

@@ -21,7 +21,7 @@ function Capacity() {
     <div class="page">
       <header class="title">
         <h1>Capacity</h1>
-        <span class="sub">How many more fit, until something runs out</span>
+        <span class="sub">How many more VMs fit before a resource runs out</span>
         <span class="acts">
           <CopyCommand command="keelson placement capacity --vm 4cpu,16GiB,40GiB,r2" />
         </span>
@@ -37,7 +37,7 @@ function Capacity() {
 
 function Flavors() {
   return (
-    <Section title="Room for more">
+    <Section title="Remaining capacity">
       <Answered of={useRoom()} computes>
         {({ flavors }) => (
           <div class="flavors">
@@ -48,8 +48,8 @@ function Flavors() {
                   {(
                     [
                       ['now', now, ''],
-                      ['less a host', withNodeLoss, 'soft'],
-                      ['less a rack', withDomainLoss, 'soft'],
+                      ['with a node down', withNodeLoss, 'soft'],
+                      ['with a rack down', withDomainLoss, 'soft'],
                     ] as const
                   ).map(([title, found, colour]) => [
                     <span key={title} class="dim">
@@ -64,7 +64,7 @@ function Flavors() {
                       {count(found.count)}
                     </b>,
                     <span key={`${title}-why`} class="faint">
-                      {found.bindingResource !== '' && `until ${found.bindingResource} is gone`}
+                      {found.bindingResource !== '' && `limited by ${found.bindingResource}`}
                     </span>,
                   ])}
                 </div>
@@ -84,10 +84,10 @@ function OneHost() {
   const hosts = losses.value?.hosts ?? []
   const broken = hosts.filter(({ holds }) => !holds)
   const breaksOf = new Map(broken.map((loss) => [loss.domains[0] ?? '', loss]))
-  const aside = broken.length > 0 ? `${count(broken.length)} may not` : 'all may'
+  const aside = broken.length > 0 ? `${count(broken.length)} not tolerated` : 'all tolerated'
   return (
     <Section
-      title="If one host goes"
+      title="If one node fails"
       aside={losses.value && <State tone={broken.length > 0 ? 'bad' : 'ok'}>{aside}</State>}
     >
       <Answered of={losses} computes>
@@ -111,7 +111,8 @@ function OneHost() {
         )}
       </Answered>
       <p class="dim after">
-        The number is what would stop; the line is how much of its storage is promised.
+        The number counts the VMs and volumes that would stop. The bar shows the node's provisioned
+        storage.
       </p>
     </Section>
   )
@@ -120,7 +121,7 @@ function OneHost() {
 function Cell({
   of: host,
   stops,
-  why = 'can go',
+  why = 'failure is tolerated',
 }: {
   readonly of: NodeSummary
   readonly stops: number | undefined
@@ -133,7 +134,7 @@ function Cell({
       href={to('hosts', host.name)}
       class={isGone ? 'gone' : stops ? 'bad' : ''}
       style={{ '--promised': promised.replace(' ', '') }}
-      title={`${host.name}: ${isGone ? hostState(host)[1] : why}; ${promised} of its storage promised`}
+      title={`${host.name}: ${isGone ? hostState(host)[1] : why}; ${promised} of its storage provisioned`}
     >
       <span>{host.name}</span>
       {stops !== undefined && <b>{stops}</b>}

@@ -82,10 +82,10 @@ function Wired({
       <header class="title">
         <h1>Fabric</h1>
         <span class="sub">
-          {many(hosts.length, 'host')} at {many(switches.length, 'switch', 'switches')}
+          {many(hosts.length, 'node')} on {many(switches.length, 'switch', 'switches')}
         </span>
         {children}
-        {!isKnown && <span class="wait">{wired.length} have answered…</span>}
+        {!isKnown && <span class="wait">{wired.length} loaded…</span>}
         <span class="acts">
           <CopyCommand command="keelson node export csv" />
         </span>
@@ -99,10 +99,10 @@ function Wired({
           </div>
           {unknown.length > 0 && <Unknown of={unknown} />}
           {isKnown && groups.length + unknown.length === 0 && (
-            <p class="dim">No host has told of a cable yet.</p>
+            <p class="dim">No node has reported a network link yet.</p>
           )}
         </div>
-        <aside class="about wrong" aria-label="What is wrong with links">
+        <aside class="about wrong" aria-label="Link problems">
           <Troubles of={troubled} isKnown={isKnown} />
         </aside>
       </div>
@@ -121,7 +121,7 @@ function Troubles({
     <Section title="Not redundant">
       {isKnown && troubled.length === 0 && (
         <p class="dim">
-          Every bond has all its links, at two switches where these tell their names.
+          All bond members are up and, where LLDP data is available, connected to two switches.
         </p>
       )}
       <ul>
@@ -147,12 +147,9 @@ function Troubles({
 /** Switches tell their names by LLDP, and hosts hear them if lldpd runs there. */
 function Unknown({ of }: { readonly of: readonly Attachment[] }) {
   return (
-    <Section
-      title="Nothing known of the other end"
-      note={many(of.length, 'bond or link', 'bonds and links')}
-    >
+    <Section title="No LLDP neighbor" note={many(of.length, 'bond or link', 'bonds and links')}>
       <p class="dim">
-        A switch tells its name if it speaks LLDP, and a host hears it with the package lldpd.
+        To see switch names, enable LLDP on the switches and install lldpd on the nodes.
       </p>
       <ul class="unheard">
         {of.map(({ host, legs, name }) => (

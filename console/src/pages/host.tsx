@@ -24,7 +24,7 @@ import {
 import type { Page } from './page.ts'
 
 export const host: Page = {
-  ...{ name: 'hosts', title: 'Hosts', key: 'h', view: Host, needs: 'GetNode', within: 'racks' },
+  ...{ name: 'hosts', title: 'Nodes', key: 'h', view: Host, needs: 'GetNode', within: 'racks' },
   icon: '',
 }
 
@@ -76,7 +76,7 @@ function Unknown({ name }: { readonly name: string }) {
   return (
     <div class="page">
       <header class="title">
-        <h1>There is no host {name}</h1>
+        <h1>There is no node {name}</h1>
         <a class="button" href={to('racks')}>
           All racks
         </a>
@@ -109,7 +109,9 @@ function Title({
   const facts = [
     hardware?.system?.product,
     phase === 'Offline' &&
-      `silent for ${offlineSince === undefined ? 'some time' : duration(serverNow() - offlineSince)}, shown as it was`,
+      'unreachable for ' +
+        `${offlineSince === undefined ? 'some time' : duration(serverNow() - offlineSince)}, ` +
+        'showing its last known state',
     phase === 'Online' && uptime !== undefined && `up ${duration(uptime * 1_000)}`,
   ]
   return (
@@ -123,7 +125,7 @@ function Title({
         {facts.filter(Boolean).map((fact) => ` · ${fact}`)}
       </span>
       <span class="acts">
-        {node && <ActionButtons actions={hostActions(node)} rows={[node]} noun="host" />}
+        {node && <ActionButtons actions={hostActions(node)} rows={[node]} noun="node" />}
         <DrainLink host={name} />
         <CopyCommand command={`keelson node show ${name}`} />
       </span>
@@ -165,7 +167,7 @@ function Deviations({ of: { meta, spec, status } }: { readonly of: Node }) {
     <>
       {deviates && (
         <div class="note warn deviates">
-          <State tone="warn">Not as profile {spec.profile} says</State>
+          <State tone="warn">Deviates from profile {spec.profile}</State>
           <span>{deviates.message}</span>
           <CopyCommand
             command={`keelson node hardware ${meta.name} --diff @profile`}
@@ -175,7 +177,7 @@ function Deviations({ of: { meta, spec, status } }: { readonly of: Node }) {
       )}
       {taints.length > 0 && (
         <div class="note deviates">
-          <State tone="hold">Keeps work away</State>
+          <State tone="hold">Tainted</State>
           <code>{taints.join(', ')}</code>
         </div>
       )}

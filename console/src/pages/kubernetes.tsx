@@ -20,7 +20,7 @@ const STATES: Readonly<Record<ComponentState, Said>> = {
   Suspended: ['hold', 'Suspended'],
   Waiting: ['hold', 'Waiting'],
   Starting: ['work', 'Starting'],
-  Failed: ['bad', 'Fails'],
+  Failed: ['bad', 'Failed'],
 }
 
 function Kubernetes() {
@@ -42,12 +42,12 @@ function Kubernetes() {
           {components.value
             ? saidOf(components.value)
             : components.error
-              ? 'Kubernetes is not heard.'
+              ? 'The Kubernetes layer is not connected.'
               : '…'}{' '}
           {isHeard && disagreements.value && agreementOf(disagreements.value)}
         </h1>
         {components.value && components.error && (
-          <State tone="warn">What you see is old: {components.error.message}</State>
+          <State tone="warn">Showing stale data: {components.error.message}</State>
         )}
       </header>
       <div class="grid">
@@ -77,28 +77,28 @@ function saidOf(components: readonly BundleComponent[]): string {
   const waiting = components.filter(({ state }) => state === 'Waiting').length
   if (failing.length > 0) {
     const names = failing.map(({ name }) => name).join(', ')
-    return `${names} cannot work${waiting > 0 ? `, and ${waiting} more wait for that` : ''}.`
+    return `${names} failed${waiting > 0 ? `, blocking ${waiting} more` : ''}.`
   }
-  if (ready === components.length) return `All ${many(ready, 'component')} work.`
-  return `${ready} of ${many(components.length, 'component')} work.`
+  if (ready === components.length) return `All ${many(ready, 'component')} are ready.`
+  return `${ready} of ${many(components.length, 'component')} are ready.`
 }
 
 const agreementOf = ({ length }: readonly Violation[]) =>
   length === 0
-    ? 'Both sides know of the same volumes.'
-    : `${many(length, 'volume')} ${length === 1 ? 'is' : 'are'} known to one side only.`
+    ? 'Keelson and Kubernetes list the same volumes.'
+    : `${many(length, 'volume')} ${length === 1 ? 'is' : 'are'} missing from either Keelson or Kubernetes.`
 
 function Components({ of }: { readonly of: readonly BundleComponent[] }) {
   if (of.length === 0)
     return (
       <p class="dim">
-        Network, operators and monitoring would be here. <code>keelson bundle list</code> says what
-        can be installed. <CopyCommand command="keelson bundle list" look="icon" />
+        Bundles install networking, operators and monitoring. <code>keelson bundle list</code> shows
+        the available ones. <CopyCommand command="keelson bundle list" look="icon" />
       </p>
     )
   return (
     <Table
-      caption="Components of bundles"
+      caption="Bundle components"
       columns={[
         [
           'State',
@@ -110,7 +110,7 @@ function Components({ of }: { readonly of: readonly BundleComponent[] }) {
         ['Component', ({ name }) => name, 'strong'],
         ['Version', ({ version }) => version || '–'],
         ['Namespace', ({ namespace }) => namespace, 'dim'],
-        ['Why', ({ message }) => message, 'says'],
+        ['Reason', ({ message }) => message, 'says'],
       ]}
       rows={of}
     />
@@ -125,13 +125,17 @@ function Disagreements({
   readonly isHeard: boolean
 }) {
   if (of.length === 0)
-    return <p class="dim">{isHeard ? 'Nowhere.' : 'Nobody compares them at present.'}</p>
+    return (
+      <p class="dim">
+        {isHeard ? 'Nowhere.' : 'Volumes are not being compared with Kubernetes at present.'}
+      </p>
+    )
   return (
     <Table
-      caption="What one side has and the other lacks"
+      caption="Volumes missing from Keelson or Kubernetes"
       columns={[
-        ['What', ({ subject }) => <Subject of={subject} />],
-        ['How', ({ message }) => message, 'says'],
+        ['Resource', ({ subject }) => <Subject of={subject} />],
+        ['Problem', ({ message }) => message, 'says'],
       ]}
       rows={of}
     />

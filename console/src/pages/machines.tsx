@@ -7,7 +7,7 @@ import type { Page } from './page.ts'
 export const machines: Page = {
   ...{
     name: 'machines',
-    title: 'Machines',
+    title: 'VMs',
     key: 'm',
     view: Machines,
     needs: 'ListVirtualMachines',

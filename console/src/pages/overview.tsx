@@ -45,7 +45,7 @@ function Overview() {
         <Losses />
       </div>
       <div class="grid overview-c">
-        <Section title="What changed">
+        <Section title="Recent changes">
           <Events of={useEvents(14)} />
         </Section>
       </div>
@@ -70,16 +70,16 @@ function Verdict() {
             <h1 class="said">
               {gone > 0 ? (
                 <>
-                  <a href={`${to('volumes')}?q=is:unavailable`}>{many(gone, 'volume')}</a> cannot be
-                  used.{' '}
+                  <a href={`${to('volumes')}?q=is:unavailable`}>{many(gone, 'volume')}</a>{' '}
+                  unavailable.{' '}
                 </>
               ) : (
-                'All data is there. '
+                'All volumes are available. '
               )}
               {short > 0 && (
                 <>
                   <a href={`${to('volumes')}?q=is:short`}>{many(short, 'volume')}</a>{' '}
-                  {short === 1 ? 'lacks' : 'lack'} a copy or a vote.{' '}
+                  {short === 1 ? 'lacks' : 'lack'} a replica or a tie-breaker.{' '}
                 </>
               )}
               {offline && (
@@ -97,8 +97,8 @@ function Verdict() {
           The loss of <a href={to('capacity')}>{oneOf(unsafe)}</a> would stop up to{' '}
           {many(
             Math.max(...unsafe.map(({ breakCount }) => breakCount)),
-            'volume or machine',
-            'volumes and machines',
+            'volume or VM',
+            'volumes and VMs',
           )}
           .
         </p>
@@ -117,11 +117,11 @@ function Needs() {
   const status = useStatus()
   const findings = status.value?.findings ?? []
   return (
-    <Section title="Needs a person" note={status.value && findings.length}>
+    <Section title="Needs attention" note={status.value && findings.length}>
       <Answered of={status}>
         {() =>
           findings.length === 0 ? (
-            <p class="dim">Nobody is needed.</p>
+            <p class="dim">Nothing needs attention.</p>
           ) : (
             findings.slice(0, SHOWN_FINDINGS).map((one) => <Needed key={one.reason} of={one} />)
           )
@@ -177,7 +177,7 @@ function shortNames(hosts: readonly NodeSummary[]): (name: string) => string {
 
 function Picture() {
   return (
-    <Section title="Racks" aside={<a href={`${to('racks')}?by=cpu`}>Colour by something else</a>}>
+    <Section title="Racks" aside={<a href={`${to('racks')}?by=cpu`}>More rack views</a>}>
       <Answered of={useRacks()}>
         {({ domains: all }) => {
           const domains = shownRacks(all)
@@ -214,13 +214,13 @@ function Picture() {
           )
         }}
       </Answered>
-      <p class="dim">Memory taken, or what is wrong.</p>
+      <p class="dim">Colours show allocated memory or node problems.</p>
     </Section>
   )
 }
 
 const titleOf = (host: NodeSummary) =>
-  `${host.name}: ${hostState(host)[1]}, ${percent(host.use.memory)} of its memory taken`
+  `${host.name}: ${hostState(host)[1]}, ${percent(host.use.memory)} of its memory allocated`
 
 function HostLine({ name, of: host }: { readonly of: NodeSummary; readonly name: string }) {
   const [tone, word] = hostState(host)
@@ -243,7 +243,7 @@ function HostLine({ name, of: host }: { readonly of: NodeSummary; readonly name:
 function Cells({ of: rack }: { readonly of: DomainSummary }) {
   if (rack.nodes.length === 0) {
     const tone = rack.offlineCount > 0 ? 'bad' : rack.troubledCount > 0 ? 'warn' : 'ok'
-    const title = `${rack.domain}: ${many(rack.nodeCount, 'host')}, ${rack.troubledCount} in trouble`
+    const title = `${rack.domain}: ${many(rack.nodeCount, 'node')}, ${rack.troubledCount} unhealthy`
     const href = `${to('racks')}?rack=${encodeURIComponent(rack.domain)}`
     return <div class="cells">{cell(href, tone, title, rack.use.memory)}</div>
   }
@@ -276,13 +276,13 @@ function Copies() {
   const counts = value?.counts ?? {}
   const all = counts.volumes ?? 0
   const parts = [
-    ['with all copies', 'soft', counts['volumes.ready'] ?? 0],
-    ['being made', '', counts['volumes.pending'] ?? 0],
-    ['short of a copy or vote', 'warn', counts['volumes.degraded'] ?? 0],
+    ['fully replicated', 'soft', counts['volumes.ready'] ?? 0],
+    ['being created', '', counts['volumes.pending'] ?? 0],
+    ['degraded', 'warn', counts['volumes.degraded'] ?? 0],
     ['unavailable', 'bad', counts['volumes.failed'] ?? 0],
   ] as const
   return (
-    <Section title="Copies of data" aside={<a href={to('volumes')}>{many(all, 'volume')}</a>}>
+    <Section title="Replication" aside={<a href={to('volumes')}>{many(all, 'volume')}</a>}>
       <Bar
         size="tall"
         parts={parts.map(([, colour, number]) => [number / Math.max(1, all), colour])}
@@ -300,9 +300,9 @@ function Copies() {
       </ul>
       {resyncs.length > 0 && (
         <Table
-          caption="Copies under way"
+          caption="Resyncs in progress"
           columns={[
-            ['Being copied', ({ volume }) => <a href={to('volumes', volume)}>{volume}</a>, 'clip'],
+            ['Resyncing', ({ volume }) => <a href={to('volumes', volume)}>{volume}</a>, 'clip'],
             ['To', ({ toNode }) => toNode],
             ['Left', ({ remainingBytes }) => bytes(remainingBytes), 'num'],
             [
@@ -315,23 +315,23 @@ function Copies() {
           rows={resyncs.slice(0, 6)}
         />
       )}
-      {copying && resyncs.length === 0 && <p class="dim">Nothing is being copied.</p>}
+      {copying && resyncs.length === 0 && <p class="dim">No resyncs in progress.</p>}
     </Section>
   )
 }
 
 function Room() {
   return (
-    <Section title="Room for more" aside={<a href={to('capacity')}>What if</a>}>
+    <Section title="Remaining capacity" aside={<a href={to('capacity')}>What if</a>}>
       <Answered of={useRoom()} computes>
         {({ flavors }) => (
           <Table
-            caption="How many more machines fit"
+            caption="How many more VMs fit"
             columns={[
-              ['Machine', ({ flavor }) => flavor],
+              ['VM', ({ flavor }) => flavor],
               ['Now', ({ now }) => count(now?.count ?? 0), 'num strong'],
               ['−1 rack', ({ withDomainLoss }) => count(withDomainLoss?.count ?? 0), 'num'],
-              ['Ends with', ({ now }) => <span class="dim">{now?.bindingResource}</span>],
+              ['Limited by', ({ now }) => <span class="dim">{now?.bindingResource}</span>],
             ]}
             rows={flavors}
           />
@@ -343,12 +343,12 @@ function Room() {
 
 function Losses() {
   return (
-    <Section title="What can be lost now" aside={<a href={to('capacity')}>Proof</a>}>
+    <Section title="Failure tolerance" aside={<a href={to('capacity')}>Details</a>}>
       <Answered of={useLosses()} computes>
         {({ hosts, racks }) => {
           const breaking = hosts.filter(({ holds }) => !holds)
           const worst = Math.max(0, ...breaking.map(({ breakCount }) => breakCount))
-          const anyHost = { name: 'any one host', holds: breaking.length === 0, breakCount: worst }
+          const anyHost = { name: 'any one node', holds: breaking.length === 0, breakCount: worst }
           const some = racks
             .filter(({ domains }) => domains[0] !== '')
             .toSorted((a, b) => Number(a.holds) - Number(b.holds))
@@ -356,7 +356,7 @@ function Losses() {
           return (
             <>
               <Table
-                caption="Losses that are survived"
+                caption="Tolerated failures"
                 columns={[
                   ['Loss of', ({ name }) => name],
                   [
@@ -379,7 +379,7 @@ function Losses() {
               />
               {breaking.length > 0 && (
                 <p class="dim after">
-                  {many(breaking.length, 'host')} may not go now:{' '}
+                  Failure not tolerated for {many(breaking.length, 'node')}:{' '}
                   <a href={`${to('racks')}?by=loss`}>
                     {breaking
                       .slice(0, 6)

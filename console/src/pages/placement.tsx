@@ -62,12 +62,12 @@ function Placement({ path: [, kind = '', name = ''], query }: Address) {
   return (
     <div class="page">
       <header class="title">
-        <h1>{name === '' ? 'Where would it go?' : name}</h1>
+        <h1>{name === '' ? 'Where would a new VM be placed?' : name}</h1>
         {name === '' ? (
           <Form of={wanted} />
         ) : (
           <a class="button" href={to('placement')}>
-            Suppose another machine
+            Try another VM
           </a>
         )}
         <span class="acts">
@@ -104,7 +104,7 @@ function Form({ of }: { readonly of: Supposed }) {
       {field('cpus', 'Virtual CPUs', of.cpus, 'CPUs')}
       {field('memory', 'Memory in GiB', of.memoryGib, 'GiB of memory')}
       {field('disk', 'Disk in GiB', of.diskGib, 'GiB on disk')}
-      {field('copies', 'Copies of its disk', of.copies, 'copies')}
+      {field('copies', 'Disk replicas', of.copies, 'replicas')}
     </form>
   )
 }
@@ -138,11 +138,11 @@ function Explained({
   return (
     <>
       <div class="answerline">
-        <p class="said">{report.placeable ? `${report.summary}.` : 'No host can take it.'}</p>
+        <p class="said">{report.placeable ? `${report.summary}.` : 'No node is eligible.'}</p>
         {report.suggestedFix !== '' && (
           <p class="note">
-            <b>What would help: </b>
-            {report.suggestedFix}. <span class="dim">Tried on a copy of the cluster.</span>
+            <b>Possible fix: </b>
+            {report.suggestedFix}. <span class="dim">Verified by simulation.</span>
           </p>
         )}
       </div>
@@ -151,11 +151,11 @@ function Explained({
           <Sieve report={report} candidates={candidates} chosen={chosen} onPick={pick} />
           {report.parts?.map(({ placeable, subject, summary }) => (
             <p key={subject} class="dim after">
-              {placeable ? 'Its volume has a place' : 'Its volume has no place'}: {summary}.
+              {placeable ? 'Its volume can be placed' : 'Its volume cannot be placed'}: {summary}.
             </p>
           ))}
         </div>
-        <aside aria-label="Chosen host" aria-live="polite">
+        <aside aria-label="Chosen node" aria-live="polite">
           {chosen && (
             <Verdict
               of={chosen}

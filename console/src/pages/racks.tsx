@@ -38,7 +38,7 @@ function Racks({ query }: Address) {
         <h1>Racks</h1>
         {answer.value && (
           <span class="sub">
-            {many(hostCount, 'host')} in {many(domains.length, 'rack')}
+            {many(hostCount, 'node')} in {many(domains.length, 'rack')}
           </span>
         )}
         <span class="acts">
@@ -83,7 +83,7 @@ function inRow({ domain: a }: DomainSummary, { domain: b }: DomainSummary): numb
 function NoHosts() {
   return (
     <div>
-      <p>No host has joined yet. This makes the token with which one does:</p>
+      <p>No node has joined yet. Create a join token to enroll one:</p>
       <p class="after">
         <CopyCommand command="keelson cluster join-token create" look="small" />
       </p>
@@ -123,7 +123,7 @@ function Standing({
       <div>
         <Elevation {...{ by, chosen, losses }} of={domains} />
       </div>
-      <aside class="about" aria-label="Chosen host" aria-live="polite">
+      <aside class="about" aria-label="Chosen node" aria-live="polite">
         <div>
           {found && <Chosen of={found} lossCount={losses.hosts.get(found.name)} />}
           {!found && rack !== null && <ChosenIn {...{ host, rack }} losses={losses.hosts} />}

@@ -10,11 +10,11 @@ import type { Said } from '../words.ts'
 /** The worst first. */
 const IMPACTS: Readonly<Record<ImpactKind, Said>> = {
   DataLost: ['bad', 'lose data'],
-  Unavailable: ['bad', 'cannot be used'],
+  Unavailable: ['bad', 'become unavailable'],
   Stops: ['bad', 'stop'],
-  RedundancyLost: ['warn', 'keep too few copies'],
-  RedundancyReduced: ['work', 'copied again'],
-  Restarts: ['work', 'start again elsewhere'],
+  RedundancyLost: ['warn', 'stay degraded'],
+  RedundancyReduced: ['work', 'are re-replicated'],
+  Restarts: ['work', 'fail over'],
 }
 const KINDS = Object.keys(IMPACTS) as ImpactKind[]
 /** More are chosen from a list. */
@@ -33,7 +33,7 @@ export function WhatIf() {
       <div class="title whatif">
         <h1>What if</h1>
         {racks.length <= MOST_BUTTONS ? (
-          <fieldset class="switch" aria-label="What is lost">
+          <fieldset class="switch" aria-label="Failure to simulate">
             {racks.map(({ domain }) => (
               <button
                 type="button"
@@ -46,7 +46,10 @@ export function WhatIf() {
             ))}
           </fieldset>
         ) : (
-          <select aria-label="What is lost" onChange={(event) => lose(event.currentTarget.value)}>
+          <select
+            aria-label="Failure to simulate"
+            onChange={(event) => lose(event.currentTarget.value)}
+          >
             {racks.map(({ domain }) => (
               <option key={domain} value={domain} selected={domain === rack}>
                 {domain} fails
@@ -90,8 +93,8 @@ function Follows({ of: { impactCounts, impacts } }: { readonly of: WhatIfResult 
   const shown = impacts.filter(({ kind }) => !chosen || kind === chosen)
   const counts = impactCounts.toSorted((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind))
   return (
-    <Section title="What follows" note="played on a copy; nothing was changed">
-      {counts.length === 0 && <p class="said">Nobody notices.</p>}
+    <Section title="Impact" note="simulated; nothing was changed">
+      {counts.length === 0 && <p class="said">No VM or volume is affected.</p>}
       <div class="impacts">
         {counts.map(({ count: number, kind }) => (
           <button
@@ -112,13 +115,13 @@ function Follows({ of: { impactCounts, impacts } }: { readonly of: WhatIfResult 
           columns={[
             ['', ({ kind }) => <Glyph tone={IMPACTS[kind][0]} label={IMPACTS[kind][1]} />, 'tiny'],
             [
-              'What',
+              'Resource',
               ({ subject }: Impact) => (
                 <Subject of={subject}>{subject.replace(/^.*\//, '')}</Subject>
               ),
               'clip',
             ],
-            ['Why', ({ reason }) => <span class="dim">{reason}</span>, 'clip wide'],
+            ['Reason', ({ reason }) => <span class="dim">{reason}</span>, 'clip wide'],
           ]}
           rows={shown.slice(0, SHOWN)}
         />
@@ -144,7 +147,7 @@ function Destinations({
   const most = Math.max(1, ...rows.map((row) => row.bytes))
   return (
     <Section
-      title="Where it goes"
+      title="Failover targets"
       note={`${many(moveCount, 'move')}, ${bytes(copiedBytes)} to copy`}
     >
       {rows.length > 0 && (
@@ -158,7 +161,7 @@ function Destinations({
               'stretch',
             ],
             ['Copied', (row) => (row.bytes > 0 ? bytes(row.bytes) : '–'), 'num'],
-            ['Machines', ({ machines }) => machines || '–', 'num'],
+            ['VMs', ({ machines }) => machines || '–', 'num'],
           ]}
           rows={rows}
         />

@@ -15,11 +15,7 @@ export function Answered<Value>({
 }) {
   if (value !== undefined) return <>{children(value)}</>
   if (!error)
-    return (
-      <p class={computes ? 'wait computes' : 'wait'}>
-        {computes ? 'The coordinator computes this…' : '…'}
-      </p>
-    )
+    return <p class={computes ? 'wait computes' : 'wait'}>{computes ? 'Calculating…' : '…'}</p>
   return (
     <div class="refusal" role="alert">
       <p>{error.message}</p>

@@ -181,7 +181,7 @@ function Line<Row extends Named, Notes>({
       class={`row ${isPicked ? 'picked' : ''} ${isOpen ? 'open' : ''}`}
       style={{ top: `${y}px` }}
     >
-      <i class="tick" aria-hidden="true" title="Pick for an action on many (x)" />
+      <i class="tick" aria-hidden="true" title="Select for a bulk action (x)" />
       {columns.map((column, index) => (
         // biome-ignore lint/a11y: see above
         <span key={index} role="gridcell" class={column.kind}>

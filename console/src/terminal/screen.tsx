@@ -42,7 +42,7 @@ function Picture({ name, onOpen }: { readonly name: string; readonly onOpen: () 
       }
     >
       {value && !error && (
-        <img src={`data:image/png;base64,${value.png}`} alt={`What ${name} shows now`} />
+        <img src={`data:image/png;base64,${value.png}`} alt={`Screenshot of ${name}`} />
       )}
       {error && <p class="dim">{error.message}</p>}
     </Section>

@@ -37,10 +37,10 @@ export function sitDown(virtualMachine: string, tty: Tty, onOpen: () => void): S
         onOpen()
         void send()
       }
-      return 'The machine has stopped.'
+      return 'The VM has stopped.'
     } catch (error) {
       if (signal.aborted) return ''
-      return error instanceof Refusal ? sentence(error.message) : 'The connection broke off.'
+      return error instanceof Refusal ? sentence(error.message) : 'The connection was lost.'
     } finally {
       abort.abort()
     }

@@ -50,14 +50,14 @@ export function TerminalDialog({
           {state.is === 'Opening' && 'Opening…'}
           {state.is === 'Open' && (
             <>
-              A login appears when you press Enter. <kbd>Ctrl ]</kbd> leaves.
+              Press Enter for a login prompt and <kbd>Ctrl ]</kbd> to detach.
             </>
           )}
           {state.is === 'Over' && state.why}
         </span>
         {state.is === 'Over' && (
           <button ref={again} type="button" class="button small" onClick={() => setTurn(turn + 1)}>
-            Open again
+            Reconnect
           </button>
         )}
         <CopyCommand command={`keelson vm console ${name}`} look="small" />

@@ -48,10 +48,10 @@ export const APPS: Kind<App, ListAppsResponse, undefined> = {
     },
     {
       ...{ title: 'Tenant', width: 'minmax(84px, .5fr)', by: 'meta.tenant' },
-      cell: ({ meta }) => meta.tenant ?? <span class="faint">operator</span>,
+      cell: ({ meta }) => meta.tenant ?? <span class="faint">administrator</span>,
     },
     {
-      ...{ title: 'How far', width: 'minmax(160px, 1.6fr)', kind: 'dim' },
+      ...{ title: 'Progress', width: 'minmax(160px, 1.6fr)', kind: 'dim' },
       cell: (app) => {
         const { message = '' } = readyOf(app) ?? {}
         return <span title={message}>{message}</span>

@@ -57,9 +57,9 @@ function Parts({ of: app }: { readonly of: App }) {
               : `${moment(lastBackupAt)} UTC, ${ago(lastBackupAt)}`,
           ],
           [
-            'Answers at',
+            'Endpoints',
             endpoints.length === 0
-              ? 'nowhere yet'
+              ? 'none yet'
               : endpoints.map((one) => (
                   <div key={one} class="mono">
                     {one}
@@ -70,9 +70,9 @@ function Parts({ of: app }: { readonly of: App }) {
       />
       <Secrets of={app} names={secrets} />
       {objects.length > 0 && (
-        <Section title="Made of" note={many(objects.length, 'object')}>
+        <Section title="Resources" note={many(objects.length, 'object')}>
           <Table
-            caption="Objects of Kubernetes"
+            caption="Kubernetes objects"
             columns={[
               ['Kind', ({ kind }) => kind],
               ['Name', ({ name }) => <span class="mono">{name}</span>],

@@ -9,7 +9,7 @@ import { Facts, Section, toast } from '../../parts/index.ts'
 export function Secrets({ names, of }: { readonly of: App; readonly names: readonly string[] }) {
   if (names.length === 0) return null
   return (
-    <Section title="Secrets" note="who looks is an event">
+    <Section title="Secrets" note="each view is recorded in the event log">
       {names.map((name) => (
         <Secret key={name} of={of} name={name} />
       ))}

@@ -60,8 +60,8 @@ export function Sieve({
   )
   return (
     <Section
-      title="Who falls out where"
-      note={silent > 0 && `${many(silent, 'more rule')} stopped nobody`}
+      title="Candidates rejected by each rule"
+      note={silent > 0 && `${many(silent, 'more rule')} rejected no candidate`}
     >
       {/* biome-ignore lint/a11y/useSemanticElements: a picture, not part of a form */}
       <div
@@ -83,13 +83,13 @@ export function Sieve({
       </div>
       <p class="legend">
         <span>
-          <i /> still in
+          <i /> still eligible
         </span>
         <span>
-          <i class="warn" /> stopped by this rule
+          <i class="warn" /> rejected by this rule
         </span>
         <span>
-          <i class="quiet" /> how much of the need is there
+          <i class="quiet" /> available share of the request
         </span>
       </p>
     </Section>

@@ -19,7 +19,7 @@ export function Verdict({
     ? `Why ${one.node}?`
     : one.rejectedBy
       ? `Why not ${one.node}?`
-      : `${one.node} would do`
+      : `${one.node} is eligible`
   return (
     <Section title={title} kind="why">
       {failed.length > 0 ? (
@@ -50,7 +50,7 @@ export function Verdict({
       )}
       {whyNot && !one.rejectedBy && <p class="dim">{whyNot.summary}</p>}
       <p>
-        <a href={to('hosts', one.node)}>Open the host</a>
+        <a href={to('hosts', one.node)}>Open the node</a>
       </p>
     </Section>
   )
@@ -74,11 +74,11 @@ export function Ranking({
   const best = ranked[0]?.totalScore
   if (best !== undefined)
     return (
-      <Section title="Best of those that pass">
+      <Section title="Best eligible candidates">
         <Table
           caption="Scores"
           columns={[
-            ['Host', button],
+            ['Node', button],
             [
               '',
               ({ scores, totalScore }) => (
@@ -108,9 +108,9 @@ export function Ranking({
   return (
     <Section title="Closest">
       <Table
-        caption="Hosts that came closest"
+        caption="Nodes that came closest"
         columns={[
-          ['Host', button],
+          ['Node', button],
           [
             '',
             ({ need }) => <Bar parts={[[need.part, 'soft']]} label={`has ${need.has}`} />,

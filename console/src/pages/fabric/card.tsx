@@ -11,7 +11,7 @@ export function GroupCard({ of: { attachments, switches } }: { readonly of: Grou
       <Table
         caption={`${many(attachments.length, 'bond or link', 'bonds and links')} at ${switches.join(' and ')}`}
         columns={[
-          ['Host', (one) => <Name of={one} />, 'name'],
+          ['Node', (one) => <Name of={one} />, 'name'],
           ...switches.map(
             (name, index) =>
               [

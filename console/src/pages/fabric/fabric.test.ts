@@ -37,7 +37,7 @@ it('has switches together that bonds share, in spite of a cable in a wrong one',
 
 it.each([
   ['no carrier', { carrier: false }],
-  ['set down', { adminUp: false }],
+  ['administratively down', { adminUp: false }],
   ['it comes and goes', { carrier: undefined }],
   ['1 Gbit/s', { speedMbps: 1_000 }],
 ] as const)('says of a leg: %s', (trouble, over) => {
@@ -58,7 +58,7 @@ it('says that a bond hangs on one switch, and what nobody knows', () => {
     ),
   ])
   expect(troubled.map(({ host: name, trouble }) => [name, trouble])).toEqual([
-    ['n1', 'both links end at s1'],
+    ['n1', 'both links connect to s1'],
   ])
   expect(unknown.map(({ host: name }) => name)).toEqual(['n2'])
   expect(groups.map(({ attachments, switches }) => [switches, attachments[0]?.name])).toEqual([
@@ -76,7 +76,7 @@ it('knows bonds of Open vSwitch, and tells no trouble of a host that is off', ()
   const off = { ...host('n1', ...links), isOnline: false }
   const { groups, troubled } = fabricOf([off])
   expect(groups[0]?.attachments).toMatchObject([
-    { name: 'uplink', trouble: 'both links end at s1', isOnline: false },
+    { name: 'uplink', trouble: 'both links connect to s1', isOnline: false },
   ])
   expect(troubled).toEqual([])
 })

@@ -107,19 +107,19 @@ function troubleOf(
   bond: readonly NetworkLink[],
   gaps: WiredHost['gaps'],
 ): Pick<Leg, 'trouble' | 'because'> {
-  if (adminUp === false) return { trouble: 'set down' }
+  if (adminUp === false) return { trouble: 'administratively down' }
   if (carrier === false) return { trouble: 'no carrier' }
   if (carrier === undefined) return { trouble: gaps.get(`links[${name}].carrier`) }
   const most = Math.max(...bond.map((other) => other.speedMbps ?? 0))
   if (speedMbps === undefined || speedMbps >= most) return {}
-  return { trouble: speed(speedMbps), because: `its partner has ${speed(most)}` }
+  return { trouble: speed(speedMbps), because: `another bond member runs at ${speed(most)}` }
 }
 
 function onOneSwitch(legs: readonly Leg[]): string | undefined {
   const [first, ...others] = legs
   const isOne = first?.at !== undefined && others.length > 0
   if (!isOne || others.some(({ at }) => at !== first.at)) return undefined
-  return `${legs.length === 2 ? 'both' : 'all'} links end at ${first.at}`
+  return `${legs.length === 2 ? 'both' : 'all'} links connect to ${first.at}`
 }
 
 const switchesOf = ({ legs }: Attachment) =>

@@ -13,7 +13,7 @@ export function Board({ of: answer }: { readonly of: Answer<Hardware> }) {
   const model = answer.value?.cpu?.packages[0]?.modelName
   const name = model?.replaceAll('(R)', '').replace(/ (CPU|\d+-Core Processor)/, '')
   return (
-    <Section title="Board" note={name}>
+    <Section title="Mainboard" note={name}>
       <Answered of={answer}>{(hardware) => <Sides of={hardware} />}</Answered>
     </Section>
   )
@@ -21,7 +21,7 @@ export function Board({ of: answer }: { readonly of: Answer<Hardware> }) {
 
 function Sides({ of: hardware }: { readonly of: Hardware }) {
   const { cpu, memory, numa, readings } = hardware
-  if (!cpu && !memory) return <p class="dim">It has told of no processors and no memory yet.</p>
+  if (!cpu && !memory) return <p class="dim">The node has not reported its CPUs and memory yet.</p>
   const dimms = memory?.dimms ?? []
   const nodes = numa?.nodes ?? []
   const sides = modulesByNode(dimms, nodes.length)
@@ -70,7 +70,9 @@ function Module({
   const title = [
     `${locator}: ${sizeBytes === undefined ? 'size not known' : bytes(sizeBytes)}`,
     serial && `serial ${serial}`,
-    errors ? `${many(corrected, 'error')} corrected, ${lost} not` : 'errors not known',
+    errors
+      ? `${many(corrected, 'error')} corrected, ${lost} uncorrected`
+      : 'error counts unavailable',
   ]
   const tone = lost > 0 ? 'bad' : corrected >= MANY_ERRORS ? 'warn' : ''
   return (
@@ -91,7 +93,7 @@ function describe(dimms: readonly Dimm[]): string {
       .filter(Boolean)
       .join(' '),
   )
-  if (kinds.size === 0) return 'Its firmware tells of no memory modules.'
+  if (kinds.size === 0) return 'The firmware reports no memory modules.'
   return `${[...kinds].map(([kind, all]) => `${all.length} × ${kind}`).join(', ')}.`
 }
 
@@ -108,5 +110,5 @@ function nearTo({ disks, nics }: Hardware, node: number): string {
     bays.length > 0 && many(bays.length, 'disk'),
     ...ports.slice(0, 4).map(({ name }) => name),
   ].filter(Boolean)
-  return things.length > 0 ? `Beside it: ${things.join(', ')}` : ''
+  return things.length > 0 ? `Local devices: ${things.join(', ')}` : ''
 }

@@ -16,7 +16,7 @@ export function Cables({ of: answer }: { readonly of: Answer<Hardware> }) {
   const told = wired.filter(({ neighbour }) => neighbour)
   const isOne = told.length > 1 && new Set(told.map(switchOf)).size === 1
   return (
-    <Section title="Cables" aside={isOne && <State tone="warn">all end at one switch</State>}>
+    <Section title="Cables" aside={isOne && <State tone="warn">no switch redundancy</State>}>
       <Answered of={answer}>
         {() => (
           <>
@@ -34,13 +34,13 @@ function describe(
   wired: readonly NetworkLink[],
   told: readonly NetworkLink[],
 ): string {
-  if (ports.length === 0) return 'It has told of no ports yet.'
+  if (ports.length === 0) return 'The node has not reported its network ports yet.'
   const sizes = [...new Set(wired.flatMap(({ mtu }) => mtu ?? []))]
   const free = ports.length - wired.length
   return [
     sizes.length > 0 && `MTU ${sizes.map(count).join(' and ')}.`,
     free > 0 && `${many(free, 'port')} without a cable.`,
-    told.length < wired.length && 'A switch tells its name if it speaks LLDP.',
+    told.length < wired.length && 'Enable LLDP on the switch to see its name.',
   ]
     .filter(Boolean)
     .join(' ')
@@ -66,7 +66,7 @@ function Drawing({
   }
   const label = wired.map(
     (link) =>
-      `${link.name} to ${link.neighbour ? `${switchOf(link)} ${link.neighbour.portId}` : 'a switch that is not known'}`,
+      `${link.name} to ${link.neighbour ? `${switchOf(link)} ${link.neighbour.portId}` : 'an unknown switch'}`,
   )
   return (
     <svg

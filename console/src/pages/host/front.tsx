@@ -49,7 +49,7 @@ export function Front({
   const sizeBytes = disks.reduce((sum, one) => sum + (one.disk.sizeBytes ?? 0), 0)
   return (
     <Section
-      title="Front"
+      title="Drive bays"
       note={answer.value && `${many(disks.length, 'disk')}, ${bytes(sizeBytes)}`}
       aside={disks.length > 0 && 'Bars: wear'}
     >
@@ -65,7 +65,7 @@ export function Front({
               <About of={disk} isOnline={isOnline} />
             </>
           ) : (
-            <p class="dim">It has told of no disks yet.</p>
+            <p class="dim">The node has not reported its disks yet.</p>
           )
         }
       </Answered>
@@ -86,11 +86,11 @@ function toneOf({ health }: Disk): Said {
     case 'FAILING':
       return ['bad', 'Failing']
     case 'WARN':
-      return ['warn', 'To be looked at']
+      return ['warn', 'Needs attention']
     case 'OK':
-      return ['ok', 'Well']
+      return ['ok', 'Healthy']
     default:
-      return ['off', 'Tells nothing']
+      return ['off', 'No health data']
   }
 }
 
@@ -115,7 +115,7 @@ function Bay({ isChosen, of: one }: { readonly of: Disk; readonly isChosen: bool
         {locateUntil === undefined ? (
           <Glyph tone={tone} label={word} />
         ) : (
-          <i class="led" role="img" aria-label="Its LED is lit" />
+          <i class="led" role="img" aria-label="Locate LED is on" />
         )}
       </span>
       <span class="strong">{size}</span>
@@ -136,9 +136,9 @@ function About({ isOnline, of: one }: { readonly of: Disk; readonly isOnline: bo
   const why =
     whyNot(useIdentity().value, 'LocateDisk') ??
     (!isOnline
-      ? 'The host is silent'
+      ? 'The node is unreachable'
       : disk.bay?.locatable === false
-        ? 'Its bay has no LED'
+        ? 'This bay has no locate LED'
         : undefined)
   return (
     <div class="disk">
@@ -151,7 +151,7 @@ function About({ isOnline, of: one }: { readonly of: Disk; readonly isOnline: bo
       <Facts
         of={[
           ['Health', <Health of={one} />],
-          ['Pull it?', isOnline ? <Pull of={one} /> : 'Not known while the host is silent'],
+          ['Safe to pull', isOnline ? <Pull of={one} /> : 'Unknown while the node is unreachable'],
         ]}
       />
       <span class="acts">
@@ -160,12 +160,12 @@ function About({ isOnline, of: one }: { readonly of: Disk; readonly isOnline: bo
             const periodSeconds = isLit ? 0 : LIT_SECONDS
             await ask(locateDisk, { node, disk: disk.kernelName, periodSeconds })
             return isLit
-              ? `The LED of ${name} goes out`
+              ? `Turning off the locate LED of ${name}`
               : `The LED of ${name} is lit for ${duration(LIT_SECONDS * 1_000)}`
           }}
           why={why}
         >
-          {isLit ? 'LED off' : 'Light its LED'}
+          {isLit ? 'LED off' : 'Locate disk'}
         </Action>
         <CopyCommand command={`keelson disk replace ${name}`} look="small" />
       </span>
@@ -195,7 +195,7 @@ const age = (hours: number) =>
 
 function Pull({ of: { disk, pullBlockers } }: { readonly of: Disk }) {
   const [first] = pullBlockers
-  if (first === undefined) return <State tone="ok">Yes, nothing is on it</State>
+  if (first === undefined) return <State tone="ok">Yes, the disk holds no data</State>
   const [reason] = first.split(';')
   return (
     <span title={pullBlockers.join('\n')}>

@@ -8,8 +8,8 @@ export function Happened({ host }: { readonly host: string }) {
   const events = useEvents(SHOWN, `node/${host}`, `pool/${host}`)
   return (
     <div class="grid grow">
-      <Section title="What happened here" kind="happened">
-        {events.length === 0 ? <p class="dim">Nothing yet.</p> : <Events of={events} />}
+      <Section title="Node events" kind="happened">
+        {events.length === 0 ? <p class="dim">No events yet.</p> : <Events of={events} />}
       </Section>
     </div>
   )

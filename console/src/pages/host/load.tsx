@@ -30,7 +30,7 @@ export function Pools({ host }: { readonly host: string }) {
         {() =>
           pools.length === 0 ? (
             <>
-              <p class="dim">None: it keeps no volumes.</p>
+              <p class="dim">This node has no storage pools.</p>
               <p class="after">
                 <CopyCommand command={`keelson pool create --help`} look="small" />
               </p>
@@ -57,7 +57,13 @@ function Pool({ hasName, of: pool }: { readonly of: StoragePool; readonly hasNam
     <div class="pool">
       {hasName && <h3>{meta.name}</h3>}
       <Measure term="Written" value={totalBytes - freeBytes} of={totalBytes} most={MOST.written} />
-      <Measure term="Promised" value={promisedBytes} of={promisable} most={MOST.promised} isSoft />
+      <Measure
+        term="Provisioned"
+        value={promisedBytes}
+        of={promisable}
+        most={MOST.promised}
+        isSoft
+      />
       {troubles.map(({ message, type }) => (
         <p key={type}>
           <State tone="warn">{message}</State>
@@ -101,22 +107,22 @@ export function Machines({ host }: { readonly host: string }) {
   const answer = useAnswer(listVirtualMachines, { node: host, pageSize: PAGE }, { on: ['vm'] })
   const machines = answer.value?.virtualMachines ?? []
   return (
-    <Section title="Machines" note={answer.value && howMany(answer.value.nextPageToken, machines)}>
+    <Section title="VMs" note={answer.value && howMany(answer.value.nextPageToken, machines)}>
       <Answered of={answer}>
         {() =>
           machines.length === 0 ? (
-            <p class="dim">None runs here.</p>
+            <p class="dim">No VMs run on this node.</p>
           ) : (
-            <Scroll label="Machines">
+            <Scroll label="VMs">
               <Table
-                caption="Machines"
+                caption="VMs"
                 columns={[
                   [
                     'Name',
                     ({ meta }) => <a href={to('machines', meta.name)}>{meta.name}</a>,
                     'clip',
                   ],
-                  ['Tenant', ({ meta }) => meta.tenant ?? <span class="faint">operator</span>],
+                  ['Tenant', ({ meta }) => meta.tenant ?? <span class="faint">administrator</span>],
                   ['vCPUs', ({ spec }) => spec.compute.vcpus, 'num'],
                   ['Memory', ({ spec }) => bytes(spec.compute.memoryBytes), 'num'],
                   ['Data', dataOf],
@@ -146,17 +152,17 @@ export function Copies({ host }: { readonly host: string }) {
   })
   return (
     <Section
-      title="Copies kept here"
+      title="Replicas on this node"
       note={answer.value && howMany(answer.value.nextPageToken, rows)}
     >
       <Answered of={answer}>
         {() =>
           rows.length === 0 ? (
-            <p class="dim">None: it can go without any loss of data.</p>
+            <p class="dim">This node holds no replicas.</p>
           ) : (
-            <Scroll label="Copies kept here">
+            <Scroll label="Replicas on this node">
               <Table
-                caption="Copies"
+                caption="Replicas"
                 columns={[
                   [
                     'Volume',
@@ -164,7 +170,7 @@ export function Copies({ host }: { readonly host: string }) {
                     'clip',
                   ],
                   ['Written', ({ replica }) => writtenOf(replica), 'num'],
-                  ['Others on', ({ volume }) => <Others of={volume} than={host} />],
+                  ['Peers', ({ volume }) => <Others of={volume} than={host} />],
                 ]}
                 rows={rows}
               />
@@ -180,14 +186,14 @@ const howMany = (next: string, rows: readonly unknown[]) =>
   `${next === '' ? '' : 'the first '}${count(rows.length)}`
 
 function writtenOf({ allocatedBytes, role }: Replica) {
-  if (role === 'TieBreaker') return 'vote only'
-  if (role === 'Diskless') return 'no data'
+  if (role === 'TieBreaker') return 'tie-breaker'
+  if (role === 'Diskless') return 'diskless'
   return <span title={`${count(allocatedBytes)} bytes`}>{bytes(allocatedBytes)}</span>
 }
 
 function Others({ of: { status }, than: host }: { readonly of: Volume; readonly than: string }) {
   const others = status.replicas.filter((one) => isDiskful(one) && one.node !== host)
-  if (others.length === 0) return <State tone="warn">no other copy</State>
+  if (others.length === 0) return <State tone="warn">no other replica</State>
   const names = others.map(({ node }) => node)
   return (
     <span class="dim" title={names.join(', ')}>

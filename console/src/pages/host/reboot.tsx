@@ -17,11 +17,11 @@ export function RebootAnswer({ host }: { readonly host: string }) {
   const { safe: isSafe } = answer.value ?? {}
   return (
     <Section
-      title="Reboot now?"
+      title="Safe to reboot?"
       kind={`answer ${isSafe ? '' : 'no'}`}
       aside={
         isSafe !== undefined && (
-          <State tone={isSafe ? 'ok' : 'warn'}>{isSafe ? 'Yes, no harm' : 'No'}</State>
+          <State tone={isSafe ? 'ok' : 'warn'}>{isSafe ? 'Yes, safe' : 'No'}</State>
         )
       }
     >

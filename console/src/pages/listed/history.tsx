@@ -24,7 +24,7 @@ const DAY_MS = 86_400_000
 export function History({ of }: { readonly of: readonly Event[] }) {
   if (of.length === 0) return null
   return (
-    <Section title="What happened">
+    <Section title="Recent events">
       <ul class="log">
         {of.map(({ message, sequence, time }) => (
           <li key={sequence}>

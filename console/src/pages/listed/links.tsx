@@ -39,7 +39,7 @@ export function WhyThere({
   const needs = kind === 'volume' ? 'ExplainVolume' : 'ExplainVirtualMachine'
   return (
     <LinkFor href={to('placement', kind, name)} needs={needs}>
-      Why is it there?
+      Explain placement
     </LinkFor>
   )
 }

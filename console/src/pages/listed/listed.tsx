@@ -88,7 +88,9 @@ export function ListedPage<Row extends Managed, Listed extends ListAnswer, Notes
             <Answered of={answer}>
               {() =>
                 total === 0 ? (
-                  <Empty words={isAll ? `There are no ${noun}s yet.` : `No ${noun} fits this.`} />
+                  <Empty
+                    words={isAll ? `There are no ${noun}s yet.` : `No ${noun} matches the filter.`}
+                  />
                 ) : (
                   <List
                     label={kind.title}
@@ -204,7 +206,7 @@ function Tray<Row extends Managed, Listed extends ListAnswer, Notes>({
     redraw()
   }
   return (
-    <section class="tray" aria-label="Picked">
+    <section class="tray" aria-label="Selected">
       <b aria-live="polite">{many(rows.length, noun)}</b>
       <span class="dim">{sumOf(rows)}</span>
       <button
@@ -216,7 +218,7 @@ function Tray<Row extends Managed, Listed extends ListAnswer, Notes>({
         }
         onClick={() => total <= MOST_PICKED && pickAll()}
       >
-        Pick all {count(total)}
+        Select all {count(total)}
       </button>
       <button type="button" class="button small" onClick={clear}>
         None

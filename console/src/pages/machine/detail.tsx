@@ -33,20 +33,20 @@ function Parts({ of: machine }: { readonly of: VirtualMachine }) {
       <Elsewhere of={machine} />
       <Silent of={machine} />
       <Conditions of={status.conditions} />
-      <ActionButtons actions={MACHINE_ACTIONS} rows={[machine]} noun="machine" small />
+      <ActionButtons actions={MACHINE_ACTIONS} rows={[machine]} noun="VM" small />
       <Facts
         of={[
-          ['Host', <Host key="host" name={status.node} />],
+          ['Node', <Host key="host" name={status.node} />],
           ...(status.targetNode
-            ? [['Moves to', <Host key="host" name={status.targetNode} />] as const]
+            ? [['Migrating to', <Host key="host" name={status.targetNode} />] as const]
             : []),
-          ['Standby', <Host key="host" name={status.standbyNode} />],
-          ['Place', <WhyThere key="place" kind="vm" name={meta.name} />],
+          ['Failover node', <Host key="host" name={status.standbyNode} />],
+          ['Placement', <WhyThere key="place" kind="vm" name={meta.name} />],
           [
             'Guest',
-            `${many(compute.vcpus, 'CPU')}${compute.cpuPolicy === 'Dedicated' ? ' of its own' : ''}, ${bytes(compute.memoryBytes)}`,
+            `${many(compute.vcpus, 'CPU')}${compute.cpuPolicy === 'Dedicated' ? ' dedicated' : ''}, ${bytes(compute.memoryBytes)}`,
           ],
-          ['Runs', words(spec.runPolicy)],
+          ['Run policy', words(spec.runPolicy)],
           ['Tenant', meta.tenant ?? 'operator'],
           [
             'Started',
@@ -73,9 +73,9 @@ function Parts({ of: machine }: { readonly of: VirtualMachine }) {
                 ) : status.node === '' ? (
                   '–'
                 ) : local ? (
-                  'on its host'
+                  'local'
                 ) : (
-                  'by network'
+                  'remote'
                 ),
             ],
           ]}
@@ -100,7 +100,7 @@ function Parts({ of: machine }: { readonly of: VirtualMachine }) {
                   [...new Set([...observedIpAddresses, ...ipAddresses])].join(', ') || '–',
                 'name',
               ],
-              ['Hardware', ({ macAddress }) => <code>{macAddress}</code>],
+              ['MAC address', ({ macAddress }) => <code>{macAddress}</code>],
             ]}
             rows={status.interfaces}
           />
@@ -118,8 +118,8 @@ function Elsewhere({ of: { meta } }: { readonly of: VirtualMachine }) {
   return (
     <div class="note elsewhere">
       <p>
-        Kubernetes manages it as {kind} <b>{name}</b>
-        {namespace && ` of namespace ${namespace}`}: it is changed and deleted there.
+        Managed by Kubernetes as {kind} <b>{name}</b>
+        {namespace && ` in namespace ${namespace}`}. Edit or delete it there.
       </p>
       <CopyCommand command={`kubectl${scope} edit ${kind.toLowerCase()} ${name}`} look="small" />
     </div>
@@ -132,8 +132,8 @@ function Silent({ of: { status } }: { readonly of: VirtualMachine }) {
   return (
     <div class="note warn elsewhere">
       <p>
-        <Host name={status.node} /> does not answer, and the machine may still run there. It is
-        started elsewhere when that host is off for certain.
+        <Host name={status.node} /> is unreachable, and the VM may still be running there. The VM
+        fails over once that node is fenced.
       </p>
       <CopyCommand command={`keelson node confirm-off ${status.node}`} look="small" />
     </div>

@@ -11,7 +11,7 @@ const dash = <span class="faint">–</span>
 
 /** The list of machines. */
 export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefined> = {
-  ...{ page: 'machines', title: 'Machines', noun: 'machine', command: 'vm' },
+  ...{ page: 'machines', title: 'VMs', noun: 'VM', command: 'vm' },
   source: {
     ...{ method: listVirtualMachines, on: ['vm'] },
     rowsOf: ({ virtualMachines }) => virtualMachines,
@@ -19,8 +19,8 @@ export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefin
   grammar: {
     is: {
       failed: { title: 'Failed', where: 'status.phase=Failed|Unknown' },
-      pending: { title: 'Without a place', where: 'status.phase=Pending' },
-      moving: { title: 'Moving', where: 'status.targetNode!=' },
+      pending: { title: 'Unschedulable', where: 'status.phase=Pending' },
+      moving: { title: 'Migrating', where: 'status.targetNode!=' },
       running: { title: 'Running', where: 'status.phase=Running|Migrating' },
       stopped: { title: 'Stopped', where: 'status.phase=Stopped' },
     },
@@ -44,7 +44,7 @@ export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefin
       cell: ({ meta }) => <span title={meta.name}>{meta.name}</span>,
     },
     {
-      ...{ title: 'Host', width: 'minmax(90px, .6fr)', by: 'status.node' },
+      ...{ title: 'Node', width: 'minmax(90px, .6fr)', by: 'status.node' },
       cell: ({ status }) => status.node || dash,
     },
     {
@@ -61,7 +61,7 @@ export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefin
     },
     {
       ...{ title: 'Tenant', width: 'minmax(84px, .4fr)', by: 'meta.tenant' },
-      cell: ({ meta }) => meta.tenant ?? <span class="faint">operator</span>,
+      cell: ({ meta }) => meta.tenant ?? <span class="faint">administrator</span>,
     },
     {
       ...{ title: 'Addresses', width: 'minmax(130px, 1fr)', kind: 'dim' },
@@ -75,7 +75,7 @@ export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefin
       },
     },
     {
-      ...{ title: 'Standby', width: 'minmax(90px, .6fr)', by: 'status.standbyNode' },
+      ...{ title: 'Failover node', width: 'minmax(90px, .6fr)', by: 'status.standbyNode' },
       cell: ({ status }) => status.standbyNode || dash,
     },
   ],

@@ -3,14 +3,14 @@ import type { VirtualMachine } from '@keelson/shared/model'
 import type { Said } from '../../words.ts'
 
 const PHASES: Readonly<Record<VirtualMachine['status']['phase'], Said>> = {
-  Pending: ['warn', 'No place'],
+  Pending: ['warn', 'Unschedulable'],
   Starting: ['work', 'Starting'],
   Running: ['ok', 'Running'],
-  Migrating: ['work', 'Moving'],
+  Migrating: ['work', 'Migrating'],
   Stopping: ['work', 'Stopping'],
   Stopped: ['hold', 'Stopped'],
   Failed: ['bad', 'Failed'],
-  Unknown: ['bad', 'Host is silent'],
+  Unknown: ['bad', 'Node unreachable'],
   Deleting: ['work', 'Being deleted'],
 }
 

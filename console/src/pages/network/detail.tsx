@@ -32,14 +32,14 @@ function Parts({ of: network }: { readonly of: Network }) {
       <ActionButtons actions={NETWORK_ACTIONS} rows={[network]} noun="network" small />
       <Facts
         of={[
-          ['Where', placeOf(network)],
-          ['Largest packet', `${count(status.mtuBytes)} bytes`],
-          ['Can be on', `${count(status.reachableNodeCount)} hosts`],
-          ['Name servers', dns.length > 0 ? dns.join(', ') : 'none'],
+          ['Segment', placeOf(network)],
+          ['MTU', `${count(status.mtuBytes)} bytes`],
+          ['Available on', `${count(status.reachableNodeCount)} nodes`],
+          ['DNS servers', dns.length > 0 ? dns.join(', ') : 'none'],
           ['Tenant', meta.tenant ?? 'operator'],
-          ...(spec.sharedWithChildren ? [['Shared', 'with tenants below'] as const] : []),
-          ...(spec.isolatePorts ? [['Machines', 'reach only the gateway'] as const] : []),
-          ...(spec.allowSpoofing ? [['Senders', 'any address'] as const] : []),
+          ...(spec.sharedWithChildren ? [['Shared', 'with descendant tenants'] as const] : []),
+          ...(spec.isolatePorts ? [['VMs', 'reach only the gateway'] as const] : []),
+          ...(spec.allowSpoofing ? [['Allowed sources', 'any address'] as const] : []),
         ]}
       />
       {spec.subnets.length > 0 && <Subnets of={network} />}
@@ -57,7 +57,7 @@ function Subnets({ of: { spec, status } }: { readonly of: Network }) {
         columns={[
           ['Subnet', ([{ cidr }]) => cidr, 'name'],
           ['Gateway', ([{ gateway }]) => gateway || 'none', 'name'],
-          ['Taken', ([, usage]) => usage && <Taken of={usage} />],
+          ['Allocated', ([, usage]) => usage && <Taken of={usage} />],
         ]}
         rows={spec.subnets.map((subnet, index) => [subnet, status.subnets[index]] as const)}
       />

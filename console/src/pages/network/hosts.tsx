@@ -12,17 +12,17 @@ export function Hosts({ of: nodes }: { readonly of: readonly NetworkNode[] }) {
   const rows = [...troubled, ...nodes.filter(({ ready }) => ready)].slice(0, MOST)
   const note = rows.length < nodes.length ? `${rows.length} of ${count(nodes.length)}` : undefined
   return (
-    <Section title="Hosts" note={note}>
+    <Section title="Nodes" note={note}>
       <Table
-        caption="Hosts"
+        caption="Nodes"
         columns={[
-          ['Host', ({ node }) => <Host name={node} />],
+          ['Node', ({ node }) => <Host name={node} />],
           ['Bridge', ({ bridge }) => bridge || '–', 'name'],
           [
             'State',
             ({ message, ready }) => (
               <State tone={ready ? 'ok' : message ? 'warn' : 'work'}>
-                {ready ? 'Has it' : message || 'Being set up'}
+                {ready ? 'Ready' : message || 'Being set up'}
               </State>
             ),
           ],

@@ -19,8 +19,8 @@ export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
   },
   grammar: {
     is: {
-      degraded: { title: 'Hosts lack it', where: 'status.phase=Degraded' },
-      outside: { title: 'Outside', where: 'spec.kind=Vlan|Flat' },
+      degraded: { title: 'Degraded', where: 'status.phase=Degraded' },
+      outside: { title: 'External', where: 'spec.kind=Vlan|Flat' },
       shared: { title: 'Shared', where: 'spec.sharedWithChildren=true' },
     },
     fields: {
@@ -42,7 +42,7 @@ export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
       cell: ({ meta }) => <span title={meta.name}>{meta.name}</span>,
     },
     {
-      ...{ title: 'Where', width: 'minmax(130px, .8fr)', by: 'spec.physicalNetwork' },
+      ...{ title: 'Segment', width: 'minmax(130px, .8fr)', by: 'spec.physicalNetwork' },
       cell: (network) => <span title={placeOf(network)}>{placeOf(network)}</span>,
     },
     {
@@ -50,7 +50,7 @@ export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
       cell: ({ status }) => count(status.portCount),
     },
     {
-      ...{ title: 'Hosts', width: '58px', kind: 'num' },
+      ...{ title: 'Nodes', width: '58px', kind: 'num' },
       cell: ({ status }) => count(status.nodes.length),
     },
     {
@@ -65,7 +65,7 @@ export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
       },
     },
     {
-      ...{ title: 'Addresses taken', width: 'minmax(150px, 1fr)' },
+      ...{ title: 'Allocated addresses', width: 'minmax(150px, 1fr)' },
       cell: ({ status }) => {
         const fullest = status.subnets.toSorted((a, b) => shareOf(b) - shareOf(a))[0]
         return fullest ? <Taken of={fullest} /> : dash
@@ -73,7 +73,7 @@ export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
     },
     {
       ...{ title: 'Tenant', width: 'minmax(84px, .4fr)', by: 'meta.tenant' },
-      cell: ({ meta }) => meta.tenant ?? <span class="faint">operator</span>,
+      cell: ({ meta }) => meta.tenant ?? <span class="faint">administrator</span>,
     },
   ],
   narrowCount: 5,

@@ -18,17 +18,17 @@ export function Ports({ of: network, total }: { readonly of: string; readonly to
   const list = `${to('machines')}?q=network:${encodeURIComponent(network)}`
   const link = <a href={list}>{isForeign ? 'Yours' : `All ${count(total)}`} in the list</a>
   return (
-    <Section title="Plugged in" aside={link}>
+    <Section title="Attached VMs" aside={link}>
       {isForeign ? (
-        <p class="dim">Only the owner of the network sees all of them.</p>
+        <p class="dim">Only the network's owner can see all ports.</p>
       ) : (
         <Answered of={answer}>
           {({ ports }) => (
             <Table
-              caption="Plugged in"
+              caption="Attached VMs"
               columns={[
                 [
-                  'Machine',
+                  'VM',
                   ({ interface: name, ipAddresses, macAddress, virtualMachine }) => (
                     <a href={to('machines', virtualMachine)} title={`${name}, ${macAddress}`}>
                       {virtualMachine}
@@ -37,7 +37,7 @@ export function Ports({ of: network, total }: { readonly of: string; readonly to
                   ),
                   'name',
                 ],
-                ['Host', ({ node }) => <Host name={node} />],
+                ['Node', ({ node }) => <Host name={node} />],
                 ['Receives', (port) => <Rate of={port} way="received" />, 'num'],
                 ['Sends', (port) => <Rate of={port} way="sent" />, 'num'],
                 ['Lost', (port) => <Lost of={port} />, 'num'],

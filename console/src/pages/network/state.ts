@@ -5,7 +5,7 @@ import type { Said } from '../../words.ts'
 const PHASES: Readonly<Record<Network['status']['phase'], Said>> = {
   Pending: ['work', 'Being set up'],
   Ready: ['ok', 'Ready'],
-  Degraded: ['warn', 'Hosts lack it'],
+  Degraded: ['warn', 'Degraded'],
   Deleting: ['work', 'Being deleted'],
 }
 

@@ -14,12 +14,14 @@ export function Taken({ of }: { readonly of: SubnetUsage }) {
   const { totalAddresses: total, usedAddresses: used } = of
   if (total >= Number.MAX_SAFE_INTEGER)
     return (
-      <span title="There are more than anybody needs">{many(used, 'address', 'addresses')}</span>
+      <span title="The subnet is too large to run out of addresses">
+        {many(used, 'address', 'addresses')}
+      </span>
     )
   const words = `${count(used)} of ${count(total)}`
   const share = shareOf(of)
   return (
-    <span class="use" title={`${words} addresses taken`}>
+    <span class="use" title={`${words} addresses allocated`}>
       <Bar label={words} parts={[[share, share >= NEARLY_FULL ? 'warn' : 'soft']]} />
       {words}
     </span>

@@ -26,7 +26,7 @@ export function Rate({ of, way }: { readonly of: NetworkPort; readonly way: 'rec
       ? [port.receivedBytes, port.receivedPackets, port.rates?.receivedBytesPerSecond]
       : [port.sentBytes, port.sentPackets, port.rates?.sentBytesPerSecond]
   return (
-    <span title={`${bytes(total)} in ${count(packets)} packets since it was plugged in`}>
+    <span title={`${bytes(total)} in ${count(packets)} packets since the port was attached`}>
       {perSecond === undefined ? bytes(total) : `${bytes(Math.round(perSecond))}/s`}
     </span>
   )
@@ -39,8 +39,8 @@ export function Lost({ of }: { readonly of: NetworkPort }) {
   const { receivedDrops, receivedErrors, sentDrops, sentErrors } = port
   const lost = receivedDrops + receivedErrors + sentDrops + sentErrors
   const words = [
-    `to it ${count(receivedDrops)} dropped, ${count(receivedErrors)} damaged`,
-    `from it ${count(sentDrops)} dropped, ${count(sentErrors)} damaged`,
+    `RX: ${count(receivedDrops)} dropped, ${count(receivedErrors)} errors`,
+    `TX: ${count(sentDrops)} dropped, ${count(sentErrors)} errors`,
   ]
   return (
     <span class={lost === 0 ? 'faint' : ''} title={words.join('; ')}>

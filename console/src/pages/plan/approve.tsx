@@ -23,12 +23,12 @@ export function Approve({
   return (
     <>
       {expiresAt !== undefined && (
-        <State tone="hold">{isOver ? 'Too old' : `Holds for ${duration(leftMs)}`}</State>
+        <State tone="hold">{isOver ? 'Expired' : `Valid for ${duration(leftMs)}`}</State>
       )}
       <button type="button" class="button" onClick={again}>
-        Plan anew
+        Plan again
       </button>
-      <Action isMain run={run} why={isOver ? 'the plan is too old' : why}>
+      <Action isMain run={run} why={isOver ? 'the plan has expired' : why}>
         {children}
       </Action>
     </>

@@ -27,44 +27,48 @@ function Planned({ bytesPerSecond, node }: Props) {
           await ask(drainNode, { name: node, planId, bandwidthBytesPerSecond: bytesPerSecond })
           // What is left to plan would look like trouble: it waits for what has begun.
           location.hash = to('hosts', node)
-          return `${node} is being emptied.`
+          return `${node} is being drained.`
         }
         const moves = steps.map(({ copyBytes, subject, toNode }) => ({
           ...{ subject, toNode, fromNode: node, copiedBytes: copyBytes },
         }))
-        const stays = blockers.length > 0 ? many(blockers.length, 'thing') : 'Nothing'
+        const stays = blockers.length > 0 ? many(blockers.length, 'resource') : 'Nothing'
         return (
           <>
-            <Costs moves={moves} bytesPerSecond={bytesPerSecond} extra={[stays, 'stays on it']}>
+            <Costs
+              moves={moves}
+              bytesPerSecond={bytesPerSecond}
+              extra={[stays, 'stays on the node']}
+            >
               <Approve run={drain} expiresAt={expiresAt} again={answer.again}>
-                {moves.length > 0
-                  ? `Approve ${many(moves.length, 'move')}`
-                  : 'Take it out of scheduling'}
+                {moves.length > 0 ? `Approve ${many(moves.length, 'move')}` : 'Cordon the node'}
               </Approve>
             </Costs>
             <ul class="checks">
               <li>
-                <State tone="ok">Nothing new is placed on it from then on</State>
+                <State tone="ok">The node is cordoned</State>
               </li>
               <li>
-                <State tone="ok">A copy goes only when its new one is equal</State>
+                <State tone="ok">
+                  Each replica is removed only after its replacement is in sync
+                </State>
               </li>
               <li>
                 <State tone={blockers.length > 0 ? 'bad' : 'ok'}>
                   {blockers.length > 0
-                    ? `${many(blockers.length, 'thing')} cannot leave`
-                    : 'Everything finds another place'}
+                    ? `${many(blockers.length, 'resource')} cannot be moved`
+                    : 'All VMs and replicas can be moved'}
                 </State>
               </li>
             </ul>
             {blockers.length > 0 && (
               <div class="grid">
-                <Section title="Cannot leave">
+                <Section title="Cannot be moved">
                   <Table
-                    caption="What cannot leave"
+                    caption="Resources that cannot be moved"
                     columns={[
-                      ['What', ({ subject }) => <Subject of={subject} />, 'clip'],
-                      ['Why', ({ reason }) => <span class="dim">{reason}</span>],
+                      ['Resource', ({ subject }) => <Subject of={subject} />, 'clip'],
+                      ['Reason', ({ reason }) => <span class="dim">{reason}</span>],
                     ]}
                     rows={blockers}
                   />

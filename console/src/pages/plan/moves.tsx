@@ -19,8 +19,8 @@ export interface Planned {
 const HOW: Readonly<Record<MoveKind, string>> = {
   Migrate: 'migrate',
   Restart: 'restart',
-  Replica: 'copy',
-  AddReplica: 'add a copy',
+  Replica: 'replica',
+  AddReplica: 'add replica',
 }
 const SHOWN = 200
 
@@ -39,7 +39,7 @@ export function Costs({
   const copiedBytes = moves.reduce((sum, move) => sum + move.copiedBytes, 0)
   const machines = moves.filter(({ subject }) => subject.startsWith('vm/')).length
   const facts = [
-    [many(moves.length, 'move'), `${machines} of machines`],
+    [many(moves.length, 'move'), `${machines} of VMs`],
     [bytes(copiedBytes), 'to copy'],
     [duration((copiedBytes / bytesPerSecond) * 1_000), `at ${bytes(bytesPerSecond)}/s`],
     extra,
@@ -78,14 +78,14 @@ export function Moves({ moves }: { readonly moves: readonly Planned[] }) {
           columns={[
             ['', ({ number }) => <span class="faint">{number}</span>, 'num tiny'],
             [
-              'What',
+              'Resource',
               ({ subject }) => <Subject of={subject}>{subject.replace(/^.*\//, '')}</Subject>,
               'clip',
             ],
             ['How', ({ kind }) => <span class="dim">{kind ? HOW[kind] : 'move'}</span>],
             ['From', ({ fromNode }) => fromNode],
             ['To', ({ toNode }) => toNode],
-            ['Copies', ({ copiedBytes }) => (copiedBytes > 0 ? bytes(copiedBytes) : '–'), 'num'],
+            ['To copy', ({ copiedBytes }) => (copiedBytes > 0 ? bytes(copiedBytes) : '–'), 'num'],
             ['After', ({ after }) => <span class="faint">{after?.join(', ')}</span>, 'num'],
           ]}
           rows={moves.slice(0, SHOWN).map((move, index) => ({ ...move, number: index + 1 }))}
@@ -122,7 +122,7 @@ function Change({ moves: all }: { readonly moves: readonly Planned[] }) {
   )
   return (
     <figure class="change">
-      <figcaption>Promised, of what the pools may promise</figcaption>
+      <figcaption>Provisioned share of pool capacity, including overcommit</figcaption>
       <svg viewBox={`0 0 440 ${height}`} role="img" aria-label={label.join('; ')}>
         {[0, 0.5, 1].map((share) => (
           <g key={share}>

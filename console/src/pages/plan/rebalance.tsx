@@ -47,7 +47,7 @@ function Planned({
   const restarts = plan.moves.filter(({ kind }) => kind === 'Restart').length
   const spread = `${plan.imbalanceBefore.toFixed(2)} → ${plan.imbalanceAfter.toFixed(2)}`
   if (plan.moves.length === 0)
-    return <p class="answerline said">Nothing would be better elsewhere.</p>
+    return <p class="answerline said">No move would improve the balance.</p>
   const approve = async () => {
     const limits = { bandwidthBytesPerSecond: bytesPerSecond }
     await ask(applyRebalance, { planId: plan.id, limits })
@@ -67,11 +67,11 @@ function Planned({
       </Costs>
       <ul class="checks">
         <li>
-          <State tone="ok">A copy goes only when its new one is equal</State>
+          <State tone="ok">Each replica is removed only after its replacement is in sync</State>
         </li>
         <li>
           <State tone={restarts > 0 ? 'warn' : 'ok'}>
-            {restarts > 0 ? `${many(restarts, 'machine')} restart` : 'No machine restarts'}
+            {restarts > 0 ? `${many(restarts, 'VM')} restart` : 'No VM restarts'}
           </State>
         </li>
       </ul>
@@ -104,10 +104,10 @@ function Running({ of: { meta } }: { readonly of: Operation }) {
         return (
           <div class="grid">
             <Section
-              title="Under way"
+              title="In progress"
               note={`${done} of ${moves.length} moves done, ${bytes(copiedBytes)} of ${bytes(plan.copiedBytes)} copied`}
               aside={
-                isHeld && <State tone="hold">{phase === 'Pausing' ? 'Pauses' : 'Paused'}</State>
+                isHeld && <State tone="hold">{phase === 'Pausing' ? 'Pausing' : 'Paused'}</State>
               }
             >
               <Bar
@@ -117,14 +117,14 @@ function Running({ of: { meta } }: { readonly of: Operation }) {
               <p class="acts after">
                 {isHeld ? (
                   <Action
-                    run={run(resumeRebalance, 'It goes on.')}
+                    run={run(resumeRebalance, 'The rebalance has resumed.')}
                     why={whyNot(who, 'ResumeRebalance')}
                   >
-                    Go on
+                    Resume
                   </Action>
                 ) : (
                   <Action
-                    run={run(pauseRebalance, 'It pauses when the copies under way have ended.')}
+                    run={run(pauseRebalance, 'The rebalance pauses when the running moves finish.')}
                     why={whyNot(who, 'PauseRebalance')}
                   >
                     Pause
@@ -133,11 +133,11 @@ function Running({ of: { meta } }: { readonly of: Operation }) {
                 <Action
                   run={async () => {
                     await ask(cancelOperation, { name: operation })
-                    return 'It ends when the copies under way have ended.'
+                    return 'The rebalance stops when the running moves finish.'
                   }}
                   why={whyNot(who, 'CancelOperation')}
                 >
-                  End it
+                  Cancel rebalance
                 </Action>
               </p>
             </Section>

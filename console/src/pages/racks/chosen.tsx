@@ -31,7 +31,7 @@ export function Chosen({
       {message && <p class="dim">{message}</p>}
       <Facts
         of={[
-          ['Machine', system?.product ?? '–'],
+          ['Model', system?.product ?? '–'],
           ['Serial', <span class="mono">{system?.serial ?? '–'}</span>],
           ['Memory', `${bytes(use.memory * use.memoryBytes)} of ${bytes(use.memoryBytes)}`],
           [
@@ -40,10 +40,10 @@ export function Chosen({
               ? 'None'
               : `${bytes((1 - use.poolWritten) * use.poolBytes)} free of ${bytes(use.poolBytes)}`,
           ],
-          ['Runs', many(machineCount, 'machine')],
-          ['Keeps', many(replicaCount, 'copy', 'copies')],
+          ['Runs', many(machineCount, 'VM')],
+          ['Stores', many(replicaCount, 'replica')],
           [
-            'Its loss',
+            'Failure impact',
             lossCount === undefined
               ? '–'
               : lossCount === 0
@@ -55,7 +55,7 @@ export function Chosen({
       <RebootAnswer host={name} />
       <div>
         <a class="button" href={to('hosts', name)}>
-          Open the host
+          Open the node
         </a>
       </div>
     </>
@@ -91,8 +91,8 @@ export function Troubled({ of: racks }: { readonly of: readonly DomainSummary[] 
     .toSorted((a, b) => b.troubledCount - a.troubledCount)
   return (
     <>
-      <h2>{troubled.length === 0 ? 'All racks are well' : 'Racks in trouble'}</h2>
-      {troubled.length === 0 && <p class="dim">Choose a host to see more of it.</p>}
+      <h2>{troubled.length === 0 ? 'All racks are healthy' : 'Racks with problems'}</h2>
+      {troubled.length === 0 && <p class="dim">Select a node to see its details.</p>}
       <ul class="troubled">
         {troubled.slice(0, MOST_LISTED).map(({ domain, nodeCount, troubledCount }) => (
           <li key={domain}>
@@ -100,7 +100,7 @@ export function Troubled({ of: racks }: { readonly of: readonly DomainSummary[] 
               {domain || 'No rack'}
             </button>
             <span class="dim">
-              {troubledCount} of {many(nodeCount, 'host')}
+              {troubledCount} of {many(nodeCount, 'node')}
             </span>
           </li>
         ))}

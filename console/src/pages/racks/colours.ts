@@ -41,10 +41,10 @@ export const COLOURINGS: Readonly<Record<string, Colouring>> = {
     write: () => '',
     scale: [0, 1],
   },
-  memory: part('Memory taken', ({ memory }) => memory, 0.9),
-  cpu: part('CPU taken', ({ cpu }) => cpu, 0.9),
+  memory: part('Memory allocated', ({ memory }) => memory, 0.9),
+  cpu: part('CPU allocated', ({ cpu }) => cpu, 0.9),
   written: part('Pool written', ({ poolWritten }) => poolWritten, 0.8),
-  promised: part('Pool promised', ({ poolPromised }) => poolPromised, 0.95),
+  promised: part('Pool provisioned', ({ poolPromised }) => poolPromised, 0.95),
   wear: {
     title: 'Disk wear',
     valueOf: ({ host }) => host.wearPercent,
@@ -53,7 +53,7 @@ export const COLOURINGS: Readonly<Record<string, Colouring>> = {
     worry: [80, 'from 80 %'],
   },
   inlet: {
-    title: 'Inlet air',
+    title: 'Inlet temperature',
     valueOf: ({ host }) => host.inletCelsius,
     write: (value) => `${Math.round(value)} °C`,
     scale: [18, 35],
@@ -67,12 +67,12 @@ export const COLOURINGS: Readonly<Record<string, Colouring>> = {
     isOpen: true,
   },
   loss: {
-    title: 'What its loss stops',
+    title: 'Failure impact',
     valueOf: ({ lossCount }) => lossCount,
     write: count,
     scale: [0, 6],
     isOpen: true,
-    worry: [1, 'stops something'],
+    worry: [1, 'stops workloads'],
   },
 }
 

@@ -177,7 +177,7 @@ function Rack({
         {nodes.length === 0 ? (
           <div
             class="closed"
-            title={`${name}: ${many(nodeCount, 'host')}`}
+            title={`${name}: ${many(nodeCount, 'node')}`}
             style={{ '--units': nodeCount, '--heat-part': heat(by.ofRack?.(use) ?? 0) }}
           />
         ) : (
@@ -206,10 +206,10 @@ function Rack({
 
 function Loss({ of: count }: { readonly of: number | undefined }) {
   if (count === undefined) return null
-  if (count === 0) return <State tone="ok">can be lost</State>
+  if (count === 0) return <State tone="ok">failure tolerated</State>
   return (
     <a href={to('capacity')}>
-      <State tone="bad">its loss stops {count}</State>
+      <State tone="bad">failure stops {count}</State>
     </a>
   )
 }
@@ -253,7 +253,7 @@ function Unit({ by, host, isChosen, isDense, lossCount, rack, size }: UnitProps)
           <Glyph tone={state} label={word} />
           <span class="name">
             {name}
-            {size === 'whole' && !isDense && <small>{many(machineCount, 'machine')}</small>}
+            {size === 'whole' && !isDense && <small>{many(machineCount, 'VM')}</small>}
           </span>
           {size === 'whole' && <Bays of={host} />}
           <span class={`value ${look.isWord ? 'word' : ''}`}>{look.text}</span>
@@ -269,7 +269,7 @@ const BAY = { width: 6.5, height: 18 } as const
 /** The front of a host: one cell for each bay, those inside first. One element draws all. */
 function Bays({ of: { bays } }: { readonly of: NodeSummary }) {
   const failing = bays.filter((bay) => bay.failing)
-  const names = failing.map(({ slot }) => (slot === '' ? 'the disk inside' : `bay ${slot}`))
+  const names = failing.map(({ slot }) => (slot === '' ? 'internal disk' : `bay ${slot}`))
   const title = failing.length > 0 ? `Failing: ${names.join(', ')}` : many(bays.length, 'disk')
   const placed = bays.toSorted((a, b) => Number(a.slot !== '') - Number(b.slot !== ''))
   const drawn = (isFailing: boolean) =>

@@ -29,7 +29,7 @@ export const STORAGE: Resource = ['Volumes', bytes, ({ storageBytes }) => storag
 const PLAIN: readonly Resource[] = [
   ...[CPU, MEMORY, STORAGE],
   ['Snapshots', bytes, ({ snapshotBytes }) => snapshotBytes],
-  ['Machines', count, ({ virtualMachines }) => virtualMachines],
+  ['VMs', count, ({ virtualMachines }) => virtualMachines],
   ['Networks', count, ({ networks }) => networks],
 ]
 const GROUPS = [

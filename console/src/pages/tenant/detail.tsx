@@ -35,7 +35,7 @@ function Parts({ of: tenant }: { readonly of: Tenant }) {
     <>
       <Conditions of={status.conditions} />
       <ActionButtons actions={TENANT_ACTIONS} rows={[tenant]} noun="tenant" small />
-      <Section title="Quota" note="with all tenants below">
+      <Section title="Quota" note="including descendant tenants">
         <Table
           caption="Quota and use"
           columns={[
@@ -43,7 +43,7 @@ function Parts({ of: tenant }: { readonly of: Tenant }) {
             ['Used', (one) => shownOr(one, one.used, '–'), 'num strong'],
             ['Quota', (one) => shownOr(one, one.quota, 'shared'), 'num'],
             ['For children', (one) => shownOr(one, one.reserved, '–'), 'num'],
-            ['Left', (one) => shownOr(one, one.left, 'no bound'), 'num'],
+            ['Left', (one) => shownOr(one, one.left, 'no limit'), 'num'],
           ]}
           rows={amountsOf(tenant)}
         />
@@ -53,12 +53,12 @@ function Parts({ of: tenant }: { readonly of: Tenant }) {
           [
             'Has',
             <span key="has">
-              {things('volumes', 'volumes')}, {things('machines', 'machines')}
+              {things('volumes', 'volumes')}, {things('machines', 'VMs')}
             </span>,
           ],
           ['Parent', spec.parent ? <a href={to('tenants', spec.parent)}>{spec.parent}</a> : 'none'],
           ['Isolation', words(status.isolationLevel)],
-          ...(spec.nodeSelector ? [['Hosts', spec.nodeSelector] as const] : []),
+          ...(spec.nodeSelector ? [['Nodes', spec.nodeSelector] as const] : []),
           ...(spec.allowedStorageClasses.length > 0
             ? [['Classes', spec.allowedStorageClasses.join(', ')] as const]
             : []),

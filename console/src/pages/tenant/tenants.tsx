@@ -67,7 +67,7 @@ function Root() {
   const amounts = [CPU, MEMORY, STORAGE].map((resource) => amountOf(root, resource))
   return (
     <a class="chip" href={besides('tenants', 'root')}>
-      All with the operator's own:{' '}
+      Total, including resources without a tenant:{' '}
       {amounts.map(({ shown, title, used = 0 }) => (
         <span key={title}>
           <b>{shown(used)}</b> {title === 'CPUs' ? title : title.toLowerCase()}
@@ -81,14 +81,16 @@ function Root() {
 function Use({ of: { left, quota, reserved = 0, shown, used = 0 } }: { readonly of: Amount }) {
   if (quota === undefined || quota === 0)
     return (
-      <span title={left === undefined ? 'No bound' : `No bound of its own, ${shown(left)} left`}>
+      <span
+        title={left === undefined ? 'No limit' : `Shares its parent's quota, ${shown(left)} left`}
+      >
         {shown(used)}
       </span>
     )
   const free = left === undefined ? '' : `, ${shown(left)} left`
   const words = `${shown(used)} of ${shown(quota)}`
   return (
-    <span class="use" title={`${words} used, ${shown(reserved)} set aside for children${free}`}>
+    <span class="use" title={`${words} used, ${shown(reserved)} reserved for child tenants${free}`}>
       <Bar
         label={`${words}${free}`}
         parts={[

@@ -28,12 +28,14 @@ export function Usage({ of: tenant }: { readonly of: string }) {
   if (!usage || usage.usage.length === 0) return null
   return (
     <Section
-      title="Used by day"
+      title="Daily usage"
       note={`the last ${SHOWN_DAYS}`}
       aside={<CopyCommand command={`keelson tenant usage ${tenant}`} look="icon" />}
     >
       {usage.nextPageToken !== '' && (
-        <p class="dim">Too many tenants to add up here: the command tells all.</p>
+        <p class="dim">
+          Too many tenants to total here. Run keelson tenant usage for the full report.
+        </p>
       )}
       {usage.nextPageToken === '' &&
         MEASURES.map(([title, of]) => {

@@ -46,16 +46,16 @@ function Parts({ of: volume }: { readonly of: Volume }) {
           ],
           ['Tenant', meta.tenant ?? 'operator'],
           ['Used by', <UsedBy key="used" of={volume} />],
-          ['Place', <WhyThere key="place" kind="volume" name={meta.name} />],
+          ['Placement', <WhyThere key="place" kind="volume" name={meta.name} />],
           ...(spec.storageClass ? [['Class', spec.storageClass] as const] : []),
           ...labelsOf(meta.labels),
         ]}
       />
-      <Section title="Copies">
+      <Section title="Replicas">
         <Table
-          caption="Copies"
+          caption="Replicas"
           columns={[
-            ['Host', ({ node }) => <Host name={node} />, 'name'],
+            ['Node', ({ node }) => <Host name={node} />, 'name'],
             ['Role', roleOf],
             ['State', (replica) => <ReplicaState of={replica} />],
             [
@@ -98,13 +98,13 @@ function UsedBy({ of: { meta, status } }: { readonly of: Volume }) {
 
 const DISKS: Readonly<Record<string, Said>> = {
   UpToDate: ['ok', 'Up to date'],
-  Diskless: ['ok', 'Votes'],
-  Inconsistent: ['work', 'Being copied'],
+  Diskless: ['ok', 'Diskless'],
+  Inconsistent: ['work', 'Resyncing'],
   Outdated: ['warn', 'Outdated'],
   Failed: ['bad', 'Failed'],
 }
 const PHASES: Readonly<Record<Replica['phase'], Said>> = {
-  Pending: ['work', 'Being made'],
+  Pending: ['work', 'Being created'],
   Ready: ['ok', 'Ready'],
   Failed: ['bad', 'Failed'],
   Unknown: ['off', 'Not known'],

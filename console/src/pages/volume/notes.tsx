@@ -13,9 +13,9 @@ export function Copied({ of: volume }: { readonly of: Volume }) {
   const end = expectedAt === undefined ? '' : `, ends in ${duration(expectedAt - serverNow())}`
   return (
     <p class="note">
-      {state === 'Running' ? 'Being copied' : `Copy ${words(state).toLowerCase()}`}
+      {state === 'Running' ? 'Resyncing' : `Copy ${words(state).toLowerCase()}`}
       {fromNode && ` from ${fromNode}`} to {toNode}: {bytes(remainingBytes)} left{rate}
-      {end}.{volume.status.move && ' The old copy stays until the new one is equal.'}
+      {end}.{volume.status.move && ' The old replica stays until the new one is in sync.'}
     </p>
   )
 }
@@ -32,9 +32,9 @@ export function Lacking({ of: volume }: { readonly of: Volume }) {
   return (
     <p class="note warn">
       {[...reasons].map((reason) => `${reason.charAt(0).toUpperCase()}${reason.slice(1)}. `)}
-      {phase === 'Failed' && 'Nobody can read or write its data until a copy is back.'}
+      {phase === 'Failed' && 'The volume cannot be read or written until a replica is back online.'}
       {phase === 'Degraded' && canWrite && 'Data can be read and written; '}
-      {phase === 'Degraded' && `${many(ready, 'copy is', 'copies are')} up to date.`}
+      {phase === 'Degraded' && `${many(ready, 'replica is', 'replicas are')} up to date.`}
     </p>
   )
 }

@@ -33,7 +33,7 @@ export const doneOf = ({ spec }: Volume, { remainingBytes }: Resync) =>
 export function volumeSaid(volume: Volume): Said {
   const { spec, status } = volume
   if (status.phase === 'Degraded' && readyCopies(volume).length >= spec.replicas)
-    return ['warn', 'Lacks a vote']
+    return ['warn', 'No tie-breaker']
   if (status.phase === 'Ready' && status.move) return ['work', 'Moving']
   return VOLUME_PHASES[status.phase]
 }

@@ -141,5 +141,5 @@ function Box({
 /** What a replica is for. */
 export function roleOf({ role }: Replica): string {
   if (role === 'Diskful') return 'Data'
-  return role === 'TieBreaker' ? 'Votes only' : 'By network'
+  return role === 'TieBreaker' ? 'Tie-breaker' : 'Diskless'
 }

@@ -22,9 +22,9 @@ export const VOLUMES: Kind<Volume, ListVolumesResponse, Notes> = {
   grammar: {
     is: {
       unavailable: { title: 'Unavailable', where: 'status.phase=Failed' },
-      short: { title: 'Short of a copy or vote', where: 'status.phase=Degraded' },
+      short: { title: 'Degraded', where: 'status.phase=Degraded' },
       moving: { title: 'Moving', where: 'status.move.toNode!=' },
-      single: { title: 'One copy by choice', where: 'spec.replicas=1' },
+      single: { title: 'Single replica', where: 'spec.replicas=1' },
       attached: { title: 'In use', where: 'status.attachments.node!=' },
     },
     fields: {
@@ -47,7 +47,7 @@ export const VOLUMES: Kind<Volume, ListVolumesResponse, Notes> = {
     },
     {
       ...{ title: 'Tenant', width: 'minmax(84px, .4fr)', by: 'meta.tenant' },
-      cell: ({ meta }) => meta.tenant ?? <span class="faint">operator</span>,
+      cell: ({ meta }) => meta.tenant ?? <span class="faint">administrator</span>,
     },
     {
       ...{ title: 'Size', width: '74px', kind: 'num', by: '-spec.sizeBytes' },
@@ -57,12 +57,12 @@ export const VOLUMES: Kind<Volume, ListVolumesResponse, Notes> = {
     },
     { title: 'Written', width: '72px', cell: (volume) => <Written of={volume} /> },
     {
-      title: 'Copies',
+      title: 'Replicas',
       width: '58px',
       cell: (volume, { resyncs }) => <Copies of={volume} isMore={resyncs.has(volume.meta.name)} />,
     },
     {
-      ...{ title: 'On', width: 'minmax(190px, 1fr)', kind: 'dim' },
+      ...{ title: 'Nodes', width: 'minmax(190px, 1fr)', kind: 'dim' },
       cell: ({ status }) => {
         const hosts = status.replicas.filter(isDiskful).map(({ node }) => node)
         return <span title={hosts.join(', ')}>{hosts.join('  ')}</span>
