@@ -104,6 +104,53 @@ describe('signing in', () => {
   })
 })
 
+describe('access through a token', () => {
+  const callAs = (token: string, method: string, body: object = {}) =>
+    openBrowser()(`${CLUSTER}/${method}`, body, { authorization: `Bearer ${token}` })
+  const createToken = async (validForSeconds = 0) =>
+    (await callAs(admin, 'CreateUserToken', { user: 'kim', role: 'viewer', validForSeconds }))
+      .answer
+
+  it('ends for sessions, codes and open streams when the token is deleted', async () => {
+    const { token, userToken } = await createToken()
+    const ask = openBrowser()
+    await ask(`${CLUSTER}/SignIn`, { token })
+    const code = await codeFor(token)
+    const url = `https://127.0.0.1:${coordinator.port}/keelson.v1.VolumeService/WatchVolumes`
+    const idle = await send(url, { ca, headers: { authorization: `Bearer ${token}` } }, {})
+    expect(idle.statusCode).toBe(200)
+    await callAs(admin, 'DeleteUserToken', { id: userToken.id })
+    expect(await ask(`${CLUSTER}/GetIdentity`)).toMatchObject({ status: 401 })
+    expect(await openBrowser()(`${CLUSTER}/SignIn`, { code })).toMatchObject({ status: 401 })
+    expect(await text(idle)).toContain('"code":16')
+  })
+
+  it('cannot be extended by signing in', async () => {
+    const { token, userToken } = await createToken(600)
+    const ask = openBrowser()
+    const { answer, set } = await ask(`${CLUSTER}/SignIn`, { token })
+    expect(answer.expiresAt).toBe(userToken.expiresAt)
+    const session = /=(kut[^;]*)/.exec(set!)![1]
+    expect(await ask(`${CLUSTER}/SignIn`, { token: session })).toMatchObject({ status: 403 })
+    expect(await ask(`${CLUSTER}/CreateSignInCode`)).toMatchObject({ status: 403 })
+  })
+
+  it('has a limit of codes and sessions that does not affect other tokens', async () => {
+    const { token, userToken } = await createToken()
+    const codes: string[] = []
+    while (codes.length < 32) codes.push(await codeFor(token))
+    expect((await callAs(token, 'CreateSignInCode')).answer.message).toContain('32 unused')
+    expect(await callAs(admin, 'CreateSignInCode')).toMatchObject({ status: 200 })
+    const first = openBrowser()
+    await first(`${CLUSTER}/SignIn`, { token })
+    for (const code of codes) await openBrowser()(`${CLUSTER}/SignIn`, { code })
+    expect(await first(`${CLUSTER}/GetIdentity`)).toMatchObject({ status: 401 })
+    const tokens: { parentId?: string }[] = (await callAs(admin, 'ListUserTokens')).answer
+      .userTokens
+    expect(tokens.filter(({ parentId }) => parentId === userToken.id)).toHaveLength(32)
+  })
+})
+
 it('says which kinds have changed, and begins with where it stands', async () => {
   const headers = { authorization: `Bearer ${admin}` }
   const origin = `https://127.0.0.1:${coordinator.port}`

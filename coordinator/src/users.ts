@@ -30,7 +30,9 @@ export function authenticate({ pipeline }: Term, clock: Clock, text: string): Us
   const token = pipeline.state.userTokens.get(id)
   if (!token || !secretMatches(secret, token.secretSha256)) throw refused()
   if (token.expiresAt !== undefined && token.expiresAt <= clock.now()) throw refused()
-  const { role, tenant, user } = token
+  const { parentId, role, tenant, user } = token
+  // A coordinator of an older release deletes a token without its browser sessions.
+  if (parentId !== undefined && !pipeline.state.userTokens.has(parentId)) throw refused()
   if (tenant === undefined) return { kind: 'user', name: user, role }
   if (!isOfPresentTenant(pipeline.state, tenant, token.createdAt)) throw refused()
   return { kind: 'user', name: user, role, tenant }

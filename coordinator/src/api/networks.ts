@@ -78,6 +78,8 @@ export function networkHandlers(
       const after = pageToken === '' ? '' : decodeToken(pageToken)
       const limit = pageSize(asked)
       const rows = [...state.plugged.of(network).ports.values()]
+        // An administrator's VM in a tenant's network is not the tenant's to see.
+        .filter((port) => state.virtualMachines.has(port.machine))
         .filter((port) => (node === '' || port.node === node) && placeOf(port) > after)
         .sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1))
       const page = rows.slice(0, limit)

@@ -168,7 +168,11 @@ function seen<R extends ResourceName, K extends RecordKind>(
   { dispatcher, pipeline, whole = pipeline.state }: Term,
   { present }: Pick<Resource<R, K>, 'present'>,
 ): (record: RecordTypes[K]) => RecordTypes[K] {
-  const sight = { state: whole, presence: (node: string) => dispatcher.presence(node) }
+  const sight = {
+    state: whole,
+    isTenant: whole !== pipeline.state,
+    presence: (node: string) => dispatcher.presence(node),
+  }
   return (record) => present?.(record, sight) ?? record
 }
 

@@ -6,6 +6,7 @@ import type { Decisions } from './kind.ts'
 import { decideUpdateLabels } from './labels.ts'
 import { decideRecordObserved } from './observed.ts'
 import { KINDS } from './registry.ts'
+import { enforceIsolation } from './tenant/isolation.ts'
 import { holdToQuotas } from './tenant/quota.ts'
 
 /** What concerns every kind. */
@@ -37,6 +38,9 @@ export function decide(state: StateView, command: Command): Decision {
   // The entry is that of the command's own type, which the compiler cannot follow.
   const decision = DECISIONS[command.type](state, command as never)
   // What hosts report and controllers mend is there, whatever a quota says.
-  if (command.stamp.actor.startsWith('user/')) holdToQuotas(state, decision.writes)
+  if (command.stamp.actor.startsWith('user/')) {
+    enforceIsolation(state, decision.writes)
+    holdToQuotas(state, decision.writes)
+  }
   return decision
 }

@@ -39,6 +39,8 @@ export interface Presence {
 /** What records are shown with. */
 export interface Sight {
   readonly state: StateView
+  /** Whether the reader has a tenant's token. */
+  readonly isTenant?: boolean
   presence(node: string): Presence | undefined
 }
 

@@ -20,3 +20,4 @@ export {
   usedBy,
   useOf,
 } from './tenant-index.ts'
+export * from './tenant-restrictions.ts'

@@ -53,6 +53,8 @@ export interface NetworkIndex {
   of(network: string): Plugged
   /** Whether an interface in any network has that hardware address. */
   hasMac(macAddress: string): boolean
+  /** Names of the VMs that have it, also on links of nodes. Older stores can have several. */
+  vmsWithMac(macAddress: string): readonly string[]
 }
 
 /** The index with its one writer. */
@@ -145,7 +147,9 @@ const isSeated = (kind: Write['kind']): kind is Seated => kind in SEATS
 /** Who sits where. */
 interface Seating {
   readonly networks: Rows<string, Set<Seat>>
-  readonly macAddresses: Rows<string, true>
+  readonly macAddresses: Rows<string, readonly string[]>
+  /** MAC addresses by VM. */
+  readonly macsOfVms: Rows<string, readonly string[]>
   /** What each record has: the very objects, to be found again. */
   readonly seats: Rows<string, readonly Seat[]>
 }
@@ -158,22 +162,36 @@ export function createNetworkIndex(): WritableNetworkIndex {
 function indexOver(below: Seating | undefined): WritableNetworkIndex {
   const networks = rowsOver(below?.networks, (own) => new Set(own))
   const macAddresses = rowsOver(below?.macAddresses)
+  const macsOfVms = rowsOver(below?.macsOfVms)
   const seats = rowsOver(below?.seats)
   const kept = new Map<string, Plugged>()
 
   function take(seat: Seat): void {
     networks.set(seat.network, (networks.get(seat.network) ?? new Set()).add(seat))
-    if (seat.port) macAddresses.set(seat.port.macAddress, true)
   }
 
   function release(seat: Seat): void {
     const others = networks.get(seat.network)
     others?.delete(seat)
     if (others?.size === 0) networks.delete(seat.network)
-    if (seat.port) macAddresses.delete(seat.port.macAddress)
+  }
+
+  const vmsWithMac = (mac: string): readonly string[] => macAddresses.get(mac) ?? []
+
+  function indexMacs(name: string, vm: VirtualMachine | undefined): void {
+    for (const mac of macsOfVms.get(name) ?? []) {
+      const others = vmsWithMac(mac).filter((other) => other !== name)
+      if (others.length > 0) macAddresses.set(mac, others)
+      else macAddresses.delete(mac)
+    }
+    const macs = vm?.status.interfaces.flatMap(({ macAddress }) => macAddress || []) ?? []
+    for (const mac of macs) macAddresses.set(mac, [...vmsWithMac(mac), name])
+    if (macs.length > 0) macsOfVms.set(name, macs)
+    else macsOfVms.delete(name)
   }
 
   return {
+    vmsWithMac,
     of(network) {
       const known = kept.get(network)
       if (known) return known
@@ -183,8 +201,9 @@ function indexOver(below: Seating | undefined): WritableNetworkIndex {
       return plugged
     },
     hasMac: (macAddress) => macAddresses.has(macAddress),
-    forTrial: () => indexOver({ networks, macAddresses, seats }),
+    forTrial: () => indexOver({ networks, macAddresses, macsOfVms, seats }),
     replace({ id, kind, value }) {
+      if (kind === 'virtualMachine') indexMacs(id, value)
       if (!isSeated(kind)) return
       const key = `${kind}/${id}`
       const was = seats.get(key) ?? []

@@ -2469,6 +2469,7 @@ const UserTokenShape: Shape = {
   createdAt: TIME,
   expiresAt: { maybe: TIME },
   tenant: { maybe: '' },
+  parentId: { maybe: '' },
 }
 
 const ListUserTokensResponseShape: Shape = {
@@ -4030,6 +4031,7 @@ const TenantSpecShape: Shape = {
   isolationLevel: { maybe: { after: 'ISOLATION_LEVEL_' } },
   nodeSelector: '',
   allowedStorageClasses: [''],
+  maxPriority: { maybe: 0 },
 }
 
 const TenantResourcesShape: Shape = {

@@ -3,6 +3,7 @@
  * and a context, returns a promise or an async iterable, and throws `KeelsonError`; who is calling,
  * deadlines, cancellation, back-pressure and what an error may say are dealt with here, once.
  */
+
 import { AssertionError, type Code, KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
 import type { CoordinatorIdentity, Identity, NodeIdentity, UserIdentity } from '../pki/index.ts'
@@ -10,6 +11,7 @@ import { createTurns, type Turns } from '../port/index.ts'
 import type { Rng } from '../runtime/index.ts'
 import type { DuplexSession, OwnedSession } from './duplex.ts'
 import { createTurnstile, type LimitOptions } from './limits.ts'
+import { watchRevocation } from './revocation.ts'
 
 /** Header of a call that also takes what a server last knew, if nobody knows better. */
 export const RECALL_HEADER = 'keelson-recall'
@@ -133,6 +135,10 @@ export function createCalls(options: HandlerOptions): Calls {
   const open = new Set<(error: KeelsonError) => void>()
   const enter = createTurnstile(options)
   const turns = createTurns()
+  const watchToken = (call: IncomingCall, end: (error: KeelsonError) => void) =>
+    call.header('authorization') === undefined
+      ? undefined
+      : watchRevocation(() => identify(call, authenticator), end)
   return {
     turns,
 
@@ -157,7 +163,9 @@ export function createCalls(options: HandlerOptions): Calls {
       try {
         leave = enter(call.peer)
         const context = contextOf(call, authenticator, life.signal)
+        using token = watchToken(call, fail)
         for await (const response of handler(request, context)) {
+          token?.check()
           if (!life.signal.aborted && !outlet.write(response)) await outlet.drained(life.signal)
           if (life.signal.aborted) break
         }
@@ -177,6 +185,7 @@ export function createCalls(options: HandlerOptions): Calls {
         await turns.next()
         session.signal.throwIfAborted()
         const context = contextOf(call, authenticator, session.signal)
+        using _token = watchToken(call, session.close)
         letIn()
         await handler(session, context)
         session.close()

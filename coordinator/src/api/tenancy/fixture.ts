@@ -5,7 +5,7 @@
 import { messagesOf } from '@keelson/shared/contract'
 import type { CallContext } from '@keelson/shared/grpc'
 import { seededRng } from '@keelson/shared/runtime'
-import { createFakeClock } from '@keelson/shared/testing'
+import { createFakeClock, type FakeClock } from '@keelson/shared/testing'
 import { createAdmission, createPipeline } from '../../commit/index.ts'
 import { makeTenants } from '../../controllers/tenants.ts'
 import { operationsAfter } from '../../kinds/index.ts'
@@ -34,6 +34,8 @@ export interface Asker {
 /** Requests and answers are JSON of proto3. */
 export interface Cluster {
   readonly state: StateView
+  readonly clock: FakeClock
+  readonly term: Term
   /** Where a test answers for Kubernetes. */
   readonly layers: Layers
   /** Names of all methods. */
@@ -100,7 +102,10 @@ export async function startCluster(): Promise<Cluster> {
     return { answer, json: (one: unknown) => response.toJSON(one as never) as object }
   }
   return {
-    ...{ layers, state },
+    clock,
+    layers,
+    state,
+    term,
     methods: [...methods.keys()],
     async ask(name, fields, asker = {}) {
       const { answer, json } = call(name, fields, asker)

@@ -1,9 +1,12 @@
 /** Handlers behind the rules for tenants: the tokens of others pass with one look. */
+
 import { CODES, KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers, ServiceMethods } from '@keelson/shared/grpc'
 import { admin, nameOf } from '../access.ts'
 import type { CurrentTerm, Term } from '../term.ts'
+import { checkRequest } from './check-request.ts'
 import type { Reach } from './reach.ts'
+import type { Message } from './references.ts'
 import { RULES, type Rule } from './rules.ts'
 import { partOf, tenantOf } from './view.ts'
 import { answerTold, checkChoosing, errorTold, refusalTold } from './words.ts'
@@ -72,12 +75,16 @@ function reachOf({ pipeline }: Term, context: CallContext): Reach {
 
 /** Carries out what is left of a request; nothing comes between the look and the decision. */
 function heldHandler(handle: Handler, rule: Rule, current: CurrentTerm): Handler {
-  if (typeof rule === 'string' || !rule.hold) return handle
-  const { hold } = rule
+  if (typeof rule === 'string') return handle
   return (request, context) => {
     const reach = reachOf(termOf(rule, context, current), context)
-    if (rule.reach !== 'each') return handle(hold(request as never, reach), context)
-    return eachHeld(handle, (one) => hold(one as never, reach), request as Batch, context)
+    const method = (rule.reach === 'each' && rule.itemMethod) || nameOf(context.method)
+    const hold = (one: unknown): unknown => {
+      checkRequest(method, one as Message, reach)
+      return rule.hold ? rule.hold(one as never, reach) : one
+    }
+    if (rule.reach !== 'each') return handle(hold(request), context)
+    return eachHeld(handle, hold, request as Batch, context)
   }
 }
 

@@ -58,12 +58,18 @@ const TAKEN: Case[] = [
 const volumeWith = (spec: object) => ({ name: 'new', spec: { ...SPEC, ...spec } })
 const machineWith = (rules: object) => ({ name: 'new', spec: { compute: COMPUTE, rules } })
 const selected = { target: 'AFFINITY_TARGET_VOLUME', labelSelector: 'a=b' }
-const HOSTS = 'spec.rules: a token of tenant "shop" chooses no hosts'
+const HOSTS = 'a token of tenant "shop" cannot choose nodes'
 const kubernetes = { kind: 'Pod', namespace: 'n', name: 'p', uid: 'u' }
 
 const BEYOND: Case[] = [
-  ['a host', 'CreateVolume', volumeWith({ nodes: ['n1'] }), 'PERMISSION_DENIED', 'neither hosts'],
-  ['a pool', 'CreateVolume', volumeWith({ pool: 'p0' }), 'PERMISSION_DENIED', 'nor pools'],
+  ['a host', 'CreateVolume', volumeWith({ nodes: ['n1'] }), 'PERMISSION_DENIED', HOSTS],
+  [
+    'a pool',
+    'CreateVolume',
+    volumeWith({ pool: 'p0' }),
+    'PERMISSION_DENIED',
+    'cannot choose pools',
+  ],
   ['no host', 'CreateVirtualMachine', machineWith({ nodes: ['n1'] }), 'PERMISSION_DENIED', HOSTS],
   [
     'a taint',
@@ -77,22 +83,22 @@ const BEYOND: Case[] = [
     'CreateVirtualMachine',
     machineWith({ affinities: [selected] }),
     'PERMISSION_DENIED',
-    'a selector looks at the labels of everybody',
+    'cannot select by label',
   ],
   [
     'Kubernetes',
     'CreateVolume',
     { ...volumeWith({}), kubernetes },
     'PERMISSION_DENIED',
-    'does not speak for Kubernetes',
+    'cannot act for the Kubernetes layer',
   ],
-  ['volumes of a host', 'ListVolumes', { node: 'n0' }, 'PERMISSION_DENIED', 'chooses no hosts'],
+  ['volumes of a host', 'ListVolumes', { node: 'n0' }, 'PERMISSION_DENIED', HOSTS],
   [
     'a host by its labels',
     'UpdateLabels',
     { kind: 'node', name: 'n0' },
     'PERMISSION_DENIED',
-    'changes no labels of a node',
+    'cannot change the labels of a node',
   ],
   ['hosts', 'ListNodes', {}, 'PERMISSION_DENIED', 'it needs a token of the whole cluster'],
   ['itself', 'DeleteTenant', { name: 'shop' }, 'PERMISSION_DENIED', 'below it, not itself'],
@@ -144,7 +150,8 @@ describe('the token of a tenant', () => {
         },
         SHOP,
       )
-    await expect(change({ rules: {} })).rejects.toThrow('lifts no choice of the operator')
+    await expect(change({ rules: {} })).rejects.toThrow(HOSTS)
+    await expect(change({ rules: undefined })).rejects.toThrow(HOSTS)
     expect(await change({ priority: 1 })).toMatchObject({
       virtualMachine: { spec: { priority: 1 } },
     })

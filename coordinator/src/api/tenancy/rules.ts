@@ -1,29 +1,10 @@
 /**
  * What the token of a tenant may do with each method there is, and how its requests are held to
- * what the tenant owns. A method that is not here is refused, and a test names it.
+ * what the tenant owns. A method that is not here is refused, and a test names it. The fields of
+ * each request are checked by `field-rules.ts`.
  */
 import { ClusterStatus, type GetClusterStatusResponse } from '@keelson/shared/api'
 import { newApp, ownApp } from './app-holds.ts'
-import {
-  anyHost,
-  changedMachine,
-  changedNetwork,
-  copyOfSnapshot,
-  copyOfVolume,
-  newMachine,
-  newNetwork,
-  newOwned,
-  newSnapshot,
-  newSnapshots,
-  newVolume,
-  ownConsole,
-  owned,
-  ownLabels,
-  ownMachine,
-  ownSnapshot,
-  ownVolume,
-  portsOfNetwork,
-} from './holds.ts'
 import type { Hold } from './reach.ts'
 import { lowerTenant, newTenant, ownUsage } from './tenant-holds.ts'
 import { ownPackets } from './trace.ts'
@@ -43,28 +24,37 @@ interface Seen {
 /** A change that is carried out as its request is held, or each of its `requests` by itself. */
 interface Held {
   readonly reach: 'held' | 'each'
-  readonly hold: AnyHold
+  readonly hold?: AnyHold
+  /** For a batch, the method whose requests it contains. */
+  readonly itemMethod?: string
 }
 
 /** What a tenant's token may do: what anybody may without a token, nothing, or its own part. */
 export type Rule = 'open' | 'closed' | Seen | Held
 
 const SEEN: Rule = { reach: 'seen' }
+const CHANGE: Rule = { reach: 'held' }
+
+/** A new object belongs to the caller's tenant unless the request names another. */
+const withOwner: Hold<{ readonly tenant: string }> = (request, { tenant }) => ({
+  ...request,
+  tenant: request.tenant || tenant,
+})
 
 const held = <Request>(hold: Hold<Request>): Rule => ({ reach: 'held', hold })
-const each = <Request>(hold: Hold<Request>): Rule => ({ reach: 'each', hold })
+const each = (itemMethod: string): Rule => ({ reach: 'each', hold: withOwner, itemMethod })
 
 /** Rules by the name of the method. */
 export const RULES: Readonly<Record<string, Rule>> = {
   // Volumes. Where they are used and where their data is stands with the operator.
-  CreateVolume: held(newVolume),
-  BatchCreateVolumes: each(newVolume),
-  ListVolumes: { reach: 'seen', hold: anyHost },
+  CreateVolume: held(withOwner),
+  BatchCreateVolumes: each('CreateVolume'),
+  ListVolumes: SEEN,
   GetVolume: SEEN,
   WatchVolumes: SEEN,
-  ResizeVolume: held(ownVolume),
-  DeleteVolume: held(ownVolume),
-  CloneVolume: held(copyOfVolume),
+  ResizeVolume: CHANGE,
+  DeleteVolume: CHANGE,
+  CloneVolume: CHANGE,
   MoveReplica: 'closed',
   AttachVolume: 'closed',
   DetachVolume: 'closed',
@@ -74,14 +64,14 @@ export const RULES: Readonly<Record<string, Rule>> = {
   ResolveSplitBrain: 'closed',
 
   // Snapshots.
-  CreateSnapshot: held(newSnapshot),
-  CreateSnapshotGroup: held(newSnapshots),
+  CreateSnapshot: CHANGE,
+  CreateSnapshotGroup: CHANGE,
   ListSnapshots: SEEN,
   GetSnapshot: SEEN,
   WatchSnapshots: SEEN,
-  RestoreSnapshot: held(copyOfSnapshot),
-  RollbackSnapshot: held(ownSnapshot),
-  DeleteSnapshot: held(ownSnapshot),
+  RestoreSnapshot: CHANGE,
+  RollbackSnapshot: CHANGE,
+  DeleteSnapshot: CHANGE,
 
   // Images are the operator's, for all to begin with.
   ListImages: SEEN,
@@ -92,19 +82,18 @@ export const RULES: Readonly<Record<string, Rule>> = {
   DeleteImage: 'closed',
 
   // Machines.
-  CreateVirtualMachine: held(newMachine),
-  BatchCreateVirtualMachines: each(newMachine),
-  ListVirtualMachines: { reach: 'seen', hold: anyHost },
+  CreateVirtualMachine: held(withOwner),
+  BatchCreateVirtualMachines: each('CreateVirtualMachine'),
+  ListVirtualMachines: SEEN,
   GetVirtualMachine: SEEN,
   WatchVirtualMachines: SEEN,
-  UpdateVirtualMachine: held(changedMachine),
-  PowerVirtualMachine: held(ownMachine),
-  DeleteVirtualMachine: held(ownMachine),
+  UpdateVirtualMachine: CHANGE,
+  PowerVirtualMachine: CHANGE,
+  DeleteVirtualMachine: CHANGE,
   MoveVirtualMachine: 'closed',
-  OpenConsole: held(ownConsole),
-  CaptureScreen: held(ownConsole),
-  // Only who has opened it knows its name.
-  WriteConsole: { reach: 'held', hold: (request: unknown) => request },
+  OpenConsole: CHANGE,
+  CaptureScreen: CHANGE,
+  WriteConsole: CHANGE,
   ReportVirtualMachine: 'closed',
 
   // Apps in Kubernetes. The layer is told the tenant, too, and looks by itself.
@@ -129,7 +118,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   GrantQuota: 'closed',
 
   // What concerns all of these.
-  UpdateLabels: held(ownLabels),
+  UpdateLabels: CHANGE,
   GetResourceReadings: SEEN,
   ListOperations: SEEN,
   GetOperation: SEEN,
@@ -226,32 +215,32 @@ export const RULES: Readonly<Record<string, Rule>> = {
   UpdateResync: 'closed',
 
   // Networks. Which physical ones there are, and who reaches them, is the operator's.
-  CreateNetwork: held(newNetwork),
+  CreateNetwork: held(withOwner),
   ListNetworks: SEEN,
   GetNetwork: SEEN,
   WatchNetworks: SEEN,
-  UpdateNetwork: held(changedNetwork),
-  DeleteNetwork: held(owned('network')),
-  ListNetworkPorts: { reach: 'seen', hold: portsOfNetwork },
+  UpdateNetwork: CHANGE,
+  DeleteNetwork: CHANGE,
+  ListNetworkPorts: SEEN,
   TracePackets: { reach: 'seen', hold: ownPackets },
-  CreateRouter: held(newOwned('router')),
+  CreateRouter: held(withOwner),
   ListRouters: SEEN,
   GetRouter: SEEN,
   WatchRouters: SEEN,
-  UpdateRouter: held(owned('router')),
-  DeleteRouter: held(owned('router')),
-  CreateLoadBalancer: held(newOwned('loadBalancer')),
+  UpdateRouter: CHANGE,
+  DeleteRouter: CHANGE,
+  CreateLoadBalancer: held(withOwner),
   ListLoadBalancers: SEEN,
   GetLoadBalancer: SEEN,
   WatchLoadBalancers: SEEN,
-  UpdateLoadBalancer: held(owned('loadBalancer')),
-  DeleteLoadBalancer: held(owned('loadBalancer')),
-  CreateSecurityGroup: held(newOwned('securityGroup')),
+  UpdateLoadBalancer: CHANGE,
+  DeleteLoadBalancer: CHANGE,
+  CreateSecurityGroup: held(withOwner),
   ListSecurityGroups: SEEN,
   GetSecurityGroup: SEEN,
   WatchSecurityGroups: SEEN,
-  UpdateSecurityGroup: held(owned('securityGroup')),
-  DeleteSecurityGroup: held(owned('securityGroup')),
+  UpdateSecurityGroup: CHANGE,
+  DeleteSecurityGroup: CHANGE,
 
   // What needs no token: a host that joins has one of its own, and the contract is public.
   Enroll: 'open',

@@ -1,4 +1,5 @@
 /** Requests about tenants, held to those below the token's own. */
+
 import type { CreateTenantRequest, ListTenantUsageRequest } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin } from '@keelson/shared/model'
@@ -7,8 +8,8 @@ import type { Hold } from './reach.ts'
 
 /** A tenant to make: below the own one, which its name tells. */
 export const newTenant: Hold<CreateTenantRequest> = (request, { tenant }) => {
-  const { kubernetes, name } = request
-  if (name !== tenant && isWithin(name, tenant) && kubernetes === undefined) return request
+  const { name } = request
+  if (name !== tenant && isWithin(name, tenant)) return request
   throw new KeelsonError(
     'PERMISSION_DENIED',
     `a token of tenant "${tenant}" makes tenants below it, and "${name}" is none`,
@@ -17,13 +18,10 @@ export const newTenant: Hold<CreateTenantRequest> = (request, { tenant }) => {
 }
 
 /** A tenant below the own one. What bounds the own one is for those above it to change. */
-export const lowerTenant: Hold<{ readonly name: string; readonly kubernetes?: unknown }> = (
-  request,
-  { tenant },
-) => {
-  const { kubernetes, name } = request
+export const lowerTenant: Hold<{ readonly name: string }> = (request, { tenant }) => {
+  const { name } = request
   found(isWithin(name, tenant) || undefined, 'tenant', name)
-  if (name !== tenant && kubernetes === undefined) return request
+  if (name !== tenant) return request
   throw new KeelsonError(
     'PERMISSION_DENIED',
     `a token of tenant "${tenant}" changes tenants below it, not itself`,
@@ -33,8 +31,11 @@ export const lowerTenant: Hold<{ readonly name: string; readonly kubernetes?: un
 
 /** What the own tenant used, or one below it. */
 export const ownUsage: Hold<ListTenantUsageRequest> = (request, reach) => {
-  const { tenant } = request
-  if (tenant === '') return { ...request, tenant: reach.tenant }
+  const tenant = request.tenant || reach.tenant
   found(isWithin(tenant, reach.tenant) || undefined, 'tenant', tenant)
-  return request
+  // Earlier days are the bills of a deleted tenant that had the same name.
+  const createdAt = reach.whole.table('tenant').get(reach.tenant)?.meta.createdAt ?? 0
+  const firstDay = new Date(createdAt).toISOString().slice(0, 10)
+  const isEarlier = request.fromDay === '' || Date.parse(request.fromDay) < Date.parse(firstDay)
+  return { ...request, tenant, fromDay: isEarlier ? firstDay : request.fromDay }
 }

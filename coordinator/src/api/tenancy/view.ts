@@ -64,6 +64,13 @@ function sees(state: StateView, tenant: string, kind: RecordKind): IsSeen<unknow
     known.set(owner, answer)
     return answer
   }
+  // History outlives a tenant, and is not for the next one with the same name.
+  const since = (): number => state.table('tenant').get(tenant)?.meta.createdAt ?? 0
+  if (kind === 'event')
+    return (record, id) => isOwn(record, id) && (record as RecordTypes['event']).time >= since()
+  if (kind === 'operation')
+    return (record, id) =>
+      isOwn(record, id) && ((record as RecordTypes['operation']).finishedAt ?? Infinity) >= since()
   if (kind !== 'network') return isOwn
   return (record, id) =>
     isOwn(record, id) || mayUseNetwork(tenant, record as RecordTypes['network'])

@@ -18,6 +18,9 @@ const THINGS: readonly RecordKind[] = ['volume', 'virtualMachine', 'snapshot', '
 const NAME =
   /((?:volume|vm|machine|snapshot|tenant)(?:\/| "))?(?<![\w-])([a-z0-9][-a-z0-9]*)(?![\w-])/g
 
+/** The query of an image's URL can hold a signature, and download errors quote it. */
+const URL_QUERY = /(https?:\/\/[^\s?]{1,2000})\?\S*/g
+
 type Words = ReadonlySet<string>
 
 interface Telling {
@@ -40,7 +43,7 @@ export function discreet(
   const isSeen = (name: string) =>
     isWithin(tenant, name) || THINGS.some((kind) => part.table(kind).has(name))
   const hidden: readonly RecordKind[] = hosts ? THINGS : [...THINGS, 'node']
-  return text.replace(NAME, (match, kind = '', name: string) => {
+  return text.replace(URL_QUERY, '$1').replace(NAME, (match, kind = '', name: string) => {
     if (said.has(name) || isSeen(name)) return match
     // What is gone by now may have been anybody's.
     const isHidden = kind !== '' || hidden.some((one) => whole.table(one).has(name))

@@ -53,14 +53,27 @@ export function decideDeleteJoinToken(
   return draft.decision({ name: command.id })
 }
 
+/** Browser sessions per token. One more ends the oldest. */
+const MAX_SESSIONS = 32
+
+/** The browser sessions that a token has started, newest first. */
+function sessionsOf(state: StateView, id: string): readonly UserToken[] {
+  return [...state.userTokens.values()]
+    .filter(({ parentId }) => parentId === id)
+    .sort((a, b) => b.createdAt - a.createdAt || (a.id < b.id ? -1 : 1))
+}
+
 /** Makes a user token; only the hash of its secret comes here. */
 export function decideCreateUserToken(
   state: StateView,
   command: CommandOf<'CreateUserToken'>,
 ): Decision {
-  const { id, secretSha256, user, role, expiresAt, stamp, tenant } = command
+  const { id, secretSha256, user, role, expiresAt, parentId, stamp, tenant } = command
   if (tenant !== undefined) found(state.table('tenant').get(tenant), 'tenant', tenant)
   const draft = createDraft(state, stamp)
+  if (parentId !== undefined)
+    for (const oldest of sessionsOf(state, parentId).slice(MAX_SESSIONS - 1))
+      draft.remove('userToken', oldest.id)
   draft.put('userToken', id, {
     id,
     secretSha256,
@@ -69,6 +82,7 @@ export function decideCreateUserToken(
     createdAt: stamp.now,
     ...(expiresAt !== undefined && { expiresAt }),
     ...(tenant !== undefined && { tenant }),
+    ...(parentId !== undefined && { parentId }),
   })
   const reach = tenant === undefined ? '' : `, limited to tenant ${tenant}`
   draft.event('Normal', 'UserTokenCreated', `userToken/${id}`, `${role} token for ${user}${reach}`)
@@ -85,13 +99,13 @@ export function decideDeleteUserToken(
 ): Decision {
   const token = found(state.userTokens.get(command.id), 'user token', command.id)
   const { now } = command.stamp
-  const letsIn = ({ expiresAt = Infinity, role, tenant }: UserToken, until: number) =>
-    role === 'admin' && tenant === undefined && expiresAt > until
+  const letsIn = ({ expiresAt = Infinity, parentId, role, tenant }: UserToken, until: number) =>
+    role === 'admin' && tenant === undefined && parentId === undefined && expiresAt > until
   const others = [...state.userTokens.values()].filter((one) => one !== token)
   if (letsIn(token, now) && !others.some((one) => letsIn(one, now + LASTING_MS)))
     throw new KeelsonError('FAILED_PRECONDITION', `token ${command.id} is the last admin token`)
   const draft = createDraft(state, command.stamp)
-  draft.remove('userToken', command.id)
+  for (const { id } of [token, ...sessionsOf(state, token.id)]) draft.remove('userToken', id)
   draft.event('Normal', 'UserTokenDeleted', `userToken/${command.id}`, `of ${token.user} revoked`)
   return draft.decision({ name: command.id })
 }

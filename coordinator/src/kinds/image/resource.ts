@@ -11,9 +11,9 @@ export const images = defineResource({
   kind: 'image',
   noun: 'image',
   codec: imageCodec,
-  present(image, { state }) {
+  present(image, { isTenant }) {
     // Tenants see no hosts, and neither where an image comes from nor where its copies are.
-    if (state.nodes.size > 0) return image
+    if (!isTenant) return image
     const spec = { ...image.spec, url: '' }
     return { ...image, spec, status: { ...image.status, message: '', node: '', copies: [] } }
   },

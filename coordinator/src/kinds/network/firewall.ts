@@ -80,7 +80,16 @@ function makeItems(
       const what = { direction, protocol, fromPort, toPort: toPort || fromPort }
       return isForAll ? what : { ...what, peers }
     })
-    for (const [node, there] of Map.groupBy(members, (port) => port.node)) {
+    // A migration target gets a port and its groups together, so the port is never open there.
+    const places = members.flatMap(({ id, node, targetNode }) =>
+      targetNode === ''
+        ? { id, node }
+        : [
+            { id, node },
+            { id, node: targetNode },
+          ],
+    )
+    for (const [node, there] of Map.groupBy(places, (place) => place.node)) {
       const own = { name: group.meta.name, ports: there.map(({ id }) => id).sort(), rules }
       const uid = `${group.meta.uid}-${network.meta.uid}`
       const items = byNode.get(node) ?? []

@@ -40,6 +40,8 @@ export interface RouterRecord extends Router {
   readonly key: number
   /** Of the network between it and its exit. */
   readonly joinKey: number
+  /** Deleted routers that are still named as peers, with their owners. */
+  readonly deletedPeers?: readonly { readonly name: string; readonly tenant: string }[]
   /** Its numbers in its networks, by their names. */
   readonly ports: Readonly<Record<string, number>>
   /** Where machines are asked from whether they answer, by network; absent if none is. */

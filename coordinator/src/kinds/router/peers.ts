@@ -8,13 +8,13 @@ import { refuseSharedAddresses } from '../network/shared-addresses.ts'
  * those that it was connected with.
  */
 export function connectPeers(draft: Draft, name: string, before: readonly string[] = []): void {
-  const router = draft.get('router', name)!
+  const router = forgetUnnamedPeers(draft, name)
   const isGone = router.meta.deletionRequestedAt !== undefined
   const wanted = isGone ? [] : (router.spec.peers ?? [])
   const connected = wanted.filter((peer) => {
     const other = draft.get('router', peer)
     const isThere = other && other.meta.deletionRequestedAt === undefined
-    return peer !== name && isThere && other.spec.peers?.includes(name)
+    return peer !== name && isThere && accepts(other, router) && accepts(router, other)
   })
   for (const peer of new Set([...before, ...connected])) {
     const other = draft.get('router', peer)
@@ -22,7 +22,30 @@ export function connectPeers(draft: Draft, name: string, before: readonly string
     if (other) put(draft, other, connected.includes(peer) ? [...rest, name] : rest)
   }
   put(draft, router, connected)
+  if (isGone) for (const peer of before) rememberDeleted(draft, peer, router)
   refuseSharedAddresses(draft, name)
+}
+
+/** Consent to a peering does not pass to another tenant that reuses the name of a deleted peer. */
+function accepts({ deletedPeers = [], spec }: RouterRecord, { meta }: RouterRecord): boolean {
+  const deleted = deletedPeers.find(({ name }) => name === meta.name)
+  if (deleted && deleted.tenant !== (meta.tenant ?? '')) return false
+  return spec.peers?.includes(meta.name) ?? false
+}
+
+function rememberDeleted(draft: Draft, peer: string, { meta }: RouterRecord): void {
+  const record = draft.get('router', peer)
+  if (!record) return
+  const others = record.deletedPeers?.filter(({ name }) => name !== meta.name) ?? []
+  const deletedPeers = [...others, { name: meta.name, tenant: meta.tenant ?? '' }]
+  draft.put('router', peer, { ...record, deletedPeers })
+}
+
+function forgetUnnamedPeers(draft: Draft, name: string): RouterRecord {
+  const router = draft.get('router', name)!
+  const deletedPeers = router.deletedPeers?.filter((one) => router.spec.peers?.includes(one.name))
+  if (deletedPeers) draft.put('router', name, { ...router, deletedPeers })
+  return draft.get('router', name)!
 }
 
 function put(draft: Draft, router: RouterRecord, peers: readonly string[]): void {

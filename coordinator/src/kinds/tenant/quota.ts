@@ -15,7 +15,6 @@ import {
   useOf,
   type Write,
 } from '../../state/index.ts'
-import { forbid } from '../common/refuse.ts'
 
 /** What is lacking under a quota, and what Kubernetes could give back of it. */
 export interface Shortage {
@@ -48,7 +47,6 @@ export function holdToQuotas(state: StateView, writes: readonly Write[]): void {
     count(useOf(write), 1)
     count(useOf({ kind, value: state.table(kind).get(id) } as Write), -1)
   }
-  for (const write of writes) refuseClass(state, write)
   for (const [tenant, { direct, drawn }] of grown) {
     const standing = state.tenancy.standing(tenant)
     for (const key of new Set([...direct.keys(), ...drawn.keys()])) {
@@ -61,26 +59,6 @@ export function holdToQuotas(state: StateView, writes: readonly Write[]): void {
       if (more > 0) refuseAbove(state, tenant, key, more)
     }
   }
-}
-
-/** FAILED_PRECONDITION for a new volume of a class that is not for its tenant. */
-function refuseClass(state: StateView, { id, kind, value }: Write): void {
-  if (kind !== 'volume' || !value || state.volumes.has(id)) return
-  const { tenant = '' } = value.meta
-  const { storageClass } = value.spec
-  const allowed = storageClass === '' ? undefined : allowedClasses(state, tenant)
-  if (!allowed || allowed.has(storageClass)) return
-  const help = `it may use ${[...allowed].join(', ')}`
-  forbid(`tenant "${tenant}" may not use class "${storageClass}"`, help)
-}
-
-/** Classes that a tenant may use; undefined for all. */
-export function allowedClasses(state: StateView, tenant: string): ReadonlySet<string> | undefined {
-  for (const name of lineOfTenant(tenant)) {
-    const own = state.table('tenant').get(name)?.spec.allowedStorageClasses ?? []
-    if (own.length > 0) return new Set(own)
-  }
-  return undefined
 }
 
 function plus(sum: Amounts, grown: Amounts, key: string): Amounts {

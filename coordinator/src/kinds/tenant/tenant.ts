@@ -8,14 +8,14 @@ import {
   type Tenant,
   type TenantSpec,
 } from '@keelson/shared/model'
-import { type Amounts, amountsOf, type StateView } from '../../state/index.ts'
+import { type Amounts, allowedClasses, amountsOf, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { refuseElsewhere } from '../common/elsewhere.ts'
 import { checkVersion, conflicting, differences, found, newMeta } from '../common/lookup.ts'
 import { forbid, occupied } from '../common/refuse.ts'
 import { NO_AMOUNTS, withoutSums } from './present.ts'
-import { allowedClasses, nameOf, refuseAbove, say } from './quota.ts'
+import { nameOf, refuseAbove, say } from './quota.ts'
 
 /** The tenant of that name; the root exists from the start. */
 export function findTenant(state: StateView, name: string): Tenant {
@@ -28,7 +28,7 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
   const draft = createDraft(state, stamp)
   const existing = state.table('tenant').get(name)
   if (existing) {
-    const changed = differences<object>(existing.spec, { isolationLevel: undefined, ...spec })
+    const changed = differences<object>(existing.spec, { isolationLevel: undefined, maxPriority: undefined, ...spec })
     if (changed.length > 0) conflicting('tenant', name, changed)
     if (kubernetes && kubernetes.uid !== existing.meta.kubernetes?.uid)
       conflicting('tenant', name, ['it was not made for this object of Kubernetes'])

@@ -2,6 +2,7 @@ import type { Volume } from '@keelson/shared/model'
 import { formatSize, isHidden } from '@keelson/shared/model'
 import { demandOfVolume, findVolumePlaces, volumeWarnings } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
+import { defaultClassOf } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { findVolume, isThere, newMeta } from '../common/lookup.ts'
@@ -24,7 +25,7 @@ import { giveUpSnapshot } from '../snapshot/moment.ts'
 /** Places and creates a volume; the same name with the same parameters is the same volume. */
 export function decideCreateVolume(state: StateView, command: CommandOf<'CreateVolume'>): Decision {
   const { name, labels, stamp } = command
-  const spec = completeVolumeSpec(state, command.spec)
+  const spec = completeVolumeSpec(state, { ...command.spec, storageClass: classOf(state, command) })
   const meta = newMeta(name, labels, stamp, command)
   const existing = state.volumes.get(name)
   if (isThere('volume', existing && comparable(existing), comparable({ meta, spec }).spec))
@@ -100,4 +101,11 @@ export function markDeleting(draft: Draft, volume: Volume): void {
   )
   putVolume(draft, { ...next, meta: { ...volume.meta, deletionRequestedAt: draft.stamp.now } })
   touchHosts(draft, volume)
+}
+
+/** A claim gets exactly the class of its StorageClass, and a repeated create what it got before. */
+function classOf(state: StateView, command: CommandOf<'CreateVolume'>): string {
+  const { kubernetes, name, spec, tenant = '' } = command
+  const hasNone = kubernetes || state.volumes.get(name)?.spec.storageClass === ''
+  return spec.storageClass || (hasNone ? '' : defaultClassOf(state, tenant))
 }

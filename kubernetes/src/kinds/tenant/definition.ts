@@ -74,6 +74,11 @@ export const DEFINITION = appDefinition({
         'Host: its machines share no host with those of tenants beside it. Storage: nor do its ' +
         'volumes share a pool. Inherited takes that of the parent, and Network is the least.',
     },
+    maxPriority: {
+      type: 'integer',
+      format: 'int32',
+      description: "Highest VM priority that the tenant's Keelson tokens may set.",
+    },
     isolated: {
       ...{ type: 'boolean' },
       description: 'Does nothing: tenants are always kept apart. Older manifests have it.',

@@ -19,6 +19,7 @@ export const ISOLATION_LEVELS = [INHERITED, 'None', 'Network', 'Host', 'Storage'
 export interface HeldSpec {
   readonly allowedStorageClasses?: readonly string[]
   readonly isolationLevel?: string
+  readonly maxPriority?: number
   readonly nodeSelector?: string
   readonly resourceQuotas?: Amounts
 }
@@ -30,6 +31,7 @@ export function wantedOf(spec: HeldSpec): DeepPartial<TenantSpec> {
     quota: resourcesOf(resourceQuotas),
     ...(allowedStorageClasses && { allowedStorageClasses: [...allowedStorageClasses] }),
     ...(isolationLevel !== undefined && { isolationLevel: levelOf(isolationLevel) }),
+    ...(spec.maxPriority !== undefined && { maxPriority: spec.maxPriority }),
     ...(nodeSelector !== undefined && { nodeSelector }),
   }
 }
@@ -40,10 +42,11 @@ function levelOf(text: string): IsolationLevel {
 }
 
 /** An object that says all of it. */
-export function shownOf(spec: TenantSpec): Required<HeldSpec> {
+export function shownOf(spec: TenantSpec): HeldSpec {
   const { allowedStorageClasses, isolationLevel, nodeSelector, quota } = spec
   return {
     ...{ allowedStorageClasses, nodeSelector, resourceQuotas: quotasOf(quota!) },
     isolationLevel: word(isolationLevelToJSON(isolationLevel), PREFIX) || INHERITED,
+    ...(spec.maxPriority !== undefined && { maxPriority: spec.maxPriority }),
   }
 }

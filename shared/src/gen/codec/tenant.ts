@@ -29,6 +29,7 @@ export const tenantSpecCodec = to.record<pb.TenantSpec, model.TenantSpec>({
   isolationLevel: to.unless(0, isolationLevelCodec),
   nodeSelector: to.text,
   allowedStorageClasses: to.texts,
+  maxPriority: to.optional(to.number),
 })
 
 export const kubernetesGrantCodec = to.record<pb.KubernetesGrant, model.KubernetesGrant>({

@@ -72,6 +72,11 @@ export interface TenantSpec {
    * them.
    */
   readonly allowedStorageClasses: readonly string[]
+  /**
+   * Highest VM priority that the tenant's tokens may set. If absent, the parent's applies, and 1000
+   * at the root. Only top-level tenants can have a higher one than their parent.
+   */
+  readonly maxPriority?: number
 }
 
 /**

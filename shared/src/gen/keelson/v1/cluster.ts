@@ -300,7 +300,11 @@ export interface UserToken {
     | Date
     | undefined;
   /** Tenant that it is limited to, with those below it; absent if it is not. */
-  tenant?: string | undefined;
+  tenant?:
+    | string
+    | undefined;
+  /** For a browser session, the id of the token that signed in. The session ends with that token. */
+  parentId?: string | undefined;
 }
 
 /** Nothing to say. */
@@ -1805,7 +1809,15 @@ export const JoinToken: MessageFns<JoinToken> = {
 };
 
 function createBaseUserToken(): UserToken {
-  return { id: "", user: "", role: 0, createdAt: undefined, expiresAt: undefined, tenant: undefined };
+  return {
+    id: "",
+    user: "",
+    role: 0,
+    createdAt: undefined,
+    expiresAt: undefined,
+    tenant: undefined,
+    parentId: undefined,
+  };
 }
 
 export const UserToken: MessageFns<UserToken> = {
@@ -1827,6 +1839,9 @@ export const UserToken: MessageFns<UserToken> = {
     }
     if (message.tenant !== undefined) {
       writer.uint32(50).string(message.tenant);
+    }
+    if (message.parentId !== undefined) {
+      writer.uint32(58).string(message.parentId);
     }
     return writer;
   },
@@ -1892,6 +1907,14 @@ export const UserToken: MessageFns<UserToken> = {
             message.tenant = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.parentId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1920,6 +1943,11 @@ export const UserToken: MessageFns<UserToken> = {
         ? fromJsonTimestamp(object.expires_at)
         : undefined,
       tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : undefined,
+      parentId: isSet(object.parentId)
+        ? globalThis.String(object.parentId)
+        : isSet(object.parent_id)
+        ? globalThis.String(object.parent_id)
+        : undefined,
     };
   },
 
@@ -1943,6 +1971,9 @@ export const UserToken: MessageFns<UserToken> = {
     if (message.tenant !== undefined) {
       obj.tenant = message.tenant;
     }
+    if (message.parentId !== undefined) {
+      obj.parentId = message.parentId;
+    }
     return obj;
   },
 
@@ -1957,6 +1988,7 @@ export const UserToken: MessageFns<UserToken> = {
     message.createdAt = object.createdAt ?? undefined;
     message.expiresAt = object.expiresAt ?? undefined;
     message.tenant = object.tenant ?? undefined;
+    message.parentId = object.parentId ?? undefined;
     return message;
   },
 };

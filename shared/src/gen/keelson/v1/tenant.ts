@@ -190,6 +190,11 @@ export interface TenantSpec {
    * them.
    */
   allowedStorageClasses: string[];
+  /**
+   * Highest VM priority that the tenant's tokens may set. If absent, the parent's applies, and 1000
+   * at the root. Only top-level tenants can have a higher one than their parent.
+   */
+  maxPriority?: number | undefined;
 }
 
 /**
@@ -660,7 +665,14 @@ export const Tenant: MessageFns<Tenant> = {
 };
 
 function createBaseTenantSpec(): TenantSpec {
-  return { parent: "", quota: undefined, isolationLevel: 0, nodeSelector: "", allowedStorageClasses: [] };
+  return {
+    parent: "",
+    quota: undefined,
+    isolationLevel: 0,
+    nodeSelector: "",
+    allowedStorageClasses: [],
+    maxPriority: undefined,
+  };
 }
 
 export const TenantSpec: MessageFns<TenantSpec> = {
@@ -679,6 +691,9 @@ export const TenantSpec: MessageFns<TenantSpec> = {
     }
     for (const v of message.allowedStorageClasses) {
       writer.uint32(42).string(v!);
+    }
+    if (message.maxPriority !== undefined) {
+      writer.uint32(48).int32(message.maxPriority);
     }
     return writer;
   },
@@ -736,6 +751,14 @@ export const TenantSpec: MessageFns<TenantSpec> = {
             message.allowedStorageClasses.push(reader.string());
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.maxPriority = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -767,6 +790,11 @@ export const TenantSpec: MessageFns<TenantSpec> = {
         : globalThis.Array.isArray(object?.allowed_storage_classes)
         ? object.allowed_storage_classes.map((e: any) => globalThis.String(e))
         : [],
+      maxPriority: isSet(object.maxPriority)
+        ? globalThis.Number(object.maxPriority)
+        : isSet(object.max_priority)
+        ? globalThis.Number(object.max_priority)
+        : undefined,
     };
   },
 
@@ -787,6 +815,9 @@ export const TenantSpec: MessageFns<TenantSpec> = {
     if (message.allowedStorageClasses?.length) {
       obj.allowedStorageClasses = message.allowedStorageClasses;
     }
+    if (message.maxPriority !== undefined) {
+      obj.maxPriority = Math.round(message.maxPriority);
+    }
     return obj;
   },
 
@@ -802,6 +833,7 @@ export const TenantSpec: MessageFns<TenantSpec> = {
     message.isolationLevel = object.isolationLevel ?? 0;
     message.nodeSelector = object.nodeSelector ?? "";
     message.allowedStorageClasses = object.allowedStorageClasses?.map((e) => e) || [];
+    message.maxPriority = object.maxPriority ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,115 @@
+/** Field rules that depend on other fields of the request, or on the tenant's limits. */
+
+import { AffinityTarget } from '@keelson/shared/api'
+import { findResource } from '../../kinds/index.ts'
+import { reachingHosts } from '../../placement/index.ts'
+import { allowedClasses, defaultClassOf, maxPriorityOf } from '../../state/index.ts'
+import {
+  deny,
+  type FieldRule,
+  isChanged,
+  isOwnedKind,
+  newName,
+  own,
+  owns,
+  ownTenant,
+  refuseTakenName,
+} from './references.ts'
+import { lowerTenant } from './tenant-holds.ts'
+
+/** MAC addresses of router ports begin with this. */
+const ROUTER_MAC_PREFIX = '06:'
+
+/** An affinity to another tenant's object would reveal where that is. */
+export const affinityNames: FieldRule = (field) => {
+  const { target } = field.message
+  if (target === AffinityTarget.AFFINITY_TARGET_VOLUME) own('volume')(field)
+  else if (target === AffinityTarget.AFFINITY_TARGET_VIRTUAL_MACHINE) own('virtualMachine')(field)
+  else ownTenant(field)
+}
+
+/** Another owner's volume that an administrator attached read-only must stay read-only. */
+export const diskVolume: FieldRule = (field) => {
+  const gainsWrite = field.stored?.readOnly && !field.message.readOnly
+  own('volume')(gainsWrite ? { ...field, storedValue: undefined } : field)
+}
+
+/** Each snapshot of a group is named after the group and its volume. */
+export const snapshotGroupVolumes: FieldRule = (field) => {
+  own('volume')(field)
+  const value = (field.value as string[]).map((volume) => `${field.message.name}-${volume}`)
+  newName('snapshot')({ ...field, value })
+}
+
+/** A tenant that is limited to some storage classes gets no more replicas than the class has. */
+export const replicaCount: FieldRule = (field) => {
+  const { message, reach, value } = field
+  const { part, tenant, whole } = reach
+  if (!isChanged(field) || !allowedClasses(whole, tenant)) return
+  const source = part.snapshots.get(message.snapshot as string)?.spec.volume ?? message.volume
+  const name =
+    message.storageClass ||
+    part.volumes.get(source as string)?.spec.storageClass ||
+    defaultClassOf(whole, (field.request.tenant as string) || tenant)
+  const limit = whole.classes.get(name as string)?.spec.replicas
+  if (limit !== undefined && (value as number) > limit)
+    deny(field, `cannot exceed the replica count of class "${name}", which is ${limit}`)
+}
+
+/** Priority decides whose VM the kernel kills first, and whose is restarted first. */
+export const priority: FieldRule = (field) => {
+  const limit = maxPriorityOf(field.reach.whole, field.reach.tenant)
+  if (isChanged(field) && (field.value as number) > limit)
+    deny(
+      field,
+      `cannot set a priority above ${limit}`,
+      'an administrator can raise the limit with "keelson tenant quota --max-priority"',
+    )
+}
+
+/** A network named after a node's link would capture the VMs that are meant for that link. */
+export const newNetworkName: FieldRule = (field) => {
+  newName('network')(field)
+  const { whole } = field.reach
+  const name = field.value as string
+  if (!whole.table('network').has(name) && reachingHosts(whole, name).length > 0)
+    refuseTakenName('network', name)
+}
+
+/** In another owner's network, a chosen MAC address could be that of the gateway. */
+export const macAddress: FieldRule = (field) => {
+  const { message, reach, request } = field
+  const mac = (field.value as string).toLowerCase()
+  const network = message.network as string
+  if (mac === '' || owns(reach, 'network', network)) return
+  const assigned = reach.part.virtualMachines.get(request.name as string)?.status.interfaces
+  if (assigned?.some((one) => one.network === network && one.macAddress === mac)) return
+  const isOverlay = reach.part.table('network').get(network)?.spec.kind === 'Geneve'
+  if (!isOverlay || mac.startsWith(ROUTER_MAC_PREFIX))
+    deny(
+      field,
+      `cannot choose ${mac} in network "${network}", which it does not own`,
+      'omit the MAC address to have one assigned',
+    )
+}
+
+/** Without SNAT a tenant could send from any address, because it chooses its own subnets. */
+export const withoutSnat: FieldRule = (field) => {
+  const { message, reach, stored, storedValue, value } = field
+  const isGranted = storedValue && stored?.network === message.network
+  if (value && !isGranted && !owns(reach, 'network', message.network as string))
+    deny(
+      field,
+      `cannot turn off SNAT on network "${message.network}", which it does not own`,
+      'use floating IPs, or ask a cluster administrator',
+    )
+}
+
+/** The object whose labels change. */
+export const labelledObject: FieldRule = (field) => {
+  const word = field.message.kind as string
+  const { kind } = findResource(word)
+  if (kind === 'tenant') lowerTenant({ name: field.value as string }, field.reach)
+  else if (isOwnedKind(kind)) own(kind)(field)
+  else deny({ ...field, path: 'kind' }, `cannot change the labels of a ${word}`)
+}

@@ -1,0 +1,33 @@
+import { typeOf } from '@keelson/shared/fields'
+import { expect, it } from 'vitest'
+import { createClusterState } from '../../state/index.ts'
+import { checkRequest, fieldsWithoutRule } from './check-request.ts'
+import { FIELD_RULES } from './field-rules.ts'
+import { RULES } from './rules.ts'
+
+const METHODS = Object.keys(RULES).filter((method) => typeof RULES[method] === 'object')
+
+it('every field that can hold a name has a tenancy rule', () => {
+  expect(fieldsWithoutRule(METHODS), 'fields to add to field-rules.ts').toEqual([])
+})
+
+it('every rule belongs to a field', () => {
+  for (const [message, rules] of Object.entries(FIELD_RULES))
+    expect(Object.keys(typeOf(`keelson.v1.${message}`).field), message).toEqual(
+      expect.arrayContaining(Object.keys(rules)),
+    )
+})
+
+it('a nested field without a rule is reported, and denied when it is set', () => {
+  const { image: _, ...others } = FIELD_RULES.VolumeSpec!
+  const rules = { ...FIELD_RULES, VolumeSpec: others }
+  expect(fieldsWithoutRule(METHODS, rules)).toEqual(['VolumeSpec.image'])
+  const state = createClusterState()
+  const check = (spec: object) => () => {
+    const disks = [{ source: { $case: 'newVolume', value: { spec } } }]
+    const reach = { tenant: 'shop', part: state, whole: state }
+    checkRequest('CreateVirtualMachine', { spec: { disks } }, reach, rules)
+  }
+  expect(check({})).not.toThrow()
+  expect(check({ image: 'debian' })).toThrow('spec.disks[0].new_volume.spec.image: a token of')
+})

@@ -1,0 +1,203 @@
+import { beforeEach, describe, expect, it } from 'vitest'
+import { createStamps, made, replicatingHello } from '../../testing/index.ts'
+import { type Asker, type Cluster, startCluster } from './fixture.ts'
+
+const ADMIN: Asker = {}
+const SHOP: Asker = { tenant: 'shop' }
+const BANK: Asker = { tenant: 'bank' }
+const GIB = String(2 ** 30)
+const MAC = '02:00:00:00:00:07'
+
+let cluster: Cluster
+
+const create = (asker: Asker, kind: string, name: string, spec: object, tenant = '') =>
+  cluster.ask(`Create${kind}`, { name, spec, tenant }, asker)
+
+const subnet = (octet: number) => ({
+  subnets: [{ cidr: `10.${octet}.0.0/24`, gateway: `10.${octet}.0.1` }],
+})
+
+const vmSpec = (network: string, macAddress = '') => ({
+  runPolicy: 'RUN_POLICY_HALTED',
+  compute: { vcpus: 1, memoryBytes: GIB },
+  interfaces: [{ name: 'eth0', network, macAddress }],
+})
+
+const createVm = (asker: Asker, name: string, spec: object, tenant = '') =>
+  create(asker, 'VirtualMachine', name, spec, tenant)
+
+async function update(asker: Asker, kind: string, name: string, change: object): Promise<object> {
+  const [{ meta, spec }] = Object.values(await cluster.ask(`Get${kind}`, { name }))
+  const expectedResourceVersion = meta.resourceVersion
+  const request = { name, spec: { ...spec, ...change }, expectedResourceVersion }
+  return cluster.ask(`Update${kind}`, request, asker)
+}
+
+beforeEach(async () => {
+  cluster = await startCluster()
+  for (const name of ['shop', 'bank']) await create(ADMIN, 'Tenant', name, { quota: {} })
+  const setLabels = { 'network.keelson.io/storage': 'br-storage' }
+  await cluster.ask('UpdateLabels', { kind: 'node', name: 'n0', setLabels })
+  const external = { kind: 'NETWORK_KIND_FLAT', physicalNetwork: 'uplink' }
+  await create(ADMIN, 'Network', 'public', { ...subnet(1), ...external, sharedWithChildren: true })
+  await create(ADMIN, 'Network', 'common', { ...subnet(2), sharedWithChildren: true })
+  await create(SHOP, 'Network', 'aisle', subnet(3))
+})
+
+describe('a shared network', () => {
+  it("takes a tenant's VMs, and gives floating IPs to them", async () => {
+    await createVm(SHOP, 'kiosk', vmSpec('common', MAC))
+    await createVm(SHOP, 'till', vmSpec('aisle'))
+    const exit = { network: 'public', floatingAddresses: [{ virtualMachine: 'till' }] }
+    expect(await create(SHOP, 'Router', 'door', { networks: ['aisle'], exit })).toMatchObject({
+      router: { status: { floatingAddresses: [{ address: '10.1.0.3' }] } },
+    })
+  })
+
+  it("cannot join a tenant's router, whoever asks", async () => {
+    const spec = { networks: ['common'] }
+    await expect(create(SHOP, 'Router', 'door', spec)).rejects.toThrow('does not own it')
+    await expect(create(ADMIN, 'Router', 'door', spec, 'shop')).rejects.toThrow('does not belong')
+    await create(SHOP, 'Router', 'door', { networks: ['aisle'] })
+    await expect(update(SHOP, 'Router', 'door', spec)).rejects.toThrow('does not own it')
+  })
+
+  it.each([
+    ['UpdateLabels', { kind: 'network', name: 'common', setLabels: { a: 'b' } }],
+    ['UpdateNetwork', { name: 'common', setLabels: { a: 'b' } }],
+    ['DeleteNetwork', { name: 'common' }],
+    ['ListNetworkPorts', { network: 'common' }],
+    ['CreateRouter', { name: 'door', spec: { exit: { network: 'public', keepSources: true } } }],
+    ['CreateVirtualMachine', { name: 'till', spec: vmSpec('public', MAC) }],
+    ['CreateVirtualMachine', { name: 'till', spec: vmSpec('common', '06:00:00:04:00:01') }],
+  ])("refuses a tenant's %s that needs ownership", async (method, request) => {
+    await expect(cluster.ask(method, request, SHOP)).rejects.toThrow('does not own')
+  })
+})
+
+it("a tenant can neither see nor publish an administrator's VM in its own network", async () => {
+  await createVm(ADMIN, 'probe', vmSpec('aisle'))
+  const exit = { network: 'public', floatingAddresses: [{ virtualMachine: 'probe' }] }
+  const router = create(SHOP, 'Router', 'door', { networks: ['aisle'], exit })
+  await expect(router).rejects.toMatchObject({ code: 'NOT_FOUND' })
+  const ports = await cluster.ask('ListNetworkPorts', { network: 'aisle' }, SHOP)
+  expect(ports).not.toHaveProperty('ports')
+})
+
+it('a peering does not pass to another tenant that reuses the name of a deleted router', async () => {
+  const peers = () => cluster.state.table('router').get('gate')?.status.connectedPeers
+  const createHub = (asker: Asker) => create(asker, 'Router', 'hub', { peers: ['gate'] })
+  await create(BANK, 'Router', 'gate', { peers: ['hub'] })
+  await createHub(ADMIN)
+  expect(peers()).toEqual(['hub'])
+  await cluster.ask('DeleteRouter', { name: 'hub' })
+  await createHub(SHOP)
+  expect(peers()).toBeUndefined()
+  for (const peers of [[], ['hub']]) await update(BANK, 'Router', 'gate', { peers })
+  expect(peers()).toEqual(['hub'])
+})
+
+describe("a node's link", () => {
+  it('does not exist for a tenant, in a create, a batch or an update', async () => {
+    const message = 'network "storage" does not exist'
+    const spec = vmSpec('storage')
+    await expect(createVm(SHOP, 'till', spec)).rejects.toThrow(message)
+    const batch = { requests: [{ name: 'till', spec }] }
+    expect(await cluster.ask('BatchCreateVirtualMachines', batch, SHOP)).toMatchObject({
+      results: [{ message }],
+    })
+    await createVm(SHOP, 'till', vmSpec('aisle'))
+    await expect(update(SHOP, 'VirtualMachine', 'till', spec)).rejects.toThrow(message)
+  })
+
+  it('stays attached if an administrator attached it, with the same MAC address', async () => {
+    await createVm(ADMIN, 'till', vmSpec('storage'), 'shop')
+    await update(SHOP, 'VirtualMachine', 'till', { priority: 1 })
+    const changed = update(SHOP, 'VirtualMachine', 'till', vmSpec('storage', MAC))
+    await expect(changed).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
+  })
+
+  it("cannot be shadowed by a tenant's network", async () => {
+    await expect(create(SHOP, 'Network', 'storage', subnet(4))).rejects.toThrow('is taken')
+  })
+
+  it.each([
+    ['storage', 'aisle'],
+    ['aisle', 'storage'],
+    ['storage', 'storage'],
+  ])('shares no MAC address: first in %s, then in %s', async (first, second) => {
+    await createVm(ADMIN, 'one', vmSpec(first, MAC))
+    const createSecond = () => createVm(ADMIN, 'two', vmSpec(second, MAC))
+    await expect(createSecond()).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+    await cluster.ask('DeleteVirtualMachine', { name: 'one' })
+    await createSecond()
+  })
+})
+
+it("a tenant cannot make an administrator's read-only disk writable", async () => {
+  await create(ADMIN, 'Volume', 'tools', { sizeBytes: GIB })
+  const disks = (readOnly: boolean) => ({ disks: [{ name: 'cd', volume: 'tools', readOnly }] })
+  await createVm(ADMIN, 'till', { ...vmSpec('aisle'), ...disks(true) }, 'shop')
+  await update(SHOP, 'VirtualMachine', 'till', { priority: 1 })
+  await expect(update(SHOP, 'VirtualMachine', 'till', disks(false))).rejects.toThrow('"tools"')
+})
+
+it('a tenant cannot bind its VM to a Kubernetes object', async () => {
+  await createVm(SHOP, 'till', vmSpec('aisle'))
+  const kubernetes = { kind: 'VMInstance', namespace: 'tenant-bank', name: 'teller', uid: 'u' }
+  const bound = cluster.ask('UpdateVirtualMachine', { name: 'till', kubernetes }, SHOP)
+  await expect(bound).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
+})
+
+it('priority has a ceiling that only an administrator raises', async () => {
+  const spec = { ...vmSpec('aisle'), priority: 5_000 }
+  await expect(createVm(SHOP, 'till', spec)).rejects.toThrow('above 1000')
+  const child = create(SHOP, 'Tenant', 'shop-web', { quota: {}, maxPriority: 5_000 })
+  await expect(child).rejects.toThrow('above 1000')
+  await update(ADMIN, 'Tenant', 'shop', { maxPriority: 5_000 })
+  await createVm(SHOP, 'till', spec)
+  await update(ADMIN, 'Tenant', 'shop', { maxPriority: undefined })
+  await update(SHOP, 'VirtualMachine', 'till', { interfaces: [] })
+  const raised = update(SHOP, 'VirtualMachine', 'till', { priority: 2_000 })
+  await expect(raised).rejects.toThrow('above 1000')
+})
+
+it('a tenant that is limited to storage classes gets nothing beyond them', async () => {
+  for (const name of ['basic', 'gold']) await create(ADMIN, 'StorageClass', name, { replicas: 1 })
+  await create(SHOP, 'Tenant', 'shop-web', { quota: {}, allowedStorageClasses: ['gold'] })
+  await update(ADMIN, 'Tenant', 'shop', { allowedStorageClasses: ['basic'] })
+  const volume = (spec: object, tenant = '') =>
+    create(SHOP, 'Volume', 'cart', { sizeBytes: GIB, ...spec }, tenant)
+  await expect(volume({ replicas: 3 })).rejects.toThrow('replica count')
+  await expect(volume({ storageClass: 'basic', replicas: 3 })).rejects.toThrow('replica count')
+  await expect(volume({ storageClass: 'gold' }, 'shop-web')).rejects.toThrow('may not use')
+  expect(await volume({})).toMatchObject({ volume: { spec: { storageClass: 'basic' } } })
+  const clone = cluster.ask('CloneVolume', { volume: 'cart', name: 'copy', replicas: 3 }, SHOP)
+  await expect(clone).rejects.toThrow('replica count')
+  await update(ADMIN, 'Tenant', 'shop', { allowedStorageClasses: ['basic', 'gold'] })
+  const unnamed = create(SHOP, 'Volume', 'shelf', { sizeBytes: GIB })
+  await expect(unnamed).rejects.toThrow('needs a storage class')
+})
+
+it('a tenant can neither read nor search the URL of an image', async () => {
+  const { ask, state, term } = cluster
+  const hello = { ...replicatingHello('n0', 0), capabilities: ['image'] }
+  await term.pipeline.submit(
+    made({ state, ...createStamps() }, 'RecordHello', 'n0', { hello, address: '' }),
+  )
+  const url = 'https://images.example/debian.qcow2?signature=secret'
+  await create(ADMIN, 'Image', 'debian', { url, sha256: 'ab'.repeat(32) })
+  expect(JSON.stringify(await ask('GetImage', { name: 'debian' }, SHOP))).not.toContain('secret')
+  const search = { where: [`spec.url=${url}`] }
+  expect(await ask('ListImages', search)).toHaveProperty('images')
+  expect(await ask('ListImages', search, SHOP)).not.toHaveProperty('images')
+})
+
+it('a new tenant does not see the events of a deleted one with the same name', async () => {
+  await cluster.ask('DeleteTenant', { name: 'bank' })
+  await cluster.clock.advance(1_000)
+  await create(ADMIN, 'Tenant', 'bank', { quota: {} })
+  expect(await cluster.ask('ListEvents', {}, BANK)).toMatchObject({
+    events: [{ reason: 'TenantCreated' }],
+  })
+})

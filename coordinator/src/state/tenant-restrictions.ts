@@ -1,0 +1,29 @@
+/** Limits that a tenant inherits besides its quotas: storage classes and VM priority. */
+import { lineOfTenant, parentTenant, ROOT_TENANT } from '@keelson/shared/model'
+import type { StateView } from './cluster-state.ts'
+
+/** Higher priorities are left to administrators. */
+const DEFAULT_MAX_PRIORITY = 1_000
+
+/** The storage classes that a tenant and all its ancestors allow; undefined for all. */
+export function allowedClasses(state: StateView, tenant: string): ReadonlySet<string> | undefined {
+  const lists = lineOfTenant(tenant)
+    .map((name) => state.table('tenant').get(name)?.spec.allowedStorageClasses ?? [])
+    .filter((list) => list.length > 0)
+  return lists[0] && new Set(lists[0].filter((name) => lists.every((list) => list.includes(name))))
+}
+
+/** The class of a tenant's new volume that names none: its only allowed class, or else empty. */
+export function defaultClassOf(state: StateView, tenant: string): string {
+  const [only = '', ...others] = allowedClasses(state, tenant) ?? []
+  return others.length === 0 ? only : ''
+}
+
+/** The highest VM priority that a tenant may set. Only top-level tenants can exceed the parent's. */
+export function maxPriorityOf(state: StateView, tenant: string): number {
+  const own = state.table('tenant').get(tenant)?.spec.maxPriority
+  const parent = parentTenant(tenant)
+  if (parent === '') return own ?? DEFAULT_MAX_PRIORITY
+  const inherited = maxPriorityOf(state, parent)
+  return parent === ROOT_TENANT ? (own ?? inherited) : Math.min(own ?? inherited, inherited)
+}
