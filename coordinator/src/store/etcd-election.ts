@@ -3,11 +3,13 @@
  * owner renews, so a coordinator that dies is replaced after that time. The election decides who
  * tries to write; that no two ever do is the store's own business (`etcd-transactions.ts`).
  */
-import { KeelsonError } from '@keelson/shared/errors'
+
+import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { KVService, LeaseService, WatchService } from '@keelson/shared/etcd-api'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import { type EtcdClient, type EtcdOptions, isPassing } from './etcd-client.ts'
 import { isRenewed, startLeaseThread, untilRead } from './etcd-lease.ts'
+import { createLeaseLength, type LeaseLength } from './etcd-lease-length.ts'
 import { compareVersion, putStep, rangeRequest, readStep, recordRead } from './etcd-transactions.ts'
 
 /** What a coordinator stands for election with. */
@@ -39,7 +41,6 @@ export interface Leadership {
 }
 
 const RETRY = { initialMs: 100, maximumMs: 1_000 }
-const DEFAULT_LEASE_MS = 2_000
 /** How often one that stands by asks whether anybody leads. */
 const ASKING_MS = 1_000
 
@@ -48,6 +49,7 @@ export async function campaign(
   client: EtcdClient,
   options: ElectionOptions,
   signal: AbortSignal,
+  length: LeaseLength = createLeaseLength(options.clock, options.leaseMs),
 ): Promise<Leadership> {
   const { clock, onTrouble, onWaiting, rng } = options
   let waitsFor = ''
@@ -55,7 +57,7 @@ export async function campaign(
     signal.throwIfAborted()
     try {
       await options.checkRight?.()
-      const leadership = await stand(client, options)
+      const leadership = await stand(client, options, length)
       if (typeof leadership !== 'string') return leadership
       if (leadership !== waitsFor) onWaiting?.(leadership)
       waitsFor = leadership
@@ -63,7 +65,9 @@ export async function campaign(
       await untilVacant(client, clock, signal)
     } catch (error) {
       signal.throwIfAborted()
-      if (!isPassing(error)) throw error
+      // etcd answers NOT_FOUND if the lease expired before the leader key was written.
+      if (isCode(error, 'NOT_FOUND')) length.expired()
+      else if (!isPassing(error)) throw error
       if (failures === 0) onTrouble?.(error)
       await sleep(clock, backoffMs(++failures, RETRY, rng), signal)
     }
@@ -79,8 +83,13 @@ export async function findLeader(client: EtcdClient): Promise<string | undefined
 }
 
 /** Leads if nobody does; otherwise resolves to the name of who does. */
-async function stand(client: EtcdClient, options: ElectionOptions): Promise<Leadership | string> {
-  const { clock, leaseMs = DEFAULT_LEASE_MS, name } = options
+async function stand(
+  client: EtcdClient,
+  options: ElectionOptions,
+  length: LeaseLength,
+): Promise<Leadership | string> {
+  const { clock, name } = options
+  const leaseMs = length.nextMs()
   const askedAt = clock.now()
   const seconds = BigInt(Math.ceil(leaseMs / 1_000))
   const { ID: lease } = await client.call(LeaseService.leaseGrant, { TTL: seconds, ID: 0n })
@@ -93,7 +102,11 @@ async function stand(client: EtcdClient, options: ElectionOptions): Promise<Lead
   const resign = async () => {
     await client.call(LeaseService.leaseRevoke, { ID: lease }).catch(() => undefined)
   }
-  if (succeeded) return hold(client, lease, { ...options, leaseMs, askedAt, resign })
+  if (succeeded) {
+    const leadership = hold(client, lease, { ...options, leaseMs, askedAt, resign })
+    leadership.lost.addEventListener('abort', length.expired)
+    return leadership
+  }
   await resign()
   return recordRead(responses[0])?.value.toString('utf8') ?? ''
 }

@@ -1,4 +1,5 @@
 /** The store of a coordinator that is one of several: there as long as it leads. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import type { StoreMember } from '@keelson/shared/model'
 import type { Timer } from '@keelson/shared/runtime'
@@ -7,6 +8,7 @@ import { openEtcdStore } from './etcd.ts'
 import { type EtcdClient, letAlone } from './etcd-client.ts'
 import { announce, listCoordinators } from './etcd-coordinators.ts'
 import { campaign, type ElectionOptions, type Leadership } from './etcd-election.ts'
+import { createLeaseLength } from './etcd-lease-length.ts'
 import { type Copier, type Replica, startReplica } from './etcd-replica.ts'
 import type { Store, StoreStatus } from './store.ts'
 
@@ -55,6 +57,7 @@ export interface SharedStore<T = unknown> {
 /** Takes part in leading a store; nothing happens before `lead`. */
 export function shareStore<T>(client: EtcdClient, options: LeadingOptions<T>): SharedStore<T> {
   const { clock, copier, name: address, recordForm = 1, version } = options
+  const leaseLength = createLeaseLength(clock, options.leaseMs)
   let replica: Replica<T> | undefined
   const keepCopy = () => {
     replica ??= copier && startReplica(client, copier, options)
@@ -78,7 +81,7 @@ export function shareStore<T>(client: EtcdClient, options: LeadingOptions<T>): S
     return { store, copy, lost, isHeld }
   }
 
-  return {
+  const shared: SharedStore<T> = {
     recall: () => replica?.read(),
     async status() {
       const store = await openEtcdStore(letAlone(client), options)
@@ -116,18 +119,22 @@ export function shareStore<T>(client: EtcdClient, options: LeadingOptions<T>): S
         },
       }
       try {
-        leadership = await campaign(client, waiting, signal)
+        leadership = await campaign(client, waiting, signal, leaseLength)
         owned = await takeOver(leadership, leave)
         return owned
       } catch (error) {
         await leave()
-        throw KeelsonError.from(error, 'UNAVAILABLE', 'the store cannot be taken over')
+        if (!leadership?.lost.aborted)
+          throw KeelsonError.from(error, 'UNAVAILABLE', 'the store cannot be taken over')
       } finally {
         replica?.close()
         replica = undefined
       }
+      // The lease expired during the takeover.
+      return shared.lead(signal)
     },
   }
+  return shared
 }
 
 async function statusOf(status: Store['status'], client: EtcdClient): Promise<StoreStatus> {

@@ -1,5 +1,6 @@
 import { LeaseService } from '@keelson/shared/etcd-api'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { createFakeClock } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { storeConformance } from './conformance.ts'
 import { openEtcdStore } from './etcd.ts'
@@ -8,6 +9,7 @@ import { campaign, findLeader } from './etcd-election.ts'
 import { openEtcdFixture, startEtcd, type TestEtcd } from './etcd-fixture.ts'
 import { shareStore } from './etcd-leading.ts'
 import { startLeaseThread } from './etcd-lease.ts'
+import { createLeaseLength } from './etcd-lease-length.ts'
 import type { Copier } from './etcd-replica.ts'
 import type { Store, Transaction } from './store.ts'
 
@@ -132,6 +134,51 @@ describe('a leader whose own thread is held up', () => {
     clearInterval(beats)
     await expect.poll(thread.ageMs).toBeGreaterThan(2_000)
     await thread.stop()
+  })
+})
+
+describe('a starved coordinator', () => {
+  const { signal } = new AbortController()
+
+  /** A client that records the leases it asks for, and whose first `expiring` end at once. */
+  async function starved(expiring: number) {
+    const real = await connect()
+    const seconds: bigint[] = []
+    const call: EtcdClient['call'] = async (method, request, ...rest) => {
+      const response = await real.call(method, request, ...rest)
+      if (method.path !== LeaseService.leaseGrant.path) return response
+      if (seconds.push((request as { TTL: bigint }).TTL) <= expiring)
+        await real.call(LeaseService.leaseRevoke, { ID: (response as { ID: bigint }).ID })
+      return response
+    }
+    return { client: { ...real, call }, seconds }
+  }
+
+  it('campaigns again with a longer lease when one expires before it is used', async () => {
+    const { client, seconds } = await starved(2)
+    const leading = await campaign(client, { ...parts, name: 'slow' }, signal)
+    expect(await findLeader(client)).toBe('slow')
+    expect(seconds).toEqual([2n, 4n, 8n])
+    await leading.resign()
+  })
+
+  it('asks for a longer lease for ten minutes after it has lost one', async () => {
+    const client = await connect()
+    const clock = createFakeClock()
+    const length = createLeaseLength(clock)
+    const mute: EtcdClient = {
+      ...client,
+      follow() {
+        throw new Error('held up')
+      },
+    }
+    const leading = await campaign(mute, { ...parts, clock, name: 'slow' }, signal, length)
+    await clock.advance(3_000)
+    await expect.poll(() => leading.lost.aborted).toBe(true)
+    await leading.resign()
+    expect(length.nextMs()).toBeGreaterThanOrEqual(4_000)
+    await clock.advance(600_000)
+    expect(length.nextMs()).toBe(2_000)
   })
 })
 
