@@ -27,6 +27,20 @@ const reports: ReportCodec = {
   typeUrl: 'type.googleapis.com/keelson.v1.PlacementReport',
   encode: (report) => PlacementReport.encode(placementReportCodec.write(report as Report)).finish(),
   decode: (bytes) => placementReportCodec.read(PlacementReport.decode(bytes), 'report'),
+  shorten: (report, maxItems) => shortReport(report as Report, maxItems),
+}
+
+/** The lists are ordered by relevance. */
+function shortReport(
+  { groups = [], nodes, parts = [], ...rest }: Report,
+  maxItems: number,
+): Report {
+  return {
+    ...rest,
+    nodes: nodes.slice(0, maxItems),
+    groups: groups.slice(0, maxItems),
+    parts: parts.slice(0, maxItems).map((part) => shortReport(part, maxItems)),
+  }
 }
 
 /** Finds the term to answer from, by the headers of who asks. */

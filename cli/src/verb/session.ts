@@ -1,4 +1,5 @@
 /** One invocation: what the user asked for besides the verb, and the way back to the user. */
+import { LONGEST_TIMER_MS } from '@keelson/shared/runtime'
 import type { Client } from '../client/index.ts'
 import type { ExitCode } from '../errors/index.ts'
 import {
@@ -63,6 +64,7 @@ export function liveOutput<T>(session: Session, columns: readonly Column<T>[]): 
  * that end, so it is no error.
  */
 export function streamEnd({ givenTimeoutMs }: Session): AbortSignal {
-  if (givenTimeoutMs === undefined) return new AbortController().signal
+  if (givenTimeoutMs === undefined || givenTimeoutMs > LONGEST_TIMER_MS)
+    return new AbortController().signal
   return AbortSignal.timeout(givenTimeoutMs)
 }

@@ -3,13 +3,16 @@
  * away, the next server. A call is given to another server only if the first one cannot have begun
  * to act on it; otherwise the caller learns that the call may have had its effect.
  */
+
 import { setTimeout as delay } from 'node:timers/promises'
 import * as grpc from '@grpc/grpc-js'
 import { errorChain, KeelsonError } from '../errors/index.ts'
+import { LONGEST_TIMER_MS } from '../runtime/index.ts'
 import type { Channel, Connection } from './channel.ts'
 import { createDuplexSession, type DuplexSession } from './duplex.ts'
 import type { DuplexMethod, StreamMethod, UnaryMethod } from './methods.ts'
 import { fromServiceError, isUntouched } from './status.ts'
+import { MAX_TRAILER_BYTES, TRAILER_LIMIT_HEADER } from './trailers.ts'
 
 /** How long to wait, and what to send along. */
 export interface CallOptions {
@@ -39,7 +42,7 @@ export function callUnary<Req, Res>(
       method.responseDeserialize,
       request,
       metadataOf(options),
-      { deadline },
+      sentDeadline(deadline),
       (error, response) => (error ? reject(error) : resolve(response as Res)),
     )
     const { onHeaders } = options
@@ -73,7 +76,7 @@ export async function* callStream<Req, Res>(
         method.responseDeserialize,
         request,
         metadataOf(options),
-        { deadline },
+        sentDeadline(deadline),
       )
       // The iterator reports errors; an error event without a listener would end the process.
       call.on('error', () => undefined)
@@ -107,7 +110,7 @@ export async function openSession<Out, In>(
       method.requestSerialize,
       method.responseDeserialize,
       metadataOf(options),
-      { deadline },
+      sentDeadline(deadline),
     )
     // An error event without a listener would end the process.
     call.on('error', () => undefined)
@@ -267,8 +270,14 @@ function deadlineOf({ timeoutMs }: CallOptions): number {
   return timeoutMs === undefined ? Number.POSITIVE_INFINITY : Date.now() + timeoutMs
 }
 
+/** Older servers overflow on a long timeout, which is rounded up to seconds on the wire. */
+function sentDeadline(deadline: number): grpc.CallOptions {
+  return deadline - Date.now() < LONGEST_TIMER_MS - 1_000 ? { deadline } : {}
+}
+
 function metadataOf(options: CallOptions): grpc.Metadata {
   const metadata = new grpc.Metadata()
+  metadata.set(TRAILER_LIMIT_HEADER, String(MAX_TRAILER_BYTES))
   for (const [name, value] of Object.entries(options.metadata ?? {})) metadata.set(name, value)
   return metadata
 }

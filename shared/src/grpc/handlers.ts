@@ -1,4 +1,5 @@
 /** Calls of gRPC as the port brings them, decoded and handed to their handlers. */
+
 import { CODES, KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
 import type { CallHead, Lane } from '../port/index.ts'
@@ -14,6 +15,7 @@ import type {
 import { createDuplexSession, drained } from './duplex.ts'
 import type { Method } from './methods.ts'
 import { failureOf, type ReportCodec } from './status.ts'
+import { TRAILER_LIMIT_HEADER, trailerLimit } from './trailers.ts'
 
 /** A method with what answers it, if anything does; sessions are for gRPC alone. */
 export interface ServedMethod {
@@ -44,7 +46,8 @@ export async function takeCall(
 ): Promise<void> {
   const { calls, reports } = taking
   const call = incoming(head, lane, way)
-  const end = (error?: KeelsonError) => lane.end(error && failureOf(error, reports))
+  const end = (error?: KeelsonError) =>
+    lane.end(error && failureOf(error, reports, trailerLimit(call.header(TRAILER_LIMIT_HEADER))))
   if (session) return hold(taking, session, { call, end, lane, method })
   let request: unknown
   try {

@@ -2,6 +2,7 @@ import { Metadata, type ServiceError, status } from '@grpc/grpc-js'
 import { describe, expect, it } from 'vitest'
 import { CODES, type Code, KeelsonError } from '../errors/index.ts'
 import { fromServiceError, isUntouched, type ReportCodec, toServiceError } from './status.ts'
+import { MAX_TRAILER_BYTES } from './trailers.ts'
 
 const reports: ReportCodec = {
   typeUrl: 'type.googleapis.com/test.Report',
@@ -71,7 +72,7 @@ describe('errors over the wire', () => {
       details: Array.from({ length: 5000 }, (_, index) => `${index} ${'d'.repeat(1000)}`),
       report: 'r'.repeat(50_000),
     })
-    const sent = toServiceError(error, reports)
+    const sent = toServiceError(error, reports, MAX_TRAILER_BYTES)
     expect(sent.details.length).toBe(2_000)
     const [trailer] = sent.metadata.get('grpc-status-details-bin')
     expect(trailer?.length).toBeLessThan(16_384)

@@ -5,18 +5,17 @@
  * Only messages of `KeelsonError`s leave the process. What another library said stays in the log,
  * but for the name of a system error (ENOSPC): an operator needs it, and it gives nothing away.
  */
+
 import { Metadata, type ServiceError, status } from '@grpc/grpc-js'
 import { CODES, type Code, KeelsonError, type Reason } from '../errors/index.ts'
 import { ErrorDetail, RpcStatus } from '../gen/keelson/v1/error.ts'
 import type { Failure } from '../port/index.ts'
+import { DEFAULT_TRAILER_BYTES, DETAIL_TYPE, fitStatus, type PublicStatus } from './trailers.ts'
 
 const TRAILER = 'grpc-status-details-bin'
-const DETAIL_TYPE = 'type.googleapis.com/keelson.v1.ErrorDetail'
-/** HTTP/2 peers refuse headers of more than 64 KiB, and base64 takes a third on top. */
-const TRAILER_LIMIT_BYTES = 32_768
-const MESSAGE_LIMIT_CHARACTERS = 2_000
 /** How the transport says that a call never reached a server, and that its connection broke. */
-const UNSENT = /No connection established|Stream refused by server/
+const UNSENT =
+  /No connection established|Stream refused by server|^Name resolution failed|^Failed to parse DNS/
 const BROKEN = /^(Call cancelled|Received RST_STREAM)/
 /** How the transport, ours or an older server's, says that a message is over the limit. */
 const TOO_LARGE = /message (larger than max|with a size larger than)/
@@ -30,14 +29,8 @@ export interface ReportCodec {
   readonly typeUrl: string
   encode(report: unknown): Uint8Array
   decode(bytes: Uint8Array): unknown
-}
-
-/** What may be told of an error, in the words of the contract. */
-export interface PublicStatus {
-  /** gRPC's number of the code. */
-  readonly code: number
-  readonly message: string
-  readonly detail: ErrorDetail
+  /** The report with its lists cut to `maxItems`. Without it, large reports are dropped. */
+  shorten?(report: unknown, maxItems: number): unknown
 }
 
 /** What a client is told of an error, whichever protocol it speaks. */
@@ -49,27 +42,39 @@ export function publicStatus(error: KeelsonError, reports?: ReportCodec): Public
     detail: {
       reason,
       lines: details.map((line) => line.toWellFormed()),
-      report:
-        report !== undefined && reports
-          ? { typeUrl: reports.typeUrl, value: Buffer.from(reports.encode(report)) }
-          : undefined,
+      report: encodeReport(report, reports),
     },
   }
 }
 
-/** An error as a server answers it. */
-export function toServiceError(error: KeelsonError, reports?: ReportCodec): ServiceError {
+function encodeReport(report: unknown, reports: ReportCodec | undefined): ErrorDetail['report'] {
+  if (report === undefined || !reports) return undefined
+  return { typeUrl: reports.typeUrl, value: Buffer.from(reports.encode(report)) }
+}
+
+/** An error as a server answers it, in trailers of at most `limitBytes`. */
+export function toServiceError(
+  error: KeelsonError,
+  reports?: ReportCodec,
+  limitBytes: number = DEFAULT_TRAILER_BYTES,
+): ServiceError {
   const status = publicStatus(error, reports)
-  const { code, message } = status
+  const { report } = outermost(error)
+  const { bytes, message } = fitStatus(status, limitBytes, (maxItems) =>
+    encodeReport(report && reports?.shorten?.(report, maxItems), reports),
+  )
   const metadata = new Metadata()
-  metadata.set(TRAILER, encodeStatus(status))
-  const details = shorten(message, MESSAGE_LIMIT_CHARACTERS)
-  return Object.assign(new Error(message), { code, details, metadata })
+  metadata.set(TRAILER, bytes)
+  return Object.assign(new Error(status.message), { code: status.code, details: message, metadata })
 }
 
 /** The same for a port, which ends a call with it. */
-export function failureOf(error: KeelsonError, reports?: ReportCodec): Failure {
-  const { code, details, metadata } = toServiceError(error, reports)
+export function failureOf(
+  error: KeelsonError,
+  reports?: ReportCodec,
+  limitBytes?: number,
+): Failure {
+  const { code, details, metadata } = toServiceError(error, reports, limitBytes)
   return { code, details, trailers: metadata.toHttp2Headers() }
 }
 
@@ -149,19 +154,6 @@ function outermost(error: KeelsonError): KeelsonError {
   return error
 }
 
-function encodeStatus({ code, detail, message }: PublicStatus): Buffer {
-  const encode = (detail: ErrorDetail, message: string) => {
-    const value = Buffer.from(ErrorDetail.encode(detail).finish())
-    const details = [{ typeUrl: DETAIL_TYPE, value }]
-    return Buffer.from(RpcStatus.encode({ code, message, details }).finish())
-  }
-  const full = encode(detail, message)
-  if (full.length <= TRAILER_LIMIT_BYTES) return full
-  const lines = detail.lines.slice(0, 20).map((line) => shorten(line, 300))
-  lines.push(`(shortened: ${full.length} bytes do not fit into an error)`)
-  return encode({ ...detail, lines, report: undefined }, shorten(message, MESSAGE_LIMIT_CHARACTERS))
-}
-
 /** Message and detail of an error that one of our servers sent; undefined for any other. */
 function decodeStatus(error: ServiceError): (ErrorDetail & { message: string }) | undefined {
   const [bytes] = error.metadata?.get(TRAILER) ?? []
@@ -174,8 +166,4 @@ function decodeStatus(error: ServiceError): (ErrorDetail & { message: string }) 
     // A trailer we cannot read is somebody else's; code and message still say something.
     return undefined
   }
-}
-
-function shorten(text: string, characters: number): string {
-  return text.length <= characters ? text : `${text.slice(0, characters - 1).toWellFormed()}…`
 }

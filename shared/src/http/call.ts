@@ -1,17 +1,11 @@
 /** A request of HTTP as a call. */
+
 import type { IncomingHttpHeaders } from 'node:http'
 import { KeelsonError } from '../errors/index.ts'
 import type { IncomingCall, WebRequest, WebResponse } from '../grpc/index.ts'
+import { parseTimeout } from '../port/index.ts'
+import { LONGEST_TIMER_MS } from '../runtime/index.ts'
 import { tokenIn } from './session-cookie.ts'
-
-/** How gRPC writes a deadline: "5S", "100m". */
-const TIMEOUT = /^(\d{1,8})([HMSmun])$/
-const UNIT_MS: Readonly<Record<string, number>> = {
-  ...{ H: 3_600_000, M: 60_000, S: 1_000 },
-  ...{ m: 1, u: 1e-3, n: 1e-6 },
-}
-/** Longest delay of a timer. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1
 
 /**
  * A call of `method`; raises INVALID_ARGUMENT for a deadline that is none. A page that was signed
@@ -52,8 +46,8 @@ export function createIncomingCall(
 
 function timeoutOf(text: string | undefined): number {
   if (text === undefined) return Number.POSITIVE_INFINITY
-  const [, count, unit = ''] = TIMEOUT.exec(text) ?? []
-  if (count !== undefined) return Number(count) * UNIT_MS[unit]!
+  const timeoutMs = parseTimeout(text)
+  if (timeoutMs !== undefined) return timeoutMs
   throw new KeelsonError(
     'INVALID_ARGUMENT',
     `grpc-timeout is "${text}", not a time such as 30S or 500m`,

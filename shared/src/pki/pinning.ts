@@ -10,10 +10,12 @@
  * nobody can dress the right key in another certificate; (4) the caller enrols on a second
  * connection, which verifies everything in the ordinary way with this authority as its only root.
  */
+
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { connect, type DetailedPeerCertificate, type TLSSocket } from 'node:tls'
 import { KeelsonError } from '../errors/index.ts'
+import { LONGEST_TIMER_MS } from '../runtime/index.ts'
 import { authorityFingerprint } from './certificate.ts'
 
 /** Limits of the one handshake. */
@@ -56,7 +58,7 @@ function presentedChain(address: string, options: PinningOptions): Promise<X509C
   const { host, port } = splitAddress(address)
   const timeoutMs = options.timeoutMs ?? 10_000
   return new Promise((resolve, reject) => {
-    const timeout = AbortSignal.timeout(timeoutMs)
+    const timeout = AbortSignal.timeout(Math.min(timeoutMs, LONGEST_TIMER_MS))
     const signal = options.signal ? AbortSignal.any([options.signal, timeout]) : timeout
     const socket = connect({
       host,

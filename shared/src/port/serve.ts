@@ -1,4 +1,5 @@
 /** The port itself: it holds the connections, and does what its server says. */
+
 import { createSecureContext, type SecureContext } from 'node:tls'
 import type { MessagePort } from 'node:worker_threads'
 import { Server, ServerCredentials } from '@grpc/grpc-js'
@@ -7,6 +8,7 @@ import { createListener, type Listener } from './listener.ts'
 import type { FromPort, PortOrder, ToPort } from './notes.ts'
 import { beat, type Heard } from './pulse.ts'
 import { createRelay } from './relay.ts'
+import { ignoreLongTimeouts } from './timeouts.ts'
 import { createWeb, passRequest } from './web.ts'
 import { sendTo } from './wire.ts'
 
@@ -25,6 +27,7 @@ export function servePort(line: MessagePort, heard?: Heard): void {
   }
 
   function listen(order: PortOrder): void {
+    ignoreLongTimeouts()
     const grpc = new Server({ ...order.limits, 'grpc.enable_channelz': 0 })
     for (const method of order.methods) addMethod(grpc, method, relay)
     const web = order.hasWeb && createWeb((...exchange) => passRequest(relay, ...exchange), grpc)

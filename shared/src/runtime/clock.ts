@@ -25,7 +25,7 @@ export interface Clock {
 }
 
 /** 24.8 days. Node ends a timer that is to take longer at once. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1
+export const LONGEST_TIMER_MS = 2 ** 31 - 1
 
 /** The process's real clock. */
 export const systemClock: Clock = {

@@ -28,7 +28,11 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
   const draft = createDraft(state, stamp)
   const existing = state.table('tenant').get(name)
   if (existing) {
-    const changed = differences<object>(existing.spec, { isolationLevel: undefined, maxPriority: undefined, ...spec })
+    const changed = differences<object>(existing.spec, {
+      isolationLevel: undefined,
+      maxPriority: undefined,
+      ...spec,
+    })
     if (changed.length > 0) conflicting('tenant', name, changed)
     if (kubernetes && kubernetes.uid !== existing.meta.kubernetes?.uid)
       conflicting('tenant', name, ['it was not made for this object of Kubernetes'])
