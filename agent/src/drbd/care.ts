@@ -51,18 +51,24 @@ export function takeCare(
 }
 
 async function help(
-  { tools, files, profile }: DrbdContext,
-  { name }: ResourceRecord,
+  { tools, files, findHolders, profile }: DrbdContext,
+  { name, minor }: ResourceRecord,
   { remedy, nodeId }: HealthProblem,
 ): Promise<void> {
   const adm = (command: string) => tools.adm(files.pathOf(name), [command, name])
   if (remedy === 'restart') {
+    // The kernel ends the forced errors when the last holder closes the device.
+    if ((await findHolders(`/dev/drbd${minor}`)).length > 0) return
     await tools.setup(['down', name])
     await adm('adjust')
   }
   if (remedy !== 'reconnect') return
-  // Only this connection: without all others at once a host could lose its quorum.
-  for (const command of ['disconnect', 'connect'])
-    if (profile.kind === 'Full') await tools.setup([command, name, String(nodeId)])
-    else await adm(command)
+  if (profile.kind !== 'Full') {
+    await adm('disconnect')
+    await adm('connect')
+    return
+  }
+  // Only this connection, to keep quorum. A stuck peer may not answer a graceful disconnect.
+  await tools.setup(['disconnect', name, String(nodeId), '--force=yes'])
+  await tools.setup(['connect', name, String(nodeId)])
 }

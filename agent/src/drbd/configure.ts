@@ -6,7 +6,9 @@ import { adjust } from './adjust.ts'
 import { type DrbdContext, renderNow, type Subject } from './context.ts'
 import { limitDiscards } from './discards.ts'
 import type { ResourceConfig } from './driver.ts'
+import { requireClosed } from './in-use.ts'
 import { checkMetadata, followDisk, isAttached } from './make-metadata.ts'
+import { isIsolatedPrimary } from './plan-role.ts'
 import { checkPort } from './port.ts'
 import type { ResourceRecord } from './records.ts'
 import { hashOf, withoutTwoPrimaries } from './render.ts'
@@ -155,11 +157,17 @@ export async function removeRecorded(
 }
 
 async function downByName(
-  { tools, watch }: DrbdContext,
+  context: DrbdContext,
   record: ResourceRecord,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  if (watch.find(record.name) !== undefined) await tools.setup(['down', record.name], { signal })
+  const { profile, tools, watch } = context
+  const kernel = watch.find(record.name)
+  if (kernel === undefined) return
+  if (profile.canForceSecondary && isIsolatedPrimary(kernel))
+    await tools.setup(['secondary', record.name, '--force=yes'], { signal })
+  if (kernel.role === 'Primary' || kernel.forcesIoFailures) await requireClosed(context, record)
+  await tools.setup(['down', record.name], { signal })
 }
 
 /** The path may have passed to a device of another kind. */

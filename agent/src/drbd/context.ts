@@ -24,6 +24,8 @@ export interface DrbdContext {
   readonly tools: DrbdTools
   /** The tools, for what must see the file systems on a device written out and standing still. */
   readonly toolsWhileStill: (minor: number) => Promise<DrbdTools>
+  /** Mounts and processes that keep a device open. */
+  readonly findHolders: (devicePath: string) => Promise<readonly string[]>
   readonly files: ConfigFiles
   readonly records: RecordStore
   readonly watch: KernelWatch

@@ -12,6 +12,8 @@ import { openRecords } from './records.ts'
 import { configFixture } from './testing.ts'
 import { profileOf } from './versions.ts'
 
+const SUSPENDED = 'exists resource name:data role:Primary suspended:user'
+
 let stateDirectory: string
 beforeEach(async () => {
   stateDirectory = await mkdtemp(join(tmpdir(), 'keelson-drbd-'))
@@ -29,7 +31,12 @@ async function beginDriver(answer: () => Promise<void> = async () => undefined) 
       async run({ file, args }: Command) {
         commands.push([file, ...args].join(' '))
         await answer()
-        return { stdout: '', stderr: '', exitCode: 0, durationMs: 0 }
+        return {
+          stdout: args[0] === 'events2' ? SUSPENDED : '',
+          stderr: '',
+          exitCode: 0,
+          durationMs: 0,
+        }
       },
     },
     stateDirectory,
@@ -38,6 +45,7 @@ async function beginDriver(answer: () => Promise<void> = async () => undefined) 
     host: {
       name: 'n1',
       prepare: async () => profileOf('8.4.11', '9.22.0'),
+      findHolders: async () => [],
       async follow(_args, onLine) {
         following.resolve(onLine)
         const stop = () => ended.resolve(new KeelsonError('UNAVAILABLE', 'told to end'))
@@ -54,10 +62,13 @@ it('lets writes go on that a killed agent held back, however late the kernel tel
   await clock.advance(60_000)
   const { stop } = await driver
   expect(commands).toEqual([])
-  tell('exists resource name:data role:Primary suspended:user')
+  tell(SUSPENDED)
   tell('exists -')
   await clock.settle()
-  expect(commands).toEqual(['drbdsetup resume-io 1000'])
+  expect(commands).toEqual([
+    'drbdsetup events2 --now --statistics data',
+    'drbdsetup resume-io 1000',
+  ])
   await stop()
 })
 

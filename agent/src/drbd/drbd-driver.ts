@@ -9,7 +9,7 @@ import {
   systemRng,
   type Timer,
 } from '@keelson/shared/runtime'
-import { createStillRunner } from '../storage/index.ts'
+import { createStillRunner, writeOut } from '../storage/index.ts'
 import { createAttempts } from './attempts.ts'
 import { createBringUp } from './bring-up.ts'
 import { takeCare } from './care.ts'
@@ -26,7 +26,7 @@ import { STEPS } from './steps.ts'
 import { createSuspensions } from './suspend.ts'
 import { createDrbdTools } from './tools.ts'
 import { checkAbilities, findRefusal } from './versions.ts'
-import { readResource, watchKernel } from './watch.ts'
+import { watchKernel } from './watch.ts'
 
 /** What the driver needs. */
 export interface DrbdDriverOptions {
@@ -66,9 +66,12 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     tools,
     clock,
     follow: (onLine) => host.follow(['events2', '--statistics'], onLine),
-    onChange: () => options.onChange?.(),
+    onChange() {
+      suspensions.resumeLeftOver()
+      options.onChange?.()
+    },
     onHelper: (resource, helper) => {
-      if (helper === 'split-brain') warn(`the replicas of volume ${resource} went apart`)
+      if (helper === 'split-brain') warn(`DRBD detected a split brain of volume ${resource}`)
     },
     onComplete: () => suspensions.resumeLeftOver(),
     warn,
@@ -84,9 +87,16 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     deviceDirectory,
     tools,
     async toolsWhileStill(minor) {
-      const still = await createStillRunner(runner, [`/dev/drbd${minor}`])
+      const devices = [`/dev/drbd${minor}`]
+      if (profile.freezesOnSuspend) {
+        // The kernel's freeze cannot be interrupted, so leave it little to write.
+        await writeOut(runner, devices)
+        return tools
+      }
+      const still = await createStillRunner(runner, devices)
       return still ? createDrbdTools(still) : tools
     },
+    findHolders: host.findHolders,
     files,
     records,
     watch,
@@ -130,7 +140,7 @@ function driverOf(
     async read(uid) {
       const record = records.get(uid)
       const isUp = record !== undefined && watch.find(record.name) !== undefined
-      const kernel = isUp ? await readResource(context.tools, record.name) : undefined
+      const kernel = isUp ? await watch.read(record.name) : undefined
       return record && listResources({ ...context, watch: { find: () => kernel } }).get(uid)
     },
     suspend: (uids, leaseMs) => suspensions.begin(uids, leaseMs),

@@ -109,7 +109,8 @@ export interface ReplicationDriver {
 
   /**
    * Holds back writes of several resources for at most `leaseMs`, then lets them go on by itself.
-   * Resolves when everything written before is on every connected host.
+   * Resolves when the kernel confirms that I/O is suspended and every earlier write is on every
+   * replica. Raises FAILED_PRECONDITION if a replica is disconnected or resyncing.
    */
   suspend(uids: readonly string[], leaseMs: number): Promise<SuspendLease>
 
@@ -119,6 +120,6 @@ export interface ReplicationDriver {
 
 /** Writes are held back. */
 export interface SuspendLease {
-  /** Lets writes go on; false when the lease had run out before. */
+  /** Lets writes go on; false when the lease had run out, or I/O was resumed meanwhile. */
   resume(): Promise<boolean>
 }

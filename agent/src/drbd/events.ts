@@ -19,6 +19,8 @@ export type DrbdEvent =
   | { readonly kind: 'rename'; readonly resource: string; readonly newName: string }
   /** The kernel calls a handler, such as `split-brain`. */
   | { readonly kind: 'call'; readonly resource: string; readonly helper: string }
+  /** A jump in the kernel's sequence numbers; negative when a late event arrives. */
+  | { readonly kind: 'skipped'; readonly count: number }
   /** Known, and of no interest here. */
   | { readonly kind: 'other' }
 
@@ -33,6 +35,7 @@ const OBJECTS: ReadonlySet<string> = new Set(['resource', 'device', 'connection'
 export function parseEvent(line: string): DrbdEvent | undefined {
   const [kind = '', object = '', ...words] = line.replace(TIMESTAMP, '').trimEnd().split(' ')
   if (kind === 'exists' && object === '-') return { kind: 'complete' }
+  if (kind === '-' && object === 'skipped') return { kind: 'skipped', count: Number(words[0]) }
   if (!STATE_KINDS.has(kind) && !['rename', 'call', 'response'].includes(kind)) return undefined
   const fields = parseFields(words)
   const resource = fields?.name

@@ -15,6 +15,7 @@ import { findLack, type Situation } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 import { hashOf, renderResource } from './render.ts'
 import { listResources } from './resource-state.ts'
+import { requireSynced } from './suspend.ts'
 import { checkAbilities, findRefusal } from './versions.ts'
 
 /** One call, as fault hooks see it. */
@@ -80,7 +81,15 @@ export function createFakeDriver(
       const releases = await call(about, () =>
         Promise.all(uids.map((uid) => hold(fabric, kernel, uid, leaseMs))),
       )
-      return { resume: async () => releases.map((release) => release()).every(Boolean) }
+      const resume = async () => releases.map((release) => release()).every(Boolean)
+      try {
+        for (const uid of uids)
+          requireSynced(kernel.records.get(uid)!, findView(fabric, kernel, uid)!)
+      } catch (error) {
+        await resume()
+        throw error
+      }
+      return { resume }
     },
     async stop() {
       if (onChange) kernel.watchers.delete(onChange)

@@ -104,7 +104,7 @@ export interface TestVolume {
 
 /** Configurations of a new volume on all hosts of a network; the first one begins. */
 export function configureVolume(
-  hosts: readonly TestHost[],
+  hosts: readonly ReplicationHost[],
   { witnesses = 0, sizeBytes = 2 ** 30, replication }: TestVolume = {},
 ): Promise<ResourceConfig[]> {
   const members = hosts.map(({ name, address }, index) => ({

@@ -59,7 +59,11 @@ export interface Member {
   syncPaused: boolean
   /** Somebody uses the device. */
   open: boolean
+  /** It was demoted while open, and fails all I/O until it is closed. */
+  failsIo: boolean
   quorum: boolean
+  /** Nodes that were reachable, directly or through others, after the last change. */
+  reachable: ReadonlySet<string>
   lease: Lease | undefined
   /** Hosts it has given up to connect to. */
   readonly standAlone: Set<string>
@@ -180,30 +184,4 @@ export function suspendedBy(group: Group, member: Member): string[] {
   if (quorum && !member.quorum && onNoQuorum === 'SuspendIO') reasons.push('quorum')
   if (member.primary && !reachesData(group, member)) reasons.push('no-data')
   return reasons
-}
-
-/**
- * Whether a majority is there. Hosts that are known to be outdated do not count when no other is
- * missing. Hosts without data decide between halves, but only to keep a quorum that was there: a
- * host that has just started cannot know what was written without it.
- */
-export function hasQuorum(group: Group, member: Member): boolean {
-  const { peers, quorum } = member.config.replication
-  if (!quorum) return true
-  const data = dataOf(member)
-  const connected = new Set(connectedTo(group, member).map(nodeOf))
-  let present = data ? 1 : 0
-  let [outdated, unknown, witnesses, missingWitnesses] = [0, 0, data ? 0 : 1, 0]
-  for (const { node, role } of peers) {
-    if (role !== 'Diskful') connected.has(node) ? witnesses++ : missingWitnesses++
-    else if (connected.has(node)) present++
-    else if (data && !data.seen.has(node)) continue
-    else if (data?.outdated.has(node)) outdated++
-    else unknown++
-  }
-  const voters = present + (unknown > 0 ? unknown + outdated : 0)
-  const needed = Math.floor(voters / 2) + 1
-  if (present >= needed) return true
-  const half = voters > 0 && voters % 2 === 0 && present === needed - 1
-  return half && member.quorum && witnesses > 0 && witnesses > missingWitnesses
 }

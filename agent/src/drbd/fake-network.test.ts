@@ -51,6 +51,7 @@ const stateOf = ({ driver }: TestHost) => driver.list()?.get('v')
 
 /** Cuts a host off from all others, or joins it again. */
 function cutOff({ hosts, network }: Cluster, name: string, connected = false): void {
+  if (!connected) network.isolate(name)
   for (const other of hosts) if (other.name !== name) network.setLink(name, other.name, connected)
 }
 

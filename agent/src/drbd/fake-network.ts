@@ -39,6 +39,8 @@ export interface FakeReplicationNetwork {
   host(node: string, disk: FakeDisk): FakeReplicationHost
   /** Cuts two hosts off from each other, or joins them again. */
   setLink(a: string, b: string, connected: boolean): void
+  /** Cuts all links of a node at once. Quorum may outlast cutting them one by one. */
+  isolate(node: string): void
 }
 
 /** One host's replication, as its kernel has it: it outlives the agent. */
@@ -84,6 +86,11 @@ export function createFakeReplicationNetwork(
       const kernel: Kernel = { node, disk, powered: true, records, watchers, news: undefined }
       fabric.kernels.set(node, kernel)
       return createHost(fabric, kernel)
+    },
+    isolate(node) {
+      for (const other of fabric.kernels.keys()) fabric.cuts.add(pairOf(node, other))
+      for (const group of [...fabric.groups.values()])
+        if (group.members.has(node)) settle(fabric, group)
     },
     setLink(a, b, connected) {
       if (connected) fabric.cuts.delete(pairOf(a, b))
@@ -135,7 +142,9 @@ function createHost(fabric: Fabric, kernel: Kernel): FakeReplicationHost {
     },
     list: () => [...listOf(fabric, kernel).values()],
     setOpen(uid, open) {
-      memberOf(uid).open = open
+      const member = memberOf(uid)
+      member.open = open
+      member.failsIo &&= open
     },
   }
 }

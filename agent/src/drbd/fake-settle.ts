@@ -8,7 +8,6 @@ import {
   dataOf,
   type Fabric,
   type Group,
-  hasQuorum,
   isUpToDate,
   type Kernel,
   type Link,
@@ -18,7 +17,10 @@ import {
   mayShare,
   nodeOf,
   peerOf,
+  suspendedBy,
 } from './fake-group.ts'
+import { compareGenerations } from './fake-metadata.ts'
+import { updateQuorum } from './fake-quorum.ts'
 import { compareEnds, stopSync, turnSyncs } from './fake-sync.ts'
 import { advanceWrites, failWrites } from './fake-writes.ts'
 
@@ -42,7 +44,7 @@ export function settle(fabric: Fabric, group: Group): void {
       if (!linkBetween(group, member, nodeOf(other)) && mayConnect(fabric, group, member, other))
         beginLink(fabric, group, member, other)
   })
-  for (const member of members) member.quorum = hasQuorum(group, member)
+  updateQuorum(group)
   while (turnSyncs(fabric, group, again) || advanceWrites(fabric, group, again));
   noteRecovered(group)
   for (const { kernel } of members) tell(fabric, kernel)
@@ -66,8 +68,29 @@ function mayConnect(fabric: Fabric, group: Group, a: Member, b: Member): boolean
   if (fabric.cuts.has(pairOf(nodeOf(a), nodeOf(b)))) return false
   if (a.standAlone.has(nodeOf(b)) || b.standAlone.has(nodeOf(a))) return false
   if (!a.primary || !b.primary || mayShare(fabric.clock.now(), a, b)) return true
+  if (isStalePrimary(group, a, b) || isStalePrimary(group, b, a)) return true
   // Two that were allowed to share stay connected; others do not get that far.
   return linkBetween(group, a, nodeOf(b))?.up ?? false
+}
+
+/** Whether a suspended primary meets a peer that went on without it. */
+function isStalePrimary(group: Group, member: Member, peer: Member): boolean {
+  if (!member.primary || !suspendedBy(group, member).includes('quorum')) return false
+  if (!peer.quorum) return false
+  const [own, other] = [dataOf(member), dataOf(peer)]
+  if (own && other && ['older', 'apart'].includes(compareGenerations(own, other))) return true
+  const isReplaced = [peer, ...connectedTo(group, peer)].some(
+    (one) => one !== member && one.primary,
+  )
+  return isReplaced && member.config.replication.twoPrimariesUntil === undefined
+}
+
+/** Demotes a primary although it is open. Its pending writes fail. */
+export function forceSecondary(group: Group, member: Member): void {
+  failWrites(group, member, new KeelsonError('UNAVAILABLE', 'input/output error: forced demotion'))
+  member.primary = false
+  member.failsIo = member.open
+  member.missed.clear()
 }
 
 /** How `member` knows `other`; undefined if the two do not mean the same. */
@@ -86,6 +109,8 @@ function beginLink(fabric: Fabric, group: Group, a: Member, b: Member): void {
   group.links.add(link)
   link.timer = fabric.clock.after(fabric.rng.next() * HANDSHAKE_MS, () => {
     link.timer = undefined
+    for (const end of link.ends)
+      if (isStalePrimary(group, end, peerOf(link, end))) forceSecondary(group, end)
     link.up = true
     for (const end of link.ends) {
       const peer = peerOf(link, end)

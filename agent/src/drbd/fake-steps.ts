@@ -25,10 +25,11 @@ import {
   makeMetadata,
   readMetadata,
 } from './fake-metadata.ts'
-import { dropLink, leave, settle } from './fake-settle.ts'
+import { dropLink, forceSecondary, leave, settle } from './fake-settle.ts'
 import { beginVerify, compareEnds } from './fake-sync.ts'
 import { dataBytes } from './metadata.ts'
-import { findNews, isTakenAsIs, mayFollow, type Situation, type StepName } from './plan.ts'
+import { findNews, mayFollow, type Situation, type StepName } from './plan.ts'
+import { isTakenAsIs, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
 
 /** A resource while something is done to it. */
@@ -125,6 +126,8 @@ function configure(place: Place): boolean {
       ...{ kernel, config, volume: undefined, sizeBytes: config.sizeBytes, lease: undefined },
       ...{ primary: false, open: false, quorum: false, syncPaused: false },
       ...{ standAlone: new Set(), discard: new Set(), missed: new Set() },
+      failsIo: false,
+      reachable: new Set(),
     }
     fabric.groups.set(group.uid, group)
     group.members.set(kernel.node, member)
@@ -167,7 +170,8 @@ function forgetPeers(member: Member): void {
 function setPrimary(place: Place, primary: boolean): boolean {
   const { fabric, group } = place
   const member = memberOf(place)
-  if (!primary) checkClosed(group, member)
+  if (!primary && needsForcedDemotion(place.situation)) forceSecondary(group, member)
+  else if (!primary || member.failsIo) checkClosed(group, member)
   const others = [...reachableFrom(group, member)].filter((other) => other.primary)
   // All who can be reached are asked, also by way of others.
   if (primary && others.length > 0 && !mayShare(fabric.clock.now(), member, ...others)) return false
@@ -176,6 +180,9 @@ function setPrimary(place: Place, primary: boolean): boolean {
     beginGeneration(data, fabric.rng.hex(8))
     data.state = 'UpToDate'
   }
+  if (primary && !member.quorum && overridesQuorum(place.situation))
+    for (const { node } of member.config.replication.peers)
+      if (!member.reachable.has(node)) data?.outdated.add(node)
   member.primary = primary
   if (primary) member.discard.clear()
   member.missed.clear()

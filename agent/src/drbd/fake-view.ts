@@ -23,7 +23,7 @@ export function viewOf(fabric: Fabric, group: Group, member: Member): KernelReso
     name: config.name,
     role: member.primary ? 'Primary' : 'Secondary',
     suspended: suspendedBy(group, member),
-    forcesIoFailures: false,
+    forcesIoFailures: member.failsIo,
     device: {
       minor: config.minor,
       disk: dataOf(member)?.state ?? 'Diskless',
@@ -31,7 +31,8 @@ export function viewOf(fabric: Fabric, group: Group, member: Member): KernelReso
       quorum: isFull ? quorum : undefined,
       lowerPending: 0,
     },
-    peers: connectedPeers(config).map(({ node, nodeId }) => ({
+    peers: connectedPeers(config).map(({ node, nodeId, role }) => ({
+      isClient: role !== 'Diskful',
       // The one peer of 8.4 has neither a name nor a number.
       ...(isFull ? { nodeId, name: node } : { nodeId: 0, name: 'peer' }),
       ...viewPeer(fabric, group, member, node),

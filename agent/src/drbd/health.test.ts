@@ -42,6 +42,7 @@ const lasting = (state: KernelResource, minutes: number) =>
 
 describe('states that should not last', () => {
   const copying = { replication: 'SyncTarget', outOfSyncBytes: 4096 }
+  const device = { minor: 1000, disk: 'UpToDate', sizeBytes: 4096, quorum: true, lowerPending: 0 }
   const waiting = { replication: 'PausedSyncT', syncSuspended: ['dependency'] }
   it.each<[string, KernelResource, number, string | undefined]>([
     ['a healthy one', resource({}), 0, undefined],
@@ -49,6 +50,14 @@ describe('states that should not last', () => {
     ['apart', resource({ connection: 'StandAlone' }), 0, undefined],
     ['half connected', resource({ connection: 'NetworkFailure' }), 1, 'reconnect'],
     ['copying without progress', resource(copying), 5, 'reconnect'],
+    ['a bitmap exchange that never ends', resource({ replication: 'WFBitMapS' }), 1, 'reconnect'],
+    [
+      'stale out-of-sync blocks',
+      resource({ outOfSyncBytes: 4096, isUnverified: true }, { device }),
+      1,
+      'reconnect',
+    ],
+    ['blocks that a verify found', resource({ outOfSyncBytes: 4096 }, { device }), 0, undefined],
     ['waiting for nobody', resource(waiting), 2, 'reconnect'],
     ['paused by hand', resource({ ...waiting, syncSuspended: ['user'] }), 0, undefined],
     ['forced errors', resource({}, { forcesIoFailures: true }), 1, 'restart'],

@@ -29,6 +29,7 @@ interface Suspicion extends HealthProblem {
 }
 
 const MINUTE_MS = 60_000
+const BEFORE_RESYNC = /^(WFBitMap[ST]|WFSyncUUID|StartingSync[ST])$/
 const PASSING: ReadonlySet<string> = new Set([
   'BrokenPipe',
   'Disconnecting',
@@ -61,7 +62,7 @@ export function findHealthProblems(
 
 function suspicionsOf(resource: KernelResource, isSomethingCopied: boolean): Suspicion[] {
   const { name, role, suspended, forcesIoFailures, peers } = resource
-  const found = peers.map((peer) => suspicionOf(name, peer, isSomethingCopied))
+  const found = peers.map((peer) => suspicionOf(resource, peer, isSomethingCopied))
   const reasons = suspended.filter((reason) => reason !== 'user')
   if (reasons.length > 0) {
     const text = `holds back writes (${reasons.join(', ')})`
@@ -79,11 +80,11 @@ function suspicionsOf(resource: KernelResource, isSomethingCopied: boolean): Sus
 }
 
 function suspicionOf(
-  resource: string,
+  { name: resource, device }: KernelResource,
   peer: KernelPeer,
   isSomethingCopied: boolean,
 ): Suspicion | undefined {
-  const { name, nodeId, connection, outOfSyncBytes, syncSuspended } = peer
+  const { name, nodeId, connection, outOfSyncBytes, replication, syncSuspended } = peer
   const toHelp = { remedy: 'reconnect', nodeId } as const
   if (PASSING.has(connection)) {
     const text = `does not get on with its connection to ${name}: ${connection}`
@@ -92,6 +93,18 @@ function suspicionOf(
   if (syncSuspended.includes('dependency') && !isSomethingCopied) {
     const text = `waits to be copied to or from ${name} after others, but nothing is being copied`
     return { resource, text, ...toHelp, patienceMs: 2 * MINUTE_MS }
+  }
+  if (BEFORE_RESYNC.test(replication)) {
+    const text = `is stuck in ${replication} with ${name}`
+    // The bitmap that is exchanged grows with the volume.
+    const tebibytes = Math.floor((device?.sizeBytes ?? 0) / 2 ** 40)
+    return { resource, text, ...toHelp, patienceMs: (1 + tebibytes) * MINUTE_MS }
+  }
+  // Differences that a verify found are left alone: a resync could copy the damaged block.
+  const isIdle = replication === 'Established' && peer.disk === 'UpToDate'
+  if (isIdle && device?.disk === 'UpToDate' && outOfSyncBytes > 0 && peer.isUnverified) {
+    const text = `has blocks marked out of sync with ${name}, but no resync is running`
+    return { resource, text, ...toHelp, patienceMs: MINUTE_MS, progress: outOfSyncBytes }
   }
   if (!isCopying(peer)) return undefined
   const text = `makes no progress in being copied to or from ${name}`

@@ -42,6 +42,10 @@ export interface KernelPeer {
   readonly outOfSyncBytes: number
   /** Writes on their way there, or not yet written there. */
   readonly inFlight: number
+  /** The peer is diskless on purpose: a client or a tie-breaker. */
+  readonly isClient?: boolean
+  /** No online verify has run on this connection, so no out-of-sync block is the result of one. */
+  readonly isUnverified?: boolean
 }
 
 /** What 8.4 calls its one peer, if anything; it forgets the peer when it gives up a connection. */
@@ -128,8 +132,18 @@ function applyTo(resources: Map<string, Objects>, event: StateEvent): void {
     return
   }
   if (kind === 'destroy') objects.delete(key)
-  else objects.set(key, kind === 'change' ? { ...objects.get(key), ...fields } : fields)
+  else {
+    const before = kind === 'change' ? objects.get(key) : undefined
+    objects.set(key, { ...before, ...fields, ...verifyHistory(event) })
+  }
   resources.set(resource, objects)
+}
+
+/** The kernel does not tell why a block is out of sync, so this is derived from its events. */
+function verifyHistory({ kind, fields }: StateEvent): Fields {
+  if (fields.replication?.startsWith('Verify')) return { unverified: 'no' }
+  const startsClean = kind === 'exists' && fields['out-of-sync'] === '0'
+  return startsClean || fields.replication === 'Off' ? { unverified: 'yes' } : {}
 }
 
 function build(name: string, objects: Objects): KernelResource {
@@ -170,6 +184,8 @@ function buildPeer(connection: Fields, device: Fields): KernelPeer {
     syncSuspended: reasons(device['resync-suspended']),
     outOfSyncBytes: count(device['out-of-sync']) * 1024,
     inFlight: count(device.pending) + count(device.unacked) + count(connection['ap-in-flight']),
+    isClient: device['peer-client'] === 'yes',
+    isUnverified: device.unverified === 'yes',
   }
 }
 

@@ -7,7 +7,7 @@ import { readFile, readlink, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type CommandRunner, followLines, type LineStream } from '@keelson/shared/exec'
-import { ifExists } from '../storage/index.ts'
+import { findHolders, ifExists } from '../storage/index.ts'
 import { type Profile, parseAlgorithms, parseToolsVersion, profileOf } from './versions.ts'
 
 /** The host whose kernel is controlled; tests put another machine here. */
@@ -19,6 +19,8 @@ export interface DrbdHost {
    * is missing or too old.
    */
   prepare(): Promise<Profile>
+  /** Mounts and processes that keep a device open. */
+  findHolders(devicePath: string): Promise<readonly string[]>
   /** Starts `drbdsetup` as a source of lines. */
   follow(args: readonly string[], onLine: (line: string) => void): Promise<LineStream>
 }
@@ -31,6 +33,7 @@ export function thisHost(runner: CommandRunner): DrbdHost {
       return hostname()
     },
     prepare: () => prepareModule(runner),
+    findHolders,
     follow: (args, onLine) => followLines({ file: 'drbdsetup', args }, onLine),
   }
 }

@@ -207,9 +207,11 @@ describe('what is remembered', () => {
     const early = 'Secondary UpToDate; Connected Off'
     expect(news(early, { discardChanges: true })).toBe(undefined)
   })
-  it('a comparison that another host began counts here too', () => {
+  it('a comparison that another host began counts here too, on DRBD 8.4 only', () => {
     const state = 'Secondary UpToDate; Connected VerifyT Secondary UpToDate'
-    expect(news(state, { verifyToken: 'one' })).toMatchObject({ verifyToken: 'one' })
+    const old = situation(state, { verifyToken: 'one' }, { profile: profileOf('8.4.11', '9.22.0') })
+    expect(news(state, { verifyToken: 'one' })).toBe(undefined)
+    expect(findNews(old)).toMatchObject({ verifyToken: 'one' })
     expect(news(HEALTHY, { verifyToken: 'one' })).toBe(undefined)
   })
   it('two hosts may write for longer than was said first', () => {
@@ -223,5 +225,25 @@ describe('what is remembered', () => {
   })
   it('data that was there once', () => {
     expect(news(HEALTHY, {}, { wasUpToDate: false })).toMatchObject({ wasUpToDate: true })
+  })
+})
+
+describe('a node without quorum', () => {
+  const alone = kernel('Secondary UpToDate; Connecting')
+  const isolated = { ...alone, device: { ...alone.device!, quorum: false } }
+  const stepOf = (wanted: Wanted, change: Partial<Situation> = {}) =>
+    findLack(situation(undefined, wanted, { kernel: isolated, ...change }))?.step
+
+  it('is promoted once for each quorum override', () => {
+    const ordered = { primary: true, quorumOverride: 'one' }
+    expect(stepOf({ primary: true, useOldData: true })).toBe(undefined)
+    expect(stepOf(ordered)).toBe('promote')
+    const news = findNews(situation('Primary UpToDate; Connecting', ordered))
+    expect(stepOf(ordered, { record: { ...RECORD, ...news } })).toBe(undefined)
+  })
+
+  it('is demoted before anything that would wait for its I/O', () => {
+    const change = { kernel: { ...isolated, role: 'Primary' }, configHash: 'another' }
+    expect(stepOf({}, change)).toBe('demote')
   })
 })

@@ -5,6 +5,7 @@
 import { isLinked } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
 import { type KernelPeer, type KernelResource, ONLY_PEER } from './kernel-state.ts'
+import { isTakenAsIs, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
 import { connectedPeers } from './render.ts'
 import type { Profile } from './versions.ts'
@@ -54,7 +55,10 @@ export function findLack(situation: Situation): Lack | undefined {
   if (config.replication.parked)
     return kernel && { step: 'takeDown', text: 'is parked, but still up' }
   if (isOverstay(situation)) return findWrongRole(situation) ?? findYield(situation)
+  // Reconfiguring waits for I/O, which an isolated primary never completes.
+  const demotion = needsForcedDemotion(situation) ? findWrongRole(situation) : undefined
   return (
+    demotion ??
     findMissing(situation) ??
     findUnremembered(situation) ??
     findWrongRole(situation) ??
@@ -94,10 +98,10 @@ function findMissing({ config, configHash, record, kernel, isDue }: Situation): 
 export function findNews(situation: Situation): Partial<ResourceRecord> | undefined {
   const { config, record, kernel } = situation
   if (record === undefined || kernel === undefined) return undefined
-  const { discardChanges, twoPrimariesUntil, verifyToken } = config.replication
+  const { discardChanges, quorumOverride, twoPrimariesUntil, verifyToken } = config.replication
   const { twoPrimariesUntil: sharedUntil } = record
   const discarded = discardChanges && (record.discarded || isInTouch(situation))
-  const isCompared = kernel.peers.some((peer) => peer.replication.startsWith('Verify'))
+  const isCompared = situation.profile.kind !== 'Full' && kernel.peers.some(isVerifying)
   const news = {
     wasUpToDate: record.wasUpToDate || kernel.device?.disk === 'UpToDate',
     discarded,
@@ -105,6 +109,7 @@ export function findNews(situation: Situation): Partial<ResourceRecord> | undefi
     // Another end of the time is no other configuration; that there is none any more is one.
     twoPrimariesUntil: sharedUntil > 0 ? (twoPrimariesUntil ?? sharedUntil) : 0,
     wasShared: sharedUntil > 0 || (record.wasShared === true && !isInTouch(situation)),
+    ...(quorumOverride !== undefined && kernel.role === 'Primary' && { quorumOverride }),
   }
   const known = { wasShared: false, ...record }
   const isNew = (Object.keys(news) as (keyof typeof news)[]).some((key) => news[key] !== known[key])
@@ -194,37 +199,55 @@ function findRole(situation: Situation): Lack | undefined {
     peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
   const isTaken = peers.some((peer) => peer.role === 'Primary') && !twoPrimaries
   // While two may write, a host that hears nobody cannot know that its data is the newest.
-  const isUnsure = (twoPrimaries && !peers.some(isLinked)) || device?.quorum === false
-  if (!hasData || isTaken || isUnsure || !isDue('promote')) return undefined
+  const isUnsure = twoPrimaries && !peers.some(isLinked)
+  const lacksQuorum = device?.quorum === false && !overridesQuorum(situation)
+  if (!hasData || isTaken || isUnsure || lacksQuorum || !isDue('promote')) return undefined
   return { step: 'promote', text: 'is not primary' }
 }
 
-/** Whole, but known to be older than what another host has, which was given up. */
-export function isTakenAsIs({ config, kernel }: Pick<Situation, 'config' | 'kernel'>): boolean {
-  return config.replication.useOldData && kernel?.device?.disk === 'Outdated'
-}
-
-function findCopying({ config, record, kernel, isDue }: Situation): Lack | undefined {
+function findCopying({ config, profile, record, kernel, isDue }: Situation): Lack | undefined {
   const { syncPaused, verifyToken } = config.replication
   // Also for a host that is away, so that nothing is copied in the moment it comes back.
   const known = kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
-  const paused = known.filter((peer) => peer.syncSuspended.includes('user'))
+  const paused = known.filter(isSyncPaused)
   if (syncPaused && paused.length < known.length)
     return { step: 'pauseSync', text: 'may copy, but is to wait' }
   if (!syncPaused && paused.length > 0)
     return { step: 'resumeSync', text: 'waits with copying, but may copy' }
   if (verifyToken === '' || verifyToken === record?.verifyToken || !isDue('verify'))
     return undefined
-  const isReady = ({ replication, disk }: KernelPeer) =>
-    replication === 'Established' && disk === 'UpToDate'
-  if (kernel?.device?.disk !== 'UpToDate' || !known.some(isReady)) return undefined
+  const isReady = (peer: KernelPeer | undefined) =>
+    peer?.disk === 'UpToDate' && (peer.replication === 'Established' || isVerifying(peer))
+  if (kernel?.device?.disk !== 'UpToDate') return undefined
+  if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined
   return { step: 'verify', text: 'has not been compared with the others' }
+}
+
+/** Whether this node has paused resync with the peer. */
+export function isSyncPaused({ syncSuspended }: KernelPeer): boolean {
+  return syncSuspended.includes('user')
+}
+
+/** Whether an online verify with the peer is running. */
+export function isVerifying({ replication }: KernelPeer): boolean {
+  return replication.startsWith('Verify')
+}
+
+/** On DRBD 9 the lower node ID of each pair starts the verify, so every pair is compared once. */
+export function peersToVerify(
+  config: ResourceConfig,
+  profile: Profile,
+  kernel: KernelResource | undefined,
+): readonly (KernelPeer | undefined)[] {
+  return diskfulPeers(config, kernel).filter(
+    (peer) => profile.kind !== 'Full' || peer === undefined || peer.nodeId > config.nodeId,
+  )
 }
 
 /** Other hosts with data as the kernel sees them; undefined for one it does not know. */
 function diskfulPeers(
   config: ResourceConfig,
-  kernel: KernelResource,
+  kernel: KernelResource | undefined,
 ): readonly (KernelPeer | undefined)[] {
   const wanted = config.replication.peers.filter((peer) => peer.role === 'Diskful')
   return wanted.map((peer) => findPeer(kernel, peer.nodeId))

@@ -31,6 +31,8 @@ export interface ResourceRecord {
   readonly twoPrimariesUntil: number
   /** Two hosts may be primary, or might when they were last in touch. */
   readonly wasShared?: boolean
+  /** The last order to promote without quorum that was carried out. */
+  readonly quorumOverride?: string | undefined
 }
 
 /** The records of this host. */

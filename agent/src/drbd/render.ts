@@ -75,6 +75,9 @@ const WITHOUT_ZEROS: Options = {
   'c-min-rate': '40M',
 }
 
+/** After a failover, the old primary steps down when it meets the newer data, even with no agent. */
+const DEMOTE_STALE_PRIMARY: Options = { 'on-suspended-primary-outdated': 'force-secondary' }
+
 function optionsOf(config: ResourceConfig, context: RenderContext): Record<OptionSection, Options> {
   const { replication } = config
   const wanted = sortOptions(replication.options)
@@ -88,6 +91,7 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
   return {
     options: {
       ...onNoData,
+      ...(replication.quorum && context.profile.canForceSecondary && DEMOTE_STALE_PRIMARY),
       ...wanted.options,
       ...(context.profile.kind === 'Full' ? full : {}),
     },

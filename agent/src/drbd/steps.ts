@@ -1,12 +1,15 @@
 /** What brings a replicated device closer to what is wanted, one step at a time. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isLinked } from '@keelson/shared/model'
-import { describeHolders, ensureDeviceLink } from '../storage/index.ts'
+import { ensureDeviceLink } from '../storage/index.ts'
 import { adjust } from './adjust.ts'
 import { configure, takeDown } from './configure.ts'
 import { attemptOf, type Subject } from './context.ts'
+import { requireClosed, rethrowWithHolders } from './in-use.ts'
 import { makeMetadata } from './make-metadata.ts'
-import { findNews, isTakenAsIs, mayFollow, type StepName } from './plan.ts'
+import { setSyncPaused, verify } from './peer-steps.ts'
+import { findNews, mayFollow, type Situation, type StepName } from './plan.ts'
+import { isTakenAsIs, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
 import { checkPort } from './port.ts'
 
 /** Does one step; resolves when its effect is seen, or when others have to do their part first. */
@@ -21,7 +24,7 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   makeMetadata,
   configure,
   attach: (subject) => patiently(subject, 'attach', () => attach(subject)),
-  remember: (subject) => subject.remember(findNewsOf(subject) ?? {}),
+  remember: (subject) => subject.remember(findNews(situationOf(subject)) ?? {}),
   demote,
   yield: (subject) => patiently(subject, 'yield', () => giveWay(subject)),
   discard: (subject) => patiently(subject, 'discard', () => discard(subject)),
@@ -33,21 +36,13 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   firstSync,
   resize: (subject) => patiently(subject, 'resize', () => resize(subject)),
   promote: (subject) => patiently(subject, 'promote', () => promote(subject)),
-  async pauseSync(subject) {
-    await adm(subject, 'pause-sync')
-    await subject.settle((kernel) => !!kernel?.peers.every(isPaused))
-  },
-  async resumeSync(subject) {
-    await adm(subject, 'resume-sync')
-    await subject.settle((kernel) => !kernel?.peers.some(isPaused))
-  },
+  pauseSync: (subject) => setSyncPaused(subject, true),
+  resumeSync: (subject) => setSyncPaused(subject, false),
   verify: (subject) => patiently(subject, 'verify', () => verify(subject)),
 }
 
 type Kernel = ReturnType<Subject['kernel']>
-type Peer = NonNullable<Kernel>['peers'][number]
 
-const isPaused = (peer: Peer) => peer.syncSuspended.includes('user')
 const isStandingAlone = (kernel: Kernel) =>
   !!kernel?.peers.every((peer) => peer.connection === 'StandAlone')
 
@@ -80,13 +75,14 @@ async function attach(subject: Subject): Promise<boolean> {
 }
 
 async function demote(subject: Subject): Promise<void> {
-  const { name, minor } = subject.config
-  await adm(subject, 'secondary').catch(async (cause) => {
-    if (!(cause instanceof KeelsonError) || cause.reason !== 'in-use') throw cause
-    const details = await describeHolders(`/dev/drbd${minor}`)
-    const problem = `volume ${name} is in use`
-    throw new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'in-use', details })
-  })
+  const { config, context, signal } = subject
+  if (needsForcedDemotion(situationOf(subject))) {
+    context.warn(`forcing volume ${config.name} to Secondary: its pending I/O will fail`)
+    await context.tools.setup(['secondary', config.name, '--force=yes'], { signal })
+  } else {
+    await requireClosed(context, config)
+    await adm(subject, 'secondary').catch((error) => rethrowWithHolders(config, error))
+  }
   await subject.settle((kernel) => kernel?.role === 'Secondary')
 }
 
@@ -102,9 +98,11 @@ async function giveWay(subject: Subject): Promise<boolean> {
 }
 
 async function promote(subject: Subject): Promise<boolean> {
-  const { config, kernel } = subject
-  const force = isTakenAsIs({ config, kernel: kernel() }) ? ['--force'] : []
-  await adm(subject, 'primary', ...force)
+  const situation = situationOf(subject)
+  const force = isTakenAsIs(situation) || overridesQuorum(situation) ? ['--force'] : []
+  await adm(subject, 'primary', ...force).catch((error) =>
+    rethrowWithHolders(subject.config, error),
+  )
   await linkDevice(subject)
   return subject.settle((kernel) => kernel?.role === 'Primary')
 }
@@ -186,14 +184,8 @@ async function resize(subject: Subject): Promise<boolean> {
   return subject.settle((state) => (state?.device?.sizeBytes ?? 0) >= config.sizeBytes)
 }
 
-async function verify(subject: Subject): Promise<boolean> {
-  await adm(subject, 'verify')
-  await subject.remember({ verifyToken: subject.config.replication.verifyToken })
-  return true
-}
-
-function findNewsOf({ context, config, record, kernel }: Subject) {
-  return findNews({
+function situationOf({ context, config, record, kernel }: Subject): Situation {
+  return {
     config,
     profile: context.profile,
     configHash: record().configHash,
@@ -201,5 +193,5 @@ function findNewsOf({ context, config, record, kernel }: Subject) {
     record: record(),
     kernel: kernel(),
     isDue: () => true,
-  })
+  }
 }

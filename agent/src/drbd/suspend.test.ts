@@ -1,4 +1,5 @@
-/** Writes that are held back go on in the end, however slow the kernel is to hold them. */
+/** Suspending I/O for a snapshot, against a kernel that is slow, ignores it, or loses quorum. */
+import { sleep } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
 import { type DrbdContext, newRecord } from './context.ts'
@@ -7,52 +8,93 @@ import { configFixture } from './testing.ts'
 
 const LEASE_MS = 10_000
 
-/** Two volumes; the kernel takes its time to hold the first one back. */
+/** Two volumes, named after their minors; `suspend-io` takes `suspendMs`. */
 function setUp(suspendMs: number) {
   const clock = createFakeClock()
-  const records = ['a', 'b'].map((uid, index) =>
-    newRecord(configFixture(1, { uid, name: uid, minor: 1000 + index })),
-  )
+  const records = ['a', 'b'].map((uid, index) => ({
+    ...newRecord(configFixture(1, { uid, name: String(1000 + index), minor: 1000 + index })),
+    peers: [{ node: 'n2', nodeId: 1 }],
+  }))
   const heldMinors = new Set<string>()
+  const kernel = { obeys: true, quorum: true, replication: 'Established' }
+  const signals: AbortSignal[] = []
   const tools = {
-    async setup([command, minor]: readonly [string, string]) {
-      if (command === 'resume-io') return heldMinors.delete(minor)
-      await new Promise<void>((resolve) => clock.after(suspendMs, resolve))
-      return heldMinors.add(minor)
+    async setup([command, minor]: readonly [string, string], call: { signal: AbortSignal }) {
+      if (command === 'resume-io') return void heldMinors.delete(minor)
+      signals.push(call.signal)
+      await sleep(clock, suspendMs)
+      if (kernel.obeys) heldMinors.add(minor)
+      suspensions.resumeLeftOver()
     },
   }
+  const find = (name: string) => ({
+    role: 'Primary',
+    suspended: heldMinors.has(name) ? ['user'] : [],
+    peers: [{ nodeId: 1, disk: 'UpToDate', replication: kernel.replication, inFlight: 0 }],
+    device: { lowerPending: 0, quorum: kernel.quorum },
+  })
   const context = {
     clock,
     warn: () => undefined,
-    records: { get: (uid: string) => records.find((record) => record.uid === uid) },
-    watch: {
-      find: () => ({ suspended: ['user'], peers: [], device: { lowerPending: 0 } }),
-      isComplete: () => true,
-      refresh: async () => undefined,
-    },
+    records: { all: () => records, get: (uid: string) => records.find((one) => one.uid === uid) },
+    watch: { find, read: async (name: string) => find(name) },
     tools,
     toolsWhileStill: async () => tools,
   }
-  return { clock, heldMinors, suspensions: createSuspensions(context as unknown as DrbdContext) }
+  const suspensions = createSuspensions(context as unknown as DrbdContext)
+  const begin = async (waitMs = 1_000) => {
+    const lease = suspensions.begin(['a', 'b'], LEASE_MS)
+    await Promise.allSettled([lease, clock.advance(waitMs)])
+    return lease
+  }
+  return { begin, clock, heldMinors, kernel, signals, suspensions }
 }
 
-describe('writes that are held back', () => {
-  it('are so until the caller lets them go', async () => {
-    const { clock, heldMinors, suspensions } = setUp(100)
-    const beginning = suspensions.begin(['a', 'b'], LEASE_MS)
-    await clock.advance(1_000)
-    const lease = await beginning
+describe('suspended I/O', () => {
+  it('stays suspended until the caller resumes it', async () => {
+    const { begin, heldMinors } = setUp(100)
+    const lease = await begin()
     expect([...heldMinors]).toEqual(['1000', '1001'])
     expect(await lease.resume()).toBe(true)
     expect([...heldMinors]).toEqual([])
   })
 
-  it('go on when the time is over before the kernel has obeyed', async () => {
-    const { clock, heldMinors, suspensions } = setUp(LEASE_MS * 2)
-    const beginning = suspensions.begin(['a', 'b'], LEASE_MS)
-    const refusal = expect(beginning).rejects.toThrow('writes were still under way after 10 s')
+  it('fails when the lease expires, and resumes if the kernel obeys later', async () => {
+    const { begin, clock, heldMinors, signals } = setUp(LEASE_MS * 2)
+    await expect(begin(LEASE_MS)).rejects.toThrow('writes were still under way after 10 s')
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true])
     await clock.advance(LEASE_MS * 5)
-    await refusal
+    expect([...heldMinors]).toEqual([])
+  })
+
+  it('fails when suspend-io succeeds without effect', async () => {
+    const { begin, kernel } = setUp(100)
+    kernel.obeys = false
+    await expect(begin()).rejects.toThrow('DRBD did not suspend I/O')
+  })
+
+  it.each(['Off', 'WFBitMapS', 'SyncSource'])('fails while a peer is %s', async (replication) => {
+    const { begin, kernel } = setUp(100)
+    kernel.replication = replication
+    await expect(begin()).rejects.toThrow('on n2 is disconnected or resyncing')
+  })
+
+  it('reports that another program resumed it', async () => {
+    const { begin, heldMinors } = setUp(100)
+    const lease = await begin()
+    heldMinors.delete('1001')
+    expect(await lease.resume()).toBe(false)
+  })
+
+  it('is not resumed before quorum is back', async () => {
+    const { begin, clock, heldMinors, kernel, suspensions } = setUp(100)
+    await begin()
+    kernel.quorum = false
+    await clock.advance(LEASE_MS * 5)
+    expect([...heldMinors]).toEqual(['1000', '1001'])
+    kernel.quorum = true
+    suspensions.resumeLeftOver()
+    await clock.settle()
     expect([...heldMinors]).toEqual([])
   })
 })

@@ -1,132 +1,121 @@
 /**
- * Holding back writes for a moment, so that every host can keep the same state of several volumes.
- * The end comes by itself: a timer of this process resumes, with commands that wait for nothing
- * else, and a process that starts anew resumes what its predecessor left behind.
+ * Suspends I/O under a lease, so that all replicas of several volumes can be snapshotted at one
+ * point in time. `drbdsetup suspend-io` can exit with 0 and suspend nothing, so the kernel's state
+ * is read before the snapshot and again before I/O resumes.
  */
-import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import type { DrbdContext } from './context.ts'
 import type { SuspendLease } from './driver.ts'
+import type { KernelResource } from './kernel-state.ts'
 import type { ResourceRecord } from './records.ts'
+import { createResumer } from './resume.ts'
+import { findUnsyncedPeer, isDrained, isUserSuspended } from './suspend-state.ts'
 
-const LOOK_MS = 100
-const RETRY_MS = 1_000
+const POLL_MS = 100
 
-/** Writes that are held back by this process. */
+/** The leases of this process. */
 export interface Suspensions {
   /** See `ReplicationDriver.suspend`. */
   begin(uids: readonly string[], leaseMs: number): Promise<SuspendLease>
-  /** Lets writes go on that nobody here holds back; new holds wait for it. */
+  /** Resumes I/O that is suspended without a lease. Call it when the kernel's state changes. */
   resumeLeftOver(): void
-  /** Lets all go on. */
+  /** Ends all leases. */
   end(): Promise<void>
 }
 
-/** No writes are held back yet. */
+/** Starts with no lease. */
 export function createSuspensions(context: DrbdContext): Suspensions {
-  const held = new Map<string, number>()
-  const leases = new Set<() => Promise<boolean>>()
-  /** Ends of what a predecessor held back, by uid. */
-  const leftOver = new Map<string, Promise<void>>()
+  const leases = new Map<SuspendLease, readonly string[]>()
+  const resumer = createResumer(context, (uid) =>
+    [...leases.values()].some((uids) => uids.includes(uid)),
+  )
 
-  const resume = async (record: ResourceRecord): Promise<void> => {
-    const count = (held.get(record.uid) ?? 1) - 1
-    if (count > 0) held.set(record.uid, count)
-    else held.delete(record.uid)
-    if (count <= 0) await resumeIo(context, record)
-  }
-
-  /** The lease may end while the kernel is being asked, and be obeyed before the question is. */
-  const suspendIo = async (record: ResourceRecord): Promise<void> => {
-    try {
-      await leftOver.get(record.uid)
-      // What a file system on it has not written yet belongs to the moment, too.
-      const tools = await context.toolsWhileStill(record.minor)
-      await tools.setup(['suspend-io', String(record.minor)])
-    } finally {
-      if (!held.has(record.uid)) await resumeIo(context, record)
+  async function suspendAll(records: readonly ResourceRecord[], signal: AbortSignal) {
+    await resumer.idle()
+    for (const { minor } of records) {
+      const tools = await context.toolsWhileStill(minor)
+      signal.throwIfAborted()
+      // It waits for unreachable peers and holds a lock that `resume-io` needs: expiry kills it.
+      await tools.setup(['suspend-io', String(minor)], { signal })
     }
+    await Promise.all(records.map((record) => confirmSuspended(context, record, signal)))
   }
 
   return {
     async begin(uids, leaseMs) {
-      const records = uids.map((uid) => findRecord(context, uid))
-      let expired = false
-      const taken: ResourceRecord[] = []
-      const letGo = async (): Promise<boolean> => {
-        if (!leases.delete(letGo)) return !expired
+      const records = uids.map((uid) => findSuspendable(context, uid))
+      const ending = new AbortController()
+      const expiry = Promise.withResolvers<never>()
+      let isExpired = false
+      let released: Promise<boolean> | undefined
+      const release = async (): Promise<boolean> => {
+        leases.delete(lease)
         timer.cancel()
-        await Promise.all(taken.map(resume))
-        return true
+        ending.abort()
+        const wereSuspended = await Promise.all(records.map(resumer.resume))
+        return !isExpired && wereSuspended.every(Boolean)
       }
+      const lease: SuspendLease = { resume: () => (released ??= release()) }
       const timer = context.clock.after(leaseMs, () => {
-        if (!leases.has(letGo)) return
-        void letGo()
-        expired = true
-        context.warn(`writes of ${uids.length} volume(s) go on: the time to hold them is over`)
+        isExpired = true
+        const problem = `writes were still under way after ${leaseMs / 1_000} s`
+        expiry.reject(new KeelsonError('DEADLINE_EXCEEDED', problem))
+        context.warn(`resuming I/O of ${uids.length} volume(s): the snapshot took too long`)
+        void lease.resume()
       })
-      leases.add(letGo)
+      leases.set(lease, uids)
       try {
-        for (const record of records) {
-          if (!leases.has(letGo)) break
-          taken.push(record)
-          held.set(record.uid, (held.get(record.uid) ?? 0) + 1)
-          await suspendIo(record)
-        }
-        while (!expired && !(await isWritten(context, records))) await sleep(context.clock, LOOK_MS)
+        await Promise.race([expiry.promise, suspendAll(records, ending.signal)])
+        return lease
       } catch (error) {
-        await letGo()
+        void lease.resume()
         throw error
       }
-      if (expired)
-        throw new KeelsonError(
-          'DEADLINE_EXCEEDED',
-          `writes were still under way after ${leaseMs / 1_000} s`,
-        )
-      return { resume: letGo }
     },
-    resumeLeftOver() {
-      const { records, watch } = context
-      for (const record of records.all())
-        if (!held.has(record.uid) && watch.find(record.name)?.suspended.includes('user'))
-          leftOver.set(record.uid, resumeIo(context, record))
-    },
+    resumeLeftOver: resumer.sweep,
     async end() {
-      await Promise.all([...[...leases].map((letGo) => letGo()), ...leftOver.values()])
+      await Promise.all([...leases.keys()].map((lease) => lease.resume()))
+      await resumer.stop()
     },
   }
 }
 
-/** Tries until the kernel has agreed: nothing else would ever let the writes go on. */
-async function resumeIo(context: DrbdContext, record: ResourceRecord): Promise<void> {
-  const { tools, watch, clock, warn } = context
+/** Resolves when the kernel reports I/O as suspended, with every write on every replica. */
+async function confirmSuspended(
+  { clock, watch }: DrbdContext,
+  record: ResourceRecord,
+  signal: AbortSignal,
+): Promise<void> {
   for (;;) {
-    try {
-      await tools.setup(['resume-io', String(record.minor)])
-      return
-    } catch (error) {
-      if (watch.isComplete() && !watch.find(record.name)?.suspended.includes('user')) return
-      warn(`writes of volume ${record.name} do not go on yet: ${errorChain(error)}`)
-      await sleep(clock, RETRY_MS)
-    }
+    signal.throwIfAborted()
+    const kernel = await watch.read(record.name)
+    if (!kernel || !isUserSuspended(kernel))
+      throw new KeelsonError(
+        'FAILED_PRECONDITION',
+        `DRBD did not suspend I/O of volume ${record.name}; if its file system is frozen, thaw it and try again`,
+      )
+    requireSynced(record, kernel)
+    if (isDrained(kernel)) return
+    await sleep(clock, POLL_MS)
   }
 }
 
-/** Whether nothing is on its way to any disk. */
-async function isWritten(
-  { watch }: DrbdContext,
-  records: readonly ResourceRecord[],
-): Promise<boolean> {
-  await watch.refresh(records.length === 1 ? records[0]?.name : undefined)
-  return records.every(({ name }) => {
-    const resource = watch.find(name)
-    const isStill = resource?.peers.every((peer) => peer.inFlight === 0)
-    return resource?.device?.lowerPending === 0 && isStill
-  })
+function findSuspendable({ records, watch }: DrbdContext, uid: string): ResourceRecord {
+  const record = records.get(uid)
+  const kernel = record && watch.find(record.name)
+  if (!record || !kernel)
+    throw new KeelsonError('NOT_FOUND', `volume ${uid} has no DRBD device on this node`)
+  requireSynced(record, kernel)
+  return record
 }
 
-function findRecord({ records, watch }: DrbdContext, uid: string): ResourceRecord {
-  const record = records.get(uid)
-  if (record !== undefined && watch.find(record.name) !== undefined) return record
-  throw new KeelsonError('NOT_FOUND', `volume ${uid} has no replicated device here`)
+/** Raises FAILED_PRECONDITION unless all diskful peers are connected and up to date. */
+export function requireSynced(record: ResourceRecord, kernel: KernelResource): void {
+  const node = findUnsyncedPeer(record, kernel)
+  if (node === undefined) return
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `the replica of volume ${record.name} on ${node} is disconnected or resyncing; try again when it is up to date`,
+  )
 }

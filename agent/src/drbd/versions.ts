@@ -16,6 +16,10 @@ export interface Profile {
   readonly canSkipFirstSync: boolean
   /** Whether a host without data may be primary. */
   readonly canUseWithoutData: boolean
+  /** Whether a primary can be demoted while its device is open. */
+  readonly canForceSecondary: boolean
+  /** Whether `suspend-io` freezes the file system itself. It does nothing if that is frozen. */
+  readonly freezesOnSuspend: boolean
 }
 
 /** Data on eight hosts: metadata has room for seven others, and more cost space on every disk. */
@@ -39,6 +43,8 @@ const NO_DATA_IS_SAFE = [
   [9, 2, 19],
   [9, 3, 3],
 ]
+const FORCES_SECONDARY = { module: [9, 1, 7], tools: [9, 21, 0] }
+const FREEZES_ON_SUSPEND = [9, 3, 0]
 /** Earlier ones lack the quorum and the witnesses that everything here counts on. */
 const OLDEST_FULL = [9, 1, 0]
 
@@ -61,6 +67,10 @@ export function profileOf(moduleVersion: string, toolsVersion: string): Profile 
     )
   const canSkipFirstSync = isAtLeast(module, SKIP_IS_SAFE)
   const canUseWithoutData = isAtLeast(module, NO_DATA_IS_SAFE)
+  const canForceSecondary =
+    compare(module, FORCES_SECONDARY.module) >= 0 &&
+    compare(numbersOf(toolsVersion), FORCES_SECONDARY.tools) >= 0
+  const freezesOnSuspend = compare(module, FREEZES_ON_SUSPEND) >= 0
   const limits = [
     canSkipFirstSync
       ? undefined
@@ -70,9 +80,19 @@ export function profileOf(moduleVersion: string, toolsVersion: string): Profile 
       ? undefined
       : `DRBD ${moduleVersion} may lose writes of a host without data (fixed in 9.2.19): ` +
         'volumes are used only where they have a replica',
+    canForceSecondary
+      ? undefined
+      : 'forced demotion needs DRBD 9.1.7 and drbd-utils 9.21: reboot a partitioned primary after a failover',
   ].filter((limit) => limit !== undefined)
   const abilities = { ...versions, maximumReplicas: MAXIMUM_PEERS + 1, quorum: true, limits }
-  return { kind: 'Full', abilities, canSkipFirstSync, canUseWithoutData }
+  return {
+    kind: 'Full',
+    abilities,
+    canSkipFirstSync,
+    canUseWithoutData,
+    canForceSecondary,
+    freezesOnSuspend,
+  }
 }
 
 function twoReplicas(versions: { moduleVersion: string; toolsVersion: string }): Profile {
@@ -85,6 +105,8 @@ function twoReplicas(versions: { moduleVersion: string; toolsVersion: string }):
     abilities: { ...versions, maximumReplicas: 2, quorum: false, limits },
     canSkipFirstSync: true,
     canUseWithoutData: false,
+    canForceSecondary: false,
+    freezesOnSuspend: false,
   }
 }
 

@@ -7,15 +7,22 @@ import { errorChain, type KeelsonError } from '@keelson/shared/errors'
 import type { LineStream } from '@keelson/shared/exec'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 import { type DrbdEvent, parseEvent } from './events.ts'
-import { createKernelState, type KernelResource, type KernelState } from './kernel-state.ts'
+import {
+  createKernelState,
+  type KernelPeer,
+  type KernelResource,
+  type KernelState,
+} from './kernel-state.ts'
 import type { DrbdTools } from './tools.ts'
 
 /** The state of the kernel, kept up to date. */
 export interface KernelWatch {
   isComplete(): boolean
   find(name: string): KernelResource | undefined
-  /** Reads the numbers that have no events, such as bytes still to be copied: of one, or of all. */
-  refresh(name?: string): Promise<void>
+  /** What the kernel says of a resource now, whatever events are still on their way. */
+  read(name: string): Promise<KernelResource | undefined>
+  /** Reads the numbers that have no events, such as bytes still to be copied. */
+  refresh(): Promise<void>
   /** Waits until something is true, looking after every event; false when it took too long. */
   until(isTrue: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>
   stop(): Promise<void>
@@ -39,12 +46,10 @@ export interface WatchOptions {
 const NEWS_MS = 50
 const RESTART_MS = 1_000
 const REFRESH_MS = 2_000
+/** Events of helpers overtake others. One that has not arrived after this time is lost. */
+const REORDER_MS = 1_000
 
-/** What the kernel says of a resource at this moment, whatever events are still on their way. */
-export async function readResource(
-  tools: DrbdTools,
-  name: string,
-): Promise<KernelResource | undefined> {
+async function readResource(tools: DrbdTools, name: string): Promise<KernelResource | undefined> {
   const state = createKernelState()
   const output = await tools.setup(['events2', '--now', '--statistics', name])
   for (const event of eventsIn(output)) state.apply(event)
@@ -73,15 +78,25 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     })
     for (const look of [...waiting]) look()
   }
+  const startOver = (why: string) => {
+    warn(`reading the state of DRBD again: ${why}`)
+    state = createKernelState()
+    stream?.stop()
+  }
+  let missingEvents = 0
+  let gap: Timer | undefined
+  const noteSkipped = (count: number) => {
+    missingEvents += count
+    gap?.cancel()
+    if (missingEvents > 0) gap = clock.after(REORDER_MS, () => startOver('events were lost'))
+  }
+  let areCountersStale = false
   const onLine = (own: KernelState) => (line: string) => {
     if (own !== state || stopped) return
     const event = parseEvent(line)
-    if (event === undefined) {
-      warn(`drbdsetup said something unknown, its account begins anew: ${line}`)
-      state = createKernelState()
-      stream?.stop()
-      return
-    }
+    if (event === undefined) return startOver(`drbdsetup printed an unknown line: ${line}`)
+    if (event.kind === 'skipped') return noteSkipped(event.count)
+    if (event.kind === 'change' && event.object === 'peer-device') areCountersStale = true
     state.apply(event)
     if (event.kind === 'complete') options.onComplete()
     if (event.kind === 'call') options.onHelper(event.resource, event.helper)
@@ -90,6 +105,8 @@ export function watchKernel(options: WatchOptions): KernelWatch {
   const begin = async () => {
     const own = createKernelState()
     state = own
+    missingEvents = 0
+    gap?.cancel()
     try {
       stream = await options.follow(onLine(own))
       if (stopped) stream.stop()
@@ -106,22 +123,22 @@ export function watchKernel(options: WatchOptions): KernelWatch {
   }
   let running = begin()
 
-  const refresh = async (name?: string) => {
+  const refresh = async () => {
     const own = state
-    const output = await tools.setup(['events2', '--now', '--statistics', ...(name ? [name] : [])])
+    const output = await tools.setup(['events2', '--now', '--statistics'])
     if (own !== state || !own.isComplete()) return
     for (const event of eventsIn(output)) own.applyNumbers(event)
     notify()
   }
-  const isCopying = () =>
-    state
-      .names()
-      .some((name) => state.find(name)?.peers.some(({ replication }) => !isQuiet(replication)))
+  const areCountersMoving = () =>
+    state.names().some((name) => state.find(name)?.peers.some(hasMovingCounters))
   let refreshing = Promise.resolve()
   let timer: Timer
   const tick = () => {
     timer = clock.after(REFRESH_MS, () => {
-      if (isCopying()) refreshing = refresh().catch((error) => warn(errorChain(error)))
+      if (areCountersStale || areCountersMoving())
+        refreshing = refresh().catch((error) => warn(errorChain(error)))
+      areCountersStale = false
       refreshing = refreshing.then(() => void (stopped || tick()))
     })
   }
@@ -130,6 +147,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
   return {
     isComplete: () => state.isComplete(),
     find: (name) => state.find(name),
+    read: (name) => readResource(tools, name),
     refresh,
     until(isTrue, timeoutMs, signal) {
       return new Promise((resolve, reject) => {
@@ -155,10 +173,16 @@ export function watchKernel(options: WatchOptions): KernelWatch {
       restart?.cancel()
       timer.cancel()
       news?.cancel()
+      gap?.cancel()
       stream?.stop()
       await Promise.all([running, refreshing])
     },
   }
+}
+
+/** DRBD 9 also clears out-of-sync blocks of an idle connection, and sends no event for that. */
+function hasMovingCounters({ disk, outOfSyncBytes, replication }: KernelPeer): boolean {
+  return !isQuiet(replication) || (disk === 'UpToDate' && outOfSyncBytes > 0)
 }
 
 /** Whether nothing is being copied or compared. */

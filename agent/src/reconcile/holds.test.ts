@@ -7,12 +7,13 @@ const hold: DesiredHold = { uid: 'm1', volumeUids: ['v1'], leaseMs: 10_000, inte
 const release: DesiredHold = { ...hold, intent: 'Absent' }
 
 /** Writes that can be held back, and go on by themselves when `expired` is set. */
-function setup() {
+function setup(inherited: DesiredHold[] = []) {
   const clock = createFakeClock({ now: 0 })
   const log: string[] = []
   const lease = { expired: false }
   const holder = createHolder({
     clock,
+    inherited,
     onChange: () => undefined,
     replication: {
       async suspend(uids, leaseMs) {
@@ -40,7 +41,9 @@ describe('holding writes back', () => {
     holder.offer([release])
     holder.offer([release])
     await clock.advance(1)
-    expect(holder.observed()).toEqual([{ uid: 'm1', phase: 'Absent', message: '', heldMs: 200 }])
+    expect(holder.observed()).toEqual([
+      { uid: 'm1', phase: 'Absent', message: '', heldMs: 200, confirmed: true },
+    ])
     expect(log).toEqual(['hold v1 for 10000 ms', 'go on'])
     holder.offer([])
     expect(holder.observed()).toEqual([])
@@ -66,6 +69,13 @@ describe('holding writes back', () => {
     holder.offer([{ ...hold, uid: 'm2' }])
     await holder.stop()
     expect(log.filter((line) => line === 'go on')).toHaveLength(2)
+  })
+
+  it('fails a hold that a restart interrupted, instead of beginning it again', () => {
+    const { holder, log } = setup([hold])
+    holder.offer([hold])
+    expect(holder.observed()).toMatchObject([{ phase: 'Failed' }])
+    expect(log).toEqual([])
   })
 
   it('does not pretend to have held what another agent process held', () => {

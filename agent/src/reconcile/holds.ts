@@ -29,14 +29,19 @@ interface Hold {
 export function createHolder(options: {
   readonly replication: Pick<ReplicationDriver, 'suspend'> | undefined
   readonly clock: Clock
+  /** Holds in the ledger at start. An earlier process may have begun them, and I/O has resumed. */
+  readonly inherited?: readonly DesiredHold[] | undefined
   /** Called when a hold fares differently. */
   readonly onChange: () => void
 }): Holder {
   const { clock, onChange, replication } = options
-  const holds = new Map<string, Hold>()
+  const holds = new Map<string, Hold>(
+    options.inherited?.map(({ uid }) => [uid, forgotten(uid, clock.now())]),
+  )
 
   function tell(uid: string, hold: Hold, phase: ObservedHold['phase'], message = ''): void {
-    hold.observed = { uid, phase, message, heldMs: clock.now() - hold.startedAt }
+    const heldMs = clock.now() - hold.startedAt
+    hold.observed = { uid, phase, message, heldMs, ...(phase === 'Absent' && { confirmed: true }) }
     onChange()
   }
 

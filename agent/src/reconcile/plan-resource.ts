@@ -75,7 +75,7 @@ export function withoutBacking(
   const state = replication?.list()?.get(wanted.volumeUid)
   if (state?.role !== 'Primary') return planned
   // DRBD learns of a lost disk at its next write: until then nobody may count on this copy.
-  const inUse = { ...stateOf(state), disk: 'DUnknown' }
+  const inUse = { ...stateOf(wanted, state), disk: 'DUnknown' }
   const told = { ...planned, observed: { ...planned.observed, replication: inUse } }
   const isLost = planned.observed.phase === 'Failed' && !planned.step && !planned.uncertain
   if (!isLost || wanted.replication.primary) return told
@@ -187,12 +187,15 @@ function observe(wanted: Replicated, state: ResourceState): Planned<ObservedRepl
   const seen = {
     ...{ devicePath, kernelDevice },
     sizeBytes: wanted.role === 'Diskful' ? sizeBytes : 0,
-    replication: stateOf(state),
+    replication: stateOf(wanted, state),
   }
   return { item, observed: { ...observed, ...seen } }
 }
 
-function stateOf({ role, disk, suspended, quorum, peers }: ResourceState): ReplicationState {
+function stateOf(wanted: Replicated, state: ResourceState): ReplicationState {
+  const { role, disk, suspended, peers } = state
+  // DRBD 9 prints `quorum:yes` also when quorum is off.
+  const quorum = wanted.replication.quorum ? state.quorum : undefined
   return { role, disk, suspended, ...(quorum !== undefined && { quorum }), peers }
 }
 

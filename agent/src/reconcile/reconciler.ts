@@ -129,6 +129,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
   const holder = createHolder({
     replication: replication && suspendQuietly(replication, quiet),
+    inherited: options.desired()?.holds,
     ...{ clock, onChange: replan },
   })
   const diskTasks = createDiskTasks({

@@ -51,6 +51,7 @@ export function desiredReplication(
   const peers = parked ? [] : connected.flatMap((peer) => desiredPeer(state, replica, peer))
   const firstSync = firstSyncOf(state, volume, replica)
   const shared = attachments.find(({ expiresAt }) => expiresAt !== undefined)?.expiresAt
+  const forced = attachments.find((one) => one.node === replica.node && one.overridesQuorum)
   return {
     address: own.address,
     peers,
@@ -72,6 +73,7 @@ export function desiredReplication(
     verifyToken: isDiskful(replica) && verification ? tokenOf(verification) : '',
     discardChanges: discardingNode === replica.node,
     useOldData: discardingNode !== undefined && discardingNode !== replica.node,
+    ...(forced && { quorumOverride: String(forced.attachedAt) }),
   }
 }
 
@@ -138,7 +140,7 @@ function beginsEqual(state: StateView, volume: Volume): boolean {
   const from = sourceOf(volume)
   if (from === '') return zeroed
   const source = state.snapshots.get(from)?.status
-  if (source?.moment?.stage !== 'Taken') return false
+  if (!source?.moment?.replicasEqual) return false
   const hasPart = ({ node }: Replica) => source.replicas.some((part) => part.node === node)
   if (!copies.every(hasPart)) return false
   return zeroed || spec.sizeBytes === source.sizeBytes

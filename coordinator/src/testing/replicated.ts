@@ -30,6 +30,7 @@ export interface Flaws {
   /** The peer that gets its data from here, with the bytes to go. */
   readonly filling?: readonly [node: string, bytes: number]
   readonly connection?: string
+  readonly quorum?: boolean
 }
 
 /** How a host sees its replicated device that does what it is told; undefined without one. */
@@ -43,6 +44,7 @@ export function replicationState(
     role: flaws.role ?? (replication.primary ? 'Primary' : 'Secondary'),
     disk: flaws.disk ?? (syncing ? 'Inconsistent' : disk),
     suspended: [],
+    ...(flaws.quorum !== undefined && { quorum: flaws.quorum }),
     peers: replication.peers.map((peer): PeerState => {
       const { node } = peer
       const unknown = { role: 'Unknown', disk: 'DUnknown', replication: 'Off' }

@@ -75,11 +75,12 @@ function flawed(state: StateView, node: string, name: string, text: Item['text']
     const [peer = '', size = '0'] = text(key).split(':')
     return peer === '' ? undefined : ([peer, parseSize(size)] as const)
   }
-  const apart = bytes('apart')
+  const [peers, differing] = bytes('apart') ?? ['', 0]
   const filling = bytes('filling')
   const syncing = bytes('syncing')
   return replicationState(replica, {
-    ...(apart && { apart: new Map([apart]) }),
+    apart: new Map(peers.split('+').map((peer) => [peer, differing])),
+    ...(text('quorum') !== '' && { quorum: text('quorum') === 'yes' }),
     ...(filling && { filling }),
     ...(syncing && { syncing }),
     ...(text('disk') !== '' && { disk: text('disk') }),

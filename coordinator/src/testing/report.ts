@@ -125,6 +125,7 @@ export function faithfulReport(state: StateView, node: string): ObservedState {
         phase: phase(hold),
         message: '',
         heldMs: hold.intent === 'Present' ? 0 : HELD_MS,
+        confirmed: true,
       })),
     }),
   })

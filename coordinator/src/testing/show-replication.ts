@@ -26,6 +26,7 @@ function showReplication(replication: DesiredReplication): string {
     parked && 'parked',
     verifyToken !== '' && 'verify',
     discardChanges && 'discard',
+    replication.quorumOverride !== undefined && 'quorum overridden',
     useOldData && 'old data will do',
   ]
   return words.filter(Boolean).join(', ')

@@ -2023,6 +2023,7 @@ const AttachmentShape: Shape = {
   node: '',
   attachedAt: TIME,
   expiresAt: { maybe: TIME },
+  overridesQuorum: { maybe: false },
 }
 
 const VolumeRollbackShape: Shape = {
@@ -2193,6 +2194,8 @@ const SnapshotMomentShape: Shape = {
   stage: { after: 'SNAPSHOT_STAGE_' },
   snapshots: [''],
   heldMs: { mapOf: 0 },
+  confirmedNodes: { maybe: [''] },
+  replicasEqual: { maybe: false },
 }
 
 const ListSnapshotsResponseShape: Shape = {

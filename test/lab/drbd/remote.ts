@@ -38,6 +38,10 @@ export function remoteHost(name: string, shells: GuestShells): DrbdHost {
       const tools = await shells.ok('drbdadm --version | sed -n s/^DRBDADM_VERSION=//p')
       return profileOf(module, tools)
     },
+    async findHolders(devicePath) {
+      const { stdout } = await shells.sh(`find /proc/[0-9]*/fd -lname ${quote(devicePath)}`)
+      return [...stdout.matchAll(/^\/proc\/(\d+)/gm)].map(([, pid]) => `open by process ${pid}`)
+    },
     follow: (args, onLine) => followRemotely(shells, args, onLine),
   }
 }

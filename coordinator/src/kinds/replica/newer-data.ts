@@ -1,6 +1,7 @@
 /** Which replicas may have what another one lacks, from the last words of every host. */
 import { formatSize, isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
 import { connectedReplicas, type StateView } from '../../state/index.ts'
+import { outvotes } from './reported-quorum.ts'
 
 /** A replica that went on without another one. */
 export interface Newer {
@@ -18,6 +19,7 @@ export function newerThan(state: StateView, volume: Volume, own: Replica): reado
   return connectedReplicas(state, volume).flatMap((now) => {
     const other = { ...now, ...now.lastWords }
     if (now === own || !isDiskful(other)) return []
+    if (outvotes(state, volume, own, now)) return []
     if (!isLeftBehind(own) && wereConnected(own, other)) return []
     const { node, replication, reportedAt = 0 } = other
     if (replication?.disk !== 'UpToDate' || isConnected(other, own.node)) return []
@@ -49,7 +51,7 @@ export function hasNewest(state: StateView, volume: Volume, leaving: Replica): b
  */
 export function isLeftBehind({ replication }: Replica): boolean {
   if (replication?.disk !== 'Outdated') return false
-  return !replication.peers.some(isLinked)
+  return !replication.peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
 }
 
 /**

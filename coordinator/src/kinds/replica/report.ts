@@ -26,8 +26,9 @@ export function replicaWithReport(replica: Replica, item: ObservedReplica, now: 
     ...(item.replication && { replication: item.replication }),
     ...(lastWords && { lastWords }),
   }
-  // Whatever a host says of it, a replica without data holds nothing.
-  if (replica.role === 'TieBreaker') return { ...before, ...seen }
+  // A tie-breaker has a usable device only while the volume is attached there.
+  if (replica.role === 'TieBreaker' && item.replication?.role !== 'Primary')
+    return { ...before, ...seen, devicePath: '', kernelDevice: '' }
   const reached = {
     devicePath: item.devicePath || replica.devicePath,
     kernelDevice: item.kernelDevice,

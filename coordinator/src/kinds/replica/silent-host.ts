@@ -4,6 +4,7 @@ import { needsQuorum, type StateView, votersOf } from '../../state/index.ts'
 import { isOnline, offWord } from '../common/lookup.ts'
 import { replicationSettings } from '../replication/settings.ts'
 import { isConnected } from './newer-data.ts'
+import { mayWriteAlone } from './reported-quorum.ts'
 
 /** Whether the volume may be written on the host: it has leave, or has not let go yet. */
 export function isUsedOn({ status }: Volume, node: string): boolean {
@@ -55,6 +56,7 @@ export function lacksMajority(state: StateView, volume: Volume, node: string): b
   const { replication } = { ...own, ...own?.lastWords }
   if (!own || !replication || !needsQuorum(state, known) || !isHostLost(state, volume, node))
     return false
+  if (mayWriteAlone(state, known, own)) return false
   const votes = votersOf(state, known)
   const others = votes.filter((one) => one !== own)
   const told = new Set(replication.peers.map((peer) => peer.node))
@@ -68,6 +70,8 @@ export function lacksMajority(state: StateView, volume: Volume, node: string): b
 /** Whether a replica is there, whole, and not even on its way to a connection with the host. */
 function isElsewhere(state: StateView, replica: Replica, node: string): boolean {
   const { phase, replication } = replica
+  // A rebooted replica and a tie-breaker are two votes of three, yet DRBD gives them no quorum.
+  if (isDiskful(replica) && replication?.quorum === false) return false
   const link = replication?.peers.find((peer) => peer.node === node)
   return isOnline(state, replica.node) && phase === 'Ready' && link?.connection !== 'Connected'
 }

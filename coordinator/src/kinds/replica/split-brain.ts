@@ -16,6 +16,7 @@ import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { findVolume } from '../common/lookup.ts'
 import { inUse, refuse } from '../common/refuse.ts'
 import { isConnected, outOfSyncBytes } from './newer-data.ts'
+import { isQuorate } from './reported-quorum.ts'
 import { isUsedOn } from './silent-host.ts'
 import { copiesOf, requireIdle } from './stable.ts'
 import { putVolume, touchHosts, withStatus } from './volume.ts'
@@ -50,6 +51,15 @@ export function decideResolveSplitBrain(
     refuse(volume, `has no other replica that is up to date: ${discardNode} has the best data`)
   if (isUsedOn(volume, discardNode))
     inUse(volume, `is used on ${discardNode}: its changes cannot be given up`, 'detach it first')
+  const primary = volume.status.attachments?.find(({ node }) => isConnected(loser, node))
+  const hasOnlyQuorum = isQuorate(state, loser) && winners.every(lacksQuorum)
+  if (primary || hasOnlyQuorum)
+    refuse(
+      volume,
+      `is up to date on node ${discardNode}: its data cannot be discarded`,
+      primary ? `it is in sync with the primary on ${primary.node}` : 'only its side has quorum',
+      `the diverged data is on ${winners.map(({ node }) => node).join(', ')}`,
+    )
   const message = `${discardNode} gives up its changes; ${sidesOf([loser, ...winners])}`
   const told = withCondition(volume, 'ChangesGivenUp', message, stamp.now)
   putVolume(draft, withStatus(told, { discardingNode: discardNode }))
@@ -66,6 +76,24 @@ function hasSplitBrain({ status }: Volume): boolean {
 function areApart(one: Replica, other: Replica): boolean {
   if (isConnected(one, other.node) || isConnected(other, one.node)) return false
   return standsAlone(one, other.node) || standsAlone(other, one.node)
+}
+
+/**
+ * A dropped connection alone is no split brain. DRBD 9 also drops it when it meets a stale primary,
+ * and every connection is StandAlone for a moment after a boot.
+ */
+function haveDiverged(one: Replica, other: Replica): boolean {
+  if (!areApart(one, other)) return false
+  const sides = [one, other]
+  if (sides.some(({ replication }) => replication?.disk === 'Inconsistent')) return false
+  if (sides.every(({ replication }) => replication?.quorum === undefined)) return true
+  // DRBD itself resyncs a side without quorum from the side that has it.
+  if (lacksQuorum(one) !== lacksQuorum(other)) return false
+  return outOfSyncBytes(one, other.node) > 0 && outOfSyncBytes(other, one.node) > 0
+}
+
+function lacksQuorum({ replication }: Replica): boolean {
+  return replication?.quorum === false
 }
 
 function standsAlone({ replication }: Replica, node: string): boolean {
@@ -95,7 +123,7 @@ export function followSplitBrain(draft: Draft, volume: Volume, seen: Replica): V
   const isKnown = hasSplitBrain(volume)
   const others = copiesOf(volume).filter(({ node }) => node !== seen.node)
   if (!isDiskful(seen) || others.length === 0) return volume
-  const apart = others.filter((other) => areApart(seen, other))
+  const apart = others.filter((other) => haveDiverged(seen, other))
   if (isKnown && others.every(({ node }) => isConnected(seen, node)))
     return withCondition(volume, 'Connected', '', draft.stamp.now)
   if (isKnown || apart.length === 0 || discardingNode !== undefined) return volume

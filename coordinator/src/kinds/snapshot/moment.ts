@@ -32,6 +32,7 @@ import type { Life, Taken } from '../common/life.ts'
 import { isOnline } from '../common/lookup.ts'
 import { endOperation, runningOperation } from '../common/operation.ts'
 import { partedCopies } from '../replica/newer-data.ts'
+import { provesEquality } from './equality.ts'
 import { markSnapshotDeleting, putSnapshot } from './records.ts'
 
 /** After this long writes go on by themselves, whatever becomes of the coordinator. */
@@ -76,7 +77,7 @@ export function recordHold(draft: Draft, node: string, item: ObservedHold): void
   const first = draft.state.hosts.snapshotByUid(item.uid)
   const taking = openMoment(draft, first === undefined ? undefined : draft.get('snapshot', first))
   if (!taking?.holders.includes(node)) return
-  const { heldMs, stage } = taking.moment
+  const { confirmedNodes = [], heldMs, stage } = taking.moment
   const held = heldMs[node] !== undefined
   if (item.phase === 'Failed') return giveUpMoment(draft, taking, `${node}: ${item.message}`)
   if (item.phase === 'Ready' && stage === 'Holding' && !held)
@@ -84,7 +85,11 @@ export function recordHold(draft: Draft, node: string, item: ObservedHold): void
   if (item.phase !== 'Absent' || heldMs[node] !== 0) return
   if (stage !== 'Releasing')
     return giveUpMoment(draft, taking, `${node} let writes go on before it was told to`)
-  putMoment(draft, taking, { heldMs: { ...heldMs, [node]: Math.max(1, item.heldMs) } })
+  const confirmed = item.confirmed && { confirmedNodes: [...confirmedNodes, node] }
+  putMoment(draft, taking, {
+    heldMs: { ...heldMs, [node]: Math.max(1, item.heldMs) },
+    ...confirmed,
+  })
 }
 
 /** Where nobody writes it begins with Taking, and ends there; so does a snapshot without moment. */
@@ -132,11 +137,18 @@ function isOver(draft: Draft, snapshot: Snapshot): Taken<Snapshot> {
   const { holders, moment, snapshots } = taking ?? { holders: [], snapshots: [snapshot] }
   const waitedMs = (node: string) => moment?.heldMs[node] ?? 0
   if (!areReady(snapshots) || !holders.every((node) => waitedMs(node) > 0)) return undefined
-  if (taking) putMoment(draft, taking, { stage: 'Taken' })
+  if (taking) putMoment(draft, taking, { stage: 'Taken', replicasEqual: areEqual(draft, taking) })
   for (const node of holders) draft.touchNode(node)
   const methods = new Set(replicasOf(snapshots).map(({ method }) => method ?? 'unknown'))
   const waited = holders.map((node) => `; writes waited ${waitedMs(node)} ms on ${node}`)
   return [snapshot, `taken (${[...methods].join(', ')})${waited.join('')}`]
+}
+
+function areEqual(draft: Draft, { moment, snapshots }: Taking): boolean {
+  return snapshots.every(({ spec }) => {
+    const volume = draft.get('volume', spec.volume)
+    return volume !== undefined && provesEquality(draft.state, volume, moment)
+  })
 }
 
 function drop(draft: Draft, snapshot: Snapshot): Taken<Snapshot> {

@@ -8,6 +8,7 @@ import { isOnline } from '../common/lookup.ts'
 import { inUse, refuse } from '../common/refuse.ts'
 import { isConnected, isLeftBehind, newerThan } from '../replica/newer-data.ts'
 import { freeNodeId, newReplica } from '../replica/numbers.ts'
+import { copiesOf } from '../replica/stable.ts'
 import { withStatus } from '../replica/volume.ts'
 
 /** Hosts that know of one volume, those included that have not let go yet. */
@@ -39,7 +40,7 @@ export function usableReplica(
     refuse(
       volume,
       `is old on ${node}, which has to get what it lacks from the others first`,
-      `to give that up: keelson volume attach ${volume.meta.name} --node ${node} --force`,
+      ...forceHint(draft.state, volume, node, copiesOf(volume)),
     )
   if (!isDiskful(own)) return volume
   if (own.phase !== 'Ready' && !isLeftBehind(own) && !isInUse(own)) refuseUnready(volume, own)
@@ -53,7 +54,7 @@ export function usableReplica(
         details: [
           ...newer.map(({ words }) => words),
           ...newer.slice(0, 1).map((one) => `attach it on ${one.node}, or bring that host back`),
-          `to give that up: keelson volume attach ${volume.meta.name} --node ${node} --force`,
+          ...forceHint(draft.state, volume, node, newer),
         ],
       },
     )
@@ -86,11 +87,27 @@ function refuseOldSource(state: StateView, volume: Volume, node: string): void {
         details: [
           newer.words,
           `attach it on ${newer.node}, or wait until both are equal`,
-          `to give that up: keelson volume attach ${name} --node ${copy.node} --force`,
+          ...forceHint(state, volume, copy.node, [newer]),
         ],
       },
     )
   }
+}
+
+/** `--force` discards the newer data, so it is suggested only when that data is out of reach. */
+function forceHint(
+  state: StateView,
+  { meta, status }: Volume,
+  node: string,
+  newer: readonly { readonly node: string }[],
+): readonly string[] {
+  const usable = status.replicas.filter(
+    (one) => one.node !== node && one.phase !== 'Failed' && isOnline(state, one.node),
+  )
+  if (usable.some((replica) => newer.some((one) => one.node === replica.node))) return []
+  return [
+    `if the newer data is lost for good: keelson volume attach ${meta.name} --node ${node} --force`,
+  ]
 }
 
 /** Whether its host was to let go of it and has it open: it can have its leave back. */

@@ -14,6 +14,7 @@ import { inUse, refuse } from '../common/refuse.ts'
 import { openSnapshot, refuseDuringSnapshot } from '../replica/busy.ts'
 import { putVolume, withLeaving, withStatus } from '../replica/volume.ts'
 import { refuseSharing, usableReplica } from './attach-place.ts'
+import { lacksQuorumOn, requireQuorumOverride } from './attach-quorum.ts'
 import { isStopped, refuseSilent, requireUnused } from './users.ts'
 import { writerElsewhere } from './writers.ts'
 
@@ -31,7 +32,9 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   }
   const { attachments = [] } = volume.status
   const own = attachments.find((one) => one.node === node)
-  if (own && (own.expiresAt === undefined || sharedMs === 0)) return draft.decision({ name })
+  const overridesQuorum = lacksQuorumOn(state, volume, node)
+  const isRepeated = own && (own.expiresAt === undefined || sharedMs === 0)
+  if (isRepeated && !overridesQuorum) return draft.decision({ name })
   refuseChanging(state, volume)
   if (!isOnline(state, node)) refuse(volume, `cannot be attached on ${node}, which is not online`)
   const writer = sharedMs === 0 && writerElsewhere(state, name, node)
@@ -42,18 +45,22 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
       `attach it there, or halt the machine: keelson vm stop ${writer.meta.name}`,
     )
   const others = attachments.filter((one) => one.node !== node)
-  const isShared = sharedMs > 0 && others.length > 0
+  const isShared = sharedMs > 0 && others.length > 0 && !overridesQuorum
   if (isShared) refuseSharing(state, volume, others, node)
   const silenced = isShared ? [] : requireUnused(state, volume, command)
+  if (overridesQuorum) requireQuorumOverride(state, volume, node, command.force)
   const usable = usableReplica(draft, volume, command, silenced)
   const expiresAt = isShared ? { expiresAt: stamp.now + sharedMs } : {}
-  const granted = { node, attachedAt: own?.attachedAt ?? stamp.now, ...expiresAt }
+  const granted: Attachment = overridesQuorum
+    ? { node, attachedAt: stamp.now, overridesQuorum }
+    : { node, attachedAt: own?.attachedAt ?? stamp.now, ...expiresAt }
   putAttachments(draft, usable, isShared ? [...others, granted] : [granted])
   const { discardingNode } = usable.status
   const isLoss = discardingNode !== undefined && discardingNode !== volume.status.discardingNode
   const loss = isLoss ? `; what ${discardingNode} has written since is given up` : ''
-  const type = isLoss ? 'Warning' : 'Normal'
-  draft.event(type, 'VolumeAttached', `volume/${name}`, `on ${node}${loss}`)
+  const forced = overridesQuorum ? ', forced without quorum' : ''
+  const type = isLoss || overridesQuorum ? 'Warning' : 'Normal'
+  draft.event(type, 'VolumeAttached', `volume/${name}`, `on ${node}${forced}${loss}`)
   return draft.decision({ name })
 }
 

@@ -118,6 +118,7 @@ export const desiredReplicationCodec = to.record<pb.DesiredReplication, model.De
   verifyToken: to.text,
   discardChanges: to.bool,
   useOldData: to.bool,
+  quorumOverride: to.optional(to.text),
 })
 
 export const desiredReplicaCodec = to.record<pb.DesiredReplica, model.DesiredReplica>({
@@ -246,6 +247,7 @@ export const observedHoldCodec = to.record<pb.ObservedHold, model.ObservedHold>(
   phase: itemPhaseCodec,
   message: to.text,
   heldMs: to.int64,
+  confirmed: to.optional(to.bool),
 })
 
 export const observedDiskTaskCodec = to.record<pb.ObservedDiskTask, model.ObservedDiskTask>({

@@ -30,6 +30,8 @@ export const snapshotMomentCodec = to.record<pb.SnapshotMoment, model.SnapshotMo
   stage: snapshotStageCodec,
   snapshots: to.texts,
   heldMs: to.int64Map,
+  confirmedNodes: to.unlessEmpty(to.texts),
+  replicasEqual: to.optional(to.bool),
 })
 
 export const snapshotStatusCodec = to.record<pb.SnapshotStatus, model.SnapshotStatus>({

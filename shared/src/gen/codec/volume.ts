@@ -53,6 +53,7 @@ export const attachmentCodec = to.record<pb.Attachment, model.Attachment>({
   node: to.text,
   attachedAt: to.time,
   expiresAt: to.optional(to.time),
+  overridesQuorum: to.optional(to.bool),
 })
 
 export const volumeRollbackCodec = to.record<pb.VolumeRollback, model.VolumeRollback>({

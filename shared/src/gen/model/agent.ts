@@ -208,6 +208,8 @@ export interface DesiredReplication {
   readonly discardChanges: boolean
   /** Whether its data may be used although another host has newer, which is given up. */
   readonly useOldData: boolean
+  /** Promote this node even without quorum. Each value is used for one promotion only. */
+  readonly quorumOverride?: string
 }
 
 /** One replica on the host. */
@@ -465,6 +467,11 @@ export interface ObservedHold {
   readonly message: string
   /** How long they were held back, in milliseconds. */
   readonly heldMs: number
+  /**
+   * With phase Absent: the kernel reported I/O as suspended before and after the snapshot, with all
+   * replicas in sync.
+   */
+  readonly confirmed?: boolean
 }
 
 /** How something to do to a disk fares. */

@@ -46,6 +46,13 @@ export interface SnapshotMoment {
   readonly snapshots: readonly string[]
   /** Hosts that hold writes back, by name, with how long they did in milliseconds; 0 while they do. */
   readonly heldMs: Readonly<Record<string, number>>
+  /** Primary nodes whose kernel confirmed that I/O stayed suspended while the snapshots were taken. */
+  readonly confirmedNodes?: readonly string[]
+  /**
+   * Whether the snapshot is known to be identical on all nodes. Otherwise a restore or rollback
+   * resyncs all replicas from one of them.
+   */
+  readonly replicasEqual?: boolean
 }
 
 /** What was made. */

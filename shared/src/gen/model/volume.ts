@@ -88,6 +88,8 @@ export interface Attachment {
   readonly attachedAt: number
   /** When it ends by itself; absent for the first. The second one is for moving a running machine. */
   readonly expiresAt?: number
+  /** The attach was forced while the node had no quorum. */
+  readonly overridesQuorum?: boolean
 }
 
 /** A volume on its way back to a snapshot. */

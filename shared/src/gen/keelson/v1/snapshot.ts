@@ -268,6 +268,13 @@ export interface SnapshotMoment {
   snapshots: string[];
   /** Hosts that hold writes back, by name, with how long they did in milliseconds; 0 while they do. */
   heldMs: { [key: string]: bigint };
+  /** Primary nodes whose kernel confirmed that I/O stayed suspended while the snapshots were taken. */
+  confirmedNodes: string[];
+  /**
+   * Whether the snapshot is known to be identical on all nodes. Otherwise a restore or rollback
+   * resyncs all replicas from one of them.
+   */
+  replicasEqual?: boolean | undefined;
 }
 
 export interface SnapshotMoment_HeldMsEntry {
@@ -829,7 +836,7 @@ export const SnapshotStatus: MessageFns<SnapshotStatus> = {
 };
 
 function createBaseSnapshotMoment(): SnapshotMoment {
-  return { uid: "", stage: 0, snapshots: [], heldMs: {} };
+  return { uid: "", stage: 0, snapshots: [], heldMs: {}, confirmedNodes: [], replicasEqual: undefined };
 }
 
 export const SnapshotMoment: MessageFns<SnapshotMoment> = {
@@ -846,6 +853,12 @@ export const SnapshotMoment: MessageFns<SnapshotMoment> = {
     globalThis.Object.entries(message.heldMs).forEach(([key, value]: [string, bigint]) => {
       SnapshotMoment_HeldMsEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
     });
+    for (const v of message.confirmedNodes) {
+      writer.uint32(42).string(v!);
+    }
+    if (message.replicasEqual !== undefined) {
+      writer.uint32(48).bool(message.replicasEqual);
+    }
     return writer;
   },
 
@@ -897,6 +910,22 @@ export const SnapshotMoment: MessageFns<SnapshotMoment> = {
             }
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.confirmedNodes.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.replicasEqual = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -943,6 +972,16 @@ export const SnapshotMoment: MessageFns<SnapshotMoment> = {
           {},
         )
         : {},
+      confirmedNodes: globalThis.Array.isArray(object?.confirmedNodes)
+        ? object.confirmedNodes.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.confirmed_nodes)
+        ? object.confirmed_nodes.map((e: any) => globalThis.String(e))
+        : [],
+      replicasEqual: isSet(object.replicasEqual)
+        ? globalThis.Boolean(object.replicasEqual)
+        : isSet(object.replicas_equal)
+        ? globalThis.Boolean(object.replicas_equal)
+        : undefined,
     };
   },
 
@@ -966,6 +1005,12 @@ export const SnapshotMoment: MessageFns<SnapshotMoment> = {
         });
       }
     }
+    if (message.confirmedNodes?.length) {
+      obj.confirmedNodes = message.confirmedNodes;
+    }
+    if (message.replicasEqual !== undefined) {
+      obj.replicasEqual = message.replicasEqual;
+    }
     return obj;
   },
 
@@ -986,6 +1031,8 @@ export const SnapshotMoment: MessageFns<SnapshotMoment> = {
       },
       {},
     );
+    message.confirmedNodes = object.confirmedNodes?.map((e) => e) || [];
+    message.replicasEqual = object.replicasEqual ?? undefined;
     return message;
   },
 };

@@ -333,7 +333,11 @@ export interface Attachment {
     | Date
     | undefined;
   /** When it ends by itself; absent for the first. The second one is for moving a running machine. */
-  expiresAt?: Date | undefined;
+  expiresAt?:
+    | Date
+    | undefined;
+  /** The attach was forced while the node had no quorum. */
+  overridesQuorum?: boolean | undefined;
 }
 
 /** A volume on its way back to a snapshot. */
@@ -1470,7 +1474,7 @@ export const VolumeStatus: MessageFns<VolumeStatus> = {
 };
 
 function createBaseAttachment(): Attachment {
-  return { node: "", attachedAt: undefined, expiresAt: undefined };
+  return { node: "", attachedAt: undefined, expiresAt: undefined, overridesQuorum: undefined };
 }
 
 export const Attachment: MessageFns<Attachment> = {
@@ -1483,6 +1487,9 @@ export const Attachment: MessageFns<Attachment> = {
     }
     if (message.expiresAt !== undefined) {
       Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(26).fork()).join();
+    }
+    if (message.overridesQuorum !== undefined) {
+      writer.uint32(32).bool(message.overridesQuorum);
     }
     return writer;
   },
@@ -1524,6 +1531,14 @@ export const Attachment: MessageFns<Attachment> = {
             message.expiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.overridesQuorum = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1549,6 +1564,11 @@ export const Attachment: MessageFns<Attachment> = {
         : isSet(object.expires_at)
         ? fromJsonTimestamp(object.expires_at)
         : undefined,
+      overridesQuorum: isSet(object.overridesQuorum)
+        ? globalThis.Boolean(object.overridesQuorum)
+        : isSet(object.overrides_quorum)
+        ? globalThis.Boolean(object.overrides_quorum)
+        : undefined,
     };
   },
 
@@ -1563,6 +1583,9 @@ export const Attachment: MessageFns<Attachment> = {
     if (message.expiresAt !== undefined) {
       obj.expiresAt = message.expiresAt.toISOString();
     }
+    if (message.overridesQuorum !== undefined) {
+      obj.overridesQuorum = message.overridesQuorum;
+    }
     return obj;
   },
 
@@ -1574,6 +1597,7 @@ export const Attachment: MessageFns<Attachment> = {
     message.node = object.node ?? "";
     message.attachedAt = object.attachedAt ?? undefined;
     message.expiresAt = object.expiresAt ?? undefined;
+    message.overridesQuorum = object.overridesQuorum ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,42 @@
+/**
+ * Steps that DRBD 9 applies to each peer separately. `drbdadm` stops at the first peer that is
+ * already in the requested state, so these address only the peers that need the change.
+ */
+import type { Subject } from './context.ts'
+import type { KernelPeer } from './kernel-state.ts'
+import { isSyncPaused, isVerifying, peersToVerify } from './plan.ts'
+
+/** Pauses or resumes resync with every peer. */
+export async function setSyncPaused(subject: Subject, paused: boolean): Promise<void> {
+  const needsChange = (peer: KernelPeer): boolean =>
+    peer.connection !== 'StandAlone' && isSyncPaused(peer) !== paused
+  for (const peer of subject.kernel()?.peers.filter(needsChange) ?? [])
+    await runForPeer(subject, paused ? 'pause-sync' : 'resume-sync', peer)
+  await subject.settle((kernel) => !kernel?.peers.some(needsChange))
+}
+
+/** Starts an online verify with the peers that this node is responsible for. */
+export async function verify(subject: Subject): Promise<boolean> {
+  const { config, context, kernel } = subject
+  for (const peer of peersToVerify(config, context.profile, kernel())) {
+    if (peer === undefined || isVerifying(peer)) continue
+    await runForPeer(subject, 'verify', peer)
+    // Until its event arrives, a verify that has just started looks like one that has finished.
+    await subject.settle(
+      (state) => !!state?.peers.some((one) => one.nodeId === peer.nodeId && isVerifying(one)),
+    )
+  }
+  await subject.remember({ verifyToken: config.replication.verifyToken })
+  return true
+}
+
+async function runForPeer(
+  { config, context, signal }: Subject,
+  command: string,
+  { nodeId }: KernelPeer,
+): Promise<void> {
+  const { files, profile, tools } = context
+  if (profile.kind === 'Full')
+    await tools.setup([command, config.name, String(nodeId), '0'], { signal })
+  else await tools.adm(files.pathOf(config.name), [command, config.name], { signal })
+}

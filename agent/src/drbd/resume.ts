@@ -1,0 +1,78 @@
+/**
+ * Resumes I/O that no lease keeps suspended. It follows the kernel's state, so it also covers a
+ * `suspend-io` of a killed agent, and one that takes effect after its lease has expired.
+ */
+import { errorChain } from '@keelson/shared/errors'
+import type { Timer } from '@keelson/shared/runtime'
+import type { DrbdContext } from './context.ts'
+import { isIsolatedPrimary } from './plan-role.ts'
+import type { ResourceRecord } from './records.ts'
+import { isUserSuspended } from './suspend-state.ts'
+
+const RETRY_MS = 1_000
+
+/** Runs `resume-io` when it is due and safe. */
+export interface Resumer {
+  /** Resumes one resource if it can now. Resolves to whether its I/O was suspended until now. */
+  resume(record: ResourceRecord): Promise<boolean>
+  /** Resumes every resource that is suspended without a lease. */
+  sweep(): void
+  /** Resolves when no `resume-io` is running. */
+  idle(): Promise<unknown>
+  stop(): Promise<void>
+}
+
+/** `isLeased` tells which volumes must stay suspended. */
+export function createResumer(context: DrbdContext, isLeased: (uid: string) => boolean): Resumer {
+  const { clock, records, tools, watch, warn } = context
+  const running = new Map<string, Promise<boolean>>()
+  let retry: Timer | undefined
+  let isStopped = false
+
+  async function attempt({ uid, name, minor }: ResourceRecord): Promise<boolean> {
+    try {
+      const kernel = await watch.read(name)
+      if (!isUserSuspended(kernel)) return false
+      // Without quorum, `resume-io` would start a data generation that the majority does not have.
+      if (!isLeased(uid) && !isIsolatedPrimary(kernel))
+        await tools.setup(['resume-io', String(minor)])
+      return true
+    } catch (error) {
+      warn(`cannot resume I/O of volume ${name} yet: ${errorChain(error)}`)
+      return false
+    }
+  }
+
+  function resume(record: ResourceRecord): Promise<boolean> {
+    const result =
+      running.get(record.uid) ??
+      attempt(record).finally(() => {
+        running.delete(record.uid)
+        retry?.cancel()
+        if (!isStopped) retry = clock.after(RETRY_MS, sweep)
+      })
+    running.set(record.uid, result)
+    return result
+  }
+
+  function sweep(): void {
+    if (isStopped) return
+    for (const record of records.all()) {
+      const kernel = watch.find(record.name)
+      if (isUserSuspended(kernel) && !isLeased(record.uid) && !isIsolatedPrimary(kernel))
+        void resume(record)
+    }
+  }
+
+  const idle = (): Promise<unknown> => Promise.all(running.values())
+  return {
+    resume,
+    sweep,
+    idle,
+    async stop() {
+      isStopped = true
+      retry?.cancel()
+      await idle()
+    },
+  }
+}

@@ -1,0 +1,63 @@
+import { KeelsonError } from '@keelson/shared/errors'
+import { createFakeClock } from '@keelson/shared/testing'
+import { expect, it, onTestFinished } from 'vitest'
+import type { DrbdTools } from './tools.ts'
+import { watchKernel } from './watch.ts'
+
+const PEER = 'peer-device name:data peer-node-id:1 peer-disk:UpToDate'
+
+/** A watch on one connected resource; asked for its counters, the kernel has none out of sync. */
+async function startWatch(outOfSync = 0) {
+  const clock = createFakeClock()
+  const streams: ((line: string) => void)[] = []
+  const setup = async () => `exists ${PEER} replication:Established out-of-sync:0`
+  const ignore = () => undefined
+  const watch = watchKernel({
+    clock,
+    tools: { setup } as unknown as DrbdTools,
+    async follow(onLine) {
+      streams.push(onLine)
+      const { promise, resolve } = Promise.withResolvers<KeelsonError>()
+      return { ended: promise, stop: () => resolve(new KeelsonError('CANCELLED', 'stopped')) }
+    },
+    onChange: ignore,
+    onHelper: ignore,
+    onComplete: ignore,
+    warn: ignore,
+  })
+  onTestFinished(() => watch.stop())
+  await clock.settle()
+  const tell = streams[0]!
+  tell('exists resource name:data role:Secondary')
+  tell('exists connection name:data peer-node-id:1 connection:Connected')
+  tell(`exists ${PEER} replication:Established out-of-sync:${outOfSync}`)
+  tell('exists -')
+  return { clock, streams, tell, peer: () => watch.find('data')?.peers[0] }
+}
+
+it.each([
+  { what: 'keeps its state when events are reordered', skips: [1, -2, 1], starts: 1 },
+  { what: 'reads the state again when events are lost', skips: [3], starts: 2 },
+])('$what', async ({ skips, starts }) => {
+  const { clock, streams, tell } = await startWatch()
+  for (const count of skips) tell(`- skipped ${count}`)
+  await clock.advance(10_000)
+  expect(streams).toHaveLength(starts)
+})
+
+it('notices out-of-sync blocks that were cleared without an event', async () => {
+  const { clock, peer } = await startWatch(12_288)
+  expect(peer()?.outOfSyncBytes).toBe(12 * 2 ** 20)
+  await clock.advance(5_000)
+  expect(peer()?.outOfSyncBytes).toBe(0)
+})
+
+it('tells whether out-of-sync blocks may be the result of a verify', async () => {
+  const { peer, tell } = await startWatch(4)
+  expect(peer()?.isUnverified).toBe(false)
+  const seen = ['Off', 'Established', 'VerifyS', 'Established'].map((replication) => {
+    tell(`change ${PEER} replication:${replication}`)
+    return peer()?.isUnverified
+  })
+  expect(seen).toEqual([true, true, false, false])
+})
