@@ -7,7 +7,7 @@ SEEDS ?= 100
 KUBE = $(if $(filter command,$(firstword $(origin KUBECONFIG))),$(abspath $(KUBECONFIG)))
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH)
 
-.PHONY: help run demo ha-demo agent test lab operators check fmt gen freeze pictures golden sim bench bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
+.PHONY: help run demo ha-demo agent test lab operators check fmt gen freeze pictures golden sim bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
 
 help: ## List the targets
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 12
@@ -95,6 +95,9 @@ bench: node_modules/.installed ## Measure speed and memory beside peers, or besi
 
 bench-placement: node_modules/.installed ## Measure placement beside Ganeti's htools [INPUTS=dir] [OUT=file.json]
 	node test/bench/placement/main.ts
+
+bench-cli: node_modules/.installed ## Measure CLI commands, compared with the start of Node
+	BENCH_ONLY=cli node test/bench/main.ts
 
 bench-ha: node_modules/.installed ## Measure three coordinators beside etcd itself
 	BENCH_ONLY=coordinators node test/bench/main.ts

@@ -1,14 +1,6 @@
-/** The process: its signals, its exit code, and a cache that makes it start fast. */
-import { existsSync } from 'node:fs'
-import { enableCompileCache } from 'node:module'
-import { homedir } from 'node:os'
-import { join } from 'node:path'
-
-// The generated code is large; compiled code kept from one run to the next halves the start. The
-// cache is the user's own, because code in a directory that others can write to is theirs to run.
-// A user without a home gets none: this program does not make one.
-const cache = process.env.XDG_CACHE_HOME || join(homedir(), '.cache')
-if (existsSync(homedir())) enableCompileCache(join(cache, 'keelson'))
+/** The process: its signals and its exit code. */
+import { runCli } from './app/index.ts'
+import { processTerminal } from './terminal/index.ts'
 
 const stop = new AbortController()
 process.once('SIGINT', () => stop.abort())
@@ -16,6 +8,9 @@ process.once('SIGTERM', () => stop.abort())
 // The reader of a pipe may have seen enough, as `head` does.
 process.stdout.on('error', () => stop.abort())
 
-const { runCli } = await import('./app/index.ts')
-const { processTerminal } = await import('./terminal/index.ts')
-process.exitCode = await runCli(process.argv.slice(2), processTerminal(stop.signal))
+// A command that never finishes must not look successful.
+process.exitCode = 1
+// No top-level await: the program is bundled as CommonJS.
+void runCli(process.argv.slice(2), processTerminal(stop.signal)).then((code) => {
+  process.exitCode = code
+})

@@ -1,12 +1,13 @@
 /**
- * `bundle.ts ENTRY DIRECTORY` bundles one program of a checkout as DIRECTORY/main.mjs and removes
+ * `bundle.ts ENTRY DIRECTORY` bundles one program of a checkout as DIRECTORY/main.js and removes
  * unused older bundles next to it. `use-bundle` names the directory and holds the lock.
  */
-import { globSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs'
+import { globSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build, type Plugin } from 'rolldown'
-import { PROGRAM_OPTIONS } from '../npm/program-options.ts'
+import { CLI_SOURCE } from '../npm/cli-archive.ts'
+import { CLI_OPTIONS, DAEMON_OPTIONS } from '../npm/program-options.ts'
 
 /** The previous bundle stays: a launcher may have chosen it and not started Node yet. */
 const KEPT_BUNDLES = 2
@@ -32,26 +33,24 @@ const sourceLocations: Plugin = {
 async function writeBundle(entry: string, directory: string): Promise<void> {
   const partial = join(dirname(directory), '.partial')
   rmSync(partial, { recursive: true, force: true })
+  const { input, output } = entry.endsWith(CLI_SOURCE) ? CLI_OPTIONS : DAEMON_OPTIONS
   await build({
-    ...PROGRAM_OPTIONS,
+    ...input,
     cwd: resolve(import.meta.dirname, '../..'),
     platform: 'node',
     input: { main: entry },
-    plugins: [PROGRAM_OPTIONS.plugins, sourceLocations],
-    output: {
-      dir: partial,
-      entryFileNames: '[name].mjs',
-      chunkFileNames: '[name]-[hash].mjs',
-      comments: false,
-    },
+    plugins: [input.plugins, sourceLocations],
+    output: { ...output, dir: partial, comments: false },
   })
+  const type = output.format === 'cjs' ? 'commonjs' : 'module'
+  writeFileSync(join(partial, 'package.json'), JSON.stringify({ type }))
   renameSync(partial, directory)
 }
 
 /** A running program still loads chunks and starts threads from its bundle. */
 function removeUnusedBundles(parent: string): void {
   const commandLines = globSync('/proc/[0-9]*').map(readCommandLine).join('\n')
-  const newestFirst = globSync('*/main.mjs', { cwd: parent })
+  const newestFirst = globSync('*/main.js', { cwd: parent })
     .map((path) => join(parent, path))
     .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs)
   for (const main of newestFirst.slice(KEPT_BUNDLES)) {

@@ -6,6 +6,8 @@
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { type InputOptions, type OutputOptions, type Plugin, rolldown } from 'rolldown'
+import { CLI_SOURCE, toAscii } from './cli-archive.ts'
+import { CLI_OPTIONS, DAEMON_OPTIONS } from './program-options.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 const PACKAGE = join(ROOT, 'dist/npm')
@@ -13,7 +15,6 @@ const PACKED: readonly string[] = JSON.parse(readFileSync(join(ROOT, 'package.js
 
 /** Programs, and what they start as threads, by the names they have in the package. */
 const MODULES: Readonly<Record<string, string>> = {
-  keelson: 'cli/src/main.ts',
   coordinator: 'coordinator/src/main.ts',
   kubernetes: 'kubernetes/src/main.ts',
   'health-probe': 'coordinator/src/health-probe.ts',
@@ -38,8 +39,6 @@ const AGENT: Readonly<Record<string, string>> = {
 const NOT_THE_AGENTS = ['ssh2', '@grpc/proto-loader']
 /** Or one enumeration of a generated file would bring all messages of its service along. */
 const WITHOUT_UNUSED_CLIENTS = { manualPureFunctions: ['makeGenericClientConstructor'] }
-/** Native code: one is installed beside the package, the others ssh2 does without. */
-const NATIVE = ['lmdb', 'cpu-features', /\.node$/]
 
 /** Code that finds a file by its own place is told the place that file has in the package. */
 const places: Plugin = {
@@ -127,9 +126,7 @@ async function buildFiles(
       { input, external, treeshake: WITHOUT_UNUSED_CLIENTS, plugins: withoutMakers },
       { file, format: 'cjs', codeSplitting: false, minify },
     )
-    // One character beyond Latin-1 would make every one take two bytes there.
-    const escaped = (one: string) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`
-    writeFileSync(file, readFileSync(file, 'utf8').replace(/[^\0-\x7f]/g, escaped))
+    writeFileSync(file, toAscii(readFileSync(file, 'utf8')))
   }
 }
 
@@ -171,9 +168,11 @@ async function buildPackage(): Promise<void> {
   rmSync(PACKAGE, { recursive: true, force: true })
   mkdirSync(PACKAGE, { recursive: true })
   writeFileSync(client, clientEntry())
-  // Libraries of the older kind of module ask where they are.
-  const define = { __dirname: 'import.meta.dirname', __filename: 'import.meta.filename' }
-  await build({ input: { ...MODULES, client }, external: NATIVE, transform: { define } }, output)
+  await build({ ...DAEMON_OPTIONS.input, input: { ...MODULES, client } }, output)
+  await build(
+    { ...CLI_OPTIONS.input, input: CLI_SOURCE },
+    { ...CLI_OPTIONS.output, dir: PACKAGE, entryFileNames: 'keelson.cjs' },
+  )
   // Checking types works without it.
   const { dts }: { dts(options: object): Plugin } = await import('rolldown-plugin-dts' as string)
   const external = (id: string, _: unknown, isResolved: boolean) => isResolved && !TYPED.test(id)

@@ -30,6 +30,8 @@ export interface BenchCluster extends AsyncDisposable {
   readonly client: PlainClient
   /** Leads an admin to it. */
   readonly access: Awaited<ReturnType<typeof access>>
+  /** The same as a context file for the CLI. */
+  readonly contextFile: string
   /** Makes what is missing to so many volumes; what earlier measurements made stays. */
   fill(volumes: number): Promise<void>
   /** Resident memory of the coordinator, in MiB. */
@@ -121,6 +123,7 @@ export async function startCluster(hosts: number): Promise<BenchCluster> {
 
   return {
     access: { authority, server, token },
+    contextFile,
     client,
     fill: (volumes) => fill(client, volumes, quiet, answers),
     quiet,

@@ -23,6 +23,7 @@ const USUAL = [
   ...['agent', 'calls', 'store', 'creates', 'many-volumes', 'volumes', 'coordinators', 'hosts'],
   ...['decisions', 'joining', 'packing', 'storage', 'apps', 'lists', 'quotas', 'networks'],
   'console',
+  'cli',
 ]
 const { BASE = '', BENCH_ONLY, OUT = '' } = process.env
 const SUITES = BENCH_ONLY?.split(',') ?? USUAL

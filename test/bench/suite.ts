@@ -9,6 +9,7 @@ const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void
   apps: async () => (await import('./apps.ts')).benchApps,
   console: async () => (await import('./console.ts')).benchConsole,
   calls: async () => (await import('./calls.ts')).benchCalls,
+  cli: async () => (await import('./cli.ts')).benchCli,
   coordinators: async () => (await import('./coordinators.ts')).benchCoordinators,
   creates: async () => (await import('./creates.ts')).benchCreates,
   decisions: async () => (await import('./placement-scale.ts')).benchDecisions,

@@ -61,7 +61,7 @@ export async function checkOut(commit: string): Promise<TemporaryDirectory> {
   for (const name of await readdir(from))
     if (name === '@keelson')
       await cp(join(from, name), join(to, name), { recursive: true, verbatimSymlinks: true })
-    else if (name === '.bin' || !name.startsWith('.'))
+    else if (name === '.bin' || name === '.package-lock.json' || !name.startsWith('.'))
       await symlink(join(from, name), join(to, name))
   return directory
 }

@@ -6,6 +6,7 @@ import {
   globSync,
   mkdirSync,
   mkdtempSync,
+  readFileSync,
   rmSync,
   symlinkSync,
   utimesSync,
@@ -19,12 +20,15 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 const ROOT = join(import.meta.dirname, '../..')
 const WORD = 'shared/src/word.ts'
 const MAIN = `
-if (process.argv[2] === 'wait') {
-  console.error('waiting')
-  await process.stdin.toArray()
+async function main() {
+  if (process.argv[2] === 'wait') {
+    console.error('waiting')
+    await process.stdin.toArray()
+  }
+  const { word } = await import('../../${WORD}')
+  process.stdout.write(word + ' from ' + (process.argv[1].endsWith('.ts') ? 'source' : 'bundle'))
 }
-const { word } = await import('../../${WORD}')
-process.stdout.write(word + ' from ' + (process.argv[1].endsWith('.ts') ? 'source' : 'bundle'))`
+main()`
 const run = promisify(execFile)
 const env = { PATH: process.env.PATH }
 
@@ -39,7 +43,7 @@ function write(path: string, text: string): void {
 }
 
 const setWord = (word: string) => write(WORD, `export const word: string = '${word}'`)
-const bundles = () => globSync('node_modules/.cache/bundles/**/main.mjs', { cwd: checkout })
+const bundles = () => globSync('node_modules/.cache/bundles/**/main.js', { cwd: checkout })
 
 async function keelson(...wrapper: string[]): Promise<string> {
   const { stdout, stderr } = await run('env', [...wrapper, join(checkout, 'keelson')], { env })
@@ -97,6 +101,24 @@ it('uses a current bundle in a read-only checkout, and otherwise the source', as
   expect(await readOnly()).toBe('two from source')
 })
 
+it('ignores compiled code that is damaged or belongs to another version', async () => {
+  const cache = join(checkout, 'cache')
+  const withCache = () => keelson(`NODE_COMPILE_CACHE=${cache}`)
+  await withCache()
+  setWord('two')
+  expect(await withCache()).toBe('two from bundle')
+  const file = join(cache, `cli-${process.getuid?.()}/top-help`)
+  const compiled = readFileSync(file, 'latin1')
+  expect(compiled).toContain('two')
+  writeFileSync(file, compiled.replaceAll('two', 'six'), 'latin1')
+  expect(await withCache()).toBe('two from bundle')
+})
+
+it('keeps text beyond ASCII', async () => {
+  setWord('é…✓😀')
+  expect(await keelson()).toBe('é…✓😀 from bundle')
+})
+
 it('runs the source with KEELSON_FROM_SOURCE', async () => {
   expect(await keelson('KEELSON_FROM_SOURCE=1')).toBe('one from source')
 })
@@ -106,6 +128,6 @@ it.each(['keelson', 'keelson-agent', 'keelson-sim-agent', 'keelson-coordinator']
   async (program) => {
     const NODE_OPTIONS = '--import=data:text/javascript,console.log(process.argv[1]);process.exit()'
     const { stdout } = await run(join(ROOT, program), { env: { ...env, NODE_OPTIONS } })
-    expect(stdout).toMatch(/\/main\.mjs\n$/)
+    expect(stdout).toMatch(/\/main\.js\n$/)
   },
 )

@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import manifest from '../../package.json' with { type: 'json' }
 import { type EndToEnd, poolDirectory, startEndToEnd } from '../e2e/cluster.ts'
 import { type TemporaryDirectory, temporaryDirectory } from '../programs/index.ts'
 
@@ -28,7 +29,7 @@ keelson.close()
 const PATIENCE_MS = 900_000
 
 let packages: TemporaryDirectory
-const packed = (name: string) => join(packages.path, `${name}-0.1.0.tgz`)
+const packed = (name: string) => join(packages.path, `${name}-${manifest.version}.tgz`)
 
 beforeAll(async () => {
   packages = await temporaryDirectory()

@@ -8,7 +8,7 @@ export interface MethodMessages {
   readonly response: api.MessageFns<object>
 }
 
-const GENERATED: Readonly<Record<string, unknown>> = { ...api }
+const GENERATED: Readonly<Record<string, unknown>> = api
 
 /** A request of a method: `fields`, and what else it has as if nobody had set it. */
 export function requestFor<Request>(

@@ -68,7 +68,7 @@ export interface ResourceContract {
     | undefined
 }
 
-const GENERATED: Readonly<Record<string, unknown>> = { ...api }
+const GENERATED: Readonly<Record<string, unknown>> = api
 
 /** What the contract has for a resource. */
 export function contractOf(resource: ResourceName): ResourceContract {
