@@ -12,9 +12,12 @@ export PATH := $(CURDIR)/node_modules/.bin:$(PATH)
 help: ## List the targets
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 12
 
+NPM_INSTALL := npm install --no-save $(addprefix --workspace ,shared agent coordinator cli kubernetes console test)
 node_modules/.installed: package.json package-lock.json
 	@command -v npm >/dev/null || { echo "error: npm is missing (Debian: apt-get install npm)" >&2; exit 1; }
-	npm install --no-save $(foreach room,shared agent coordinator cli kubernetes console test,--workspace $(room))
+	$(NPM_INSTALL)
+# On an old Node, such as Debian 12's, npm skips the bundler's native code. The second run is on ours.
+	@node -e 'require("rolldown")' 2>/dev/null || $(NPM_INSTALL)
 	@touch $@
 
 install: node_modules/.installed ## Install what the project needs from npm

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import {
+  chmodSync,
   cpSync,
   globSync,
   mkdirSync,
@@ -121,6 +122,16 @@ it('keeps text beyond ASCII', async () => {
 
 it('runs the source with KEELSON_FROM_SOURCE', async () => {
   expect(await keelson('KEELSON_FROM_SOURCE=1')).toBe('one from source')
+})
+
+it('says in one line what an installation from git needs on an old Node', async () => {
+  write('old/node', '#!/bin/sh\necho v18.20.4')
+  chmodSync(join(checkout, 'old/node'), 0o755)
+  const oldNode = { PATH: join(checkout, 'old'), npm_package_resolved: checkout }
+  await expect(run('deploy/npm/prepare', { cwd: checkout, env: oldNode })).rejects.toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/^error: .* Node 24.12 or newer, not v18.20.4; .*node@24.*\n$/),
+  })
 })
 
 it.each(['keelson', 'keelson-agent', 'keelson-sim-agent', 'keelson-coordinator'])(
