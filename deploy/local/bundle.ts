@@ -6,8 +6,7 @@ import { globSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } f
 import { dirname, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build, type Plugin } from 'rolldown'
-import { CLI_SOURCE } from '../npm/cli-archive.ts'
-import { CLI_OPTIONS, DAEMON_OPTIONS } from '../npm/program-options.ts'
+import { CLI_OPTIONS, CLI_SOURCE, DAEMON_OPTIONS } from '../src/bundling/index.ts'
 
 /** The previous bundle stays: a launcher may have chosen it and not started Node yet. */
 const KEPT_BUNDLES = 2

@@ -6,8 +6,7 @@
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { type InputOptions, type OutputOptions, type Plugin, rolldown } from 'rolldown'
-import { CLI_SOURCE, toAscii } from './cli-archive.ts'
-import { CLI_OPTIONS, DAEMON_OPTIONS } from './program-options.ts'
+import { CLI_OPTIONS, CLI_SOURCE, DAEMON_OPTIONS, toAscii } from '../src/bundling/index.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 const PACKAGE = join(ROOT, 'dist/npm')

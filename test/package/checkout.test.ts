@@ -55,7 +55,7 @@ beforeEach(() => {
   checkout = mkdtempSync(join(tmpdir(), 'keelson checkout '))
   for (const path of ['keelson', 'package.json', 'tsconfig.json'])
     cpSync(join(ROOT, path), join(checkout, path))
-  for (const path of ['deploy/bin', 'deploy/local', 'deploy/npm'])
+  for (const path of ['deploy/bin', 'deploy/local', 'deploy/npm', 'deploy/src/bundling'])
     cpSync(join(ROOT, path), join(checkout, path), { recursive: true })
   write('node_modules/.package-lock.json', '{}')
   for (const path of ['node_modules/.bin', 'node_modules/rolldown'])
