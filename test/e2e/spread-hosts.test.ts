@@ -73,4 +73,4 @@ it('hosts go to the leader when their standby hangs, and none is judged offline'
   const { stdout } = await keelson('event', 'list', '-o', 'json')
   expect(stdout).toContain('NodeOnline')
   expect(stdout).not.toContain('NodeOffline')
-}, 180_000)
+})

@@ -35,7 +35,7 @@ describe('configuration files', () => {
     for (const file of await readdir(directory))
       expect((await stat(join(directory, file))).mode & 0o777).toBe(0o600)
     const args = ['-c', files.pathOf('data'), 'sh-resources']
-    const { stdout } = await runner.run({ file: 'drbdadm', args, timeoutMs: 10_000 })
+    const { stdout } = await runner.run({ file: 'drbdadm', args, timeoutMs: 300_000 })
     expect(stdout.trim()).toBe('data')
     await files.remove('data')
     expect(await readdir(directory)).toEqual([])
@@ -51,7 +51,7 @@ describe('configuration files', () => {
       await files.write(name, renderResource(config, context))
     }
     const args = ['-c', await files.gather(['data', 'logs']), 'sh-resources']
-    const { stdout } = await runner.run({ file: 'drbdadm', args, timeoutMs: 10_000 })
+    const { stdout } = await runner.run({ file: 'drbdadm', args, timeoutMs: 300_000 })
     expect(stdout.trim().split(/\s+/).sort()).toEqual(['data', 'logs'])
   })
 

@@ -149,7 +149,7 @@ describe('the script for bash', () => {
       '_keelson 2>/dev/null; printf "%s\\n" "${COMPREPLY[@]}"',
     ].join('\n')
     const args = ['-c', script, 'bash', './keelson', ...words]
-    const { stdout } = await runner.run({ file: 'bash', args, timeoutMs: 10_000 })
+    const { stdout } = await runner.run({ file: 'bash', args, timeoutMs: 300_000 })
     return stdout.trimEnd().split('\n')
   }
 

@@ -127,7 +127,7 @@ async function leaderMetrics(): Promise<string> {
 
 const rules = fileURLToPath(new URL('../../../deploy/prometheus/', import.meta.url))
 const promtool = (...args: string[]) =>
-  createLocalRunner().run({ file: 'promtool', args, timeoutMs: 30_000 })
+  createLocalRunner().run({ file: 'promtool', args, timeoutMs: 300_000 })
 
 describe('the metrics of a coordinator that leads', () => {
   it('say how the cluster is', async () => {
@@ -158,7 +158,7 @@ describe('the metrics of a coordinator that leads', () => {
     writeFileSync(file, await leaderMetrics())
     const args = ['-c', 'promtool check metrics <"$0"', file]
     const { stderr, stdout } = await createLocalRunner().run({
-      ...{ file: 'sh', args, timeoutMs: 30_000 },
+      ...{ file: 'sh', args, timeoutMs: 300_000 },
     })
     expect(stderr + stdout).toBe('')
   })

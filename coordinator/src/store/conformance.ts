@@ -422,5 +422,5 @@ function describeProperties(open: () => Promise<Fixture>): void {
     })
     // A slow engine also fails with its reason: looking for the smallest case may take for ever.
     await fc.assert(property, { numRuns: 25, interruptAfterTimeLimit: 90_000 })
-  }, 120_000)
+  })
 }

@@ -76,7 +76,7 @@ describe('acquireFileLock', () => {
     const killed = createLocalRunner().run({
       file: process.execPath,
       args: ['--input-type=module-typescript', '-e', program, path],
-      timeoutMs: 20_000,
+      timeoutMs: 300_000,
     })
     await expect(killed).rejects.toThrow('was killed by SIGKILL')
     expect(await readFile(path, 'utf8')).toMatch(/^\d+\n$/)

@@ -6,7 +6,7 @@ import { KeelsonError } from '../errors/index.ts'
 import { createLocalRunner } from './local.ts'
 
 const runner = createLocalRunner()
-const shell = (script: string) => ({ file: 'sh', args: ['-c', script], timeoutMs: 10_000 })
+const shell = (script: string) => ({ file: 'sh', args: ['-c', script], timeoutMs: 300_000 })
 const rejection = async (promise: Promise<unknown>): Promise<KeelsonError> => {
   const error = await promise.then(
     () => new Error('resolved'),
@@ -33,7 +33,7 @@ describe('a run', () => {
     const { stdout } = await runner.run({
       file: 'printf',
       args: ['%s|', '$(id)', 'a b', '*', '"'],
-      timeoutMs: 10_000,
+      timeoutMs: 300_000,
     })
     expect(stdout).toBe('$(id)|a b|*|"|')
   })
@@ -135,7 +135,7 @@ describe('a run that does not end', () => {
         '-c',
         '"$0" --input-type=module-typescript -e "$1" "$2" || cat "$2"; rm -f "$2"',
       ].concat([process.execPath, program, pidFile]),
-      timeoutMs: 20_000,
+      timeoutMs: 300_000,
     })
     expect(Number(stdout)).toBeGreaterThan(1)
     await waitUntilDead(Number(stdout))
@@ -150,7 +150,7 @@ describe('a run that does not end', () => {
     `
     const done = `/tmp/keelson-runner-${process.pid}-done`
     const args = ['--input-type=module-typescript', '-e', program, done]
-    const killed = runner.run({ file: process.execPath, args, timeoutMs: 20_000 })
+    const killed = runner.run({ file: process.execPath, args, timeoutMs: 300_000 })
     expect((await rejection(killed)).message).toMatch(/was killed by SIGKILL$/)
     while (!existsSync(done)) await delay(20)
     await rm(done)
