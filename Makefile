@@ -7,10 +7,10 @@ SEEDS ?= 100
 KUBE = $(if $(filter command,$(firstword $(origin KUBECONFIG))),$(abspath $(KUBECONFIG)))
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH)
 
-.PHONY: help run demo ha-demo agent test lab operators check fmt gen freeze pictures golden sim bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
+.PHONY: help run demo demo-data ha-demo agent test integration ci prerequisites lab operators check fmt gen freeze pictures golden sim bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
 
 help: ## List the targets
-	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 12
+	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
 
 NPM_INSTALL := npm install --no-save $(addprefix --workspace ,shared agent coordinator cli kubernetes console test)
 node_modules/.installed: package.json package-lock.json
@@ -32,20 +32,35 @@ run: $(CONSOLE) ## Start a coordinator and this host's agent [DATA=dir] [PORT=n]
 demo: $(CONSOLE) ## The same with 24 simulated hosts in 3 racks
 	@exec deploy/local/run "$(DATA)" "$(PORT)" --sim "$(KUBE)"
 
+demo-data: node_modules/.installed ## Add example tenants, networks, volumes and VMs to the running demo [DATA=dir]
+	@test -d "$(DATA)/sim" || { echo "error: $(DATA) has no demo; start 'make demo' in another shell first" >&2; exit 1; }
+	@env -u KEELSON_SERVER -u KEELSON_CA -u KEELSON_TOKEN KEELSON_CONFIG="$(DATA)/config.yaml" ./keelson apply -f deploy/local/demo-data.yaml
+
 ha-demo: $(CONSOLE) ## The demo with three coordinators that share an etcd of three members
 	@exec deploy/local/run "$(DATA)-ha" "$(PORT)" --ha "$(KUBE)"
 
 agent: node_modules/.installed ## Pack the agent for other hosts as one executable: dist/keelson-agent
 	deploy/pack-agent dist/keelson-agent
 
-test: node_modules/.installed ## Run every check and suite, or what belongs to a word [ONLY=storage]; ends with N passed, N failed, N skipped
-	@exec node test/suites/main.ts $(if $(ONLY),--only "$(ONLY)")
+SUITES = exec node test/suites/main.ts $(if $(ONLY),--only "$(ONLY)")
+
+test: node_modules/.installed ## Checks, unit and end-to-end tests; or one topic from all tiers [ONLY=storage]
+	@$(SUITES) $(if $(ONLY),,--tier test)
+
+integration: prerequisites node_modules/.installed ## Real kernels, Kubernetes, guests, chaos; needs micromamba [ONLY=topic]
+	@$(SUITES) --tier integration
+
+ci: prerequisites node_modules/.installed ## make test, and if it passes make integration
+	@$(SUITES) --tier test --tier integration
+
+prerequisites:
+	@test/suites/prerequisites $(if $(ONLY),--without-kubernetes)
 
 lab: node_modules/.installed ## Three hosts with real kernels: replication, power cuts, lost disks [ONLY=name]
 	test/lab/image/build --zfs >/dev/null
 	LAB_FULL=1 vitest run --config test/lab/vitest.config.ts $(ONLY)
 
-operators: node_modules/.installed ## Managed apps with the operators that run them, which Go builds first
+operators: prerequisites node_modules/.installed ## Managed apps with the operators that run them, which Go builds first
 	vitest run --config test/kubernetes/operators/vitest.config.ts
 
 check: node_modules/.installed ## Types, format, lint, contract, generated code

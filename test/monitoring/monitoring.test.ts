@@ -1,16 +1,10 @@
 /** What ships for Prometheus, Grafana and their operators, beside what it speaks of. */
-import { execFileSync } from 'node:child_process'
-import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, relative } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { nouns } from '@keelson/cli/commands'
 import { runProgram } from '@keelson/cli/program'
-import { parseInvocation } from '@keelson/coordinator/config'
 import { describe, expect, it } from 'vitest'
-import { parse, parseAllDocuments, stringify } from 'yaml'
+import { parse, stringify } from 'yaml'
 import { DASHBOARDS, render } from '../../deploy/src/dashboards/index.ts'
-import { kubernetesProgram } from '../kubernetes/programs.ts'
 
 const DEPLOY = new URL('../../deploy/', import.meta.url)
 const read = (path: string) => readFileSync(new URL(path, DEPLOY), 'utf8')
@@ -73,36 +67,5 @@ describe('alerts', () => {
   it.each(alerts)('$alert is in the manual', ({ alert }) => {
     const manual = readFileSync(new URL('../docs/how-to/cluster/monitoring.md', DEPLOY), 'utf8')
     expect(manual).toContain(`\`${alert}\``)
-  })
-})
-
-describe('the components for Kubernetes', () => {
-  it.each([
-    ['prometheus', 'PodMonitor', 'PrometheusRule'],
-    ['victoria-metrics', 'VMPodScrape', 'VMRule'],
-  ])('%s: coordinators serve what is scraped', async (component, scrape, rule) => {
-    using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-kustomize-'))
-    const to = (path: string) => relative(directory.path, fileURLToPath(new URL(path, DEPLOY)))
-    const kustomization = {
-      resources: [to('kubernetes/coordinator')],
-      components: [to(`kubernetes/monitoring/${component}`)],
-    }
-    writeFileSync(join(directory.path, 'kustomization.yaml'), stringify(kustomization))
-    const kubectl = await kubernetesProgram('kubectl')
-    const text = execFileSync(kubectl, ['kustomize', directory.path], { encoding: 'utf8' })
-    const objects = new Map(
-      parseAllDocuments(text).map((one) => [String(one.get('kind')), one.toJS()]),
-    )
-    const [endpoint] = objects.get(scrape).spec.podMetricsEndpoints
-    const { containers } = objects.get('StatefulSet').spec.template.spec
-    const { args, ports } = containers.find((one: { name: string }) => one.name === 'coordinator')
-    const { containerPort } = ports.find((one: { name: string }) => one.name === endpoint.port)
-    const metricsListen = `0.0.0.0:${containerPort}`
-    expect(parseInvocation(args)).toMatchObject({ command: 'run', options: { metricsListen } })
-    expect(JSON.stringify(endpoint)).toContain(`.keelson.svc:${containerPort}`)
-    expect(objects.get('NetworkPolicy').spec.ingress[0].ports).toContainEqual({
-      port: endpoint.port,
-    })
-    expect(objects.get(rule).spec).toEqual(rules)
   })
 })

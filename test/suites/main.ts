@@ -1,34 +1,67 @@
 /**
- * `make test`: every check and every suite, nothing skipped, side by side as far as there are
- * processors. Its last line is "N passed, N failed, N skipped".
+ * `main.ts [--tier NAME]... [--only WORD]` runs the parts of test tiers, as many at once as there
+ * are CPUs. Its last line is "N passed, N failed, N skipped".
  */
+import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { availableParallelism, freemem, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { installTools } from './packages.ts'
-import { PARTS, type Part } from './parts.ts'
+import { KUBERNETES, PARTS, type Part, TIERS } from './parts.ts'
 import { type Outcome, runPart } from './run-part.ts'
 import { lostPart, nextPart } from './schedule.ts'
 import { selectParts } from './select.ts'
-import { describeOutcome, summarize } from './summary.ts'
+import { describeOutcome, describeTime, summarize } from './summary.ts'
+import { runTiers } from './tiers.ts'
 
 /** What a part may need at most for each processor that it keeps busy: three hosts of a lab. */
 const MEMORY_BYTES = 3 * 1024 ** 3
 
-const { values } = parseArgs({ options: { only: { type: 'string' } } })
+const { values } = parseArgs({
+  options: {
+    only: { type: 'string' },
+    tier: { type: 'string', multiple: true, default: [...TIERS] },
+  },
+})
 const startedAt = Date.now()
 const reports = mkdtempSync(join(tmpdir(), 'keelson-reports-'))
 process.once('exit', () => rmSync(reports, { recursive: true, force: true }))
 try {
-  const parts = selectParts(PARTS, values.only)
-  installTools(parts.flatMap(({ command, tests = [] }) => [...command, ...tests]))
-  const outcomes = await runAll(parts)
+  const inTiers = PARTS.filter(({ tier }) => values.tier.includes(tier))
+  if (inTiers.length === 0) throw new Error(`--tier must be one of ${TIERS.join(', ')}`)
+  const parts = selectParts(inTiers, values.only)
+  checkPrerequisites(parts)
+  const outcomes = await runTiers(parts, { run: runTier, print })
   process.stdout.write(`\n${summarize(outcomes, Date.now() - startedAt)}\n`)
   process.exitCode = outcomes.every(({ failed }) => failed === 0) ? 0 : 1
 } catch (error) {
   process.stderr.write(`error: ${(error as Error).message}\n`)
   process.exitCode = 2
+}
+
+function print(line: string): void {
+  process.stdout.write(`${line}\n`)
+}
+
+/** Exits if something is missing; the script has named it. */
+function checkPrerequisites(parts: readonly Part[]): void {
+  if (parts.every(({ tier }) => tier === 'test')) return
+  const args = parts.some(({ name }) => name === KUBERNETES) ? [] : ['--without-kubernetes']
+  const { status } = spawnSync('test/suites/prerequisites', args, { stdio: 'inherit' })
+  if (status !== 0) process.exit(2)
+}
+
+async function runTier(parts: readonly Part[]): Promise<Outcome[]> {
+  const { tier } = parts[0]!
+  const tierStartedAt = Date.now()
+  installTools(
+    parts.flatMap(({ command, tests = [] }) => [...command, ...tests]),
+    tier,
+  )
+  const outcomes = await runAll(parts)
+  print(`make ${tier} ${describeTime(outcomes, Date.now() - tierStartedAt)}`)
+  return outcomes
 }
 
 /** Runs as many parts at once as the machine has room for, and tells of each one that ends. */
@@ -58,7 +91,7 @@ async function runAll(parts: readonly Part[]): Promise<Outcome[]> {
     if (lost) end(notRun(lost.name))
     else if (next) {
       progress.running.add(next.name)
-      running.set(next.name, runPart(next, join(reports, `${parts.indexOf(next)}.json`)).then(end))
+      running.set(next.name, runPart(next, join(reports, `${next.name}.json`)).then(end))
     } else if (running.size > 0) await Promise.race(running.values())
     else return outcomes
   }

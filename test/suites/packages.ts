@@ -1,60 +1,85 @@
-/** Debian packages with the tools that the suites of this machine start. */
+/** Debian packages with the tools that the suites start. */
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import type { Tier } from './parts.ts'
 
-/** Tests that start agents on loop devices. */
-const LOOPS = [
-  ...['agent', 'shared/src/exec', 'test/e2e', 'test/kubernetes', 'test/machines'],
-  ...['test/package', 'test/torture'],
+/** A tool, its package, and path prefixes of the tests that start it. */
+type Tool = readonly [tool: string, debianPackage: string, users: readonly string[]]
+
+/** Tests that run agents or inspect processes. */
+const AGENTS = ['agent', 'shared/src/exec', 'test/']
+const FILE_SYSTEMS = ['agent', 'coordinator/src/store', 'test/kubernetes']
+/** Tests that boot guests. */
+const GUESTS = [
+  'agent/src/inventory',
+  'agent/src/machines',
+  'agent/src/metadata',
+  'test/machines',
+  'test/bench/machines',
+]
+const OVN = ['agent/src/networks', 'agent/src/metadata', 'test/machines', 'test/networks']
+const SWITCHES = ['agent/src/bridges', 'agent/src/ovsdb', ...OVN, ...GUESTS]
+
+const COMMON_TOOLS: readonly Tool[] = [
+  ['losetup', 'mount', AGENTS],
+  ['lsblk', 'util-linux', AGENTS],
+  ['ip', 'iproute2', AGENTS],
+  ['pkill', 'procps', AGENTS],
+  ['mkfs.ext4', 'e2fsprogs', ['test/e2e', ...FILE_SYSTEMS]],
+  ['mkfs.xfs', 'xfsprogs', FILE_SYSTEMS],
+  ['drbdadm', 'drbd-utils', ['agent/src/drbd', 'test/lab/drbd']],
+  ['qemu-img', 'qemu-utils', ['agent/src/images', ...GUESTS]],
+  [
+    'etcd',
+    'etcd-server',
+    ['coordinator', 'test/chaos', 'test/e2e', 'test/kubernetes', 'test/released'],
+  ],
+  ['chromium', 'chromium', ['test/console']],
+  ['promtool', 'prometheus', ['coordinator/src/metrics', 'test/console/console']],
+  ['sshd', 'openssh-server', ['shared/src/exec', 'test/e2e', 'test/lab']],
 ]
 
-/** Where guests run, and what they ask. */
-const GUESTS = ['agent/src/machines', 'agent/src/metadata', 'test/machines', 'test/bench/machines']
-
-/** A tool, the package that brings it, and the beginnings of the paths of what starts it. */
-const TOOLS = [
-  ['losetup', 'mount', LOOPS],
-  ['lsblk', 'util-linux', LOOPS],
-  ['mkfs.ext4', 'e2fsprogs', ['agent', 'test/e2e', 'test/kubernetes', 'coordinator/src/store']],
-  ['mkfs.xfs', 'xfsprogs', ['agent', 'coordinator/src/store', 'test/kubernetes']],
-  ['drbdadm', 'drbd-utils', ['agent/src/drbd', 'test/lab/drbd']],
+/** The first tier has pure tests in the same directories, and installs none of these. */
+const INTEGRATION_TOOLS: readonly Tool[] = [
   ['faketime', 'faketime', ['test/chaos']],
-  [
-    ...(['ovs-vswitchd', 'openvswitch-switch'] as const),
-    ['agent/src/bridges', 'agent/src/networks', 'agent/src/ovsdb', ...GUESTS],
-  ],
-  ['ovn-northd', 'ovn-central', ['agent/src/networks', 'agent/src/metadata']],
-  ['ovn-controller', 'ovn-host', ['agent/src/networks', 'agent/src/metadata']],
+  ['ovs-vswitchd', 'openvswitch-switch', SWITCHES],
+  ['ovn-northd', 'ovn-central', OVN],
+  ['ovn-controller', 'ovn-host', OVN],
   ['iperf3', 'iperf3', ['test/bench/networks']],
-  // Hosts of the lab boot with it, where no libraries are.
-  ['busybox', 'busybox-static', ['agent/src/networks', ...GUESTS]],
-  ['ethtool', 'ethtool', ['agent/src/bridges', 'agent/src/networks', ...GUESTS]],
+  // Guests boot with it, and have no libraries.
+  ['busybox', 'busybox-static', SWITCHES],
+  ['ethtool', 'ethtool', SWITCHES],
   ['libvirtd', 'libvirt-daemon', GUESTS],
   ['virsh', 'libvirt-clients', GUESTS],
   ['qemu-system-x86_64', 'qemu-system-x86', GUESTS],
-  ['qemu-img', 'qemu-utils', ['agent/src/images', ...GUESTS]],
   ['swtpm_setup', 'swtpm-tools', ['agent/src/machines']],
   ['syslinux', 'syslinux', GUESTS],
-  ['etcd', 'etcd-server', ['coordinator', 'test/chaos', 'test/e2e', 'test/kubernetes']],
-  ['chromium', 'chromium', ['test/console']],
-  ['promtool', 'prometheus', ['coordinator/src/metrics', 'test/console']],
-  ['sshd', 'openssh-server', ['shared/src/exec', 'test/e2e', 'test/lab']],
-] as const
+  ['mcopy', 'mtools', GUESTS],
+]
+
+/** The tools that the tests at `paths` start in a tier. */
+export function toolsFor(paths: readonly string[], tier: Tier): readonly Tool[] {
+  const tools = tier === 'test' ? COMMON_TOOLS : [...COMMON_TOOLS, ...INTEGRATION_TOOLS]
+  return tools.filter(([, , users]) =>
+    paths.some((path) => users.some((user) => path.startsWith(user))),
+  )
+}
 
 /** Installs the missing tools that `paths` of tests need; raises when that takes root. */
-export function installTools(paths: readonly string[]): void {
+export function installTools(paths: readonly string[], tier: Tier = 'integration'): void {
   const directories = `${process.env.PATH}:/usr/sbin:/sbin`.split(':')
-  const missing = TOOLS.filter(
-    ([tool, , users]) =>
-      paths.some((path) => users.some((user) => path.startsWith(user))) &&
-      !directories.some((directory) => existsSync(`${directory}/${tool}`)),
-  ).map(([, name]) => name)
+  const missing = toolsFor(paths, tier)
+    .filter(([tool]) => !directories.some((directory) => existsSync(`${directory}/${tool}`)))
+    .map(([, name]) => name)
   if (missing.length === 0) return
   if (process.getuid?.() !== 0)
     throw new Error(`the suites need ${missing.join(', ')}, and root to install them`)
+  process.stderr.write(`installing ${missing.join(', ')}\n`)
   const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' }
+  // On a freshly booted machine, unattended upgrades may hold the lock.
+  const options = ['-qq', '-o', 'DPkg::Lock::Timeout=300']
   const apt = (...args: string[]) =>
-    execFileSync('apt-get', [...args, '-qq'], { env, stdio: ['ignore', 'ignore', 'inherit'] })
+    execFileSync('apt-get', [...args, ...options], { env, stdio: ['ignore', 'ignore', 'inherit'] })
   apt('update')
   apt('install', '--no-install-recommends', ...missing)
 }

@@ -1,9 +1,16 @@
-/** What `make test` runs, in the order of starting: first what others wait for, then long ones. */
-import { globSync } from 'node:fs'
+/** The parts of each test tier, in starting order: first what others wait for, then long ones. */
 import type { Planned } from './schedule.ts'
+import { TEST_FILES, type TestFilePart } from './test-files.ts'
+
+/** The tiers, named after their make targets; `test/README.md` describes them. */
+export const TIERS = ['test', 'integration', 'lab'] as const
+
+/** One of them. */
+export type Tier = (typeof TIERS)[number]
 
 /** One process of a test run. */
 export interface Part extends Planned {
+  readonly tier: Tier
   /** Words that `make test ONLY=word` finds it by. */
   readonly topics: readonly string[]
   readonly command: readonly string[]
@@ -13,70 +20,94 @@ export interface Part extends Planned {
   readonly isVitest?: boolean
 }
 
+type Definition = Omit<Part, 'tier'>
+
 const IMAGES = 'images'
 const ZFS = 'ZFS modules'
 const SERVER = 'server image'
-const KUBERNETES = 'programs of Kubernetes'
 const KINDS = 'kinds of KubeVirt'
 
-/** A scenario on hosts with real kernels. */
-function lab(file: string, load: number, topics: readonly string[], after: string = IMAGES): Part {
-  const config = 'test/lab/vitest.config.ts'
+/** The part that every suite with a Kubernetes API server waits for. */
+export const KUBERNETES = 'programs of Kubernetes'
+
+/** A scenario on nodes with real kernels. */
+function lab(file: string, load: number, topics: string[], after: string = IMAGES): Definition {
   return {
-    ...{ name: `lab: ${file}`, load, topics: ['lab', file, ...topics], after: [after] },
-    ...{ command: ['vitest', 'run', '--config', config, `scenarios/${file}.lab`], isVitest: true },
+    name: `lab: ${file}`,
+    load,
+    topics: ['lab', file, ...topics],
+    after: [after],
+    command: ['vitest', 'run', '--config', 'test/lab/vitest.config.ts', `scenarios/${file}.lab`],
+    isVitest: true,
   }
 }
 
-/** A script that builds what hosts of the lab boot from. */
-function image(name: string, option: readonly string[], after: readonly string[]): Part {
+/** A script that builds what lab nodes boot from. */
+function image(name: string, option: string[], after: string[]): Definition {
   return { name, load: 0.7, topics: [], command: ['test/lab/image/build', ...option], after }
 }
 
-/** The tests below some directories. */
-function tests(name: string, load: number, pattern: string, exclude: readonly string[] = []): Part {
-  const files = globSync(pattern, { exclude })
-  return { name, load, topics: [name], command: ['vitest', 'run'], tests: files, isVitest: true }
+/** The files that `test-files.ts` assigns to a part. */
+function tests(name: TestFilePart, load: number, after: string[] = []): Definition {
+  const files = TEST_FILES.get(name)
+  if (!files) throw new Error(`the part "${name}" has no test files`)
+  const command = ['vitest', 'run']
+  return { name, load, after, topics: [name], command, tests: files, isVitest: true }
 }
 
-/** The whole run; `test/README.md` says what is left to `make lab`. */
-export const PARTS: readonly Part[] = [
-  image(IMAGES, [], []),
-  {
-    name: 'checks',
-    load: 1,
-    topics: ['checks'],
-    command: ['make', '--no-print-directory', 'check'],
-  },
-  image(SERVER, ['--server'], [IMAGES]),
-  image(ZFS, ['--zfs'], [IMAGES]),
-  { name: KUBERNETES, load: 1, topics: [], command: ['test/kubernetes/programs/get', 'sidecars'] },
-  { name: KINDS, load: 1, topics: [], command: ['test/kubernetes/programs/kinds/get'] },
-  tests('units', 1, '{shared,agent,coordinator,cli,kubernetes,console}/src/**/*.test.ts'),
-  lab('enroll', 0.6, ['hardware', 'hosts'], SERVER),
-  lab('replicated', 0.9, ['storage', 'replication'], ZFS),
-  lab('zfs', 0.8, ['storage'], ZFS),
-  lab('faults', 0.9, ['storage', 'replication']),
-  lab('lvm', 0.9, ['storage']),
-  lab('drbd', 0.4, ['storage', 'replication']),
-  lab('lab', 1, []),
-  tests('programs', 0.9, 'test/**/*.test.ts', ['test/kubernetes/**', 'test/console/**']),
-  tests('console', 0.9, 'test/console/**/*.test.ts'),
-  { ...tests('kubernetes', 0.9, 'test/kubernetes/**/*.test.ts'), after: [KUBERNETES, KINDS] },
-  {
-    ...{ name: 'torture, 20 rounds', load: 1, topics: ['torture', 'coordinator', 'agent'] },
-    command: ['node', 'test/torture/main.ts', '--rounds', '20'],
-  },
-  {
-    ...{ name: 'pods under torture, 20 rounds', load: 1, topics: ['kubernetes', 'torture'] },
-    ...{ command: ['node', 'test/kubernetes/torture.ts', '--rounds', '20'], after: [KUBERNETES] },
-  },
-  {
-    ...{ name: 'chaos, one minute', load: 1, topics: ['chaos', 'coordinator'] },
-    command: ['node', 'test/chaos/main.ts', '--minutes', '1'],
-  },
-  {
-    ...{ name: 'simulation of 20 seeds', load: 1, topics: ['simulation', 'coordinator', 'agent'] },
-    command: ['node', 'test/sim/main.ts', '--seeds', '20'],
-  },
-]
+/** A command that passes or fails as a whole. */
+function script(name: string, line: string, topics: string[], after: string[] = []): Definition {
+  return { name, load: 1, topics, after, command: line.split(' ') }
+}
+
+const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
+  test: [
+    script('checks', 'make --no-print-directory check', ['checks']),
+    tests('units', 1),
+    tests('programs', 0.9),
+    tests('browser', 0.9),
+  ],
+  integration: [
+    image(IMAGES, [], []),
+    image(SERVER, ['--server'], [IMAGES]),
+    image(ZFS, ['--zfs'], [IMAGES]),
+    script(KUBERNETES, 'test/kubernetes/programs/get sidecars', []),
+    script(KINDS, 'test/kubernetes/programs/kinds/get', []),
+    tests('kubernetes', 0.9, [KUBERNETES, KINDS]),
+    tests('guests', 0.9),
+    lab('enroll', 0.6, ['hardware', 'hosts'], SERVER),
+    lab('replicated', 0.9, ['storage', 'replication'], ZFS),
+    lab('zfs', 0.8, ['storage'], ZFS),
+    lab('lvm', 0.9, ['storage']),
+    lab('drbd', 0.4, ['storage', 'replication']),
+    tests('switches', 0.7),
+    tests('console', 0.9),
+    tests('packages', 0.9, [SERVER]),
+    script(
+      'pods under torture, 20 rounds',
+      'node test/kubernetes/torture.ts --rounds 20',
+      ['kubernetes', 'torture'],
+      [KUBERNETES],
+    ),
+    tests('etcd network faults', 0.2),
+    lab('lab', 1, []),
+    script('torture, 20 rounds', 'node test/torture/main.ts --rounds 20', [
+      'torture',
+      'coordinator',
+      'agent',
+    ]),
+    script('chaos, one minute', 'node test/chaos/main.ts --minutes 1', ['chaos', 'coordinator']),
+    script('simulation of 20 seeds', 'node test/sim/main.ts --seeds 20', [
+      'simulation',
+      'coordinator',
+      'agent',
+    ]),
+  ],
+  // `make lab` runs every scenario by itself; this entry lets ONLY find the short form of one.
+  lab: [lab('faults', 0.9, ['storage', 'replication'])],
+}
+
+/** The parts of all tiers. */
+export const PARTS: readonly Part[] = TIERS.flatMap((tier) =>
+  DEFINITIONS[tier].map((definition) => ({ ...definition, tier })),
+)

@@ -43,9 +43,15 @@ export function summarize(outcomes: readonly Outcome[], wallMs: number): string 
   return [
     ...(slowest.length > 0 ? ['The slowest tests:', ...slowest] : []),
     ...(failed.length > 0 ? ['The failed tests:', ...failed] : []),
-    `All of it took ${time(wallMs)}, and ${time(sum((one) => one.processorMs))} of processor time.`,
+    `All of it ${describeTime(outcomes, wallMs)}`,
     `${sum((one) => one.passed)} passed, ${sum((one) => one.failed)} failed, ${sum((one) => one.skipped)} skipped`,
   ].join('\n')
+}
+
+/** Wall time and the CPU time of all parts, as the end of a sentence. */
+export function describeTime(outcomes: readonly Outcome[], wallMs: number): string {
+  const processorMs = outcomes.reduce((total, outcome) => total + outcome.processorMs, 0)
+  return `took ${time(wallMs)}, and ${time(processorMs)} of processor time.`
 }
 
 function lastLines(output: string): string[] {
