@@ -78,6 +78,23 @@ export async function prepareFilesystem(
   }
 }
 
+/** Raises FAILED_PRECONDITION if the device's sectors are too large for its file system. */
+export async function checkSectorSize(runner: CommandRunner, device: string): Promise<void> {
+  const read = (file: string, ...args: string[]): Promise<number> =>
+    runner.run({ file, args: [...args, device], timeoutMs: 30_000 }).then(
+      ({ stdout }) => Number.parseInt(stdout, 10),
+      () => Number.NaN,
+    )
+  const needed = await read('blkid', '--probe', '--match-tag', 'BLOCK_SIZE', '--output', 'value')
+  const actual = await read('blockdev', '--getss')
+  if (needed < actual)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `the file system on ${device} needs sectors of at most ${needed} bytes, but this node's ` +
+        `pool has ${actual}: move the replica to a pool with 512-byte sectors`,
+    )
+}
+
 /** Lets a mounted file system have all of its device. */
 export async function growFilesystem(
   runner: CommandRunner,

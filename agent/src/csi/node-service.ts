@@ -18,6 +18,7 @@ import type { ObservedReplica } from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import { attempt, ifExists } from '../storage/index.ts'
 import {
+  checkSectorSize,
   growFilesystem,
   isMounted,
   mount,
@@ -64,6 +65,9 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
         if (use.as === 'Device') deviceOf(name, volume)
         else if (!(await isMounted(knownDeviceOf(name, volume), await existing(path))))
           await stage(runner, deviceOf(name, volume), await existing(path), use)
+        // The agent may have crashed between mounting and growing.
+        else if (volume.phase === 'Ready' && !use.options.includes('ro'))
+          await growFilesystem(runner, volume.devicePath, await existing(path))
       })
       return {}
     },
@@ -121,11 +125,16 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       return { usage: [usageOf(Unit.BYTES, bytes, bsize), usageOf(Unit.INODES, inodes)] }
     },
 
-    async nodeExpandVolume({ volumeId, volumePath }) {
+    async nodeExpandVolume({ capacityRange, volumeId, volumePath }) {
       const name = requiredName('volume_id', volumeId)
       const path = required('volume_path', volumePath)
       const volume = find(name)
       const place = await mountPointAt(path)
+      if (volume.sizeBytes < (capacityRange?.requiredBytes ?? 0))
+        throw new KeelsonError(
+          'UNAVAILABLE',
+          `volume "${name}" has not grown on node "${node}" yet`,
+        )
       if (!(await stat(place)).isBlockDevice())
         await run(name, () => growFilesystem(runner, deviceOf(name, volume), place))
       return { capacityBytes: BigInt(volume.sizeBytes) }
@@ -166,9 +175,16 @@ async function stage(
   // A restored snapshot has the UUID of its volume, and XFS mounts only one of them.
   const options = filesystem === 'xfs' ? [...use.options, 'nouuid'] : use.options
   const flags = options.length > 0 ? ['-o', options.join(',')] : []
-  await mount(runner, ['-t', filesystem, ...flags, device, place])
-  // It may have been made of a smaller one.
-  if (!options.includes('ro')) await growFilesystem(runner, device, place)
+  await mount(runner, ['-t', filesystem, ...flags, device, place]).catch(async (error: unknown) => {
+    await checkSectorSize(runner, device)
+    throw error
+  })
+  if (options.includes('ro')) return
+  // It may have been restored from a smaller volume. If it cannot grow, it is not staged.
+  await growFilesystem(runner, device, place).catch(async (error: unknown) => {
+    await unmount(runner, place)
+    throw error
+  })
 }
 
 async function showDirectory(

@@ -38,6 +38,12 @@ describe('a file system', () => {
     await ensureFilesystem(runner, device, 'xfs')
     expect(await readAt(UUID.offset, UUID.length)).toBe(made)
   })
+  it.each(['ext4', 'xfs'] as const)('is made for 4096-byte sectors: %s', async (filesystem) => {
+    await ensureFilesystem(runner, device, filesystem)
+    const args = ['--probe', '--output', 'export', device]
+    const { stdout } = await runner.run({ file: 'blkid', args, timeoutMs: 30_000 })
+    expect(stdout).toMatch(/^BLOCK_SIZE=4096$/m)
+  })
   it('is made anew when its making was broken off', async () => {
     await ensureFilesystem(runner, device, 'xfs')
     await writeAt(IN_PROGRESS_OFFSET, 1)

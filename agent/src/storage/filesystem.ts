@@ -4,10 +4,13 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import type { Filesystem } from '@keelson/shared/model'
 import type { CallOptions } from './driver.ts'
 
-/** Reading zeros is enough to know them: a discard of a large device would take minutes. */
+/**
+ * No discard, which would take minutes on a large device. Sectors and blocks have 4096 bytes
+ * whatever this disk has, because another replica may be on a 4Kn disk.
+ */
 const MAKE: Readonly<Record<Filesystem, readonly string[]>> = {
-  ext4: ['-q', '-E', 'nodiscard'],
-  xfs: ['-q', '-K'],
+  ext4: ['-q', '-E', 'nodiscard', '-b', '4096'],
+  xfs: ['-q', '-K', '-s', 'size=4096'],
 }
 /** What blkid answers when it finds nothing. */
 const NOTHING_FOUND = 2
