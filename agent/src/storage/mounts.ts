@@ -79,8 +79,11 @@ function fromOctal(text: string): string {
 
 /** Number of a device as in tables of mounts, such as "7:3". */
 export async function deviceNumberOf(devicePath: string): Promise<string> {
-  const { rdev } = await stat(devicePath)
-  // The encoding of device numbers in Linux.
+  return formatDeviceNumber((await stat(devicePath)).rdev)
+}
+
+/** Decodes a Linux device number to "major:minor". */
+export function formatDeviceNumber(rdev: number): string {
   return `${(rdev >> 8) & 0xfff}:${(rdev & 0xff) | ((rdev >> 12) & 0xfff00)}`
 }
 

@@ -1,7 +1,7 @@
 /**
  * Loop devices: seen through /sys/block without any child process, changed through losetup. A loop
- * is ours only by the exact path of its backing file inside our pool, so two agents, or an agent
- * and a person, never touch each other's.
+ * is ours only if its backing file is inside our pool (see pool-loops.ts), so two agents, or an
+ * agent and a person, never touch each other's.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants, type FileHandle, open, writeFile } from 'node:fs/promises'
@@ -17,6 +17,8 @@ export interface LoopDevice {
   readonly path: string
   /** Where the backing file is now; the kernel follows renames. */
   readonly backingFile: string
+  /** The path as the kernel shows it, which may belong to another mount namespace. */
+  readonly kernelPath: string
   /** The backing file has no name any more, but its data lives as long as the device. */
   readonly backingDeleted: boolean
   readonly sizeBytes: number
@@ -60,6 +62,7 @@ function readLoop(name: string): LoopDevice | undefined {
   if (backing === undefined || texts.includes(undefined)) return undefined
   return {
     ...backing,
+    kernelPath: backing.backingFile,
     path: `/dev/${name}`,
     sizeBytes: (size ?? 0) * SECTOR_BYTES,
     directIo: directIo === 1,
@@ -133,7 +136,7 @@ export async function growLoop(
 export async function claimDevice(loop: LoopDevice): Promise<FileHandle | 'in-use' | 'gone'> {
   const claim = await openExclusively(loop.path)
   if (claim === undefined) return 'in-use'
-  if (readLoopAt(loop.path)?.backingFile === loop.backingFile) return claim
+  if (readLoopAt(loop.path)?.kernelPath === loop.kernelPath) return claim
   await claim.close()
   return 'gone'
 }
@@ -168,7 +171,7 @@ export async function detachLoop(
   }
   for (let waits = 0; waits < 100; waits++) {
     const now = readLoopAt(loop.path)
-    if (now?.backingFile !== loop.backingFile) return true
+    if (now?.kernelPath !== loop.kernelPath) return true
     await sleep(clock, 20, signal)
   }
   return false

@@ -23,6 +23,7 @@ import {
   writePoolRecord,
 } from '../pool-record.ts'
 import type { FileContext } from './context.ts'
+import { isEphemeral } from './ephemeral.ts'
 
 /** Name of the marker file. */
 export const MARKER_NAME = 'keelson-pool.json'
@@ -73,6 +74,7 @@ export async function preparePoolDirectory(
 
 async function createPoolDirectory(context: FileContext, pool: PoolConfig): Promise<void> {
   await checkNotInsidePool(pool)
+  await checkNotEphemeral(context, pool)
   await attempt(`create pool directory ${pool.path}`, () =>
     mkdir(pool.path, { recursive: true, mode: 0o700 }),
   )
@@ -154,6 +156,15 @@ async function checkIsDirectory(pool: PoolConfig): Promise<void> {
   const facts = await attempt(`look at ${pool.path}`, () => ifExists(stat(pool.path)))
   if (facts === undefined || facts.isDirectory()) return
   throw new KeelsonError('FAILED_PRECONDITION', `pool path ${pool.path} is not a directory`)
+}
+
+async function checkNotEphemeral({ stateDirectory }: FileContext, pool: PoolConfig): Promise<void> {
+  if (!(await isEphemeral(pool.path, stateDirectory))) return
+  const problem = `pool path ${pool.path} is inside the agent's container and would be lost with it`
+  const example = join(dirname(stateDirectory), 'pools', pool.name)
+  throw new KeelsonError('FAILED_PRECONDITION', problem, {
+    details: [`mount it from the node with a hostPath volume, or use ${example}`],
+  })
 }
 
 /** A pool inside another would have its files swept up as the other's orphans. */

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { PoolConfig, PoolState, SnapshotState } from '../driver.ts'
 import { attempt, errnoOf, ifExists } from '../errno.ts'
 import type { FileContext, PoolCapabilities } from './context.ts'
+import { isEphemeral } from './ephemeral.ts'
 import type { ImageFacts } from './image.ts'
 import type { PoolDirectory } from './pool-directory.ts'
 
@@ -43,6 +44,9 @@ export async function readPoolState(
   const { dev } = await attempt(`look at ${directory.root}`, () => stat(directory.root))
   const capabilities = await readCapabilities(context, directory)
   const filesystem = FILESYSTEMS.get(room.type >>> 0) ?? `0x${(room.type >>> 0).toString(16)}`
+  const warnings = warningsFor(pool, filesystem, capabilities)
+  if (await isEphemeral(directory.root, context.stateDirectory))
+    warnings.push(`${pool.path} is inside the agent's container: replacing it destroys all volumes`)
   return {
     totalBytes: room.blocks * room.bsize,
     freeBytes: Math.max(0, room.bavail * room.bsize - reservedBytes(pool, contents)),
@@ -50,7 +54,7 @@ export async function readPoolState(
     filesystem,
     supportsReflink: capabilities.supportsReflink,
     sharedSpace: `device ${dev}`,
-    warnings: warningsFor(pool, filesystem, capabilities),
+    warnings,
   }
 }
 

@@ -13,7 +13,7 @@ import type {
 import { attempt, ifExists } from '../errno.ts'
 import { EVER } from '../space.ts'
 import type { FileContext } from './context.ts'
-import { findLoops, type LoopDevice } from './loop.ts'
+import type { LoopDevice } from './loop.ts'
 import { parseSnapshotFileName, parseTrashFileName, parseVolumeFileName } from './names.ts'
 import {
   listPart,
@@ -24,6 +24,7 @@ import {
   removePoolDirectory,
   SUBDIRECTORIES,
 } from './pool-directory.ts'
+import { findPoolLoops } from './pool-loops.ts'
 import { readPoolState } from './pool-state.ts'
 import { readRoom } from './room.ts'
 import { listSnapshots } from './snapshot-store.ts'
@@ -54,7 +55,7 @@ export async function removePool(
     context,
     pool,
     async (directory) => {
-      await checkNothingLeft(pool, directory)
+      await checkNothingLeft(context, pool, directory)
       await emptyTrash(context, pool, directory, EVER, options.signal)
       context.capabilities.delete(directory.root)
     },
@@ -62,14 +63,18 @@ export async function removePool(
   )
 }
 
-async function checkNothingLeft(pool: PoolConfig, directory: PoolDirectory): Promise<void> {
+async function checkNothingLeft(
+  context: FileContext,
+  pool: PoolConfig,
+  directory: PoolDirectory,
+): Promise<void> {
   const existing = async (part: (typeof SUBDIRECTORIES)[number]) =>
     (await ifExists(readdir(directory[part]))) ?? []
   const volumes = (await existing('volumes')).map((name) => parseVolumeFileName(name)?.uid)
   const snapshots = (await existing('snapshots')).filter(parseSnapshotFileName)
   const uids = new Set([...volumes, ...(await existing('records'))].filter((uid) => uid))
   checkPoolEmpty(pool, uids.size, snapshots.length)
-  const loops = findLoops((file) => file.startsWith(`${directory.root}/`))
+  const loops = await findPoolLoops(context.runner, directory)
   if (loops.length === 0) return
   throw new KeelsonError('FAILED_PRECONDITION', `files of pool ${pool.name} are attached`, {
     reason: 'in-use',
@@ -85,7 +90,7 @@ export async function listPool(
 ): Promise<PoolInventory> {
   options.signal?.throwIfAborted()
   const directory = await openPoolDirectory(pool)
-  const loops = findLoops((file) => file.startsWith(`${directory.root}/`))
+  const loops = await findPoolLoops(context.runner, directory)
   const images = await listVolumes(pool, directory)
   const volumes = await Promise.all(
     images.map((image) =>

@@ -63,7 +63,7 @@ async function makeSnapshot(
   const method = supportsReflink ? 'Reflink' : 'Copy'
   const { uid, name, volumeUid } = snapshot
   const fileName = snapshotFileName({ uid, name, volumeUid, method })
-  const loops = findVolumeLoops(directory, volumeUid)
+  const loops = await findVolumeLoops(context, directory, volumeUid)
   const state = await readRoom(context, pool, directory)
   const what = `snapshot ${name}`
   const make = (fill: (path: string) => Promise<void>) =>

@@ -12,7 +12,6 @@ import { attempt, ifExists } from '../errno.ts'
 import { EVER, type SpaceRequest, takeSpace } from '../space.ts'
 import type { FileContext } from './context.ts'
 import { readImage } from './image.ts'
-import { findLoops } from './loop.ts'
 import {
   parseSnapshotFileName,
   parseTrashFileName,
@@ -21,6 +20,7 @@ import {
   trashFileName,
 } from './names.ts'
 import { listPart, type PoolDirectory } from './pool-directory.ts'
+import { findPoolLoops } from './pool-loops.ts'
 import { PROBE_PREFIX } from './pool-state.ts'
 
 /** Moves a file of the pool into its trash; one that is gone already stays gone. */
@@ -66,7 +66,7 @@ export async function emptyTrash(
     ...(await unfinished(context, pool, directory)),
   ]
   if (due.length === 0) return { removedCount: 0, freedBytes: 0 }
-  const loops = findLoops((file) => due.includes(file))
+  const loops = await findPoolLoops(context.runner, directory, (file) => due.includes(file))
   const attached = new Set(loops.map((loop) => loop.backingFile))
   let removedCount = 0
   let freedBytes = 0

@@ -7,11 +7,13 @@ import { formatSize } from '@keelson/shared/model'
 import { devicePathOf, readDeviceLink } from '../device-link.ts'
 import type { PoolConfig, VolumeState } from '../driver.ts'
 import { attempt, ifExists } from '../errno.ts'
+import { findHolders } from '../holders.ts'
 import type { FileContext } from './context.ts'
 import { type ImageFacts, readImage } from './image.ts'
-import { findLoops, type LoopDevice } from './loop.ts'
+import type { LoopDevice } from './loop.ts'
 import { parseVolumeFileName, type VolumeName, volumeFileName } from './names.ts'
 import { listPart, type PoolDirectory } from './pool-directory.ts'
+import { findPoolLoops } from './pool-loops.ts'
 
 /** A volume's file. */
 export interface VolumeImage extends VolumeName, ImageFacts {
@@ -53,8 +55,12 @@ export async function readVolumeImage(
 }
 
 /** Loop devices over a volume's file, also after somebody removed the file under them. */
-export function findVolumeLoops(directory: PoolDirectory, uid: string): LoopDevice[] {
-  return findLoops((file) => volumeOfFile(directory, file)?.uid === uid)
+export function findVolumeLoops(
+  { runner }: FileContext,
+  directory: PoolDirectory,
+  uid: string,
+): Promise<LoopDevice[]> {
+  return findPoolLoops(runner, directory, (file) => volumeOfFile(directory, file)?.uid === uid)
 }
 
 /** The volume whose data is at a path, by name only. */
@@ -65,6 +71,22 @@ export function volumeOfFile(directory: PoolDirectory, file: string): VolumeName
 /** Whether a device gives the whole volume, as ours do. */
 export function canServe(loop: LoopDevice): boolean {
   return loop.regular && !loop.backingDeleted
+}
+
+/**
+ * The device that the volume's link should point to. Each device over a file has its own page
+ * cache, so among duplicates one that is in use wins over the one that is `linked`.
+ */
+export async function chooseLoop(
+  loops: readonly LoopDevice[],
+  linked: string | undefined,
+): Promise<LoopDevice | undefined> {
+  const serving = loops
+    .filter(canServe)
+    .sort((a, b) => Number(b.path === linked) - Number(a.path === linked))
+  if (serving.length > 1)
+    for (const loop of serving) if ((await findHolders(loop.path)).length > 0) return loop
+  return serving[0]
 }
 
 /**
@@ -88,6 +110,7 @@ export async function describeVolume(
   ])
   const { devicePath, linked } = backing.linked ? backing : own
   const loop = linked ?? loops.find(canServe)
+  const chosen = linked && (await chooseLoop(loops, linked.path))
   const warnings: string[] = []
   for (const other of loops.filter((other) => other !== loop))
     warnings.push(`${other.path} is attached to the same file: writing through both corrupts it`)
@@ -101,6 +124,7 @@ export async function describeVolume(
     kernelDevice: loop?.path,
     ready: linked?.sizeBytes === image.sizeBytes,
     ...(lacksSpace(pool, image) && { repair: describeLack(image) }),
+    ...(chosen !== linked && { repair: `${chosen?.path} is in use, but a duplicate is linked` }),
     warnings,
   }
 }

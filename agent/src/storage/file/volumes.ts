@@ -15,14 +15,7 @@ import { ifExists } from '../errno.ts'
 import { describeHolders } from '../holders.ts'
 import type { FileContext } from './context.ts'
 import { copySparsely, createEmpty, growImage, incomingPath, makeImage, reflink } from './image.ts'
-import {
-  attachLoop,
-  claimDevice,
-  detachLoop,
-  growLoop,
-  type LoopDevice,
-  readLoopAt,
-} from './loop.ts'
+import { attachLoop, claimDevice, detachLoop, growLoop, type LoopDevice } from './loop.ts'
 import { type VolumeName, volumeFileName } from './names.ts'
 import { openPoolDirectory, type PoolDirectory } from './pool-directory.ts'
 import { readCapabilities } from './pool-state.ts'
@@ -30,7 +23,7 @@ import { readRoom } from './room.ts'
 import { findSnapshot } from './snapshot-store.ts'
 import { moveToTrash, withSpace } from './trash.ts'
 import {
-  canServe,
+  chooseLoop,
   describeVolume,
   findVolume,
   findVolumeLoops,
@@ -78,7 +71,7 @@ async function createVolume(
   options: CallOptions,
 ): Promise<VolumeImage> {
   if (volume.provisioned || (await listRecords(pool, directory)).includes(volume.uid))
-    throw lostVolume(pool, volume.uid, rescueHints(directory, volume.uid))
+    throw lostVolume(pool, volume.uid, await rescueHints(context, directory, volume.uid))
   const source = await findSource(pool, directory, volume)
   const { supportsReflink } = await readCapabilities(context, directory)
   // A preallocated volume owns every block, so it never shares those of its source.
@@ -114,8 +107,12 @@ async function findSource(pool: PoolConfig, directory: PoolDirectory, volume: Vo
 }
 
 /** A removed file lives as long as a device is attached to it: the operator can still save it. */
-function rescueHints(directory: PoolDirectory, uid: string): string[] {
-  const loops = findVolumeLoops(directory, uid)
+async function rescueHints(
+  context: FileContext,
+  directory: PoolDirectory,
+  uid: string,
+): Promise<string[]> {
+  const loops = await findVolumeLoops(context, directory, uid)
   return loops.map((loop) => `${loop.path} still has the data: copy it before anything detaches it`)
 }
 
@@ -157,7 +154,8 @@ async function attachVolume(
   links: string,
   options: CallOptions,
 ): Promise<LoopDevice> {
-  let loop = await findServingLoop(directory, image, links)
+  const linked = await readDeviceLink(devicePathOf(links, image.name))
+  let loop = await chooseLoop(await findVolumeLoops(context, directory, image.uid), linked)
   if (loop === undefined) {
     loop = await attachLoop(context.runner, image.path, options.signal)
     context.step('volume attached')
@@ -167,18 +165,6 @@ async function attachVolume(
     context.step('device grown')
   }
   return loop
-}
-
-/** Follows the volume's link, which is right nearly always; else looks through all devices. */
-async function findServingLoop(
-  directory: PoolDirectory,
-  image: VolumeImage,
-  links: string,
-): Promise<LoopDevice | undefined> {
-  const target = await readDeviceLink(devicePathOf(links, image.name))
-  const linked = target === undefined ? undefined : readLoopAt(target)
-  if (linked && linked.backingFile === image.path && canServe(linked)) return linked
-  return findVolumeLoops(directory, image.uid).find(canServe)
 }
 
 /** See StorageDriver.removeVolume. */
@@ -192,7 +178,7 @@ export async function removeVolume(
   checkUid('volume', uid)
   const directory = await openPoolDirectory(pool)
   const image = await findVolume(pool, directory, uid)
-  for (const loop of findVolumeLoops(directory, uid))
+  for (const loop of await findVolumeLoops(context, directory, uid))
     await detachVolume(context, directory, loop, options)
   if (image !== undefined) {
     await removeLinks(context, image)

@@ -1,0 +1,62 @@
+/**
+ * Finds the loop devices of a pool. The kernel names a backing file relative to the mount through
+ * which it was attached. Once that mount is gone, as when the agent's pod is replaced, the path
+ * leads nowhere and only device and inode identify the file.
+ */
+import { existsSync } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
+import type { CommandRunner } from '@keelson/shared/exec'
+import { ifExists } from '../errno.ts'
+import { formatDeviceNumber } from '../mounts.ts'
+import { findLoops, type LoopDevice } from './loop.ts'
+import { parseVolumeFileName } from './names.ts'
+import type { PoolDirectory } from './pool-directory.ts'
+
+/** Loop devices over the pool's files that are `isWanted`, with paths valid in this process. */
+export async function findPoolLoops(
+  runner: CommandRunner,
+  { records, root }: PoolDirectory,
+  isWanted: (file: string) => boolean = () => true,
+): Promise<LoopDevice[]> {
+  const inPool = (file: string): string =>
+    file.startsWith(`${root}/`) ? file : join(root, basename(dirname(file)), basename(file))
+  let attached: Promise<ReadonlyMap<string, string>> | undefined
+
+  async function isMatch(loop: LoopDevice): Promise<boolean> {
+    if (loop.backingFile === loop.kernelPath) return true
+    // A deleted file has no inode to compare, but the pool still has the volume's record.
+    if (loop.backingDeleted) {
+      const volume = parseVolumeFileName(basename(loop.kernelPath))
+      const isRecorded = volume !== undefined && existsSync(join(records, volume.uid))
+      return isRecorded && loop.backingFile.endsWith(loop.kernelPath)
+    }
+    const inode = await inodeOf(loop.backingFile)
+    if (inode === undefined) return false
+    const visible = await inodeOf(loop.kernelPath)
+    if (visible !== undefined) return visible === inode
+    attached ??= readBackingInodes(runner)
+    return (await attached).get(loop.path) === inode
+  }
+
+  const candidates = findLoops((file) => isWanted(inPool(file))).map((loop) => ({
+    ...loop,
+    backingFile: inPool(loop.kernelPath),
+  }))
+  const matches = await Promise.all(candidates.map(isMatch))
+  return candidates.filter((_, index) => matches[index])
+}
+
+/** Device and inode of a file, such as "8:1 1234". */
+async function inodeOf(path: string): Promise<string | undefined> {
+  const found = await ifExists(stat(path, { bigint: true }))
+  return found && `${formatDeviceNumber(Number(found.dev))} ${found.ino}`
+}
+
+/** Device and inode of every backing file, by loop device. sysfs does not have them. */
+async function readBackingInodes(runner: CommandRunner): Promise<ReadonlyMap<string, string>> {
+  const args = ['--list', '--noheadings', '--output', 'NAME,BACK-MAJ:MIN,BACK-INO']
+  const { stdout } = await runner.run({ file: 'losetup', args, timeoutMs: 60_000 })
+  const rows = stdout.split('\n').map((line) => line.trim().split(/\s+/))
+  return new Map(rows.map(([name = '', device, inode]) => [name, `${device} ${inode}`]))
+}
