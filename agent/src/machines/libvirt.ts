@@ -90,6 +90,13 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     timeoutMs = TIMEOUT_MS,
   ) => run([args], timeoutMs, signal)
 
+  /** For details that only QEMU has; empty if it hangs, as it may on a suspended disk. */
+  const askQemu = (signal: AbortSignal, args: readonly string[]): Promise<string> =>
+    virsh(signal, args, GUEST_TIMEOUT_MS).catch((error: KeelsonError) => {
+      if (error.code !== 'DEADLINE_EXCEEDED') throw error
+      return ''
+    })
+
   async function look(name: string, signal: AbortSignal): Promise<SeenMachine> {
     const commands = [
       ['domstats', '--raw', '--state', name],
@@ -103,8 +110,10 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     const pausedBy = power.is === 'Paused' ? power.by : undefined
     // Of a copy whose old host has gone silent, libvirt would wait 30 s for the sizes of disks.
     const disks =
-      pausedBy === 'Libvirt' ? '' : await virsh(signal, ['domstats', '--raw', '--block', name])
-    const errors = pausedBy === 'Disk' ? await virsh(signal, ['domblkerror', name]) : ''
+      pausedBy === 'Libvirt'
+        ? ''
+        : await askQemu(signal, ['domstats', '--raw', '--nowait', '--block', name])
+    const errors = pausedBy === 'Disk' ? await askQemu(signal, ['domblkerror', name]) : ''
     return readMachine(new Map([...statsOf(state), ...statsOf(disks)]), live, defined, errors)
   }
 

@@ -20,6 +20,7 @@ import { createRights, specOf } from './rights.ts'
 import type { Power } from './seen.ts'
 import { volumesOf } from './spec.ts'
 import { createTending } from './tending.ts'
+import { createWatchdog } from './watchdog.ts'
 import { type Machine, workOn } from './worker.ts'
 
 /** What machines are made with. */
@@ -106,8 +107,10 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
   const tending = createTending(machines, { ...parts, firmware })
   const rooms = { arrivals, departures, firmware, freezer, rights }
   const worker = { ...options, ...parts, ...rooms, runner: host.runner, isCurrent }
+  const watchdog = createWatchdog(machines, { ...parts, log, rights, run: queue.run })
   const notice = () => {
     for (const uid of rights.refresh()) onNews(uid)
+    watchdog.check()
   }
   /** Undefined while there is no libvirt that can run machines. */
   let virtualization: 'kvm' | 'qemu' | undefined
@@ -243,6 +246,7 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
       abort.abort(new KeelsonError('CANCELLED', 'the agent stops'))
       timer?.cancel()
       tending.stop()
+      watchdog.stop()
       events?.stop()
       await Promise.all([departures.stop(), arrivals.stop()])
       await loop.stop()

@@ -8,15 +8,23 @@ import type { MachinePlan, Right, Situation } from './situation.ts'
 export const WATCHDOG_MS = 30_000
 const LOOK_AGAIN_MS = 1_000
 
-/** Ends a guest that the others may be about to start elsewhere; undefined if there is none. */
+/** Why a fenced VM has ended. */
+export const FENCED: string = `switched off after ${WATCHDOG_MS / 1_000} s without coordinator and majority`
+
+/** Whether a VM must be killed, because the cluster may be about to restart it elsewhere. */
+export function mustFence(right: Right | undefined, now: number): boolean {
+  if (right?.refusedSince === undefined || right.isHeard) return false
+  return now >= right.refusedSince + WATCHDOG_MS
+}
+
+/** Reports a VM that will be fenced, and has libvirt destroy one that watchdog.ts has missed. */
 export function planWatchdog({ now, right, seen }: Situation): MachinePlan | undefined {
   if (right?.refusedSince === undefined || !seen?.mark || seen.power.is === 'Off') return undefined
   const message = `volume ${right.volume} has no majority on its host`
   const plan = { phase: 'Pending', state: 'Running', message } as const
   if (right.isHeard) return undefined
-  if (now < right.refusedSince + WATCHDOG_MS) return { ...plan, nextAt: now + LOOK_AGAIN_MS }
-  const why = `switched off after ${WATCHDOG_MS / 1_000} s without coordinator and majority`
-  return { ...plan, step: { type: 'Abandon', why } }
+  if (!mustFence(right, now)) return { ...plan, nextAt: now + LOOK_AGAIN_MS }
+  return { ...plan, step: { type: 'Abandon', why: FENCED } }
 }
 
 /** How a machine waits that is off and may not start yet; undefined if it may. */

@@ -31,6 +31,8 @@ export interface Machine {
   failures: number
   /** When it last came from another host, in epoch milliseconds. */
   arrivedAt?: number | undefined
+  /** libvirt has a domain with this uid that the agent did not define. */
+  isForeign?: boolean
 }
 
 /** What is the same for all machines of a host. */
@@ -108,6 +110,7 @@ async function bring(
     machine.hasNews = false
     const situation = await lookAt(item.uid, wish, places, options, signal)
     const { notes, now, seen } = situation
+    machine.isForeign = seen !== undefined && seen.mark === undefined
     const plan =
       planWatchdog(situation) ??
       planThaw(situation) ??
@@ -133,7 +136,8 @@ async function bring(
     if (!step) {
       const usualMs = isAsked || plan.phase === 'Pending' ? ASK_MS : LOOK_MS
       const soonMs = isNew ? SETTLE_MS : ADDRESSES_MS
-      const waitMs = isAsked && addresses.size === 0 ? soonMs : usualMs
+      const waitMs =
+        (isAsked && addresses.size === 0) || lacksDiskSizes(situation) ? soonMs : usualMs
       machine.nextAt = Math.min(plan.nextAt ?? Number.POSITIVE_INFINITY, now + waitMs)
       return
     }
@@ -141,6 +145,12 @@ async function bring(
     log.info({ kind: KIND, item: item.uid, step: step.type }, 'step done')
   }
   machine.nextAt = clock.now() + REST_MS
+}
+
+/** QEMU was too busy to report them, so a volume may have grown unnoticed. */
+function lacksDiskSizes({ seen }: Situation): boolean {
+  if (seen?.power.is !== 'Running') return false
+  return seen.disks.some(({ device, sizeBytes }) => device !== '' && sizeBytes === undefined)
 }
 
 async function lookAt(
