@@ -29,6 +29,7 @@ import {
   type SessionTransport,
   startSession,
 } from '../session/index.ts'
+import { deferInventory } from './deferred-inventory.ts'
 
 /** What a host says of itself in Hello, but for what the ledger knows. */
 export type HostFacts = Omit<Hello, 'node' | 'ledgerGeneration' | 'clusterId'>
@@ -39,7 +40,7 @@ export interface InventorySource {
   current(): HardwareInventory | undefined
   /** Takes the volatile readings now; undefined if there are none. */
   readings(): HardwareReadings | undefined
-  status?(): LoopStatus
+  status?(): LoopStatus | undefined
   stop(): Promise<void>
 }
 
@@ -122,7 +123,11 @@ export function createAgent(parts: AgentParts): Agent {
     log,
     onChange: () => session?.poke(),
   })
-  const inventory = parts.inventory(() => session?.poke())
+  const inventory = deferInventory(
+    () => parts.inventory(() => session?.poke()),
+    () => !ledger.current()?.replicas.length || reconciler.isIdle(),
+    steady,
+  )
   const content: SessionContent = {
     hello() {
       const { clusterId = '', generation = 0 } = ledger.current() ?? {}
@@ -141,8 +146,9 @@ export function createAgent(parts: AgentParts): Agent {
     sections: () => inventory.current()?.sections ?? [],
     freshReadings() {
       if (readAt !== undefined && steady.now() - readAt < READINGS_MS) return undefined
-      readAt = steady.now()
-      return inventory.readings()
+      const readings = inventory.readings()
+      if (readings) readAt = steady.now()
+      return readings
     },
     observed: reconciler.observed,
     ...(parts.consoles && { consoles: parts.consoles }),

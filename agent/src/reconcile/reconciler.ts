@@ -74,6 +74,8 @@ export interface Reconciler {
   observed(): ItemBook | undefined
   /** Kinds of items that can be made on this host at this moment. */
   itemKinds(): readonly string[]
+  /** Whether the pools have been read and no storage step is running or about to be planned. */
+  isIdle(): boolean
   status(): ReconcilerStatus
   /** Aborts what is under way. Volumes stay as they are, attached and in use. */
   stop(): Promise<void>
@@ -92,6 +94,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   const atRest: AtRest = new WeakMap()
   const reclaimedAt = new Map<string, number>()
   let lookedOnce = false
+  let isSurveying = false
   let isOfferCurrent = false
   let retry: Timer | undefined
   let soon: Timer | undefined
@@ -241,7 +244,9 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       // A new document is carried out with what is known; looking at the pools can take a while.
       replan()
       const pools = (desired?.pools ?? []).map((pool) => configOf(desired!, pool))
+      isSurveying = true
       const hasLooked = await survey.refresh(pools)
+      isSurveying = false
       if (signal.aborted) return
       const first = !lookedOnce
       lookedOnce = true
@@ -257,6 +262,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     replan,
     observed: () => (lookedOnce ? book : undefined),
     itemKinds: making.kinds,
+    isIdle: () => lookedOnce && !soon && !isSurveying && executor.status().running.length === 0,
     status() {
       const { running, failed } = executor.status()
       return {

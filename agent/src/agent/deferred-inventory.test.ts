@@ -1,0 +1,23 @@
+import { createFakeClock } from '@keelson/shared/testing'
+import { expect, it } from 'vitest'
+import type { InventorySource } from './create-agent.ts'
+import { deferInventory } from './deferred-inventory.ts'
+
+it.each([
+  { idleAt: 0, stopAt: 60_000, expected: [0] },
+  { idleAt: 4_000, stopAt: 60_000, expected: [4_000] },
+  { idleAt: 50_000, stopAt: 60_000, expected: [30_000] },
+  { idleAt: 4_000, stopAt: 1_000, expected: [] },
+])('scans at $expected if storage is idle at $idleAt', async ({ expected, idleAt, stopAt }) => {
+  const clock = createFakeClock({ now: 0 })
+  const starts: number[] = []
+  const start = (): InventorySource => {
+    starts.push(clock.now())
+    return { current: () => undefined, readings: () => undefined, stop: async () => undefined }
+  }
+  const inventory = deferInventory(start, () => clock.now() >= idleAt, clock)
+  await clock.advance(stopAt)
+  await inventory.stop()
+  await clock.advance(60_000)
+  expect(starts).toEqual(expected)
+})
