@@ -14,7 +14,7 @@
  *   hardware-growth.json  which error counters of the hardware grew lately
  */
 import { chmod, mkdir } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { acquireFileLock, type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
 import type { Logger } from '@keelson/shared/logging'
@@ -34,6 +34,7 @@ import { type InventoryWatch, startInventory } from '../inventory/index.ts'
 import { openFileLedger, readLedgerFile } from '../ledger/index.ts'
 import { makingOf } from '../makers/index.ts'
 import { ensureFilesystem, findHolders } from '../storage/index.ts'
+import { installUdevRules } from '../storage/udev-rules.ts'
 import { createGrpcTransport } from '../transport/index.ts'
 import { type Agent, createAgent } from './create-agent.ts'
 import { createDyingRunner } from './dying-runner.ts'
@@ -41,6 +42,7 @@ import { AGENT_VERSION, readHostFacts } from './facts.ts'
 import { openHostReplication } from './host-replication.ts'
 import { openHostStorage } from './host-storage.ts'
 import { createLoggedRunner } from './logged-runner.ts'
+import { prepareRuntimeDirectory } from './runtime-directory.ts'
 
 /** What the process gives to its agent. */
 export interface HostParts {
@@ -96,6 +98,7 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
       details: JOIN_ADVICE,
     })
   const runner = createHostRunner(options, clock, log)
+  await prepareNode(options, runner, log)
   const places = { runner, clock, dataDirectory, deviceDirectory }
   const { driver, missing, poolKinds } = await openHostStorage(places)
   let running: Agent | undefined
@@ -176,6 +179,18 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
       transport.close()
     },
   }
+}
+
+/** Failures are only logged: volumes are served regardless. */
+async function prepareNode(options: RunOptions, runner: CommandRunner, log: Logger): Promise<void> {
+  const warn = (message: string) => (error: unknown) => log.warn({ err: error }, message)
+  await prepareRuntimeDirectory(dirname(options.machinesDirectory), options.deviceDirectory).catch(
+    warn('cannot prepare the runtime directory: QEMU may be unable to open disks'),
+  )
+  const notPersistent = warn('cannot write udev rules to /etc: they apply only after agent start')
+  await installUdevRules(runner, options.sysroot, notPersistent).catch(
+    warn("cannot install udev rules: this node may activate guests' LVM and RAID"),
+  )
 }
 
 /** Only hosts with Kubernetes load it. Without it volumes are served all the same. */

@@ -4,10 +4,11 @@
  * places which are written by turns, so that a loss of power leaves one of them whole.
  */
 import { createHash } from 'node:crypto'
-import { type FileHandle, mkdir, open, readFile, stat } from 'node:fs/promises'
+import { type FileHandle, open, readFile, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
+import { makePublicDirectory } from '../storage/public-directory.ts'
 
 /** The memories of the machines of a host. */
 export interface Firmware {
@@ -78,7 +79,7 @@ export function openFirmware({ deviceDirectory, libvirtDirectory, node }: Firmwa
         const content = saved?.files[kind]
         // What this host has written last may have changed here since, and nowhere else.
         if (!content || (saved.node === node && (await orNothing(stat(path))))) continue
-        await mkdir(dirname(path), { recursive: true, mode: 0o711 })
+        await makePublicDirectory(dirname(path))
         await writeFileDurably(path, Buffer.from(content, 'base64'))
       }
     },

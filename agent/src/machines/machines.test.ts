@@ -2,7 +2,9 @@ import { mkdirSync, mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { DesiredItem } from '@keelson/shared/model'
+import { systemClock } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { openLibvirt } from './libvirt.ts'
 import type { DiskSpec, MachineSpec } from './spec.ts'
 import { createTestHost, makeGuestImage, type TestHost } from './testing/index.ts'
 
@@ -61,6 +63,23 @@ describe('machines', () => {
     await expect.poll(() => state(web)).toMatchObject({ addresses })
     const told = host.vswitch.vsctl('--columns=external_ids,ofport,mtu', 'list', 'Interface', link)
     expect(told).toMatch(/iface-id=web-eth0.*: 1\n.*: 1442/s)
+  })
+
+  it('run as libvirt-qemu', () => {
+    const owner = host.libvirt.run('stat', '--format=%U', `/proc/${host.libvirt.pidOf(web)}`)
+    expect(owner.trim()).toBe('libvirt-qemu')
+  })
+
+  it('can be inspected while QEMU hangs', async () => {
+    const libvirt = openLibvirt(host.libvirt.uri, tmpdir(), systemClock)
+    const send = (signal: string) =>
+      host.libvirt.run('sh', '-c', `kill -${signal} ${host.libvirt.pidOf(web)}`)
+    send('STOP')
+    const seen = await libvirt.look(web, new AbortController().signal).finally(() => {
+      send('CONT')
+      libvirt.close()
+    })
+    expect(seen?.power).toEqual({ is: 'Running' })
   })
 
   it('outlive the agent and libvirtd', async () => {

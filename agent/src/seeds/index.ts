@@ -2,9 +2,10 @@
  * Small disks from which guests read what they are told at their first boot. They are made anew
  * whenever a machine starts, so nobody has to keep them.
  */
-import { chmod, mkdir } from 'node:fs/promises'
+import { chmod } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'
+import { makePublicDirectory } from '../storage/public-directory.ts'
 import { makeDisk } from './iso9660.ts'
 
 /** By this label cloud-init finds them. */
@@ -21,7 +22,7 @@ export function seedPath(deviceDirectory: string, name: string): string {
 /** Makes a seed. Users write passwords into them: only root can read it. */
 export async function writeSeed(path: string, files: SeedFiles): Promise<void> {
   const directory = dirname(path)
-  await mkdir(directory, { recursive: true })
+  await makePublicDirectory(directory)
   // QEMU is not root on most hosts; libvirt gives it this one file, which it has to reach.
   await chmod(directory, 0o711)
   await writeFileDurably(path, makeDisk(LABEL, files))

@@ -3,11 +3,12 @@
  * moment. Drivers of all kinds share one directory. It belongs on a tmpfs such as /run, so that no
  * link outlives the boot its device belongs to.
  */
-import { mkdir, readlink, rename, symlink, unlink } from 'node:fs/promises'
+import { readlink, rename, symlink, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { findDeviceOwner } from './device-owner.ts'
 import { errnoOf, ifExists } from './errno.ts'
+import { makePublicDirectory } from './public-directory.ts'
 
 /** Whose link it is. */
 export interface LinkedVolume {
@@ -57,7 +58,7 @@ export async function ensureDeviceLink(
 ): Promise<void> {
   const target = await checkDeviceLink(deviceDirectory, volume)
   if (target === device) return
-  await mkdir(deviceDirectory, { recursive: true, mode: 0o755 })
+  await makePublicDirectory(deviceDirectory)
   const temporary = join(deviceDirectory, `.${volume.name}.tmp`)
   await ifExists(unlink(temporary))
   await symlink(device, temporary)

@@ -31,6 +31,7 @@ export async function removeAgent(host: RemoteHost): Promise<void> {
     systemctl disable -q --now keelson-agent 2>/dev/null
     rm -rf ${AGENT_DIRECTORY} ${AGENT_DATA} ${UNIT_ADDITIONS} /run/keelson/volumes /etc/drbd.d/keelson.res
     rm -f ${UNIT_FILE} ${SETTINGS_FILE} ${TOKEN_FILE}
+    rm -f /etc/udev/rules.d/59-keelson.rules /run/udev/rules.d/59-keelson.rules
     rmdir --ignore-fail-on-non-empty /run/keelson /etc/keelson 2>/dev/null
     # What LVM wrote down of groups whose disks are gone.
     grep -ls '"keelson"' /etc/lvm/backup/* | xargs -r rm -f

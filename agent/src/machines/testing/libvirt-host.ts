@@ -5,8 +5,9 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
 import { toolPath } from '@keelson/shared/exec'
 
 /** A host with libvirt. */
@@ -27,18 +28,18 @@ export interface LibvirtHost {
   killDaemon(): void
   /** As `kill -9` of the process that is a machine. */
   killMachine(name: string): void
+  /** Process id of a machine's QEMU, as `run` sees it. */
+  pidOf(name: string): string
   /** How soon the kernel kills it when memory is short. */
   scoreOf(name: string): number
   stop(): Promise<void>
 }
 
-const QEMU = `user = "root"
-group = "root"
-security_driver = "none"
-namespaces = []
+/** Otherwise Debian's defaults, so QEMU runs as libvirt-qemu. AppArmor is tested in the lab. */
+const QEMU = `security_driver = "none"
 stdio_handler = "file"
-swtpm_user = "root"
-swtpm_group = "root"
+# The default list without /dev/kvm, which is masked here.
+cgroup_device_acl = ["/dev/null", "/dev/full", "/dev/zero", "/dev/random", "/dev/urandom", "/dev/ptmx"]
 migrate_tls_x509_cert_dir = "/etc/libvirt"
 `
 
@@ -82,11 +83,14 @@ export async function createLibvirtHost(
 ): Promise<LibvirtHost> {
   for (const path of ['run', 'etc', 'lib', 'log', 'cache'])
     mkdirSync(join(directory, path), { recursive: true })
+  // QEMU must pass through the test's temporary directory to reach its disks.
+  for (let path = directory; path.startsWith(`${tmpdir()}/`); path = dirname(path))
+    chmodSync(path, 0o755)
   const write = (name: string, text: string) => writeFileSync(join(directory, 'etc', name), text)
   write('libvirtd.conf', `host_uuid = "${randomUUID()}"\nauth_unix_rw = "none"\n`)
   write('qemu.conf', QEMU)
   writeFileSync(join(directory, 'etc/qemu-system-x86_64'), SOUND_EMULATOR, { mode: 0o755 })
-  // The driver wants its default user even where another is configured.
+  // The package that creates this user would also start a system-wide libvirtd.
   for (const [file, rest] of [
     ['passwd', '64055::/:/bin/false'],
     ['group', ''],
@@ -126,6 +130,7 @@ export async function createLibvirtHost(
     startDaemon: () => void run('env', `PATH=/etc/libvirt:${env.PATH}`, 'libvirtd', '--daemon'),
     killDaemon: () => kill('/run/libvirtd.pid'),
     killMachine: (name) => kill(`/run/libvirt/qemu/${name}.pid`),
+    pidOf: (name) => run('cat', `/run/libvirt/qemu/${name}.pid`).trim(),
     scoreOf: (name) =>
       Number(run('sh', '-c', `cat /proc/$(cat /run/libvirt/qemu/${name}.pid)/oom_score_adj`)),
     async stop() {

@@ -16,6 +16,8 @@ export interface HostFilter {
   readonly usesDevicesFile: boolean
   /** The kernel can replicate, so there may be replicated devices. */
   readonly canReplicate: boolean
+  /** Loop devices that are volumes of FILE pools. Other loop devices may be disks of a pool. */
+  readonly volumeLoops?: readonly string[]
 }
 
 /** Reads the output of `lvmconfig --type full` for the three settings. */
@@ -47,7 +49,8 @@ export function lvmConfiguration(host: HostFilter): string {
   // A device is accepted as soon as one of its names is, so "accept everything else", which is the
   // default anyway, would let replicated devices in by their other names.
   const own = host.globalFilter.filter((pattern) => !/^a(.)(\^?\/dev\/)?\.\*\1$/.test(pattern))
-  const quoted = [...REJECTED, ...own].map(
+  const loops = (host.volumeLoops ?? []).map((device) => `r|^${device}(p[0-9]+)?$|`)
+  const quoted = [...REJECTED, ...loops, ...own].map(
     (pattern) => `"${pattern.replace(/["\\]/g, (character) => `\\${character}`)}"`,
   )
   const devices = `devices { global_filter=[${quoted.join(',')}] scan_lvs=0 issue_discards=0 }`
@@ -65,7 +68,7 @@ export function filterWarnings(host: HostFilter): string[] {
   if (rejects(host.globalFilter) || rejects(host.filter)) return []
   return [
     'LVM of this host looks into replicated devices: ' +
-      'put "r|^/dev/drbd.*|" first in global_filter of /etc/lvm/lvm.conf',
+      'put "r|^/dev/drbd.*|", "r|^/dev/zd.*|" first in global_filter of /etc/lvm/lvm.conf',
   ]
 }
 

@@ -1,7 +1,9 @@
 /** Reads volume groups, and the host's settings that matter for it. */
+
 import { existsSync } from 'node:fs'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
+import { findVolumeLoopPaths } from '../node-devices.ts'
 import { READING, runLvmTool } from './command.ts'
 import { type HostFilter, lvmConfiguration, parseHostFilter } from './filter.ts'
 import { parseReport, REPORT_ARGUMENTS, type VolumeGroup } from './report.ts'
@@ -47,6 +49,6 @@ export function createFilterReader(runner: CommandRunner): (anew?: boolean) => P
         if (known === reading) known = undefined
       })
     }
-    return known
+    return known.then((filter) => ({ ...filter, volumeLoops: findVolumeLoopPaths() }))
   }
 }

@@ -117,6 +117,8 @@ async function createPool(
     'mountpoint=none',
     'canmount=off',
     'compression=lz4',
+    // The node gets no devices for a guest's partitions.
+    'volmode=dev',
     // Snapshots of others would keep every removed volume alive.
     'com.sun:auto-snapshot=false',
   ]

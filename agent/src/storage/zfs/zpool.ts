@@ -2,12 +2,14 @@
  * Whole zpools: finding one again, making one of disks, giving its disks back. A zpool that this
  * host did not make is never destroyed, and one that another host may be using is never taken.
  */
-import { access, readFile } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { readdir, readFile, realpath } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import { checkDisksFree, wipeDisk } from '../disk-check.ts'
 import type { CallOptions, PoolConfig } from '../driver.ts'
 import { ifExists } from '../errno.ts'
+import { listNodeDevices } from '../node-devices.ts'
 import { runZfsTool } from './command.ts'
 import type { ZfsContext } from './context.ts'
 import { PROPERTIES, zpoolOf } from './names.ts'
@@ -59,9 +61,8 @@ export async function importZpool(
   isOurs: boolean,
   signal?: AbortSignal,
 ): Promise<boolean> {
-  const places: string[] = []
-  for (const directory of DISK_DIRECTORIES)
-    if (await ifExists(access(directory).then(() => true))) places.push('-d', directory)
+  const paths = isOurs ? DISK_DIRECTORIES.filter(existsSync) : await listDiskPaths()
+  const places = paths.flatMap((path) => ['-d', path])
   const run = (force: readonly string[]) =>
     runZfsTool(context.runner, 'zpool', ['import', '-N', ...force, ...places, zpool], {
       signal,
@@ -74,6 +75,18 @@ export async function importZpool(
     if (!isOurs || lastHost !== hostname()) throw error
     return (await ifFound(run(['-f']))) ?? false
   }
+}
+
+/** Where to search for a zpool by name. Never in volumes: a guest may have one of the same name. */
+async function listDiskPaths(): Promise<string[]> {
+  const devices = await listNodeDevices()
+  const paths: string[] = []
+  for (const directory of DISK_DIRECTORIES)
+    for (const name of (await ifExists(readdir(directory))) ?? []) {
+      const path = `${directory}/${name}`
+      if (devices.has(await realpath(path).catch(() => ''))) paths.push(path)
+    }
+  return paths
 }
 
 /** The host that a refused import names as the zpool's last user. */

@@ -1,0 +1,24 @@
+/** Tells the node's own block devices from volumes, whose content belongs to guests. */
+import { readdir, readFile } from 'node:fs/promises'
+import { ifExists } from './errno.ts'
+import { findLoops } from './file/loop.ts'
+
+const VOLUME_FILE = /\/volumes\/[a-z0-9-]+\.[a-z0-9-]+\.img$/
+const LOGICAL_VOLUME = /[-.](volume|snap|cow)\.[a-z0-9-]+$/m
+
+/** Loop devices that are volumes of FILE pools. */
+export function findVolumeLoopPaths(): string[] {
+  return findLoops((file) => VOLUME_FILE.test(file)).map(({ path }) => path)
+}
+
+/** Disks and partitions that may hold a pool: all but volumes, zvols and DRBD devices. */
+export async function listNodeDevices(): Promise<Set<string>> {
+  const loops = findVolumeLoopPaths()
+  const devices = new Set<string>()
+  for (const name of await readdir('/sys/class/block')) {
+    if (/^(drbd|zd)\d/.test(name) || loops.includes(`/dev/${/^loop\d+/.exec(name)}`)) continue
+    const mapped = await ifExists(readFile(`/sys/class/block/${name}/dm/name`, 'utf8'))
+    if (!LOGICAL_VOLUME.test(mapped ?? '')) devices.add(`/dev/${name}`)
+  }
+  return devices
+}

@@ -1,0 +1,11 @@
+/** Directories that unprivileged processes, such as QEMU, pass through to reach a device. */
+import { chmod, mkdir } from 'node:fs/promises'
+import { dirname } from 'node:path'
+
+/** Creates a directory and its missing parents with mode 0755, regardless of the umask. */
+export async function makePublicDirectory(path: string): Promise<void> {
+  const first = await mkdir(path, { recursive: true })
+  if (first === undefined) return
+  for (let created = path; created.startsWith(first); created = dirname(created))
+    await chmod(created, 0o755)
+}
