@@ -36,7 +36,8 @@ export async function createByHand(lab: Lab, numbers: readonly number[]): Promis
     (number) => `
     drbdadm --config-file /run/v${number}.conf wait-connect v${number}
     drbdadm --config-file /run/v${number}.conf new-current-uuid --clear-bitmap v${number}/0
-    drbdadm --config-file /run/v${number}.conf dstate v${number} | grep -qx UpToDate/UpToDate`,
+    until drbdadm --config-file /run/v${number}.conf dstate v${number} | grep -qx UpToDate/UpToDate
+    do sleep 0.05; done`,
   )
   const write = numbers.map(
     (number, index) => `cat >/run/v${number}.conf <<'END'\n${configurations[index]}END\n`,
@@ -46,6 +47,11 @@ export async function createByHand(lab: Lab, numbers: readonly number[]): Promis
     first.ok(script([...create, ...begin]), LONG),
     second.ok(script(create), LONG),
   ])
+}
+
+/** Makes a volume of `createByHand` writable on a node. */
+export async function promoteByHand(host: LabHost, number: number): Promise<void> {
+  await host.ok(`drbdadm --config-file /run/v${number}.conf primary v${number}`)
 }
 
 /** Removes what `createByHand` made. */

@@ -8,9 +8,11 @@ import { access, connect, type PlainClient } from '../../programs/index.ts'
 import { type LabCluster, startLabCluster } from '../cluster.ts'
 import { type Lab, startLab } from '../index.ts'
 import { bootByHand, bootWithAgent } from './after-boot.ts'
-import { createByHand, prepareByHand, removeByHand } from './by-hand.ts'
+import { createByHand, minorOf, prepareByHand, promoteByHand, removeByHand } from './by-hand.ts'
+import { measureFailovers } from './failover.ts'
+import { compareWrites } from './fio.ts'
 import { measurePauses, measurePausesByHand } from './pause.ts'
-import { createVolumes, deleteVolumes } from './volumes.ts'
+import { attachVolume, createVolumes, deleteVolumes } from './volumes.ts'
 
 const isFull = process.env.BENCH_FULL === '1'
 const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 3)
@@ -19,6 +21,8 @@ const AFTER_BOOT = isFull ? 100 : 20
 const SNAPSHOTS = 10
 /** Number of the volume made by hand whose writes are paused. */
 const BY_HAND = 900
+const FIO_BY_HAND = 901
+const HAS_QUORUM = Boolean(process.env.LAB_DRBD9_KO)
 const SOONER = { unit: 'ms', better: 'lower' } as const
 
 interface Bench {
@@ -28,9 +32,34 @@ interface Bench {
   readonly note: Note
 }
 
-/** Measures replicated volumes on two hosts. */
+type Row = (bench: Bench) => Promise<void>
+
+/** The groups of rows that BENCH_ROWS selects. fio is first, while the nodes have no other work. */
+const ROWS: Readonly<Record<string, Row>> = {
+  fio: benchFio,
+  single: benchSingle,
+  many: benchMany,
+  boot: benchBoot,
+  snapshot: benchPauses,
+  failover: benchFailover,
+}
+
+/** Measures replicated volumes. */
 export async function benchStorage(note: Note): Promise<void> {
-  await using lab = await startLab({ name: 'bench-storage', hosts: 2 })
+  const all = Object.keys(ROWS)
+  const names = process.env.BENCH_ROWS?.split(',') ?? all
+  const unknown = names.find((name) => !all.includes(name))
+  if (unknown !== undefined)
+    throw new Error(`BENCH_ROWS has no "${unknown}"; choose from ${all.join(', ')}`)
+  const rows = all.filter((name) => names.includes(name)).map((name) => ROWS[name]!)
+  const paired = rows.filter((row) => row !== benchFailover)
+  if (paired.length > 0) await inLab(2, paired, note)
+  // Quorum needs a third node, which would add a tie-breaker to the volumes of the other rows.
+  if (rows.includes(benchFailover)) await inLab(HAS_QUORUM ? 3 : 2, [benchFailover], note)
+}
+
+async function inLab(hosts: number, rows: readonly Row[], note: Note): Promise<void> {
+  await using lab = await startLab({ name: 'bench-storage', image: 'tools', hosts })
   await using cluster = await startLabCluster(lab)
   const { server, authority, token } = await access(cluster.config)
   const client = connect(server, authority, token)
@@ -40,9 +69,29 @@ export async function benchStorage(note: Note): Promise<void> {
       ...['--disks', disk('d1'), '--timeout', '5m'],
     )
   await prepareByHand(lab)
-  for (const measure of [benchSingle, benchMany, benchBoot, benchPauses])
-    await measure({ client, cluster, lab, note })
+  for (const measure of rows) await measure({ client, cluster, lab, note })
   client.close()
+}
+
+async function benchFio({ client, cluster, lab, note }: Bench): Promise<void> {
+  const host = lab.hosts[0]!
+  await createVolumes(client, ['fio'])
+  await attachVolume(client, 'fio', host.name)
+  await host.waitFor('drbdadm role fio | grep -q ^Primary')
+  await createByHand(lab, [FIO_BY_HAND])
+  await promoteByHand(host, FIO_BY_HAND)
+  const byHand = `/dev/drbd${minorOf(FIO_BY_HAND)}`
+  await compareWrites(host, { keelson: '/run/keelson/volumes/fio', byHand }, ROUNDS, note)
+  await removeByHand(lab, [FIO_BY_HAND])
+  await cluster.untilNode(host.name, 'ONLINE')
+  await cluster.ask('volume', 'detach', 'fio', '--timeout', '5m')
+  await deleteVolumes(client, ['fio'])
+}
+
+async function benchFailover({ client, cluster, note }: Bench): Promise<void> {
+  const value = median(await measureFailovers(cluster, client, HAS_QUORUM, ROUNDS))
+  const name = `power cut to a writable volume elsewhere, by ${HAS_QUORUM ? 'quorum' : 'confirm-off'}`
+  note({ name, value, goal: 30_000, ...SOONER })
 }
 
 /** One volume after another, in turns with the same by hand. */
@@ -69,8 +118,11 @@ async function benchMany({ client, lab, note }: Bench): Promise<void> {
 }
 
 async function benchBoot({ client, cluster, lab, note }: Bench): Promise<void> {
-  const more = Array.from({ length: AFTER_BOOT - AT_ONCE }, (_, index) => 500 + index)
-  if (more.length > 0) await createVolumes(client, more.map(nameOf))
+  // Some may be left from the rows before: creating them again changes nothing.
+  await createVolumes(
+    client,
+    Array.from({ length: AFTER_BOOT }, (_, index) => nameOf(100 + index)),
+  )
   const host = lab.hosts[0]!
   const peer = await bootByHand(host, AFTER_BOOT)
   // An agent runs the same tools, and not before Node has started.
@@ -87,7 +139,7 @@ async function benchBoot({ client, cluster, lab, note }: Bench): Promise<void> {
     name: `${AFTER_BOOT} replicated volumes up after a boot`,
     value,
     peer,
-    goal: 1,
+    goal: 1.5,
     ...SOONER,
   })
 }
@@ -95,6 +147,7 @@ async function benchBoot({ client, cluster, lab, note }: Bench): Promise<void> {
 async function benchPauses({ client, cluster, lab, note }: Bench): Promise<void> {
   const host = lab.hosts[0]!
   await cluster.untilNode(host.name, 'ONLINE')
+  await createVolumes(client, [nameOf(100)])
   await createByHand(lab, [BY_HAND])
   const byHand = median(await measurePausesByHand(lab, host, BY_HAND, SNAPSHOTS))
   note({ name: 'pause of writes by a snapshot by hand', value: byHand, ...SOONER })

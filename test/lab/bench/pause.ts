@@ -1,15 +1,10 @@
 /** How long writes wait while a snapshot is taken on two hosts at the same moment. */
 import { status } from '@grpc/grpc-js'
-import {
-  AttachVolumeRequest,
-  CreateSnapshotRequest,
-  SnapshotServiceService,
-  SnapshotStage,
-  VolumeServiceService,
-} from '@keelson/shared/api'
+import { CreateSnapshotRequest, SnapshotServiceService, SnapshotStage } from '@keelson/shared/api'
 import { type PlainClient, until } from '../../programs/index.ts'
 import type { Lab, LabHost } from '../index.ts'
-import { minorOf, snapshotByHand } from './by-hand.ts'
+import { minorOf, promoteByHand, snapshotByHand } from './by-hand.ts'
+import { attachVolume } from './volumes.ts'
 
 const WAIT_MS = 120_000
 
@@ -24,8 +19,7 @@ export async function measurePauses(
   count: number,
 ): Promise<(number | undefined)[]> {
   const device = `/run/keelson/volumes/${volume}`
-  const attach = AttachVolumeRequest.fromPartial({ volume, node: host.name })
-  await client.call(VolumeServiceService.attachVolume, attach)
+  await attachVolume(client, volume, host.name)
   await host.waitFor(`drbdadm role ${volume} | grep -q ^Primary`, WAIT_MS)
   return whileWriting(host, device, count, (number) =>
     takeSnapshot(client, volume, `${volume}-${number}`),
@@ -40,7 +34,7 @@ export async function measurePausesByHand(
   count: number,
 ): Promise<number[]> {
   const minor = minorOf(number)
-  await host.ok(`drbdsetup primary ${minor}`)
+  await promoteByHand(host, number)
   return whileWriting(host, `/dev/drbd${minor}`, count, async (snapshot) => {
     const began = await host.ok(`date +%s%3N; drbdsetup suspend-io ${minor}`)
     await Promise.all(lab.hosts.map((each) => each.ok(snapshotByHand(number, snapshot))))

@@ -1,5 +1,6 @@
 /** Volumes of a lab's cluster, ordered and watched without the command line in between. */
 import {
+  AttachVolumeRequest,
   CreateVolumeRequest,
   ListVolumesRequest,
   type Volume,
@@ -9,9 +10,13 @@ import {
 import { type PlainClient, until } from '../../programs/index.ts'
 import { LONG, VOLUME_BYTES } from './by-hand.ts'
 
-/** Makes volumes of two replicas at once; resolves when every host reports every replica equal. */
-export async function createVolumes(client: PlainClient, names: readonly string[]): Promise<void> {
-  const spec = { sizeBytes: BigInt(VOLUME_BYTES), replicas: 2, pool: 'fast' }
+/** Makes replicated volumes at once; resolves when every host reports every replica equal. */
+export async function createVolumes(
+  client: PlainClient,
+  names: readonly string[],
+  replicas = 2,
+): Promise<void> {
+  const spec = { sizeBytes: BigInt(VOLUME_BYTES), replicas, pool: 'fast' }
   await Promise.all(
     names.map((name) =>
       client.call(
@@ -22,6 +27,18 @@ export async function createVolumes(client: PlainClient, names: readonly string[
   )
   await untilVolumes(client, `${names.join(', ')} to be equal`, (volumes) =>
     names.every((name) => isEqual(volumes.get(name))),
+  )
+}
+
+/** Requests an attach; the node promotes the device a moment later. */
+export async function attachVolume(
+  client: PlainClient,
+  volume: string,
+  node: string,
+): Promise<void> {
+  await client.call(
+    VolumeServiceService.attachVolume,
+    AttachVolumeRequest.fromPartial({ volume, node }),
   )
 }
 
