@@ -1,12 +1,12 @@
 import { defineConfig } from 'vitest/config'
 import { WAIT_MS } from './guest-shell.ts'
 
-const DRBD_9 = 'test/lab/scenarios/quorum.lab.ts'
+const DRBD_9 = ['failover', 'quorum'].map((name) => `test/lab/scenarios/${name}.lab.ts`)
 
 export default defineConfig({
   test: {
     include: ['test/lab/scenarios/*.lab.ts'],
-    exclude: process.env.LAB_DRBD9_KO ? [] : [DRBD_9],
+    exclude: process.env.LAB_DRBD9_KO ? [] : DRBD_9,
     // Emulated processors on a busy machine: a step that hangs is found by its own bound.
     testTimeout: 1_200_000,
     hookTimeout: 1_200_000,

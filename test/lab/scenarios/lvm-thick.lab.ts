@@ -8,8 +8,6 @@ let lab: Lab
 let harnesses: Awaited<ReturnType<typeof openHarnesses>>
 beforeAll(async () => {
   lab = await startLab({ name: 'lvm-thick', hosts: 1, memoryMiB: 1280, disks: [] })
-  // Nobody needs groups to be activated a second time here.
-  await lab.host('n1').ok('rm /lib/udev/rules.d/69-*.rules && udevadm control --reload')
   harnesses = await openHarnesses(lab.host('n1'), ['dm_snapshot'])
 })
 afterAll(() => lab?.[Symbol.asyncDispose]())

@@ -24,8 +24,6 @@ let harnesses: Awaited<ReturnType<typeof openHarnesses>>
 beforeAll(async () => {
   // The disks of a pool are files in half of the memory, and one test fills them.
   lab = await startLab({ name: 'lvm', hosts: 1, memoryMiB: 1280, disks: [] })
-  // Half of the time went into activating groups a second time. The other scenarios have that.
-  await lab.host('n1').ok('rm /lib/udev/rules.d/69-*.rules && udevadm control --reload')
   harnesses = await openHarnesses(lab.host('n1'), ['dm_thin_pool', 'dm_snapshot'])
 })
 afterAll(() => lab?.[Symbol.asyncDispose]())

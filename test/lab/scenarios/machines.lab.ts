@@ -3,19 +3,16 @@
  * picks. Afterwards one host runs it, that one alone may write, and nothing that it wrote is lost.
  * FAULTS says how many, SEED which.
  */
-import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { seededRng } from '@keelson/shared/runtime'
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { askerOf, untilPhase } from '../../machines/life.ts'
-import { type LabCluster, startLabCluster } from '../cluster.ts'
+import type { LabCluster } from '../cluster.ts'
 import { type Lab, type LabHost, startLab } from '../index.ts'
+import { createCounterVolume, readCounter, startVmCluster, VM_NODES } from './counter.ts'
 
 const ROUNDS = Number(process.env.FAULTS ?? 50)
 const rng = seededRng(Number(process.env.SEED ?? 1))
-const DEVICE = '/run/keelson/volumes/root'
 const LONG = { timeout: 400_000, interval: 1_000 }
 
 describe('a guest on two hosts with DRBD', () => {
@@ -27,24 +24,9 @@ describe('a guest on two hosts with DRBD', () => {
   const ask = askerOf((...args) => cluster.run(...args))
 
   beforeAll(async () => {
-    // A host keeps 1 GiB and a processor for itself.
-    const size = { memoryMiB: 2048, shape: () => ['-smp', '2'] }
-    lab = started.use(await startLab({ name: 'machines', image: 'machines', hosts: 2, ...size }))
-    const agentFlags = ['--label', 'machine.keelson.io/emulation=true']
-    cluster = started.use(await startLabCluster(lab, { agentFlags }))
-    for (const host of lab.hosts) {
-      const { name } = host
-      await ask(
-        `pool create main --node ${name} --kind LVM_THIN --disks ${host.disk('d1')} --timeout 5m`,
-      )
-      const capabilities = async () => (await ask(`node show ${name}`)).node.status.capabilities
-      await vi.waitUntil(async () => (await capabilities()).includes('machine'), LONG)
-    }
-    await ask('volume create root --size 16MiB --replicas 2 --timeout 5m')
-    await ask('volume attach root --node n1 --timeout 5m')
-    const write = `dd of=${DEVICE} bs=64K iflag=fullblock conv=sync,fsync`
-    await lab.host('n1').ok(write, { input: assemble(lab.directory) })
-    await ask('volume detach root --timeout 5m')
+    lab = started.use(await startLab({ ...VM_NODES, name: 'machines', hosts: 2 }))
+    cluster = started.use(await startVmCluster(lab))
+    await createCounterVolume(cluster)
     await ask('vm create web --cpu 1 --memory 16MiB --volume root')
   })
   afterAll(() => started.disposeAsync())
@@ -53,7 +35,7 @@ describe('a guest on two hosts with DRBD', () => {
   const factsOf = (host: LabHost) =>
     host.ok(`
       echo guests $(pgrep -c qemu-system) \
-        $(for of in role cstate dstate; do drbdadm $of root; done) \
+        $(drbdadm role root | cut -d/ -f1) $(for of in cstate dstate; do drbdadm $of root; done) \
         $(drbdsetup show root | grep -c 'allow-two-primaries.*yes')`)
 
   /** Waits until all is calm and holds it to the promises; returns who runs it, and the other. */
@@ -64,22 +46,16 @@ describe('a guest on two hosts with DRBD', () => {
       .toEqual([
         'VIRTUAL_MACHINE_PHASE_RUNNING',
         [
-          'guests 0 Secondary/Primary Connected UpToDate/UpToDate 0',
-          'guests 1 Primary/Secondary Connected UpToDate/UpToDate 0',
+          'guests 0 Secondary Connected UpToDate/UpToDate 0',
+          'guests 1 Primary Connected UpToDate/UpToDate 0',
         ],
       ])
     const { node } = await untilPhase(ask, 'web', 'RUNNING')
     const host = lab.host(node)
     const read = async () => {
-      const sector = `dd if=${DEVICE} bs=512 skip=1 count=1 iflag=direct status=none`
-      const [count = 0, surprises] = (await host.ok(`echo $(${sector} | od -An -tu4 -N8)`)).split(
-        ' ',
-      )
-      expect({ surprises, isBack: Number(count) < counted }).toEqual({
-        surprises: '0',
-        isBack: false,
-      })
-      counted = Number(count)
+      const { count, surprises } = await readCounter(host)
+      expect({ surprises, isBack: count < counted }).toEqual({ surprises: 0, isBack: false })
+      counted = count
       return counted
     }
     for (const first = await read(); (await read()) === first; ) await delay(1_000)
@@ -91,7 +67,7 @@ describe('a guest on two hosts with DRBD', () => {
     await cluster.startAgent(name)
   }
   const killLibvirt = (host: LabHost) =>
-    host.ok('pkill -9 -x libvirtd; while pgrep -x libvirtd; do sleep 0.2; done; /etc/rc.local')
+    host.ok('pkill -9 -x libvirtd; while pgrep -x libvirtd; do sleep 0.2; done; libvirtd --daemon')
   const killGuest = (host: LabHost) => host.sh('pkill -9 qemu-system')
   const cutPower = async (host: LabHost) => {
     await host.powerCut()
@@ -152,11 +128,3 @@ describe('a guest on two hosts with DRBD', () => {
     },
   )
 })
-
-/** The first sector of the guest's disk. */
-function assemble(directory: string): Buffer {
-  const [object, sector] = [join(directory, 'counter.o'), join(directory, 'counter')]
-  execFileSync('as', ['--32', '-o', object, join(import.meta.dirname, 'counter.s')])
-  execFileSync('objcopy', ['-O', 'binary', '-j', '.text', object, sector])
-  return readFileSync(sector)
-}

@@ -1,0 +1,81 @@
+/** Live migration and automatic failover of a VM on three nodes. Needs DRBD 9 for quorum. */
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { askerOf, untilPhase } from '../../machines/life.ts'
+import type { LabCluster } from '../cluster.ts'
+import { type Lab, type LabHost, startLab } from '../index.ts'
+import { createCounterVolume, startVmCluster, untilCounting, VM_NODES } from './counter.ts'
+import { isEqual } from './replicas.ts'
+
+const started = new AsyncDisposableStack()
+let lab: Lab
+let cluster: LabCluster
+let partitioned: LabHost
+let successor: LabHost
+const ask = askerOf((...args) => cluster.run(...args, '--timeout', '5m'))
+
+beforeAll(async () => {
+  lab = started.use(await startLab({ ...VM_NODES, name: 'failover' }))
+  cluster = started.use(await startVmCluster(lab))
+  await createCounterVolume(cluster)
+  await ask('vm create web --cpu 1 --memory 16MiB --volume root')
+})
+afterAll(() => started.disposeAsync())
+
+const othersThan = (host: LabHost): LabHost[] => lab.hosts.filter((other) => other !== host)
+
+async function setConnected(host: LabHost, isConnected: boolean): Promise<void> {
+  for (const other of othersThan(host)) lab[isConnected ? 'heal' : 'cut'](host.name, other.name)
+  await host.setControlLink(isConnected)
+}
+
+async function expectLiveMigration(from: LabHost, to: LabHost): Promise<void> {
+  const before = await untilCounting(from)
+  await ask(`vm move web --to ${to.name}`)
+  const after = await untilCounting(to)
+  expect(after).toMatchObject({ surprises: 0, bootCount: before.bootCount })
+  expect(after.count).toBeGreaterThan(before.count)
+  await from.waitFor('drbdadm role root | grep -x Secondary')
+}
+
+it('live-migrates a guest that writes', async () => {
+  const first = lab.host((await untilPhase(ask, 'web', 'RUNNING')).node)
+  partitioned = othersThan(first)[0]!
+  await expectLiveMigration(first, partitioned)
+})
+
+it('restarts it elsewhere with every acknowledged write when its node is partitioned', async () => {
+  await cluster.untilVolume('root', isEqual)
+  await partitioned.ok('socat -u UNIX:$(echo /run/keelson/machines/*.console) - >/run/acks &')
+  await partitioned.waitFor('[ $(wc -l </run/acks) -gt 10 ]')
+  await setConnected(partitioned, false)
+
+  const isElsewhere = ({ node }: { node: string }): boolean => node !== partitioned.name
+  successor = lab.host((await untilPhase(ask, 'web', 'RUNNING', isElsewhere)).node)
+  // A killed QEMU waits for its suspended I/O, but has no vCPU thread any more.
+  expect(await partitioned.ok('ps -eLo comm')).not.toMatch(/TCG|KVM/)
+  const last = await partitioned.ok("grep -axE '[0-7]{11}' /run/acks | tail -n 1")
+  const { bootCount, surprises } = await untilCounting(successor)
+  expect(surprises).toBe(0)
+  // One more write may have reached the replicas without being acknowledged.
+  expect(bootCount - Number.parseInt(last, 8)).toBeOneOf([0, 1])
+})
+
+it('lets the old node rejoin without a reboot, and run the guest again', async () => {
+  await setConnected(partitioned, true)
+  await cluster.untilNode(partitioned.name, 'ONLINE')
+  await partitioned.waitFor(`
+    ! pgrep qemu-system && drbdadm role root | grep -x Secondary &&
+      [ $(drbdsetup status root | grep -c disk:UpToDate) = 3 ]`)
+  await cluster.untilVolume('root', isEqual)
+  await expectLiveMigration(successor, partitioned)
+  expect((await cluster.run('event', 'list')).stdout).not.toMatch(/SplitBrain|NodeRebooted/)
+})
+
+it('leaves three identical replicas', async () => {
+  await ask('vm update web --run-policy halted')
+  // The guest ignores the power button.
+  await partitioned.waitFor('pkill qemu-system; drbdadm role root | grep -x Secondary')
+  const read = 'dd if=$(drbdadm sh-ll-dev root) bs=1M count=16 iflag=direct status=none | md5sum'
+  const sums = await Promise.all(lab.hosts.map((host) => host.ok(`set -o pipefail; ${read}`)))
+  expect(new Set(sums).size).toBe(1)
+})
