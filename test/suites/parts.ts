@@ -3,7 +3,7 @@ import type { Planned } from './schedule.ts'
 import { TEST_FILES, type TestFilePart } from './test-files.ts'
 
 /** The tiers, named after their make targets; `test/README.md` describes them. */
-export const TIERS = ['test', 'integration', 'lab'] as const
+export const TIERS = ['test', 'integration'] as const
 
 /** One of them. */
 export type Tier = (typeof TIERS)[number]
@@ -77,6 +77,7 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     tests('guests', 0.9),
     lab('enroll', 0.6, ['hardware', 'hosts'], SERVER),
     lab('replicated', 0.9, ['storage', 'replication'], ZFS),
+    lab('faults', 0.9, ['storage', 'replication']),
     lab('zfs', 0.8, ['storage'], ZFS),
     lab('lvm', 0.9, ['storage']),
     lab('drbd', 0.4, ['storage', 'replication']),
@@ -103,8 +104,6 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
       'agent',
     ]),
   ],
-  // `make lab` runs every scenario by itself; this entry lets ONLY find the short form of one.
-  lab: [lab('faults', 0.9, ['storage', 'replication'])],
 }
 
 /** The parts of all tiers. */

@@ -7,12 +7,11 @@ import { toolsFor } from './packages.ts'
 import { PARTS } from './parts.ts'
 import { runTiers } from './tiers.ts'
 
-const IN_CI = PARTS.filter(({ tier }) => tier !== 'lab')
 const FIRST_TIER = PARTS.filter(({ tier }) => tier === 'test')
 
 it('runs every test file exactly once in CI', () => {
   const files = globSync(['*/src/**/*.test.ts', 'test/**/*.test.ts'])
-  expect(IN_CI.flatMap(({ tests = [] }) => tests).sort()).toEqual(files.sort())
+  expect(PARTS.flatMap(({ tests = [] }) => tests).sort()).toEqual(files.sort())
 })
 
 it.each([
@@ -35,11 +34,11 @@ it('builds no images and installs neither libvirt nor OVN for the first tier', (
 })
 
 it.each([
-  ['nothing', IN_CI],
+  ['nothing', PARTS],
   ['units', FIRST_TIER],
 ])('stops after the first tier that fails: %s fails', async (failing, expected) => {
   const outcome = { passed: 1, skipped: 0, wallMs: 0, processorMs: 0, output: '', tests: [] }
-  const outcomes = await runTiers(IN_CI, {
+  const outcomes = await runTiers(PARTS, {
     run: async (parts) =>
       parts.map(({ name }) => ({ ...outcome, name, failed: name === failing ? 1 : 0 })),
     print: () => undefined,
