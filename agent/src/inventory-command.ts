@@ -11,10 +11,10 @@ import { collectInventory } from './inventory/index.ts'
 import { formatInventory } from './inventory-table.ts'
 
 const USAGE = `usage: keelson-agent inventory [-o table|json|yaml] [--sysroot DIR] [--section NAME]...
-Prints what this host is made of, without a coordinator.
+Prints this node's hardware inventory. No coordinator is needed.
   -o, --output    table (default), json (proto3 JSON of HardwareInventory) or yaml
-  --sysroot DIR   read a recorded tree instead of the machine
-  --section NAME  only this section, may be given again: ${SECTION_NAMES.join(' ')}
+  --sysroot DIR   read a recorded directory tree instead of this host
+  --section NAME  print only this section; may be repeated: ${SECTION_NAMES.join(' ')}
 `
 const OUTPUTS = ['table', 'json', 'yaml'] as const
 

@@ -180,7 +180,11 @@ function osLines(inventory: HardwareInventory): readonly string[] {
   if (facts === undefined) return []
   const { clock } = facts
   const step =
-    clock?.synchronized === undefined ? 'unknown' : clock.synchronized ? 'in step' : 'not in step'
+    clock?.synchronized === undefined
+      ? 'unknown'
+      : clock.synchronized
+        ? 'synchronized'
+        : 'not synchronized'
   return [
     words(facts.prettyName, facts.kernelRelease && `Linux ${facts.kernelRelease}`),
     words(
@@ -213,7 +217,7 @@ function healthLines(inventory: HardwareInventory): readonly string[] {
   const parts = [...disks, ...memoryModules, ...links, ...pciDevices, ...(bmc ? [bmc] : [])]
   const well = parts.filter(({ verdict }) => verdict === 'OK').length
   return [
-    `${well} of ${parts.length} parts are well`,
+    `${well} of ${parts.length} components are healthy`,
     ...parts
       .filter(({ verdict }) => verdict !== 'OK')
       .map((part) => `${part.id}: ${describeHealth(part)}`),

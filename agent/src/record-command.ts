@@ -6,11 +6,11 @@ import { systemClock } from '@keelson/shared/runtime'
 import { recordHost } from './inventory/recording/index.ts'
 
 const USAGE = `usage: keelson-agent record-fixture DIR [--redact] [--sysroot DIR]
-Writes the files and tool outputs that "keelson-agent inventory" reads on this host below DIR, which
-must be empty. "keelson-agent inventory --sysroot DIR" then gives the same report anywhere.
-  --redact        replace serial numbers, hardware and IP addresses, UUIDs and host names: the same
-                  by the same, with the same length
-  --sysroot DIR   record a recorded tree instead of the machine
+Records the files and tool output that "keelson-agent inventory" reads into DIR, which must be
+empty. "keelson-agent inventory --sysroot DIR" then reproduces the report on any computer.
+  --redact        replace serial numbers, MAC and IP addresses, UUIDs and hostnames with
+                  consistent placeholders of the same length
+  --sysroot DIR   read a recorded directory tree instead of this host
 `
 
 /** Runs the command; returns its exit code: 0, 1 for a failure, 2 for wrong usage. */

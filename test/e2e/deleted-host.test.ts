@@ -35,7 +35,7 @@ it('the certificate of a deleted host ends with its record', async () => {
     const second = await join('b')
     await expect(renewed(first)).rejects.toMatchObject({
       code: 'PERMISSION_DENIED',
-      message: expect.stringContaining('it is of an earlier host called n1'),
+      message: expect.stringContaining('it was issued to an earlier node called n1'),
     })
     expect(await renewed(await renewed(second))).toMatchObject({ node: 'n1' })
   } finally {

@@ -82,7 +82,7 @@ it('changes what was read, and nothing newer', async () => {
     return admin('ApplyApp', { ...DB, spec, expectedGeneration: app.meta.generation })
   }
   await change(2)
-  await expect(change(4)).rejects.toThrow('Postgres db was changed meanwhile')
+  await expect(change(4)).rejects.toThrow('Postgres db was modified concurrently')
   const { app: changed } = await admin('GetApp', { ...DB, withSpec: true })
   expect(JSON.parse(changed.spec).replicas).toBe(2)
 })
@@ -112,7 +112,7 @@ it('gives the token of a tenant its own', async () => {
   await expect(bank('GetApp', DB)).rejects.toThrow(/does not exist/)
   await expect(bank('DeleteApp', DB)).rejects.toThrow(/does not exist/)
   const monitoring = { ...DB, kind: 'Monitoring', spec: '{}', dryRun: true }
-  await expect(shop('ApplyApp', monitoring)).rejects.toThrow(/by those who run the cluster/)
+  await expect(shop('ApplyApp', monitoring)).rejects.toThrow(/only cluster administrators/)
 })
 
 it('lists components of bundles with the first cause', async () => {

@@ -203,7 +203,7 @@ it('makes policies of Cilium as soon as that is the network, as Cozystack does',
   await shows(own, 'get', 'cnp', 'sg-e2e', ...IN, ...selector)
   await shows(/^((?!securitygroup-).)*$/s, 'get', 'netpol', ...IN)
   await shows(/^sg-e2e +True +1 +limits ingress and egress, /m, 'get', 'sg', ...IN)
-  await shows(/^plain-cnp-e2e +False .* is somebody else's/m, 'get', 'sg', ...IN)
+  await shows(/^plain-cnp-e2e +False .* is not managed by Keelson/m, 'get', 'sg', ...IN)
   await kubectl('delete', 'sg', '--all', ...IN, '--timeout=5m')
   await shows(/^((?!securitygroup|limited).)+$/, 'get', 'pod', 'postgres-db-1', ...IN, ...LABELS)
   await shows(/^\S+plain-cnp-e2e\n$/, 'get', 'cnp', ...IN, '-o', 'name')
@@ -214,12 +214,12 @@ it('refuses rules that no network could carry out', async () => {
   const refuses = (rule: object, why: RegExp) =>
     expect(driver.kubernetes.apply(groupOf('no', 'db', { ingress: [rule] }))).rejects.toThrow(why)
   await refuses({ fromCIDR: ['10.0.0.0/33'] }, /must be a CIDR or an IP address/)
-  await refuses({ toPorts: [{ ports: [{ port: '70000' }] }] }, /ports end at 65535/)
+  await refuses({ toPorts: [{ ports: [{ port: '70000' }] }] }, /the port must be at most 65535/)
   await refuses({ fromApp: [{ name: 'x' }] }, /kind: Required/)
 })
 
 it('refuses what cannot be, and takes away what is no longer wanted', async () => {
-  await expect(order('db', { storageClass: 'other' })).rejects.toThrow(/class of a volume stays/)
+  await expect(order('db', { storageClass: 'other' })).rejects.toThrow(/class is immutable/)
   await expect(order('db', { size: '1Gi' })).rejects.toThrow(/can only grow/)
   await expect(order('no', { size: 'big' })).rejects.toThrow(/must be a quantity/)
   await shows(/postgres-db-shop/, 'get', 'databases.postgresql.cnpg.io', ...IN)
@@ -265,7 +265,7 @@ it('takes an app that a file makes known', async () => {
   await managed(CACHE.replace('in spec.users:', 'in spec.usres:'))
   await shows(/No such key: usres/, 'get', 'managedapp', 'caches', ...conditions)
   await managed(CACHE)
-  await shows(/Cache can be ordered/, 'get', 'managedapp', 'caches', ...conditions)
+  await shows(/Cache apps can be created/, 'get', 'managedapp', 'caches', ...conditions)
   const metadata = { name: 'web', namespace: SPACE }
   const ordered = { apiVersion: `${APPS}/v1alpha1`, kind: 'Cache', metadata }
   const spec = { users: { ann: 'secret' }, disks: 2 }

@@ -51,9 +51,12 @@ async function bundle(verb: string, ...args: readonly string[]) {
 
 it('brings Flux to a bare cluster, and gives it the rest', async () => {
   const planned = await bundle('plan', own)
-  expect(planned.stdout).toMatch(/^flux +1.0.0 +install +by helm, since Flux needs it$/m)
+  expect(planned.stdout).toMatch(/^flux +1.0.0 +install +with Helm, since Flux needs it$/m)
   const applied = await bundle('apply', own, '--mirror', charts.address, '--no-wait')
-  expect([applied.code, applied.stderr]).toEqual([0, expect.stringContaining('no driver')])
+  expect([applied.code, applied.stderr]).toEqual([
+    0,
+    expect.stringContaining('the Keelson CSI driver'),
+  ])
   const releases = await kubernetes.kubectl('get', 'helmreleases', '-A', '-o', 'name')
   expect(releases.split('\n').filter(Boolean)).toHaveLength(2)
   const secrets = await kubernetes.kubectl('get', 'secrets', '-n', 'flux', '-o', 'name')

@@ -84,9 +84,7 @@ it('shows hosts, pools and volumes as long as they exist', async () => {
   await shows(/^db +32Mi +Ready +e2e /m, 'get', 'volumes', '--selector', 'tier=gold')
   await cluster.keelson('volume', 'delete', 'db')
   await shows(/^$/, 'get', 'volumes', '--output', 'name')
-  expect(await kubernetes.kubectl('explain', 'volumes.status')).toMatch(
-    /Hosts with a copy of its data/,
-  )
+  expect(await kubernetes.kubectl('explain', 'volumes.status')).toMatch(/Nodes that hold a replica/)
 })
 
 it('has a class for each of Keelson, and two from the start', async () => {
@@ -111,7 +109,7 @@ it('leaves a class alone that is somebody else’s', async () => {
   const foreign = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', provisioner: 'other' }
   await kubernetes.apply({ ...foreign, metadata: { name: 'silver' } })
   await cluster.keelson('class', 'create', 'silver', '--replicas', '1')
-  await shows(/its own class "silver" has no name here/, 'get', 'events')
+  await shows(/class "silver" cannot be published/, 'get', 'events')
   await cluster.keelson('class', 'delete', 'silver')
   await cluster.keelson('class', 'create', 'later', '--replicas', '1')
   await shows(/later/, 'get', 'storageclasses')
@@ -149,7 +147,7 @@ it('lets pods run where their volumes can be mounted, and says why nowhere else'
     podWith('web', 'web'),
   )
   await shows(/^web:ip-10-0-0-1$/m, 'get', 'pods', '--output', `jsonpath=${PLACES}`)
-  await shows(/host stranger has no agent of Keelson/, 'describe', 'pod', 'lost')
+  await shows(/node stranger has no Keelson agent/, 'describe', 'pod', 'lost')
 })
 
 it('gives a claim its volume back after the API server has lost the object', async () => {
@@ -219,7 +217,7 @@ it('gives up the pods of a lost host as soon as somebody says that it is off', a
   const silent = ['--subresource', 'status', '--patch', JSON.stringify({ status: { conditions } })]
   await kubernetes.kubectl('patch', 'node', NODE, ...silent)
   await shows(
-    /to web\. If it is off, say so: keelson node confirm-off e2e/,
+    /to web\. If it is powered off, run: keelson node confirm-off e2e/,
     'describe',
     'pod',
     'again',

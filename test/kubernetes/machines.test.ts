@@ -68,12 +68,16 @@ async function applied(kind: string, name: string, spec: object): Promise<void> 
 it('refuses what no machine can be, and says why', async () => {
   await shows(/vmdisks/, 'api-resources', '--api-group', APPS, '-o', 'name')
   for (const [kind, spec, why] of [
-    ['VMDisk', { source: { image: { name: 'a' }, upload: {} } }, /begins with one thing/],
-    ['VMDisk', { storage: 0 }, /storage is 0/],
+    ['VMDisk', { source: { image: { name: 'a' }, upload: {} } }, /can have only one source/],
+    ['VMDisk', { storage: 0 }, /storage must be greater than 0/],
     ['VMDisk', { source: { http: { url: 'ftp://x' } } }, /url/],
     ['VMInstance', { instanceType: '' }, /the size is missing/],
-    ['VMInstance', { resources: { cpu: 2 } }, /a part of the size only/],
-    ['VMInstance', { resources: { cpu: '500m', sockets: 1, memory: '1Gi' } }, /whole numbers/],
+    ['VMInstance', { resources: { cpu: 2 } }, /is incomplete/],
+    [
+      'VMInstance',
+      { resources: { cpu: '500m', sockets: 1, memory: '1Gi' } },
+      /must be positive integers/,
+    ],
     ['VMInstance', { disks: [{ name: 'a' }, { name: 'a' }] }, /Duplicate value/],
     ['VirtualMachine', { instanceType: '' }, /the size is missing/],
   ] as const)
@@ -87,8 +91,8 @@ it('refuses what no machine can be, and says why', async () => {
   await applied('VMDisk', 'frozen', { storage: '1Gi' })
   for (const [spec, why] of [
     [{ storage: '512Mi' }, /storage is 1Gi and can only grow, not to 512Mi/],
-    [{ storage: '1Gi', storageClass: 'local' }, /storageClass stays/],
-    [{ storage: '1Gi', source: { upload: {} } }, /source stays/],
+    [{ storage: '1Gi', storageClass: 'local' }, /storageClass is immutable/],
+    [{ storage: '1Gi', source: { upload: {} } }, /source is immutable/],
   ] as const)
     await expect(applied('VMDisk', 'frozen', spec)).rejects.toThrow(why)
   await kubectl('delete', 'vmdisk', 'frozen', ...IN)
@@ -103,7 +107,7 @@ it('places a machine with its disks, and says that nobody can start it', async (
   await shows(/it waits for VMDisk \\"root\\", \\"data\\" of namespace tenant-test/, ...told)
   await applied('VMDisk', 'root', { storage: '1Gi' })
   await applied('VMDisk', 'data', { storage: '2Gi' })
-  await shows(/nobody can start it: this cluster has no KubeVirt/, ...told)
+  await shows(/the VM cannot start: this cluster has no KubeVirt/, ...told)
   const { virtualMachines } = (await keelson('vm', 'list', '-o', 'json')).json()
   expect(virtualMachines).toMatchObject([
     {
@@ -334,7 +338,7 @@ it('grows disks, and leaves nothing of what is deleted', async () => {
   await shows(/^vm-disk-data .* 3Gi /m, 'get', 'persistentvolumeclaims', ...IN)
   // Disks first: each waits for the machine that uses it.
   await kubectl('delete', 'vmdisks', '--all', '--wait=false', ...IN)
-  await shows(/it goes when machine/, 'get', 'vmdisk', 'data', ...IN, '-o', 'wide')
+  await shows(/waiting for VM/, 'get', 'vmdisk', 'data', ...IN, '-o', 'wide')
   await kubectl('delete', `vminstances,virtualmachines.${APPS}`, '--all', ...IN)
   await shows(/^$/, 'get', 'vmdisks,pvc,virtualmachines.kubevirt.io', ...IN, '-o', 'name')
   await shows(/^$/, 'get', 'persistentvolumes', '-o', 'name')

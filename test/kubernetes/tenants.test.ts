@@ -97,11 +97,11 @@ it('refuses at once what can never be, and says why', async () => {
   const { apply } = driver.kubernetes
   const refuses = (tenant: object, why: RegExp) => expect(apply(tenant)).rejects.toThrow(why)
   await refuses(tenantOf('tenant-root', 'a-b'), /tenant names must start with a lowercase letter/)
-  await refuses(tenantOf('default', 'a'), /default is no tenant's/)
+  await refuses(tenantOf('default', 'a'), /default is not a tenant namespace/)
   await refuses(tenantOf('tenant-root', 'a'.repeat(57)), /with 64 characters, and 63 are allowed/)
   await refuses(tenantOf('tenant-root', 'a', { resourceQuotas: { cpu: 'many' } }), /should match/)
   await expect(kubectl('delete', 'tenants', '--all', '-n', 'tenant-root')).rejects.toThrow(
-    /the tenant at the top of the tree cannot be deleted/,
+    /the root tenant cannot be deleted/,
   )
   await expect(kubectl('delete', 'namespace', 'tenant-root')).rejects.toThrow(/delete the Tenant/)
   // Nobody answers for a domain that is not his.
@@ -110,7 +110,7 @@ it('refuses at once what can never be, and says why', async () => {
   const file = join(driver.kubernetes.directory, 'bank.json')
   await writeFile(file, JSON.stringify(tenantOf('tenant-root', 'bank', spec)))
   await expect(kubectl('create', '--filename', file, ...asSomebody)).rejects.toThrow(
-    /host bank\.test is not below that of the parent/,
+    /host bank\.test is not a subdomain of the parent domain/,
   )
 })
 

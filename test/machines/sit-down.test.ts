@@ -52,7 +52,7 @@ it('whoever comes later takes over, also from a pipe', async () => {
   child.stdin.end('echo $((6 * 9))\n')
   expect(String(await buffer(child.stdout))).toMatch(/^54\r$/m)
   expect(child.exitCode ?? 0).toBe(0)
-  await expect.poll(shown).toMatch(/somebody else has opened .*ended with 6\r\n icanon/s)
+  await expect.poll(shown).toMatch(/another client has taken over .*ended with 6\r\n icanon/s)
 })
 
 it('shows the screen, and ends with the machine', async () => {

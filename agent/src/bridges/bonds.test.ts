@@ -67,8 +67,8 @@ describe('a bond', () => {
   it('agrees with a switch by LACP, and says so while it does not', async () => {
     const making = agent()
     making.offer([withPorts(bond({ mode: 'BalanceTcp', lacp: 'Active' }))])
-    const lacks = 'the other end of eth1 and eth2 does not agree by LACP'
-    await seen(making, { phase: 'Pending', message: `bond bond0 carries nothing: ${lacks}` })
+    const lacks = 'LACP negotiation has failed on eth1 and eth2'
+    await seen(making, { phase: 'Pending', message: `bond bond0 carries no traffic: ${lacks}` })
     host.vsctl(
       ...['add-br', 'tor', '--', 'set', 'Bridge', 'tor', 'datapath_type=netdev'],
       ...['--', 'add-bond', 'tor', 'lag', 'eth1-far', 'eth2-far', 'lacp=active'],
@@ -83,7 +83,7 @@ describe('a bond', () => {
     const links = ['eth2', 'eth4']
     making.offer([withPorts(bond({ links, mtuBytes: 9_000 }))])
     host.ip('link', 'set', 'eth3', 'up')
-    const packets = 'eth4 takes packets of 1500 bytes, not 9000'
+    const packets = 'eth4 has MTU 1500, not 9000'
     await seen(making, { phase: 'Ready', message: packets })
     host.ip('link', 'set', 'eth2-far', 'down')
     await seen(making, { phase: 'Ready', message: `bond bond0: eth2 is down; ${packets}` })
@@ -92,7 +92,7 @@ describe('a bond', () => {
     await seen(making, { phase: 'Ready', message: '' })
     expect(host.vsctl('get', 'Interface', 'eth2', 'mtu_request')).toBe('[]\n')
     host.ip('link', 'delete', 'eth4')
-    const error = 'port eth4 is gone: this host has no such device'
+    const error = 'port eth4 is gone: this node has no such device'
     await seen(making, { phase: 'Failed', message: error })
   })
 })
@@ -125,13 +125,13 @@ it('leaves alone what OVN has made, also when our own bridge goes', async () => 
   const before = settingsOf(host, 'br-int')
   const making = agent()
   making.offer([withPorts(bond())])
-  const owner = 'bond uplink of bridge br-int, which is not ours'
+  const owner = 'bond uplink of bridge br-int, which Keelson does not manage'
   await seen(making, { phase: 'Failed', message: `port eth2 is in ${owner}` })
   making.offer([withPorts('eth1')])
   await seen(making, { phase: 'Ready' })
   host.vsctl('add-port', 'br-lan', 'lan-int', '--', ...patch('lan-int', 'int-lan'))
   making.offer([gone(withPorts())])
-  const message = 'bridge br-lan has ports that are not ours: lan-int'
+  const message = 'bridge br-lan has ports that Keelson does not manage: lan-int'
   await seen(making, { phase: 'Failed', message })
   host.vsctl('del-port', 'br-lan', 'lan-int')
   await seen(making, { phase: 'Absent' })

@@ -50,7 +50,9 @@ export function createBridgeMaker(
     const tables = database.tables()
     // Every bridge hangs on one row, which the service of Open vSwitch makes when it starts.
     if (tables?.get(DATABASE)?.size) return readSwitch(tables)
-    const problem = tables ? 'has not been set up: ovs-vsctl init' : `does not answer at ${socket}`
+    const problem = tables
+      ? 'has not been set up: ovs-vsctl init'
+      : `is not responding at ${socket}`
     throw new KeelsonError('UNAVAILABLE', `Open vSwitch ${problem}`)
   }
 
@@ -108,7 +110,7 @@ export function createBridgeMaker(
     if (gone !== undefined)
       throw new KeelsonError(
         'FAILED_PRECONDITION',
-        `port ${gone} is gone: this host has no such device`,
+        `port ${gone} is gone: this node has no such device`,
       )
   }
 

@@ -74,7 +74,7 @@ describe('a bridge', () => {
     making.offer([bridge('u1', 'br-lan', ['eth2'])])
     await expect.poll(() => host.vsctl('list-ports', 'br-lan')).toBe('eth2\neth3\n')
     making.offer([gone(lan)])
-    const message = 'bridge br-lan has ports that are not ours: eth3'
+    const message = 'bridge br-lan has ports that Keelson does not manage: eth3'
     await seen(making, { phase: 'Failed', message })
     host.vsctl('del-port', 'br-lan', 'eth3')
     await seen(making, { phase: 'Absent' })
@@ -123,11 +123,14 @@ describe('what is not ours', () => {
     const before = settingsOf(host, 'br-ext')
     const making = agent()
     const cases: [DesiredItem, string][] = [
-      [bridge('u1', 'br-ext', []), 'there is a bridge br-ext that is not ours'],
-      [bridge('u2', 'br-a', ['eth1']), 'port eth1 is in bridge br-ext, which is not ours'],
+      [bridge('u1', 'br-ext', []), 'bridge br-ext already exists and is not managed by Keelson'],
+      [
+        bridge('u2', 'br-a', ['eth1']),
+        'port eth1 is in bridge br-ext, which Keelson does not manage',
+      ],
       [bridge('u3', 'br-b', ['eth2']), 'port eth2 is in bond bond0 of bridge br-ext'],
-      [bridge('u4', 'eth1-far', []), 'this host has another link eth1-far'],
-      [bridge('u5', 'br-c', ['a b']), 'bridge refused: "a b" is no name of a link'],
+      [bridge('u4', 'eth1-far', []), 'this node already has an interface named eth1-far'],
+      [bridge('u5', 'br-c', ['a b']), 'bridge refused: "a b" is not a valid interface name'],
     ]
     making.offer(cases.map(([item]) => item))
     await expect
@@ -160,8 +163,8 @@ describe('the way to the coordinator', () => {
   it('stays outside of bridges', async () => {
     const making = agent()
     making.offer([bridge('u1', 'br-lan', ['eth0'])])
-    const way = 'port eth0 leads to the coordinator: the way to 192.0.2.1 is eth0'
-    const message = `${way}; --trial takes it in with 192.0.2.7 and its routes, on trial`
+    const way = 'port eth0 carries management traffic: the route to 192.0.2.1 is eth0'
+    const message = `${way}; use --trial to move it with 192.0.2.7 and its routes, with automatic rollback`
     await seen(making, { phase: 'Failed', message })
     expect(host.vsctl('list-br')).toBe('')
   })

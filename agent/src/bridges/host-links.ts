@@ -69,7 +69,7 @@ export async function readHostLinks(sources: LinkSources): Promise<HostLinks> {
       coordinators: (await endsOf(servers, clock)).map(({ address }) => address),
     }
   } catch (cause) {
-    throw new KeelsonError('UNAVAILABLE', 'the links of this host cannot be read', { cause })
+    throw new KeelsonError('UNAVAILABLE', 'the links of this node cannot be read', { cause })
   }
 }
 

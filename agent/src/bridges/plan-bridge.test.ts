@@ -125,17 +125,17 @@ describe('the next step', () => {
   })
 
   it.each([
-    [{ ...spec, datapath: 'Fast' }, 'datapath "Fast" is none of System, Userspace'],
-    [{ ...spec, datapath: undefined }, 'datapath undefined is none of'],
+    [{ ...spec, datapath: 'Fast' }, 'datapath "Fast" must be System or Userspace'],
+    [{ ...spec, datapath: undefined }, 'datapath undefined must be'],
     [{ ...spec, ports: 'eth1' }, 'it has no list of ports'],
-    [{ ...spec, ports: ['eth1', 7] }, '7 is no name of a link'],
-    [{ ...spec, name: 'a-name-of-16-long' }, '"a-name-of-16-long" is no name of a link'],
-    [{ ...spec, name: '..' }, '".." is no name of a link'],
+    [{ ...spec, ports: ['eth1', 7] }, '7 is not a valid interface name'],
+    [{ ...spec, name: 'a-name-of-16-long' }, '"a-name-of-16-long" is not a valid interface name'],
+    [{ ...spec, name: '..' }, '".." is not a valid interface name'],
     [{ ...spec, ports: ['br-lan'] }, 'br-lan cannot be a port of itself'],
     [{ ...spec, ports: ['eth1', bond] }, 'eth1 is in two of its ports'],
-    [{ ...spec, ports: [{ ...bond, links: ['eth1'] }] }, 'is no bond'],
-    [{ ...spec, ports: [{ ...bond, mode: 'Fast' }] }, 'is no bond'],
-    [{ ...spec, ports: [{ name: 'eth1', vlanId: '7' }] }, 'vlanId "7" is no whole number'],
+    [{ ...spec, ports: [{ ...bond, links: ['eth1'] }] }, 'is not a valid bond'],
+    [{ ...spec, ports: [{ ...bond, mode: 'Fast' }] }, 'is not a valid bond'],
+    [{ ...spec, ports: [{ name: 'eth1', vlanId: '7' }] }, 'vlanId "7" is not an integer'],
     [
       { ...spec, ports: [{ name: 'eth1', trunks: [7] }] },
       'this agent is too old for ports with trunks',
@@ -184,7 +184,7 @@ describe('how a bridge fares', () => {
   })
 
   it('waits for a daemon that has not looked yet', () => {
-    const message = 'ovs-vswitchd has not taken it up yet'
+    const message = 'ovs-vswitchd has not applied the configuration yet'
     const waiting = { ...port('eth1'), links: [{ ...port('eth1').links[0]!, number: undefined }] }
     expect(fate(waiting)?.trouble).toEqual({ phase: 'Pending', message })
     expect(fate(port('eth1'))).not.toHaveProperty('trouble')

@@ -66,7 +66,7 @@ export function seenBridges(
   )
   const seen = new Map(ours)
   if (trial === undefined) return seen
-  const message = `port ${trial.link} is put back: its trial was not confirmed`
+  const message = `port ${trial.link} was rolled back: its trial was not confirmed`
   return seen.set(trial.uid, {
     ...{ bridge: undefined, status: { ports: [] }, ...seen.get(trial.uid), trial },
     ...(trial.state === 'Trying' && { trouble: { phase: 'Pending', message } }),
@@ -89,7 +89,7 @@ function seenBridge(bridge: SwitchBridge, cabling: Cabling): SeenBridge {
   if (linksOf(bridge.ports).some(({ error, number }) => number === undefined && !error))
     return {
       ...seen,
-      trouble: { phase: 'Pending', message: 'ovs-vswitchd has not taken it up yet' },
+      trouble: { phase: 'Pending', message: 'ovs-vswitchd has not applied the configuration yet' },
     }
   const remarks = ours
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
@@ -104,7 +104,7 @@ function seenBridge(bridge: SwitchBridge, cabling: Cabling): SeenBridge {
 }
 
 function errorOf({ error, number }: SwitchLink): string | undefined {
-  return error ?? (number === -1 ? 'Open vSwitch could not take it in' : undefined)
+  return error ?? (number === -1 ? 'Open vSwitch could not add the interface' : undefined)
 }
 
 function linksOf(ports: readonly SwitchPort[]): readonly SwitchLink[] {

@@ -39,7 +39,7 @@ function refusal(links: Partial<HostLinks>, port: string, bridges: readonly Swit
 
 const none = { master: new Map(), addresses: new Map() }
 const leads = (address: string, path: string) =>
-  `leads to the coordinator: the way to ${address} is ${path}`
+  `carries management traffic: the route to ${address} is ${path}`
 
 const CASES: readonly [string, Partial<HostLinks>, string, string | undefined][] = [
   ['a free link', {}, 'eth2', undefined],
@@ -73,13 +73,13 @@ const CASES: readonly [string, Partial<HostLinks>, string, string | undefined][]
     'the only way out, when no coordinator is known',
     { ...none, coordinators: [] },
     'bond0',
-    'port bond0 is the only way out of this host: the default route is br0 → bond0.5 → bond0',
+    "port bond0 is this node's only uplink: the default route is br0 → bond0.5 → bond0",
   ],
   [
     'an address that others may use',
     { addresses: new Map([['eth3', ['198.51.100.7']]]) },
     'eth3',
-    'port eth3 is in use: 198.51.100.7 could not be reached any more',
+    'port eth3 is in use: 198.51.100.7 would become unreachable',
   ],
   [
     'an address on a VLAN, which has its packets first',

@@ -39,7 +39,7 @@ export function checkStep(
   if (step.type === 'Remove') {
     const others = ports.filter((port) => port.uid === undefined && port.name !== name)
     const names = others.map((port) => port.name).join(', ')
-    return refuseIf(names && `bridge ${name} has ports that are not ours: ${names}`)
+    return refuseIf(names && `bridge ${name} has ports that Keelson does not manage: ${names}`)
   }
   // What somebody has put in by hand is taken over, and links may move from one port to another.
   const named = ports.filter((port) => step.set.some(({ name }) => name === port.name))
@@ -110,11 +110,11 @@ function whyNoBridge(
   bridges: readonly SwitchBridge[],
 ): string | undefined {
   const other = bridges.find((bridge) => bridge.name === name)
-  if (other?.uid !== undefined) return `there is a bridge ${name} already, made for ${other.uid}`
-  if (other !== undefined) return `there is a bridge ${name} that is not ours`
+  if (other?.uid !== undefined) return `bridge ${name} already exists and belongs to ${other.uid}`
+  if (other !== undefined) return `bridge ${name} already exists and is not managed by Keelson`
   const owner = ownerOf(name, links, bridges)
   if (owner !== undefined) return `the name ${name} is taken by a port of ${owner}`
-  return links.names.includes(name) ? `this host has another link ${name}` : undefined
+  return links.names.includes(name) ? `this node already has an interface named ${name}` : undefined
 }
 
 /** Why a link cannot become a port of a bridge of ours; undefined if it can. */
@@ -128,12 +128,12 @@ function whyNoLink(
   const way = whyNeeded(link, links, bridges)
   if (way !== undefined && isWay(link, links)) {
     const moved = links.addresses.get(link)?.join(', ')
-    return `port ${link} ${way}; --trial takes it in with ${moved} and its routes, on trial`
+    return `port ${link} ${way}; use --trial to move it with ${moved} and its routes, with automatic rollback`
   }
   if (way !== undefined) return `port ${link} ${way}`
   // VLANs on it get their packets before the bridge does.
   const [address] = links.addresses.get(link) ?? []
-  return address && `port ${link} is in use: ${address} could not be reached any more`
+  return address && `port ${link} is in use: ${address} would become unreachable`
 }
 
 /**
@@ -148,12 +148,13 @@ function whyNeeded(
   const users = pathsUp(link, links, bridges)
   for (const coordinator of links.coordinators) {
     const path = users.get(routeTo(coordinator, links.routes)?.link ?? '')
-    if (path !== undefined) return `leads to the coordinator: the way to ${coordinator} is ${path}`
+    if (path !== undefined)
+      return `carries management traffic: the route to ${coordinator} is ${path}`
   }
   const exits = links.routes.filter(({ prefixLength }) => prefixLength === 0)
   const [exit] = exits
   if (exit === undefined || !exits.every((route) => users.has(route.link))) return undefined
-  return `is the only way out of this host: the default route is ${users.get(exit.link)}`
+  return `is this node's only uplink: the default route is ${users.get(exit.link)}`
 }
 
 /** Who has a link already, in words. */
@@ -168,7 +169,7 @@ function ownerOf(
     )
     if (port === undefined) continue
     const bond = port.name === link ? '' : `bond ${port.name} of `
-    return `${bond}bridge ${bridge.name}${bridge.uid === undefined ? ', which is not ours' : ''}`
+    return `${bond}bridge ${bridge.name}${bridge.uid === undefined ? ', which Keelson does not manage' : ''}`
   }
   const above = master.get(link)
   // The kernel's name for all bridges of Open vSwitch, which it leaves only after a moment.

@@ -25,20 +25,20 @@ it.each<[string, SwitchPort, Cabling, string[]]>([
     'both cables out',
     bond({ hasCarrier: false }, { hasCarrier: false }),
     NOBODY,
-    ['bond bond0 carries nothing: eth1 and eth2 are down'],
+    ['bond bond0 carries no traffic: eth1 and eth2 are down'],
   ],
   ['LACP that is agreed on', bond({ isAgreed: true }, { isAgreed: true }, lacp), NOBODY, []],
   [
     'one end without LACP',
     bond({ isAgreed: false }, { isAgreed: true }, lacp),
     NOBODY,
-    ['bond bond0: the other end of eth1 does not agree by LACP'],
+    ['bond bond0: LACP negotiation has failed on eth1'],
   ],
   [
     'one end without LACP, the other without a cable',
     bond({ isAgreed: false }, { hasCarrier: false, isAgreed: true }, lacp),
     NOBODY,
-    ['bond bond0 carries nothing: eth2 is down, the other end of eth1 does not agree by LACP'],
+    ['bond bond0 carries no traffic: eth2 is down, LACP negotiation has failed on eth1'],
   ],
   [
     'members of different speed',
@@ -54,7 +54,7 @@ it.each<[string, SwitchPort, Cabling, string[]]>([
       ['eth1', to('00:01', 'tor-1')],
       ['eth2', to('00:01', 'tor-1')],
     ]),
-    ['bond bond0: all its cables end at tor-1'],
+    ['bond bond0: all its links connect to tor-1'],
   ],
   [
     'a cable at each switch',
@@ -79,10 +79,10 @@ it.each<[string, SwitchPort, Cabling, string[]]>([
     'smaller packets than asked for',
     portRow('eth1', [linkRow('eth1', { wantedMtuBytes: 9_000 })]),
     NOBODY,
-    ['eth1 takes packets of 1500 bytes, not 9000'],
+    ['eth1 has MTU 1500, not 9000'],
   ],
 ])('%s', (_what, port, cabling, messages) => {
   const remarks = remarksOn(port, cabling)
   expect(remarks.map(({ message }) => message)).toEqual(messages)
-  expect(remarks.some(({ isDead }) => isDead)).toBe(messages.join().includes('carries nothing'))
+  expect(remarks.some(({ isDead }) => isDead)).toBe(messages.join().includes('carries no traffic'))
 })

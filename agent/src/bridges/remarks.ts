@@ -20,7 +20,7 @@ export function remarksOn(port: SwitchPort, cabling: Cabling): readonly Remark[]
     ...port.links
       .filter(({ mtuBytes, wantedMtuBytes }) => (mtuBytes ?? Infinity) < (wantedMtuBytes ?? 0))
       .map(({ mtuBytes, name, wantedMtuBytes }) =>
-        remark(`${name} takes packets of ${mtuBytes} bytes, not ${wantedMtuBytes}`),
+        remark(`${name} has MTU ${mtuBytes}, not ${wantedMtuBytes}`),
       ),
   ]
 }
@@ -33,13 +33,13 @@ function bondRemarks({ lacp, links, name }: SwitchPort, cabling: Cabling): reado
   const isDead = alone.length === up.length
   const lacks = [
     down.length > 0 && `${namesOf(down)} ${down.length > 1 ? 'are' : 'is'} down`,
-    alone.length > 0 && `the other end of ${namesOf(alone)} does not agree by LACP`,
+    alone.length > 0 && `LACP negotiation has failed on ${namesOf(alone)}`,
   ].filter((one) => one !== false)
   const messages = [
     ...(lacks.length > 0
       ? [
           {
-            message: `bond ${name}${isDead ? ' carries nothing' : ''}: ${lacks.join(', ')}`,
+            message: `bond ${name}${isDead ? ' carries no traffic' : ''}: ${lacks.join(', ')}`,
             isDead,
           },
         ]
@@ -66,7 +66,7 @@ function switchRemark(links: readonly SwitchLink[], cabling: Cabling): string | 
   })
   const [first] = switches
   if (first === undefined || switches.some((one) => one !== first)) return undefined
-  return `all its cables end at ${first}`
+  return `all its links connect to ${first}`
 }
 
 /** The database has no order. */

@@ -21,7 +21,7 @@ it('has the same bridges, errors and refusals as a real host', async () => {
   const error = 'could not open network device eno9 (No such device)'
   expect(await seen()).toMatchObject({ trouble: { message: `port eno9: ${error}` } })
   const way = { ...item, spec: { ...spec, ports: ['eno1'] } }
-  await expect(bring(way)).rejects.toThrow('port eno1 leads to the coordinator')
+  await expect(bring(way)).rejects.toThrow('port eno1 carries management traffic')
   await bring({ ...item, intent: 'Absent' })
   expect(await seen()).toBeUndefined()
 })

@@ -37,7 +37,7 @@ const LACP: readonly unknown[] = ['Off', 'Active', 'Passive']
 export function readBridgeSpec(spec: object): BridgeSpec {
   const { datapath, name, ports, trial } = spec as { readonly [K in keyof BridgeSpec]?: unknown }
   if (datapath !== 'System' && datapath !== 'Userspace')
-    throw invalid(`datapath ${JSON.stringify(datapath)} is none of System, Userspace`)
+    throw invalid(`datapath ${JSON.stringify(datapath)} must be System or Userspace`)
   if (!Array.isArray(ports)) throw invalid('it has no list of ports')
   const read = [...new Set<unknown>(ports)].map(readPort)
   const links = read.flatMap((port) => port.links)
@@ -62,7 +62,7 @@ function readPort(port: unknown): PortSpec {
   const numbers = { ...numberIn('vlanId', vlanId), ...numberIn('mtuBytes', mtuBytes) }
   if (links === undefined) return { name: own, links: [own], ...numbers }
   if (!Array.isArray(links) || links.length < 2 || !MODES.includes(mode) || !LACP.includes(lacp))
-    throw invalid(`${JSON.stringify(port)} is no bond`)
+    throw invalid(`${JSON.stringify(port)} is not a valid bond`)
   const bond = { mode: mode as BondMode, lacp: lacp as LacpMode }
   return { name: own, links: links.map(linkName), bond, ...numbers }
 }
@@ -70,12 +70,12 @@ function readPort(port: unknown): PortSpec {
 function numberIn(key: 'vlanId' | 'mtuBytes', value: unknown) {
   if (value === undefined) return {}
   if (Number.isInteger(value)) return { [key]: value as number }
-  throw invalid(`${key} ${JSON.stringify(value)} is no whole number`)
+  throw invalid(`${key} ${JSON.stringify(value)} is not an integer`)
 }
 
 function linkName(name: unknown): string {
   if (typeof name === 'string' && LINK_NAME.test(name)) return name
-  throw invalid(`${JSON.stringify(name)} is no name of a link`)
+  throw invalid(`${JSON.stringify(name)} is not a valid interface name`)
 }
 
 function invalid(problem: string): KeelsonError {

@@ -80,7 +80,7 @@ describe('the command line of the agent', () => {
     ['run --label rack', '--label "rack" is not KEY=VALUE'],
     ['run --label =a', 'is not KEY=VALUE'],
     ['run --label rack=a/b', 'value "a/b" of label rack is not valid'],
-    ['run --log-level loud', '--log-level "loud" is none of'],
+    ['run --log-level loud', '--log-level "loud" is not one of'],
     ['run --data', '--data'],
   ])('refuses "%s"', (line, problem) => {
     const parse = () => parseInvocation(line.split(' '))
@@ -98,6 +98,6 @@ describe('the command line of the agent', () => {
   })
 
   it('refuses a host name without a letter or digit', () => {
-    expect(() => defaultNodeName('___')).toThrow('give one with --node')
+    expect(() => defaultNodeName('___')).toThrow('set one with --node')
   })
 })

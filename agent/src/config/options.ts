@@ -67,34 +67,34 @@ const DEFAULT_SERVER = '127.0.0.1:7443'
 const DEFAULT_LIBVIRT = 'qemu:///system'
 
 /** What `--help` prints. */
-export const HELP = `keelson-agent makes this host what the coordinator wants it to be
+export const HELP = `keelson-agent manages this node's storage, networks and VMs for the coordinator
 
 Usage:
-  keelson-agent run [flags]         serve this host
-  keelson-agent plan [flags]        print what would be done now, and why; do nothing
-  keelson-agent inventory [flags]   print what this host is made of (see inventory --help)
-  keelson-agent record-fixture DIR  write down what it is made of, to send it to somebody
+  keelson-agent run [flags]         run the agent
+  keelson-agent plan [flags]        print the pending reconcile steps without running them
+  keelson-agent inventory [flags]   print this node's hardware (see inventory --help)
+  keelson-agent record-fixture DIR  record this node's hardware for a bug report
 
 Flags of run and plan:
-  --data DIR              where it keeps its state, mode 0700 (default ${DEFAULT_DATA})
-  --device-dir DIR        where volumes get their stable device paths
+  --data DIR              data directory, mode 0700 (default ${DEFAULT_DATA})
+  --device-dir DIR        directory for the stable device paths of volumes
                           (default /run/keelson/volumes, with a suffix for another --data)
 
 Flags of run:
-  --server HOST:PORT[,…]  the coordinators (env KEELSON_SERVER; default ${DEFAULT_SERVER})
-  --node NAME             name of this host, a DNS label (default: its host name)
+  --server HOST:PORT[,…]  coordinator addresses (env KEELSON_SERVER; default ${DEFAULT_SERVER})
+  --node NAME             node name, a DNS label (default: the hostname)
   --join-token-file FILE  join token for the first start, or env KEELSON_JOIN_TOKEN
-  --label KEY=VALUE       label of the node if it is new; may be repeated
-  --replication-address IP  address that other hosts copy data to and from
-                          (default: the one that leads to the coordinator)
-  --libvirt-uri URI       the libvirt that runs machines (default ${DEFAULT_LIBVIRT})
-  --csi-socket PATH       mount volumes for the pods of this host, as Kubernetes asks here
-  --sysroot DIR           read the hardware below DIR (default /)
+  --label KEY=VALUE       label to set when the node first joins; may be repeated
+  --replication-address IP  local address for DRBD replication
+                          (default: the address used to reach the coordinator)
+  --libvirt-uri URI       libvirt connection URI (default ${DEFAULT_LIBVIRT})
+  --csi-socket PATH       serve the CSI node plugin on this socket
+  --sysroot DIR           root directory for hardware discovery (default /)
   --log-level LEVEL       trace, debug, info, warn, error (env KEELSON_LOG_LEVEL; default info)
-  --log-pretty            readable lines instead of JSON
+  --log-pretty            log readable lines instead of JSON
 
-Volumes stay attached when the agent stops, and are brought back after a reboot without a
-coordinator. SIGUSR2 makes a running agent log what it is doing.
+Volumes stay attached when the agent stops, and are restored after a reboot even without a
+coordinator. SIGUSR2 makes a running agent log its current activity.
 
 Example:
   keelson-agent run --server 10.0.0.1:7443 --join-token-file /root/join-token \\
@@ -206,13 +206,13 @@ const LEVELS: readonly LogLevel[] = ['trace', 'debug', 'info', 'warn', 'error']
 export function checkLevel(text: string): LogLevel {
   const level = LEVELS.find((candidate) => candidate === text)
   if (level) return level
-  throw usage(`--log-level "${text}" is none of ${LEVELS.join(', ')}`)
+  throw usage(`--log-level "${text}" is not one of ${LEVELS.join(', ')}`)
 }
 
 /** The name a host has without one of its own; raises INVALID_ARGUMENT if it makes none. */
 export function defaultNodeName(name: string = hostname()): string {
   const label = nodeNameOf(name)
-  if (label === '') throw usage(`host name "${name}" makes no node name; give one with --node`)
+  if (label === '') throw usage(`hostname "${name}" is not a valid node name; set one with --node`)
   return label
 }
 

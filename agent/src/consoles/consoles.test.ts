@@ -53,7 +53,7 @@ it('who opens a console ends whoever had it', async () => {
   type(2, 'two')
   await expect.poll(() => textOf(2)).toBe('two')
   expect(said.find(({ ended }) => ended !== '')).toMatchObject({
-    ...{ id: 1, ended: 'somebody else has opened this console' },
+    ...{ id: 1, ended: 'another client has taken over this console' },
   })
 })
 
@@ -79,5 +79,5 @@ it.each([
 
 it('a machine without a console says so', async () => {
   consoles.take({ id: 1, machineUid: 'gone', data: new Uint8Array(), closes: false }, tell)
-  await expect.poll(() => said.at(-1)?.ended).toContain('does the machine run')
+  await expect.poll(() => said.at(-1)?.ended).toContain('check that it is running')
 })

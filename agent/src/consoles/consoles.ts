@@ -27,9 +27,9 @@ interface Open {
 const MOST_BYTES = 16_384
 /** Why a console is over, as people read it. */
 export const WHY_OVER = {
-  none: 'it has no console: does the machine run?',
-  stopped: 'the machine has stopped',
-  taken: 'somebody else has opened this console',
+  none: 'the VM has no console; check that it is running',
+  stopped: 'the VM has stopped',
+  taken: 'another client has taken over this console',
 } as const
 
 /** Consoles of which the sockets are in `directory`, as "<uid>.console". */
@@ -71,7 +71,7 @@ export function openConsoles(directory: string): Consoles {
     take(input, tell) {
       const known = open.get(input.machineUid)
       if (input.closes) {
-        if (known?.id === input.id) known.end('it was closed')
+        if (known?.id === input.id) known.end('the console was closed')
         return
       }
       if (known?.id !== input.id && input.id <= newest) return
@@ -80,7 +80,7 @@ export function openConsoles(directory: string): Consoles {
       if (input.data.length > 0) console.socket.write(input.data)
     },
     closeAll() {
-      for (const { end } of [...open.values()]) end('nobody listens')
+      for (const { end } of [...open.values()]) end('the console client has disconnected')
       newest = 0
     },
   }

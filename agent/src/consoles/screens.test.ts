@@ -35,14 +35,14 @@ it('an old libvirt writes PPM, which becomes a PNG; no file stays', async () => 
 
 it('whatever is wrong is said in the words of libvirt, or with numbers', async () => {
   const absent = screensOf(undefined, "error: failed to get domain 'm1'\n")
-  await expect(absent.capture('m1')).rejects.toThrow('does not run on its host now')
+  await expect(absent.capture('m1')).rejects.toThrow('is not running on its node')
   const refused = screensOf(undefined, 'error: no screen to take\nerror: more\n')
   await expect(refused.capture('m1')).rejects.toThrow(/^no screen to take$/)
   const noise = Buffer.from(
     Uint8Array.from({ length: 1_200 * 1_000 * 3 }, () => 256 * Math.random()),
   )
   const large = screensOf(Buffer.concat([Buffer.from('P6 1200 1000 255\n'), noise]))
-  await expect(large.capture('m1')).rejects.toThrow(/has 3\.\d MiB, at most 3 MiB/)
+  await expect(large.capture('m1')).rejects.toThrow(/has 3\.\d MiB, the limit is 3 MiB/)
   await expect(screensOf(Buffer.from('GIF')).capture('m1')).rejects.toThrow('neither PNG nor PPM')
   expect(existsSync(join(directory, 'run')) && readdirSync(join(directory, 'run'))).toEqual([])
 })

@@ -46,16 +46,16 @@ export function openScreens(runner: CommandRunner, libvirtUri: string, directory
 function pngOf(file: Uint8Array): Uint8Array {
   const picture = isPng(file) ? undefined : readPpm(file)
   if (!isPng(file) && !picture)
-    throw new KeelsonError('INTERNAL', 'libvirt wrote a picture that is neither PNG nor PPM')
+    throw new KeelsonError('INTERNAL', 'libvirt wrote a screenshot that is neither PNG nor PPM')
   const png = picture ? encodePng(picture) : file
   if (png.length <= MOST_BYTES) return png
   const [size, most] = [formatSize(png.length), formatSize(MOST_BYTES)]
-  throw new KeelsonError('RESOURCE_EXHAUSTED', `the picture has ${size}, at most ${most} are sent`)
+  throw new KeelsonError('RESOURCE_EXHAUSTED', `the screenshot has ${size}, the limit is ${most}`)
 }
 
 /** The first thing that virsh says against it, which knows a machine by its uid only. */
 function said(stderr: string): string {
   if (/failed to get domain|domain is not running/i.test(stderr))
-    return 'the machine does not run on its host now'
-  return /^error: (.*)$/m.exec(stderr)?.[1] ?? 'libvirt takes no picture'
+    return 'the VM is not running on its node'
+  return /^error: (.*)$/m.exec(stderr)?.[1] ?? 'libvirt could not take a screenshot'
 }

@@ -44,10 +44,10 @@ describe('the locate LED of a disk', () => {
   })
 
   it.each([
-    [SAS, "Slot 03 of this host has no LED the kernel can light; the disk's serial number is WFK0"],
-    [NVME, 'bay 21 of this host has no LED'],
-    [BOOT, 'the bay of sda of this host has no LED'],
-    ['serial:gone', 'disk serial:gone is not in this host any more'],
+    [SAS, "Slot 03 of this node has no LED the kernel can light; the disk's serial number is WFK0"],
+    [NVME, 'bay 21 of this node has no LED'],
+    [BOOT, 'the bay of sda of this node has no LED'],
+    ['serial:gone', 'disk serial:gone is not in this node any more'],
   ])('of %s is missed with what helps to find the disk', async (uid, message) => {
     using tree = tempTree('r660-2s')
     await expect(disksOf(tree).findLed(uid)).rejects.toThrow(message)
@@ -81,6 +81,6 @@ describe('wiping a disk', () => {
     await expect(wipe(BOOT, signal)).rejects.toThrow(
       'disk sda carries the running system: / on sda2',
     )
-    await expect(wipe('serial:gone', signal)).rejects.toThrow('is not in this host any more')
+    await expect(wipe('serial:gone', signal)).rejects.toThrow('is not in this node any more')
   })
 })

@@ -32,7 +32,7 @@ export function createHostDisks(options: HostDisksOptions): DiskTools {
     const disks = section?.name === 'disks' ? section.facts?.disks : undefined
     const disk = disks?.find((each) => each.uid === uid)
     if (disk !== undefined) return disk
-    throw new KeelsonError('FAILED_PRECONDITION', `disk ${uid} is not in this host any more`)
+    throw new KeelsonError('FAILED_PRECONDITION', `disk ${uid} is not in this node any more`)
   }
 
   return {
@@ -54,7 +54,7 @@ export function createHostDisks(options: HostDisksOptions): DiskTools {
 /** Raises unless a disk may be wiped as far as the report knows; the kernel is asked afterwards. */
 export function checkErasable({ kernelName, signature, usage }: PhysicalDisk): void {
   if (usage !== 'OS' && usage !== 'MULTIPATH') return
-  const why = usage === 'OS' ? 'carries the running system' : 'is one path of several to a disk'
+  const why = usage === 'OS' ? 'carries the running system' : 'is one path of a multipath device'
   throw new KeelsonError('FAILED_PRECONDITION', `disk ${kernelName} ${why}: ${signature}`, {
     reason: 'in-use',
   })

@@ -41,8 +41,8 @@ export async function findLed(reader: SysReader, disk: PhysicalDisk): Promise<st
   const known = serial ? `the disk's serial number is ${serial}` : 'the disk has no serial number'
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `${place} of this host has no LED the kernel can light; ${known}`,
-    { details: ['the Debian package ledmon knows the LEDs of some more controllers'] },
+    `${place} of this node has no LED the kernel can light; ${known}`,
+    { details: ['install the Debian package ledmon to support more controllers'] },
   )
 }
 
@@ -54,7 +54,7 @@ export async function setLed(
   isLit: boolean,
 ): Promise<void> {
   if (led.startsWith('/sys/'))
-    return attempt(`${isLit ? 'light' : 'put out'} the LED ${led}`, () =>
+    return attempt(`${isLit ? 'light' : 'turn off'} the LED ${led}`, () =>
       writeFile(hostPath(led), isLit ? '1' : '0'),
     )
   // Without the option it puts out all others.

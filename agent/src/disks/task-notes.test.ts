@@ -49,6 +49,8 @@ describe('notes on disk tasks', () => {
 
   it('are never written outside their directory', async () => {
     const notes = createTaskNotes(directory, createFakeClock())
-    await expect(notes.write({ ...note, id: '../ledger' })).rejects.toThrow('is no id of a task')
+    await expect(notes.write({ ...note, id: '../ledger' })).rejects.toThrow(
+      'is not a valid task ID',
+    )
   })
 })

@@ -15,7 +15,7 @@ const SUFFIX = '.json'
 export function createTaskNotes(directory: string, clock: Clock): TaskNotes {
   function pathOf(id: string): string {
     if (/^[\w-]+$/.test(id)) return join(directory, id + SUFFIX)
-    throw new KeelsonError('INVALID_ARGUMENT', `${JSON.stringify(id)} is no id of a task`)
+    throw new KeelsonError('INVALID_ARGUMENT', `${JSON.stringify(id)} is not a valid task ID`)
   }
   async function read(id: string): Promise<TaskNote | undefined> {
     try {

@@ -105,7 +105,7 @@ it.each(KINDS)('the tool of $kind finds metadata again after its disk grew', asy
     const subject = { context, config, hasSeenMetadata: false } as unknown as Subject
     await expect(checkMetadata(subject)).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',
-      message: expect.stringMatching(/is one of DRBD \S+, and this host has \d/),
+      message: expect.stringMatching(/has DRBD \S+ metadata, but this node runs \d/),
     })
     if (format === 'v09') expect(await meta('--node-id', '1', ...place, 'forget-peer')).toBe(0)
   } finally {

@@ -29,7 +29,7 @@ export async function makeMetadata(subject: Subject): Promise<void> {
     const slots = kind === 'Full' ? [String(peerSlots(kind))] : []
     const args = [String(config.minor), FORMATS[kind], disk, 'internal', 'create-md', ...slots]
     if ((await context.tools.meta(args, { signal })) === undefined)
-      throw new KeelsonError('FAILED_PRECONDITION', `${disk} takes no metadata of DRBD`)
+      throw new KeelsonError('FAILED_PRECONDITION', `cannot create DRBD metadata on ${disk}`)
   }
   subject.hasSeenMetadata = true
   await subject.remember({ hasMetadata: true })
@@ -87,8 +87,8 @@ export async function checkMetadata(subject: Subject): Promise<void> {
   if (await hasMetadata(context, config.minor, disk, other, signal)) refuseFormat(subject, other)
   throw new KeelsonError(
     'DATA_LOSS',
-    `the replica of volume ${config.name} has lost its metadata; it is not made anew`,
-    { details: [`${disk} was in use before, and has no metadata of DRBD now`] },
+    `the replica of volume ${config.name} has lost its metadata, which is not recreated automatically`,
+    { details: [`${disk} was in use before, but has no DRBD metadata now`] },
   )
 }
 
@@ -99,11 +99,11 @@ function refuseFormat({ context, config }: Subject, format: 'v08' | 'v09'): neve
   const convert = `drbdmeta ${config.minor} v09 ${config.disk} internal create-md 1`
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `the replica of volume ${config.name} is one of DRBD ${former}, and this host has ${moduleVersion}`,
+    `the replica of volume ${config.name} has DRBD ${former} metadata, but this node runs ${moduleVersion}`,
     {
       details: [
-        `its data is there: install the module of DRBD ${former} again`,
-        ...(format === 'v08' ? [`or convert it, on each host of the volume: ${convert}`] : []),
+        `its data is intact: reinstall the DRBD ${former} module`,
+        ...(format === 'v08' ? [`or convert it, on each node of the volume: ${convert}`] : []),
       ],
     },
   )

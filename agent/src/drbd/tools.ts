@@ -62,7 +62,7 @@ function explain(error: KeelsonError): KeelsonError {
   )
   const text = details.join('\n')
   if (/\(-12\)|held open/.test(text))
-    return new KeelsonError('FAILED_PRECONDITION', 'somebody has the device open', {
+    return new KeelsonError('FAILED_PRECONDITION', 'another process has the device open', {
       reason: 'in-use',
       details,
     })

@@ -90,7 +90,7 @@ describe('the credentials of a host', () => {
     token = undefined
     await expect(start().source(signal)).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',
-      message: 'this host has not joined a cluster',
+      message: 'this node has not joined a cluster',
       details: expect.arrayContaining([expect.stringContaining('--join-token-file')]),
     })
   })
@@ -119,7 +119,7 @@ describe('the credentials of a host', () => {
   it('are not taken from another cluster than the one whose data is here', async () => {
     heldCluster = 'cluster-9'
     await expect(start().source(signal)).rejects.toThrow(
-      'this host holds data of cluster cluster-9',
+      'this node holds data of cluster cluster-9',
     )
     expect(await store().load()).toBeUndefined()
   })
@@ -150,7 +150,7 @@ describe('the credentials of a host', () => {
     const later = start()
     await expect(later.source(signal)).rejects.toMatchObject({
       code: 'UNAUTHENTICATED',
-      message: expect.stringContaining('the certificate of this host expired at 20'),
+      message: expect.stringContaining('the certificate of this node expired at 20'),
     })
     token = coordinator.issueToken()
     coordinator.validForMs = 10 * HOUR_MS
@@ -186,7 +186,7 @@ describe('the credentials of a host', () => {
     credentials.disowned()
     expect(await credentials.source(signal)).toBe(source)
     await clock.advance(2 * HOUR_MS)
-    await expect(credentials.source(signal)).rejects.toThrow('the certificate of this host expired')
+    await expect(credentials.source(signal)).rejects.toThrow('the certificate of this node expired')
   })
 
   it.each([

@@ -137,12 +137,12 @@ export function createCredentials(options: CredentialsOptions): Credentials {
 
 /** What to do about a host that cannot prove who it is. */
 export const JOIN_ADVICE: readonly string[] = [
-  'make a join token: keelson cluster join-token create',
+  'create a join token: keelson cluster join-token create',
   'give it to the agent: --join-token-file FILE, or KEELSON_JOIN_TOKEN',
 ]
 
 function notJoined(): KeelsonError {
-  return new KeelsonError('FAILED_PRECONDITION', 'this host has not joined a cluster', {
+  return new KeelsonError('FAILED_PRECONDITION', 'this node has not joined a cluster', {
     details: JOIN_ADVICE,
   })
 }
@@ -150,7 +150,7 @@ function notJoined(): KeelsonError {
 function expired(identity: Identity): KeelsonError {
   return new KeelsonError(
     'UNAUTHENTICATED',
-    `the certificate of this host expired at ${endOf(identity)}`,
+    `the certificate of this node expired at ${endOf(identity)}`,
     { details: [...JOIN_ADVICE, 'until then its volumes are served as they were'] },
   )
 }

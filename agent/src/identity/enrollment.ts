@@ -58,7 +58,7 @@ export async function enroll(request: EnrollmentRequest): Promise<Identity> {
   if (request.clusterId !== '' && request.clusterId !== clusterId)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `this host holds data of cluster ${request.clusterId}, the join token is of ${clusterId}`,
+      `this node holds data of cluster ${request.clusterId}, but the join token is for ${clusterId}`,
       { details: ['to join another cluster, start with another data directory'] },
     )
   const identity = { node, clusterId, certificatePem, privateKeyPem, authorityPem }

@@ -67,7 +67,7 @@ function parseIdentity(path: string, text: string): Identity {
   const damaged = (cause: unknown) =>
     new KeelsonError('DATA_LOSS', `${path} is damaged`, {
       cause,
-      details: ['remove it and let the host join again; its volumes do not depend on it'],
+      details: ['remove it and let the node join again; its volumes do not depend on it'],
     })
   let record: Partial<Record<string, unknown>>
   try {

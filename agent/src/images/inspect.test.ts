@@ -36,10 +36,10 @@ it.each([
   ['its disk has 8 EiB, at most 16 TiB', qcow2({ 24: 1n << 63n })],
   ['it has 20 bytes only', qcow2().subarray(0, 20)],
   ['it is compressed with xz', disk('fd377a585a00', 0)],
-  ['it is of VMware', disk('4b444d56', 0)],
+  ['it is a VMware image', disk('4b444d56', 0)],
   ['begins with "<html>', Buffer.from('<html>Not found</html>')],
   ['begins with ""', Buffer.alloc(0)],
-  ['it is cut short: 8388609 bytes', disk('55aa', 510), 8 * MIB + 1],
+  ['it is truncated: 8388609 bytes', disk('55aa', 510), 8 * MIB + 1],
 ])('says that %s', (message, head, fileBytes = 8 * MIB) => {
   expect(() => inspectImage(head, fileBytes)).toThrow(message)
 })

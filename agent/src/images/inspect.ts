@@ -33,9 +33,9 @@ const OTHERS: readonly (readonly [offset: number, hex: string, what: string, cur
   [0, '425a68', 'compressed with bzip2', 'unpack it first'],
   [0, '504b0304', 'a ZIP archive', 'unpack it first'],
   [257, '7573746172', 'a tar archive', 'unpack it first'],
-  [0, '4b444d56', 'of VMware', 'qemu-img convert -O qcow2 makes one of it'],
-  [0, '7668647866696c65', 'a VHDX of Hyper-V', 'qemu-img convert -O qcow2 makes one of it'],
-  [64, '7f10dabe', 'of VirtualBox', 'qemu-img convert -O qcow2 makes one of it'],
+  [0, '4b444d56', 'a VMware image', 'convert it with qemu-img convert -O qcow2'],
+  [0, '7668647866696c65', 'a Hyper-V VHDX image', 'convert it with qemu-img convert -O qcow2'],
+  [64, '7f10dabe', 'a VirtualBox image', 'convert it with qemu-img convert -O qcow2'],
 ]
 
 /** Reads the begin of a file of so many bytes; raises INVALID_ARGUMENT for what is no image. */
@@ -55,7 +55,7 @@ function qcow2(head: Buffer): ImageFacts {
   if (version !== 2 && version !== 3) throw refusal(`it is qcow2 of version ${version}, not 2 or 3`)
   const features = version === 3 ? head.readBigUInt64BE(72) : 0n
   if (head.readBigUInt64BE(8) !== 0n)
-    throw refusal('it has a backing file', 'qemu-img convert -O qcow2 makes one without')
+    throw refusal('it has a backing file', 'flatten it with qemu-img convert -O qcow2')
   if (features & EXTERNAL_DATA) throw refusal('its data is in another file')
   if (features & CORRUPT) throw refusal('it is marked as damaged')
   if (head.readUInt32BE(32) !== 0) throw refusal('it is encrypted')
@@ -74,7 +74,9 @@ function raw(head: Buffer, fileBytes: number): ImageFacts {
     throw refusal(`it is neither qcow2 nor a raw disk, and begins with ${begin}`)
   }
   if (fileBytes % SECTOR_BYTES !== 0)
-    throw refusal(`it is cut short: ${fileBytes} bytes are no whole sectors of ${SECTOR_BYTES}`)
+    throw refusal(
+      `it is truncated: ${fileBytes} bytes is not a multiple of the sector size ${SECTOR_BYTES}`,
+    )
   return { format: 'raw', sizeBytes: fileBytes }
 }
 

@@ -38,5 +38,5 @@ export function clockService(reader: SysReader): ClockState {
   const service = SERVICES.find(([file]) => reader.exists(hostFile(reader, file)))?.[1]
   return service === undefined
     ? { service: '', problem: 'no time service was seen below /run, and the kernel has no file' }
-    : { service, problem: `${service} keeps its state to itself` }
+    : { service, problem: `${service} does not expose its sync state` }
 }

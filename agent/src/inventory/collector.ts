@@ -90,7 +90,7 @@ export function createCollector(options: CollectorOptions): Collector {
     })
   const gpus = createGpuProbe(askGpus)
   const use = createGuestUse(options, reader)
-  const notAsked = (tool: string) => `only ${tool} tells it, which was not asked`
+  const notAsked = (tool: string) => `requires ${tool}, which was not run`
 
   const collectors: { readonly [N in SectionName]: SectionCollector<N> } = {
     system: collectSystem,
@@ -182,7 +182,7 @@ function createGpuProbe(askGpus: Sources['askGpus']) {
   }
   const detailsOf = (addresses: readonly string[]) => {
     wanted = addresses
-    return found?.of === addresses.join() ? found.details : 'the tools of the GPU were not asked'
+    return found?.of === addresses.join() ? found.details : 'the GPU tools were not run'
   }
   return { probe, detailsOf }
 }

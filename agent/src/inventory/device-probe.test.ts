@@ -81,7 +81,7 @@ it('gives up on a disk that does not answer, once, and leaves others alone after
   await clock.advance(700)
   await second
   expect(await probe.examine(request('sdc'))).toEqual({
-    problem: 'reads of sda and sdb hang, so it is left alone',
+    problem: 'skipped because reads of sda and sdb hang',
   })
   await Promise.all(release.map((each) => each()))
 })

@@ -98,7 +98,7 @@ export function createDeviceProbe(options: DeviceProbeOptions): DeviceProbe {
       if (isCurrent) return before.result
       const overdue = [...running].filter(([, run]) => run.overdue).map(([name]) => name)
       if (overdue.length >= MAX_OVERDUE && !overdue.includes(kernelName))
-        return { problem: `reads of ${overdue.join(' and ')} hang, so it is left alone` }
+        return { problem: `skipped because reads of ${overdue.join(' and ')} hang` }
       const run = running.get(kernelName) ?? start(request)
       const settled = await withPatience(clock, run.overdue ? 0 : patienceMs, run.result)
       if (settled !== undefined) return settled

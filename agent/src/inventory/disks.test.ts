@@ -229,10 +229,10 @@ describe('identity', () => {
       ['sdi', 'label:01j9z6d3kq'],
     ])
     expect(reasons).toMatchObject({
-      'disks[sda].wwid': '"naa.0000000000000000" is no world-wide id',
+      'disks[sda].wwid': '"naa.0000000000000000" is not a valid WWID',
       'disks[sdb].wwid': '"naa.5000cca0bbbbbbbb" is also on sdc',
       'disks[sdc].wwid': '"naa.5000cca0bbbbbbbb" is also on sdb',
-      'disks[sdd].serial': '"0123456789" is no serial number',
+      'disks[sdd].serial': '"0123456789" is not a valid serial number',
       'disks[sdg].serial': '"SAME1" is also on sdh',
     })
   })

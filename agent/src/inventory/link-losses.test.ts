@@ -70,7 +70,7 @@ it('one that comes and goes is told of once, with a count, until it was steady f
     await host.pass()
   }
   await host.pass()
-  expect(host.said()).toEqual(['it comes and goes: it went away 5 times or more within a day'])
+  expect(host.said()).toEqual(['it is flapping: it lost carrier 5 times or more within a day'])
   expect(host.link().carrier).toBeUndefined()
   expect(host.gaps()).toContain('links[eno8303].carrier')
   const before = host.reports()
@@ -79,7 +79,7 @@ it('one that comes and goes is told of once, with a count, until it was steady f
     host.set(losses % 3 === 0)
     await host.pass()
   }
-  expect(host.said()).toEqual(['it comes and goes: it went away 100 times or more within a day'])
+  expect(host.said()).toEqual(['it is flapping: it lost carrier 100 times or more within a day'])
   // 10, 20, 50 and 100 times.
   expect(host.reports() - before).toBe(4)
   await host.clock.advance(HOUR_MS)

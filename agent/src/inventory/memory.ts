@@ -43,7 +43,7 @@ function installedBytes(table: MemoryTable, gap: CollectContext['gap']): number 
   let sum = 0
   for (const dimm of table.dimms) {
     if (dimm.sizeBytes === undefined) {
-      gap('installedBytes', `the firmware does not tell the size of ${dimm.locator}`)
+      gap('installedBytes', `the firmware does not report the size of ${dimm.locator}`)
       return undefined
     }
     sum += dimm.sizeBytes - (dimm.persistentBytes ?? 0)

@@ -63,7 +63,7 @@ export async function collectNics(
       ...(ipAddresses && { ipAddresses }),
     }
     if (isUnsteady(name)) {
-      gap(`links[${name}].carrier`, 'it comes and goes')
+      gap(`links[${name}].carrier`, 'the link is flapping')
       links.push(lastingFactsOf(link))
       continue
     }
@@ -71,7 +71,10 @@ export async function collectNics(
       gap(`links[${name}].ovs`, 'the database of Open vSwitch is not readable here')
     const heard = typeof neighbours === 'string' ? [] : (neighbours.get(name) ?? [])
     if (heard.length > 1)
-      gap(`links[${name}].neighbour`, `it hears ${heard.length}: a switch without LLDP is between`)
+      gap(
+        `links[${name}].neighbour`,
+        `${heard.length} LLDP neighbors are visible: a switch without LLDP is in between`,
+      )
     links.push(heard.length === 1 ? { ...link, neighbour: heard[0]! } : link)
   }
   if (typeof adapters === 'string' && links.some(isAdapter)) gap('links.firmware', adapters)

@@ -31,7 +31,7 @@ export function readReadings(
   if (uptime === undefined) gap('uptimeSeconds', '/proc/uptime')
   const { synchronized, lastSyncAt, problem } = clockService(reader)
   if (problem !== undefined) gaps.push({ path: 'clock.synchronized', reason: problem })
-  gaps.push({ path: 'clock.offsetUs', reason: 'the kernel tells it by a system call only' })
+  gaps.push({ path: 'clock.offsetUs', reason: 'available only through a system call' })
   return compact({
     node,
     collectedAt: clock.now(),

@@ -160,7 +160,7 @@ async function hypervisor({ reader, gap }: CollectContext): Promise<string | und
   const named = filled(reader.text('/sys/hypervisor/type'))
   if (named !== undefined && named !== '(null)') return named
   if (flags === undefined) {
-    gap('hypervisor', 'only x86 processors tell whether they are virtual')
+    gap('hypervisor', 'hypervisor detection requires an x86 CPU')
     return undefined
   }
   if (!/\shypervisor(\s|$)/.test(flags)) return ''

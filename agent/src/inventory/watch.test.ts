@@ -156,7 +156,7 @@ it('says that facts are stale while a pass does not end, and that they are fresh
   expect(changes.slice(1)).toEqual([['disks', 'nics', 'os', 'health']])
   expect(statuses.slice(SECTION_NAMES.length)).toEqual(['STALE', 'STALE', 'STALE', 'STALE'])
   const disks = watch.current()?.sections.find((each) => each.name === 'disks')
-  expect(disks?.meta.gaps[0]?.reason).toBe('reading it anew has taken more than 30000 ms')
+  expect(disks?.meta.gaps[0]?.reason).toBe('reading it again has taken more than 30000 ms')
   expect(disks).toHaveProperty('facts')
   resolve()
   await clock.settle()

@@ -165,7 +165,7 @@ export function startInventory(options: InventoryOptions): InventoryWatch {
 /** The last known section, said to be no more than that. */
 function staleSection(section: HardwareSection, patienceMs: number): HardwareSection {
   const { meta } = section
-  const reason = `reading it anew has taken more than ${patienceMs} ms`
+  const reason = `reading it again has taken more than ${patienceMs} ms`
   const gaps = [{ path: '', reason }, ...meta.gaps.filter((gap) => gap.reason !== reason)]
   return { ...section, meta: { ...meta, status: 'STALE', gaps } }
 }

@@ -139,7 +139,7 @@ async function putAside(path: string, problem: string): Promise<KeelsonError> {
   return new KeelsonError('DATA_LOSS', `${path} is damaged: ${problem}`, {
     details: [
       `it is kept as ${aside}`,
-      'nothing on this host is touched until the coordinator sends the desired document again',
+      'nothing on this node is changed until the coordinator sends the desired state again',
     ],
   })
 }

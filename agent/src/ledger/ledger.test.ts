@@ -47,7 +47,9 @@ describe.each([
     ]
     for (const document of refused)
       await expect(ledger.store(document)).rejects.toMatchObject({ code: 'FAILED_PRECONDITION' })
-    await expect(ledger.store(documentOf(6))).rejects.toThrow('its generation is 6, stored is 7')
+    await expect(ledger.store(documentOf(6))).rejects.toThrow(
+      'its generation is 6, but 7 is already stored',
+    )
     expect(ledger.current()).toEqual(documentOf(7))
   })
 

@@ -51,9 +51,13 @@ export function checkSuccessor(
   if (next.node !== node) throw refused(`it is for node "${next.node}", this is "${node}"`)
   if (stored === undefined) return
   if (next.clusterId !== stored.clusterId)
-    throw refused(`it is of cluster ${next.clusterId}, this host is of ${stored.clusterId}`)
+    throw refused(
+      `it is for cluster ${next.clusterId}, but this node belongs to ${stored.clusterId}`,
+    )
   if (next.generation < stored.generation)
-    throw refused(`its generation is ${next.generation}, stored is ${stored.generation}`)
+    throw refused(
+      `its generation is ${next.generation}, but ${stored.generation} is already stored`,
+    )
 }
 
 /** `next` as it takes the place of `stored`. Raises as `checkSuccessor` does. */
@@ -108,7 +112,7 @@ function keyOf({ kind, uid, poolUid }: MadeItem): string {
 }
 
 function refused(why: string): KeelsonError {
-  return new KeelsonError('FAILED_PRECONDITION', `desired document refused: ${why}`)
+  return new KeelsonError('FAILED_PRECONDITION', `desired state refused: ${why}`)
 }
 
 /** A ledger that dies with the process, for tests and for the simulation. */

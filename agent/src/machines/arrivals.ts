@@ -85,16 +85,19 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
     const [, uid = '', word = ''] = /^\/machines\/([\da-f-]{36})\/(\w+)$/.exec(path) ?? []
     const guest = guests.get(uid)
     if (guest?.order.peer.node === node) return [guest, word]
-    throw new KeelsonError('PERMISSION_DENIED', 'no such machine is announced yet')
+    throw new KeelsonError('PERMISSION_DENIED', 'the target node does not expect this VM yet')
   }
 
   /** Has everything ready that the guest finds here. */
   async function makeReady({ order, spec, uid }: Guest): Promise<Readiness> {
     const [seen, notes] = await Promise.all([libvirt.look(uid, signal.signal), notebook.read(uid)])
     if (notes.arrival?.takenAt !== undefined)
-      throw new KeelsonError('ALREADY_EXISTS', 'it runs here already')
+      throw new KeelsonError('ALREADY_EXISTS', 'the VM is already running on the target node')
     if (clock.now() >= (order.until ?? Number.POSITIVE_INFINITY))
-      throw new KeelsonError('UNAVAILABLE', 'its volumes may not be used here any more')
+      throw new KeelsonError(
+        'UNAVAILABLE',
+        "the VM's volumes may no longer be used on the target node",
+      )
     // What is left of an earlier try is older than the guest by now.
     if (seen && seen.power.is !== 'Off') await libvirt.call(signal.signal, 'destroy', uid)
     for (const { isReadOnly, volume } of spec.disks) {
@@ -115,7 +118,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
   /** From now on the guest is this host's. It stands still until then: nothing is asked twice. */
   async function take({ order, spec, uid }: Guest): Promise<undefined> {
     const before = await notebook.read(uid)
-    if (!before.arrival) throw new KeelsonError('NOT_FOUND', 'its guest is not here')
+    if (!before.arrival) throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
     if (before.arrival.takenAt !== undefined) return
     const { startedAt = clock.now() } = order
     const { starts = 0 } = spec
@@ -127,20 +130,20 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
       // One that is there is resumed like every machine that has arrived.
       if (seen && seen.power.is !== 'Off') return warn(error)
       await notebook.write(uid, before)
-      throw new KeelsonError('NOT_FOUND', 'its guest is not here')
+      throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
     })
   }
 
   /** Asked by a host that may have said its word before, and would not say it now. */
   async function taken({ uid }: Guest): Promise<undefined> {
     if ((await notebook.read(uid)).arrival?.takenAt === undefined)
-      throw new KeelsonError('NOT_FOUND', 'its guest does not run here')
+      throw new KeelsonError('NOT_FOUND', 'the VM is not running on the target node')
   }
 
   async function connect(guest: Guest): Promise<Passage> {
     const { arrival } = await notebook.read(guest.uid)
     if (guest.isOver || arrival?.takenAt !== undefined)
-      throw new KeelsonError('FAILED_PRECONDITION', 'it is not to come any more')
+      throw new KeelsonError('FAILED_PRECONDITION', 'the incoming migration was cancelled')
     const socket = createConnection(await socketOf(options.libvirtUri))
     guest.ways++
     socket.on('error', warn).once('close', () => {
@@ -171,7 +174,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
               taken,
             }
             const act = words[word]
-            if (!act) throw new KeelsonError('UNIMPLEMENTED', `nobody here knows "${word}"`)
+            if (!act) throw new KeelsonError('UNIMPLEMENTED', `unknown migration request "${word}"`)
             const answer = await run(guest.uid, () => act(guest))
             onNews(guest.uid)
             return answer ?? {}
@@ -203,7 +206,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
       void setDoor([...guests.values()][0]?.order.address ?? '')
     },
     async stop() {
-      signal.abort(new KeelsonError('CANCELLED', 'the agent stops'))
+      signal.abort(new KeelsonError('CANCELLED', 'the agent is stopping'))
       guests.clear()
       await setDoor('')
       await door
@@ -223,5 +226,5 @@ async function socketOf(uri: string): Promise<string> {
       )
     )
       return path
-  throw new KeelsonError('UNAVAILABLE', `libvirt listens at none of ${SOCKETS.join(', ')}`)
+  throw new KeelsonError('UNAVAILABLE', `libvirt is not listening on any of ${SOCKETS.join(', ')}`)
 }

@@ -165,7 +165,8 @@ export function createDepartures(options: DeparturesOptions): Departures {
     const call = { proof: await proof(), clock, signal: end.signal }
     await ask(peer, `/machines/${uid}/take`, call, async () => {
       for (let waitedMs = 0; await isProcessOf(uid, pid, sysroot); waitedMs += END.everyMs) {
-        if (waitedMs >= END.mostMs) throw new KeelsonError('ABORTED', 'its process goes on')
+        if (waitedMs >= END.mostMs)
+          throw new KeelsonError('ABORTED', "the VM's QEMU process is still running")
         await sleep(clock, END.everyMs, end.signal)
       }
       const noted = notebook.write(uid, { ...(await notebook.read(uid)), hasLeft: true })
@@ -209,7 +210,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
       checkSizes(seen, readiness as Readiness)
       const notes = await notebook.read(uid)
       await notebook.write(uid, { ...notes, leaving: peer, links: seen.links })
-      tell(uid, departure, { is: 'UnderWay', message: `leaves for ${peer.node} in its turn` })
+      tell(uid, departure, { is: 'UnderWay', message: `queued for migration to ${peer.node}` })
       // Without KVM, QEMU before 9.0 misses some writes: the guest would arrive with broken memory.
       const isLive = !seen.isEmulated || options.isEmulatorSound
       const failure = await queue
@@ -230,9 +231,9 @@ export function createDepartures(options: DeparturesOptions): Departures {
       await persuade(uid, departure, isApart ? 'taken' : 'take', signal, isOver)
     } catch (cause) {
       // Should it run there all the same, the coordinator lets nobody else start it.
-      throw new KeelsonError('NOT_FOUND', `${peer.node} does not have it`, { cause })
+      throw new KeelsonError('NOT_FOUND', `the VM is not on ${peer.node}`, { cause })
     }
-    tell(uid, departure, { is: 'Arrived', message: `has arrived on ${peer.node}` })
+    tell(uid, departure, { is: 'Arrived', message: `migrated to ${peer.node}` })
   }
 
   /** It is looked at anew. */
@@ -243,13 +244,14 @@ export function createDepartures(options: DeparturesOptions): Departures {
 
   function callBack(uid: string, id: string): void {
     const departure = departures.get(uid)
-    if (departure?.id !== id) departure?.recall.abort(new KeelsonError('CANCELLED', 'called back'))
+    if (departure?.id !== id)
+      departure?.recall.abort(new KeelsonError('CANCELLED', 'migration cancelled'))
   }
 
   return {
     begin(uid, peer, id) {
       if (departures.get(uid)?.journey.is === 'UnderWay') return
-      const message = `on its way to ${peer.node}`
+      const message = `migrating to ${peer.node}`
       const departure: Departure = {
         ...{ id, peer, recall: new AbortController(), free: new AbortController() },
         journey: { is: 'UnderWay', message },
@@ -258,7 +260,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
       departures.set(uid, departure)
       departure.done = travel(uid, departure).catch((error) => {
         if (isCode(error, 'NOT_FOUND')) return tell(uid, departure, { is: 'Lost', message: '' })
-        const why = `did not get to ${peer.node}: ${errorChain(error)}`
+        const why = `migration to ${peer.node} failed: ${errorChain(error)}`
         tell(uid, departure, { is: 'GivenUp', message: why })
       })
     },
@@ -273,7 +275,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
     release: (uid) => departures.get(uid)?.free.abort(new KeelsonError('CANCELLED', 'released')),
     async stop() {
       for (const { recall } of departures.values()) recall.abort()
-      end.abort(new KeelsonError('CANCELLED', 'the agent stops'))
+      end.abort(new KeelsonError('CANCELLED', 'the agent is stopping'))
       await Promise.all([...departures.values()].map(({ done }) => done))
     },
   }
@@ -285,7 +287,7 @@ function checkSizes({ disks }: SeenMachine, { sizesBytes = {} }: Readiness): voi
     const volume = basename(device)
     const thereBytes = sizesBytes[volume] ?? sizeBytes
     if (thereBytes >= sizeBytes) continue
-    const sizes = `${thereBytes} bytes there, and ${sizeBytes} here`
+    const sizes = `${thereBytes} bytes on the target node but ${sizeBytes} on the source`
     throw new KeelsonError('FAILED_PRECONDITION', `volume ${volume} has ${sizes}`)
   }
 }

@@ -12,12 +12,12 @@ export interface EndNote {
 }
 
 const WORDS: Readonly<Record<End, string>> = {
-  Unknown: 'ended while libvirt was away',
+  Unknown: 'stopped while libvirt was unavailable',
   ShutDown: 'shut down by the guest',
-  Destroyed: 'switched off by somebody on its host',
+  Destroyed: 'powered off outside Keelson',
   Crashed: 'crashed',
   Failed: 'crashed while it started',
-  Moved: 'moved to another host by somebody',
+  Moved: 'migrated to another node outside Keelson',
 }
 const FIRST_PAUSE_MS = 1_000
 const LONGEST_PAUSE_MS = 300_000

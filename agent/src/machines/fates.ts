@@ -50,8 +50,7 @@ const UID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/
 
 /** Reads an item; its spec is undefined if the machine is to go. */
 export function readWish({ intent, spec, uid }: DesiredItem): Wish {
-  if (!UID.test(uid))
-    return { refusal: `machine refused: its uid ${JSON.stringify(uid)} is no UUID` }
+  if (!UID.test(uid)) return { refusal: `VM refused: its uid ${JSON.stringify(uid)} is not a UUID` }
   if (intent === 'Absent') return { spec: undefined, isDeleted: 'isDeleted' in spec }
   try {
     return { spec: readMachineSpec(spec), order: readMoveOrder(spec) }

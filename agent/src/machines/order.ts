@@ -53,10 +53,7 @@ export function readMoveOrder(spec: object): MoveOrder | undefined {
   }
   if (role === 'Arrives' && isPlace && isAddress(address))
     return { role, peer: place, address, ...times }
-  throw new KeelsonError(
-    'INVALID_ARGUMENT',
-    `machine refused: move ${JSON.stringify(move)} is wrong`,
-  )
+  throw new KeelsonError('INVALID_ARGUMENT', `VM refused: move ${JSON.stringify(move)} is wrong`)
 }
 
 /** Empty for a host that has not said one: nobody gets there before it does. */

@@ -144,7 +144,7 @@ export async function performStep(
       // libvirt calls it done although a guest that is starting up has not heard of it.
       const after = await libvirt.look(uid, signal)
       if (!after?.disks.some(({ device }) => device === step.device)) return
-      const message = `the guest has not let go of ${basename(step.device)} yet`
+      const message = `the guest has not released ${basename(step.device)} yet`
       throw new KeelsonError('UNAVAILABLE', message)
     }
     case 'Resize':
@@ -161,7 +161,10 @@ export async function performStep(
       await libvirt.give(signal, step.xml, ['detach-device', uid], ['--live'])
       const after = await libvirt.look(uid, signal)
       if (!after?.cards.some((card) => card.macAddress === macAddress)) return
-      throw new KeelsonError('UNAVAILABLE', `the guest has not let go of card ${macAddress} yet`)
+      throw new KeelsonError(
+        'UNAVAILABLE',
+        `the guest has not released interface ${macAddress} yet`,
+      )
     }
   }
 }

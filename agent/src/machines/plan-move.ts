@@ -24,7 +24,7 @@ export function planMove(situation: Situation): MachinePlan | undefined {
     const isOver = !seen && Object.keys(notes).length > 0
     return isOver ? { ...say('Stopping', ''), step: { type: 'Forget' } } : undefined
   }
-  if (order?.role === 'Arrives') return say('Arriving', `comes from ${order.peer.node}`)
+  if (order?.role === 'Arrives') return say('Arriving', `migrating from ${order.peer.node}`)
   return planLeaving(situation)
 }
 
@@ -33,12 +33,12 @@ function planCopy({ isComing, notes, now, order, seen }: Situation): MachinePlan
   const until = order?.role === 'Arrives' ? (order.until ?? Number.POSITIVE_INFINITY) : undefined
   if (until === undefined ? isComing : now < until)
     return {
-      ...say('Arriving', `comes from ${notes.arrival?.from}`),
+      ...say('Arriving', `migrating from ${notes.arrival?.from}`),
       nextAt: until ?? now + LOOK_AGAIN_MS,
     }
   // One that runs was started here since, and its agent has not noted that yet.
   if (seen?.power.is !== 'Paused') return undefined
-  return { ...say('Stopping', 'a copy that is not needed'), step: { type: 'SwitchOff' } }
+  return { ...say('Stopping', 'removing an unused migration copy'), step: { type: 'SwitchOff' } }
 }
 
 /** The guest is this host's, and not every document may know that yet. */
@@ -52,7 +52,7 @@ function planTaken(situation: Situation): MachinePlan | undefined {
   if (wanted) return isOn ? { ...running, step: { type: 'NoteStart' } } : undefined
   const nextAt = (notes.arrival?.takenAt ?? 0) + TAKEN_MS
   if (!isOn || isDeleted || now >= nextAt) return undefined
-  return { ...running, message: `has come from ${notes.arrival?.from}`, nextAt }
+  return { ...running, message: `migrated from ${notes.arrival?.from}`, nextAt }
 }
 
 function planLeaving({ isHeld, journey, notes, order, seen }: Situation): MachinePlan | undefined {
@@ -61,14 +61,14 @@ function planLeaving({ isHeld, journey, notes, order, seen }: Situation): Machin
   if (seen && seen.power.is !== 'Off') {
     const { power } = seen
     if (power.is === 'Paused' && power.by === 'Libvirt' && leaving)
-      return { ...moving('goes on where it was'), step: { type: 'Resume' } }
+      return { ...moving('resuming on the source node'), step: { type: 'Resume' } }
     if (!order) return leaving && { ...say('Running', ''), step: { type: 'NoteStart' } }
     if (order.role !== 'Leaves' || power.is !== 'Running') return undefined
     const { id, peer } = order
     if (journey?.is === 'GivenUp')
       return { phase: 'Ready', state: 'Running', message: journey.message, gaveUp: id }
     if (isHeld) return moving('waits for a snapshot')
-    return { ...moving(`on its way to ${peer.node}`), step: { type: 'Depart', peer, id } }
+    return { ...moving(`migrating to ${peer.node}`), step: { type: 'Depart', peer, id } }
   }
   const hasLeft = leaving !== undefined && isAway(seen, notes)
   if (!order) return hasLeft ? { ...say('Starting', ''), step: { type: 'Forget' } } : undefined
@@ -82,8 +82,8 @@ function planLeaving({ isHeld, journey, notes, order, seen }: Situation): Machin
       step: { type: 'Depart', peer: leaving, id },
     }
   if (order.role === 'Leaves')
-    return { phase: 'Ready', state: 'Stopped', message: 'ended before it had moved' }
-  return say('Starting', `waits until ${order.peer.node} has let go of it`)
+    return { phase: 'Ready', state: 'Stopped', message: 'stopped before the migration finished' }
+  return say('Starting', `waiting for ${order.peer.node} to release the VM`)
 }
 
 /** Whether its guest has left this host: libvirt forgets such machines, sooner or later. */

@@ -22,7 +22,8 @@ export function planMachine(situation: Situation): MachinePlan {
     return { ...pending('Stopping', ''), step: { type: 'Undefine' } }
   }
   if (isForeign) {
-    const message = 'libvirt has a machine with this uid that is not ours: it is left alone'
+    const message =
+      'libvirt has a domain with this UUID that Keelson does not manage; it is left alone'
     return { phase: 'Failed', state: 'Failed', message }
   }
   const { mark, xml } = renderDomain(uid, wanted, seen?.disks ?? [], host)
@@ -120,9 +121,9 @@ function planRun(
   const remarks = [
     seen.compute === compute && hasItsSize(wanted, seen) && !isForStart
       ? ''
-      : 'what has changed takes effect at the next start',
+      : 'pending changes take effect at the next start',
     power.is === 'Asleep' ? 'the guest has suspended itself' : '',
-    host.virtualization === 'kvm' ? '' : 'emulated, which is slow: its host offers no KVM',
+    host.virtualization === 'kvm' ? '' : 'emulated, which is slow: its node offers no KVM',
   ]
   return { ...running, message: remarks.filter((remark) => remark !== '').join('; ') }
 }

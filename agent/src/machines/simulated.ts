@@ -36,13 +36,13 @@ export const simulateMachines: StartMaking = ({ clock, onChange }) => {
     const { order, spec } = wish
     if (order?.role === 'Arrives') {
       if (clock.now() >= arrivesAt.get(uid)!) return running(uid, order.startedAt ?? clock.now())
-      return plainFate('Pending', 'Arriving', `comes from ${order.peer.node}`)
+      return plainFate('Pending', 'Arriving', `migrating from ${order.peer.node}`)
     }
     if (!spec?.isRunning) return plainFate(spec ? 'Ready' : 'Absent', 'Stopped', '')
     if (order?.role === 'Waits' && !startedAt.has(uid))
-      return plainFate('Pending', 'Starting', `waits until ${order.peer.node} has let go of it`)
+      return plainFate('Pending', 'Starting', `waiting for ${order.peer.node} to release the VM`)
     if (order?.role !== 'Leaves') return running(uid, clock.now())
-    return running(uid, clock.now(), 'Migrating', `on its way to ${order.peer.node}`)
+    return running(uid, clock.now(), 'Migrating', `migrating to ${order.peer.node}`)
   }
 
   /** Those that arrive are told of when they do. */

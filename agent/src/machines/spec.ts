@@ -153,7 +153,7 @@ export function readMachineSpec(spec: object): MachineSpec {
   )
   const volumes = told.map(({ volume }) => volume)
   const twice = volumes.find((volume, index) => volumes.indexOf(volume) !== index)
-  if (twice !== undefined) throw refusal(`volume ${twice} is two of its disks`)
+  if (twice !== undefined) throw refusal(`volume ${twice} is attached twice`)
   return {
     ...machine,
     ...(firmwareVolume && { firmwareVolume }),

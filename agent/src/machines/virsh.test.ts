@@ -22,7 +22,7 @@ it('takes words as words', async () => {
   const run = open()
   for (const word of ["it's; destroy test", '"a" \\ #b', 'größe', 'x'.repeat(500)])
     expect(await run(['echo', word])).toBe(word)
-  await expect(run(['echo', 'a\ndestroy test'])).rejects.toThrow('virsh cannot be told')
+  await expect(run(['echo', 'a\ndestroy test'])).rejects.toThrow('cannot pass')
 })
 
 it('says that libvirt is away', async () => {

@@ -95,7 +95,7 @@ function isWhole({ stderr, stdout }: Answer): boolean {
 /** To its line editor a control character would be a key. */
 function quote(word: string): string {
   if (/\p{Cc}/u.test(word))
-    throw new KeelsonError('INVALID_ARGUMENT', `virsh cannot be told ${JSON.stringify(word)}`)
+    throw new KeelsonError('INVALID_ARGUMENT', `cannot pass ${JSON.stringify(word)} to virsh`)
   return /^[\w./:=+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }
 

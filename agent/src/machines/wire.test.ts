@@ -20,13 +20,13 @@ it.each([1, 7, 28, 1_000])('lets only a machine through, in pieces of %i bytes',
   // What looks like a call within the memory of a guest is none.
   pass(message(LIBVIRT, 66), message(LIBVIRT, 304, other.toString('ascii')), message(0x6b656570, 1))
   expect(() => pass(message(LIBVIRT, 304, 'memory'), other)).toThrow(
-    'call 10 of program 20008086 brings no machine',
+    'libvirt call 10 of program 20008086 is not part of a migration',
   )
 })
 
 it.each([
-  ['another program', message(0x20008087, 1), /brings no machine/],
-  ['no message', Buffer.alloc(28), /0 bytes are no message/],
+  ['another program', message(0x20008087, 1), /is not part of a migration/],
+  ['no message', Buffer.alloc(28), /invalid libvirt message length: 0 bytes/],
 ])('stops %s', (_, wrong, why) => {
   expect(() => createGate()(wrong)).toThrow(why)
 })

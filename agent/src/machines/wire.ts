@@ -32,7 +32,7 @@ export function createGate(): Look {
   return followHeads(({ procedure, program }) => {
     if (program === KEEPALIVE || (program === LIBVIRT && CALLS.has(procedure))) return
     const call = `call ${procedure} of program ${program.toString(16)}`
-    throw new KeelsonError('PERMISSION_DENIED', `${call} brings no machine`)
+    throw new KeelsonError('PERMISSION_DENIED', `libvirt ${call} is not part of a migration`)
   })
 }
 
@@ -60,7 +60,10 @@ function followHeads(onHead: (head: Head) => void): Look {
       const word = (index: number) => head.readUInt32BE(4 * index)
       leftBytes = word(0) - HEAD_BYTES
       if (leftBytes < 0)
-        throw new KeelsonError('PERMISSION_DENIED', `${word(0)} bytes are no message of libvirt`)
+        throw new KeelsonError(
+          'PERMISSION_DENIED',
+          `invalid libvirt message length: ${word(0)} bytes`,
+        )
       onHead({
         program: word(1),
         procedure: word(3),

@@ -39,7 +39,7 @@ describe('hosts of a cluster', () => {
       uidOf: (node) => (node === 'n1' ? 'uid-n1' : undefined),
       async answer(node, path) {
         if (path.endsWith('/take')) return { node, path }
-        throw new KeelsonError('NOT_FOUND', 'its guest is not here')
+        throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
       },
       connect: async () => ({
         stream: new PassThrough(),
@@ -54,7 +54,7 @@ describe('hosts of a cluster', () => {
   it('ask each other, and hear why not', async () => {
     expect(await askAs(proofOf('n1'))).toEqual({ node: 'n1', path: '/machines/web/take' })
     const call = { proof: await proofOf('n1'), clock, signal }
-    const refusal = { code: 'NOT_FOUND', message: 'n2: its guest is not here' }
+    const refusal = { code: 'NOT_FOUND', message: 'n2: the VM is not on the target node' }
     await expect(ask(n2, '/machines/web/other', call)).rejects.toMatchObject(refusal)
     const never = () => Promise.reject(new KeelsonError('ABORTED', 'not after all'))
     await expect(ask(n2, '/machines/web/take', call, never)).rejects.toThrow('not after all')

@@ -35,11 +35,14 @@ export function hostBehind(
   uidOf: (node: string) => string | undefined,
 ): string {
   const { raw } = socket.getPeerCertificate()
-  if (!raw) throw new KeelsonError('UNAUTHENTICATED', 'the other side has no certificate')
+  if (!raw) throw new KeelsonError('UNAUTHENTICATED', 'the peer node presented no certificate')
   const certificate = new X509Certificate(raw)
   const authority = new X509Certificate(authorityPem)
   if (!certificate.checkIssued(authority) || !certificate.verify(authority.publicKey))
-    throw new KeelsonError('UNAUTHENTICATED', 'its certificate is not of the authority')
+    throw new KeelsonError(
+      'UNAUTHENTICATED',
+      "the peer's certificate is not signed by the cluster CA",
+    )
   return identityOf(raw, clusterId, clock, (node) => {
     const uid = uidOf(node)
     // A certificate that names no uid is of the first release, and as good as its name.

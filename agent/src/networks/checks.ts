@@ -34,7 +34,7 @@ export const cidr: Check = where((value) => {
 /** Lists with members that all are right. */
 export function listOf(check: Check): Check {
   return (value) => {
-    if (!Array.isArray(value)) return ` ${JSON.stringify(value)} is no list`
+    if (!Array.isArray(value)) return ` ${JSON.stringify(value)} is not a list`
     return firstOf(value.map((member, index) => [`[${index}]`, check(member)]))
   }
 }
@@ -63,7 +63,7 @@ export function oneOf(...texts: readonly string[]): Check {
   return (value) =>
     texts.includes(value as string)
       ? undefined
-      : ` ${JSON.stringify(value)} is none of ${texts.join(', ')}`
+      : ` ${JSON.stringify(value)} is not one of ${texts.join(', ')}`
 }
 
 /** What passes one of two checks; the second says what is wrong. */

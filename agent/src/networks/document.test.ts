@@ -50,7 +50,7 @@ it('has a router without its exit when that is not reached', () => {
 const physical = { bridge: 'br-lan', vlanId: 7 }
 it.each<[why: string, wrong: DesiredItem]>([
   ['it is meant for node "h2"', blue.network(h2)],
-  ['key 51 is that of', blue.network(h1, { key: 51 })],
+  ['tunnel key 51 is already used', blue.network(h1, { key: 51 })],
   ['key 16777216 is wrong', blue.network(h1, { key: 2 ** 24 })],
   [
     'subnets[0].cidr "10.1.0.0/33" is wrong',
@@ -61,13 +61,13 @@ it.each<[why: string, wrong: DesiredItem]>([
     'physical.bridge "a,b:c" is wrong',
     blue.network(h1, { physical: { ...physical, bridge: 'a,b:c' } }),
   ],
-  ['key 11 is that of', red.port(12, h1, { key: 11 })],
+  ['tunnel key 11 is already used', red.port(12, h1, { key: 11 })],
   ['macAddress "any" is wrong', red.port(12, h1, { macAddress: 'any' })],
   [
     'addresses[0] "10.1.0.1 10.1.0.2" is wrong',
     red.port(12, h1, { addresses: ['10.1.0.1 10.1.0.2'] }),
   ],
-  ['its network is not on this host', blue.port(12, h1)],
+  ['its network is not on this node', blue.port(12, h1)],
   ['tunnels to 10.77.0.1 lead to node "h1"', red.port(12, { ...h1, node: 'h3' })],
   ['tunnels to 10.77.0.2 lead to node "h2"', red.port(13, { ...h2, node: 'h3' })],
 ])('refuses with "%s", and keeps the rest', (why, wrong) => {

@@ -71,7 +71,7 @@ export function readDocument(items: readonly DesiredItem[], node: string): Wante
   const refusals = new Map<string, string>()
   const unreached = new Map<string, string>()
   // Packets carry only numbers: what shares one would get what is meant for another.
-  const claimKey = claims((key, owner) => `key ${key} is that of ${owner}`)
+  const claimKey = claims((key, owner) => `tunnel key ${key} is already used by ${owner}`)
   // OVN takes no database where an address is that of two hosts.
   const claimEnd = claims((end, owner) => `tunnels to ${end} lead to node "${owner}"`)
   const present = (kind: NetworkKind) =>
@@ -97,7 +97,7 @@ export function readDocument(items: readonly DesiredItem[], node: string): Wante
     checkNode(known.node)
     claimKey(known.key, uid)
     claimEnd(known.tunnelAddress, node)
-    const claimPort = claims((key, owner) => `key ${key} is that of ${owner}`)
+    const claimPort = claims((key, owner) => `tunnel key ${key} is already used by ${owner}`)
     claimsInside.set(uid, claimPort)
     const inside = read(ports.get(uid) ?? [], (port) => {
       const own = readPortSpec(port.spec)
@@ -118,7 +118,7 @@ export function readDocument(items: readonly DesiredItem[], node: string): Wante
   const byUid = new Map(networks.map((network) => [network.uid, network]))
   for (const { spec, uid } of present('port'))
     if (!refusals.has(uid) && !byUid.has((spec as PortSpec).network))
-      refusals.set(uid, 'its network is not on this host')
+      refusals.set(uid, 'its network is not on this node')
 
   const alone = read(present('router'), (item): Omit<Router, 'peers'> => {
     const { uid } = item
@@ -142,7 +142,7 @@ export function readDocument(items: readonly DesiredItem[], node: string): Wante
         claimsInside.get(each.network)!(each.key, uid)
         return [{ network, spec: each }]
       } catch (error) {
-        refusals.set(uid, `no way into network ${each.network}: ${(error as Error).message}`)
+        refusals.set(uid, `cannot connect to network ${each.network}: ${(error as Error).message}`)
         return []
       }
     })

@@ -26,7 +26,7 @@ it.each<[what: string, item: DesiredItem, known: Partial<Known>, fate: object | 
     { ...items(network), missing: new Map([[red.uid, 'br-lan']]) },
     { phase: 'Pending', message: 'there is no bridge br-lan yet' },
   ],
-  ['leaving', leaving, {}, { phase: 'Pending', message: 'being taken away' }],
+  ['leaving', leaving, {}, { phase: 'Pending', message: 'being removed' }],
   ['gone', leaving, items(leaving), { phase: 'Absent' }],
   ['a port', port, items(port), { phase: 'Ready', status: { plugged: false } }],
   [

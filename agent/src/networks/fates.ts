@@ -23,7 +23,7 @@ export const NOTHING_KNOWN: Known = {
   isLate: false,
 }
 
-const LATE = 'OVN does not take it up: see journalctl -t ovn-northd -t ovn-controller'
+const LATE = 'OVN has not applied the configuration: see journalctl -t ovn-northd -t ovn-controller'
 
 /** How an item fares; undefined for a port of another host, which that one tells. */
 export function fateOf(
@@ -48,7 +48,7 @@ export function fateOf(
     return { kind, uid, phase: 'Pending', message, status }
   }
   if (!settled.has(item)) {
-    const usual = intent === 'Absent' ? 'being taken away' : 'being set up'
+    const usual = intent === 'Absent' ? 'being removed' : 'being set up'
     return { kind, uid, phase: 'Pending', message: isLate ? LATE : usual, status }
   }
   return { kind, uid, phase: intent === 'Absent' ? 'Absent' : 'Ready', message: '', status }

@@ -72,11 +72,17 @@ export function useSwitch(
 ): readonly Operation[] {
   const bridge = findBridge(tables)
   if (bridge && bridge.owner !== user.directory)
-    throw new KeelsonError('FAILED_PRECONDITION', `there is a bridge ${BRIDGE} that is not ours`)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `bridge ${BRIDGE} already exists and is not managed by Keelson`,
+    )
   // Who has a bridge here already goes on.
   const other = bridge ? undefined : otherOvn(tables)
   if (other !== undefined && !wanted.networks.some(({ spec }) => spec.sharesSwitch))
-    throw new KeelsonError('FAILED_PRECONDITION', `another OVN has this Open vSwitch: ${other}`)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `another OVN installation controls this Open vSwitch: ${other}`,
+    )
   return [
     ...changeSettings(settingsIn(tables, user), settingsOf(user, wanted)),
     ...(bridge ? [] : makeBridge(user)),

@@ -153,7 +153,7 @@ describe('networks of two hosts', () => {
     h1!.vswitch.vsctl('set', 'Open_vSwitch', '.', 'external_ids:ovn-remote=unix:/other.sock')
     h1!.want([red.network(h1!)])
     const said = () => h1!.told().observed[0]
-    const message = 'another OVN has this Open vSwitch: unix:/other.sock'
+    const message = 'another OVN installation controls this Open vSwitch: unix:/other.sock'
     await expect.poll(said).toMatchObject({ phase: 'Failed', message })
     h1!.want([red.network(h1!, { sharesSwitch: true })])
     await expect.poll(said).toMatchObject({ phase: 'Ready' })

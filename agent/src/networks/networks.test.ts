@@ -96,10 +96,10 @@ describe('two tenants with the same addresses on three hosts', () => {
     await host!.settled()
     expect(host!.told().observed.map(({ message, phase }) => [phase, message])).toEqual([
       ['Failed', 'network refused: key 0 is wrong'],
-      ['Failed', 'its network is not on this host'],
+      ['Failed', 'its network is not on this node'],
       ['Ready', ''],
       ['Ready', ''],
-      ['Failed', `key 11 is that of ${red.port(11, host!).uid}`],
+      ['Failed', `tunnel key 11 is already used by ${red.port(11, host!).uid}`],
       ['Failed', 'port refused: addresses[0] "10.1.0.300" is wrong'],
     ])
   })

@@ -118,7 +118,10 @@ export function openOvsDatabase(options: OvsDatabaseOptions): OvsDatabase {
       const failure = (results as (Failure | null)[]).find((result) => result?.error)
       if (!failure) return
       if (failure.error === 'timed out')
-        throw new KeelsonError('ABORTED', `${name} is not as it was, or not yet as it should be`)
+        throw new KeelsonError(
+          'ABORTED',
+          `database ${name} changed concurrently or has not reached the expected state`,
+        )
       const why = [failure.error, failure.details].filter(Boolean).join(': ')
       throw new KeelsonError('FAILED_PRECONDITION', `${name} refuses the change: ${why}`)
     },

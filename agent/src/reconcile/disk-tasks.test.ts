@@ -124,8 +124,8 @@ describe('locating a disk', () => {
     tasks.offer([locate, wipe])
     await clock.settle()
     expect(phases(tasks)).toEqual([
-      't1 Failed this agent does nothing to disks',
-      'w1 Failed this agent does nothing to disks',
+      't1 Failed this agent does not support disk tasks',
+      'w1 Failed this agent does not support disk tasks',
     ])
   })
 })
@@ -153,7 +153,7 @@ describe('wiping a disk', () => {
     const tasks = startAgent(host)
     tasks.offer([wipe])
     await host.clock.settle()
-    const refusal = ['w1 Failed its time was over before it could begin']
+    const refusal = ['w1 Failed the disk task expired before it could start']
     expect(phases(tasks)).toEqual(refusal)
     const next = startAgent({ ...host, clock: createFakeClock({ now: 0 }) })
     next.offer([wipe])

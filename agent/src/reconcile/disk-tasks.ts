@@ -59,7 +59,7 @@ export const NO_DISK_TOOLS: DiskTools = {
 }
 
 async function refuse(): Promise<never> {
-  throw new KeelsonError('FAILED_PRECONDITION', 'this agent does nothing to disks')
+  throw new KeelsonError('FAILED_PRECONDITION', 'this agent does not support disk tasks')
 }
 
 /** Carries out disk tasks. */
@@ -158,7 +158,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
     await notes.write(note)
     try {
       if (clock.now() >= until)
-        throw new KeelsonError('FAILED_PRECONDITION', 'its time was over before it could begin')
+        throw new KeelsonError('FAILED_PRECONDITION', 'the disk task expired before it could start')
       await tools.wipe(diskUid, stopping.signal)
     } catch (error) {
       // Without this the next agent would call it broken off, which is no worse.
@@ -176,7 +176,8 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
 
   function tellNoted({ id, message, state }: TaskNote): void {
     if (state === 'Done') tell(id, 'Ready')
-    else tell(id, 'Failed', state === 'Failed' ? message : 'it was broken off; ask again')
+    else
+      tell(id, 'Failed', state === 'Failed' ? message : 'the disk task was interrupted; try again')
   }
 
   /** Takes over the LEDs of the agent before, whatever the document says of them. */
@@ -206,7 +207,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
     },
     observed: () => [...tasks.values()].map(({ observed }) => observed),
     async stop() {
-      stopping.abort(new KeelsonError('CANCELLED', 'the agent was stopped; ask again'))
+      stopping.abort(new KeelsonError('CANCELLED', 'the agent was stopped; try again'))
       for (const { timer } of lit.values()) timer.cancel()
       await waitAtMost(clock, STOP_GRACE_MS, Promise.all(running))
     },

@@ -97,7 +97,7 @@ describe('things', () => {
       await clock.advance(100)
     }
     expect(steps).toEqual(['0 a red', '10000 a red'])
-    const message = 'it was undone as soon as it was done'
+    const message = 'the change was reverted right after it was applied'
     expect(making.observed()).toMatchObject([{ phase: 'Pending', message }])
     await clock.advance(5_000)
     expect(making.observed()).toMatchObject([{ phase: 'Ready', message: '' }])

@@ -175,7 +175,10 @@ function startKind(create: CreateMaker, { clock, log, onChange, rng }: MakingOpt
       const { last } = item
       if (last && clock.now() - last.at < REPEAT_MS && sameData(last.step, step)) {
         item.waitsUntil = last.at + REPEAT_MS
-        tell(item, { phase: 'Pending', message: 'it was undone as soon as it was done' })
+        tell(item, {
+          phase: 'Pending',
+          message: 'the change was reverted right after it was applied',
+        })
         return
       }
       await maker.perform(step, call)

@@ -28,7 +28,7 @@ export function withFilesystem(
   const { filesystem, volumeUid: uid } = wanted
   if (filesystem === undefined || observed.phase !== 'Ready') return planned
   const message = `making an ${filesystem} file system`
-  const reason = 'it is to have one'
+  const reason = 'a file system is requested'
   const waiting = { ...planned, observed: { ...observed, phase: 'Pending' as const, message } }
   if (step !== undefined || device === undefined) return waiting
   const after = resource && { resource }

@@ -16,7 +16,7 @@ it('says what would be done, what is wrong, and nothing of kinds that nobody mak
   expect(planned.map(({ next, wanted: { uid } }) => [uid, next])).toMatchObject([
     ['u1', { type: 'Make' }],
     ['u2', { phase: 'Absent' }],
-    ['u3', { phase: 'Failed', message: 'bridge refused: "a b" is no name of a link' }],
+    ['u3', { phase: 'Failed', message: 'bridge refused: "a b" is not a valid interface name' }],
   ])
   expect(await planItems(makers, [item])).toMatchObject([{ next: { type: 'Make' } }])
 })

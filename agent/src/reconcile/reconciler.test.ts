@@ -35,7 +35,7 @@ describe('the reconciler', () => {
     const diskTasks = [{ id: 't1', diskUid: 'd1', type: 'Wipe', until: HOUR_MS }] as const
     const host = setup(document({ diskTasks }))
     await host.clock.advance(10)
-    const task = { id: 't1', phase: 'Failed', message: 'this agent does nothing to disks' }
+    const task = { id: 't1', phase: 'Failed', message: 'this agent does not support disk tasks' }
     expect([...(host.reconciler.observed()?.diskTasks.values() ?? [])]).toEqual([task])
     host.want(document({ generation: 2 }))
     await host.clock.advance(10)

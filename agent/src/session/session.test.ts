@@ -313,7 +313,7 @@ describe('a session', () => {
     expect(peers[0]?.signal.aborted).toBe(true)
     expect(take()).toEqual([])
     expect(session.status().lastError).toBe(
-      'this host holds data of cluster mine, the coordinator is of c1',
+      'this node holds data of cluster mine, but the coordinator belongs to c1',
     )
     await clock.advance(14_000)
     expect(peers).toHaveLength(1)
@@ -332,7 +332,7 @@ describe('a session', () => {
       await clock.advance(2_000)
     }
     const error = await session.ended
-    expect(error).toMatchObject({ message: 'another agent speaks for this node' })
+    expect(error).toMatchObject({ message: 'another agent is connected as this node' })
     await clock.advance(1e6)
     expect(peers).toHaveLength(3)
   })

@@ -89,7 +89,7 @@ export function startSession(options: SessionOptions): Session {
       attempt?.abort(new KeelsonError('DEADLINE_EXCEEDED', 'the coordinator sent no welcome'))
     // Only a hello says what can be made here, and a session has one.
     if (action === 'Heartbeat' && !sameData(saidKinds, content.hello().itemKinds))
-      attempt?.abort(new KeelsonError('CANCELLED', 'what can be made on this host has changed'))
+      attempt?.abort(new KeelsonError('CANCELLED', "the node's capabilities have changed"))
     else if (action === 'Heartbeat') {
       current?.outbox.beat()
       void flush()
@@ -170,7 +170,9 @@ export function startSession(options: SessionOptions): Session {
     const none = { type: 'screen', id, png: new Uint8Array(), refusal: '' } as const
     try {
       const png = await content.consoles?.capture(machineUid)
-      await link.send(png ? { ...none, png } : { ...none, refusal: 'there are no screens' })
+      await link.send(
+        png ? { ...none, png } : { ...none, refusal: 'screenshots are not supported on this node' },
+      )
     } catch (error) {
       await link.send({ ...none, refusal: errorChain(error) }).catch(() => undefined)
     }
@@ -178,13 +180,16 @@ export function startSession(options: SessionOptions): Session {
 
   function welcomeOf(message: CoordinatorMessage): Welcome {
     if (message.type !== 'welcome')
-      throw new KeelsonError('INTERNAL', 'the coordinator spoke before it welcomed this agent')
+      throw new KeelsonError(
+        'INTERNAL',
+        'protocol error: the coordinator sent a message before Welcome',
+      )
     const { welcome } = message
     const { clusterId } = content.hello()
     if (clusterId !== '' && clusterId !== welcome.clusterId)
       throw new KeelsonError(
         'FAILED_PRECONDITION',
-        `this host holds data of cluster ${clusterId}, the coordinator is of ${welcome.clusterId}`,
+        `this node holds data of cluster ${clusterId}, but the coordinator belongs to ${welcome.clusterId}`,
       )
     machine.welcomed(steady.now(), welcome.heartbeatIntervalMs)
     since = clock.now()
@@ -242,7 +247,7 @@ export function startSession(options: SessionOptions): Session {
     since = clock.now()
     lastError = errorChain(failure)
     if (machine.state() === 'Closed') {
-      const message = 'another agent speaks for this node'
+      const message = 'another agent is connected as this node'
       end(new KeelsonError('ABORTED', message, { cause: failure }))
       return
     }
@@ -275,7 +280,7 @@ export function startSession(options: SessionOptions): Session {
       timer?.cancel()
       gathering?.cancel()
       current = undefined
-      attempt?.abort(new KeelsonError('CANCELLED', 'the agent stops'))
+      attempt?.abort(new KeelsonError('CANCELLED', 'the agent is stopping'))
       end(undefined)
     },
   }

@@ -21,7 +21,7 @@ it('a machine that does not exist says so, repeats what it is told, and stops', 
   const textOf = (id: number) =>
     said.flatMap((one) => (one.id === id ? [Buffer.from(one.data).toString()] : [])).join('')
   type(1, '')
-  expect(textOf(1)).toContain('Machine web is simulated, as its host sim-a-01')
+  expect(textOf(1)).toContain('VM web is simulated, as its node sim-a-01')
   type(1, 'hex\x7fy\r')
   expect(textOf(1)).toContain('web$ hex\b \by\r\nhey\r\nweb$ ')
   type(2, '')

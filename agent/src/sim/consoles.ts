@@ -14,7 +14,7 @@ interface Open {
 
 /** How often an open console looks whether its machine still runs. */
 const LOOK_MS = 1_000
-const HELP = 'help, uptime, and whatever else: it is repeated'
+const HELP = 'commands: help, uptime; other input is echoed'
 
 /** Consoles of the machines among `items` that should run. */
 export function inventConsoles(
@@ -73,7 +73,7 @@ export function inventConsoles(
     const console = { id, uid, line: '', say }
     open.set(uid, console)
     // Whoever comes along with it from another host has a line begun.
-    say(`\r\nMachine ${name} is simulated, as its host ${node}: nothing runs here.\r\n${name}$ `)
+    say(`\r\nVM ${name} is simulated, as its node ${node}: nothing runs here.\r\n${name}$ `)
     timer ??= clock.after(LOOK_MS, look)
     return console
   }

@@ -113,5 +113,5 @@ async function answer(line: string, hosts: readonly SimulatedHost[]): Promise<Co
 function find(hosts: readonly SimulatedHost[], name: string): SimulatedHost {
   const host = hosts.find((candidate) => candidate.name === name)
   if (host) return host
-  throw new KeelsonError('NOT_FOUND', `there is no simulated host "${name}"`)
+  throw new KeelsonError('NOT_FOUND', `there is no simulated node "${name}"`)
 }

@@ -12,7 +12,7 @@ export function inventDiskTools({ sections }: HardwareInventory, notes: TaskNote
       const disk = disks?.find((each) => each.uid === uid)
       if (disk !== undefined) return disk
     }
-    throw new KeelsonError('FAILED_PRECONDITION', `disk ${uid} is not in this host`)
+    throw new KeelsonError('FAILED_PRECONDITION', `disk ${uid} is not in this node`)
   }
   return {
     notes,

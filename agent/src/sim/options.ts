@@ -42,31 +42,31 @@ export interface SimOptions {
 }
 
 /** What `--help` prints. */
-export const SIM_HELP = `keelson-sim-agent simulates hosts: the real agent, over invented hardware and disks
+export const SIM_HELP = `keelson-sim-agent simulates nodes: the real agent, over invented hardware and disks
 
 Usage:
-  keelson-sim-agent run --data DIR [flags]         run the hosts
-  keelson-sim-agent stop HOST --data DIR           cut the power of a host
+  keelson-sim-agent run --data DIR [flags]         run the nodes
+  keelson-sim-agent stop HOST --data DIR           cut the power of a node
   keelson-sim-agent start HOST --data DIR          switch it on again
 ${commandsOfTroubles()}
   keelson-sim-agent mend HOST --data DIR           it is well again
-  keelson-sim-agent list --data DIR                show the hosts
+  keelson-sim-agent list --data DIR                show the nodes
 
 Flags of run:
   --server HOST:PORT[,…]  the coordinators (env KEELSON_SERVER; default 127.0.0.1:7443)
-  --join-token-file FILE  join token for all the hosts, or env KEELSON_JOIN_TOKEN
-  --count N               hosts (default 24)
-  --racks N               racks the hosts are spread over, at most 26 (default 3)
-  --name-prefix NAME      hosts are called NAME-a-01, NAME-b-01, … (default sim)
-  --pool-size SIZE        size of each host's disk (default 1TiB)
+  --join-token-file FILE  join token for all the nodes, or env KEELSON_JOIN_TOKEN
+  --count N               nodes (default 24)
+  --racks N               racks the nodes are spread over, at most 26 (default 3)
+  --name-prefix NAME      nodes are called NAME-a-01, NAME-b-01, … (default sim)
+  --pool-size SIZE        size of each node's disk (default 1TiB)
   --ephemeral             keep disks and ledgers in memory: gone with the process, and quicker
   --copy-speed SIZE       how much of a volume is copied in a second (default 20GiB)
   --written PERCENT       how much of a thin volume its users have written (default 0)
   --log-level LEVEL       trace, debug, info, warn, error (default info)
   --log-pretty            readable lines instead of JSON
 
-A simulated host accepts FILE and FILE_THIN pools under any path; what is in them exists in the
-simulation only. Everything is kept in DIR (unless ephemeral), so the hosts are the same after a
+A simulated node accepts FILE and FILE_THIN pools under any path; what is in them exists in the
+simulation only. Everything is kept in DIR (unless ephemeral), so the nodes are the same after a
 restart.
 `
 
@@ -90,7 +90,7 @@ export function parseSimInvocation(args: readonly string[], env: Environment = {
   const dataDirectory = resolve(values.data)
   const hostCommand = HOST_COMMANDS.find((known) => known === command)
   if (hostCommand) {
-    if (host === undefined) throw usage(`${command} takes the name of a host`)
+    if (host === undefined) throw usage(`${command} takes the name of a node`)
     return { command: hostCommand, dataDirectory, host }
   }
   if (host !== undefined) throw usage(`unexpected "${host}"`)

@@ -70,7 +70,7 @@ describe('the command line of the simulation', () => {
     ['run --data d --pool-size big', 'is not a size'],
     ['run --data d --written 61', 'is not a whole number from 0 to 60'],
     ['run --data d extra', 'unexpected "extra"'],
-    ['stop --data d', 'stop takes the name of a host'],
+    ['stop --data d', 'stop takes the name of a node'],
     ['fly --data d', 'unknown command "fly"'],
   ])('refuses "%s"', (line, problem) => {
     expect(() => parseSimInvocation(line.split(' '))).toThrow(problem)

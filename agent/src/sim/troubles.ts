@@ -15,10 +15,10 @@ import type {
 export const TROUBLES = {
   wear: 'its disk is about to fail',
   ecc: 'a memory module corrects errors',
-  'one-switch': 'all its cables end at one switch',
+  'one-switch': 'all its links connect to one switch',
   unplug: 'a cable comes out',
   slow: 'a link is slower than the other of its bond',
-  flap: 'a link comes and goes',
+  flap: 'a link flaps',
   fill: 'its pools run out of space',
 } as const satisfies Readonly<Record<string, string>>
 
@@ -127,7 +127,7 @@ function withBadLink(nics: NicFacts, change: (link: NetworkLink) => NetworkLink)
 export function gapsOf({ links }: NicFacts): readonly Gap[] {
   const unsteady = links.filter(({ carrier }) => carrier === undefined)
   return unsteady.map(({ name }) => ({
-    ...{ path: `links[${name}].carrier`, reason: 'it comes and goes' },
+    ...{ path: `links[${name}].carrier`, reason: 'the link is flapping' },
   }))
 }
 

@@ -178,7 +178,7 @@ async function checkUnused(disk: string, device: string): Promise<void> {
       reason: 'in-use',
       details: [
         ...partitions.map((partition) => `partition /dev/${partition}`),
-        'partitions are never removed for a pool: delete them by hand if nobody needs them',
+        'partitions are never removed automatically; delete them manually if they are unused',
       ],
     })
   await checkUnclaimed(disk, device)
@@ -231,7 +231,7 @@ function signed(disk: string, device: string, signatures: readonly DiskSignature
   const found = signatures.map(({ type, offsetBytes }) => `${type} at offset ${offsetBytes}`)
   const problem = `disk ${nameOf(disk, device)} is not empty: it has ${found[0]}`
   return new KeelsonError('FAILED_PRECONDITION', problem, {
-    details: [...found.slice(1), 'a pool made with wipe destroys what is there'],
+    details: [...found.slice(1), "create the pool with wipe to destroy the disk's contents"],
   })
 }
 

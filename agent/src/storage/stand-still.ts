@@ -40,7 +40,7 @@ export async function createStillRunner(
       const acceptExitCodes = [...(command.acceptExitCodes ?? [0]), TOO_LONG]
       const result = await runner.run({ ...standingStill(command, paths), acceptExitCodes })
       if (result.exitCode !== TOO_LONG) return result
-      const problem = `${command.file} took more than ${LONGEST_SECONDS} s, and writers wait for it`
+      const problem = `${command.file} took more than ${LONGEST_SECONDS} s while writes were suspended`
       throw new KeelsonError('DEADLINE_EXCEEDED', problem)
     },
   }

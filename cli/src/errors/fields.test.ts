@@ -5,7 +5,7 @@ import { inWordsOf } from './index.ts'
 it.each([
   ['vm create a', 'spec.compute.memory_bytes: 3 is no multiple', '--memory: 3 is no multiple'],
   ['vm create a', 'spec.disks[0].new_volume.spec: size 1024', '--disk: size 1024'],
-  ['vm create a', 'spec.disks[1].volume: "A" is no name', '--volume: "A" is no name'],
+  ['vm create a', 'spec.disks[1].volume: "A" is not a name', '--volume: "A" is not a name'],
   ['volume create a', 'spec.rules.nodes[0]: node name "A_B"', '--node: node name "A_B"'],
   ['vm create a --file a.yaml', 'spec.compute.memory_bytes: 3', 'compute.memoryBytes: 3'],
   ['vm create a --file=a.yaml', 'spec.disks[0].new_volume: x', 'disks[0].newVolume: x'],

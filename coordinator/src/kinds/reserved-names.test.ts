@@ -6,7 +6,7 @@ it('an older volume keeps a name that no new one gets', () => {
   const spec = { sizeBytes: 2 ** 20, storageClass: '', pool: '', replicas: 1, nodes: [] }
   const create = (name: string) =>
     world.run('CreateVolume', name, { name, labels: {}, spec: { ...spec, sourceSnapshot: '' } })
-  expect(() => create('all')).toThrow('no new volume can be called "all"')
+  expect(() => create('all')).toThrow('the volume name "all" is reserved')
 
   create('old')
   const old = world.state.volumes.get('old')!

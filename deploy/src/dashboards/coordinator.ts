@@ -10,7 +10,7 @@ const OURS = 'and on (job, instance) keelson_coordinator_leading'
 export const coordinator: Dashboard = {
   uid: 'keelson-coordinator',
   title: 'coordinator',
-  description: 'Does a coordinator lead, and is it quick and well?',
+  description: 'Leader election, commit latency and health of the coordinators.',
   rows: [
     [
       4,
@@ -19,18 +19,18 @@ export const coordinator: Dashboard = {
         ...{ colours: ['red', [1, 'green'], [2, 'orange']], nothing: 'nobody' },
       }),
       stat('Standing by', 'sum(keelson_coordinator_leading == bool 0)'),
-      stat('Hosts connected', 'max(keelson_agent_sessions)'),
-      stat('Slow commits take', commits('0.99'), {
+      stat('Nodes connected', 'max(keelson_agent_sessions)'),
+      stat('Tail commit latency', commits('0.99'), {
         ...{ unit: 's', colours: ['green', [0.1, 'orange'], [0.5, 'red']], nothing: '–' },
       }),
-      stat('Controllers that fail', 'sum(keelson_controller_failing)', { colours: FEW }),
-      stat('Store members off', orZero('sum(keelson_store_member_healthy == bool 0)'), {
+      stat('Failing controllers', 'sum(keelson_controller_failing)', { colours: FEW }),
+      stat('Unhealthy etcd members', orZero('sum(keelson_store_member_healthy == bool 0)'), {
         colours: NONE,
       }),
-      stat('Left for the store', 'min(keelson_store_free_bytes)', {
+      stat('Store free space', 'min(keelson_store_free_bytes)', {
         ...{ unit: 'bytes', colours: ['red', [2 ** 30, 'orange'], [4 * 2 ** 30, 'green']] },
       }),
-      stat('Authority ends in', 'min(keelson_authority_expiry_timestamp_seconds) - time()', {
+      stat('CA expires in', 'min(keelson_authority_expiry_timestamp_seconds) - time()', {
         ...{ unit: 's', colours: ['red', [30 * 86_400, 'orange'], [90 * 86_400, 'green']] },
         decimals: 0,
       }),
@@ -38,7 +38,7 @@ export const coordinator: Dashboard = {
     [
       8,
       lines(
-        'Time until a commit is durable',
+        'Commit latency',
         { 'half of them': commits('0.5'), '99 of 100': commits('0.99') },
         { unit: 's' },
       ),

@@ -14,14 +14,14 @@ const ERRORS = { colours: ['text', [1, 'orange']] } as const
 /** One host, chosen above or in the table of all. */
 export const host: Dashboard = {
   uid: 'keelson-host',
-  title: 'one host',
-  description: 'How is this host, and what is it made of?',
+  title: 'one node',
+  description: 'Health and hardware metrics of one node.',
   choices: { node: { title: 'Host', query: 'label_values(keelson_node_online, node)' } },
   rows: [
     [
       4,
       stat('Online', `max(keelson_node_online${HERE})`, YES),
-      stat('Takes work', `max(keelson_node_schedulable${HERE})`, YES),
+      stat('Schedulable', `max(keelson_node_schedulable${HERE})`, YES),
       stat('Up for', `max(keelson_node_uptime_seconds${HERE})`, { unit: 's', decimals: 0 }),
       stat('Memory in use', memoryUsed(HERE), FULL),
       stat('Pools in use', poolsUsed('node', HERE), FULL),
@@ -73,14 +73,14 @@ export const host: Dashboard = {
         { unit: 'celsius' },
       ),
       lines(
-        'Temperatures by the management controller',
+        'BMC temperatures',
         {
           '{{sensor}}':
             'max by (sensor) (keelson_node_bmc_sensor_value{node="$node",sensor=~"(?i).*temp.*"})',
         },
         { unit: 'celsius' },
       ),
-      lines('Links lost or back', {
+      lines('Link carrier changes', {
         '{{link}}': `max by (link) (increase(keelson_node_link_carrier_changes${HERE}[10m]))`,
       }),
     ],

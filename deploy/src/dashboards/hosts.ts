@@ -8,28 +8,28 @@ const HOTTEST = 'max by (node) (keelson_node_disk_temperature_celsius)'
 export const hosts: Dashboard = {
   uid: 'keelson-hosts',
   title: 'hosts',
-  description: 'Which hosts need somebody?',
+  description: 'Health of all nodes.',
   rows: [
     [
       4,
       stat('Away', 'sum(keelson_node_online == bool 0)', { colours: NONE }),
       stat('Cordoned', 'sum(keelson_node_schedulable == bool 0)', { colours: FEW }),
-      stat('Disks in trouble', orZero(`sum(keelson_node_parts{part="disk",${TROUBLE}})`), {
+      stat('Unhealthy disks', orZero(`sum(keelson_node_parts{part="disk",${TROUBLE}})`), {
         colours: NONE,
       }),
-      stat('Other parts in trouble', orZero(`sum(keelson_node_parts{part!="disk",${TROUBLE}})`), {
+      stat('Other unhealthy parts', orZero(`sum(keelson_node_parts{part!="disk",${TROUBLE}})`), {
         colours: FEW,
       }),
       stat('Most worn disk', 'max(keelson_node_disk_wear_used_ratio)', WEAR),
       stat('Hottest disk', 'max(keelson_node_disk_temperature_celsius)', HEAT),
       stat('Fullest memory', `max(${memoryUsed()})`, FULL),
-      stat('Clocks out of step', 'sum(keelson_node_clock_synchronized == bool 0)', {
+      stat('Unsynchronized clocks', 'sum(keelson_node_clock_synchronized == bool 0)', {
         colours: FEW,
       }),
     ],
     [
       13,
-      table('All hosts', {
+      table('All nodes', {
         labels: { node: 'Host', rack: 'Rack' },
         query: RACKS,
         link: TO_HOST,

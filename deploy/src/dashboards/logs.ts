@@ -11,7 +11,7 @@ const count = (by: string) => `sum by (${by}) (count_over_time(${CHOSEN} [$__aut
 export const logs: Dashboard = {
   uid: 'keelson-logs',
   title: 'logs',
-  description: 'What do agents, coordinators and the Kubernetes layer complain about?',
+  description: 'Logs of agents, coordinators and the Kubernetes layer.',
   source: 'loki',
   choices: {
     process: {
@@ -22,14 +22,14 @@ export const logs: Dashboard = {
       title: 'Level',
       options: { 'warnings and errors': 'warn|error|fatal', errors: 'error|fatal', all: '.+' },
     },
-    host: { title: 'Host begins with', typed: true },
+    host: { title: 'Node name prefix', typed: true },
   },
   rows: [
     [
       6,
       lines('Lines by level', { '{{severity_text}}': count('severity_text') }, { isStacked: true }),
       lines('Lines by process', { '{{service_name}}': count('service_name') }, { isStacked: true }),
-      lines('Lines of the loudest hosts', { '{{host_name}}': `topk(5, ${count('host_name')})` }),
+      lines('Nodes with the most log lines', { '{{host_name}}': `topk(5, ${count('host_name')})` }),
     ],
     [
       20,

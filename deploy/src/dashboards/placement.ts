@@ -29,15 +29,15 @@ const TAKES_NOTHING = withRack(
 export const placement: Dashboard = {
   uid: 'keelson-placement',
   title: 'placement',
-  description: 'Is there room for what comes, and for what a lost host or rack leaves behind?',
+  description: 'Free capacity for growth and for the failure of a node or rack.',
   rows: [
     [
       4,
-      stat('Hosts that take nothing', orZero(`count(count by (node) (${TAKES_NOTHING}))`), {
+      stat('Unschedulable nodes', orZero(`count(count by (node) (${TAKES_NOTHING}))`), {
         colours: FEW,
       }),
       stat('Free in pools', 'sum(keelson_pool_free_bytes)', { unit: 'bytes', decimals: 1 }),
-      stat('Free without the largest host', `min(${leftWithout('node')})`, {
+      stat('Free without the largest node', `min(${leftWithout('node')})`, {
         ...{ unit: 'bytes', decimals: 1, colours: ENOUGH },
       }),
       stat('Free without the largest rack', `min(${leftWithout('rack')})`, {
@@ -46,7 +46,7 @@ export const placement: Dashboard = {
       stat('Free memory', 'sum(keelson_node_memory_available_bytes)', {
         ...{ unit: 'bytes', decimals: 1 },
       }),
-      stat('Machines not running', orZero('sum(keelson_virtual_machines{phase!="Running"})')),
+      stat('VMs not running', orZero('sum(keelson_virtual_machines{phase!="Running"})')),
     ],
     [
       8,
@@ -56,7 +56,7 @@ export const placement: Dashboard = {
         `1 - sum by (pool, rack) (${free}) / (sum by (pool, rack) (${size}) > 0)`,
         FULL,
       ),
-      table('Hosts that take nothing', {
+      table('Unschedulable nodes', {
         labels: { node: 'Host', rack: 'Rack', why: 'Because' },
         query: TAKES_NOTHING,
         link: TO_HOST,

@@ -20,15 +20,15 @@ const used = (resource: string) =>
 export const tenants: Dashboard = {
   uid: 'keelson-tenants',
   title: 'tenants',
-  description: 'Who will soon need more than their quota?',
+  description: 'Quota usage by tenant.',
   rows: [
     [
       4,
       stat('Tenants', 'count(count by (tenant) (keelson_tenant_used_in_tree))'),
-      stat('Use all of a quota', orZero(`count(max by (tenant) (${share('.+')}) >= 1)`), {
+      stat('At quota', orZero(`count(max by (tenant) (${share('.+')}) >= 1)`), {
         colours: NONE,
       }),
-      stat('Use nine tenths', orZero(`count(max by (tenant) (${share('.+')}) >= 0.9)`), {
+      stat('At 90% of quota', orZero(`count(max by (tenant) (${share('.+')}) >= 0.9)`), {
         colours: FEW,
       }),
       stat('Virtual CPUs', 'sum(keelson_tenant_used{resource="cpuMillis"}) / 1000'),
@@ -37,7 +37,7 @@ export const tenants: Dashboard = {
     ],
     [
       12,
-      table('Part of their quota that tenants use, with those below them', {
+      table('Quota usage, including descendant tenants', {
         labels: { tenant: 'Tenant' },
         query: 'count by (tenant) (keelson_tenant_quota)',
         order: ['-Highest'],
@@ -54,9 +54,9 @@ export const tenants: Dashboard = {
     ],
     [
       8,
-      lines('Virtual CPUs of the largest', { '{{tenant}}': `(${used('cpuMillis')}) / 1000` }),
-      lines('Memory of the largest', { '{{tenant}}': used('memoryBytes') }, { unit: 'bytes' }),
-      lines('Storage of the largest', { '{{tenant}}': used('storageBytes') }, { unit: 'bytes' }),
+      lines('Top tenants by vCPUs', { '{{tenant}}': `(${used('cpuMillis')}) / 1000` }),
+      lines('Top tenants by memory', { '{{tenant}}': used('memoryBytes') }, { unit: 'bytes' }),
+      lines('Top tenants by storage', { '{{tenant}}': used('storageBytes') }, { unit: 'bytes' }),
     ],
   ],
 }

@@ -10,23 +10,27 @@ const PACE = 'max(-deriv(keelson_resync_remaining_bytes[5m]))'
 export const volumes: Dashboard = {
   uid: 'keelson-volumes',
   title: 'volumes',
-  description: 'Is any data at risk, and when will it be safe again?',
+  description: 'Volume health, resync progress and pool usage.',
   rows: [
     [
       4,
       stat('Failed', orZero('sum(keelson_volumes{phase="Failed"})'), { colours: NONE }),
       stat('Degraded', orZero('sum(keelson_volumes{phase="Degraded"})'), { colours: FEW }),
       stat('Ready', orZero('sum(keelson_volumes{phase="Ready"})')),
-      stat('Copies not ready', orZero('sum(keelson_replicas{phase!="Ready"})'), { colours: FEW }),
-      stat('Still to copy', LEFT, { unit: 'bytes' }),
-      stat('Copied in', `(${LEFT} > 0) / (${PACE} > 0)`, { unit: 's', decimals: 0, nothing: '–' }),
+      stat('Replicas not ready', orZero('sum(keelson_replicas{phase!="Ready"})'), { colours: FEW }),
+      stat('Left to resync', LEFT, { unit: 'bytes' }),
+      stat('Resync time left', `(${LEFT} > 0) / (${PACE} > 0)`, {
+        unit: 's',
+        decimals: 0,
+        nothing: '–',
+      }),
       stat('Pools not ready', 'sum(keelson_pool_ready == bool 0)', { colours: NONE }),
       stat('Fullest pool', `max(${poolsUsed('node, pool')})`, FULL),
     ],
     [
       8,
       lines('Volumes', { '{{phase}}': 'sum by (phase) (keelson_volumes)' }, { isStacked: true }),
-      lines('Still to copy', { left: LEFT }, { unit: 'bytes' }),
+      lines('Left to resync', { left: LEFT }, { unit: 'bytes' }),
       lines('Copies', {
         'under way': orZero('sum(keelson_resyncs{state="Running"})'),
         'wait for their turn': orZero('sum(keelson_resyncs{state="Waiting"})'),

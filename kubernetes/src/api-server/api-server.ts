@@ -113,7 +113,7 @@ export function createApiServer(
       const { object, type } = line as Told<T>
       if (type === 'ERROR') {
         const code = object.code === 410 ? 'OUT_OF_RANGE' : 'UNAVAILABLE'
-        throw new KeelsonError(code, object.message ?? 'the watch broke off')
+        throw new KeelsonError(code, object.message ?? 'the Kubernetes watch was interrupted')
       }
       yield {
         type: WatchType[`WATCH_TYPE_${type}`],

@@ -32,22 +32,22 @@ export interface RunOptions {
 }
 
 /** What `--help` prints. */
-export const HELP = `keelson-kubernetes gives a Kubernetes cluster volumes of Keelson
+export const HELP = `keelson-kubernetes connects a Kubernetes cluster to Keelson
 
 Usage:
   keelson-kubernetes run --ca FILE --token-file FILE [flags]
 
 Flags:
-  --ca FILE               certificate of the cluster's authority, PEM
-  --token-file FILE       its token: keelson cluster token create --user kubernetes --role kubernetes
-  --server HOST:PORT[,…]  the coordinators (env KEELSON_SERVER; default 127.0.0.1:7443)
-  --csi-socket PATH       where csi-provisioner and its like ask (default /run/csi/csi.sock)
-  --kubeconfig FILE       keep classes, labels of nodes and what \`kubectl get hosts,volumes\` shows
-  --in-cluster            the same, with the account of the pod this runs in
-  --scheduler-port PORT   tell a scheduler on this host, or in this pod, where the data of pods is
-  --log-pretty            readable lines instead of JSON
+  --ca FILE               Keelson cluster CA certificate, PEM
+  --token-file FILE       API token: keelson cluster token create --user kubernetes --role kubernetes
+  --server HOST:PORT[,…]  coordinator addresses (env KEELSON_SERVER; default 127.0.0.1:7443)
+  --csi-socket PATH       CSI controller socket for the sidecars (default /run/csi/csi.sock)
+  --kubeconfig FILE       run the controllers for storage classes, node labels and custom resources
+  --in-cluster            like --kubeconfig, but with the pod's service account
+  --scheduler-port PORT   serve the scheduler extender for data locality on this loopback port
+  --log-pretty            log readable lines instead of JSON
 
-The agent of each host mounts what is made here: keelson-agent run --csi-socket PATH.
+Each node's agent serves the CSI node plugin: keelson-agent run --csi-socket PATH.
 
 Example:
   keelson-kubernetes run --server 10.0.0.1:7443 --ca /etc/keelson/ca.pem \\
@@ -90,14 +90,14 @@ function kubernetesOf({
   'scheduler-port': port,
 }: ReturnType<typeof parse>['values']): Pick<RunOptions, 'kubeconfig' | 'schedulerPort'> {
   if (isInCluster && file !== undefined)
-    throw usage('--kubeconfig and --in-cluster exclude each other')
-  if (file === '') throw usage('--kubeconfig names no file')
+    throw usage('--kubeconfig and --in-cluster are mutually exclusive')
+  if (file === '') throw usage('--kubeconfig needs a file name')
   const kubeconfig = isInCluster ? 'in-cluster' : file && resolve(file)
   if (port === undefined) return { kubeconfig, schedulerPort: undefined }
   if (kubeconfig === undefined)
     throw usage('--scheduler-port needs --kubeconfig or --in-cluster: claims are looked up there')
   if (!/^\d{1,5}$/.test(port) || Number(port) < 1 || Number(port) > 65_535)
-    throw usage(`--scheduler-port "${port}" is no port from 1 to 65535`)
+    throw usage(`--scheduler-port "${port}" is not a port from 1 to 65535`)
   return { kubeconfig, schedulerPort: Number(port) }
 }
 

@@ -16,7 +16,7 @@ export function pageOf<T extends Resource>(
   token: string,
 ): { readonly items: readonly T[]; readonly nextToken: string } {
   if (token !== '' && !token.startsWith(AFTER))
-    throw new KeelsonError('ABORTED', `"${token}" is no token of a page; begin the list anew`)
+    throw new KeelsonError('ABORTED', `invalid page token "${token}"; list again from the start`)
   if (most < 0) throw new KeelsonError('INVALID_ARGUMENT', 'max_entries is negative')
   const nameOf = ({ meta }: T) => meta?.name ?? ''
   const rest = items

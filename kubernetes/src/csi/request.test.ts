@@ -70,7 +70,9 @@ describe('a size', () => {
 
   it('is refused above the limit, with both', () => {
     const range = { requiredBytes: GIB, limitBytes: GIB }
-    expect(() => sizeFor(range, 2n * GIB)).toThrow('it needs 2 GiB, and may have 1 GiB at most')
+    expect(() => sizeFor(range, 2n * GIB)).toThrow(
+      'the volume needs 2 GiB, which exceeds the requested limit of 1 GiB',
+    )
     expect(() => sizeFor({ requiredBytes: -1n, limitBytes: 0n })).toThrow('negative')
   })
 })

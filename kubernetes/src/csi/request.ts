@@ -100,13 +100,16 @@ const SMALLEST_BYTES = 2n ** 20n
 export function sizeFor(range: CapacityRange | undefined, leastBytes = 0n): bigint {
   const { limitBytes = 0n, requiredBytes = 0n } = range ?? {}
   if (limitBytes < 0n || requiredBytes < 0n)
-    throw new KeelsonError('INVALID_ARGUMENT', 'a size is negative')
+    throw new KeelsonError('INVALID_ARGUMENT', 'capacity_range must not be negative')
   const asked = requiredBytes || leastBytes || DEFAULT_BYTES
   const needed = [leastBytes, SMALLEST_BYTES].reduce((a, b) => (a > b ? a : b), asked)
   const sizeBytes = ((needed + BLOCK_BYTES - 1n) / BLOCK_BYTES) * BLOCK_BYTES
   if (limitBytes === 0n || sizeBytes <= limitBytes) return sizeBytes
   const [size, limit] = [sizeBytes, limitBytes].map((bytes) => formatSize(Number(bytes)))
-  throw new KeelsonError('OUT_OF_RANGE', `it needs ${size}, and may have ${limit} at most`)
+  throw new KeelsonError(
+    'OUT_OF_RANGE',
+    `the volume needs ${size}, which exceeds the requested limit of ${limit}`,
+  )
 }
 
 /**

@@ -44,7 +44,7 @@ export async function settle<T extends Resource>(
   } catch {
     const item = mirror.all().get(name)
     const details = item ? troublesOf(item) : []
-    throw new KeelsonError('DEADLINE_EXCEEDED', `${kind} "${name}" takes longer`, { details })
+    throw new KeelsonError('DEADLINE_EXCEEDED', `${kind} "${name}" is not ready yet`, { details })
   }
 }
 

@@ -27,5 +27,5 @@ it('says why a host cannot mount', () => {
     Node.fromPartial({ status: { phase, offlineSince: new Date(Date.UTC(2026, 0, 1)) } })
   expect(refusalOf('n1', host(NodePhase.NODE_PHASE_ONLINE))).toBeUndefined()
   expect(refusalOf('n1', host(NodePhase.NODE_PHASE_OFFLINE))).toMatch(/2026-01-01T00:00:00Z/)
-  expect(refusalOf('n1', undefined)).toMatch(/no agent/)
+  expect(refusalOf('n1', undefined)).toMatch(/no Keelson agent/)
 })

@@ -21,9 +21,9 @@ export function scoresOf(volumes: readonly Volume[]): ReadonlyMap<string, number
 
 /** Why a host cannot mount volumes now; undefined if it can. */
 export function refusalOf(name: string, host: Node | undefined): string | undefined {
-  if (!host) return `host ${name} has no agent of Keelson, which mounts its volumes`
+  if (!host) return `node ${name} has no Keelson agent to mount the pod's volumes`
   if (host.status?.phase === NodePhase.NODE_PHASE_ONLINE) return undefined
   const since = host.status?.offlineSince
   const silence = since ? ` since ${since.toISOString().slice(0, 19)}Z` : ''
-  return `the agent of host ${name}, which mounts its volumes, is not heard${silence}`
+  return `the Keelson agent on node ${name} is unreachable${silence}`
 }

@@ -39,7 +39,7 @@ it('answers once it knows where the data is, and by the nodes that were asked fo
   const early = ask('prioritize', 'data').finally(() => {
     isAnswered = true
   })
-  expect(await ask('else', 'data')).toEqual({ Error: 'ask /filter or /prioritize' })
+  expect(await ask('else', 'data')).toEqual({ Error: 'unknown path; use /filter or /prioritize' })
   expect(isAnswered).toBe(false)
   resolve()
   expect(await early).toEqual([
@@ -48,7 +48,7 @@ it('answers once it knows where the data is, and by the nodes that were asked fo
   ])
   expect(await ask('filter', 'data')).toEqual({
     NodeNames: ['node-1'],
-    FailedNodes: { 'node-2': expect.stringContaining('host-2 has no agent') },
+    FailedNodes: { 'node-2': expect.stringContaining('host-2 has no Keelson agent') },
   })
   expect(await ask('filter', 'other')).toEqual({
     NodeNames: ['node-1', 'node-2'],

@@ -61,18 +61,22 @@ function send(response: ServerResponse, status: number, body: object): void {
 
 async function answer(request: IncomingMessage, picture: Picture): Promise<object> {
   if (request.url !== '/filter' && request.url !== '/prioritize')
-    throw new KeelsonError('INVALID_ARGUMENT', 'ask /filter or /prioritize')
+    throw new KeelsonError('INVALID_ARGUMENT', 'unknown path; use /filter or /prioritize')
   const parts: Buffer[] = []
   let size = 0
   for await (const part of request as AsyncIterable<Buffer>) {
     size += part.length
-    if (size > LARGEST_BYTES) throw new KeelsonError('INVALID_ARGUMENT', 'the question is too long')
+    if (size > LARGEST_BYTES)
+      throw new KeelsonError('INVALID_ARGUMENT', 'the scheduler extender request is too large')
     parts.push(part)
   }
   const question = JSON.parse(Buffer.concat(parts).toString('utf8')) as Question
   const names = question.NodeNames ?? question.Nodes?.items.map(({ metadata }) => metadata.name)
   if (!names || !question.Pod)
-    throw new KeelsonError('INVALID_ARGUMENT', 'a question has Pod, and NodeNames or Nodes')
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      'a scheduler extender request needs Pod, and NodeNames or Nodes',
+    )
   await picture.listed
   const volumes = volumesOf(question.Pod, picture.claimed())
   if (request.url === '/prioritize') {

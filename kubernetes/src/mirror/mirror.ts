@@ -110,7 +110,7 @@ export function createMirror<T>(options: MirrorOptions<T>): Mirror<T> {
         onInterruption: (error) => options.onInterruption(error),
       })
       for await (const step of steps) take(step)
-      return new KeelsonError('UNAVAILABLE', 'nobody tells any more what changes')
+      return new KeelsonError('UNAVAILABLE', 'the watch stream has ended')
     } catch (error) {
       return signal.aborted ? undefined : KeelsonError.from(error)
     }

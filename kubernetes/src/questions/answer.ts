@@ -73,7 +73,7 @@ export async function answerTo(
   try {
     const name = `${method.charAt(0).toLowerCase()}${method.slice(1)}`
     if (!Object.hasOwn(answers, name))
-      throw new KeelsonError('UNIMPLEMENTED', `the Kubernetes layer does not know ${method}`, {
+      throw new KeelsonError('UNIMPLEMENTED', `the Kubernetes layer does not support ${method}`, {
         details: ['it is older than the coordinator: upgrade it'],
       })
     const { requestDeserialize, responseSerialize } = AppServiceService[
@@ -87,7 +87,7 @@ export async function answerTo(
     if (response.length > LARGEST_BYTES)
       throw new KeelsonError(
         'RESOURCE_EXHAUSTED',
-        `the answer has ${response.length} bytes, at most ${LARGEST_BYTES} are possible`,
+        `the response has ${response.length} bytes, at most ${LARGEST_BYTES} are possible`,
       )
     return { id, result: { $case: 'response', value: response } }
   } catch (error) {

@@ -47,7 +47,7 @@ export function answersOf(
 
   function appCalled(name: string): ManagedApp {
     for (const app of catalogue.values()) if (app.kind === name) return app
-    throw new KeelsonError('NOT_FOUND', `there is no kind "${name}" of apps`, {
+    throw new KeelsonError('NOT_FOUND', `unknown app kind "${name}"`, {
       details: [`kinds are ${[...catalogue.values()].map(({ kind }) => kind).join(', ')}`],
     })
   }
@@ -67,7 +67,7 @@ export function answersOf(
     if (tenant !== '' && !isForTenants(place.app.plural))
       throw new KeelsonError(
         'PERMISSION_DENIED',
-        `${request.kind} is ordered and deleted by those who run the cluster, not by tenants`,
+        `only cluster administrators can create or delete ${request.kind} apps`,
       )
     return place
   }
@@ -158,8 +158,8 @@ export function answersOf(
       const spec = specIn(text)
       const before = expectedGeneration === 0n ? undefined : await orderAt(place)
       if (before && BigInt(before.metadata.generation ?? 0) !== expectedGeneration)
-        throw new KeelsonError('ABORTED', `${named.kind} ${name} was changed meanwhile`, {
-          details: ['look at it again, and change what it is now'],
+        throw new KeelsonError('ABORTED', `${named.kind} ${name} was modified concurrently`, {
+          details: ['read it again and retry the change'],
         })
       const order: Order = before ? { ...before, spec } : { metadata: { name, namespace }, spec }
       const onWarning = (text: string) => void warnings.push(text.replace(POLICY, ''))
@@ -177,13 +177,13 @@ export function answersOf(
       if (!status?.secrets?.includes(secret))
         throw new KeelsonError('NOT_FOUND', `${named.kind} ${named.name} has no Secret "${secret}"`)
       const found = await api.get<Secret>(SECRETS, `${named.namespace}/${secret}`)
-      if (!found) throw new KeelsonError('NOT_FOUND', `Secret "${secret}" is not made yet`)
+      if (!found) throw new KeelsonError('NOT_FOUND', `Secret "${secret}" has not been created yet`)
       const entries = Object.entries(found.data ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))
       return { entries: entries.map(([key, value]) => ({ key, value: textIn(value) })) }
     },
     async listBundleComponents(_, tenant) {
       if (tenant !== '')
-        throw new KeelsonError('PERMISSION_DENIED', 'bundles are for those who run the cluster')
+        throw new KeelsonError('PERMISSION_DENIED', 'bundles require a cluster-wide token')
       return { components: await componentsIn(world) }
     },
   }
@@ -212,10 +212,13 @@ function specIn(text: string): Readonly<Record<string, unknown>> {
   try {
     spec = JSON.parse(text || '{}')
   } catch (error) {
-    throw new KeelsonError('INVALID_ARGUMENT', `spec is no JSON: ${(error as Error).message}`)
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `spec is not valid JSON: ${(error as Error).message}`,
+    )
   }
   if (typeof spec === 'object' && spec !== null && !Array.isArray(spec)) return { ...spec }
-  throw new KeelsonError('INVALID_ARGUMENT', 'spec is no JSON object')
+  throw new KeelsonError('INVALID_ARGUMENT', 'spec must be a JSON object')
 }
 
 /** A value of a Secret as text; what is none stays in base64. */
@@ -238,7 +241,11 @@ async function allListed(lists: readonly (readonly [string, Promise<void>])[]): 
 }
 
 function notServed(plurals: readonly string[]): KeelsonError {
-  return new KeelsonError('UNAVAILABLE', `Kubernetes does not know ${plurals.join(', ')} yet`, {
-    details: ['the layer makes them known when it starts: try again in a minute'],
-  })
+  return new KeelsonError(
+    'UNAVAILABLE',
+    `the CRDs for ${plurals.join(', ')} are not installed yet`,
+    {
+      details: ['the Kubernetes layer installs them at startup: try again in a minute'],
+    },
+  )
 }

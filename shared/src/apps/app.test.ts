@@ -199,7 +199,7 @@ ready: "true"
     return []
   }
   expect(details()).toEqual([
-    'cache.yaml:6:15: spec.size.is: there is no kind of field "quantitiy"; did you mean "quantity"?',
+    'cache.yaml:6:15: spec.size.is: unknown field type "quantitiy"; did you mean "quantity"?',
     'cache.yaml:15:9: objects.config.data.$for user in spec.usres: No such key: usres in $' +
       '{spec.usres}',
   ])

@@ -54,9 +54,12 @@ const SHARED: Readonly<Record<string, AppSchema>> = {
   },
   storageClass: {
     ...{ type: 'string', default: '', maxLength: 253 },
-    description: 'StorageClass of its volumes; empty takes the default.',
+    description: "StorageClass of the app's volumes; empty selects the default class.",
     [RULES]: [
-      { rule: 'self == oldSelf', message: 'the class of a volume stays: make a new app and copy' },
+      {
+        rule: 'self == oldSelf',
+        message: 'the storage class is immutable: create a new app and copy the data',
+      },
     ],
   },
   resources: {
@@ -68,7 +71,7 @@ const SHARED: Readonly<Record<string, AppSchema>> = {
   },
   preset: {
     ...{ type: 'string', enum: Object.keys(PRESETS) },
-    description: 'CPU and memory of each server, by name.',
+    description: 'Named preset for the CPU and memory of each server.',
   },
   /** Maps whose keys are in names of objects and in Secrets. */
   byName: {
@@ -83,7 +86,7 @@ const SHARED: Readonly<Record<string, AppSchema>> = {
   names: { type: 'array', default: [], maxItems: 200, items: { type: 'string', maxLength: 253 } },
   external: {
     ...{ type: 'boolean', default: false },
-    description: 'Whether it can be reached from outside the cluster.',
+    description: 'Whether the app is exposed outside the cluster.',
   },
 }
 
@@ -111,7 +114,7 @@ export function wholeSchema(short: Short, path: Path, mistakes: Mistake[]): AppS
       mistakes.push({ path: [...path, key], message: `is not known${suggestion(key, known)}` })
   if (is !== undefined && !Object.hasOwn(SHARED, String(is))) {
     const names = suggestion(String(is), Object.keys(SHARED))
-    mistakes.push({ path: [...path, 'is'], message: `there is no kind of field "${is}"${names}` })
+    mistakes.push({ path: [...path, 'is'], message: `unknown field type "${is}"${names}` })
   }
   const shared = SHARED[String(is)]
   const whole: Record<string, unknown> = { ...shared, ...own }

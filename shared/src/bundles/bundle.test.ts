@@ -49,7 +49,7 @@ it('takes components from a bundle that takes its own from another', () => {
     ['cilium', false],
     ['velero', false],
   ])
-  expect(() => load('round')).toThrow('takes components from itself')
+  expect(() => load('round')).toThrow('includes its own components recursively')
 })
 
 it('names every mistake with its place', () => {
@@ -71,7 +71,7 @@ it('names every mistake with its place', () => {
   ])
   expect(
     details(`components:\n  a: ${part}, dependsOn: [b] }\n  b: ${part}, dependsOn: [a] }\n`),
-  ).toEqual(['own.yaml:2:3: components: wait for each other: a, b, a'])
+  ).toEqual(['own.yaml:2:3: components: have a circular dependency: a, b, a'])
   expect(details(`components:\n  a: ${part}, values: { x: "\${setings.y}" } }\n`)).toEqual([
     expect.stringContaining('components.a.values.x'),
   ])

@@ -96,7 +96,7 @@ export function loadBundle(name: string, read: (name: string) => string): Bundle
       if (!known.has(other))
         mistakes.push({
           path: [...path, 'dependsOn'],
-          message: `"${other}" is no component${suggestion(other, [...known])}`,
+          message: `"${other}" is not a component${suggestion(other, [...known])}`,
         })
   }
   file.refuse(mistakes)
@@ -131,7 +131,7 @@ export function loadBundle(name: string, read: (name: string) => string): Bundle
   const circle = circleOf(components)
   file.refuse([
     ...templates.mistakes,
-    ...(circle ? [{ path: ['components'], message: `wait for each other: ${circle}` }] : []),
+    ...(circle ? [{ path: ['components'], message: `have a circular dependency: ${circle}` }] : []),
   ])
   return {
     ...{ name, description: String(source.description ?? ''), components },
@@ -158,7 +158,10 @@ function wholeOf(content: Source, read: (name: string) => string, way: readonly 
     return { source: { ...content, components: own }, known: new Set(Object.keys(own)) }
   const { from } = content
   if (way.includes(from))
-    throw new KeelsonError('INVALID_ARGUMENT', `${way[0]}.yaml takes components from itself`)
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `${way[0]}.yaml includes its own components recursively`,
+    )
   const base = wholeOf(readData(read(from), `${from}.yaml`).content, read, [...way, from])
   const theirs = base.source.components
   // In their order, with what differs; then what is new.

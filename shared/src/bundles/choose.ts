@@ -39,7 +39,10 @@ export function choose(
   refuseUnknown(names, [...components.keys()], `component of ${bundle.name}`)
   for (const [name, values] of Object.entries(wishes.values))
     if (!isMap(values))
-      throw new KeelsonError('INVALID_ARGUMENT', `the values of ${name} have no names`)
+      throw new KeelsonError(
+        'INVALID_ARGUMENT',
+        `values for component "${name}" must be a YAML mapping`,
+      )
   refuseUnknown(Object.keys(wishes.settings), Object.keys(bundle.settings), 'setting')
   const settings = Object.fromEntries(
     Object.entries(bundle.settings).flatMap(([name, setting]) => {
@@ -56,11 +59,15 @@ export function choose(
   const chosen = parts.map(({ name }) => name)
   const unanswered = new Set(parts.flatMap(({ asks }) => asks).filter((key) => !(key in settings)))
   if (unanswered.size > 0)
-    throw new KeelsonError('FAILED_PRECONDITION', `${bundle.name} needs to know more`, {
-      details: [...unanswered].map(
-        (key) => `--set ${key}=…: ${bundle.settings[key]?.description ?? ''}`,
-      ),
-    })
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `bundle ${bundle.name} is missing required settings`,
+      {
+        details: [...unanswered].map(
+          (key) => `--set ${key}=…: ${bundle.settings[key]?.description ?? ''}`,
+        ),
+      },
+    )
   return inOrder(chosen, (name) => components.get(name)?.dependsOn ?? []).map((name): Chosen => {
     const component = components.get(name)!
     const values = component.values({ settings, chosen })
@@ -93,7 +100,7 @@ export function wantedOf(
 function refuseUnknown(names: readonly string[], known: readonly string[], what: string): void {
   const details = names
     .filter((name) => !known.includes(name))
-    .map((name) => `"${name}" is no ${what}${suggestion(name, known)}`)
+    .map((name) => `"${name}" is not a ${what}${suggestion(name, known)}`)
   const [first, ...others] = details
   if (first) throw new KeelsonError('INVALID_ARGUMENT', first, { details: others })
 }

@@ -51,7 +51,9 @@ it('chooses what is wanted, and nobody waits for what is left out', () => {
     ...['net()', 'flux(net)', 'db(net)', 'store()', 'backup(store)', 'site(db)'],
   ])
   expect(() => names({ enable: ['bakcup'] })).toThrow('did you mean "backup"?')
-  expect(() => names({ values: { db: 5 as never } })).toThrow('values of db have no names')
+  expect(() => names({ values: { db: 5 as never } })).toThrow(
+    'values for component "db" must be a YAML mapping',
+  )
   expect(() => names({ settings: {} as never })).toThrow(
     expect.objectContaining({ details: ['--set host=…: Domain.'] }),
   )
@@ -68,7 +70,7 @@ it('leaves alone what others have, until somebody says otherwise', () => {
   expect(steps.map(({ component, message }) => [component, message])).toEqual([
     ['flux', ''],
     ['site', ''],
-    ['net', 'the cluster has another network'],
+    ['net', 'the cluster has another CNI plugin'],
     ['db', 'db.io is served already'],
   ])
   const site = releases.find(({ metadata }) => metadata.name === 'site')
@@ -103,7 +105,7 @@ it('changes nothing twice, and says what a change is', () => {
     ['net', 'keep', ''],
     ['flux', 'keep', ''],
     ['db', 'change', 'version 2.9.0 to 3.0.0, values'],
-    ['site', 'spare', 'runs on; kubectl delete helmrelease -n d site removes it'],
+    ['site', 'spare', 'keeps running; kubectl delete helmrelease -n d site removes it'],
   ])
 })
 
@@ -122,7 +124,7 @@ it('says what the cluster lacks', () => {
     { what: 'Kubernetes is v1.30.9, and v1.31 is needed', isFatal: true },
     { what: 'a has Talos v1.9.5, not v1.10', isFatal: true },
     { what: 'the cluster has the bundle large: --replace changes it', isFatal: true },
-    { what: expect.stringContaining('no driver of Keelson'), isFatal: false },
+    { what: expect.stringContaining('the Keelson CSI driver is not installed'), isFatal: false },
   ])
 })
 
@@ -166,7 +168,7 @@ it('tells the first real cause, and who only waits', () => {
     ),
   ).toEqual([
     ['db', 'failed', 'no such host'],
-    ['new', 'starting', 'Flux has not begun'],
+    ['new', 'starting', 'Flux has not reconciled it yet'],
     ['site', 'waiting', 'for db'],
     ['ok', 'ready', ''],
   ])

@@ -97,7 +97,7 @@ export function planBundle(
     const [before, after] = [live.get(key), wanted.get(key)]
     const step = { component: name, namespace, version }
     if (first.some((one) => one.component === component))
-      return { ...step, action: 'first', message: 'by helm, since Flux needs it' }
+      return { ...step, action: 'first', message: 'with Helm, since Flux needs it' }
     if (!before || !after) return { ...step, action: 'create', message: '' }
     if (covers(before, after)) return { ...step, action: 'keep', message: '' }
     return { ...step, action: 'change', message: changesOf(before, after) }
@@ -128,12 +128,13 @@ function ownerOf(
   live: ReadonlyMap<string, KubeObject>,
 ): string {
   const known = live.get(keyOf({ kind: 'HelmRelease', metadata: { name, namespace } }))
-  if (known) return known.metadata.labels?.[BUNDLE] ? '' : 'Flux has a release of others for it'
+  if (known)
+    return known.metadata.labels?.[BUNDLE] ? '' : 'another Flux HelmRelease already provides it'
   if (found.installed.has(`${namespace}/${release}`)) return ''
   const served = apis.find((api) => found.apis.has(api))
   if (served) return `${served} is served already`
   return network && found.nodes.some(({ isReady }) => isReady)
-    ? 'the cluster has another network'
+    ? 'the cluster has another CNI plugin'
     : ''
 }
 
@@ -141,7 +142,7 @@ function sparesOf(found: Found, wanted: ReadonlyMap<string, KubeObject>): readon
   return found.objects.flatMap((object): Step[] => {
     const { labels, name, namespace = '' } = object.metadata
     if (object.kind !== 'HelmRelease' || !labels?.[BUNDLE] || wanted.has(keyOf(object))) return []
-    const message = `runs on; kubectl delete helmrelease -n ${namespace} ${name} removes it`
+    const message = `keeps running; kubectl delete helmrelease -n ${namespace} ${name} removes it`
     return [{ component: name, namespace, version: versionOf(object), action: 'spare', message }]
   })
 }
@@ -170,7 +171,7 @@ function lacksOf(
     })
   if (!drivers.some((driver) => STORAGE.includes(driver)))
     lacks.push({
-      what: 'no driver of Keelson makes volumes: databases wait for their disks until there is one',
+      what: 'the Keelson CSI driver is not installed: databases wait for their disks until it is',
       isFatal: false,
     })
   return lacks

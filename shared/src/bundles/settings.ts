@@ -93,6 +93,6 @@ function parsed(text: string, key: string): Scope {
   try {
     return (parse(text) ?? {}) as Scope
   } catch (cause) {
-    throw new KeelsonError('INVALID_ARGUMENT', `${key} is no YAML`, { cause })
+    throw new KeelsonError('INVALID_ARGUMENT', `${key} is not valid YAML`, { cause })
   }
 }

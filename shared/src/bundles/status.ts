@@ -44,7 +44,11 @@ export function statusOf(objects: readonly KubeObject[]): readonly ComponentStat
       return { ...common, state: 'waiting', message: `for ${others.join(', ')}` }
     const ready = readyOf(release)
     if (ready?.status !== 'False')
-      return { ...common, state: 'starting', message: ready?.message ?? 'Flux has not begun' }
+      return {
+        ...common,
+        state: 'starting',
+        message: ready?.message ?? 'Flux has not reconciled it yet',
+      }
     return { ...common, state: 'failed', message: causeOf(release, all) }
   })
   const order = ['failed', 'starting', 'waiting', 'suspended', 'ready']

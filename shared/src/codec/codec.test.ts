@@ -77,7 +77,7 @@ describe('reading is strict', () => {
     [
       'an enum of a newer version',
       () => storagePoolKindCodec.read(99 as never, 'spec.kind'),
-      'spec.kind: unknown value 99, this side is older',
+      'spec.kind: unknown value 99, probably from a newer release',
     ],
     ['the number for "unrecognized"', () => roleCodec.read(-1, 'role'), 'unknown value -1'],
     [
@@ -113,7 +113,7 @@ describe('reading is strict', () => {
           PlacementRules.fromPartial({ tolerations: [{ effect: 'Never' }] }),
           'rules',
         ),
-      'rules.tolerations[0].effect: "Never" is none of NoSchedule, PreferNoSchedule, NoExecute',
+      'rules.tolerations[0].effect: "Never" is not one of NoSchedule, PreferNoSchedule, NoExecute',
     ],
     [
       'a disk without a source',

@@ -198,7 +198,7 @@ export function word<D extends string>(...words: readonly D[]): Codec<string, D>
   return {
     read: (value, path) =>
       words.find((known) => known === value) ??
-      invalid(path, `"${value}" is none of ${words.join(', ')}`),
+      invalid(path, `"${value}" is not one of ${words.join(', ')}`),
     write: (value) => value,
   }
 }
@@ -217,7 +217,10 @@ export function oneOf<N extends number, D extends string>(
   return {
     read: (value, path) =>
       byNumber.get(value) ??
-      invalid(path, value === 0 ? 'is missing' : `unknown value ${value}, this side is older`),
+      invalid(
+        path,
+        value === 0 ? 'is missing' : `unknown value ${value}, probably from a newer release`,
+      ),
     write: (word) => byWord.get(word) as N,
   }
 }

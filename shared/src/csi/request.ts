@@ -31,7 +31,7 @@ export type Use =
 export function useOf(capability: VolumeCapability | undefined): Use {
   const { accessMode, accessType } = capability ?? {}
   if (!accessType || !accessMode)
-    throw new KeelsonError('INVALID_ARGUMENT', 'how the volume is to be used is missing')
+    throw new KeelsonError('INVALID_ARGUMENT', 'the volume capability is missing')
   const problem = useProblem(capability!)
   if (problem !== undefined) throw new KeelsonError('INVALID_ARGUMENT', problem)
   if (accessType.$case === 'block') return { as: 'Device' }
@@ -54,7 +54,7 @@ export function useProblem({ accessMode, accessType }: VolumeCapability): string
   const mode = accessMode?.mode ?? Mode.UNKNOWN
   const isAlone = mode === Mode.SINGLE_NODE_WRITER || mode === Mode.SINGLE_NODE_READER_ONLY
   if (!isAlone && !mayShare({ accessMode, accessType }))
-    return 'a file system can be used on one host at a time: ask for ReadWriteOnce'
+    return 'a file system can be used on one node at a time: ask for ReadWriteOnce'
   const filesystem = accessType?.$case === 'mount' ? accessType.value.fsType : ''
   if (FILESYSTEMS.includes(filesystem)) return undefined
   return `file system "${filesystem}" is not one of ext4, xfs`

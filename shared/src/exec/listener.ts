@@ -34,7 +34,7 @@ export function listenWithin(
   child.on('message', (_, server) => resolve(server as Server))
   child.on('error', reject)
   child.on('exit', () => {
-    const message = `nobody listens at ${address}:${port} in ${namespace}: ${said.trim()}`
+    const message = `cannot listen on ${address}:${port} in ${namespace}: ${said.trim()}`
     reject(new KeelsonError('UNAVAILABLE', message))
   })
   return promise

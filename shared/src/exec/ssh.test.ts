@@ -48,7 +48,7 @@ describe('scripts over ssh', () => {
   it('fail with their last words', async () => {
     await expect(host.run('echo no room >&2; exit 3')).rejects.toMatchObject({
       code: 'UNKNOWN',
-      message: 'a script on the host ended with 3',
+      message: 'a remote command exited with 3',
       details: ['no room'],
     })
   })
@@ -59,7 +59,7 @@ describe('a connection', () => {
     const isTrusted = async () => false
     await expect(connectSsh(server.address, options({ isTrusted }))).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',
-      details: [`it shows ${server.fingerprint}`],
+      details: [`its fingerprint is ${server.fingerprint}`],
     })
   })
 

@@ -144,7 +144,7 @@ async function runScript(client: Client, command: string, run: RemoteRun): Promi
   if (code === 0) return output
   const details = errors.split('\n').filter((line) => line.trim() !== '')
   if (code === undefined) throw unavailable('the connection ended while a script ran')
-  throw new KeelsonError('UNKNOWN', `a script on the host ended with ${code}`, { details })
+  throw new KeelsonError('UNKNOWN', `a remote command exited with ${code}`, { details })
 }
 
 function failure(address: SshAddress, error: unknown, distrusted?: string): KeelsonError {
@@ -152,13 +152,17 @@ function failure(address: SshAddress, error: unknown, distrusted?: string): Keel
   const { user, host, port } = address
   const where = `${host} port ${port}`
   if (distrusted)
-    return new KeelsonError('FAILED_PRECONDITION', `the key of ${where} is not trusted`, {
-      details: [`it shows ${distrusted}`],
+    return new KeelsonError('FAILED_PRECONDITION', `the SSH host key of ${where} is not trusted`, {
+      details: [`its fingerprint is ${distrusted}`],
     })
   if ((error as { level?: string }).level === 'client-authentication')
-    return new KeelsonError('PERMISSION_DENIED', `${where} accepts no key of ours for ${user}`, {
-      details: ['give one with --identity-file, or load it into ssh-agent'],
-    })
+    return new KeelsonError(
+      'PERMISSION_DENIED',
+      `${where} rejected all SSH keys for user ${user}`,
+      {
+        details: ['give one with --identity-file, or load it into ssh-agent'],
+      },
+    )
   return unavailable(`no ssh connection to ${where}`, error)
 }
 

@@ -53,7 +53,7 @@ it('what cannot be cut is refused with its size', async () => {
     expect(fitting({ responseSerialize }, handler, LIMIT)(request, {} as CallContext)).rejects
   const error = {
     code: 'RESOURCE_EXHAUSTED',
-    message: expect.stringMatching(/^the answer has 2(.0)? KiB/),
+    message: expect.stringMatching(/^the response has 2(.0)? KiB/),
   }
   await refused(listing([2_018]), { pageSize: 5 }).toMatchObject(error)
   await refused(listing([1_008, 1_007]), {}).toMatchObject(error)

@@ -51,7 +51,7 @@ function longestList(answer: unknown): number {
 function tooLarge(bytes: number, limitBytes: number): KeelsonError {
   return new KeelsonError(
     'RESOURCE_EXHAUSTED',
-    `the answer has ${formatSize(bytes)}, a message at most ${formatSize(limitBytes)}`,
-    { details: ['ask for a part of it; if a change was asked for, it has been made'] },
+    `the response has ${formatSize(bytes)}, but the message size limit is ${formatSize(limitBytes)}`,
+    { details: ['request less data; any change in the request has been applied'] },
   )
 }

@@ -65,7 +65,7 @@ export function channelOver(
   } = {},
 ): Channel {
   if (connections.length === 0)
-    throw new KeelsonError('INVALID_ARGUMENT', 'no server to call is given')
+    throw new KeelsonError('INVALID_ARGUMENT', 'no coordinator address is configured')
   let order = connections
   const others = (than: Connection) => order.filter((each) => each !== than)
   return {
@@ -89,7 +89,7 @@ function connection(address: string, options: ChannelOptions): Connection {
   if (!host || !(Number(port) >= 1 && Number(port) <= 65_535))
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      `${JSON.stringify(address)} is no address (host:port, the port from 1 to 65535)`,
+      `${JSON.stringify(address)} is not a valid address (host:port, with a port from 1 to 65535)`,
     )
   const client = new grpc.Client(address, credentials(options, host), {
     ...transportLimits(options),
@@ -126,7 +126,7 @@ function credentials(options: ChannelOptions, host: string): grpc.ChannelCredent
   if (!/^[\x20-\x7e]+$/.test(token))
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      'the token has characters that no token has: was it saved or pasted as plain text?',
+      'the token contains invalid characters; check that it was saved or pasted as plain text',
     )
   return grpc.credentials.combineChannelCredentials(
     transport,
@@ -144,6 +144,8 @@ function trusting(authorityPem: string): SecureContext {
     new X509Certificate(authorityPem)
     return createSecureContext({ ca: authorityPem, minVersion: 'TLSv1.2' })
   } catch (cause) {
-    throw new KeelsonError('INVALID_ARGUMENT', 'the authority is not a certificate', { cause })
+    throw new KeelsonError('INVALID_ARGUMENT', 'the configured CA is not a valid PEM certificate', {
+      cause,
+    })
   }
 }

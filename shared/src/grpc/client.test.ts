@@ -46,7 +46,7 @@ describe('trust', () => {
     const { address } = await cluster.start(echo)
     for (const token of ['kut.secret\n', 'kut.secr\u00e9t', 'k\0u\0t\0'])
       expect(() => cluster.channel({ servers: [address], token })).toThrow(
-        /^the token has characters that no token has: was it saved or pasted as plain text\?$/,
+        /^the token contains invalid characters; check that it was saved or pasted as plain text$/,
       )
   })
 
@@ -261,7 +261,7 @@ describe('streams', () => {
     await Promise.all(streams.map((stream) => stream.next()))
     await expect(open().next()).rejects.toMatchObject({
       code: 'RESOURCE_EXHAUSTED',
-      message: 'this connection has 2 streams open, which is the most',
+      message: 'this connection has reached its limit of 2 open streams',
     })
     expect(await callUnary(channel, TestService.say, 'others go on')).toBe('others go on')
     const another = cluster.channel({ servers: [address] })

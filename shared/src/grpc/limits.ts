@@ -53,7 +53,7 @@ export function createTurnstile({ maxStreams: most = STREAMS_PER_CONNECTION }: L
     if (before >= most)
       throw new KeelsonError(
         'RESOURCE_EXHAUSTED',
-        `this connection has ${most} streams open, which is the most`,
+        `this connection has reached its limit of ${most} open streams`,
         { details: ['watch more at once with each stream, or open another connection'] },
       )
     inside.set(connection, before + 1)

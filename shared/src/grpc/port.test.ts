@@ -73,7 +73,7 @@ describe('the port', () => {
   it('says why it cannot be had', async () => {
     const { address } = await cluster.start(whoAmI)
     const refusals = [
-      [address, 'another program has this port (EADDRINUSE)'],
+      [address, 'another program is using this port (EADDRINUSE)'],
       ['192.0.2.1:0', 'this host does not have this address (EADDRNOTAVAIL)'],
       ['nobody.invalid:0', expect.stringContaining('nobody.invalid')],
       [':0', 'it names no address; 0.0.0.0 stands for all of them'],

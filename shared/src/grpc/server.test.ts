@@ -253,7 +253,7 @@ describe('answers', () => {
     })
     await expect(callUnary(channel, TestService.say, 'big')).rejects.toMatchObject({
       code: 'RESOURCE_EXHAUSTED',
-      message: 'the answer has 2.0 KiB, a message at most 1000 B',
+      message: 'the response has 2.0 KiB, but the message size limit is 1000 B',
     })
     expect(await callUnary(channel, TestService.say, 'x'.repeat(998))).toBe(998)
   })

@@ -29,7 +29,7 @@ export interface SocketServer {
 
 const NOBODY = new KeelsonError(
   'UNAUTHENTICATED',
-  'tokens and certificates are not for this socket',
+  'this local socket does not accept tokens or certificates',
 )
 
 /** Makes a server; nothing listens yet. */

@@ -74,11 +74,11 @@ function soundIds<M extends DiskMarks>(
   const where = `disks[${raw.kernelName}]`
   let { serial, wwid } = raw
   if (serial !== undefined && isPlaceholder(serial)) {
-    gap(`${where}.serial`, `"${serial}" is no serial number`)
+    gap(`${where}.serial`, `"${serial}" is not a valid serial number`)
     serial = undefined
   }
   if (wwid !== undefined && isPlaceholder(wwid.replace(/^(naa|eui|uuid|t10)\./, ''))) {
-    gap(`${where}.wwid`, `"${wwid}" is no world-wide id`)
+    gap(`${where}.wwid`, `"${wwid}" is not a valid WWID`)
     wwid = undefined
   }
   return { members: [candidate], label, serial, wwid }

@@ -75,7 +75,7 @@ const DISK_RULES: readonly Rule<DiskEvidence>[] = [
   {
     code: 'disk-offline',
     verdict: 'FAILED',
-    message: 'the kernel has given it up',
+    message: 'the kernel has taken it offline',
     holds: ({ states }) => states.length > 0 && states.every((state) => DEAD_STATES.has(state)),
   },
   {
@@ -99,7 +99,7 @@ const DISK_RULES: readonly Rule<DiskEvidence>[] = [
   {
     code: 'disk-spare-low',
     verdict: 'FAILING',
-    message: 'it has fewer spare blocks left than it should',
+    message: 'its spare blocks are below the threshold',
     holds: ({ reading, spareLimitPercent = L.spareFailingPercent }) =>
       (reading?.sparePercent ?? 100) < spareLimitPercent,
   },
@@ -119,13 +119,13 @@ const DISK_RULES: readonly Rule<DiskEvidence>[] = [
   {
     code: 'disk-reallocations-grow',
     verdict: 'WARN',
-    message: 'it replaced sectors within a day',
+    message: 'it reallocated sectors within a day',
     holds: ({ grown }) => grown.reallocatedSectors >= L.reallocatedSectorsPerDay,
   },
   {
     code: 'disk-crc-errors-grow',
     verdict: 'WARN',
-    message: 'transfers came damaged within a day: look at its cable and backplane',
+    message: 'it had CRC errors within a day: check its cable and backplane',
     holds: ({ grown }) => grown.crcErrors >= L.crcErrorsPerDay,
   },
   {
@@ -157,7 +157,7 @@ const MEMORY_RULES: readonly Rule<MemoryEvidence>[] = [
   {
     code: 'memory-uncorrected-errors',
     verdict: 'FAILING',
-    message: 'it had errors that could not be corrected since the host started',
+    message: 'it had uncorrectable errors since the node started',
     holds: ({ uncorrectableErrors }) => uncorrectableErrors >= L.uncorrectedErrors,
   },
   {
@@ -180,26 +180,26 @@ const LINK_RULES: readonly Rule<LinkEvidence>[] = [
   {
     code: 'link-flaps',
     verdict: 'WARN',
-    message: `it went away ${L.linkLossesPerHour} times or more within an hour`,
+    message: `it lost carrier ${L.linkLossesPerHour} times or more within an hour`,
     holds: ({ lossesWithinHour }) => lossesWithinHour >= L.linkLossesPerHour,
   },
   {
     code: 'link-lost-in-bond',
     verdict: 'WARN',
-    message: 'it has no carrier while others of its bond have: the bond is not redundant',
+    message: 'it has no carrier: its bond is not redundant',
     holds: ({ link, siblings }) => link.carrier === false && siblings.some((one) => one.carrier),
   },
   {
     code: 'link-slow-in-bond',
     verdict: 'WARN',
-    message: 'it is slower than others of its bond',
+    message: 'it is slower than the other members of its bond',
     holds: ({ link: { speedMbps }, siblings }) =>
       speedMbps !== undefined && siblings.some((one) => (one.speedMbps ?? 0) > speedMbps),
   },
   {
     code: 'link-half-duplex',
     verdict: 'WARN',
-    message: 'it sends in one direction at a time',
+    message: 'it runs in half duplex',
     holds: ({ link }) => link.duplex === 'HALF',
   },
 ]
@@ -214,13 +214,13 @@ const PCI_RULES: readonly Rule<PciEvidence>[] = [
   {
     code: 'pci-link-narrow',
     verdict: 'WARN',
-    message: 'it uses fewer lanes than both it and its slot have',
+    message: 'it uses fewer PCIe lanes than it and its slot support',
     holds: ({ device, port }) => isLess(device.linkWidth, device.maxLinkWidth, port.maxLinkWidth),
   },
   {
     code: 'pci-link-slow',
     verdict: 'WARN',
-    message: 'it is connected at a lower speed than both it and its slot can',
+    message: 'its PCIe link is slower than it and its slot support',
     holds: ({ device, port }) => isLess(device.linkGts, device.maxLinkGts, port.maxLinkGts),
   },
 ]
@@ -251,7 +251,7 @@ const BMC_RULES: readonly Rule<BmcEvidence>[] = [
   {
     code: 'event-log-full',
     verdict: 'WARN',
-    message: `${L.eventLogPercent} % or more of its event log is used; a full one forgets`,
+    message: `${L.eventLogPercent} % or more of its event log is used; a full log loses events`,
     holds: ({ eventLogUsedPercent = 0 }) => eventLogUsedPercent >= L.eventLogPercent,
   },
 ]

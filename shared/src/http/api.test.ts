@@ -203,7 +203,13 @@ describe('a request is refused', () => {
         403,
         'https://x.te',
       ],
-      ['from a page of nobody', GET, { headers: { origin: 'null' } }, 403, 'pages of null may not'],
+      [
+        'from a page of nobody',
+        GET,
+        { headers: { origin: 'null' } },
+        403,
+        'cross-origin requests from null are not',
+      ],
       ['with a wrong token', GET, { headers: { authorization: 'Bearer x' } }, 401, 'unknown token'],
       [
         'as a form',
@@ -214,18 +220,28 @@ describe('a request is refused', () => {
       ],
       [
         ...(['compressed', GET] as const),
-        ...([{ body: 'x', headers: { 'content-encoding': 'gzip' } }, 415, 'is gzip'] as const),
+        ...([
+          { body: 'x', headers: { 'content-encoding': 'gzip' } },
+          415,
+          'gzip is not supported',
+        ] as const),
       ],
       ['with half a body', GET, { body: '{"name":' }, 400, 'the body is not JSON: Unexpected end'],
       ['in Latin-1', GET, { body: Buffer.from('"\xe4"', 'latin1') }, 400, 'it is not in UTF-8'],
       ['with a list', GET, { body: '[]' }, 400, 'it is a list, not a group of fields'],
       ['with nothing', GET, { body: 'null' }, 400, 'there is nothing in it'],
       ['misspelt', GET, { body: { nam: 'a' } }, 400, 'nam is not known; did you mean "name"?'],
-      ['with too much', GET, { body: `"${'x'.repeat(5_000)}"` }, 413, 'is larger than 4 KiB'],
+      [
+        'with too much',
+        GET,
+        { body: `"${'x'.repeat(5_000)}"` },
+        413,
+        'is larger than the limit of 4 KiB',
+      ],
       [
         ...(['with too much, unannounced', GET] as const),
         { body: `"${'x'.repeat(5_000)}"`, headers: { 'transfer-encoding': 'chunked' } },
-        ...([413, 'is larger than 4 KiB'] as const),
+        ...([413, 'is larger than the limit of 4 KiB'] as const),
       ],
       ['with a strange time', GET, { headers: { 'grpc-timeout': 'soon' } }, 400, 'not a time such'],
     ]

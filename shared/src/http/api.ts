@@ -73,7 +73,11 @@ function checkOrigin({ headers }: WebRequest): void {
   const { origin } = headers
   const own = URL.parse(`https://${headers.host ?? headers[':authority']}`)?.origin
   if (origin !== undefined && origin !== own)
-    throw new HttpError(403, 'PERMISSION_DENIED', `pages of ${origin} may not call this server`)
+    throw new HttpError(
+      403,
+      'PERMISSION_DENIED',
+      `cross-origin requests from ${origin} are not allowed`,
+    )
 }
 
 function methodAt(path: string, methods: Served['methods']): ServedMethod {

@@ -47,7 +47,7 @@ export function forward(
     pipeline(answer, response, () => undefined)
   })
   sent.on('error', (cause) => {
-    const why = `the coordinator that leads, ${address}, does not answer`
+    const why = `the leader at ${address} is not responding`
     reply.refuse(new KeelsonError('UNAVAILABLE', why, { cause }))
   })
   response.on('close', () => sent.destroy())

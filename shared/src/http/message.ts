@@ -36,7 +36,11 @@ async function readBody(request: WebRequest, limitBytes: number): Promise<Buffer
   if (sizeBytes > limitBytes) throw tooLarge(limitBytes)
   const encoding = headers['content-encoding'] ?? 'identity'
   if (encoding !== 'identity')
-    throw new HttpError(415, 'INVALID_ARGUMENT', `the body is ${encoding}; send it as it is`)
+    throw new HttpError(
+      415,
+      'INVALID_ARGUMENT',
+      `content encoding ${encoding} is not supported; send the body uncompressed`,
+    )
   const type = headers['content-type'] ?? 'application/json'
   if (!JSON_TYPE.test(type)) {
     const wanted = 'send JSON in UTF-8 with the header Content-Type: application/json'
@@ -51,7 +55,7 @@ async function readBody(request: WebRequest, limitBytes: number): Promise<Buffer
       chunks.push(chunk)
     }
   } catch (cause) {
-    throw new KeelsonError('CANCELLED', 'the request broke off', { cause })
+    throw new KeelsonError('CANCELLED', 'the request was interrupted', { cause })
   }
   if (readBytes > limitBytes) throw tooLarge(limitBytes)
   return Buffer.concat(chunks)
@@ -59,7 +63,7 @@ async function readBody(request: WebRequest, limitBytes: number): Promise<Buffer
 
 function tooLarge(limitBytes: number): HttpError {
   const most = formatSize(limitBytes)
-  return new HttpError(413, 'RESOURCE_EXHAUSTED', `the body is larger than ${most}, the most`)
+  return new HttpError(413, 'RESOURCE_EXHAUSTED', `the body is larger than the limit of ${most}`)
 }
 
 function parse(body: Buffer): unknown {

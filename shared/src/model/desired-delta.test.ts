@@ -94,7 +94,8 @@ describe('a delta', () => {
       ...{ pools: [], replicas: [], snapshots: [] },
     })
     const delta = deltaBetween(document(4), document(5))
-    const refusal = (held: string) => `changes to document 4 came, this session holds ${held}`
+    const refusal = (held: string) =>
+      `received a delta for desired-state generation 4, but this session has ${held}`
     expect(() => withDelta(undefined, delta)).toThrow(refusal('none'))
     expect(() => withDelta(document(3), delta)).toThrow(refusal('3'))
     expect(() => withDelta(document(5), delta)).toThrow(refusal('5'))

@@ -41,7 +41,8 @@ export function withDelta(base: DesiredState | undefined, delta: DesiredDelta): 
   if (base?.generation !== baseGeneration)
     throw new KeelsonError(
       'OUT_OF_RANGE',
-      `changes to document ${baseGeneration} came, this session holds ${base?.generation ?? 'none'}`,
+      `received a delta for desired-state generation ${baseGeneration}, but this session has ` +
+        `${base?.generation ?? 'none'}`,
     )
   const gone = new Set(unnamed)
   const merged = <T>(

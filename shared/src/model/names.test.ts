@@ -37,7 +37,7 @@ describe('a name', () => {
 
 describe('a new volume', () => {
   it.each(['all', 'global', 'minor-0', 'minor-1000'])('is not called %s', (name) => {
-    expect(() => checkNewVolumeName(name)).toThrow(`no new volume can be called "${name}"`)
+    expect(() => checkNewVolumeName(name)).toThrow(`the volume name "${name}" is reserved`)
   })
   it.each(['all-1', 'minor', 'minor-a', 'resource'])('may be called %s', (name) => {
     expect(() => checkNewVolumeName(name)).not.toThrow()

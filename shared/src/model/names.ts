@@ -31,8 +31,8 @@ const RESERVED_FOR_DRBD = /^(all|global|minor-\d+)$/
 /** Refuses a new volume whose replicated device could not be told from others: INVALID_ARGUMENT. */
 export function checkNewVolumeName(name: string): void {
   if (!RESERVED_FOR_DRBD.test(name)) return
-  throw new KeelsonError('INVALID_ARGUMENT', `no new volume can be called "${name}"`, {
-    details: ['to the tools of DRBD "all", "global" and "minor-<number>" mean something else'],
+  throw new KeelsonError('INVALID_ARGUMENT', `the volume name "${name}" is reserved`, {
+    details: ['the DRBD tools reserve "all", "global" and "minor-<number>"'],
   })
 }
 

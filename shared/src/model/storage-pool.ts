@@ -16,7 +16,7 @@ export function closureOf({ meta, spec, status }: StoragePool): string | undefin
   const sound = status.conditions.find(({ type }) => type === SOUND)
   const since =
     sound?.status === 'True'
-      ? ', though nothing speaks against its disks any more'
+      ? ', though its disks are healthy again'
       : sound?.status === 'False'
         ? `: ${sound.message}`
         : ''

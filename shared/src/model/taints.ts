@@ -22,7 +22,7 @@ export function checkTaints(taints: readonly Taint[]): readonly Taint[] {
     checkLabelKey(key)
     checkLabelValue(key, value)
     if (seen.has(`${key}:${effect}`))
-      throw new KeelsonError('INVALID_ARGUMENT', `taint ${key}:${effect} is there twice`)
+      throw new KeelsonError('INVALID_ARGUMENT', `taint ${key}:${effect} is listed twice`)
     seen.add(`${key}:${effect}`)
   }
   return taints

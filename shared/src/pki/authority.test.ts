@@ -224,7 +224,7 @@ describe('identityOf', () => {
     const joined = (createdAt: number) => () =>
       identityOf(certificate, 'c1', options.clock, () => ({ uid: 'u1', createdAt }))
     expect(joined(START)).not.toThrow()
-    expect(joined(START + 2_000)).toThrow(/earlier host called n1/)
+    expect(joined(START + 2_000)).toThrow(/earlier node called n1/)
   })
 
   it('knows an earlier host of that name whatever the clocks say', async () => {
@@ -298,7 +298,9 @@ describe('identityOf', () => {
       names: [{ type: 'url', value: NODE_URI }],
       validForMs: DAY_MS,
     })
-    expect(() => identityOf(der(server), 'c1', options.clock)).toThrow(/not made for clients/)
+    expect(() => identityOf(der(server), 'c1', options.clock)).toThrow(
+      /not valid for client authentication/,
+    )
     for (const bytes of [der(pair.certificatePem), der(ca.certificatePem), Buffer.from('x')])
       expect(() => identityOf(bytes, 'c1', options.clock)).toThrow(
         expect.objectContaining({ code: 'UNAUTHENTICATED' }),

@@ -237,7 +237,7 @@ async function readPair({ certificatePem, privateKeyPem }: KeyPairPem) {
       notAfter: validityOf(certificate).notAfter,
     }
   } catch (cause) {
-    throw new KeelsonError('DATA_LOSS', 'the authority’s keys are damaged', { cause })
+    throw new KeelsonError('DATA_LOSS', 'the cluster CA keys are damaged', { cause })
   }
 }
 
@@ -255,7 +255,7 @@ function commonName(name: string): { CN: string[] }[] {
   if (!/^[\w][\w .-]{0,63}$/.test(name))
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      `${JSON.stringify(name)} cannot stand in a certificate (letters, digits, ' ', '.', '_', '-')`,
+      `${JSON.stringify(name)} is not a valid certificate name (letters, digits, ' ', '.', '_', '-')`,
     )
   return [{ CN: [name] }]
 }

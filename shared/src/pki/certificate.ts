@@ -23,18 +23,24 @@ export interface KeyPairPem {
 /** The only name in the certificate with which a coordinator calls others. INVALID_ARGUMENT. */
 export function coordinatorUri(clusterId: string): string {
   if (!CLUSTER_ID.test(clusterId))
-    throw new KeelsonError('INVALID_ARGUMENT', `${JSON.stringify(clusterId)} is no cluster id`)
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `${JSON.stringify(clusterId)} is not a valid cluster ID`,
+    )
   return `keelson://${clusterId}/coordinator`
 }
 
 /** The only name that counts in an agent's certificate: its URI. Raises INVALID_ARGUMENT. */
 export function nodeUri(clusterId: string, node: string): string {
   if (!CLUSTER_ID.test(clusterId))
-    throw new KeelsonError('INVALID_ARGUMENT', `${JSON.stringify(clusterId)} is no cluster id`)
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `${JSON.stringify(clusterId)} is not a valid cluster ID`,
+    )
   if (!NODE_NAME.test(node))
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      `${JSON.stringify(node)} is no node name (a-z, 0-9, '-' and '.', at most 63 characters)`,
+      `${JSON.stringify(node)} is not a valid node name (a-z, 0-9, '-' and '.', at most 63 characters)`,
     )
   return `keelson://${clusterId}/node/${node}`
 }
@@ -63,8 +69,8 @@ export function identityOf(
   if (record && !isOf(record, certificate.subject, notBefore))
     throw new KeelsonError(
       'PERMISSION_DENIED',
-      `client certificate refused: it is of an earlier host called ${node}`,
-      { details: ['if this is the host of today, join it again with a new token'] },
+      `client certificate refused: it was issued to an earlier node called ${node}`,
+      { details: ['to use this server as that node, join it again with a new token'] },
     )
   return { kind: 'node', node }
 }
@@ -87,7 +93,7 @@ export function isOfCoordinator(
 /** When a certificate begins that a client may show now; UNAUTHENTICATED for others. */
 function checkClient(certificate: X509Certificate, clock: Clock): number {
   if (certificate.ca || !(certificate.keyUsage ?? []).includes(CLIENT_AUTH))
-    throw refused('it is not made for clients')
+    throw refused('it is not valid for client authentication')
   const { notBefore, notAfter } = validityOf(certificate)
   const now = clock.now()
   if (now < notBefore) throw refused(`it is not valid before ${new Date(notBefore).toISOString()}`)

@@ -22,7 +22,11 @@ const AS_BYTES = {
   ...{ requestSerialize: same, requestDeserialize: same },
   ...{ responseSerialize: same, responseDeserialize: same },
 }
-const CUT: Failure = { code: status.INTERNAL, details: 'the answer broke off', trailers: {} }
+const CUT: Failure = {
+  code: status.INTERNAL,
+  details: 'the response was interrupted',
+  trailers: {},
+}
 
 /** Has `server` pass the calls of a method to `relay`. */
 export function addMethod(server: Server, method: PortMethod, relay: Relay): void {

@@ -165,8 +165,8 @@ async function addressesOf(host: string): Promise<readonly string[]> {
 }
 
 const LISTEN_PROBLEMS: Readonly<Record<string, string>> = {
-  EADDRINUSE: 'another program has this port',
-  EACCES: 'ports below 1024 are for root',
+  EADDRINUSE: 'another program is using this port',
+  EACCES: 'ports below 1024 require root',
   EADDRNOTAVAIL: 'this host does not have this address',
 }
 

@@ -28,7 +28,7 @@ export interface ProfileFile {
 export async function checkProfileSpec(value: unknown): Promise<HardwareProfileSpec> {
   checkSize(value, 'the spec')
   const document = profileDocument({ name: 'any', labels: {}, spec: value as HardwareProfileSpec })
-  await validate(document, 'the spec is not that of a hardware profile')
+  await validate(document, 'the spec is not a valid hardware profile')
   return checkWords(document.spec)
 }
 
@@ -49,7 +49,7 @@ function checkSize(value: unknown, subject: string): void {
   if (bytes > LARGEST_PROFILE_BYTES)
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      `${subject} has ${formatSize(bytes)}, a hardware profile at most ${formatSize(LARGEST_PROFILE_BYTES)}`,
+      `${subject} has ${formatSize(bytes)}, but a hardware profile is limited to ${formatSize(LARGEST_PROFILE_BYTES)}`,
     )
 }
 
@@ -135,7 +135,7 @@ function describe({ error, instanceLocation, keyword, keywordLocation }: OutputU
 }
 
 const TYPES: Readonly<Record<string, string>> = {
-  object: 'a group of fields',
+  object: 'a mapping',
   array: 'a list',
   string: 'a text',
   number: 'a number',

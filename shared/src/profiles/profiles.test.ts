@@ -151,7 +151,7 @@ describe('a file', () => {
         'metadata: "lables" is not known; did you mean "labels"?',
         'spec: "expects" is not known; did you mean "expect"?',
         'spec → expect: "cpu.cors" is not known; did you mean "cpu.cores"?',
-        'spec → expect → cpu.cores: must be a number or a group of fields',
+        'spec → expect → cpu.cores: must be a number or a mapping',
         'spec → expect → disks.data.count → severity: must be any of ["info","warn","block"].',
         expect.stringMatching(
           /^spec → expect → memory.dimms.count: "minimum" is not known; there are is/,
@@ -164,7 +164,7 @@ describe('a file', () => {
 
   it('without anything in it says what is missing', async () => {
     const found = (value: unknown) => checkProfileFile(value, 'bad.yaml').catch((error) => error)
-    expect((await found(null)).details).toEqual(['must be a group of fields'])
+    expect((await found(null)).details).toEqual(['must be a mapping'])
     expect((await found({ metadata: { name: 'a' } })).details).toEqual([
       ...['"apiVersion" is missing', '"kind" is missing', '"spec" is missing'],
     ])
@@ -173,7 +173,7 @@ describe('a file', () => {
   it('has a limit, and so does its description', async () => {
     const many = Object.fromEntries(Array.from({ length: 5_000 }, (_, n) => [`role-${n}`, {}]))
     await expect(file({ disks: many })).rejects.toThrow(
-      /^bad.yaml has 7\d(\.\d)? KiB, a hardware profile at most 64 KiB$/,
+      /^bad.yaml has 7\d(\.\d)? KiB, but a hardware profile is limited to 64 KiB$/,
     )
     await expect(checkProfileSpec({ disks: many })).rejects.toThrow(/^the spec has 7/)
     await expect(file({ description: 'x'.repeat(1_001) })).rejects.toMatchObject({

@@ -70,9 +70,13 @@ function checkRoles(name: string, spec: HardwareProfileSpec): void {
     asked.push({ at: `bridges.${bridge}`, list: 'links', role: links })
   const missing = asked.filter(({ list, role }) => !Object.hasOwn(spec[list] ?? {}, role))
   if (missing.length === 0) return
-  throw new KeelsonError('INVALID_ARGUMENT', `profile "${name}" asks for roles it does not have`, {
-    details: missing.map(({ at, list, role }) => `${at}: ${list} has no role "${role}"`),
-  })
+  throw new KeelsonError(
+    'INVALID_ARGUMENT',
+    `profile "${name}" refers to roles that it does not define`,
+    {
+      details: missing.map(({ at, list, role }) => `${at}: ${list} has no role "${role}"`),
+    },
+  )
 }
 
 /** What speaks against a host being of this kind; empty if it matches. */

@@ -47,12 +47,13 @@ const TOLERANCE = {
   type: 'number',
   exclusiveMinimum: 0,
   maximum: 50,
-  description: 'How far it may be from `is`, in percent of it.',
+  description: 'Allowed deviation from `is`, in percent.',
 }
-const SAME = { const: true, description: 'All devices have the same, whatever it is.' }
+const SAME = { const: true, description: 'All devices must have the same value.' }
 const SEVERITY = {
   enum: ['info', 'warn', 'block'],
-  description: 'How bad another value is; `block` keeps new work away. `warn` if absent.',
+  description:
+    'Severity of a deviation: `warn` (the default), or `block` to prevent new placements.',
 }
 
 /** What a wish may say besides the value. */
@@ -95,7 +96,7 @@ function wish(kind: FactKind, use: WishUse = {}): Schema {
 function roles(devices: RoleDevices, description: string): Schema {
   const fields = Object.entries<FactKind>(ROLE_FACTS[devices])
   const role = object(
-    'All of it has to hold.',
+    'All conditions must hold.',
     Object.fromEntries(fields.map(([field, kind]) => [field, wish(kind)])),
   )
   return {
@@ -141,17 +142,17 @@ const POOL: { readonly [K in keyof Required<ProfilePool>]: Schema } = {
   kind: { enum: ['LVM', 'LVM_THIN', 'ZFS', 'ZFS_THIN'] },
   disks: {
     type: 'string',
-    description: 'Role of the disks it is made of; only free ones are taken.',
+    description: "Role of the pool's disks; only empty disks are used.",
   },
   overcommitPercent: {
     ...{ type: 'integer', minimum: 100, maximum: 10_000 },
-    description: 'How much of its size a thin pool may promise.',
+    description: 'Overcommit limit of a thin pool.',
   },
   labels: LABELS,
 }
 
 const BRIDGE: { readonly [K in keyof Required<ProfileBridge>]: Schema } = {
-  links: { type: 'string', description: 'Role of the network ports in it.' },
+  links: { type: 'string', description: "Role of the bridge's network ports." },
   labels: LABELS,
 }
 
@@ -161,23 +162,23 @@ const RESERVE: { readonly [K in keyof Required<HostReserve>]: Schema } = {
 }
 
 const SPEC: { readonly [K in keyof Required<HardwareProfileSpec>]: Schema } = {
-  description: { type: 'string', maxLength: 1_000, description: 'What it is, for people.' },
+  description: { type: 'string', maxLength: 1_000, description: 'Human-readable description.' },
   extends: {
     ...{ type: 'string', pattern: `^${NAME}$` },
-    description: 'Profile that holds too. Entries of the same name are replaced by those here.',
+    description: 'Parent profile. Entries here override inherited ones of the same name.',
   },
-  disks: roles('disks', 'Roles of disks. A disk has every role whose wishes it fulfils.'),
+  disks: roles('disks', 'Disk roles. A disk has every role whose conditions it meets.'),
   links: roles('links', 'Roles of network ports.'),
-  match: wishes('What tells hosts of this kind from others. A base for others has none.', false),
-  expect: wishes('What such a host should be; checked whenever its hardware changes.', true),
+  match: wishes('Conditions that identify nodes of this type. Omit them in a base profile.', false),
+  expect: wishes("Expected hardware, checked whenever a node's hardware changes.", true),
   pools: {
-    description: 'Storage pools by name; `profile apply` makes those that are missing.',
+    description: 'Storage pools by name; `profile apply` creates the missing ones.',
     type: 'object',
     patternProperties: { [`^${NAME}$`]: object('A pool.', POOL, ['kind', 'disks']) },
     additionalProperties: false,
   },
   bridges: {
-    description: 'Open vSwitch bridges by name; `profile apply` makes those that are missing.',
+    description: 'Open vSwitch bridges by name; `profile apply` creates the missing ones.',
     type: 'object',
     patternProperties: { '^[a-z0-9][a-z0-9-]{0,14}$': object('A bridge.', BRIDGE, ['links']) },
     additionalProperties: false,
@@ -185,13 +186,12 @@ const SPEC: { readonly [K in keyof Required<HardwareProfileSpec>]: Schema } = {
   labels: { ...LABELS, description: 'Labels that `profile apply` sets.' },
   switchLabels: {
     description:
-      'Labels that `profile apply` sets from the names of the switches a host is cabled to (LLDP), ' +
-      'such as its rack: the value is what stands for the `*`; ' +
-      '`?` stands for any one character.',
+      'Labels, such as the rack, that `profile apply` derives from LLDP switch names. The ' +
+      'value is the text matched by `*`; `?` matches any one character.',
     type: 'object',
     additionalProperties: { type: 'string', pattern: '^[^*]*\\*[^*]*$' },
   },
-  reserve: object('What the host keeps for itself; machines get the rest.', RESERVE, [
+  reserve: object('Resources reserved for the host system; VMs get the rest.', RESERVE, [
     'cpus',
     'memory',
   ]),
@@ -202,7 +202,7 @@ export const FILE_SCHEMA: Schema = {
   $schema: 'https://json-schema.org/draft/2020-12/schema',
   title: 'Keelson hardware profile',
   ...object(
-    'What hosts of one kind should be. Facts have the paths and units of the hardware report.',
+    'Expected hardware of one type of node. Facts use the paths and units of the hardware report.',
     {
       apiVersion: { const: API_VERSION },
       kind: { const: 'HardwareProfile' },
@@ -211,7 +211,7 @@ export const FILE_SCHEMA: Schema = {
         { name: { type: 'string', pattern: `^${NAME}$`, maxLength: 63 }, labels: LABELS },
         ['name'],
       ),
-      spec: object('What hosts of one kind should be.', SPEC),
+      spec: object('Expected hardware of one type of node.', SPEC),
     },
     ['apiVersion', 'kind', 'metadata', 'spec'],
   ),

@@ -41,8 +41,8 @@ it('a bridge carries packets, also after a power cut without a coordinator', TIM
 
   const exit = (await n1.ok('ip -o route get 10.0.2.2')).match(/ dev (\S+)/)?.[1] ?? ''
   const refusals = [
-    ['br-a', exit, `port ${exit} leads to the coordinator: the way to 10.0.2.2 is ${exit}`],
-    ['br-b', 'bond0', 'port bond0 is in use: 203.0.113.7 could not be reached any more'],
+    ['br-a', exit, `port ${exit} carries management traffic: the route to 10.0.2.2 is ${exit}`],
+    ['br-b', 'bond0', 'port bond0 is in use: 203.0.113.7 would become unreachable'],
     ['br-c', 'd0', 'port d0 is in bond0 of the kernel'],
   ] as const
   for (const [name, port, message] of refusals) {

@@ -46,7 +46,7 @@ it('a host stays reachable over its bridge, after a boot too, or comes back', TI
   const shown = () => cluster.ask('bridge', 'show', 'n1/br-host')
   await expect
     .poll(async () => (await shown()).bridge.status.message)
-    .toBe(`port ${link} was put back: no coordinator answered within 60 s`)
+    .toBe(`port ${link} was rolled back: no coordinator answered within 60 s`)
   expect(await device()).toBe(link)
   await cluster.ask('bridge', 'rm', 'n1/br-host', '--timeout', '5m')
 })

@@ -35,9 +35,9 @@ it('goes into the bridge with all it has, and comes back when it is not wanted t
   expect(host.reaches()).toBe(true)
   host.startAgent()
   host.want([item('u1', ['eth0'], { trial: false })])
-  const way = 'port eth0 leads to the coordinator: the way to 192.0.2.1 is eth0'
+  const way = 'port eth0 carries management traffic: the route to 192.0.2.1 is eth0'
   const advice =
-    '--trial takes it in with 192.0.2.7, 192.0.2.8, 2001:db8::7 and its routes, on trial'
+    '--trial to move it with 192.0.2.7, 192.0.2.8, 2001:db8::7 and its routes, with automatic rollback'
   await seen({ phase: 'Failed', message: `${way}; ${advice}` })
   expect(host.carriedBy('eth0')).toEqual(before)
   const hop = ['nexthop', 'via', '192.0.2.3', 'dev', 'eth0']
@@ -69,7 +69,7 @@ it('may be one link of a bond, if nobody else has the others', async () => {
   const bond = { name: 'bond0', links: ['eth0', 'eth1'], mode: 'ActiveBackup', lacp: 'Off' }
   host.startAgent()
   host.want([item('u0', [bond])])
-  const message = 'port eth1 is in use: 203.0.113.7 could not be reached any more'
+  const message = 'port eth1 is in use: 203.0.113.7 would become unreachable'
   await seen({ phase: 'Failed', message })
   expect(host.carriedBy('eth0')).toEqual(before)
   ip('address', 'delete', '203.0.113.7/24', 'dev', 'eth1')
@@ -90,7 +90,7 @@ it('comes back when no coordinator answers, and is not tried again by itself', a
   host.want([item('u2', ['eth0'])])
   await expect.poll(() => portsOf('br-host'), { interval: 5 }).toEqual(['eth0'])
   host.cut()
-  const message = 'port eth0 was put back: no coordinator answered within 3 s'
+  const message = 'port eth0 was rolled back: no coordinator answered within 3 s'
   await seen({ phase: 'Failed', message })
   await isBack()
   host.mend()

@@ -68,7 +68,7 @@ const MOST_FAILURES = 3
 /** Before a trial the answer has to come at once. */
 const BEFORE_MS = 3_000
 
-const INTERRUPTED = 'the agent was stopped meanwhile'
+const INTERRUPTED = 'the agent was stopped during the trial'
 
 /** Trials with their note in a file; what was interrupted is put back at once. */
 export function createTrials(parts: TrialParts): Trials {
@@ -123,13 +123,13 @@ export function createTrials(parts: TrialParts): Trials {
   async function attempt(note: TrialNote, trial: Trial, links: HostLinks, call: MakerCall) {
     const { bridge, link, port } = trial
     const addresses = note.carried.addresses.map(({ address }) => address).join(', ')
-    call.onProgress(`${link} goes into ${bridge.name} with ${addresses}`)
+    call.onProgress(`moving ${link} into ${bridge.name} with ${addresses}`)
     await book.write(note)
     const owner = { uid: note.uid, clusterId: clusterId() }
     await transact(takeIn(bridge, port, owner, note.carried.mac))
-    call.onProgress(`${addresses} go from ${link} to ${bridge.name}`)
+    call.onProgress(`moving ${addresses} from ${link} to ${bridge.name}`)
     await carryOut(runner, movesOf(note.carried, link, bridge.name))
-    call.onProgress(`${link} is in ${bridge.name} on trial: a coordinator has to answer`)
+    call.onProgress(`${link} is in ${bridge.name} on trial: waiting for a coordinator to respond`)
     if (await hears(() => findOthers(links), patienceMs, clock, call.signal))
       return book.write({ ...note, state: 'Confirmed', hasWorked: true, failures: 0 })
     const problem = `no coordinator answered within ${patienceMs / 1_000} s`
@@ -142,7 +142,7 @@ export function createTrials(parts: TrialParts): Trials {
     const ends = await endsOf(servers, clock)
     const others = ends.filter(({ address }) => !own.has(address) && !/^(127\.|::1$)/.test(address))
     if (ends.length > 0 && others.length === 0)
-      throw refusal('no other host has a coordinator that could answer')
+      throw refusal('a trial needs a coordinator on another host to confirm connectivity')
     return others
   }
 
@@ -169,7 +169,7 @@ export function createTrials(parts: TrialParts): Trials {
       throw refusal(`port ${link} has to wait: ${last.link} is on trial in ${last.bridge}`)
     const before = isSame(last, trial) ? last : undefined
     if (before && before.failures >= (before.hasWorked ? MOST_FAILURES : 1))
-      throw refusal(`port ${link} was put back: ${before.why}`)
+      throw refusal(`port ${link} was rolled back: ${before.why}`)
     if (!(await hears(() => findOthers(links), BEFORE_MS, clock, call.signal)))
       throw new KeelsonError('UNAVAILABLE', `port ${link} waits until a coordinator answers`)
   }
@@ -179,7 +179,7 @@ export function createTrials(parts: TrialParts): Trials {
     async enter(trial, links, call) {
       const { bridge, link, port } = trial
       if (!links.names.includes(bridge.name))
-        throw new KeelsonError('UNAVAILABLE', 'ovs-vswitchd has not taken it up yet')
+        throw new KeelsonError('UNAVAILABLE', 'ovs-vswitchd has not applied the configuration yet')
       const last = await book.read()
       const before = last?.uid === bridge.uid ? last : undefined
       // A host that boots has it in the bridge already: nobody hears it until this has ended.
@@ -200,7 +200,7 @@ export function createTrials(parts: TrialParts): Trials {
       } catch (error) {
         const why = describeError(error)
         await undo(note, why)
-        throw refusal(`port ${link} was put back: ${why}`)
+        throw refusal(`port ${link} was rolled back: ${why}`)
       } finally {
         isBusy = false
         loop.trigger()

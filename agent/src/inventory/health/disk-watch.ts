@@ -58,13 +58,13 @@ const DAY_MS = 24 * HOUR_MS
 
 /** Transports with a disk behind them that tells nothing about itself. */
 const SILENT: Readonly<Record<string, string>> = {
-  VIRTIO: 'a virtual disk tells nothing about its state',
-  ISCSI: 'a remote volume tells nothing about its state',
-  FC: 'a remote volume tells nothing about its state',
-  NVME_FABRIC: 'a remote volume tells nothing about its state',
+  VIRTIO: 'a virtual disk reports no health data',
+  ISCSI: 'a remote volume reports no health data',
+  FC: 'a remote volume reports no health data',
+  NVME_FABRIC: 'a remote volume reports no health data',
   PMEM: 'smartctl does not know persistent memory',
   MMC: 'smartctl does not know memory cards',
-  RAID: 'a volume of a RAID controller tells nothing; the disks behind it do',
+  RAID: 'a RAID volume reports no health data; see its member disks',
 }
 
 /** Watches the disks of a host. */
@@ -124,7 +124,9 @@ export function createDiskWatch(options: {
     const dueAt = steady.now() + PERIOD_MS
     const uid = target.uid ?? before?.uid ?? `path:${path}/${controller?.type}`
     if (result.kind === 'asleep') {
-      const silence = before?.answer ? undefined : 'it sleeps, and is not woken to be asked'
+      const silence = before?.answer
+        ? undefined
+        : 'the disk is in standby and is not woken for a health check'
       asked.set(key, compact({ ...before, uid, dueAt, silence }))
     } else if (result.kind === 'silence') {
       // What it said last still counts: a disk that fails may fall silent before it is gone.
@@ -171,7 +173,7 @@ export function createDiskWatch(options: {
       const { predictsFailure, reading, spareLimitPercent, warnings } = known?.answer ?? {}
       return compact({
         states,
-        silence: known ? known.silence : 'it was not asked yet',
+        silence: known ? known.silence : 'not queried yet',
         reading,
         predictsFailure,
         spareLimitPercent,

@@ -30,7 +30,7 @@ export function judgeLinks(
 function withCount(health: PartHealth, losses: string): PartHealth {
   const reasons = health.reasons.map((reason) =>
     reason.code === 'link-flaps'
-      ? { ...reason, message: `it comes and goes: it went away ${losses} within a day` }
+      ? { ...reason, message: `it is flapping: it lost carrier ${losses} within a day` }
       : reason,
   )
   return { ...health, reasons }

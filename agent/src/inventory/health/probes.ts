@@ -58,8 +58,8 @@ export function createToolAnswers(options: {
 }): ToolAnswers {
   const { clock, reader, runner } = options
   const disks = createDiskWatch(options)
-  let adapters: AdapterInfos = 'ethtool was not asked yet'
-  let neighbours: Neighbours | string = 'lldpd was not asked yet'
+  let adapters: AdapterInfos = 'ethtool has not been run yet'
+  let neighbours: Neighbours | string = 'lldpd has not been queried yet'
   let bmc: { readonly at: number; readonly answer: BmcAnswer | undefined } | undefined
   const hasBmc = () => IPMI_DEVICES.some((path) => reader.exists(path))
 
@@ -113,7 +113,7 @@ export function createToolAnswers(options: {
       if (bmc.answer !== undefined) return bmc.answer.facts
       const table = reader.bytes(DMI_TABLE, 4 * 2 ** 20)
       if (table !== undefined && hasManagementController(table))
-        gap('', 'the firmware tells of one: load the kernel modules ipmi_si and ipmi_devintf')
+        gap('', 'the firmware lists a BMC: load the kernel modules ipmi_si and ipmi_devintf')
       return { present: false }
     },
     readings: () =>

@@ -90,7 +90,7 @@ describe('smartctl', () => {
       '{"smartctl":{"messages":[{"string":"/dev/vdb: Unable to detect device type"}]}}',
       '/dev/vdb: Unable to detect device type',
     ],
-    ['an empty answer', '{}', 'it does not tell its state'],
+    ['an empty answer', '{}', 'the disk does not report its health'],
   ])('with %s tells nothing, and why', (_, output, reason) => {
     expect(parseSmart(output)).toEqual({ kind: 'silence', reason })
   })
@@ -162,7 +162,7 @@ describe('the verdict on a disk', () => {
   })
 
   it.each<[string, readonly string[], readonly string[]]>([
-    ['its own test', [], ['FAILING', 'disk-predicts-failure']],
+    ['its background self-test', [], ['FAILING', 'disk-predicts-failure']],
     ['it by heat alone', ['Airflow_Temperature_Cel'], ['WARN', 'disk-hot']],
     [
       'it by heat among others',

@@ -56,7 +56,7 @@ export function parseSmart(output: string): SmartResult {
   const hasStatus = json.at('smart_status', 'passed').flag() !== undefined
   if (!hasStatus && Object.keys(numbers.reading).length === 0) {
     const message = json.at('smartctl', 'messages', 'string').text()
-    return { kind: 'silence', reason: message ?? 'it does not tell its state' }
+    return { kind: 'silence', reason: message ?? 'the disk does not report its health' }
   }
   const answer = { ...numbers, ...exceptionsOf(json), identity: identityOf(json) }
   return { kind: 'answer', answer }

@@ -46,7 +46,7 @@ export function judgeHost(
   sources: HealthSources,
 ): HealthFacts | undefined {
   if (known.disks === undefined && known.nics === undefined && known.pci === undefined) {
-    gap('', 'no part of this host could be read')
+    gap('', 'no part of this node could be read')
     return undefined
   }
   const memory = readMemoryErrors(reader)
@@ -71,7 +71,7 @@ function judgeDisks(facts: DiskFacts | undefined, { disks }: HealthSources): Par
     const states = disk.paths.flatMap(({ state }) => state ?? [])
     const silence = disks?.tells(disk.uid)
       ? undefined
-      : (silenceOf(disk) ?? (disks ? undefined : 'only smartctl tells it, which was not asked'))
+      : (silenceOf(disk) ?? (disks ? undefined : 'requires smartctl, which was not run'))
     const evidence = silence === undefined ? disks?.evidence(disk.uid, states) : undefined
     return judgeDisk(disk.uid, evidence ?? compact({ states, silence, ...notAsked }))
   })

@@ -76,7 +76,7 @@ describe('the watch over disks', () => {
     const { answers, clock, watch } = watching()
     answers.set('sdb', 3)
     await watch.ask(facts('sda', 'sdb'))
-    expect(watch.evidence('serial:sdb', []).silence).toMatch(/sleeps/)
+    expect(watch.evidence('serial:sdb', []).silence).toMatch(/in standby/)
     answers.set('sda', 3)
     await clock.advance(600_000)
     await watch.ask(facts('sda', 'sdb'))

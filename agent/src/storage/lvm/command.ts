@@ -76,7 +76,7 @@ export function explainFailure(line: readonly string[], stderr: string): Keelson
     })
   const said = lines.join('\n')
   const [, code, reason] = MEANINGS.find(([text]) => text.test(said)) ?? UNKNOWN_MEANING
-  return new KeelsonError(code, `${line[0]} failed: ${lines[0] ?? 'it said nothing'}`, {
+  return new KeelsonError(code, `${line[0]} failed: ${lines[0] ?? 'no error output'}`, {
     ...(reason && { reason }),
     details: [...lines.slice(1), command],
   })

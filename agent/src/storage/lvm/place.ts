@@ -25,11 +25,11 @@ export async function makePlace(
   const isOwn = found !== undefined && parseMarks(found.group.tags).made === pool.uid
   if (hasDisks && found !== undefined && !isOwn)
     throw new KeelsonError('FAILED_PRECONDITION', `volume group ${place.group} is there already`, {
-      details: ['name no disks to use it as it is, or another group to make one of these disks'],
+      details: ['omit the disks to adopt it, or choose another volume group name'],
     })
   if (!hasDisks && found === undefined)
     throw new KeelsonError('FAILED_PRECONDITION', `there is no volume group ${place.group}`, {
-      details: ['name the disks it shall be made of, or one that is there'],
+      details: ['specify disks to create it on, or name an existing volume group'],
     })
   if (place.thinPool === undefined) {
     const marks = { ...poolMarks(pool), made: hasDisks ? pool.uid : undefined }
@@ -60,7 +60,7 @@ async function makeThinPool(
   const group = await context.readGroup(groupName)
   if (!isWanted || group === undefined)
     throw new KeelsonError('FAILED_PRECONDITION', `there is no thin pool ${pool.path}`, {
-      details: [`lvcreate --type thin-pool -l 90%FREE -n ${thinPool} ${groupName} makes one`],
+      details: [`create it with: lvcreate --type thin-pool -l 90%FREE -n ${thinPool} ${groupName}`],
     })
   if (group.volumes.some((volume) => volume.name === thinPool))
     throw new KeelsonError('FAILED_PRECONDITION', `${pool.path} is no thin pool`)

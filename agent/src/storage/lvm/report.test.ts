@@ -69,6 +69,6 @@ describe('the report of a volume group', () => {
   })
   it('can be about nothing', () => {
     expect(parseReport('{"report": []}')).toBeUndefined()
-    expect(() => parseReport('{"report": [')).toThrow('no JSON')
+    expect(() => parseReport('{"report": [')).toThrow('not valid JSON')
   })
 })

@@ -111,7 +111,7 @@ function parseJson(text: string): {
   try {
     return JSON.parse(text)
   } catch (cause) {
-    throw new KeelsonError('INTERNAL', 'lvm printed a report that is no JSON', { cause })
+    throw new KeelsonError('INTERNAL', 'the lvm report is not valid JSON', { cause })
   }
 }
 

@@ -68,7 +68,7 @@ export function describePool(pool: PoolConfig, contents: Contents, host: HostFil
 function groupWarnings(group: VolumeGroup): string[] {
   const count = group.missingDiskCount
   if (count === 0) return []
-  return [`volume group ${group.name} lacks ${count} of its disks: what was on them is not there`]
+  return [`volume group ${group.name} lacks ${count} of its disks: their data is unavailable`]
 }
 
 function thinPoolWarnings(group: VolumeGroup, pool: LogicalVolume): string[] {

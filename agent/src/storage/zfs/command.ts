@@ -57,7 +57,7 @@ export function explainFailure(line: readonly string[], stderr: string): Keelson
       },
     )
   const [, code, reason] = MEANINGS.find(([text]) => text.test(stderr)) ?? UNKNOWN_MEANING
-  return new KeelsonError(code, `${file} ${verb} failed: ${lines[0] ?? 'it said nothing'}`, {
+  return new KeelsonError(code, `${file} ${verb} failed: ${lines[0] ?? 'no error output'}`, {
     ...(reason && { reason }),
     details: [`command: ${line.join(' ')}`, ...lines.slice(1)],
   })

@@ -47,7 +47,7 @@ export async function waitForDevice(
   }
   const path = zvolPath(dataset.name)
   throw new KeelsonError('UNAVAILABLE', `${path} did not appear in ${NODE_TIMEOUT_MS / 1_000} s`, {
-    details: ['udev makes it with the rules of ZFS: is it running?'],
+    details: ['check that udev is running and has the ZFS rules'],
   })
 }
 

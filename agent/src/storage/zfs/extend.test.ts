@@ -65,7 +65,7 @@ describe('a zpool whose pool gets one more disk', () => {
     await using loops = await createLoopDisks(2)
     const { context, lines, pool } = setup(loops.disks, loops.directory, 'mirror-0')
     await expect(extendZpool(context, pool, {})).rejects.toThrow(
-      `zpool tank survives the loss of a disk, and would not with ${loops.disks[1]} beside mirror-0`,
+      `zpool tank would lose its redundancy by adding ${loops.disks[1]} beside mirror-0`,
     )
     expect(lines).toEqual([])
   })

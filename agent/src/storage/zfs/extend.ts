@@ -62,8 +62,8 @@ export async function extendZpool(
 function checkLayout({ facts, status }: Zpool, added: readonly string[]): void {
   const group = redundantGroup(status)
   if (group === undefined) return
-  const problem = `zpool ${facts.name} survives the loss of a disk, and would not with`
+  const problem = `zpool ${facts.name} would lose its redundancy by adding`
   throw new KeelsonError('FAILED_PRECONDITION', `${problem} ${added.join(', ')} beside ${group}`, {
-    details: [`add a whole group by hand, such as: zpool add ${facts.name} mirror DISK DISK`],
+    details: [`add a redundant vdev manually, such as: zpool add ${facts.name} mirror DISK DISK`],
   })
 }

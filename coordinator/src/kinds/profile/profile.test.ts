@@ -141,7 +141,7 @@ describe('a profile', () => {
       world.run('UpdateHardwareProfile', 'roles', {
         ...{ name: 'roles', spec, adopted: [], expectedResourceVersion: 0 },
       })
-    expect(() => update({})).toThrow('profile "user" asks for roles it does not have')
+    expect(() => update({})).toThrow('profile "user" refers to roles that it does not define')
     expect(() => update({ extends: 'user' })).toThrow('extends itself')
   })
 

@@ -23,8 +23,7 @@ spec:
             summary: Coordinator {{ $labels.instance }} does not answer.
             command: keelson cluster status
         - alert: KeelsonCommitsSlow
-          expr:
-            histogram_quantile(0.99, sum by (le) (rate(keelson_commit_duration_seconds_bucket[10m]))) >
+          expr: histogram_quantile(0.99, sum by (le) (rate(keelson_commit_duration_seconds_bucket[10m]))) >
             0.5
           for: 10m
           labels:
@@ -54,8 +53,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary:
-              "{{ $value | humanize1024 }}B are left where the store is. Without room nothing can be
+            summary: "{{ $value | humanize1024 }}B are left where the store is. Without room nothing can be
               changed."
             command: keelson cluster status
         - alert: KeelsonAuthorityEnds
@@ -120,8 +118,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              Disk {{ $labels.disk }} of host {{ $labels.node }} has used {{ $value | humanizePercentage
+            summary: Disk {{ $labels.disk }} of host {{ $labels.node }} has used {{ $value | humanizePercentage
               }} of its endurance.
             command: keelson disk list --troubled --node {{ $labels.node }}
         - alert: KeelsonHardwareFails
@@ -137,8 +134,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              Link {{ $labels.link }} of host {{ $labels.node }} came and went {{ $value | humanize }}
+            summary: Link {{ $labels.link }} of host {{ $labels.node }} came and went {{ $value | humanize }}
               times within an hour.
             command: keelson node hardware {{ $labels.node }} --section nics
         - alert: KeelsonVolumesFailed
@@ -183,8 +179,7 @@ spec:
             summary: Pool {{ $labels.node }}/{{ $labels.pool }} has {{ $value | humanizePercentage }} left.
             command: keelson pool show {{ $labels.node }}/{{ $labels.pool }}
         - alert: KeelsonNoRoomForLostHost
-          expr:
-            max by (pool) (keelson_pool_size_bytes) > sum by (pool) (keelson_pool_free_bytes) and count by
+          expr: max by (pool) (keelson_pool_size_bytes) > sum by (pool) (keelson_pool_free_bytes) and count by
             (pool) (keelson_pool_size_bytes) > 1
           for: 30m
           labels:

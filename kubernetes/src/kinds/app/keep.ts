@@ -112,13 +112,17 @@ function readyFact({ isReady, progress, waiting }: Rendered, missing: string | u
   const [first] = waiting
   if (isReady) return fact('True', 'Ready', progress)
   if (progress !== '') return fact('False', 'Progressing', progress)
-  return fact('False', 'Waiting', first ? `${first[0]} waits for ${first[1]}` : 'it is being made')
+  return fact(
+    'False',
+    'Waiting',
+    first ? `${first[0]} waits for ${first[1]}` : 'the app is being created',
+  )
 }
 
 function spareFacts(spare: readonly Named[]): readonly Fact[] {
   if (spare.length === 0) return []
   const names = spare.map(({ name }) => name).join(', ')
-  const message = `no server uses ${names} now: delete what nobody needs with kubectl delete pvc`
+  const message = `no server uses ${names} now; delete unneeded claims with kubectl delete pvc`
   return [{ type: 'DisksSpare', status: 'True', reason: 'Kept', message }]
 }
 

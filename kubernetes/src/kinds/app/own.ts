@@ -37,19 +37,23 @@ export const MANAGED_APPS: KubeObject & { readonly spec: object } = {
         ],
         schema: {
           openAPIV3Schema: {
-            ...{ type: 'object', description: 'An app that can be ordered.', required: ['spec'] },
+            ...{
+              type: 'object',
+              description: 'The definition of a managed app.',
+              required: ['spec'],
+            },
             properties: {
               spec: {
-                ...{ type: 'object', description: 'What it is.', required: ['file'] },
+                ...{ type: 'object', description: 'The app definition.', required: ['file'] },
                 properties: {
                   file: {
                     ...{ type: 'string', maxLength: 500_000 },
-                    description: 'Its file, as "keelson app lint" takes it.',
+                    description: 'Definition file, in the format that "keelson app lint" accepts.',
                   },
                 },
               },
               status: {
-                ...{ type: 'object', description: 'Whether it can be ordered.' },
+                ...{ type: 'object', description: 'Whether apps of this kind can be created.' },
                 'x-kubernetes-preserve-unknown-fields': true,
               },
             },
@@ -95,7 +99,10 @@ export function keepOwnApps(
       ([other, { plural }]) => other !== name && plural === app.plural,
     )
     if (builtIn.has(app.plural) || taken)
-      throw new KeelsonError('ALREADY_EXISTS', `there is an app with the plural ${app.plural}`)
+      throw new KeelsonError(
+        'ALREADY_EXISTS',
+        `another app definition already uses the plural ${app.plural}`,
+      )
     if (before?.hash !== hash) {
       const kept = keptBy(app)
       for (const one of installedFor(kept)) await install(api, one, version)
@@ -104,7 +111,7 @@ export function keepOwnApps(
       if (before) catalogue.delete(before.plural)
       catalogue.set(app.plural, app)
     }
-    const message = `${app.kind} can be ordered`
+    const message = `${app.kind} apps can be created`
     return { type: 'Ready', status: 'True', reason: 'Installed', message }
   }
 

@@ -67,17 +67,21 @@ const CONDITION: Schema = {
   type: 'object',
   required: ['type', 'status'],
   properties: {
-    type: { type: 'string', description: 'What it is about, such as "Ready".' },
-    status: { type: 'string', enum: ['True', 'False', 'Unknown'], description: 'If it holds.' },
-    reason: { type: 'string', description: 'Why, as one word for programs.' },
-    message: { type: 'string', description: 'Why, for people.' },
+    type: { type: 'string', description: 'Condition type, such as "Ready".' },
+    status: {
+      type: 'string',
+      enum: ['True', 'False', 'Unknown'],
+      description: 'Status of the condition.',
+    },
+    reason: { type: 'string', description: 'Machine-readable reason.' },
+    message: { type: 'string', description: 'Human-readable explanation.' },
     lastTransitionTime: {
       ...{ type: 'string', format: 'date-time' },
-      description: 'When it began or ceased to hold.',
+      description: 'Time of the last status change.',
     },
     observedGeneration: {
       ...{ type: 'integer', format: 'int64' },
-      description: 'The metadata.generation that it speaks of.',
+      description: 'The metadata.generation that the condition refers to.',
     },
   },
 }
@@ -106,16 +110,16 @@ export function appDefinition(app: AppDefinition): KubeObject & { readonly spec:
     ...{ type: 'object', description, 'x-kubernetes-preserve-unknown-fields': true },
     properties: {
       spec: keeping({
-        ...{ type: 'object', description: 'What is wanted.', default: {} },
+        ...{ type: 'object', description: 'Desired state.', default: {} },
         ...specRules,
         properties: spec,
       }),
       status: {
-        ...{ type: 'object', description: 'What Keelson last found and did.' },
+        ...{ type: 'object', description: 'State last observed by Keelson.' },
         properties: {
           ...status,
           conditions: {
-            ...{ type: 'array', description: 'What holds and what does not.', items: CONDITION },
+            ...{ type: 'array', description: 'Current conditions.', items: CONDITION },
             ...{ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['type'] },
           },
           observedGeneration: {

@@ -42,7 +42,7 @@ export function adoptMachines(world: World): Controller {
   }
 
   return {
-    name: 'adopted machines',
+    name: 'adopted VMs',
     follow(look) {
       engine.follow(look)
       look(FIND)

@@ -55,17 +55,17 @@ export function createClaimer({ api, cluster, objects }: World) {
     const other = claimOf(volume)
     const handle = volume.meta!.name
     if (other !== undefined && other !== key)
-      return `volume "${handle}" is that of PersistentVolumeClaim ${other}`
+      return `volume "${handle}" belongs to PersistentVolumeClaim ${other}`
     const claim = claims.all().get(key)
     if (claim && claim.spec.volumeName !== handle)
-      return `PersistentVolumeClaim ${key} is there already, and not for volume "${handle}"`
+      return `PersistentVolumeClaim ${key} already exists and does not refer to volume "${handle}"`
     if (!claim) {
       const kind = fill ? DATA_VOLUMES : CLAIMS
       await api.create(kind, claimObject(volume, claiming)).catch((error) => {
         if (!isCode(error, 'ALREADY_EXISTS')) throw error
       })
       // Only then it can have its volume.
-      if (fill) return `CDI is about to make PersistentVolumeClaim ${key}`
+      if (fill) return `waiting for CDI to create PersistentVolumeClaim ${key}`
     }
     if (other === undefined) {
       const claimed = { namespace, name, storageClass, volumeMode: 'Block' as const }

@@ -45,12 +45,12 @@ const NOT_ASKED_FOR: ReadonlySet<ConfidentialMode> = new Set([
 /** Why KubeVirt cannot be asked for such a machine; undefined if it can. */
 export function askingProblem({ confidentialMode, devices }: ComputeDemand): string | undefined {
   if (NOT_ASKED_FOR.has(confidentialMode))
-    return 'its memory is to be encrypted by SEV-SNP or TDX, which KubeVirt is not asked for yet'
+    return 'memory encryption with SEV-SNP or TDX is not supported with KubeVirt yet'
   const nameless = devices.find(({ resource }) => resource === '')
   if (!nameless) return undefined
   return (
-    `KubeVirt gives devices by the names of their resources, and ${nameless.pciId} has none ` +
-    'here: ask for it by its resource'
+    `KubeVirt assigns devices by resource name, and ${nameless.pciId} has none; request it by ` +
+    'resource name'
   )
 }
 

@@ -113,7 +113,7 @@ it('says what KubeVirt cannot be asked for', () => {
   const { compute } = VirtualMachine.fromPartial({
     spec: { compute: { devices: [{ pciId: '10de:1eb8' }] } },
   }).spec!
-  expect(askingProblem(compute!)).toMatch(/10de:1eb8 has none here/)
+  expect(askingProblem(compute!)).toMatch(/10de:1eb8 has none;/)
   expect(askingProblem({ ...compute!, devices: [] })).toBeUndefined()
 })
 

@@ -34,6 +34,6 @@ it('ends the ways that lead elsewhere, and those of machines that stay', () => {
 
 it('tells why a way has failed, and forgets it: the coordinator says what comes next', () => {
   const failed = way('n2.example', 'Failed')
-  const trouble = 'it did not get to n2: the network is slow'
+  const trouble = 'migration to n2 failed: the network is slow'
   expect(plan(failed)).toEqual({ end: [failed], trouble })
 })

@@ -36,7 +36,7 @@ export function planMove(
   if (!target || status?.nodeName === target.node) return { end: wrong, trouble: '' }
   const failed = there.filter((one) => phaseOf(one) === 'Failed' && leadsThere(one))
   if (failed.length > 0)
-    return { end: failed, trouble: `it did not get to ${target.node}: ${reasonOf(failed[0]!)}` }
+    return { end: failed, trouble: `migration to ${target.node} failed: ${reasonOf(failed[0]!)}` }
   if (open.length > 0) return { end: wrong, trouble: '' }
   const begin: Migration = {
     metadata: {
@@ -50,7 +50,7 @@ export function planMove(
 
 function reasonOf({ status }: Migration): string {
   const told = status?.conditions?.find(({ message }) => message)?.message
-  return status?.migrationState?.failureReason || told || 'KubeVirt gave up and does not say why'
+  return status?.migrationState?.failureReason || told || 'KubeVirt reported no reason'
 }
 
 /** KubeVirt takes a new place over to a running machine within this time, if it ever does. */
@@ -86,8 +86,8 @@ export function createMover({ api, cluster, now }: Pick<World, 'api' | 'cluster'
       if (now() - since < TAKEN_OVER_MS) return ''
       waiting.delete(name)
       return (
-        `KubeVirt does not let it run on ${target.node}: it takes a new place over to running ` +
-        'machines only with vmRolloutStrategy LiveUpdate in its configuration'
+        `KubeVirt cannot migrate the VM to ${target.node}: set vmRolloutStrategy LiveUpdate in ` +
+        'its configuration'
       )
     }
     waiting.delete(name)

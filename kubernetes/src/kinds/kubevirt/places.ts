@@ -52,7 +52,7 @@ export function placesIn(world: World): Places {
     problem({ status }) {
       const { node } = status!
       if (node === '' || nodesOf(node).length > 0) return undefined
-      return `host ${node}, where it has its place, is no node of this Kubernetes cluster`
+      return `the VM is placed on ${node}, which is not a node of this Kubernetes cluster`
     },
   }
 }

@@ -25,7 +25,7 @@ export function plainGuests(world: World) {
       }
       const trouble = await claim(volume, claiming).catch((error) => {
         if (!isCode(error, 'NOT_FOUND')) throw error
-        return `there is no namespace ${namespace}, where machines of their tenant run`
+        return `namespace ${namespace} of the VM's tenant does not exist`
       })
       if (trouble) return trouble
       const bus = BUSES[disk.bus]

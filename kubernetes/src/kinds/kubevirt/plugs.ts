@@ -83,7 +83,7 @@ export function createPlugs(world: World) {
         const wanted: KubeObject = attachmentFor(machine.meta!.name, guest, port, id)
         const seen = await api.get<KubeObject>(ATTACHMENTS, keyOf(wanted))
         if (seen && !isOurs(seen))
-          return `${ATTACHMENTS.kind} ${keyOf(wanted)} is somebody else's: delete or rename it`
+          return `${ATTACHMENTS.kind} ${keyOf(wanted)} is not managed by Keelson: delete or rename it`
         await (seen ? apply(ATTACHMENTS, wanted, seen) : api.apply(ATTACHMENTS, wanted))
         const { name } = wanted.metadata
         networks.push({ name: port.name, network: name, macAddress: port.macAddress })

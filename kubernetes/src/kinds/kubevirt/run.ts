@@ -50,7 +50,9 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
     const { kubernetes } = machine.meta!
     if (!kubernetes) return plainGuest(machine)
     const find = guests[kubernetes.kind]
-    return find ? find(machine, kubernetes) : `nobody knows objects of kind ${kubernetes.kind}`
+    return find
+      ? find(machine, kubernetes)
+      : `no controller handles objects of kind ${kubernetes.kind}`
   }
 
   /** Leads a machine where it is to run, and tells how it fares. */
@@ -133,7 +135,7 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
       await places.listed
       if (!isTheirs(kubernetes)) return run(scene)
       if (!scene.instance || !places.mustStop(machine)) return seen && lead(scene)
-      await tell(scene, 'it cannot be migrated live, and whoever made it has to stop it')
+      await tell(scene, 'the VM cannot be migrated live; its owner has to stop it')
       return AGAIN_MS
     },
   }
@@ -147,7 +149,7 @@ function isRunElsewhere({ status }: VirtualMachine): boolean {
 function takenBy({ metadata }: KubeObject): string {
   const by = metadata.labels?.['app.kubernetes.io/managed-by']
   return (
-    `VirtualMachine ${metadata.namespace}/${metadata.name} is there already` +
-    `${by ? `, managed by ${by}` : ''}: delete it, and Keelson makes its own`
+    `VirtualMachine ${metadata.namespace}/${metadata.name} already ` +
+    `exists${by ? `, managed by ${by}` : ''}: delete it so that Keelson can create its own`
   )
 }

@@ -46,7 +46,7 @@ export function waitingFor(host: Node, volumes: readonly string[]): string {
   const { name } = host.meta!
   const since = host.status?.offlineSince?.toISOString().slice(0, 19)
   return (
-    `host ${name} has not been heard since ${since}Z and may still write to ` +
-    `${volumes.join(', ')}. If it is off, say so: keelson node confirm-off ${name}`
+    `node ${name} has been unreachable since ${since}Z and may still write to ` +
+    `${volumes.join(', ')}. If it is powered off, run: keelson node confirm-off ${name}`
   )
 }

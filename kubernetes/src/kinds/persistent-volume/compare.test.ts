@@ -19,8 +19,8 @@ it('names what only one side has, and volumes with two objects', () => {
     ...[object('pv-a', 'a'), object('pv-a2', 'a'), object('pv-x', 'x'), object('other', 'y', 'z')],
   ])
   expect(disagreements(volumes, objects).map((one) => `${one.subject}: ${one.message}`)).toEqual([
-    'persistentvolume/pv-a2: volume "a" is that of pv-a, too',
+    'persistentvolume/pv-a2: volume "a" is also used by pv-a',
     'persistentvolume/pv-x: Keelson has no volume "x"',
-    'volume/b: Kubernetes has no PersistentVolume for it, which claim acme/data had',
+    'volume/b: Kubernetes has no PersistentVolume for this volume of claim acme/data',
   ])
 })

@@ -19,14 +19,14 @@ export function disagreements(
     if (handle === undefined) continue
     const other = names.get(handle)
     if (other !== undefined)
-      tell(`persistentvolume/${name}`, `volume "${handle}" is that of ${other}, too`)
+      tell(`persistentvolume/${name}`, `volume "${handle}" is also used by ${other}`)
     else names.set(handle, name)
     if (!volumes.has(handle)) tell(`persistentvolume/${name}`, `Keelson has no volume "${handle}"`)
   }
   for (const [name, volume] of volumes) {
     const claim = claimOf(volume)
     if (claim !== undefined && !names.has(name) && !volume.meta!.deletionRequestedAt)
-      tell(`volume/${name}`, `Kubernetes has no PersistentVolume for it, which claim ${claim} had`)
+      tell(`volume/${name}`, `Kubernetes has no PersistentVolume for this volume of claim ${claim}`)
   }
   return found
 }

@@ -62,7 +62,11 @@ export function definitionOf<T extends Resource, Name extends string>(
     column ? [{ name: column, type, jsonPath: `.status.${name}`, priority: wide ? 1 : 0 }] : [],
   )
   const age = { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' }
-  const status = { description: 'What the coordinator last said.', type: 'object', properties }
+  const status = {
+    description: 'Status last reported by the coordinator.',
+    type: 'object',
+    properties,
+  }
   const version = {
     ...{ name: VERSION, served: true, storage: true },
     additionalPrinterColumns: [...columns, age],

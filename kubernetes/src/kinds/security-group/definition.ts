@@ -72,10 +72,16 @@ const APPS: Schema = {
     properties: {
       apiGroup: {
         ...{ type: 'string', maxLength: LABEL },
-        description: 'Its API group; that of all apps if left out.',
+        description: 'API group; defaults to the group of the managed apps.',
       },
-      kind: { ...{ type: 'string', maxLength: LABEL, minLength: 1 }, description: 'Its kind.' },
-      name: { ...{ type: 'string', maxLength: LABEL, minLength: 1 }, description: 'Its name.' },
+      kind: {
+        ...{ type: 'string', maxLength: LABEL, minLength: 1 },
+        description: 'Kind of the app or VM.',
+      },
+      name: {
+        ...{ type: 'string', maxLength: LABEL, minLength: 1 },
+        description: 'Name of the app or VM.',
+      },
     },
   },
 }
@@ -94,31 +100,31 @@ const ADDRESSES: Schema = {
 }
 const PORTS: Schema = {
   ...{ type: 'array', maxItems: 40 },
-  description: 'Ports that are meant; all if left out.',
+  description: 'Ports that the rule allows; all if omitted.',
   items: {
     type: 'object',
     properties: {
       ports: {
         // Cilium takes no more.
-        ...{ type: 'array', maxItems: 40, description: 'Ports, as many as there are.' },
+        ...{ type: 'array', maxItems: 40, description: 'List of ports.' },
         items: {
           type: 'object',
           properties: {
             port: {
               ...{ type: 'string', maxLength: 15 },
               pattern: '^([1-9][0-9]{0,4}|[a-z0-9-]*[a-z][a-z0-9-]*)?$',
-              description: 'Number as a text, or the name that the pod gives it; empty for all.',
+              description: 'Port number as a string, or a named container port; empty for all.',
               'x-kubernetes-validations': [
                 {
                   rule: "!self.matches('^[0-9]+$') || int(self) <= 65535",
-                  message: 'ports end at 65535',
+                  message: 'the port must be at most 65535',
                 },
               ],
             },
             protocol: {
               ...{ type: 'string', maxLength: 4 },
               pattern: '^([Tt][Cc][Pp]|[Uu][Dd][Pp]|[Ss][Cc][Tt][Pp]|[Aa][Nn][Yy])?$',
-              description: 'TCP, UDP, SCTP or ANY, which it is if left out.',
+              description: 'TCP, UDP, SCTP or ANY (the default).',
             },
           },
         },
@@ -134,7 +140,7 @@ const DOMAINS: Schema = {
       matchName: { ...{ type: 'string', maxLength: 255 }, description: 'A domain.' },
       matchPattern: {
         ...{ type: 'string', maxLength: 255 },
-        description: 'Domains with a star, such as *.example.org.',
+        description: 'Wildcard domain, such as *.example.org.',
       },
     },
     'x-kubernetes-validations': [
@@ -154,7 +160,7 @@ function rules(description: string, properties: Readonly<Record<string, Schema>>
 export const DEFINITION = appDefinition({
   kind: KIND,
   description:
-    'Who reaches the pods of some apps, and whom those reach. A direction without rules is open.',
+    'Ingress and egress rules for the pods of apps and VMs. A direction without rules is unrestricted.',
   shortNames: ['sg'],
   columns: [
     { name: 'Ready', type: 'string', jsonPath: readyPath('status') },
@@ -162,32 +168,32 @@ export const DEFINITION = appDefinition({
     { name: 'Status', type: 'string', jsonPath: readyPath('message') },
   ],
   spec: {
-    attachments: { ...APPS, description: 'Apps and machines whose pods are its members.' },
-    ingress: rules('Who is let in. One rule opens its ports to all whom it names.', {
-      fromApp: { ...APPS, description: 'Apps and machines of the namespace.' },
+    attachments: { ...APPS, description: 'Apps and VMs whose pods are its members.' },
+    ingress: rules('Ingress rules. Each rule opens its ports to all of its sources.', {
+      fromApp: { ...APPS, description: 'Apps and VMs of the namespace.' },
       fromSG: { ...GROUPS, description: 'Members of other security groups of the namespace.' },
       fromCIDR: { ...ADDRESSES, description: 'Addresses, such as 10.9.0.0/16.' },
       toPorts: PORTS,
     }),
-    egress: rules('Whom members reach. One rule leads to the ports of all whom it names.', {
-      toApp: { ...APPS, description: 'Apps and machines of the namespace.' },
+    egress: rules('Egress rules. Each rule allows its ports on all of its destinations.', {
+      toApp: { ...APPS, description: 'Apps and VMs of the namespace.' },
       toSG: { ...GROUPS, description: 'Members of other security groups of the namespace.' },
       toCIDR: { ...ADDRESSES, description: 'Addresses, such as 10.9.0.0/16.' },
-      toFQDNs: { ...DOMAINS, description: 'Domains. Only Cilium knows them.' },
+      toFQDNs: { ...DOMAINS, description: 'Domain names. Requires Cilium.' },
       toPorts: PORTS,
     }),
   },
   status: {
-    members: { type: 'integer', description: 'Pods that it holds for.' },
+    members: { type: 'integer', description: 'Number of member pods.' },
     limits: {
       ...{ type: 'array', items: { type: 'string' } },
-      description: 'Directions in which the network holds members to the rules.',
+      description: 'Directions in which the rules are enforced.',
     },
   },
   rules: [
     {
       rule: `size(self.metadata.name) <= ${LABEL}`,
-      message: `the name is in a label of its members, which has at most ${LABEL} characters`,
+      message: `the name is used in a pod label, so it can have at most ${LABEL} characters`,
     },
   ],
 })

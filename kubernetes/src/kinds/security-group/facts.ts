@@ -18,20 +18,24 @@ export function held(group: SecurityGroup, members: number): Fact {
 
 /** Without the walls of a tenant the platform itself would be kept out. */
 export function lacksTenant(namespace: string): Fact {
-  return not('Ready', 'NoTenant', `namespace ${namespace} has no tenant: nothing is limited there`)
+  return not(
+    'Ready',
+    'NoTenant',
+    `namespace ${namespace} has no tenant, so no rules are enforced there`,
+  )
 }
 
 /** Somebody else has a policy of this name. */
 export function nameTaken(name: string): Fact {
   const message =
-    `CiliumNetworkPolicy ${name} is somebody else's, so that nothing is limited: ` +
-    'delete it, or give the group another name'
+    `CiliumNetworkPolicy ${name} is not managed by Keelson, so the rules are not enforced: ` +
+    'delete it, or rename the group'
   return not('Ready', 'NameTaken', message)
 }
 
 /** Parts of it that the network cannot carry out. */
 export function incomplete(fields: readonly string[]): Fact {
-  const message = `${fields.join(', ')}: only Cilium knows domains, so members do not reach them`
+  const message = `${fields.join(', ')}: domain rules require Cilium, so members cannot reach these domains`
   return not('Complete', 'NetworkTooPlain', message)
 }
 
@@ -41,6 +45,6 @@ export function unknown(apps: readonly AppReference[], groups: readonly string[]
     ...apps.map(({ kind, name }) => `${kind} ${name}`),
     ...groups.map((name) => `SecurityGroup ${name}`),
   ]
-  const message = `there is no ${names.join(', no ')}: until there is, it stands for nobody`
+  const message = `there is no ${names.join(', no ')}: the reference matches no pods until it exists`
   return not('Resolved', 'NotFound', message)
 }

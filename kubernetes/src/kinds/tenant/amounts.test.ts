@@ -34,7 +34,9 @@ it('bounds nothing where nothing is bounded', () => {
 })
 
 it('says what to set instead of what follows from it', () => {
-  expect(() => resourcesOf({ 'requests.cpu': '4' })).toThrow(/follows from cpu: set that/)
+  expect(() => resourcesOf({ 'requests.cpu': '4' })).toThrow(
+    /is derived from cpu: set that instead/,
+  )
 })
 
 it.each([

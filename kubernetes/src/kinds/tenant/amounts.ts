@@ -30,7 +30,7 @@ export function resourcesOf(quotas: Amounts): TenantResources {
     const plain = follows.slice(follows.indexOf('.') + 1)
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      `resourceQuotas has ${follows}, which follows from ${plain}: set that`,
+      `resourceQuotas has ${follows}, which is derived from ${plain}: set that instead`,
     )
   }
   const hard = Object.entries(quotas).map(([name, amount]) => {

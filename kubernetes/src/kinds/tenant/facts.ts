@@ -25,7 +25,7 @@ export function lacksParent({ metadata }: Tenant): Fact {
   const [namespace, name] = keyFor(metadata.namespace!).split('/')
   return notReady(
     'ParentMissing',
-    `namespace ${metadata.namespace} has no tenant: make Tenant ${name} in ${namespace} first`,
+    `namespace ${metadata.namespace} has no tenant: create Tenant ${name} in ${namespace} first`,
   )
 }
 
@@ -33,8 +33,8 @@ export function lacksParent({ metadata }: Tenant): Fact {
 export function namespaceTaken(namespace: string): Fact {
   return notReady(
     'NamespaceTaken',
-    `namespace ${namespace} is somebody else's: to hand it over, ` +
-      `kubectl label namespace ${namespace} ${tenantLabel(namespace)}=`,
+    `namespace ${namespace} is not managed by Keelson: to adopt it, kubectl label namespace ` +
+      `${namespace} ${tenantLabel(namespace)}=`,
   )
 }
 
@@ -50,7 +50,7 @@ export function hostTaken(host: string, { host: other, namespace }: Clash): Fact
 /** What is accepted, and does nothing. */
 export function notesOn({ spec }: Tenant): readonly Fact[] {
   if (spec.isolated !== false) return []
-  const message = 'isolated: false does nothing: tenants are always kept apart'
+  const message = 'isolated: false does nothing: tenants are always isolated'
   return [{ type: 'Isolated', status: 'True', reason: 'Always', message }]
 }
 

@@ -43,8 +43,8 @@ const GUARDS: readonly Guard[] = [
     ...{ name: 'place', resource: 'tenants', operations: ['CREATE'] },
     holds: "object.metadata.namespace.startsWith('tenant-')",
     message:
-      `'a Tenant is made in the namespace of its parent, such as ${ROOT}; ' + ` +
-      "object.metadata.namespace + ' is no tenant\\'s'",
+      `'a Tenant must be created in the namespace of its parent, such as ${ROOT}; ' + ` +
+      "object.metadata.namespace + ' is not a tenant namespace'",
   },
   {
     ...{ name: 'length', resource: 'tenants', operations: ['CREATE'] },
@@ -62,13 +62,13 @@ const GUARDS: readonly Guard[] = [
       ` || object.spec.host.endsWith('.' + ${PARENT_HOST})` +
       " || authorizer.group('').resource('namespaces').check('create').allowed()",
     message:
-      `'host ' + object.spec.host + ' is not below that of the parent, ' + ${PARENT_HOST} + ` +
-      "': who runs the cluster has to set it'",
+      "'host ' + object.spec.host + ' is not a subdomain of the parent domain, ' + " +
+      `${PARENT_HOST} + ': only a cluster administrator can set it'`,
   },
   {
     ...{ name: 'root', resource: 'tenants', operations: ['DELETE'] },
     holds: `oldObject.metadata.namespace != '${ROOT}' || oldObject.metadata.name != 'root'`,
-    message: "'the tenant at the top of the tree cannot be deleted'",
+    message: "'the root tenant cannot be deleted'",
   },
   {
     ...{ name: 'read-only', resource: 'tenants', operations: ['UPDATE', 'DELETE'] },
@@ -87,8 +87,8 @@ const GUARDS: readonly Guard[] = [
     only: guarded(GUARDED),
     holds: 'false',
     message:
-      "'namespace ' + oldObject.metadata.name + ' is that of a tenant: delete the Tenant, " +
-      `which takes away what is in it in order. See kubectl get tenants --all-namespaces'`,
+      "'namespace ' + oldObject.metadata.name + ' belongs to a tenant: delete the Tenant, " +
+      "which removes its contents in order. See kubectl get tenants --all-namespaces'",
   },
 ]
 

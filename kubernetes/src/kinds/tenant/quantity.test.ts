@@ -21,7 +21,7 @@ it.each([
 })
 
 it.each(['', '-5', 'many', '5X', '1.2.3', '1e'])('refuses "%s"', (text) => {
-  expect(() => wholeOf(text)).toThrow(/is no amount/)
+  expect(() => wholeOf(text)).toThrow(/is not a quantity/)
 })
 
 it.each([

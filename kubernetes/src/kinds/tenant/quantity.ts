@@ -17,7 +17,10 @@ export function wholeOf(quantity: number | string, parts = 1n): bigint {
     /^\+?(\d*)\.?(\d*)(?:[eE]([+-]?\d{1,3}))?([A-Za-z]*)$/.exec(String(quantity)) ?? []
   const powers = UNITS[unit.replace(/B$/, '')]
   if (!powers || whole + fraction === '')
-    throw new KeelsonError('INVALID_ARGUMENT', `"${quantity}" is no amount such as 4, 500m or 8Gi`)
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `"${quantity}" is not a quantity such as 4, 500m or 8Gi`,
+    )
   const ten = powers[0] + Number(exponent) - fraction.length
   const amount = BigInt(whole + fraction) * parts * 1024n ** BigInt(powers[1])
   if (ten >= 0) return amount * 10n ** BigInt(ten)

@@ -59,7 +59,7 @@ function strangersOf({ cluster }: World, tenant: string): string | undefined {
     const strange = all.filter((meta) => meta.tenant === tenant && !meta.kubernetes)
     const names = strange.map(({ name }) => name)
     if (names.length > 0)
-      return `${listOf(what, names)}, made in Keelson: delete it there if nobody needs it`
+      return `${listOf(what, names)}, made in Keelson: delete it there if it is no longer needed`
   }
   return undefined
 }

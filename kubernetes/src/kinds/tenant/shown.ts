@@ -54,7 +54,8 @@ export function showTenants({ api, cluster, objects, tell }: World): Controller 
         tell({
           object: { ...NAMESPACES, metadata: { name: namespace } },
           ...{ type: 'Normal', reason: 'TenantGone' },
-          message: 'its tenant was deleted in Keelson: delete this namespace, if nobody needs it',
+          message:
+            'its tenant was deleted in Keelson: delete this namespace if it is no longer needed',
         })
       }
       return undefined

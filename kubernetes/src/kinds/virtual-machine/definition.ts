@@ -21,7 +21,8 @@ export interface SimpleMachine extends AppObject {
 /** What makes the API server know them. */
 export const SIMPLE_MACHINE_DEFINITION = appDefinition({
   kind: SIMPLE_MACHINES,
-  description: 'A virtual machine with one disk: it becomes a VMInstance and a VMDisk of its name.',
+  description:
+    'A virtual machine with one disk. It generates a VMInstance and a VMDisk of the same name.',
   columns: [
     { name: 'Phase', type: 'string', jsonPath: '.status.phase' },
     { name: 'Ready', type: 'string', jsonPath: readyPath('status') },
@@ -34,34 +35,34 @@ export const SIMPLE_MACHINE_DEFINITION = appDefinition({
     ...COMMON,
     systemDisk: {
       ...{ type: 'object', default: {}, 'x-kubernetes-preserve-unknown-fields': true },
-      description: 'Its disk.',
+      description: 'System disk.',
       properties: {
         image: {
           ...{ type: 'string', default: 'ubuntu', maxLength: 63 },
-          description: 'Image of the cluster that it begins with.',
+          description: 'Cluster image to create the disk from.',
         },
-        storage: { ...QUANTITY, default: '5Gi', description: 'Its size, which can grow.' },
+        storage: { ...QUANTITY, default: '5Gi', description: 'Disk size; can only grow.' },
         storageClass: {
           ...{ type: 'string', default: 'replicated', maxLength: 253 },
-          description: 'StorageClass that says how it is stored.',
+          description: 'StorageClass of the disk.',
         },
       },
     },
   },
   status: {
     phase: { type: 'string', description: 'Pending, Starting, Running, Migrating, Stopped, …' },
-    host: { type: 'string', description: 'Host of Keelson that it is on.' },
-    address: { type: 'string', description: 'Addresses that the guest has.' },
+    host: { type: 'string', description: 'Keelson node that the VM is placed on.' },
+    address: { type: 'string', description: 'IP addresses of the guest.' },
   },
   rules: [
     nameRule(INSTANCE_PREFIX),
     {
       rule: 'self.spec.systemDisk.storageClass == oldSelf.spec.systemDisk.storageClass',
-      message: 'storageClass stays: the disk is stored already',
+      message: 'storageClass is immutable',
     },
     {
       rule: 'self.spec.systemDisk.image == oldSelf.spec.systemDisk.image',
-      message: 'image stays: the disk has its data already; make another machine',
+      message: 'image is immutable; create another VM',
     },
     {
       rule: `quantity(string(self.spec.systemDisk.storage)).compareTo(

@@ -76,7 +76,7 @@ export function keepDisks(world: World): Controller {
       ? undefined
       : makerOf(disk, users.all().values(), cluster.virtualMachines.all())
     if (maker) {
-      const message = `it is made together with VMInstance "${maker.metadata.name}"`
+      const message = `the disk is created together with VMInstance "${maker.metadata.name}"`
       return wait(disk, { reason: 'WaitsForMachine', message })
     }
     const earlyMs = Date.parse(creationTimestamp) + TOGETHER_MS - now()
@@ -92,7 +92,8 @@ export function keepDisks(world: World): Controller {
     if (!isFilled && !(await hasImporter()))
       return wait(disk, {
         reason: 'NoImporter',
-        message: 'nobody can fill it: install CDI, the Containerized Data Importer of KubeVirt',
+        message:
+          'cannot populate the disk: install CDI, the Containerized Data Importer of KubeVirt',
       })
     const claimName = `${DISK_PREFIX}${name}`
     const found = findClass(disk.spec.storageClass, classes.all())

@@ -37,7 +37,7 @@ export const QUANTITY: Schema = {
 
 const NAMED: Schema = {
   ...{ type: 'object', required: ['name'] },
-  properties: { name: { type: 'string', description: 'Its name.', maxLength: 63 } },
+  properties: { name: { type: 'string', description: 'Name of the source.', maxLength: 63 } },
 }
 
 /** Longest name of whatever guests and Services are called after. */
@@ -49,8 +49,8 @@ export function nameRule(prefix: string) {
   return {
     rule: `self.metadata.name.matches('^[a-z0-9]([-a-z0-9]{0,${most - 2}}[a-z0-9])?$')`,
     message:
-      `the name is no DNS label of at most ${most} characters: a-z, 0-9 and '-', ` +
-      `as "${prefix}" and the name are the name of other objects`,
+      `the name must be a DNS label of at most ${most} characters (a-z, 0-9 and '-'), because ` +
+      `generated objects add the prefix "${prefix}"`,
   }
 }
 
@@ -59,33 +59,35 @@ const RULES = [
   {
     rule: `[has(self.spec.source.image), has(self.spec.source.http), has(self.spec.source.upload),
       has(self.spec.source.disk)].filter(one, one).size() <= 1`,
-    message: 'a disk begins with one thing: image, http, upload or disk; without any it is blank',
+    message:
+      'a disk can have only one source: image, http, upload or disk; without one it is blank',
   },
   {
     rule: "quantity(string(self.spec.storage)).isGreaterThan(quantity('0'))",
-    message: 'storage is 0: a disk needs room',
+    message: 'storage must be greater than 0',
   },
   {
     rule: `quantity(string(self.spec.storage)).compareTo(
       quantity(string(oldSelf.spec.storage))) >= 0`,
-    message: 'storage can only grow: make a smaller disk, and copy what is to stay',
+    message: 'storage can only grow: create a smaller disk and copy the data',
     messageExpression: `'storage is ' + string(oldSelf.spec.storage) + ' and can only grow, not to ' +
       string(self.spec.storage) + ': make a smaller disk, and copy what is to stay'`,
   },
   {
     rule: 'self.spec.storageClass == oldSelf.spec.storageClass',
-    message: 'storageClass stays: make a disk of the other class with this one as its source',
+    message:
+      'storageClass is immutable: create a disk of the other class with this one as its source',
   },
   {
     rule: 'self.spec.source == oldSelf.spec.source',
-    message: 'source stays: the disk has its data already; make another disk',
+    message: 'source is immutable: create another disk',
   },
 ]
 
 /** What makes the API server know them. */
 export const VM_DISK_DEFINITION = appDefinition({
   kind: VM_DISKS,
-  description: 'A disk of virtual machines. It is made where the machine that uses it has room.',
+  description: 'A virtual machine disk. It is placed together with the VM that uses it.',
   shortNames: ['vmd'],
   columns: [
     { name: 'Size', type: 'string', jsonPath: '.spec.storage' },
@@ -97,39 +99,39 @@ export const VM_DISK_DEFINITION = appDefinition({
   spec: {
     source: {
       ...{ type: 'object', default: {}, 'x-kubernetes-preserve-unknown-fields': true },
-      description: 'What it begins with; blank without any.',
+      description: 'Source of the initial data; the disk is blank if omitted.',
       properties: {
         image: {
           ...NAMED,
           description: 'An image of the cluster: claim vm-image-NAME in namespace cozy-public.',
         },
         http: {
-          ...{ type: 'object', required: ['url'], description: 'An image that is fetched.' },
+          ...{ type: 'object', required: ['url'], description: 'An image to download.' },
           properties: {
             url: {
               ...{ type: 'string', pattern: '^https?://', maxLength: 2_048 },
-              description: 'Where it is.',
+              description: 'URL of the image.',
             },
           },
         },
         upload: {
           ...{ type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
-          description: 'Waits for what is uploaded with virtctl image-upload.',
+          description: 'Waits for an upload with virtctl image-upload.',
         },
         disk: { ...NAMED, description: 'A copy of another disk of the same namespace.' },
       },
     },
     optical: { type: 'boolean', default: false, description: 'Whether it is a CD-ROM.' },
-    storage: { ...QUANTITY, default: '5Gi', description: 'Its size, which can grow.' },
+    storage: { ...QUANTITY, default: '5Gi', description: 'Disk size; can only grow.' },
     storageClass: {
       ...{ type: 'string', default: 'replicated', maxLength: 253 },
-      description: 'StorageClass that says how it is stored; empty takes the default one.',
+      description: 'StorageClass of the disk; empty selects the default class.',
     },
   },
   status: {
-    volume: { type: 'string', description: 'Its volume in Keelson.' },
-    hosts: { type: 'string', description: 'Hosts with a copy of its data.' },
-    size: { type: 'string', description: 'The size that it has.' },
+    volume: { type: 'string', description: 'Name of the Keelson volume.' },
+    hosts: { type: 'string', description: 'Nodes that hold a replica.' },
+    size: { type: 'string', description: 'Current size.' },
   },
   rules: RULES,
 })

@@ -30,7 +30,7 @@ export function disposerOf(world: World) {
       return SOON_MS
     }
     const [machine] = machinesWith(name, cluster.virtualMachines.all().values())
-    if (machine !== undefined) return wait(`it goes when machine "${machine}" is gone`)
+    if (machine !== undefined) return wait(`waiting for VM "${machine}" to be deleted`)
     const key = `${disk.metadata.namespace}/${DISK_PREFIX}${disk.metadata.name}`
     const filler = await api.get<DataVolume>(DATA_VOLUMES, key)
     const claim = await api.get<Claim>(CLAIMS, key)

@@ -25,14 +25,14 @@ export function createGrower({ api, cluster, objects }: World) {
     const asked = amountOf(claim?.spec.resources?.requests?.storage)
     // The claim first: a quota of its namespace may refuse it. Kubernetes grows only what is bound.
     if (claim && asked < Number(sizeBytes)) {
-      if (claim.status?.phase !== 'Bound') return 'it grows when its claim is bound'
+      if (claim.status?.phase !== 'Bound') return 'the disk grows once its claim is bound'
       const storage = `${sizeBytes / 1_024n}Ki`
       await api.patch(CLAIMS, key, { spec: { resources: { requests: { storage } } } })
     }
     if (volume.spec!.sizeBytes < sizeBytes)
       await cluster.api.volumes.resizeVolume({ name: volume.meta!.name, sizeBytes })
     return volume.status!.actualSizeBytes < sizeBytes
-      ? `it grows to ${formatSize(Number(sizeBytes))}`
+      ? `growing to ${formatSize(Number(sizeBytes))}`
       : undefined
   }
 }

@@ -72,8 +72,10 @@ it('asks for what the class says', () => {
     spec: { replicas: 2, storageClass: '', pool: '', sizeBytes: 5n * 2n ** 30n },
   })
   expect(findClass('gold', classes)).toBe(
-    'there is no StorageClass "gold"; Keelson\'s are replicated',
+    `there is no StorageClass "gold"; Keelson's classes are replicated`,
   )
-  expect(findClass('', classes)).toMatch(/StorageClass "other" is of other, not Keelson's/)
+  expect(findClass('', classes)).toMatch(
+    /StorageClass "other" is provisioned by other, not by Keelson/,
+  )
   expect(wishOf({ metadata: { name: 'x' }, provisioner: 'x' })).toMatchObject({ replicas: 0 })
 })

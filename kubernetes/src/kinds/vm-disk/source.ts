@@ -23,7 +23,7 @@ export function beginningOf({ metadata, spec }: VmDisk, known: Claimed): Beginni
   if (http) return { as: 'Fill', with: { http: { url: http.url } } }
   if (upload) return { as: 'Fill', with: { upload: {} } }
   if (disk) {
-    const message = `it waits for disk "${disk.name}", which it is to be a copy of`
+    const message = `waiting for source disk "${disk.name}"`
     return copyOf([`${metadata.namespace}/${DISK_PREFIX}${disk.name}`], known, message)
   }
   if (!image) return { as: 'Blank' }

@@ -7,7 +7,7 @@ const { VOLUME_PHASE_PENDING, VOLUME_PHASE_READY } = VolumePhase
 
 it.each([
   [VOLUME_PHASE_READY, undefined, 'True', ''],
-  [VOLUME_PHASE_PENDING, undefined, 'False', 'its hosts are making it'],
+  [VOLUME_PHASE_PENDING, undefined, 'False', 'its replicas are being created'],
   [VOLUME_PHASE_READY, { reason: 'Filling', message: 'half' }, 'False', 'half'],
 ])('knows whether a disk can be used', (phase, waiting, status, message) => {
   expect(readyFact(volume(phase), waiting)).toMatchObject({ type: 'Ready', status, message })

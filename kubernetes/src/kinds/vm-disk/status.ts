@@ -12,7 +12,7 @@ export function readyFact({ status }: Volume, waiting: Waiting | undefined): Fac
   if (waiting) return { type: 'Ready', status: 'False', ...waiting }
   if (status!.phase === VolumePhase.VOLUME_PHASE_READY)
     return { type: 'Ready', status: 'True', reason: 'Ready', message: '' }
-  const message = troublesOf(status!.conditions) || 'its hosts are making it'
+  const message = troublesOf(status!.conditions) || 'its replicas are being created'
   return { type: 'Ready', status: 'False', reason: 'Making', message }
 }
 

@@ -22,16 +22,16 @@ export function findClass(
 ): DiskClass | string {
   const all = [...classes.values()]
   const ours = all.filter(({ provisioner }) => provisioner === DRIVER)
-  const names = `Keelson's are ${ours.map(({ metadata }) => metadata.name).join(', ')}`
+  const names = `Keelson's classes are ${ours.map(({ metadata }) => metadata.name).join(', ')}`
   const found = name
     ? classes.get(name)
     : all.find(({ metadata }) => metadata.annotations?.[DEFAULT] === 'true')
   if (!found)
     return name
       ? `there is no StorageClass "${name}"; ${names}`
-      : `no StorageClass is the default one: name one in storageClass; ${names}`
+      : `there is no default StorageClass: set storageClass; ${names}`
   if (found.provisioner === DRIVER) return found
-  return `StorageClass "${found.metadata.name}" is of ${found.provisioner}, not Keelson's; ${names}`
+  return `StorageClass "${found.metadata.name}" is provisioned by ${found.provisioner}, not by Keelson; ${names}`
 }
 
 /** What a class asks for, in the words of a volume's spec. */

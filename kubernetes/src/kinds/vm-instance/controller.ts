@@ -137,7 +137,12 @@ export function keepInstances(world: World): Controller {
         return undefined
       }
       if (machine?.meta?.deletionRequestedAt)
-        return refuse(instance, undefined, 'NameInUse', 'the machine before it is still going')
+        return refuse(
+          instance,
+          undefined,
+          'NameInUse',
+          'the previous VM of this name is still being deleted',
+        )
       const size = await sizeOf(api, instance)
       if (typeof size === 'string') return refuse(instance, machine, 'NoSuchType', size)
       const known = { ...claimed(), disks: disks.all(), classes: classes.all() }

@@ -45,7 +45,7 @@ const KEPT = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } as
 const AMOUNT: Schema = { 'x-kubernetes-int-or-string': true }
 
 function named(description: string, more: Readonly<Record<string, Schema>> = {}): Schema {
-  const name: Schema = { type: 'string', description: 'Its name.' }
+  const name: Schema = { type: 'string', description: 'Name of the referenced resource.' }
   return {
     ...{ type: 'array', default: [], description },
     items: { ...KEPT, required: ['name'], properties: { name, ...more } },
@@ -56,11 +56,11 @@ function named(description: string, more: Readonly<Record<string, Schema>> = {})
 export const SIZE: Readonly<Record<string, Schema>> = {
   instanceType: {
     ...{ type: 'string', default: 'u1.medium', maxLength: 253 },
-    description: 'Size, such as "u1.medium"; it does not count if resources says all.',
+    description: 'Instance type, such as "u1.medium"; ignored if resources is set.',
   },
   resources: {
     ...{ ...KEPT, default: {} },
-    description: 'The size in numbers: cpu, sockets and memory, all or none.',
+    description: 'Explicit size: set all of cpu, sockets and memory, or none.',
     properties: {
       cpu: { ...AMOUNT, description: 'Cores of each socket.' },
       sockets: { ...AMOUNT, description: 'Sockets.' },
@@ -77,7 +77,7 @@ const HAS = ['cpu', 'sockets', 'memory'].map(
 export const SIZE_RULES = [
   {
     rule: `[${HAS.join(', ')}].filter(one, one).size() in [0, 3]`,
-    message: 'resources has a part of the size only: give cpu, sockets and memory, or none of them',
+    message: 'resources is incomplete: give cpu, sockets and memory, or none of them',
   },
   {
     rule: `self.spec.instanceType != '' || (${HAS.join(' && ')})`,
@@ -86,12 +86,12 @@ export const SIZE_RULES = [
   {
     rule: `!${HAS[0]} || (string(self.spec.resources.cpu).matches('^[1-9][0-9]{0,3}$') &&
       (!${HAS[1]} || string(self.spec.resources.sockets).matches('^[1-9][0-9]{0,3}$')))`,
-    message: 'cpu and sockets are whole numbers from 1',
+    message: 'cpu and sockets must be positive integers',
   },
   {
     rule: `!${HAS[2]} || (isQuantity(string(self.spec.resources.memory)) &&
       quantity(string(self.spec.resources.memory)).compareTo(quantity('1Mi')) >= 0)`,
-    message: 'memory is an amount from 1Mi, such as "8Gi"',
+    message: 'memory must be a quantity of at least 1Mi, such as "8Gi"',
   },
 ]
 
@@ -99,15 +99,15 @@ export const SIZE_RULES = [
 export const COMMON: Readonly<Record<string, Schema>> = {
   external: {
     ...{ type: 'boolean', default: false },
-    description: 'Whether it can be reached from outside of the cluster.',
+    description: 'Whether the VM is exposed outside the cluster.',
   },
   externalMethod: {
     ...{ type: 'string', default: 'PortList', enum: ['PortList', 'WholeIP'] },
-    description: 'What of it: some ports, or all of an address.',
+    description: 'Whether to expose selected ports or a whole IP address.',
   },
   externalPorts: {
     ...{ type: 'array', default: [22], 'x-kubernetes-list-type': 'set' },
-    ...{ items: { type: 'integer', minimum: 1 }, description: 'These ports.' },
+    ...{ items: { type: 'integer', minimum: 1 }, description: 'Ports to expose.' },
   },
   externalAllowICMP: {
     ...{ type: 'boolean', default: true },
@@ -115,35 +115,38 @@ export const COMMON: Readonly<Record<string, Schema>> = {
   },
   runStrategy: {
     ...{ type: 'string', enum: ['Always', 'Halted', 'Manual', 'RerunOnFailure', 'Once'] },
-    description: 'When it runs; "Always" unless told.',
+    description: 'Run strategy (default: "Always").',
   },
-  running: { type: 'boolean', description: 'What older manifests say instead of runStrategy.' },
+  running: {
+    type: 'boolean',
+    description: 'Older form of runStrategy, accepted for compatibility.',
+  },
   instanceProfile: {
     ...{ type: 'string', default: 'ubuntu', maxLength: 253 },
-    description: "KubeVirt's preference with what suits the guest's system.",
+    description: 'KubeVirt preference for the guest operating system.',
   },
-  gpus: named('Devices of the host that the guest gets, by their resources.'),
+  gpus: named('Passthrough devices, by resource name.'),
   networks: named(
-    'Networks that it is plugged into: NetworkAttachmentDefinitions of the namespace, or networks ' +
-      'of Keelson that its tenant may use.',
+    'Networks to attach: NetworkAttachmentDefinitions in the namespace, or Keelson networks ' +
+      'that the tenant may use.',
   ),
-  subnets: named('What older manifests call networks.'),
-  cpuModel: { type: 'string', default: '', description: 'CPU that the guest sees.' },
+  subnets: named('Older name of networks, accepted for compatibility.'),
+  cpuModel: { type: 'string', default: '', description: 'Guest CPU model.' },
   sshKeys: {
     ...{ type: 'array', default: [], items: { type: 'string' } },
-    description: 'Public keys that may log in.',
+    description: 'Authorized SSH public keys.',
   },
   cloudInit: { type: 'string', default: '', description: 'User data of cloud-init.' },
   cloudInitSeed: {
     ...{ type: 'string', default: '' },
-    description: 'Another text here lets cloud-init begin anew.',
+    description: 'Change this value to make cloud-init run again.',
   },
 }
 
 /** What makes the API server know them. */
 export const VM_INSTANCE_DEFINITION = appDefinition({
   kind: VM_INSTANCES,
-  description: 'A virtual machine. Keelson finds its host and that of its disks in one decision.',
+  description: 'A virtual machine. Keelson places it together with its disks.',
   columns: [
     { name: 'Phase', type: 'string', jsonPath: '.status.phase' },
     { name: 'Ready', type: 'string', jsonPath: readyPath('status') },
@@ -157,24 +160,24 @@ export const VM_INSTANCE_DEFINITION = appDefinition({
     ...COMMON,
     disks: {
       ...named('VMDisks of the namespace; the first one boots.', {
-        bus: { type: 'string', description: 'How the guest reaches it: virtio, scsi or sata.' },
-        bootOrder: { type: 'integer', minimum: 1, description: '1 is tried first.' },
+        bus: { type: 'string', description: 'Disk bus: virtio, scsi or sata.' },
+        bootOrder: { type: 'integer', minimum: 1, description: 'Boot order; 1 is tried first.' },
       }),
       ...{ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['name'] },
     },
     firmware: {
-      ...{ ...KEPT, description: 'What boots it.' },
+      ...{ ...KEPT, description: 'Boot firmware.' },
       properties: {
         bootloader: { type: 'string', enum: ['', 'uefi', 'bios'], description: 'uefi or bios.' },
-        secureBoot: { type: 'boolean', description: 'Whether uefi boots only what is signed.' },
-        efiPersistent: { type: 'boolean', description: "Whether uefi's variables are kept." },
+        secureBoot: { type: 'boolean', description: 'Whether UEFI Secure Boot is enabled.' },
+        efiPersistent: { type: 'boolean', description: 'Whether UEFI variables are persistent.' },
       },
     },
   },
   status: {
     phase: { type: 'string', description: 'Pending, Starting, Running, Migrating, Stopped, …' },
-    host: { type: 'string', description: 'Host of Keelson that it is on.' },
-    address: { type: 'string', description: 'Addresses that the guest has.' },
+    host: { type: 'string', description: 'Keelson node that the VM is placed on.' },
+    address: { type: 'string', description: 'IP addresses of the guest.' },
     machine: { type: 'string', description: 'Its name in Keelson: `keelson vm show`.' },
   },
   rules: [nameRule(INSTANCE_PREFIX), ...SIZE_RULES],

@@ -19,10 +19,10 @@ export function factsOf({ status }: VirtualMachine, hasEngine: boolean): readonl
   }))
   if (facts.some(({ type }) => type === 'Ready')) return facts
   const why = hasEngine
-    ? { reason: 'Starting', message: 'KubeVirt has not said anything of it yet' }
+    ? { reason: 'Starting', message: "KubeVirt has not reported the VM's status yet" }
     : {
         reason: 'NoEngine',
-        message: 'its room is kept, and nobody can start it: this cluster has no KubeVirt',
+        message: 'capacity is reserved, but the VM cannot start: this cluster has no KubeVirt',
       }
   return [...facts, { type: 'Ready', status: 'False', ...why }]
 }
