@@ -10,7 +10,7 @@ import { readSum, write } from './data.ts'
 import { itInFull } from './in-full.ts'
 import { connectedTo, isEqual } from './replicas.ts'
 
-/** Kinds of pools; LAB_POOLS names others. `make test` has thin LVM in the scenario of faults. */
+/** Kinds of pools; LAB_POOLS names others. CI has thin LVM in the scenario of faults. */
 const KINDS = (process.env.LAB_POOLS ?? (FULL_MATRIX ? 'LVM_THIN ZFS_THIN' : 'ZFS_THIN')).split(' ')
 
 describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
