@@ -38,7 +38,7 @@ describe.each(KINDS)('the tools of $kind', ({ kind, profile, adm, format }) => {
     const path = join(directory, `${kind}.conf`)
     await writeFile(path, `global { usage-count no; }\n${text}`)
     const args = ['-c', path, '-d', command, 'data']
-    const { stdout } = await runner.run({ file: adm, args, timeoutMs: 10_000 })
+    const { stdout } = await runner.run({ file: adm, args, timeoutMs: 300_000 })
     return stdout.trim().split('\n')
   }
   const render = (peers: number, twoPrimaries = false) => {

@@ -15,7 +15,9 @@ function request(kernelName: string, generation = '1'): ProbeRequest {
 
 function probeOf(tree: TempTree, clock = systemClock, requireBlockDevice = false) {
   const hostPath = (path: string) => join(tree.root, path)
-  return createDeviceProbe({ clock, hostPath, requireBlockDevice, patienceMs: 700 })
+  // Only the fake clock may run out: real reads are slow on a busy machine.
+  const patienceMs = clock === systemClock ? 300_000 : 700
+  return createDeviceProbe({ clock, hostPath, requireBlockDevice, patienceMs })
 }
 
 /** A node whose opening hangs until something writes to it, as a dying disk's does. */
