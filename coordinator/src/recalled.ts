@@ -60,6 +60,7 @@ function recalledTerm(
     dispatcher: {
       accept: refuse,
       presence: () => undefined,
+      faults: () => [],
       readings: createReadingLog(),
       holdersOf: async () => undefined,
       openConsole: () => undefined,

@@ -1,11 +1,13 @@
 /** Answers the guests of this host in every network that wants it. */
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server } from 'node:net'
 import type { DesiredItem } from '@keelson/shared/model'
 import { startReconcileLoop } from '@keelson/shared/runtime'
 import { METADATA_ADDRESS } from '../networks/index.ts'
 import type { Making, MakingOptions } from '../reconcile/index.ts'
 import { answerTo } from './answers.ts'
+import { serveGuests } from './connections.ts'
 import { type Door, type DoorHost, openDoors } from './doors.ts'
 import { type AskedNetwork, askedNetworks } from './guests.ts'
 
@@ -19,14 +21,6 @@ export function startMetadata(host: DoorHost, { clock, log, rng }: MakingOptions
   let networks: ReadonlyMap<string, AskedNetwork> = new Map()
   /** Nothing is left of those that nobody asks in any more. */
   let isTidy = false
-
-  function serve(uid: string, server: Server): void {
-    const http = createServer((request, response) =>
-      respond(request, response, networks.get(uid)?.guests),
-    )
-    http.requestTimeout = 10_000
-    server.on('connection', (socket) => http.emit('connection', socket))
-  }
 
   function close(uid: string): void {
     open.get(uid)?.server.close()
@@ -46,7 +40,9 @@ export function startMetadata(host: DoorHost, { clock, log, rng }: MakingOptions
         if (before?.door.made === door.made) continue
         close(uid)
         const server = await door.listen({ address: METADATA_ADDRESS, port: 80 })
-        serve(uid, server)
+        serveGuests(server, clock, (request, response) =>
+          respond(request, response, networks.get(uid)?.guests),
+        )
         open.set(uid, { door, server })
         log.info({ network: uid }, 'guests are answered')
       }

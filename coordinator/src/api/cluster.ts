@@ -38,7 +38,8 @@ export function clusterHandlers(
   return {
     async getClusterStatus(_request, context) {
       reader(context)
-      const { pipeline, store, controllers, isRecalled, servingSince } = current(context)
+      const { pipeline, store, controllers, dispatcher, isRecalled, servingSince } =
+        current(context)
       const { state } = pipeline
       const info = state.cluster.get('info')
       const { coordinators = [], engine, members = [], sizeBytes } = await store.status()
@@ -61,6 +62,7 @@ export function clusterHandlers(
           ...(info?.lastBackupAt !== undefined && { lastBackupAt: info.lastBackupAt }),
           findings: findingsOf(state, {
             ...{ now: clock.now(), caExpiresAt: options.caExpiresAt, members },
+            syncFaults: dispatcher.faults(),
             controllers: controllers.status(),
           }),
         }),

@@ -3,9 +3,10 @@ import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, expiredAttachment } from '../kinds/index.ts'
 import { createSelection } from '../state/index.ts'
+import { type IsolationParts, submitInBatches } from './isolation.ts'
 
 /** What the controller needs. */
-export interface AttachmentParts {
+export interface AttachmentParts extends IsolationParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -24,10 +25,10 @@ export async function expireAttachments(parts: AttachmentParts): Promise<void> {
   const names: string[] = []
   for (const volume of shared(pipeline.state.volumes))
     if (expiredAttachment(volume, clock.now())) names.push(volume.meta.name)
-  for (let i = 0; i < names.length; i += VOLUMES_PER_COMMAND)
-    await pipeline.submit(
-      admission.plain('ExpireAttachments', 'controller/attachments', {
-        volumes: names.slice(i, i + VOLUMES_PER_COMMAND),
-      }),
-    )
+  await submitInBatches(parts, names, {
+    size: VOLUMES_PER_COMMAND,
+    subjectOf: (name) => `volume/${name}`,
+    commandOf: (volumes) =>
+      admission.plain('ExpireAttachments', 'controller/attachments', { volumes }),
+  })
 }

@@ -4,14 +4,17 @@ import type { Pipeline } from '../commit/index.ts'
 import {
   type Admission,
   type Carried,
+  type Carrier,
   lostExits,
   SHARED_MS,
+  subjectOf,
   untoldOf,
   unwantedItems,
   volumesToAttach,
   volumesToShare,
   waitingMachines,
 } from '../kinds/index.ts'
+import { type IsolationParts, inspect, isolate, submitInBatches } from './isolation.ts'
 import { findInTurns, takeTurns } from './turns.ts'
 
 const ACTOR = 'controller/carriers'
@@ -26,24 +29,25 @@ const MACHINES_PER_PASS = 200
  * Has hosts told what has changed in the networks, routers and machines that they carry, finds
  * other hosts for lost ways out, and gives volumes to the hosts that are to run their machines.
  */
-export function carrierKeeper({
-  admission,
-  clock,
-  pipeline,
-}: {
-  readonly admission: Admission
-  readonly clock: Clock
-  readonly pipeline: Pipeline
-}): (signal: AbortSignal) => Promise<void> {
+export function carrierKeeper(
+  parts: IsolationParts & {
+    readonly admission: Admission
+    readonly clock: Clock
+    readonly pipeline: Pipeline
+  },
+): (signal: AbortSignal) => Promise<void> {
+  const { admission, clock, pipeline } = parts
   const { state } = pipeline
   const changed = state.virtualMachines.follow?.() ?? new Set<string>()
   const inTurn = takeTurns<string>(MACHINES_PER_PASS)
   for (const name of state.virtualMachines.sortedIds()) changed.add(name)
 
   return async (signal) => {
-    const routers = lostExits(state).slice(0, HOSTS_PER_COMMAND)
-    if (routers.length > 0)
-      await pipeline.submit(admission.plain('MoveRouterExits', ACTOR, { routers }))
+    await submitInBatches(parts, lostExits(state), {
+      size: HOSTS_PER_COMMAND,
+      subjectOf: (name) => `router/${name}`,
+      commandOf: (routers) => admission.plain('MoveRouterExits', ACTOR, { routers }),
+    })
     const machines = [...changed]
     changed.clear()
     try {
@@ -68,16 +72,17 @@ export function carrierKeeper({
       const untold = await findInTurns(
         clock,
         [...all('network'), ...all('router'), ...things],
-        (some) => untoldOf(state, some),
+        (some) =>
+          some.flatMap((one) => inspect(parts, subjectOf(one), () => untoldOf(state, [one])) ?? []),
       )
-      const carriers = [...untold, ...unwantedItems(state)]
+      const carriers = [...untold, ...unwantedItems(state, parts.onSkip)]
       if (carriers.length === 0) return
-      for (let i = 0; i < carriers.length && !signal.aborted; i += HOSTS_PER_COMMAND)
-        await pipeline.submit(
-          admission.plain('TellCarriers', ACTOR, {
-            carriers: carriers.slice(i, i + HOSTS_PER_COMMAND),
-          }),
-        )
+      await submitInBatches<Carrier>(parts, carriers, {
+        size: HOSTS_PER_COMMAND,
+        signal,
+        subjectOf,
+        commandOf: (carriers) => admission.plain('TellCarriers', ACTOR, { carriers }),
+      })
     }
   }
 
@@ -85,17 +90,23 @@ export function carrierKeeper({
   async function attachVolumes(signal: AbortSignal): Promise<void> {
     const now = clock.now()
     for (const item of state.table('hostItem').values()) {
-      const alone = volumesToAttach(state, item).map((volume) => ({ volume, sharedMs: 0 }))
-      const shared = volumesToShare(state, item, now)
-      for (const one of [...alone, ...shared.map((volume) => ({ volume, sharedMs: SHARED_MS }))]) {
+      const wishes = inspect(parts, subjectOf(item), () => [
+        ...volumesToAttach(state, item).map((volume) => ({ volume, sharedMs: 0 })),
+        ...volumesToShare(state, item, now).map((volume) => ({ volume, sharedMs: SHARED_MS })),
+      ])
+      for (const { sharedMs, volume } of wishes ?? []) {
         if (signal.aborted) return
-        const wish = { ...one, node: item.node, force: false }
-        try {
-          await pipeline.submit(admission.plain('AttachVolume', ACTOR, wish))
-        } catch (error) {
-          if (KeelsonError.from(error).code !== 'FAILED_PRECONDITION') throw error
-        }
+        await isolate(parts, `volume/${volume}`, () => attach(volume, item.node, sharedMs))
       }
+    }
+  }
+
+  async function attach(volume: string, node: string, sharedMs: number): Promise<void> {
+    try {
+      const wish = { volume, node, sharedMs, force: false }
+      await pipeline.submit(admission.plain('AttachVolume', ACTOR, wish))
+    } catch (error) {
+      if (KeelsonError.from(error).code !== 'FAILED_PRECONDITION') throw error
     }
   }
 }

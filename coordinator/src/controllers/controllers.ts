@@ -23,7 +23,8 @@
  *   record-forms    coordinators       the form of stored records, once all know a newer one
  *   readings        hosts, pools, volumes, machines   files of readings, nothing in the store
  */
-import type { KeelsonError } from '@keelson/shared/errors'
+
+import { KeelsonError } from '@keelson/shared/errors'
 import type { ControllerStatus } from '@keelson/shared/model'
 import { type ReconcileLoop, type Rng, startReconcileLoop } from '@keelson/shared/runtime'
 import { expireAttachments } from './attachments.ts'
@@ -31,6 +32,7 @@ import { carrierKeeper } from './carriers.ts'
 import { careForDisks } from './disks.ts'
 import { hardwareJudge } from './hardware.ts'
 import { healer } from './healing.ts'
+import { createSkipLog } from './isolation.ts'
 import { LIVENESS_PERIOD_MS, type LivenessParts, nodeJudge } from './liveness.ts'
 import { forgetPools } from './lost-pools.ts'
 import { machineKeeper } from './machines.ts'
@@ -105,31 +107,58 @@ const CARRIED_KINDS: ReadonlySet<string> = new Set([
   ...['loadBalancer', 'network', 'router', 'securityGroup', 'virtualMachine'],
 ])
 
+type CreatePass = (parts: ControllerOptions) => (signal: AbortSignal) => Promise<void>
+
+/** A skipped record shows as the controller's last error, but does not slow its loop down. */
+function startController(
+  options: ControllerOptions,
+  timing: { readonly name: string; readonly periodMs: number; readonly rest: number },
+  create: CreatePass,
+): ReconcileLoop {
+  const { clock, rng } = options
+  const skipped = createSkipLog(clock)
+  const onError = (error: KeelsonError) => options.onError(timing.name, error)
+  const pass = create({
+    ...options,
+    onSkip(subject, cause) {
+      if (skipped.add(subject, cause))
+        onError(new KeelsonError('INTERNAL', `skipped ${subject}`, { cause }))
+    },
+  })
+  const loop = startReconcileLoop({
+    ...timing,
+    clock,
+    rng,
+    onError,
+    pass: (signal) => pass(signal).then(skipped.expire),
+  })
+  return {
+    ...loop,
+    status: () => ({ ...loop.status(), lastError: loop.status().lastError ?? skipped.summary() }),
+  }
+}
+
 /** Starts all controllers. */
 export function startControllers(options: ControllerOptions): Controllers {
-  const { pipeline, clock, rng } = options
-  const start = (
-    name: string,
-    periodMs: number,
-    pass: (signal: AbortSignal) => Promise<void>,
-    rest = 0,
-  ) =>
-    startReconcileLoop({
-      ...{ name, clock, rng, periodMs, pass, rest },
-      onError: (error) => options.onError(name, error),
-    })
-  const volumePhase = start('volume-phase', 5_000, volumeKeeper(options), REST)
-  const machineState = start('machine-state', 10_000, machineKeeper(options), REST)
-  const hardware = start('hardware', 10_000, hardwareJudge(options), REST)
-  const standbys = start('standbys', 10_000, standbyKeeper(options), REST)
-  const rebalance = start('rebalance', 5_000, (signal) => advanceRebalances(options, signal))
-  const healing = start('healing', 10_000, healer(options), REST)
+  const { pipeline, clock } = options
+  const start = (name: string, periodMs: number, create: CreatePass, rest = 0) =>
+    startController(options, { name, periodMs, rest }, create)
+  const volumePhase = start('volume-phase', 5_000, volumeKeeper, REST)
+  const machineState = start('machine-state', 10_000, machineKeeper, REST)
+  const hardware = start('hardware', 10_000, hardwareJudge, REST)
+  const standbys = start('standbys', 10_000, standbyKeeper, REST)
+  const rebalance = start(
+    'rebalance',
+    5_000,
+    (parts) => (signal) => advanceRebalances(parts, signal),
+  )
+  const healing = start('healing', 10_000, healer, REST)
   const keeper = createResyncKeeper(options)
-  const resyncs = start('resyncs', RESYNCS_PERIOD_MS, keeper.pass)
-  const carriers = start('carriers', 10_000, carrierKeeper(options))
-  const tenants = start('tenants', 10_000, () => makeTenants(options))
+  const resyncs = start('resyncs', RESYNCS_PERIOD_MS, () => keeper.pass)
+  const carriers = start('carriers', 10_000, carrierKeeper)
+  const tenants = start('tenants', 10_000, (parts) => () => makeTenants(parts))
   const loops: ReconcileLoop[] = [
-    start('node-liveness', LIVENESS_PERIOD_MS, nodeJudge(options)),
+    start('node-liveness', LIVENESS_PERIOD_MS, nodeJudge),
     volumePhase,
     machineState,
     hardware,
@@ -137,16 +166,16 @@ export function startControllers(options: ControllerOptions): Controllers {
     rebalance,
     healing,
     resyncs,
-    start('operations', OPERATIONS_PERIOD_MS, operationKeeper(options)),
-    start('lost-pools', LOST_POOLS_PERIOD_MS, (signal) => forgetPools(options, signal)),
-    start('attachments', ATTACHMENTS_PERIOD_MS, () => expireAttachments(options)),
-    start('disks', 10_000, () => careForDisks(options)),
+    start('operations', OPERATIONS_PERIOD_MS, operationKeeper),
+    start('lost-pools', LOST_POOLS_PERIOD_MS, (parts) => (signal) => forgetPools(parts, signal)),
+    start('attachments', ATTACHMENTS_PERIOD_MS, (parts) => () => expireAttachments(parts)),
+    start('disks', 10_000, (parts) => () => careForDisks(parts)),
     carriers,
     tenants,
-    start('tenant-usage', TENANT_USAGE_PERIOD_MS, (signal) => countUse(options, signal)),
-    start('history', 10_000, (signal) => pruneHistory(options, signal)),
-    start('record-forms', RECORD_FORMS_PERIOD_MS, createFormKeeper(options)),
-    start('readings', READINGS_PERIOD_MS, () => keepReadings(options)),
+    start('tenant-usage', TENANT_USAGE_PERIOD_MS, (parts) => (signal) => countUse(parts, signal)),
+    start('history', 10_000, (parts) => (signal) => pruneHistory(parts, signal)),
+    start('record-forms', RECORD_FORMS_PERIOD_MS, createFormKeeper),
+    start('readings', READINGS_PERIOD_MS, (parts) => () => keepReadings(parts)),
   ]
   const onHosts = createThrottle(clock, HOSTS_MS, () => {
     for (const loop of [carriers, standbys, hardware, volumePhase, healing, machineState])

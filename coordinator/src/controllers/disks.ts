@@ -1,9 +1,10 @@
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, forgettableTasks, poolsToLeave } from '../kinds/index.ts'
+import { type IsolationParts, isolate, submitInBatches } from './isolation.ts'
 
 /** What the controller needs. */
-export interface DiskParts {
+export interface DiskParts extends IsolationParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -15,15 +16,18 @@ const ACTOR = 'controller/disks'
 const TASKS_PER_COMMAND = 50
 
 /** Empties pools before their disks fail, and forgets what hosts were asked to do long ago. */
-export async function careForDisks({ admission, clock, pipeline }: DiskParts): Promise<void> {
+export async function careForDisks(parts: DiskParts): Promise<void> {
+  const { admission, clock, pipeline } = parts
   const { state } = pipeline
   for (const { meta, spec } of poolsToLeave(state))
-    await pipeline.submit(
-      admission.plain('DrainPool', ACTOR, { node: spec.node, pool: meta.name, concurrency: 0 }),
+    await isolate(parts, `pool/${spec.node}/${meta.name}`, () =>
+      pipeline.submit(
+        admission.plain('DrainPool', ACTOR, { node: spec.node, pool: meta.name, concurrency: 0 }),
+      ),
     )
-  const tasks = forgettableTasks(state, clock.now())
-  for (let i = 0; i < tasks.length; i += TASKS_PER_COMMAND)
-    await pipeline.submit(
-      admission.plain('ForgetDiskTasks', ACTOR, { tasks: tasks.slice(i, i + TASKS_PER_COMMAND) }),
-    )
+  await submitInBatches(parts, forgettableTasks(state, clock.now()), {
+    size: TASKS_PER_COMMAND,
+    subjectOf: (name) => `disk-task/${name}`,
+    commandOf: (tasks) => admission.plain('ForgetDiskTasks', ACTOR, { tasks }),
+  })
 }

@@ -1,10 +1,11 @@
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, changedHosts, isMisjudged, isPoolMisjudged } from '../kinds/index.ts'
+import { type IsolationParts, inspect, submitInBatches } from './isolation.ts'
 import { findInTurns } from './turns.ts'
 
 /** What the controller needs. */
-export interface HardwareParts {
+export interface HardwareParts extends IsolationParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -19,7 +20,8 @@ const JUDGED_PER_COMMAND = 40
  * Compares hosts with their profiles, and looks at the disks below their pools. The first pass
  * looks at all of them, later ones at those that changed since, or whose profile did.
  */
-export function hardwareJudge({ admission, clock, pipeline }: HardwareParts): () => Promise<void> {
+export function hardwareJudge(parts: HardwareParts): () => Promise<void> {
+  const { admission, clock, pipeline } = parts
   const { state } = pipeline
   let judgedUpTo: number | undefined
   return async () => {
@@ -28,23 +30,23 @@ export function hardwareJudge({ admission, clock, pipeline }: HardwareParts): ()
     const changed = changes?.flatMap((change) => changedHosts(state, change))
     const hosts = [...new Set(changed ?? state.nodes.sortedIds())]
     const misjudged = await findInTurns(clock, hosts, (some) =>
-      some.filter((name) => isMisjudged(state, name)),
+      some.filter((name) => inspect(parts, `node/${name}`, () => isMisjudged(state, name))),
     )
-    for (let i = 0; i < misjudged.length; i += JUDGED_PER_COMMAND)
-      await pipeline.submit(
-        admission.plain('JudgeHardware', ACTOR, {
-          nodes: misjudged.slice(i, i + JUDGED_PER_COMMAND),
-        }),
-      )
+    const hasAllNodes = await submitInBatches(parts, misjudged, {
+      size: JUDGED_PER_COMMAND,
+      subjectOf: (name) => `node/${name}`,
+      commandOf: (nodes) => admission.plain('JudgeHardware', ACTOR, { nodes }),
+    })
     const changedPools = changes?.flatMap(({ id, kind }) => (kind === 'pool' ? [id] : [])) ?? []
     const below = hosts.flatMap((host) => [...state.hosts.poolsOn(host)])
     const pools = [...new Set([...changedPools, ...below])].filter((id) =>
-      isPoolMisjudged(state, id),
+      inspect(parts, `pool/${id}`, () => isPoolMisjudged(state, id)),
     )
-    for (let i = 0; i < pools.length; i += JUDGED_PER_COMMAND)
-      await pipeline.submit(
-        admission.plain('JudgePools', ACTOR, { pools: pools.slice(i, i + JUDGED_PER_COMMAND) }),
-      )
-    judgedUpTo = position
+    const hasAllPools = await submitInBatches(parts, pools, {
+      size: JUDGED_PER_COMMAND,
+      subjectOf: (name) => `pool/${name}`,
+      commandOf: (pools) => admission.plain('JudgePools', ACTOR, { pools }),
+    })
+    if (hasAllNodes && hasAllPools) judgedUpTo = position
   }
 }

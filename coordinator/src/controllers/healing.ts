@@ -8,10 +8,11 @@ import {
   shortVolumes,
   whyNotHealing,
 } from '../kinds/index.ts'
+import { type IsolationParts, isolate } from './isolation.ts'
 import { takeTurns } from './turns.ts'
 
 /** What the controller needs. */
-export interface HealingParts {
+export interface HealingParts extends IsolationParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -56,14 +57,19 @@ export function healer(parts: HealingParts): (signal: AbortSignal) => Promise<vo
 
   return async (signal) => {
     for (const { meta } of [...state.nodes.values()])
-      if (meta.deletionRequestedAt !== undefined) await forget(meta.name, signal)
+      if (meta.deletionRequestedAt !== undefined)
+        await isolate(parts, `node/${meta.name}`, () => forget(meta.name, signal))
     for (const node of lostNodes(state, clock.now()))
       if (isUnjudged(state, node))
-        await pipeline.submit(admission.plain('JudgeLostNode', ACTOR, { node: node.meta.name }))
+        await isolate(parts, `node/${node.meta.name}`, () =>
+          pipeline.submit(admission.plain('JudgeLostNode', ACTOR, { node: node.meta.name })),
+        )
     const all = wanted()
     for (const one of inTurn(all)) {
       if (signal.aborted) return
-      await pipeline.submit(admission.plain('HealVolume', ACTOR, one))
+      await isolate(parts, `volume/${one.volume}`, () =>
+        pipeline.submit(admission.plain('HealVolume', ACTOR, one)),
+      )
     }
   }
 }

@@ -1,21 +1,22 @@
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, lostPools } from '../kinds/index.ts'
+import { type IsolationParts, isolate } from './isolation.ts'
 
 /** What the controller needs. */
-export interface LostPoolParts {
+export interface LostPoolParts extends IsolationParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
 }
 
 /** Takes away what was in lost pools, until a step finds nothing more that can go now. */
-export async function forgetPools(
-  { admission, pipeline }: LostPoolParts,
-  signal: AbortSignal,
-): Promise<void> {
+export async function forgetPools(parts: LostPoolParts, signal: AbortSignal): Promise<void> {
+  const { admission, pipeline } = parts
   const { state } = pipeline
   for (const pool of lostPools(state))
-    for (let before = -1; state.revision > before && !signal.aborted; ) {
-      before = state.revision
-      await pipeline.submit(admission.plain('ForgetPool', 'controller/lost-pools', { pool }))
-    }
+    await isolate(parts, `pool/${pool}`, async () => {
+      for (let before = -1; state.revision > before && !signal.aborted; ) {
+        before = state.revision
+        await pipeline.submit(admission.plain('ForgetPool', 'controller/lost-pools', { pool }))
+      }
+    })
 }

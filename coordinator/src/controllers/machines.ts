@@ -10,10 +10,11 @@ import {
   strandedMachines,
 } from '../kinds/index.ts'
 import { createSelection, type StateView } from '../state/index.ts'
+import { type IsolationParts, inspect, isolate, submitInBatches } from './isolation.ts'
 import { findInTurns, takeTurns } from './turns.ts'
 
 /** What the controller needs. */
-export interface MachineParts {
+export interface MachineParts extends IsolationParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -32,7 +33,8 @@ const SEARCHES_PER_PASS = 500
  * Phases follow hosts at once. Judging rules takes longer, so machines take turns. Those that an
  * engine ran on a host that is off, or outvoted for long, get another one to start on.
  */
-export function machineKeeper({ admission, clock, pipeline }: MachineParts): () => Promise<void> {
+export function machineKeeper(parts: MachineParts): () => Promise<void> {
+  const { admission, clock, pipeline } = parts
   const { state } = pipeline
   const inTurn = takeTurns<string>(MACHINES_PER_PASS)
   const searching = takeTurns<string>(SEARCHES_PER_PASS)
@@ -41,23 +43,24 @@ export function machineKeeper({ admission, clock, pipeline }: MachineParts): () 
   let since = new Map<string, number>()
   let lookedUpTo: number | undefined
   return async () => {
-    for (const name of searching(strandedMachines(state))) await findPlace(name)
+    for (const name of searching(strandedMachines(state)))
+      await isolate(parts, `vm/${name}`, () => findPlace(name))
     const now = steady.now()
     since = new Map(outvotedMachines(state).map((name) => [name, since.get(name) ?? now]))
-    for (const [name, at] of since) if (now - at >= OUTVOTED_MS) await findPlace(name, true)
+    for (const [name, at] of since)
+      if (now - at >= OUTVOTED_MS) await isolate(parts, `vm/${name}`, () => findPlace(name, true))
     const names = state.virtualMachines.sortedIds()
     const judged = inTurn(names)
     const { position } = state.journal
     const stale = await findInTurns(clock, touchedSince(state, lookedUpTo) ?? names, (some) =>
-      some.filter((name) => hasStalePhase(state, name)),
+      some.filter((name) => inspect(parts, `vm/${name}`, () => hasStalePhase(state, name))),
     )
     const all = [...new Set([...stale, ...judged])]
-    for (let i = 0; i < all.length; i += MACHINES_PER_COMMAND)
-      await pipeline.submit(
-        admission.plain('RefreshVirtualMachines', ACTOR, {
-          machines: all.slice(i, i + MACHINES_PER_COMMAND),
-        }),
-      )
+    await submitInBatches(parts, all, {
+      size: MACHINES_PER_COMMAND,
+      subjectOf: (name) => `vm/${name}`,
+      commandOf: (machines) => admission.plain('RefreshVirtualMachines', ACTOR, { machines }),
+    })
     lookedUpTo = position
   }
 

@@ -1,8 +1,9 @@
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, isActive } from '../kinds/index.ts'
+import { type IsolationParts, isolate } from './isolation.ts'
 
 /** What the controller needs. */
-export interface RebalanceParts {
+export interface RebalanceParts extends IsolationParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
 }
@@ -12,18 +13,18 @@ export interface RebalanceParts {
  * that begins a move writes so in the same transaction, so a coordinator that starts again just
  * goes on.
  */
-export async function advanceRebalances(
-  { admission, pipeline }: RebalanceParts,
-  signal: AbortSignal,
-): Promise<void> {
+export async function advanceRebalances(parts: RebalanceParts, signal: AbortSignal): Promise<void> {
+  const { admission, pipeline } = parts
   const { state } = pipeline
   for (const operation of state.rebalances.sortedIds()) {
     const record = state.rebalances.get(operation)
     if (!record || !isActive(record)) continue
-    for (let wrote = true; wrote && !signal.aborted; ) {
-      const command = admission.plain('AdvanceRebalance', 'controller/rebalance', { operation })
-      const committed = await pipeline.submit(command)
-      wrote = committed.record('rebalance', operation) !== undefined
-    }
+    await isolate(parts, `operation/${operation}`, async () => {
+      for (let wrote = true; wrote && !signal.aborted; ) {
+        const command = admission.plain('AdvanceRebalance', 'controller/rebalance', { operation })
+        const committed = await pipeline.submit(command)
+        wrote = committed.record('rebalance', operation) !== undefined
+      }
+    })
   }
 }

@@ -1,9 +1,9 @@
-import { isCode } from '@keelson/shared/errors'
 import type { CoordinatorMember } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import type { Admission } from '../kinds/index.ts'
-import { type RecordKind, type StoredForms, storedForms } from '../state/index.ts'
+import { type StoredForms, storedForms } from '../state/index.ts'
+import { submitInBatches } from './isolation.ts'
 
 /** What the controller needs. */
 export interface RecordFormParts {
@@ -32,25 +32,18 @@ export function createFormKeeper(parts: RecordFormParts): (signal: AbortSignal) 
   const set = async (next: StoredForms) => {
     await pipeline.submit(admission.plain('SetRecordForms', ACTOR, { forms: next }))
   }
-  async function rewrite(kind: RecordKind, ids: readonly string[]): Promise<void> {
-    try {
-      await pipeline.submit(admission.plain('RewriteRecords', ACTOR, { kind, ids }))
-    } catch (error) {
-      // Together they are too large for one transaction.
-      if (ids.length === 1 || !isCode(error, 'INVALID_ARGUMENT')) throw error
-      const half = Math.ceil(ids.length / 2)
-      await rewrite(kind, ids.slice(0, half))
-      await rewrite(kind, ids.slice(half))
-    }
-  }
 
   return async (signal) => {
     const { oldest, written } = storedForms(state.cluster.get('info'))
     if (oldest < written) {
       for (const kind of forms.changedKinds(oldest, written)) {
-        const ids = state.table(kind).sortedIds()
-        for (let i = 0; i < ids.length && !signal.aborted; i += RECORDS_PER_COMMAND)
-          await rewrite(kind, ids.slice(i, i + RECORDS_PER_COMMAND))
+        // No record may be skipped: the form is declared complete afterwards.
+        await submitInBatches({ pipeline }, state.table(kind).sortedIds(), {
+          size: RECORDS_PER_COMMAND,
+          signal,
+          subjectOf: (id) => `${kind}/${id}`,
+          commandOf: (ids) => admission.plain('RewriteRecords', ACTOR, { kind, ids }),
+        })
       }
       if (!signal.aborted) await set({ oldest: written, written })
     } else if (written < forms.newest) {

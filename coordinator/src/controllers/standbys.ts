@@ -1,9 +1,10 @@
 import { type Ask, askHere } from '../aside/index.ts'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, hasStandbys, pendingStandbys } from '../kinds/index.ts'
+import { type IsolationParts, submitInBatches } from './isolation.ts'
 
 /** What the controller needs. */
-export interface StandbyParts {
+export interface StandbyParts extends IsolationParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
   /** Plans for large clusters; this thread unless told. */
@@ -30,12 +31,13 @@ export function standbyKeeper(parts: StandbyParts): (signal: AbortSignal) => Pro
     // What changes meanwhile does no harm: each standby is judged again when it is assigned.
     const { answer, revision } = await planner(state, 'standbys', null, signal)
     const standbys = pendingStandbys(state, answer)
-    for (let i = 0; i < standbys.length && !signal.aborted; i += STANDBYS_PER_COMMAND)
-      await pipeline.submit(
-        admission.plain('AssignStandbys', 'controller/standbys', {
-          standbys: standbys.slice(i, i + STANDBYS_PER_COMMAND),
-        }),
-      )
+    await submitInBatches(parts, standbys, {
+      size: STANDBYS_PER_COMMAND,
+      signal,
+      subjectOf: ({ machine }) => `vm/${machine}`,
+      commandOf: (standbys) =>
+        admission.plain('AssignStandbys', 'controller/standbys', { standbys }),
+    })
     if (standbys.length === 0) settledAt = revision
   }
 }

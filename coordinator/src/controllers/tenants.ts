@@ -2,9 +2,10 @@ import type { ObjectMeta } from '@keelson/shared/model'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, countedTenants, missingTenants } from '../kinds/index.ts'
 import { type RecordKind, type StateView, storedForms } from '../state/index.ts'
+import { type IsolationParts, submitInBatches } from './isolation.ts'
 
 /** What the controller needs. */
-export interface TenantParts {
+export interface TenantParts extends IsolationParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
 }
@@ -25,27 +26,27 @@ export function isNobodys(state: StateView, record: unknown): boolean {
 }
 
 /** Makes records for tenants that only have a name: the root, and whoever owns something. */
-export async function makeTenants({ admission, pipeline }: TenantParts): Promise<void> {
+export async function makeTenants(parts: TenantParts): Promise<void> {
+  const { admission, pipeline } = parts
   // A coordinator of an older version may still have to read what is stored.
   if (!isStorable(pipeline, 'tenant')) return
   const missing = missingTenants(pipeline.state).map((name) => ({ name, uid: admission.uuid() }))
-  for (let i = 0; i < missing.length; i += TENANTS_PER_COMMAND)
-    await pipeline.submit(
-      admission.plain('MakeTenants', ACTOR, { tenants: missing.slice(i, i + TENANTS_PER_COMMAND) }),
-    )
+  await submitInBatches(parts, missing, {
+    size: TENANTS_PER_COMMAND,
+    subjectOf: ({ name }) => `tenant/${name}`,
+    commandOf: (tenants) => admission.plain('MakeTenants', ACTOR, { tenants }),
+  })
 }
 
 /** Counts what every tenant has used since the last time. */
-export async function countUse(
-  { admission, pipeline }: TenantParts,
-  signal: AbortSignal,
-): Promise<void> {
+export async function countUse(parts: TenantParts, signal: AbortSignal): Promise<void> {
+  const { admission, pipeline } = parts
   if (!isStorable(pipeline, 'tenantUsage')) return
   const using = countedTenants(pipeline.state)
-  for (let i = 0; i < using.length && !signal.aborted; i += TENANTS_PER_COMMAND)
-    await pipeline.submit(
-      admission.plain('RecordTenantUsage', ACTOR, {
-        tenants: using.slice(i, i + TENANTS_PER_COMMAND),
-      }),
-    )
+  await submitInBatches(parts, using, {
+    size: TENANTS_PER_COMMAND,
+    signal,
+    subjectOf: (name) => `tenant/${name}`,
+    commandOf: (tenants) => admission.plain('RecordTenantUsage', ACTOR, { tenants }),
+  })
 }

@@ -1,10 +1,11 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, needsRefresh, voteToMove } from '../kinds/index.ts'
+import { type IsolationParts, inspect, isolate, submitInBatches } from './isolation.ts'
 import { takeTurns } from './turns.ts'
 
 /** What the controller needs. */
-export interface VolumeStateParts {
+export interface VolumeStateParts extends IsolationParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
 }
@@ -21,7 +22,8 @@ const VOLUMES_PER_PASS = 200
  * holds no data, so one that stands badly goes to a better place at once; copies wait for a
  * rebalance.
  */
-export function volumeKeeper({ admission, pipeline }: VolumeStateParts): () => Promise<void> {
+export function volumeKeeper(parts: VolumeStateParts): () => Promise<void> {
+  const { admission, pipeline } = parts
   const { state } = pipeline
   const inTurn = takeTurns<string>(VOLUMES_PER_PASS)
 
@@ -30,7 +32,7 @@ export function volumeKeeper({ admission, pipeline }: VolumeStateParts): () => P
     for (const { meta, status } of state.nodes.values()) {
       if (status.phase === 'Online') continue
       for (const volume of state.hosts.volumesOn(meta.name))
-        if (needsRefresh(state, volume)) names.add(volume)
+        if (inspect(parts, `volume/${volume}`, () => needsRefresh(state, volume))) names.add(volume)
     }
     return [...names]
   }
@@ -49,12 +51,11 @@ export function volumeKeeper({ admission, pipeline }: VolumeStateParts): () => P
   return async () => {
     const judged = inTurn(state.volumes.sortedIds())
     const all = [...new Set([...stale(), ...judged])]
-    for (let i = 0; i < all.length; i += VOLUMES_PER_COMMAND)
-      await pipeline.submit(
-        admission.plain('RefreshVolumes', ACTOR, {
-          volumes: all.slice(i, i + VOLUMES_PER_COMMAND),
-        }),
-      )
-    for (const name of judged) await moveVote(name)
+    await submitInBatches(parts, all, {
+      size: VOLUMES_PER_COMMAND,
+      subjectOf: (name) => `volume/${name}`,
+      commandOf: (volumes) => admission.plain('RefreshVolumes', ACTOR, { volumes }),
+    })
+    for (const name of judged) await isolate(parts, `volume/${name}`, () => moveVote(name))
   }
 }

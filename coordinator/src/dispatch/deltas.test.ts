@@ -35,11 +35,11 @@ describe('an agent that takes deltas', () => {
     await Promise.all([reported, clock.advance(100)])
     let sent: SentDocument | undefined
     const keeper = createDocumentKeeper({ state, checked: true, sentTo: () => sent })
-    sent = keeper.next('n0').sent
+    sent = keeper.next('n0', expect.unreachable).sent
     const before = sent.replicas.get('v1')
     await create('v3', 'n0')
     const delta = { next: { replicas: [{ volume: 'v3' }] } }
-    expect(keeper.next('n0').message).toMatchObject({ delta })
+    expect(keeper.next('n0', expect.unreachable).message).toMatchObject({ delta })
     expect(sent.replicas.get('v1')).toBe(before)
   })
 

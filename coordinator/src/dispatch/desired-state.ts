@@ -14,26 +14,34 @@ import {
   wasMade,
   wasTaken,
 } from '@keelson/shared/model'
-import { desiredItems, tasksOf } from '../kinds/index.ts'
+import { desiredItems, type OnFault, tasksOf } from '../kinds/index.ts'
 import { firstReplica, poolId, type StateView } from '../state/index.ts'
 import { desiredHolds } from './desired-holds.ts'
 import { desiredReplication } from './desired-replication.ts'
 
 /** Everything the host should be, from the state. Pure; looks only at what stands on the host. */
 export function deriveDesiredState(state: StateView, node: string): DesiredState {
-  const replicas = [...state.hosts.volumesOn(node)]
-    .sort()
-    .flatMap((name) => replicaOn(state, state.volumes.get(name)!, node) ?? [])
-  return { ...desiredBesideReplicas(state, node), replicas }
+  return { ...desiredBesideReplicas(state, node), replicas: desiredReplicas(state, node) }
 }
 
-/** The same without any replica. */
-export function desiredBesideReplicas(state: StateView, node: string): DesiredState {
+/** The replicas of a node, in order of their volumes' names. */
+export function desiredReplicas(state: StateView, node: string): DesiredReplica[] {
+  return [...state.hosts.volumesOn(node)]
+    .sort()
+    .flatMap((name) => replicaOn(state, state.volumes.get(name)!, node) ?? [])
+}
+
+/** A desired state without replicas. With `onFault`, items that cannot be built are left out. */
+export function desiredBesideReplicas(
+  state: StateView,
+  node: string,
+  onFault?: OnFault,
+): DesiredState {
   const cluster = state.cluster.get('info')
   assert(cluster, 'the cluster has an id before any host')
   const holds = desiredHolds(state, node)
   const diskTasks = desiredDiskTasks(state, node)
-  const items = desiredItems(state, node)
+  const items = desiredItems(state, node, onFault)
   return {
     clusterId: cluster.clusterId,
     node,

@@ -3,6 +3,7 @@
  * out. Heartbeats, readings and addresses stay here, in memory; only facts and transitions go to
  * the pipeline.
  */
+
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { AgentMessage, CoordinatorMessage, Hello } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
@@ -12,6 +13,7 @@ import type { StateView } from '../state/index.ts'
 import { type Console, createConsoles } from './consoles.ts'
 import { createDocuments } from './documents.ts'
 import { createDoor, type DoorOptions } from './door.ts'
+import type { SyncFault } from './faults.ts'
 import { createQuestions } from './questions.ts'
 import { continueReadings } from './rates.ts'
 import { recordInventory, recordObserved } from './reports.ts'
@@ -36,6 +38,8 @@ export interface Dispatcher {
   accept(link: AgentLink): AgentSession
   presence(node: string): Presence | undefined
   readonly readings: ReadingLog
+  /** What cannot be exchanged with the connected nodes. */
+  faults(): readonly SyncFault[]
   /**
    * Who uses volumes on a host at this moment, one sentence for each use; undefined if the host
    * does not say.
@@ -89,7 +93,6 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   }
 
   async function handle(session: Session, message: AgentMessage): Promise<void> {
-    const { node } = session.link
     // What was still on its way when the session ended may be older than what the next one says.
     if (session.over) throw session.over
     session.lastSeenAt = clock.now()
@@ -97,12 +100,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
       case 'hello':
         throw new KeelsonError('INVALID_ARGUMENT', 'a session says hello once')
       case 'heartbeat':
-        if (message.readings) {
-          session.readings = continueReadings(session.readings, message.readings)
-          readings.add(node, session.lastSeenAt, message.readings)
-        }
-        if (clock.now() - session.sentAt >= REMEMBERED_MS) session.sent = undefined
-        session.ledgerGeneration = message.ledgerGeneration
+        noteHeartbeat(session, message, readings)
         return documents.catchUp(session)
       case 'inventory':
         return recordInventory(pipeline, admission, session, message)
@@ -117,7 +115,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
         // What was carried out was stored.
         session.ledgerGeneration = Math.max(session.ledgerGeneration, session.appliedGeneration)
         documents.catchUp(session)
-        return recordObserved(pipeline, admission, node, message.observed)
+        return recordObserved(pipeline, admission, session, message.observed)
     }
   }
 
@@ -129,6 +127,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   return {
     accept: (link) => acceptSession((...said) => begin(link, ...said), handle, ended),
     readings,
+    faults: () => [...sessions.values()].flatMap(faultsOf),
     async holdersOf(node, volumeUids) {
       const session = sessions.get(node)
       if (!session?.tellsHolders || session.over) return undefined
@@ -152,6 +151,23 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
       endAll(sessions, error, options.onError)
     },
   }
+}
+
+function noteHeartbeat(
+  session: Session,
+  heartbeat: Extract<AgentMessage, { type: 'heartbeat' }>,
+  log: ReadingLog,
+): void {
+  if (heartbeat.readings) {
+    session.readings = continueReadings(session.readings, heartbeat.readings)
+    log.add(session.link.node, session.lastSeenAt, heartbeat.readings)
+  }
+  if (session.lastSeenAt - session.sentAt >= REMEMBERED_MS) session.sent = undefined
+  session.ledgerGeneration = heartbeat.ledgerGeneration
+}
+
+function faultsOf({ faults, over }: Session): readonly SyncFault[] {
+  return over ? [] : [...faults.sending, ...faults.reports.values()]
 }
 
 function presenceOf(

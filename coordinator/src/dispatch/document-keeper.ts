@@ -2,6 +2,7 @@
  * The documents that hosts were sent last, so that the next one costs what has changed: a host may
  * have thousands of replicas, of which one is new.
  */
+
 import { assert } from '@keelson/shared/errors'
 import {
   type CoordinatorMessage,
@@ -10,8 +11,10 @@ import {
   deltaBetween,
   sameData,
 } from '@keelson/shared/model'
+import type { OnFault } from '../kinds/index.ts'
 import type { RecordKind, StateView } from '../state/index.ts'
-import { deriveDesiredState, desiredBesideReplicas, isSettled, replicaOn } from './desired-state.ts'
+import { desiredBesideReplicas, desiredReplicas, isSettled, replicaOn } from './desired-state.ts'
+import { fitInMessage } from './size-limit.ts'
 
 /** What a session remembers of its last document. */
 export interface SentDocument {
@@ -26,7 +29,10 @@ export interface SentDocument {
 /** Makes documents of a state. */
 export interface DocumentKeeper {
   /** The next document of a host, whole if none was sent before, and what to remember of it. */
-  next(node: string): { readonly message: CoordinatorMessage; readonly sent: SentDocument }
+  next(
+    node: string,
+    onFault: OnFault,
+  ): { readonly message: CoordinatorMessage; readonly sent: SentDocument }
 }
 
 /** Kinds of records that a settled replica is made of, besides its volume and its pool. */
@@ -90,9 +96,9 @@ export function createDocumentKeeper({ checked, sentTo, state }: KeeperOptions):
   }
 
   return {
-    next(node) {
+    next(node, onFault) {
       catchUp()
-      const rest = desiredBesideReplicas(state, node)
+      const rest = fitInMessage(state, desiredBesideReplicas(state, node, onFault), onFault)
       const known = sentTo(node)
       const sent = known ?? { rest, replicas: new Map(), stale: new Set() }
       const { before, now } = renew(sent, node, staleOf(sent, rest))
@@ -113,6 +119,6 @@ export function createDocumentKeeper({ checked, sentTo, state }: KeeperOptions):
 
 function assertWhole(state: StateView, { replicas, rest: { node } }: SentDocument): void {
   const kept = [...replicas.keys()].sort().flatMap((name) => replicas.get(name) ?? [])
-  const { replicas: derived } = deriveDesiredState(state, node)
+  const derived = desiredReplicas(state, node)
   assert(sameData(kept, derived), `the kept document of ${node} has missed a change`)
 }

@@ -3,11 +3,13 @@
  * again when its generation has grown. Changes that come while a document is on its way are sent
  * together in the next. What travels is the difference to the one before, if the agent takes that.
  */
-import { KeelsonError } from '@keelson/shared/errors'
+
+import { AssertionError, KeelsonError } from '@keelson/shared/errors'
 import type { Snapshot } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Change, Pipeline } from '../commit/index.ts'
-import { createDocumentKeeper } from './document-keeper.ts'
+import { createDocumentKeeper, type DocumentKeeper } from './document-keeper.ts'
+import { type SyncFault, syncFault } from './faults.ts'
 import { createPacer } from './pacer.ts'
 import { endSession, type Session, send } from './session.ts'
 
@@ -24,6 +26,8 @@ export interface Documents {
 const DOCUMENTS_PER_SECOND = 500
 /** A document that was not stored by then does not hold back the next any longer. */
 const STORE_TIMEOUT_MS = 10_000
+/** Between attempts to send what could not be sent. */
+const RETRY_MS = 10_000
 
 /** Follows what is committed, and keeps the hosts of `sessions` up to date. */
 export function createDocuments(
@@ -55,7 +59,9 @@ export function createDocuments(
     }
   })
 
-  function isBehind({ link, sentGeneration }: Session): boolean {
+  function isBehind({ faults, link, sentAt, sentGeneration }: Session): boolean {
+    // A repair need not change the generation.
+    if (faults.sending.length > 0 && clock.now() - sentAt >= RETRY_MS) return true
     return sentGeneration !== (state.generations.get(link.node)?.generation ?? 0)
   }
 
@@ -78,7 +84,9 @@ export function createDocuments(
     session.timer = undefined
     // What is remembered is that of the newest session.
     if (session.over || sessions.get(session.link.node) !== session) return
-    const { message, sent } = keeper.next(session.link.node)
+    const next = build(keeper, session, checked)
+    if (!next) return
+    const { message, sent } = next
     if (session.takesDeltas) session.sent = sent
     session.sentGeneration = sent.rest.generation
     session.sentAt = clock.now()
@@ -99,6 +107,27 @@ export function createDocuments(
       unsubscribe()
       pacer.stop()
     },
+  }
+}
+
+/** The next document, with its faults noted; undefined if the node has to keep its last one. */
+function build(
+  keeper: DocumentKeeper,
+  session: Session,
+  checked: boolean,
+): ReturnType<DocumentKeeper['next']> | undefined {
+  const { node } = session.link
+  const faults: SyncFault[] = []
+  session.faults.sending = faults
+  try {
+    return keeper.next(node, (subject, error) =>
+      faults.push(syncFault(subject, `not sent to node ${node}`, error)),
+    )
+  } catch (error) {
+    if (checked && error instanceof AssertionError) throw error
+    faults.unshift(syncFault(`node/${node}`, 'it keeps its last desired state', error))
+    session.sent = undefined
+    return undefined
   }
 }
 

@@ -1,7 +1,9 @@
 /** What agents say of their hosts, made commands. */
+import { AssertionError } from '@keelson/shared/errors'
 import type { AgentMessage, ObservedState } from '@keelson/shared/model'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, MAXIMUM_ITEMS, operationsAfter } from '../kinds/index.ts'
+import { syncFault } from './faults.ts'
 import type { Session } from './session.ts'
 
 /** Hardware that is another one so soon after a host came was changed while it was away. */
@@ -24,47 +26,70 @@ export async function recordInventory(
  * together, in order, with the steps that they make due right behind them.
  */
 export async function recordObserved(
-  { state, submit }: Pipeline,
+  { settled, state, submit }: Pipeline,
   admission: Admission,
-  node: string,
+  { faults, link: { node } }: Session,
   observed: ObservedState,
 ): Promise<void> {
   const actor = `node/${node}`
-  const recorded = pieces(observed).map((piece) =>
-    submit(admission.plain('RecordObserved', actor, { node, observed: piece })),
-  )
+  /** Only a failure of the store or a broken invariant ends the session. */
+  async function tolerate(error: unknown): Promise<void> {
+    if (error instanceof AssertionError) throw error
+    await settled()
+  }
+  async function record(piece: ObservedState): Promise<void> {
+    try {
+      await submit(admission.plain('RecordObserved', actor, { node, observed: piece }))
+      if (faults.reports.size > 0) for (const uid of uidsOf(piece)) faults.reports.delete(uid)
+    } catch (error) {
+      await tolerate(error)
+      const singles = pieces(piece, 1)
+      if (singles.length > 1) return void (await Promise.all(singles.map(record)))
+      const [uid = ''] = uidsOf(piece)
+      faults.reports.set(uid, syncFault(actor, `its report on ${uid} was not stored`, error))
+    }
+  }
+  const recorded = pieces(observed, MAXIMUM_ITEMS).map(record)
+  // The operations controller retries a step that fails here, and reports it.
   const steps = operationsAfter(state, observed).map((name) =>
-    submit(admission.plain('AdvanceOperation', actor, { name })),
+    submit(admission.plain('AdvanceOperation', actor, { name })).catch(tolerate),
   )
   await Promise.all([...recorded, ...steps])
 }
 
-function pieces({
-  diskTasks = [],
-  holds = [],
-  items: things = [],
-  ...observed
-}: ObservedState): ObservedState[] {
+function uidsOf(observed: ObservedState): readonly string[] {
+  const { diskTasks = [], holds = [], items = [], pools, replicas, snapshots } = observed
+  return [
+    ...[holds, items, pools, snapshots].flat().map(({ uid }) => uid),
+    ...replicas.map(({ volumeUid }) => volumeUid),
+    ...diskTasks.map(({ id }) => id),
+  ]
+}
+
+function pieces(
+  { diskTasks = [], holds = [], items: things = [], ...observed }: ObservedState,
+  size: number,
+): ObservedState[] {
   const { pools, replicas, snapshots } = observed
   const none = { ...observed, full: false, pools: [], replicas: [], snapshots: [] }
   // One that fails takes all snapshots of its moment with it.
   const held: ObservedState[] = [
     ...holds.map((hold) => ({ ...none, holds: [hold] })),
-    ...chunks(diskTasks).map((items) => ({ ...none, diskTasks: items })),
-    ...chunks(things).map((items) => ({ ...none, items })),
+    ...chunks(diskTasks, size).map((items) => ({ ...none, diskTasks: items })),
+    ...chunks(things, size).map((items) => ({ ...none, items })),
   ]
   const items = pools.length + replicas.length + snapshots.length
-  if (items <= MAXIMUM_ITEMS) return [...held, ...(items > 0 || !held[0] ? [observed] : [])]
+  if (items <= size) return [...held, ...(items > 0 || !held[0] ? [observed] : [])]
   return [
     ...held,
-    ...chunks(pools).map((items) => ({ ...none, pools: items })),
-    ...chunks(replicas).map((items) => ({ ...none, replicas: items })),
-    ...chunks(snapshots).map((items) => ({ ...none, snapshots: items })),
+    ...chunks(pools, size).map((items) => ({ ...none, pools: items })),
+    ...chunks(replicas, size).map((items) => ({ ...none, replicas: items })),
+    ...chunks(snapshots, size).map((items) => ({ ...none, snapshots: items })),
   ]
 }
 
 /** A list in parts of at most so many. */
-export function chunks<T>(items: readonly T[], size = MAXIMUM_ITEMS): T[][] {
+export function chunks<T>(items: readonly T[], size: number): T[][] {
   const result: T[][] = []
   for (let i = 0; i < items.length; i += size) result.push(items.slice(i, i + size))
   return result

@@ -1,8 +1,10 @@
 /** One agent's session, as the parts of dispatch know it. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CoordinatorMessage, HardwareReadings, Hello } from '@keelson/shared/model'
 import type { Timer } from '@keelson/shared/runtime'
 import type { SentDocument } from './document-keeper.ts'
+import type { SessionFaults } from './faults.ts'
 
 /** The transport of one session, as dispatch needs it. */
 export interface AgentLink {
@@ -42,6 +44,7 @@ export interface Session {
   readonly capturesScreens: boolean
   /** The document last sent, while the next one may come soon. */
   sent: SentDocument | undefined
+  readonly faults: SessionFaults
   /** Generation last sent; 0 before the first. */
   sentGeneration: number
   sentAt: number
@@ -62,6 +65,7 @@ export function newSession(
   return {
     ...{ link, ...begun, bootId, lastSeenAt: begun.begunAt, isHeldBack: false },
     ...{ appliedGeneration: 0, ledgerGeneration, readings: undefined, cutOffAt: undefined },
+    faults: { sending: [], reports: new Map() },
     takesDeltas: hello.takesDeltas === true,
     tellsHolders: hello.tellsHolders === true,
     opensConsoles: hello.opensConsoles === true,

@@ -2,6 +2,7 @@
  * What needs a person. Decided here alone: the command line, metrics, alerts and whoever else asks
  * show the same list. Pure.
  */
+
 import {
   CONFORMANT,
   type Condition,
@@ -19,6 +20,7 @@ import { type Case, createFinder, type Found } from './cases.ts'
 import { casesInHardware } from './hardware.ts'
 import { invalidRecords } from './invalid-records.ts'
 import { networkTroubles } from './networks.ts'
+import { syncTrouble } from './sync.ts'
 import { type Trouble, withCases } from './trouble.ts'
 
 /** What the state does not tell. */
@@ -30,6 +32,8 @@ export interface Surroundings {
   readonly members: readonly { readonly endpoint: string; readonly problem: string }[]
   /** What the coordinator does by itself, with why that fails. */
   readonly controllers: readonly { readonly name: string; readonly lastError: string }[]
+  /** Records that cannot be exchanged with their nodes. */
+  readonly syncFaults?: readonly Case[]
 }
 
 const SHOWN = 10
@@ -69,6 +73,7 @@ export function findingsOf(state: StateView, around: Surroundings): readonly Fin
     ...clusterTroubles(state, around),
     ...tenantTroubles(state),
     invalidRecords(state),
+    syncTrouble(around.syncFaults ?? []),
   ]
   return inOrder(troubles.filter(({ cases }) => cases.length > 0)).map(findingOf)
 }

@@ -1,9 +1,12 @@
 /** What kinds that hosts act on have in common: what a host is told, says, and leaves behind. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
+import { forgetCarried } from './carried/carry.ts'
 import type { CommandOf } from './common/command.ts'
 import { createDraft, type Decision, type Draft } from './common/draft.ts'
+import type { OnFault } from './common/host-side.ts'
 import { decideForgetNode } from './node/forget.ts'
 import { decideDeleteNode } from './node/node.ts'
 import { KINDS } from './registry.ts'
@@ -11,10 +14,14 @@ import { KINDS } from './registry.ts'
 const sides = () => KINDS.flatMap(({ hosts }) => hosts ?? [])
 
 /** What the host is to have of kinds that have no list of their own, in order of kind and uid. */
-export function desiredItems(state: StateView, node: string): readonly DesiredItem[] {
+export function desiredItems(
+  state: StateView,
+  node: string,
+  onFault?: OnFault,
+): readonly DesiredItem[] {
   const order = ({ kind, uid }: DesiredItem) => `${kind}/${uid}`
   return sides()
-    .flatMap((side) => side.wanted(state, node))
+    .flatMap((side) => side.wanted(state, node, onFault))
     .toSorted((a, b) => (order(a) < order(b) ? -1 : 1))
 }
 
@@ -44,6 +51,8 @@ export function decideForgetHost(state: StateView, command: CommandOf<'ForgetNod
   if (!decision.writes.some(({ kind, value }) => kind === 'node' && value === undefined))
     return decision
   const draft = createDraft(state, command.stamp)
-  for (const side of sides()) side.forget(draft, command.node)
+  // A node can carry more than one transaction holds, so these go first, one at a time.
+  if (forgetCarried(draft, command.node)) return draft.decision(decision.outcome)
+  for (const side of sides()) side.forget?.(draft, command.node)
   return { ...decision, writes: [...decision.writes, ...draft.decision(decision.outcome).writes] }
 }

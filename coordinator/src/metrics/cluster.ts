@@ -32,6 +32,7 @@ export async function clusterMetrics(
   const findings = findingsOf(pipeline.state, {
     ...{ now: Date.now(), caExpiresAt: authorityExpiresAt, members: status.members ?? [] },
     controllers: controllers.status(),
+    syncFaults: term.dispatcher.faults(),
   })
   const readings = readingsOf(term)
   return [

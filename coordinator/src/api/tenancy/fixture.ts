@@ -78,6 +78,7 @@ export async function startCluster(): Promise<Cluster> {
       captureScreen: async () => Buffer.from('PNG'),
       holdersOf: async () => undefined,
       presence: () => undefined,
+      faults: () => [],
     },
   } as unknown as Term
   const options = { address: () => 'c1:7443', caExpiresAt: 1, startMs: () => 1, version: '1' }

@@ -5,9 +5,9 @@
 import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
-import { type Carried, type HostItem, hostItemId } from '../common/host-item.ts'
-import type { HostSide } from '../common/host-side.ts'
+import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { type Carried, type HostItem, hostItemId, subjectOf } from '../common/host-item.ts'
+import type { HostSide, OnFault } from '../common/host-side.ts'
 import type { Sort } from '../common/sort.ts'
 import { networkSort, routerSort } from '../network/sorts.ts'
 import { withLiveMoves } from '../vm/live-moves.ts'
@@ -32,7 +32,10 @@ function nextFor(
 ): HostItem | undefined {
   const before = state.table('hostItem').get(hostItemId(node, { kind, name }))
   const told = hosts.includes(node) ? SORTS[kind].toldOf(state, name, node) : undefined
-  if (!told) return before && !before.isLeaving ? { ...before, isLeaving: true } : undefined
+  // A VM that was deleted by force has to leave before a new one of its name arrives.
+  if (!told || (before && before.uid !== told.uid))
+    return before && !before.isLeaving ? { ...before, isLeaving: true } : undefined
+  if (state.nodes.get(node)?.meta.deletionRequestedAt !== undefined) return undefined
   const { sum, uid } = told
   if (before && !before.isLeaving && before.told === sum) return undefined
   const fresh = { phase: 'Pending', message: '' } as const
@@ -51,13 +54,19 @@ export function untoldOf(state: StateView, things: Iterable<Carried>): readonly 
 }
 
 /** Hosts that have to let go of something and were not told. */
-export function unwantedItems(state: StateView): readonly Carrier[] {
+export function unwantedItems(state: StateView, onFault?: OnFault): readonly Carrier[] {
   const hosts = new Map<string, ReadonlySet<string>>()
   return [...state.table('hostItem').values()].flatMap(({ isLeaving, kind, name, node }) => {
     const thing = `${kind}/${name}`
-    const wanted = hosts.get(thing) ?? new Set(SORTS[kind].hostsOf(state, name))
-    hosts.set(thing, wanted)
-    return isLeaving || wanted.has(node) ? [] : { kind, name, node }
+    try {
+      const wanted = hosts.get(thing) ?? new Set(SORTS[kind].hostsOf(state, name))
+      hosts.set(thing, wanted)
+      return isLeaving || wanted.has(node) ? [] : { kind, name, node }
+    } catch (error) {
+      if (!onFault) throw error
+      onFault(subjectOf({ kind, name }), error)
+      return []
+    }
   })
 }
 
@@ -79,15 +88,20 @@ export function decideTellCarriers(
 
 /** What hosts are told of what they carry, and say. */
 export const carriedItems: HostSide = {
-  wanted: (state, node) =>
+  wanted: (state, node, onFault) =>
     state
       .table('hostItem')
       .idsWithPrefix(`${node}/`)
       .flatMap((id): readonly DesiredItem[] => {
-        const { isLeaving, kind, name, uid } = state.table('hostItem').get(id)!
-        const told = isLeaving ? undefined : SORTS[kind].toldOf(state, name, node)
-        if (told) return told.items
-        return [{ kind, uid, intent: 'Absent', spec: SORTS[kind].partingOf?.(state, name) ?? {} }]
+        const item = state.table('hostItem').get(id)!
+        try {
+          return desiredOf(state, item)
+        } catch (error) {
+          onFault?.(subjectOf(item), error)
+          // Without its items a network would keep its ports and lose their security groups.
+          if (!onFault || item.kind === 'network') throw error
+          return []
+        }
       }),
   record(draft, node, item: ObservedItem) {
     const items = draft.state.table('hostItem')
@@ -105,13 +119,29 @@ export const carriedItems: HostSide = {
     }
     if (phase !== before.phase || message !== before.message)
       draft.put('hostItem', id, { ...before, phase, message })
-    SORTS[before.kind].seen?.(draft, before, item)
+    if (!isReplaced(draft, before)) SORTS[before.kind].seen?.(draft, before, item)
   },
-  forget(draft, node) {
-    const items = draft.state.table('hostItem')
-    const ids = items.idsWithPrefix(`${node}/`)
-    const had = ids.map((id) => items.get(id)!)
-    for (const id of ids) draft.remove('hostItem', id)
-    for (const one of had) SORTS[one.kind].gone(draft, one)
-  },
+}
+
+function desiredOf(state: StateView, item: HostItem): readonly DesiredItem[] {
+  const { isLeaving, kind, name, node, uid } = item
+  const told = isLeaving ? undefined : SORTS[kind].toldOf(state, name, node)
+  if (told?.uid === uid) return told.items
+  return [{ kind, uid, intent: 'Absent', spec: SORTS[kind].partingOf?.(state, name) ?? {} }]
+}
+
+/** Whether the item is a deleted VM whose name now belongs to another. */
+function isReplaced(draft: Draft, { kind, name, uid }: HostItem): boolean {
+  return kind === 'machine' && (draft.get('virtualMachine', name)?.meta.uid ?? uid) !== uid
+}
+
+/** Forgets one thing that a lost node carried; false if none is left. */
+export function forgetCarried(draft: Draft, node: string): boolean {
+  const [id] = draft.state.table('hostItem').idsWithPrefix(`${node}/`)
+  if (id === undefined) return false
+  const item = draft.get('hostItem', id)!
+  draft.remove('hostItem', id)
+  draft.touchNode(node)
+  SORTS[item.kind].gone(draft, item)
+  return true
 }

@@ -32,3 +32,8 @@ export interface HostItem extends Carried {
 export function hostItemId(node: string, { kind, name }: Carried): string {
   return `${node}/${kind}/${name}`
 }
+
+/** As events and findings name it: "vm/web". */
+export function subjectOf({ kind, name }: Carried): string {
+  return `${kind === 'machine' ? 'vm' : kind}/${name}`
+}

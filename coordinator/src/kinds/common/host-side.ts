@@ -4,14 +4,17 @@ import type { StateView } from '../../state/index.ts'
 import type { Draft } from './draft.ts'
 import type { OnHostKind, OnHostStatus, Shelf } from './things.ts'
 
+/** Called for a record that is left out because it cannot be processed. */
+export type OnFault = (subject: string, error: unknown) => void
+
 /** What dispatch and the reports of hosts need of a kind. */
 export interface HostSide {
   /** All that the host is to have, and what it is to take away. */
-  wanted(state: StateView, node: string): readonly DesiredItem[]
+  wanted(state: StateView, node: string, onFault?: OnFault): readonly DesiredItem[]
   /** Records how one of them fares. */
   record(draft: Draft, node: string, item: ObservedItem): void
   /** Forgets them with their host. */
-  forget(draft: Draft, node: string): void
+  forget?(draft: Draft, node: string): void
 }
 
 /** The side of the hosts of a kind. */

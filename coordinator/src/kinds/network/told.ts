@@ -56,7 +56,8 @@ function toldOfPorts(state: StateView, { meta }: NetworkRecord): ToldOfPorts {
   return next
 }
 
-function networkItem(state: StateView, network: NetworkRecord, node: string): DesiredItem {
+/** The network itself, without its ports and security groups. */
+export function networkItem(state: StateView, network: NetworkRecord, node: string): DesiredItem {
   const { key, meta, spec, status } = network
   const { allowSpoofing, domain, isolatePorts, metadata, subnets } = spec
   const { mtuBytes, vlanId } = status

@@ -1,0 +1,33 @@
+/** HTTP for untrusted guests: each gets a few connections, each for a short time. */
+import { createServer, type RequestListener } from 'node:http'
+import type { Server } from 'node:net'
+import type { Clock } from '@keelson/shared/runtime'
+
+const MAX_PER_GUEST = 16
+/** Guests that may spoof addresses can pose as many. */
+const MAX_PER_NETWORK = 256
+const LIFETIME_MS = 10_000
+
+/** Answers one request on each connection to `server`. */
+export function serveGuests(server: Server, clock: Clock, listener: RequestListener): void {
+  const http = createServer((request, response) =>
+    listener(request, response.setHeader('connection', 'close')),
+  )
+  server.maxConnections = MAX_PER_NETWORK
+  const open = new Map<string, number>()
+  server.on('connection', (socket) => {
+    const guest = socket.remoteAddress ?? ''
+    const count = open.get(guest) ?? 0
+    if (count >= MAX_PER_GUEST) return void socket.destroy()
+    open.set(guest, count + 1)
+    // Node.js enforces its own HTTP timeouts only on a server that listens itself.
+    const deadline = clock.after(LIFETIME_MS, () => socket.destroy())
+    socket.once('close', () => {
+      deadline.cancel()
+      const left = open.get(guest)! - 1
+      if (left > 0) open.set(guest, left)
+      else open.delete(guest)
+    })
+    http.emit('connection', socket)
+  })
+}
