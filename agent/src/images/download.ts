@@ -1,13 +1,12 @@
 /** Gets a file by HTTP or from the coordinator, and believes nothing but its checksum. */
+
 import { createHash } from 'node:crypto'
-import { once } from 'node:events'
 import { open, statfs } from 'node:fs/promises'
-import { get as getPlain, type IncomingMessage } from 'node:http'
-import { get as getSecure } from 'node:https'
 import { dirname } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
 import type { RoomHost } from '../reconcile/index.ts'
+import { displayUrl, openUrl } from './http.ts'
 
 /** What is to be got. */
 export interface Download {
@@ -24,7 +23,6 @@ export interface Download {
 
 /** A server that sends nothing for so long is given up. */
 const STALL_MS = 60_000
-const MOST_MOVES = 5
 /** Digits of a SHA-256. */
 const SHORT_SUM = 64
 /** Room that other programs of the host keep. */
@@ -33,12 +31,12 @@ const KEPT_BYTES = 2 ** 30
 const STEP_PERCENT = 10
 
 /**
- * Writes the file to a path. Raises UNAVAILABLE for a server that does not give it, DATA_LOSS for
- * another checksum, and RESOURCE_EXHAUSTED if there is no room.
+ * Writes the file to a path. Raises as `openUrl` does, UNAVAILABLE for a broken transfer, DATA_LOSS
+ * for another checksum, and RESOURCE_EXHAUSTED if there is no room.
  */
 export async function download(wanted: Download): Promise<void> {
   const { checksum, onProgress, path, signal } = wanted
-  const url = wanted.url || 'the uploaded file'
+  const url = wanted.url ? displayUrl(wanted.url) : 'the uploaded file'
   const stall = new AbortController()
   const watch = setTimeout(() => stall.abort(), STALL_MS)
   const either = AbortSignal.any([signal, stall.signal])
@@ -49,6 +47,8 @@ export async function download(wanted: Download): Promise<void> {
   try {
     const { parts, totalBytes: total } = await begin(wanted, either)
     checkRoom(total, room)
+    // Until the server answers, the error of the last attempt stays the image's message.
+    onProgress(0)
     await using file = await open(path, 'w', 0o600)
     for await (const part of parts) {
       watch.refresh()
@@ -85,7 +85,7 @@ async function begin(
   signal: AbortSignal,
 ): Promise<{ readonly totalBytes: number; readonly parts: AsyncIterable<Uint8Array> }> {
   if (url !== '') {
-    const response = await ask(new URL(url), signal)
+    const response = await openUrl(new URL(url), signal)
     return { totalBytes: Number(response.headers['content-length'] ?? 0), parts: response }
   }
   const first = await readUpload(checksum, 0, signal)
@@ -101,27 +101,6 @@ async function begin(
     }
   }
   return { totalBytes: first.sizeBytes, parts: parts() }
-}
-
-/**
- * Asks for a file, also where it has moved to. Not by `fetch`: one of Node 24 ends the process when
- * a server hangs up on somebody who reads slowly.
- */
-async function ask(url: URL, signal: AbortSignal, moves = 0): Promise<IncomingMessage> {
-  const get = url.protocol === 'https:' ? getSecure : getPlain
-  const request = get(url, { signal })
-  // Once there is a response, that tells what goes wrong.
-  request.on('error', () => undefined)
-  const [response] = (await once(request, 'response')) as [IncomingMessage]
-  const { headers, statusCode = 0 } = response
-  if (statusCode === 200) return response
-  response.destroy()
-  const isMoved = [301, 302, 303, 307, 308].includes(statusCode) && headers.location
-  if (!isMoved) throw new KeelsonError('UNAVAILABLE', `${url} answers ${statusCode}`)
-  const next = new URL(headers.location!, url)
-  if (moves >= MOST_MOVES || !/^https?:$/.test(next.protocol))
-    throw new KeelsonError('UNAVAILABLE', `${url} leads to ${next}, which is not followed`)
-  return ask(next, signal, moves + 1)
 }
 
 async function roomBeside(path: string): Promise<number> {

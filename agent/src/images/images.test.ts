@@ -139,7 +139,7 @@ it.each<[number, string, Change, string]>([
 ])('are refused with the cause: %s %s', async (number, file, change, message) => {
   const uid = want(number, file, change)
   await expect.poll(() => told(uid)?.message).toContain(message)
-  expect(told(uid)?.phase).not.toBe('Ready')
+  expect(told(uid)?.phase).toBe('Failed')
   // What is not the image is not got again and again.
   const before = served
   await killAgent()

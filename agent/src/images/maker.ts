@@ -123,7 +123,6 @@ async function getFile(
   { checksum, url }: ImageSpec,
   { onProgress, signal }: MakerCall,
 ): Promise<ImageFacts> {
-  onProgress('being downloaded')
   const onPercent = (percent: number) => onProgress(`being downloaded: ${percent} %`)
   await download({ url, readUpload, checksum, path, signal, onProgress: onPercent })
   onProgress('being checked')

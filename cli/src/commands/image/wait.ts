@@ -20,7 +20,6 @@ const waiter = waiterFor({
   resource: 'Image',
   kind: imageKind,
   isReady({ meta, status }) {
-    // A host gets it again after an hour only: nobody waits for that.
     if (status?.phase === ImagePhase.IMAGE_PHASE_FAILED)
       throw new KeelsonError('FAILED_PRECONDITION', `image "${meta?.name}": ${status.message}`, {
         details: [
@@ -32,6 +31,8 @@ const waiter = waiterFor({
   standing(image) {
     const phase = imagePhase(image)
     const message = image.status?.message ?? ''
-    return { summary: message === '' ? phase : `${phase}, ${message}`, troubles: [] }
+    // Errors that the node retries start with the URL.
+    const troubles = /^https?:/.test(message) ? [message] : []
+    return { summary: message === '' ? phase : `${phase}, ${message}`, troubles }
   },
 })
