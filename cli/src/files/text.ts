@@ -14,7 +14,8 @@ export async function readText(path: string, shown: string = path): Promise<stri
   return decodeText(await readBytes(path, shown))
 }
 
-async function readBytes(path: string, shown: string): Promise<Buffer> {
+/** The bytes of a file, with the limit and the errors of `readText`. */
+export async function readBytes(path: string, shown: string): Promise<Buffer> {
   let size = 0
   try {
     await using file = await open(path)

@@ -1,8 +1,6 @@
 /** What the guest of a new machine is told at its first boot, from files of the user. */
 import { resolve } from 'node:path'
 import type { CloudInit } from '@keelson/shared/api'
-import { usageError } from '../../errors/index.ts'
-import { readText } from '../../files/index.ts'
 import { text, texts } from '../../verb/index.ts'
 
 /** Keys and user data. */
@@ -23,23 +21,15 @@ export async function cloudInitOf(
 ): Promise<CloudInit | undefined> {
   const { sshKey, userData } = flags
   if (sshKey.length === 0 && userData === undefined) return base
-  const keys = await Promise.all(sshKey.map((file) => readKeys(directory, file)))
+  // These load the YAML parser, which most commands do not need.
+  const { readKeys } = await import('./ssh-keys.ts')
+  const { readUserData } = await import('./user-data.ts')
+  const keys = await Promise.all(sshKey.map((file) => readKeys(resolve(directory, file), file)))
   return {
     sshKeys: [...(base?.sshKeys ?? []), ...keys.flat()],
     userData:
       userData === undefined
         ? (base?.userData ?? '')
-        : await readText(resolve(directory, userData), userData),
+        : await readUserData(resolve(directory, userData), userData),
   }
-}
-
-/** The keys in a file as authorized_keys has them. */
-async function readKeys(directory: string, file: string): Promise<string[]> {
-  const content = await readText(resolve(directory, file), file)
-  if (/PRIVATE KEY|^PuTTY-User-Key-File/m.test(content))
-    throw usageError(`${file} is a private key; pass the public key instead`, `try ${file}.pub`)
-  const lines = content.split('\n').map((line) => line.trim())
-  const keys = lines.filter((line) => line !== '' && !line.startsWith('#'))
-  if (keys.length === 0) throw usageError(`${file} contains no SSH key`)
-  return keys
 }

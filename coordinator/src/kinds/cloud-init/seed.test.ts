@@ -6,6 +6,7 @@ import { seedOf } from './seed.ts'
 const subnet = (cidr: string, gateway: string, dhcp?: Subnet['dhcp']): Subnet => ({
   ...{ cidr, gateway, excludedRanges: [], ...(dhcp && { dhcp }) },
 })
+const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA "me"'
 const ASKS = { leaseSeconds: 0, dnsServers: [], searchDomains: [], ntpServers: [], routes: [] }
 
 it('tells a guest who it is, and how each of its cards gets its addresses', () => {
@@ -26,14 +27,14 @@ it('tells a guest who it is, and how each of its cards gets its addresses', () =
   const spec = machineSpec({
     runPolicy: 'Halted',
     interfaces: [plug('eth0', 'asks'), plug('storage-of-the-lab', 'fixed'), plug('eth2', 'wire')],
-    cloudInit: { sshKeys: ['ssh-ed25519 AAAA "me"'], userData: '' },
+    cloudInit: { sshKeys: [KEY], userData: '' },
   })
   world.run('CreateVirtualMachine', 'web', { name: 'web', labels: {}, spec, volumeUids: [] })
   const machine = world.state.virtualMachines.get('web')!
   const seed = seedOf(world.state, machine)!
   expect(JSON.parse(seed['meta-data']!)).toEqual({
     ...{ 'instance-id': machine.meta.uid, 'local-hostname': 'web' },
-    'public-keys': ['ssh-ed25519 AAAA "me"'],
+    'public-keys': [KEY],
   })
   expect(seed['user-data']).toBe('#cloud-config\n{}\n')
   const [asks, fixed, wire] = machine.status.interfaces.map(({ macAddress }) => ({

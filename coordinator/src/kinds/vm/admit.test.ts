@@ -76,7 +76,7 @@ describe('the spec of a machine', () => {
     ['is not a multiple of 1 GiB', compute({ memoryBytes: GIB + MIB, hugepageSizeBytes: GIB })],
     ['ssh_keys[0]: is no public key', cloudInit(['-----BEGIN OPENSSH PRIVATE KEY-----'])],
     ['ssh_keys[1]: is no public key', cloudInit([KEY, `${KEY}\n${KEY}`])],
-    ['user_data: begins neither with', cloudInit([], 'packages: [nginx]\n')],
+    ['user_data: must start with', cloudInit([], 'packages: [nginx]\n')],
     ['user_data: 32770 bytes, at most 32768', cloudInit([], `#!${'x'.repeat(32_768)}`)],
     ['hugepage_size_bytes: 4096 is neither', compute({ hugepageSizeBytes: 4096 })],
     ['isolate_emulator_thread: needs dedicated', compute({ isolateEmulatorThread: true })],

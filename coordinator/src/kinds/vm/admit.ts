@@ -48,7 +48,16 @@ const MAC = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/
  */
 export function admitMachineSpec(name: string, spec: VirtualMachineSpec): VirtualMachineSpec {
   checkCompute(spec.compute, 'spec.compute')
-  const { cloudInit, disks, interfaces } = spec
+  const { disks } = spec
+  const interfaces = spec.interfaces.map((one) => ({
+    ...one,
+    macAddress: one.macAddress.toLowerCase(),
+  }))
+  // A key that a client has read from a file ends with a newline.
+  const cloudInit = spec.cloudInit && {
+    ...spec.cloudInit,
+    sshKeys: spec.cloudInit.sshKeys.map((key) => key.trim()),
+  }
   if (cloudInit) checkCloudInit(cloudInit, 'spec.cloud_init')
   checkLength('spec.disks', disks, MOST_DISKS)
   checkLength('spec.interfaces', interfaces, MOST_INTERFACES)
@@ -62,6 +71,8 @@ export function admitMachineSpec(name: string, spec: VirtualMachineSpec): Virtua
     ...spec,
     rules: admitRules(spec.rules, 'spec.rules'),
     disks: admitDisks(name, disks),
+    interfaces,
+    ...(cloudInit && { cloudInit }),
   }
 }
 

@@ -9,6 +9,7 @@ import {
 } from '@keelson/shared/model'
 import { checkRules, demandOfMachine, type MachinePlacement } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
+import { checkCloudInitContent } from '../cloud-init/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { refuseElsewhere } from '../common/elsewhere.ts'
@@ -111,6 +112,7 @@ function changedSpec(
   if (!spec) return { ...before.spec, ...(runPolicy && { runPolicy }) }
   for (const node of spec.rules.nodes)
     if (!before.spec.rules.nodes.includes(node)) found(state.nodes.get(node), 'node', node)
+  checkCloudInitContent(spec.cloudInit, before.spec.cloudInit)
   // A storage class may have changed since a disk was created with it.
   const disks = spec.disks.flatMap((disk) =>
     needsNoVolume(before, disk) ? disk : completeDisks(state, { ...spec, disks: [disk] }).disks,

@@ -3,7 +3,7 @@ import { sameData, type VirtualMachine, type VirtualMachineSpec } from '@keelson
 import type { MachinePlacement, MachineWanted } from '../../placement/index.ts'
 import { checkRules, machineWarnings, placeMachines } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { requireSeedRoom } from '../cloud-init/index.ts'
+import { checkCloudInitContent, requireSeedRoom } from '../cloud-init/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { conflicting, differences, found, newMeta, stillDeleting } from '../common/lookup.ts'
@@ -44,6 +44,7 @@ export function decideCreateVirtualMachine(
   }
   checkNames(state, name, spec)
   checkEngine(state, spec)
+  checkCloudInitContent(spec.cloudInit)
   const halted = !wantsPlace(spec)
   const machine = newMachine(draft, command, spec)
   if (halted && volumeUids.length === 0) {

@@ -1,0 +1,3 @@
+/** Checks of SSH keys and user data, shared by the CLI and the coordinator. */
+export * from './ssh-key.ts'
+export * from './user-data.ts'
