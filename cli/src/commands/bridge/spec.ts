@@ -7,7 +7,16 @@ import {
   LacpMode,
 } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { choice, repeated, texts, toggle, wholeNumber } from '../../verb/index.ts'
+import {
+  changedList,
+  choice,
+  type ListChange,
+  orNone,
+  repeated,
+  texts,
+  toggle,
+  wholeNumber,
+} from '../../verb/index.ts'
 
 const DATAPATHS = {
   system: BridgeDatapath.BRIDGE_DATAPATH_SYSTEM,
@@ -34,13 +43,13 @@ interface BondValue {
 /** What a bridge is made of. */
 export const specFlags = {
   port: texts(
-    'device[:vlan]',
+    'device[:vlan]|none',
     'interface to add as a port, as a trunk or with one VLAN; may be repeated',
   ),
   bond: repeated(
-    'name=device,device[:vlan]',
+    'name=device,device[:vlan]|none',
     'interfaces to add as one bonded port; may be repeated',
-    parseBond,
+    orNone(parseBond),
   ),
   bondMode: choice(
     ['active-backup', 'balance-slb', 'balance-tcp'],
@@ -64,7 +73,7 @@ export const specFlags = {
 /** What `specFlags` give. */
 export interface SpecValues {
   readonly port: readonly string[]
-  readonly bond: readonly BondValue[]
+  readonly bond: ListChange<BondValue>
   readonly bondMode: keyof typeof MODES | undefined
   readonly lacp: keyof typeof LACP | undefined
   readonly mtu: number | undefined
@@ -83,17 +92,21 @@ export function newSpec(node: string): BridgeSpec {
  * in. Raises INVALID_ARGUMENT for flags that do not go together.
  */
 export function changedSpec(spec: BridgeSpec, flags: SpecValues): BridgeSpec {
-  const { bond, datapath, mtu } = flags
-  const given = flags.port.map(parsePort)
+  const { datapath, mtu } = flags
+  const bond = changedList(flags.bond)
+  const given = changedList(flags.port).map(parsePort)
   const named = given.map(({ name }) => name)
   const bonded = new Set(bond.flatMap(({ links }) => links))
-  const ports = named.length > 0 ? named : spec.ports.filter((name) => !bonded.has(name))
+  const ports = flags.port.length > 0 ? named : spec.ports.filter((name) => !bonded.has(name))
   const kept = spec.bonds
     .map((one) => ({ ...one, links: one.links.filter((link) => !named.includes(link)) }))
     .filter(({ links }) => links.length > 0)
-  const bonds = (bond.length > 0 ? bond.map(({ links, name }) => newBond(name, links)) : kept).map(
-    (one) => withSettings(one, flags),
-  )
+  // A bond keeps its mode and LACP setting when its links change.
+  const wanted = bond.map(({ links, name }) => ({
+    ...(spec.bonds.find((one) => one.name === name) ?? newBond(name)),
+    links: [...links],
+  }))
+  const bonds = (flags.bond.length > 0 ? wanted : kept).map((one) => withSettings(one, flags))
   if (bonds.length === 0 && (flags.bondMode ?? flags.lacp))
     throw usageError('--bond-mode and --lacp require --bond')
   const all = [...ports, ...bonds.map(({ name }) => name)]
@@ -121,9 +134,9 @@ export function trialNote({ bonds, node, ports }: BridgeSpec): string {
   )
 }
 
-function newBond(name: string, links: readonly string[]): BridgeBond {
+function newBond(name: string): BridgeBond {
   const { BOND_MODE_UNSPECIFIED: mode } = BondMode
-  return { name, links: [...links], mode, lacp: LacpMode.LACP_MODE_UNSPECIFIED }
+  return { name, links: [], mode, lacp: LacpMode.LACP_MODE_UNSPECIFIED }
 }
 
 function withSettings(bond: BridgeBond, { bondMode, lacp }: SpecValues): BridgeBond {

@@ -1,7 +1,16 @@
 /** What is wanted of a network, as flags say it and change it. */
 import { type BridgeMapping, NetworkKind, type NetworkSpec } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { eitherWay, repeated, text, toggle, wholeNumber } from '../../verb/index.ts'
+import {
+  changedList,
+  eitherWay,
+  type ListChange,
+  orNone,
+  repeated,
+  text,
+  toggle,
+  wholeNumber,
+} from '../../verb/index.ts'
 import { type SubnetValues, subnetFlags, subnetsOf } from './subnets.ts'
 
 const { NETWORK_KIND_FLAT, NETWORK_KIND_GENEVE, NETWORK_KIND_VLAN } = NetworkKind
@@ -20,11 +29,11 @@ export const kindFlags = {
 export const specFlags = {
   ...subnetFlags,
   bridge: repeated(
-    'bridge[:selector]',
+    'bridge[:selector]|none',
     'with --physical: Open vSwitch uplink bridge on nodes with matching labels (default: the ' +
       'bridge named after the physical network, or in the node label network.keelson.io/…); may ' +
       'be repeated',
-    parseBridge,
+    orNone(parseBridge),
   ),
   names: text('domain|none', 'DNS domain for VM names, such as shop.internal'),
   mtu: wholeNumber(
@@ -54,7 +63,7 @@ export const switches = {
 
 /** What `specFlags` and the switches give. */
 export interface SpecValues extends SubnetValues {
-  readonly bridge: readonly BridgeMapping[]
+  readonly bridge: ListChange<BridgeMapping>
   readonly mtu: number | undefined
   readonly names: string | undefined
   readonly share: boolean | undefined
@@ -88,11 +97,11 @@ export function newSpec({ physical, vlan, vni }: KindValues): NetworkSpec {
 
 /** The spec with what the flags say changed. Raises INVALID_ARGUMENT for what does not fit it. */
 export function changedSpec(spec: NetworkSpec, flags: SpecValues): NetworkSpec {
-  if (flags.bridge.length > 0 && spec.physicalNetwork === '')
+  if (changedList(flags.bridge).length > 0 && spec.physicalNetwork === '')
     throw usageError('--bridge requires a physical network (--physical)')
   return {
     ...spec,
-    bridgeMappings: flags.bridge.length > 0 ? [...flags.bridge] : spec.bridgeMappings,
+    bridgeMappings: changedList(flags.bridge, spec.bridgeMappings),
     subnets: subnetsOf(flags, spec.subnets),
     mtuBytes: flags.mtu ?? spec.mtuBytes,
     domain: flags.names === undefined ? spec.domain : domainOf(flags.names),

@@ -1,8 +1,18 @@
 /** Subnets of a network, as flags say them and change them. */
+
 import { isIP } from 'node:net'
 import type { DhcpOptions, Route, Subnet } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { durationMs, eitherWay, repeated, texts } from '../../verb/index.ts'
+import { cidrContains } from '../../resource/index.ts'
+import {
+  changedList,
+  durationMs,
+  eitherWay,
+  type ListChange,
+  orNone,
+  repeated,
+  texts,
+} from '../../verb/index.ts'
 
 /** The address before the "/" or the "-". */
 const addressIn = (text: string) => text.replace(/[/-].*$/, '')
@@ -11,26 +21,26 @@ const familyOf = (text: string) => isIP(addressIn(text))
 /** What there is to say about subnets. */
 export const subnetFlags = {
   subnet: repeated(
-    'cidr',
+    'cidr|none',
     'subnet in CIDR notation, such as 10.1.0.0/24; at most one IPv4 and one IPv6',
-    (value) => withFamily(value, 'a network such as 10.1.0.0/24'),
+    orNone((value) => withFamily(value, 'a network such as 10.1.0.0/24')),
   ),
   gateway: texts(
     'address|none',
     `gateway address of a subnet, or "none" (default: the subnet's first address)`,
   ),
   exclude: texts(
-    'range',
+    'range|none',
     'addresses to exclude from allocation, such as 10.1.0.2-10.1.0.9; may be repeated',
   ),
   dhcp: eitherWay('disable DHCP; guests must configure their addresses statically'),
-  dns: texts('address', 'DNS servers to announce by DHCP; may be repeated'),
-  domain: texts('name', 'DNS search domains to announce by DHCP; may be repeated'),
-  ntp: texts('address', 'NTP servers to announce by DHCP; may be repeated'),
+  dns: texts('address|none', 'DNS servers to announce by DHCP; may be repeated'),
+  domain: texts('name|none', 'DNS search domains to announce by DHCP; may be repeated'),
+  ntp: texts('address|none', 'NTP servers to announce by DHCP; may be repeated'),
   route: repeated(
-    'network=address',
+    'network=address|none',
     'static route to announce by DHCP; may be repeated',
-    parseRoute,
+    orNone(parseRoute),
   ),
   lease: durationMs('DHCP lease time (default: 1h)'),
 }
@@ -44,7 +54,7 @@ export interface SubnetValues {
   readonly dns: readonly string[]
   readonly domain: readonly string[]
   readonly ntp: readonly string[]
-  readonly route: readonly Route[]
+  readonly route: ListChange<Route>
   readonly lease: number | undefined
 }
 
@@ -53,13 +63,16 @@ export interface SubnetValues {
  * what no subnet is there for.
  */
 export function subnetsOf(flags: SubnetValues, before: readonly Subnet[]): Subnet[] {
-  const subnets = before.map((subnet) => {
-    const cidr = flags.subnet.find((one) => familyOf(one) === familyOf(subnet.cidr))
-    if (cidr === undefined) return subnet
-    const isFirst = subnet.gateway === firstAddress(subnet.cidr)
-    return { ...subnet, cidr, gateway: isFirst ? firstAddress(cidr) : subnet.gateway }
+  const cidrs = changedList(flags.subnet)
+  const subnets = before.flatMap((subnet) => {
+    const cidr = cidrs.find((one) => familyOf(one) === familyOf(subnet.cidr))
+    if (cidr === undefined) return flags.subnet.includes('none') ? [] : subnet
+    // Guests have the gateway in their routes: it moves only if the subnet no longer contains it.
+    const moves =
+      subnet.gateway === firstAddress(subnet.cidr) && !cidrContains(cidr, subnet.gateway)
+    return { ...subnet, cidr, gateway: moves ? firstAddress(cidr) : subnet.gateway }
   })
-  for (const cidr of flags.subnet) {
+  for (const cidr of cidrs) {
     if (subnets.some((subnet) => subnet.cidr === cidr)) continue
     const gateway = firstAddress(cidr)
     subnets.push({ cidr, gateway, excludedRanges: [], dhcp: dhcpOf(flags, cidr) })
@@ -70,30 +83,27 @@ export function subnetsOf(flags: SubnetValues, before: readonly Subnet[]): Subne
 
 function changed(subnet: Subnet, flags: SubnetValues): Subnet {
   const { cidr } = subnet
-  const isHere = (text: string) => familyOf(text) === familyOf(cidr)
-  const gateway = flags.gateway.includes('none') ? '' : flags.gateway.find(isHere)
-  const excludedRanges = flags.exclude.filter(isHere)
+  const isHere = (text: string) => text === 'none' || familyOf(text) === familyOf(cidr)
+  const [gateway = ''] = changedList(flags.gateway.filter(isHere), [subnet.gateway])
   const isTold = flags.dhcp ?? (subnet.dhcp !== undefined || tells(flags, cidr))
   return {
-    ...{ cidr, gateway: gateway ?? subnet.gateway },
-    excludedRanges: excludedRanges.length > 0 ? excludedRanges : subnet.excludedRanges,
+    cidr,
+    gateway,
+    excludedRanges: changedList(flags.exclude.filter(isHere), subnet.excludedRanges),
     dhcp: isTold ? dhcpOf(flags, cidr, subnet.dhcp) : undefined,
   }
 }
 
 function dhcpOf(flags: SubnetValues, cidr: string, before?: DhcpOptions): DhcpOptions {
-  const isHere = (text: string) => familyOf(text) === familyOf(cidr)
-  const or = <T>(given: readonly T[], known: readonly T[] = []) => [
-    ...(given.length > 0 ? given : known),
-  ]
+  const isHere = (text: string) => text === 'none' || familyOf(text) === familyOf(cidr)
   return {
     leaseSeconds:
       flags.lease === undefined ? (before?.leaseSeconds ?? 0) : Math.ceil(flags.lease / 1_000),
-    dnsServers: or(flags.dns.filter(isHere), before?.dnsServers),
-    searchDomains: or(flags.domain, before?.searchDomains),
-    ntpServers: or(flags.ntp.filter(isHere), before?.ntpServers),
-    routes: or(
-      flags.route.filter(({ destination }) => isHere(destination)),
+    dnsServers: changedList(flags.dns.filter(isHere), before?.dnsServers),
+    searchDomains: changedList(flags.domain, before?.searchDomains),
+    ntpServers: changedList(flags.ntp.filter(isHere), before?.ntpServers),
+    routes: changedList(
+      flags.route.filter((route) => route === 'none' || isHere(route.destination)),
       before?.routes,
     ),
   }
@@ -101,26 +111,28 @@ function dhcpOf(flags: SubnetValues, cidr: string, before?: DhcpOptions): DhcpOp
 
 /** Addresses that guests are told, by flag. */
 const told = ({ dns, ntp, route }: SubnetValues) => ({
-  ...{ dns, ntp, route: route.map(({ destination }) => destination) },
+  dns: changedList(dns),
+  ntp: changedList(ntp),
+  route: changedList(route).map(({ destination }) => destination),
 })
 
 function tells(flags: SubnetValues, cidr: string): boolean {
   const all = Object.values(told(flags)).flat()
-  const isForAll = flags.domain.length > 0 || flags.lease !== undefined
+  const isForAll = changedList(flags.domain).length > 0 || flags.lease !== undefined
   return isForAll || all.some((one) => familyOf(one) === familyOf(cidr))
 }
 
 function checkFamilies(flags: SubnetValues, subnets: readonly Subnet[]): void {
   const { exclude, gateway } = flags
   const answers = told(flags)
-  const given = { gateway: gateway.filter((one) => one !== 'none'), exclude, ...answers }
+  const given = { gateway: changedList(gateway), exclude: changedList(exclude), ...answers }
   for (const [flag, values] of Object.entries(given))
     for (const one of values) {
       withFamily(one, 'an IP address', `--${flag}: `)
       if (!subnets.some(({ cidr }) => familyOf(cidr) === familyOf(one)))
         throw usageError(`--${flag}: the network has no IPv${familyOf(one)} --subnet for ${one}`)
     }
-  const isTold = Object.values(answers).flat().length + flags.domain.length > 0
+  const isTold = Object.values(answers).flat().length + changedList(flags.domain).length > 0
   if (flags.dhcp === false && (isTold || flags.lease !== undefined))
     throw usageError(
       '--no-dhcp cannot be combined with DHCP options such as servers, domains or routes',

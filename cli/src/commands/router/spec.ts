@@ -1,11 +1,19 @@
 /** What is wanted of a router, as flags say it and change it. */
 import type { FloatingAddress, RouterSpec } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { eitherWay, repeated, text, texts } from '../../verb/index.ts'
+import {
+  changedList,
+  eitherWay,
+  type ListChange,
+  orNone,
+  repeated,
+  text,
+  texts,
+} from '../../verb/index.ts'
 
 /** Flags of both `create` and `update`. */
 export const specFlags = {
-  network: texts('name', 'network to attach to the router; may be repeated', {
+  network: texts('name|none', 'network to attach to the router; may be repeated', {
     complete: 'network',
   }),
   exit: text('name|none', 'external VLAN or flat network for the NAT gateway', {
@@ -13,9 +21,9 @@ export const specFlags = {
     complete: 'network',
   }),
   floating: repeated(
-    'vm[=address]',
+    'vm[=address]|none',
     'assign a floating IP to a VM (default: the next free address); may be repeated',
-    parseFloating,
+    orNone(parseFloating),
     { alias: 'floating-ip' },
   ),
   peer: texts(
@@ -36,7 +44,7 @@ export const specFlags = {
 export interface SpecValues {
   readonly network: readonly string[]
   readonly exit: string | undefined
-  readonly floating: readonly FloatingAddress[]
+  readonly floating: ListChange<FloatingAddress>
   readonly keepSources: boolean | undefined
   readonly peer: readonly string[]
 }
@@ -44,11 +52,11 @@ export interface SpecValues {
 /** The spec with what the flags say changed. Raises INVALID_ARGUMENT for what does not fit it. */
 export function changedSpec(spec: RouterSpec, flags: SpecValues): RouterSpec {
   const { exit, floating, keepSources, network, peer } = flags
-  const peers = peer.length > 0 ? peer.filter((name) => name !== 'none') : spec.peers
-  const networks = network.length > 0 ? [...network] : spec.networks
+  const peers = changedList(peer, spec.peers)
+  const networks = changedList(network, spec.networks)
   const through = exit ?? spec.exit?.network ?? 'none'
   if (through === 'none') {
-    if (floating.length > 0 || keepSources !== undefined)
+    if (changedList(floating).length > 0 || keepSources !== undefined)
       throw usageError('floating IPs and SNAT settings require --external-network (--exit)')
     return { networks, exit: undefined, peers }
   }
@@ -57,7 +65,7 @@ export function changedSpec(spec: RouterSpec, flags: SpecValues): RouterSpec {
     exit: {
       network: through,
       keepSources: keepSources ?? spec.exit?.keepSources ?? false,
-      floatingAddresses: floating.length > 0 ? [...floating] : (spec.exit?.floatingAddresses ?? []),
+      floatingAddresses: changedList(floating, spec.exit?.floatingAddresses),
     },
   }
 }

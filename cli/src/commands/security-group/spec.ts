@@ -6,7 +6,7 @@ import {
   TrafficProtocol,
 } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { repeated, text } from '../../verb/index.ts'
+import { changedList, type ListChange, orNone, repeated, text } from '../../verb/index.ts'
 
 const { TRAFFIC_DIRECTION_EGRESS, TRAFFIC_DIRECTION_INGRESS } = TrafficDirection
 const PROTOCOLS = new Map([
@@ -21,30 +21,33 @@ const RULE = /^([a-z]+)(?::(\d{1,5})(?:-(\d{1,5}))?)?(?:=(.+))?$/
 export const specFlags = {
   select: text('selector', 'label selector for member VMs (default: all VMs of the tenant)'),
   in: repeated(
-    'protocol[:ports][=peers]',
+    'protocol[:ports][=peers]|none',
     'ingress rule, such as tcp:443, icmp or tcp:5432=web,10.0.0.0/8; peers are addresses or ' +
       'security groups (default: any); may be repeated',
-    (value) => parseRule(value, TRAFFIC_DIRECTION_INGRESS),
+    orNone((value) => parseRule(value, TRAFFIC_DIRECTION_INGRESS)),
   ),
   out: repeated(
-    'protocol[:ports][=peers]',
+    'protocol[:ports][=peers]|none',
     'egress rule (default: allow all egress); may be repeated',
-    (value) => parseRule(value, TRAFFIC_DIRECTION_EGRESS),
+    orNone((value) => parseRule(value, TRAFFIC_DIRECTION_EGRESS)),
   ),
 }
 
 /** What they give. */
 export interface SpecValues {
   readonly select: string | undefined
-  readonly in: readonly SecurityRule[]
-  readonly out: readonly SecurityRule[]
+  readonly in: ListChange<SecurityRule>
+  readonly out: ListChange<SecurityRule>
 }
 
 /** The spec with what the flags say changed: rules of a direction are replaced together. */
 export function changedSpec(spec: SecurityGroupSpec, flags: SpecValues): SecurityGroupSpec {
   const given = { [TRAFFIC_DIRECTION_INGRESS]: flags.in, [TRAFFIC_DIRECTION_EGRESS]: flags.out }
   const rules = ([TRAFFIC_DIRECTION_INGRESS, TRAFFIC_DIRECTION_EGRESS] as const).flatMap((way) =>
-    given[way].length > 0 ? given[way] : spec.rules.filter(({ direction }) => direction === way),
+    changedList(
+      given[way],
+      spec.rules.filter(({ direction }) => direction === way),
+    ),
   )
   return { machineSelector: flags.select ?? spec.machineSelector, rules }
 }

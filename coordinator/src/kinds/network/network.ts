@@ -194,7 +194,7 @@ function checkChange(state: StateView, before: NetworkRecord, spec: NetworkSpec)
   if (router !== '' && spec.subnets.every(({ gateway }) => gateway === ''))
     refuse(`router "${router}" answers at its gateways: it needs one`)
   const ports = [...plugged.values()]
-  const families = (one: NetworkSpec) => one.subnets.map(({ cidr }) => networkOf(cidr)!.family)
+  const families = (one: NetworkSpec) => one.subnets.map(({ cidr }) => networkOf(cidr)!.family).sort()
   if (ports.length > 0 && `${families(spec)}` !== `${families(before.spec)}`)
     refuse(`the families of its subnets stay while ${ports.length} ports have addresses there`)
   const free = spec.subnets.flatMap(freeRanges)
