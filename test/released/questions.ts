@@ -94,6 +94,8 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
 
   UpdateNode: { name: 'sim-a-01', setLabels: { a: 'b' }, schedulable: false, dryRun },
   GetResourceReadings: { kind: 'volume', name: 'pair' },
+  CheckSpec: { kind: 'volume', name: 'pair', spec: { sizeBytes: 2 ** 30 } },
+  CheckChanges: { calls: [{ method: 'ResizeVolume', request: { name: 'pair', sizeBytes: 1 } }] },
   UpdateLabels: { kind: 'volume', name: 'pair', setLabels: { a: 'b' }, dryRun },
   DeleteNode: { name: 'sim-c-02', lost: true, dryRun },
   ConfirmNodeOff: { name: 'sim-c-02', reason: 'no power', dryRun },

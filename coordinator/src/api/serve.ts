@@ -1,4 +1,5 @@
 /** All services on one server. */
+
 import {
   AppServiceService,
   ClusterServiceService,
@@ -27,6 +28,8 @@ import {
   forwardedHandlers,
 } from './agents.ts'
 import { appHandlers } from './apps.ts'
+import { checkChangesHandler, type Services } from './check-changes.ts'
+import { checkSpecHandler } from './check-spec.ts'
 import { type ClusterApiOptions, clusterHandlers } from './cluster.ts'
 import { consoleHandlers } from './consoles.ts'
 import { diskHandlers } from './disks.ts'
@@ -86,6 +89,30 @@ function ownHandlers(options: ApiOptions, { getReadings }: ReturnType<typeof rea
   }
 }
 
+function resourceServices(
+  options: ApiOptions,
+  readings: ReturnType<typeof readingHandlers>,
+): Services {
+  const own: Readonly<Record<string, object>> = ownHandlers(options, readings)
+  return KINDS.flatMap(({ resource }) => resource ?? []).map((resource) => [
+    contractOf(resource.message).service,
+    own[resource.message] ?? resourceHandlers(options.current, resource),
+  ])
+}
+
+/** The services that change resources, over the scratch term of a dry run. */
+function dryRunServices(whole: ApiOptions, readings: ReturnType<typeof readingHandlers>): Services {
+  const current = asSeen(whole.current)
+  const services: Services = [
+    ...resourceServices({ ...whole, current }, readings),
+    [ResourceServiceService, labelHandlers(current)],
+  ]
+  return services.map(([service, handlers]) => [
+    service,
+    heldToTenants(service, handlers, whole.current),
+  ])
+}
+
 /** Adds every service to the server, and health and reflection. */
 export function serveApi(server: Server, whole: ApiOptions): Health {
   const current = asSeen(whole.current)
@@ -107,19 +134,21 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   }
   const methodsOf = (user: UserIdentity) => [...names].filter((name) => mayUse(user, name))
   const readings = readingHandlers(options)
-  const own: Readonly<Record<string, object>> = ownHandlers(options, readings)
-  for (const { resource } of KINDS)
-    if (resource) {
-      const { message } = resource
-      serve(contractOf(message).service, own[message] ?? resourceHandlers(current, resource))
-    }
+  for (const [service, handlers] of resourceServices(options, readings)) serve(service, handlers)
   serve(ConsoleServiceService, consoleHandlers(current))
   serve(AppServiceService, appHandlers(current, options.clock))
   serve(DiskServiceService, diskHandlers(current, options.clock))
   serve(PlacementServiceService, placementHandlers(current, options.ask))
   serve(ReplicationServiceService, replicationHandlers(current))
   const { getResourceReadings } = readings
-  serve(ResourceServiceService, { ...labelHandlers(current), getResourceReadings })
+  serve(ResourceServiceService, {
+    ...labelHandlers(current),
+    getResourceReadings,
+    checkSpec: checkSpecHandler(current),
+    checkChanges: checkChangesHandler(whole.current, (scratch) =>
+      dryRunServices({ ...whole, current: scratch }, readings),
+    ),
+  })
   serve(CoordinatorServiceService, {
     ...coordinatorHandlers(options),
     ...forwardedHandlers(options, server),

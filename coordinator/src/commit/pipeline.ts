@@ -42,7 +42,7 @@ export interface Committed {
 
 /** How a pipeline runs. */
 export interface PipelineOptions {
-  readonly store: Store
+  readonly store: Pick<Store, 'commit'>
   readonly state: ClusterState
   /** Check every invariant after every transaction; for tests and simulation. */
   readonly checked: boolean

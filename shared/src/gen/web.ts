@@ -732,6 +732,16 @@ export const getResourceReadings: Method<{ readonly kind?: string; readonly name
   answer: () => GetResourceReadingsResponseShape,
 }
 
+export const checkSpec: Method<{ readonly kind?: string; readonly name?: string; readonly spec?: object }, CheckSpecResponse> = {
+  path: '/keelson.v1.ResourceService/CheckSpec',
+  answer: () => CheckSpecResponseShape,
+}
+
+export const checkChanges: Method<{ readonly calls?: readonly object[] }, CheckChangesResponse> = {
+  path: '/keelson.v1.ResourceService/CheckChanges',
+  answer: () => CheckChangesResponseShape,
+}
+
 export const createRouter: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string }, CreateRouterResponse> = {
   path: '/keelson.v1.RouterService/CreateRouter',
   answer: () => CreateRouterResponseShape,
@@ -1579,6 +1589,24 @@ export interface UpdateLabelsResponse {
 export interface GetResourceReadingsResponse {
   readonly series: readonly model.ReadingSeries[]
   readonly intervalSeconds: number
+}
+
+export interface CheckSpecResponse {
+  readonly spec?: object
+}
+
+export interface CheckChangesResponse {
+  readonly refusals: readonly RefusedCall[]
+}
+
+export interface RefusedCall {
+  readonly index: number
+  readonly code: number
+  readonly error: string
+  readonly details: readonly string[]
+  readonly reason: string
+  readonly placementReport?: model.PlacementReport
+  readonly tentative: boolean
 }
 
 export interface CreateRouterResponse {
@@ -3955,6 +3983,24 @@ const UpdateLabelsResponseShape: Shape = {
 const GetResourceReadingsResponseShape: Shape = {
   series: [() => ReadingSeriesShape],
   intervalSeconds: 0,
+}
+
+const CheckSpecResponseShape: Shape = {
+  spec: { maybe: PLAIN },
+}
+
+const CheckChangesResponseShape: Shape = {
+  refusals: [() => RefusedCallShape],
+}
+
+const RefusedCallShape: Shape = {
+  index: 0,
+  code: 0,
+  error: '',
+  details: [''],
+  reason: '',
+  placementReport: { maybe: () => PlacementReportShape },
+  tentative: false,
 }
 
 const CreateRouterResponseShape: Shape = {

@@ -110,3 +110,8 @@ export function volumePhase(
   if (copies.some((replica) => replica.phase === 'Ready')) return 'Degraded'
   return copies.some((replica) => replica.phase === 'Pending') ? 'Pending' : 'Failed'
 }
+
+/** Whether the volume of that name is a pool's copy of an image, which the coordinator manages. */
+export function isImageCopy(name: string): boolean {
+  return /^image-[0-9a-f]{8}-[0-9a-f]{8}$/.test(name)
+}

@@ -201,6 +201,10 @@ const TENANTS: FieldRules = {
 const ANY_KIND: FieldRules = {
   UpdateLabelsRequest: { kind: plain, name: labelledObject },
   GetResourceReadingsRequest: { kind: plain, name: see },
+  // The spec is only normalised; no reference in it is resolved.
+  CheckSpecRequest: { kind: plain, name: see, spec: plain },
+  // Each call passes the rules of its own method.
+  CheckChangesRequest: { calls: checkedByMethod },
   GetOperationRequest: { name: see },
   ListOperationsRequest: { subject: see },
   WatchOperationsRequest: { name: see },

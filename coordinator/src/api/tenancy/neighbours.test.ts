@@ -225,6 +225,8 @@ const QUESTIONS: Readonly<Record<string, About>> = {
       name,
       dryRun,
     })),
+  CheckSpec: ({ volume }) => [{ kind: 'volume', name: volume, spec: { sizeBytes: 2 ** 30 } }],
+  CheckChanges: () => [{ calls: [] }],
   GetResourceReadings: ({ machine, volume }) =>
     Object.entries({ node: 'n1', pool: 'n1/fast', vm: machine, volume }).map(([kind, name]) => ({
       kind,

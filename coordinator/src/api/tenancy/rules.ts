@@ -120,6 +120,9 @@ export const RULES: Readonly<Record<string, Rule>> = {
   // What concerns all of these.
   UpdateLabels: CHANGE,
   GetResourceReadings: SEEN,
+  CheckSpec: SEEN,
+  // Each call in it passes the rule of its own method.
+  CheckChanges: SEEN,
   ListOperations: SEEN,
   GetOperation: SEEN,
   WatchOperations: SEEN,

@@ -8,6 +8,7 @@ import {
   hiddenName,
   type Image,
   isDiskful,
+  isImageCopy,
   type Volume,
   wasMade,
 } from '@keelson/shared/model'
@@ -18,12 +19,7 @@ import { startOperation } from '../common/operation.ts'
 import { forbid, invalid } from '../common/refuse.ts'
 import { type Place, requireRoom } from '../replica/numbers.ts'
 
-const COPY = /^image-[0-9a-f]{8}-[0-9a-f]{8}$/
-
-/** Whether a volume of that name is the copy of an image. */
-export function isImageCopy(name: string): boolean {
-  return COPY.test(name)
-}
+export { isImageCopy }
 
 /** INVALID_ARGUMENT for a name that users cannot give: hosts write images to such volumes. */
 export function refuseCopyName(name: string): void {

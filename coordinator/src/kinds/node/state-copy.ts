@@ -10,7 +10,11 @@ import {
 
 /** Nothing that is placed depends on these, and there may be many. */
 const LEFT_OUT: ReadonlySet<RecordKind> = new Set<RecordKind>([
-  ...(['authority', 'event', 'hardwareHistory', 'joinToken', 'userToken', 'rebalance'] as const),
+  'authority',
+  'event',
+  'hardwareHistory',
+  'joinToken',
+  'rebalance',
 ])
 /** Records copied between two turns of others: some milliseconds. */
 const AT_ONCE = 2_000

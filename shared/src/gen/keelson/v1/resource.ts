@@ -18,7 +18,9 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { Struct } from "../../google/protobuf/struct.ts";
 import { ReadingSeries } from "./hardware_history.ts";
+import { PlacementReport } from "./placement_report.ts";
 
 export const protobufPackage = "keelson.v1";
 
@@ -84,6 +86,65 @@ export interface GetResourceReadingsResponse {
   series: ReadingSeries[];
   /** Time between two points, in seconds. */
   intervalSeconds: number;
+}
+
+/** A spec to normalise. */
+export interface CheckSpecRequest {
+  /** The kind as on the command line, such as "vm". */
+  kind: string;
+  /** The resource's name; "node/name" for a pool or a bridge. */
+  name: string;
+  /** The whole spec in proto3 JSON. */
+  spec: { [key: string]: any } | undefined;
+}
+
+/** The normalised spec. */
+export interface CheckSpecResponse {
+  /** The spec in proto3 JSON. */
+  spec: { [key: string]: any } | undefined;
+}
+
+/** Calls to dry-run. */
+export interface CheckChangesRequest {
+  /** At most 5,000 calls, in order. */
+  calls: ProposedCall[];
+}
+
+/** One call of a dry run. */
+export interface ProposedCall {
+  /**
+   * A Create or Update method of a resource, such as "CreateVolume", or UpdateLabels, ResizeVolume
+   * or RestoreSnapshot.
+   */
+  method: string;
+  /** The request in proto3 JSON. */
+  request: { [key: string]: any } | undefined;
+}
+
+/** The verdict of a dry run. */
+export interface CheckChangesResponse {
+  /** The refused calls in order; empty if all would be accepted. */
+  refusals: RefusedCall[];
+}
+
+/** The error that a call would return. */
+export interface RefusedCall {
+  /** Position in `calls`, from 0. */
+  index: number;
+  /** The gRPC status code. */
+  code: number;
+  /** The error message. */
+  error: string;
+  /** Further lines of explanation. */
+  details: string[];
+  /** The machine-readable reason, such as "over-quota"; may be empty. */
+  reason: string;
+  /** Why placement failed, if it did. */
+  placementReport:
+    | PlacementReport
+    | undefined;
+  /** The real call may succeed, because Kubernetes holds unused quota that it would be asked for. */
+  tentative: boolean;
 }
 
 function createBaseUpdateLabelsRequest(): UpdateLabelsRequest {
@@ -812,6 +873,570 @@ export const GetResourceReadingsResponse: MessageFns<GetResourceReadingsResponse
   },
 };
 
+function createBaseCheckSpecRequest(): CheckSpecRequest {
+  return { kind: "", name: "", spec: undefined };
+}
+
+export const CheckSpecRequest: MessageFns<CheckSpecRequest> = {
+  encode(message: CheckSpecRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.spec !== undefined) {
+      Struct.encode(Struct.wrap(message.spec), writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckSpecRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckSpecRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.spec = Struct.unwrap(Struct.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CheckSpecRequest {
+    return {
+      kind: isSet(object.kind) ? globalThis.String(object.kind) : "",
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      spec: isObject(object.spec) ? object.spec : undefined,
+    };
+  },
+
+  toJSON(message: CheckSpecRequest): unknown {
+    const obj: any = {};
+    if (message.kind !== "") {
+      obj.kind = message.kind;
+    }
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.spec !== undefined) {
+      obj.spec = message.spec;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<CheckSpecRequest>, I>>(base?: I): CheckSpecRequest {
+    return CheckSpecRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CheckSpecRequest>, I>>(object: I): CheckSpecRequest {
+    const message = createBaseCheckSpecRequest();
+    message.kind = object.kind ?? "";
+    message.name = object.name ?? "";
+    message.spec = object.spec ?? undefined;
+    return message;
+  },
+};
+
+function createBaseCheckSpecResponse(): CheckSpecResponse {
+  return { spec: undefined };
+}
+
+export const CheckSpecResponse: MessageFns<CheckSpecResponse> = {
+  encode(message: CheckSpecResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.spec !== undefined) {
+      Struct.encode(Struct.wrap(message.spec), writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckSpecResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckSpecResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.spec = Struct.unwrap(Struct.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CheckSpecResponse {
+    return { spec: isObject(object.spec) ? object.spec : undefined };
+  },
+
+  toJSON(message: CheckSpecResponse): unknown {
+    const obj: any = {};
+    if (message.spec !== undefined) {
+      obj.spec = message.spec;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<CheckSpecResponse>, I>>(base?: I): CheckSpecResponse {
+    return CheckSpecResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CheckSpecResponse>, I>>(object: I): CheckSpecResponse {
+    const message = createBaseCheckSpecResponse();
+    message.spec = object.spec ?? undefined;
+    return message;
+  },
+};
+
+function createBaseCheckChangesRequest(): CheckChangesRequest {
+  return { calls: [] };
+}
+
+export const CheckChangesRequest: MessageFns<CheckChangesRequest> = {
+  encode(message: CheckChangesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.calls) {
+      ProposedCall.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckChangesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckChangesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.calls.push(ProposedCall.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CheckChangesRequest {
+    return {
+      calls: globalThis.Array.isArray(object?.calls) ? object.calls.map((e: any) => ProposedCall.fromJSON(e)) : [],
+    };
+  },
+
+  toJSON(message: CheckChangesRequest): unknown {
+    const obj: any = {};
+    if (message.calls?.length) {
+      obj.calls = message.calls.map((e) => ProposedCall.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<CheckChangesRequest>, I>>(base?: I): CheckChangesRequest {
+    return CheckChangesRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CheckChangesRequest>, I>>(object: I): CheckChangesRequest {
+    const message = createBaseCheckChangesRequest();
+    message.calls = object.calls?.map((e) => ProposedCall.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseProposedCall(): ProposedCall {
+  return { method: "", request: undefined };
+}
+
+export const ProposedCall: MessageFns<ProposedCall> = {
+  encode(message: ProposedCall, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.method !== "") {
+      writer.uint32(10).string(message.method);
+    }
+    if (message.request !== undefined) {
+      Struct.encode(Struct.wrap(message.request), writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProposedCall {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProposedCall();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.method = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.request = Struct.unwrap(Struct.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ProposedCall {
+    return {
+      method: isSet(object.method) ? globalThis.String(object.method) : "",
+      request: isObject(object.request) ? object.request : undefined,
+    };
+  },
+
+  toJSON(message: ProposedCall): unknown {
+    const obj: any = {};
+    if (message.method !== "") {
+      obj.method = message.method;
+    }
+    if (message.request !== undefined) {
+      obj.request = message.request;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ProposedCall>, I>>(base?: I): ProposedCall {
+    return ProposedCall.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ProposedCall>, I>>(object: I): ProposedCall {
+    const message = createBaseProposedCall();
+    message.method = object.method ?? "";
+    message.request = object.request ?? undefined;
+    return message;
+  },
+};
+
+function createBaseCheckChangesResponse(): CheckChangesResponse {
+  return { refusals: [] };
+}
+
+export const CheckChangesResponse: MessageFns<CheckChangesResponse> = {
+  encode(message: CheckChangesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.refusals) {
+      RefusedCall.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckChangesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckChangesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.refusals.push(RefusedCall.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CheckChangesResponse {
+    return {
+      refusals: globalThis.Array.isArray(object?.refusals)
+        ? object.refusals.map((e: any) => RefusedCall.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: CheckChangesResponse): unknown {
+    const obj: any = {};
+    if (message.refusals?.length) {
+      obj.refusals = message.refusals.map((e) => RefusedCall.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<CheckChangesResponse>, I>>(base?: I): CheckChangesResponse {
+    return CheckChangesResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CheckChangesResponse>, I>>(object: I): CheckChangesResponse {
+    const message = createBaseCheckChangesResponse();
+    message.refusals = object.refusals?.map((e) => RefusedCall.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseRefusedCall(): RefusedCall {
+  return { index: 0, code: 0, error: "", details: [], reason: "", placementReport: undefined, tentative: false };
+}
+
+export const RefusedCall: MessageFns<RefusedCall> = {
+  encode(message: RefusedCall, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.index !== 0) {
+      writer.uint32(8).uint32(message.index);
+    }
+    if (message.code !== 0) {
+      writer.uint32(16).int32(message.code);
+    }
+    if (message.error !== "") {
+      writer.uint32(26).string(message.error);
+    }
+    for (const v of message.details) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.reason !== "") {
+      writer.uint32(42).string(message.reason);
+    }
+    if (message.placementReport !== undefined) {
+      PlacementReport.encode(message.placementReport, writer.uint32(50).fork()).join();
+    }
+    if (message.tentative !== false) {
+      writer.uint32(56).bool(message.tentative);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RefusedCall {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRefusedCall();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.index = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.code = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.details.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.placementReport = PlacementReport.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.tentative = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RefusedCall {
+    return {
+      index: isSet(object.index) ? globalThis.Number(object.index) : 0,
+      code: isSet(object.code) ? globalThis.Number(object.code) : 0,
+      error: isSet(object.error) ? globalThis.String(object.error) : "",
+      details: globalThis.Array.isArray(object?.details) ? object.details.map((e: any) => globalThis.String(e)) : [],
+      reason: isSet(object.reason) ? globalThis.String(object.reason) : "",
+      placementReport: isSet(object.placementReport)
+        ? PlacementReport.fromJSON(object.placementReport)
+        : isSet(object.placement_report)
+        ? PlacementReport.fromJSON(object.placement_report)
+        : undefined,
+      tentative: isSet(object.tentative) ? globalThis.Boolean(object.tentative) : false,
+    };
+  },
+
+  toJSON(message: RefusedCall): unknown {
+    const obj: any = {};
+    if (message.index !== 0) {
+      obj.index = Math.round(message.index);
+    }
+    if (message.code !== 0) {
+      obj.code = Math.round(message.code);
+    }
+    if (message.error !== "") {
+      obj.error = message.error;
+    }
+    if (message.details?.length) {
+      obj.details = message.details;
+    }
+    if (message.reason !== "") {
+      obj.reason = message.reason;
+    }
+    if (message.placementReport !== undefined) {
+      obj.placementReport = PlacementReport.toJSON(message.placementReport);
+    }
+    if (message.tentative !== false) {
+      obj.tentative = message.tentative;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<RefusedCall>, I>>(base?: I): RefusedCall {
+    return RefusedCall.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RefusedCall>, I>>(object: I): RefusedCall {
+    const message = createBaseRefusedCall();
+    message.index = object.index ?? 0;
+    message.code = object.code ?? 0;
+    message.error = object.error ?? "";
+    message.details = object.details?.map((e) => e) || [];
+    message.reason = object.reason ?? "";
+    message.placementReport = (object.placementReport !== undefined && object.placementReport !== null)
+      ? PlacementReport.fromPartial(object.placementReport)
+      : undefined;
+    message.tentative = object.tentative ?? false;
+    return message;
+  },
+};
+
 /** What is the same for every kind of resource. */
 export type ResourceServiceService = typeof ResourceServiceService;
 export const ResourceServiceService = {
@@ -845,6 +1470,34 @@ export const ResourceServiceService = {
       Buffer.from(GetResourceReadingsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetResourceReadingsResponse => GetResourceReadingsResponse.decode(value),
   },
+  /**
+   * Returns a spec for an existing resource in the form in which it would be stored, with defaults
+   * filled in. Changes nothing. NOT_FOUND for an unknown resource, INVALID_ARGUMENT for an invalid spec.
+   */
+  checkSpec: {
+    path: "/keelson.v1.ResourceService/CheckSpec" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CheckSpecRequest): Buffer => Buffer.from(CheckSpecRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CheckSpecRequest => CheckSpecRequest.decode(value),
+    responseSerialize: (value: CheckSpecResponse): Buffer => Buffer.from(CheckSpecResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CheckSpecResponse => CheckSpecResponse.decode(value),
+  },
+  /**
+   * Dry-runs several calls in order, each on the state that the accepted ones before it would leave.
+   * Each call is authorised as if it were sent directly. Resource versions are not compared. New
+   * pools are assumed to be large enough, and new images to be valid.
+   */
+  checkChanges: {
+    path: "/keelson.v1.ResourceService/CheckChanges" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CheckChangesRequest): Buffer => Buffer.from(CheckChangesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CheckChangesRequest => CheckChangesRequest.decode(value),
+    responseSerialize: (value: CheckChangesResponse): Buffer =>
+      Buffer.from(CheckChangesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CheckChangesResponse => CheckChangesResponse.decode(value),
+  },
 } as const;
 
 export interface ResourceServiceServer extends UntypedServiceImplementation {
@@ -859,6 +1512,17 @@ export interface ResourceServiceServer extends UntypedServiceImplementation {
    * there is none of that name; one that had the name before has no part in it.
    */
   getResourceReadings: handleUnaryCall<GetResourceReadingsRequest, GetResourceReadingsResponse>;
+  /**
+   * Returns a spec for an existing resource in the form in which it would be stored, with defaults
+   * filled in. Changes nothing. NOT_FOUND for an unknown resource, INVALID_ARGUMENT for an invalid spec.
+   */
+  checkSpec: handleUnaryCall<CheckSpecRequest, CheckSpecResponse>;
+  /**
+   * Dry-runs several calls in order, each on the state that the accepted ones before it would leave.
+   * Each call is authorised as if it were sent directly. Resource versions are not compared. New
+   * pools are assumed to be large enough, and new images to be valid.
+   */
+  checkChanges: handleUnaryCall<CheckChangesRequest, CheckChangesResponse>;
 }
 
 export interface ResourceServiceClient extends Client {
@@ -900,6 +1564,45 @@ export interface ResourceServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetResourceReadingsResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Returns a spec for an existing resource in the form in which it would be stored, with defaults
+   * filled in. Changes nothing. NOT_FOUND for an unknown resource, INVALID_ARGUMENT for an invalid spec.
+   */
+  checkSpec(
+    request: CheckSpecRequest,
+    callback: (error: ServiceError | null, response: CheckSpecResponse) => void,
+  ): ClientUnaryCall;
+  checkSpec(
+    request: CheckSpecRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CheckSpecResponse) => void,
+  ): ClientUnaryCall;
+  checkSpec(
+    request: CheckSpecRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CheckSpecResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Dry-runs several calls in order, each on the state that the accepted ones before it would leave.
+   * Each call is authorised as if it were sent directly. Resource versions are not compared. New
+   * pools are assumed to be large enough, and new images to be valid.
+   */
+  checkChanges(
+    request: CheckChangesRequest,
+    callback: (error: ServiceError | null, response: CheckChangesResponse) => void,
+  ): ClientUnaryCall;
+  checkChanges(
+    request: CheckChangesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CheckChangesResponse) => void,
+  ): ClientUnaryCall;
+  checkChanges(
+    request: CheckChangesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CheckChangesResponse) => void,
   ): ClientUnaryCall;
 }
 

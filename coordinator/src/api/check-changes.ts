@@ -1,0 +1,103 @@
+/**
+ * A dry run of several calls in a row. They run through the ordinary handlers, with the caller's
+ * identity, against a private copy of the state, so each sees the effects of the earlier ones.
+ */
+import { setImmediate } from 'node:timers/promises'
+import {
+  type CheckChangesRequest,
+  type CheckChangesResponse,
+  type ProposedCall,
+  RefusedCall,
+} from '@keelson/shared/api'
+import { placementReportCodec } from '@keelson/shared/codec'
+import { messagesOf } from '@keelson/shared/contract'
+import { CODES, KeelsonError } from '@keelson/shared/errors'
+import type { CallContext, ServiceMethods, UnaryHandler } from '@keelson/shared/grpc'
+import type { PlacementReport } from '@keelson/shared/model'
+import { createKeyedQueue } from '@keelson/shared/runtime'
+import { createScratchPipeline } from '../commit/index.ts'
+import { checkLength, refuseField } from '../kinds/index.ts'
+import { nameOf, reader } from './access.ts'
+import type { CurrentTerm } from './term.ts'
+
+/** Services with their handlers, behind the rules for tenants. */
+export type Services = readonly (readonly [ServiceMethods, object])[]
+
+interface Route {
+  readonly method: ServiceMethods[string]
+  readonly handle: UnaryHandler<unknown, unknown>
+}
+
+const MAX_CALLS = 5_000
+/** Methods whose only effect is on the state. DeleteImage, for one, also removes a file. */
+const CHECKABLE = /^(Create|Update)|^(ResizeVolume|RestoreSnapshot)$/
+
+/** The handler of CheckChanges; `servicesOn` builds the resource services over another term. */
+export function checkChangesHandler(
+  current: CurrentTerm,
+  servicesOn: (current: CurrentTerm) => Services,
+): UnaryHandler<CheckChangesRequest, CheckChangesResponse> {
+  // Each check holds a copy of the state.
+  const queue = createKeyedQueue(2)
+
+  async function check(calls: readonly ProposedCall[], context: CallContext) {
+    context.signal.throwIfAborted()
+    const term = current()
+    const pipeline = await createScratchPipeline(term.pipeline)
+    const routes = routesOf(servicesOn(() => ({ ...term, pipeline })))
+    const refusals: RefusedCall[] = []
+    for (const [index, call] of calls.entries()) {
+      await setImmediate()
+      context.signal.throwIfAborted()
+      const route = routes.get(call.method)
+      if (!route) refuseField(`calls[${index}].method`, 'must create or update a resource')
+      const shortages = pipeline.shortages()
+      try {
+        await route.handle(decode(route, call), { ...context, method: route.method.path })
+      } catch (error) {
+        if (!(error instanceof KeelsonError) || error.code === 'INTERNAL') throw error
+        refusals.push({ ...refusalOf(error), index, tentative: pipeline.shortages() > shortages })
+      }
+    }
+    await term.pipeline.settled()
+    return { refusals }
+  }
+
+  return async ({ calls }, context) => {
+    reader(context)
+    checkLength('calls', calls, MAX_CALLS)
+    const { identity } = context
+    const caller = identity.kind === 'user' ? (identity.tenant ?? '') : ''
+    return queue.run(caller, () => check(calls, context))
+  }
+}
+
+function routesOf(services: Services): ReadonlyMap<string, Route> {
+  const routes = new Map<string, Route>()
+  for (const [service, handlers] of services)
+    for (const [key, handle] of Object.entries(handlers)) {
+      const method = service[key]!
+      if (CHECKABLE.test(nameOf(method.path))) routes.set(nameOf(method.path), { method, handle })
+    }
+  return routes
+}
+
+/** The round trip through the wire format rejects values that no real request can carry. */
+function decode({ method }: Route, { request = {} }: ProposedCall): unknown {
+  try {
+    const message = messagesOf(method).request
+    return message.decode(message.encode(message.fromJSON(request)).finish())
+  } catch {
+    return refuseField('request', `is not a valid ${nameOf(method.path)}Request`)
+  }
+}
+
+function refusalOf({ code, details, message, reason, report }: KeelsonError): RefusedCall {
+  return RefusedCall.fromPartial({
+    code: CODES[code],
+    error: message,
+    details: [...details],
+    reason: reason ?? '',
+    placementReport: report ? placementReportCodec.write(report as PlacementReport) : undefined,
+  })
+}

@@ -1,0 +1,38 @@
+/** Lets clients compare a manifest with a resource without knowing the defaults of each kind. */
+import type { CheckSpecRequest, CheckSpecResponse } from '@keelson/shared/api'
+import type { Codec } from '@keelson/shared/codec'
+import { contractOf } from '@keelson/shared/contract'
+import { findFieldProblem, withFullWords } from '@keelson/shared/fields'
+import type { UnaryHandler } from '@keelson/shared/grpc'
+import type { ObjectMeta } from '@keelson/shared/model'
+import { canonicalSpec, findResource, found, refuseField } from '../kinds/index.ts'
+import { reader } from './access.ts'
+import type { CurrentTerm } from './term.ts'
+
+interface Stored {
+  readonly meta: ObjectMeta
+  readonly spec: object
+}
+
+/** The handler of CheckSpec. */
+export function checkSpecHandler(
+  current: CurrentTerm,
+): UnaryHandler<CheckSpecRequest, CheckSpecResponse> {
+  return async ({ kind, name, spec = {} }, context) => {
+    reader(context)
+    const { pipeline, whole = pipeline.state } = current(context)
+    const resource = findResource(kind)
+    const stored = found(pipeline.state.table(resource.kind).get(name), kind, name) as Stored
+    const type = `keelson.v1.${resource.message}`
+    const problem = findFieldProblem(type, { spec })
+    if (problem !== undefined) refuseField('spec', problem)
+    if (resource.kind === 'hardwareProfile') return { spec }
+    const { message } = contractOf(resource.message)
+    const codec = resource.codec as Codec<object, Stored>
+    const asked = message.fromJSON(withFullWords(type, { spec })) as Stored
+    const record = codec.read({ ...codec.write(stored), spec: asked.spec }, kind)
+    const canonical = canonicalSpec(whole, resource, stored.meta.name, record.spec)
+    const json = message.toJSON(codec.write({ ...stored, spec: canonical })) as CheckSpecResponse
+    return { spec: json.spec }
+  }
+}

@@ -1,0 +1,50 @@
+/** Specs in the form in which they are stored: defaults filled in, names and sizes normalised. */
+import type {
+  NetworkSpec,
+  StoragePoolSpec,
+  TenantSpec,
+  VirtualMachineSpec,
+  VolumeSpec,
+} from '@keelson/shared/model'
+import type { StateView } from '../state/index.ts'
+import { planDisks } from './disk/plan.ts'
+import type { AnyResource } from './kind.ts'
+import { admitNetworkSpec } from './network/index.ts'
+import { admitPoolSpec } from './pool/admit.ts'
+import { admitVolumeSpec } from './replica/admit.ts'
+import { admitTenantSpec } from './tenant/admit.ts'
+import { admitMachineSpec } from './vm/admit.ts'
+import { completeMachineSpec } from './vm/complete.ts'
+
+type Canonicalise = (spec: never, name: string, state: StateView) => object
+
+/** Kinds whose admission is not declared in `Resource.written`. */
+const BY_KIND: Readonly<Record<string, Canonicalise>> = {
+  network: (spec: NetworkSpec) => admitNetworkSpec(spec),
+  tenant: (spec: TenantSpec, name) => admitTenantSpec(name, spec),
+  virtualMachine(spec: VirtualMachineSpec, name, state) {
+    // Choosing a new baseline looks at nodes, which only the authorised update may do.
+    const stored = state.virtualMachines.get(name)?.spec.compute.cpuModel
+    const isNewBaseline = spec.compute.cpuModel === 'baseline' && stored?.startsWith('host-')
+    return admitMachineSpec(name, isNewBaseline ? spec : completeMachineSpec(state, name, spec))
+  },
+  volume: (spec: VolumeSpec) => ({
+    ...admitVolumeSpec({ ...spec, sourceSnapshot: '' }),
+    sourceSnapshot: spec.sourceSnapshot,
+  }),
+  pool(asked: StoragePoolSpec, name, state) {
+    const spec = admitPoolSpec(name, asked)
+    if (!spec.disks) return spec
+    return { ...spec, disks: planDisks(state, name, spec).map(({ path }) => path) }
+  },
+}
+
+/** The stored form of a spec for an existing resource. Raises what admission raises. */
+export function canonicalSpec(
+  state: StateView,
+  { kind, written }: AnyResource,
+  name: string,
+  spec: object,
+): object {
+  return BY_KIND[kind]?.(spec as never, name, state) ?? written?.admit(spec) ?? spec
+}
