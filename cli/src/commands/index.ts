@@ -138,6 +138,12 @@ export const nouns: readonly Noun[] = [
     load: async () => (await import('./apply/index.ts')).diffVerb(nouns),
   },
   {
+    name: 'export',
+    summary: 'print resources as a manifest for apply',
+    heading: 'Manifests:',
+    load: async () => (await import('./export/index.ts')).exportVerb(nouns),
+  },
+  {
     name: 'placement',
     summary: 'explain placement, plan capacity and rebalance',
     heading: 'Cluster administration:',

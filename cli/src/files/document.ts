@@ -8,7 +8,7 @@ export async function readDocument(path: string, shown: string = path): Promise<
 }
 
 // Its own search for repeated keys takes minutes for a file that is within the limit.
-const OPTIONS = { prettyErrors: false, uniqueKeys: false } as const
+const OPTIONS = { prettyErrors: false, uniqueKeys: false, merge: true } as const
 
 /** The value of a YAML or JSON text; a usage error says in which line of `shown` it is neither. */
 export async function parseText(text: string, shown: string): Promise<unknown> {

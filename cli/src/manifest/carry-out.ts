@@ -1,12 +1,12 @@
-/** Plans become calls: one to create, or one for each way to change. */
-import { ResourceServiceService } from '@keelson/shared/api'
-import { contractOf, messagesOf, requestFor } from '@keelson/shared/contract'
+/** Applies plans: checks them together, sends their calls in order and waits for the nodes. */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
-import type { Values } from '../resource/index.ts'
 import type { Session } from '../verb/index.ts'
-import { type Difference, differenceText } from './compare.ts'
-import type { Plan } from './plan.ts'
+import { differenceText } from './compare.ts'
+import { type Plan, problemOfChange } from './plan.ts'
+import { preflight } from './preflight.ts'
 import { inFile } from './read.ts'
+import { send } from './send.ts'
+import { awaitsData, type Step, stepsFor } from './steps.ts'
 
 /** How plans are carried out. */
 export interface CarryOutOptions {
@@ -15,10 +15,7 @@ export interface CarryOutOptions {
   readonly wait: boolean
 }
 
-/**
- * Makes everything as planned, one kind after another, because kinds build upon each other. Changes
- * are tried first: one that is refused keeps the others from being half of what was wanted.
- */
+/** Applies plans that are in dependency order. Nothing is changed if the check refuses one. */
 export async function carryOut(
   session: Session,
   plans: readonly Plan[],
@@ -26,85 +23,61 @@ export async function carryOut(
 ): Promise<void> {
   const [problem] = plans.flatMap(({ problems }) => problems)
   if (problem) throw problem
-  const tried = plans.filter(({ action }) => action === 'change' && !dryRun && plans.length > 1)
-  for (const plan of tried) await perform(session, plan, plans, { dryRun: true, wait: false })
-  for (const definition of new Set(plans.map((plan) => plan.definition))) {
-    const made: unknown[] = []
-    for (const plan of plans.filter((one) => one.definition === definition))
-      made.push(await perform(session, plan, plans, { dryRun, wait }))
-    if (!wait || dryRun) continue
-    for (const item of made) if (item) await definition.wait?.(session, item, 'ready')
+  warnOfGaps(session, plans)
+  const planned = stepsFor(plans)
+  if (planned.length === 0) return
+  if (planned.length === 1 && !dryRun) return run(session, planned, wait)
+  const { steps, unchecked } = await preflight(session, planned)
+  if (!dryRun) return run(session, steps, wait)
+  for (const subject of new Set(unchecked.map(({ plan }) => plan.subject)))
+    session.progress.warn(`${subject} cannot be checked until the changes before it are applied`)
+}
+
+/** Says where a new resource will differ from its manifest. */
+function warnOfGaps({ progress }: Session, plans: readonly Plan[]): void {
+  for (const plan of plans.filter(({ action }) => action === 'create')) {
+    const caveat = plan.definition.manifest?.caveat?.(plan.manifest.spec)
+    if (caveat) progress.warn(`${plan.subject} ${caveat}`)
+    for (const difference of plan.differences)
+      for (const { details, message } of problemOfChange(plan, difference))
+        progress.warn([message, ...details].join('; '))
   }
 }
 
-/** Does what is planned; returns what was created. */
-async function perform(
-  session: Session,
-  plan: Plan,
-  plans: readonly Plan[],
-  options: CarryOutOptions,
-): Promise<unknown> {
-  try {
-    if (plan.madeWith) return undefined
-    if (plan.action === 'create') return await create(session, plan, options.dryRun)
-    if (plan.action === 'change') await change(session, plan, options)
-  } catch (error) {
-    // What it needs may be made by the same files, and is not there in a trial.
-    const before = plans.slice(0, plans.indexOf(plan))
-    const isMissing =
-      isCode(error, 'NOT_FOUND') || KeelsonError.from(error).reason === 'not-placeable'
-    if (!options.dryRun || !isMissing || !before.some(({ action }) => action === 'create'))
-      throw inFile(plan.manifest.shown, error)
+async function run(session: Session, steps: readonly Step[], wait: boolean): Promise<void> {
+  const pending: (() => Promise<unknown> | undefined)[] = []
+  async function settle(): Promise<void> {
+    for (const waitForOne of pending.splice(0)) await waitForOne()
   }
-  return undefined
-}
-
-async function create(session: Session, plan: Plan, dryRun: boolean): Promise<unknown> {
-  const { definition, manifest, spec } = plan
-  const { create: method, item } = contractOf(definition.resource)
-  if (!method) throw new Error(`${definition.resource} cannot be created`)
-  const { labels, name, tenant } = manifest
-  const set = Object.fromEntries(Object.entries(labels).filter(([, value]) => value !== null))
-  const own = definition.manifest?.create?.(spec) ?? { spec }
-  // Only the request itself knows which of its fields are numbers, times or words.
-  const request = messagesOf(method).request.fromJSON({ name, tenant, labels: set, dryRun, ...own })
-  const client = await session.client()
-  return ((await client.call(method, request)) as Values)[item]
-}
-
-async function change(session: Session, plan: Plan, options: CarryOutOptions): Promise<void> {
-  const { definition, differences, resourceVersion, spec, subject } = plan
-  const { dryRun } = options
-  const { address, kind, manifest, resource } = definition
-  const { message, update } = contractOf(resource)
-  const name = subject.slice(kind.singular.length + 1)
-  const client = await session.client()
-  const fields = new Set(
-    differences.flatMap(({ field }) => (field.startsWith('spec.') ? [field.split('.')[1]!] : [])),
-  )
-  if (manifest?.spec !== undefined && update && fields.size > 0) {
-    const { spec: wanted } = message.fromJSON({ spec }) as Values
-    const asked = address?.request(name, {}) ?? { name }
-    const change = { spec: wanted, expectedResourceVersion: resourceVersion, dryRun }
-    await client.call(update, requestFor(update, { ...asked, ...change }))
-  } else
-    for (const field of fields)
-      await manifest?.changes?.[field]?.(session, name, spec[field], options)
-  const labels = differences.filter(({ field }) => field.startsWith('meta.labels.'))
-  if (labels.length === 0) return
-  const { updateLabels } = ResourceServiceService
-  const request = { kind: kind.singular, name, dryRun, ...labelChanges(labels) }
-  await client.call(updateLabels, requestFor(updateLabels, request))
-}
-
-function labelChanges(differences: readonly Difference[]) {
-  const entries = differences.map(
-    ({ after, field }) => [field.slice('meta.labels.'.length), after] as const,
-  )
-  return {
-    setLabels: Object.fromEntries(entries.filter(([, value]) => value !== undefined)),
-    removeLabels: entries.flatMap(([key, value]) => (value === undefined ? [key] : [])),
+  async function perform(step: Step): Promise<unknown> {
+    try {
+      return await send(session, step, false)
+    } catch (error) {
+      const { code, reason } = KeelsonError.from(error)
+      const isTooEarly = code === 'FAILED_PRECONDITION' || reason === 'not-placeable'
+      if (!isTooEarly || pending.length === 0) throw error
+      // Even with --no-wait, a volume needs its pool and its image to be ready.
+      await settle()
+      return send(session, step, false)
+    }
   }
+  for (const [index, step] of steps.entries()) {
+    const { definition, manifest, subject } = step.plan
+    // Nodes work on all resources of one kind in parallel.
+    if (wait && definition !== steps[index - 1]?.plan.definition) await settle()
+    if (awaitsData(step, steps.slice(0, index))) await step.prepare?.(session)
+    const item = await perform(step).catch((error: unknown) => {
+      if (index > 0 && !isCode(error, 'CANCELLED'))
+        session.progress.note(
+          `${index} of ${steps.length} changes were applied; keelson diff lists the rest`,
+        )
+      throw inFile(manifest.shown, error, subject)
+    })
+    if (item && step.effect === 'create')
+      pending.push(() => definition.wait?.(session, item, 'ready'))
+    if (item && step.settle) pending.push(() => step.settle?.(session, item))
+  }
+  if (wait) await settle()
 }
 
 /** "volume/data changed: spec.sizeBytes 10GiB → 20GiB". */

@@ -1,4 +1,5 @@
-/** Values of proto3 JSON laid over each other, and what differs between two. */
+/** Differences between two values in proto3 JSON, ignoring those without a meaning. */
+import { isIPv6, SocketAddress } from 'node:net'
 import { size } from '../output/index.ts'
 import type { Values } from '../resource/index.ts'
 
@@ -10,33 +11,49 @@ export interface Difference {
   readonly after: unknown
 }
 
-/**
- * `value` over `base`: what it leaves out stays, what is null in it goes. A list is as long as that
- * of `value`; its items lie over those of the same name, or the same place without names.
- */
-export function layOver(base: unknown, value: unknown): unknown {
-  if (Array.isArray(value)) return value.map((item, at) => layOver(itemLike(base, item, at), item))
-  if (!isGroup(value)) return value
-  const below = isGroup(base) ? base : {}
-  const merged = Object.entries(value).map(([key, inner]) => [key, layOver(below[key], inner)])
-  const all = { ...below, ...Object.fromEntries(merged) }
-  return Object.fromEntries(Object.entries(all).filter(([, inner]) => inner !== null))
+/** Lists whose order has an effect, such as the boot order. All other lists are sets. */
+const ORDERED =
+  /^spec\.(disks|interfaces|bridgeMappings|compute\.devices)$|\.(dnsServers|ntpServers|searchDomains)$/
+const ADDRESS =
+  /^spec\.(.*\.)?(address|cidrs?|destination|dnsServers|excludedRanges|gateway|ipAddresses|nextHop|ntpServers)$/
+
+/** A text that is equal for values that mean the same. */
+function fingerprint(value: unknown, field: string): string {
+  if (Array.isArray(value)) {
+    const items = value.map((item) => fingerprint(item, field))
+    // The disks of a pool are a set of paths.
+    const isOrdered = ORDERED.test(field) && (field !== 'spec.disks' || value.some(isGroup))
+    return `[${isOrdered ? items : [...new Set(items)].sort()}]`
+  }
+  if (isGroup(value)) {
+    const keys = Object.keys(value).filter(
+      (key) => key !== 'toPort' || value.toPort !== value.fromPort,
+    )
+    return `{${keys.sort().map((key) => `${key}:${fingerprint(value[key], `${field}.${key}`)}`)}}`
+  }
+  const isAddress = typeof value === 'string' && ADDRESS.test(field)
+  return JSON.stringify(isAddress ? canonicalAddresses(value) : (value ?? null))
 }
 
-function itemLike(list: unknown, item: unknown, at: number): unknown {
-  if (!Array.isArray(list)) return undefined
-  return isGroup(item) && 'name' in item ? list.find((one) => one?.name === item.name) : list[at]
+/** An address, a CIDR or a range in one spelling. */
+function canonicalAddresses(text: string): string {
+  return text
+    .replaceAll(' ', '')
+    .replace(/[^/-]+/g, (address) =>
+      isIPv6(address) ? new SocketAddress({ address, family: 'ipv6' }).address : address,
+    )
 }
 
 /** What has to change in `before` for it to be `after`. */
 export function differencesOf(before: unknown, after: unknown, field: string): Difference[] {
-  if (JSON.stringify(before) === JSON.stringify(after)) return []
+  if (fingerprint(before, field) === fingerprint(after, field)) return []
   if (!isGroup(before) || !isGroup(after)) return [{ field, before, after }]
   const keys = new Set([...Object.keys(before), ...Object.keys(after)])
   return [...keys].flatMap((key) => differencesOf(before[key], after[key], `${field}.${key}`))
 }
 
-function isGroup(value: unknown): value is Values {
+/** Whether a value is a message or a map. */
+export function isGroup(value: unknown): value is Values {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 

@@ -1,11 +1,12 @@
 /** What has to be done for a resource to be as a file wants it, and whether that is possible. */
-import type { ObjectMeta } from '@keelson/shared/api'
+import { type ObjectMeta, ResourceServiceService } from '@keelson/shared/api'
 import { contractOf, requestFor } from '@keelson/shared/contract'
-import { ifFound, KeelsonError } from '@keelson/shared/errors'
+import { type Code, ifFound, KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../errors/index.ts'
 import type { AnyResource, Values } from '../resource/index.ts'
 import type { Session } from '../verb/index.ts'
-import { type Difference, differencesOf, differenceText, layOver } from './compare.ts'
+import { type Difference, differencesOf, differenceText } from './compare.ts'
+import { layOver } from './merge.ts'
 import type { Manifest } from './read.ts'
 
 /** What is to be done about one resource. */
@@ -22,8 +23,12 @@ export interface Plan {
   readonly madeWith?: string
   /** The whole spec as it shall be, in proto3 JSON. */
   readonly spec: Values
-  /** Of what there is; 0 without. */
-  readonly resourceVersion: bigint
+  /** The stored spec that the plan is based on; empty for a new resource. */
+  readonly stored: Values
+  /** The owner; empty for the administrator. */
+  readonly tenant: string
+  /** Specs of the resources that are created with it, by subject. */
+  readonly companions: ReadonlyMap<string, Values>
 }
 
 /** A resource in proto3 JSON. */
@@ -31,7 +36,6 @@ interface Standing {
   readonly meta?: {
     readonly labels?: Values
     readonly tenant?: string
-    readonly resourceVersion?: string
   }
   readonly spec?: Values
 }
@@ -46,39 +50,29 @@ export async function planFor(
   manifest: Manifest,
   { whole }: { readonly whole: boolean },
 ): Promise<Plan> {
-  const { address, kind, resource } = definition
-  const { get, item, message } = contractOf(resource)
-  const { labels, name, tenant } = manifest
-  const wishes = (all: Values = {}): Values =>
-    Object.fromEntries(
-      Object.entries(all).filter(([field]) => !definition.manifest?.ignores?.includes(field)),
-    )
-  const spec = wishes(manifest.spec)
-  const wanted = message.fromJSON({ meta: { name }, spec })
-  const id = kind.id(wanted)
-  const subject = `${kind.singular}/${id}`
-  const client = await session.client()
-  const request = requestFor(get, address?.request(id, {}) ?? { name: id })
-  const answer = (await ifFound(client.call(get, request))) as Values | undefined
-  const common = { manifest, definition, subject }
+  const { message } = contractOf(definition.resource)
+  const { name, tenant } = manifest
+  const spec = specOver({}, definition, manifest)
+  const id = definition.kind.id(message.fromJSON({ meta: { name }, spec }))
+  const common = { manifest, definition, subject: `${definition.kind.singular}/${id}` }
+  const found = await fetchResource(session, common)
   // A profile of the library is there before anybody has made it.
-  const found = answer?.[item] as { readonly meta?: ObjectMeta } | undefined
-  if (!found?.meta?.uid) {
-    const problems = problemOfMaking(common)
-    return { ...common, action: 'create', differences: [], problems, spec, resourceVersion: 0n }
-  }
+  if (!found?.meta?.uid)
+    return {
+      ...common,
+      action: 'create',
+      differences: [],
+      problems: problemOfMaking(common),
+      spec,
+      stored: {},
+      tenant,
+      companions: new Map(definition.manifest?.makes?.(name, spec)),
+    }
   const before = message.toJSON(found) as Standing
-  const isWhole = whole || definition.manifest?.spec === 'as-written'
-  const asked = {
-    meta: { labels: whole ? labels : layOver(before.meta?.labels, labels) },
-    spec: isWhole ? spec : layOver(before.spec, spec),
-  }
-  const after = message.toJSON(message.fromJSON(asked)) as Standing
-  const differences = [
-    ...differencesOf(before.meta?.labels ?? {}, after.meta?.labels ?? {}, 'meta.labels'),
-    ...differencesOf(wishes(before.spec), wishes(after.spec), 'spec'),
-    ...(tenant ? differencesOf(before.meta?.tenant ?? '', tenant, 'meta.tenant') : []),
-  ]
+  const merged = merge(common, before, whole)
+  const isSame = differencesOf(before.spec, merged.spec, 'spec').length === 0
+  const after = isSame ? merged : await withCanonicalSpec(session, common, merged)
+  const differences = compare(common, before, after)
   return {
     ...common,
     action: differences.length > 0 ? 'change' : 'keep',
@@ -88,22 +82,106 @@ export async function planFor(
       ...differences.flatMap((difference) => problemOfChange(common, difference)),
     ],
     spec: after.spec ?? {},
-    resourceVersion: BigInt(before.meta?.resourceVersion ?? 0),
+    stored: before.spec ?? {},
+    tenant: found.meta.tenant ?? '',
+    companions: new Map(),
   }
 }
 
-/** The same plans; those for what comes with something else say so. */
+/** The part of a subject after its noun: "n1/local". */
+export function idOf({ subject }: Subject): string {
+  return subject.slice(subject.indexOf('/') + 1)
+}
+
+/** The fields of a request that name the resource. */
+export function addressOf(plan: Subject): { readonly name: string } {
+  return plan.definition.address?.request(idOf(plan), {}) ?? { name: idOf(plan) }
+}
+
+/** The resource as it is now; undefined if it does not exist. */
+export async function fetchResource(
+  session: Session,
+  plan: Subject,
+): Promise<{ readonly meta?: ObjectMeta } | undefined> {
+  const { get, item } = contractOf(plan.definition.resource)
+  const client = await session.client()
+  const answer = await ifFound(client.call(get, requestFor(get, addressOf(plan))))
+  return (answer as Readonly<Record<string, object>> | undefined)?.[item]
+}
+
+/** A spec without the fields that manifests ignore. */
+export function desiredPart({ manifest }: AnyResource, spec: Values = {}): Values {
+  const ignored = manifest?.ignores?.(spec) ?? []
+  return Object.fromEntries(Object.entries(spec).filter(([field]) => !ignored.includes(field)))
+}
+
+function specOver(base: unknown, definition: AnyResource, { spec }: Manifest): Values {
+  const merged = layOver(base, desiredPart(definition, spec)) as Values
+  return { ...definition.manifest?.defaults, ...merged }
+}
+
+function merge({ definition, manifest }: Subject, before: Standing, whole: boolean): Standing {
+  const { message } = contractOf(definition.resource)
+  const hasSpec = Object.keys(manifest.spec).length > 0
+  const replacesSpec = whole || (definition.manifest?.spec === 'as-written' && hasSpec)
+  const asked = {
+    meta: { labels: layOver(whole ? {} : before.meta?.labels, manifest.labels) },
+    spec: specOver(replacesSpec ? {} : before.spec, definition, manifest),
+  }
+  return message.toJSON(message.fromJSON(asked)) as Standing
+}
+
+function compare(
+  { definition, manifest }: Subject,
+  before: Standing,
+  after: Standing,
+): Difference[] {
+  const [stored, wanted] = [before, after].map(({ spec }) => desiredPart(definition, spec))
+  const owner = before.meta?.tenant ?? ''
+  return [
+    ...differencesOf(before.meta?.labels ?? {}, after.meta?.labels ?? {}, 'meta.labels'),
+    ...differencesOf(stored, wanted, 'spec'),
+    ...differencesOf(owner, manifest.tenant || owner, 'meta.tenant'),
+  ]
+}
+
+/** An invalid spec is compared as written, and the update explains the refusal. */
+const COMPARED_AS_WRITTEN: readonly Code[] = [
+  'FAILED_PRECONDITION',
+  'INVALID_ARGUMENT',
+  'NOT_FOUND',
+  'UNIMPLEMENTED',
+]
+
+async function withCanonicalSpec(
+  session: Session,
+  plan: Subject,
+  asked: Standing,
+): Promise<Standing> {
+  const client = await session.client()
+  const request = { kind: plan.definition.kind.singular, name: idOf(plan), spec: asked.spec }
+  try {
+    const { spec = {} } = await client.call(ResourceServiceService.checkSpec, request)
+    return { ...asked, spec }
+  } catch (error) {
+    if (COMPARED_AS_WRITTEN.includes(KeelsonError.from(error).code)) return asked
+    throw error
+  }
+}
+
+/** The same plans. A volume that is created with its VM is compared with what the VM creates. */
 export function withMakers(plans: readonly Plan[]): Plan[] {
   const makers = new Map(
-    plans.flatMap(({ action, definition, spec, subject }) =>
-      action === 'create'
-        ? (definition.manifest?.makes?.(spec) ?? []).map((made) => [made, subject] as const)
-        : [],
-    ),
+    plans.flatMap((plan) => [...plan.companions.keys()].map((one) => [one, plan])),
   )
   return plans.map((plan) => {
-    const madeWith = plan.action === 'create' ? makers.get(plan.subject) : undefined
-    return madeWith ? { ...plan, madeWith } : plan
+    const maker = plan.action === 'create' ? makers.get(plan.subject) : undefined
+    if (!maker) return plan
+    const { message } = contractOf(plan.definition.resource)
+    const made = { meta: { tenant: maker.tenant }, spec: maker.companions.get(plan.subject) }
+    const before = message.toJSON(message.fromJSON(made)) as Standing
+    const differences = compare(plan, before, merge(plan, before, false))
+    return { ...plan, madeWith: maker.subject, differences, stored: before.spec ?? {} }
   })
 }
 
@@ -122,14 +200,16 @@ function problemOfLeaving({ manifest, subject }: Subject, meta: ObjectMeta): Kee
   return [new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'deleting', details })]
 }
 
-function problemOfChange(
+/** Why a manifest cannot make this change; empty if it can. */
+export function problemOfChange(
   { definition, manifest, subject }: Subject,
   difference: Difference,
 ): KeelsonError[] {
   const { changes = {}, spec, verbs = {} } = definition.manifest ?? {}
   const [part, field = ''] = difference.field.split('.')
+  const isReplaced = spec !== undefined && contractOf(definition.resource).update !== undefined
   const isLabel = difference.field.startsWith('meta.labels')
-  if (isLabel || (part === 'spec' && (spec !== undefined || field in changes))) return []
+  if (isLabel || (part === 'spec' && (isReplaced || field in changes))) return []
   const verb = part === 'spec' ? verbs[field] : undefined
   return [
     usageError(

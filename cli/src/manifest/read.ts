@@ -27,7 +27,14 @@ export interface Manifest {
 
 /** What answers have besides resources. */
 const IGNORED: ReadonlySet<string> = new Set([
-  ...['apiVersion', 'resourceVersion', 'nextPageToken', 'library', 'operation', 'placementReport'],
+  'apiVersion',
+  'resourceVersion',
+  'nextPageToken',
+  'totalSize',
+  'library',
+  'operation',
+  'placementReport',
+  'diskPlans',
 ])
 
 /** Paths are files, directories with files, or "-" for what is piped in. */
@@ -68,11 +75,14 @@ export async function parseManifests(
   const documents = await parseTexts(text, shown)
   // It reads the whole contract, which other verbs need not wait for.
   const fields = await import('@keelson/shared/fields')
-  return documents.flatMap((document) =>
-    resourcesIn(document, shown, nouns).map(([noun, value]) =>
-      manifestOf(noun, value, shown, fields),
-    ),
-  )
+  // `show` prints a list when it is given several names.
+  return documents
+    .flat()
+    .flatMap((document) =>
+      resourcesIn(document, shown, nouns).map(([noun, value]) =>
+        manifestOf(noun, value, shown, fields),
+      ),
+    )
 }
 
 type Found = readonly [noun: Nameable, value: unknown]
@@ -131,10 +141,11 @@ function manifestOf(
   }
 }
 
-/** The error with the file it comes from in front. */
-export function inFile(shown: string, error: unknown): KeelsonError {
+/** The error, prefixed with its file and, unless it names it already, its resource. */
+export function inFile(shown: string, error: unknown, subject: string): KeelsonError {
   const { code, details, message, reason, report } = KeelsonError.from(error)
-  return new KeelsonError(code, `${shown}: ${message}`, {
+  const isNamed = message.includes(subject) || message.includes(`${subject.replace('/', ' "')}"`)
+  return new KeelsonError(code, `${shown}: ${isNamed ? '' : `${subject}: `}${message}`, {
     details,
     report,
     ...(reason && { reason }),

@@ -1,5 +1,6 @@
 /** What a noun is made of: how its resources are shown, and where its verbs differ from others. */
 import type { MessageOf, ResourceName } from '@keelson/shared/contract'
+import type { UnaryMethod } from '@keelson/shared/grpc'
 import type { Client } from '../client/index.ts'
 import type { Description, View } from '../output/index.ts'
 import type { Flags, Session } from '../verb/index.ts'
@@ -81,8 +82,14 @@ export interface RemoveWishes {
 export interface ManifestWishes {
   /** Command that makes one; a file cannot. */
   readonly madeBy?: string
-  /** Fields of the request to create one, from the spec in proto3 JSON; absent: the spec itself. */
-  create?(spec: Values): Values
+  /** The call that creates one, if that is not the Create method with the spec. */
+  create?(name: string, spec: Values): ManifestCall | undefined
+  /** Fields that the API requires and a manifest may leave out. */
+  readonly defaults?: Values
+  /** A warning about what creating one from this spec does not reproduce. */
+  caveat?(spec: Values): string | undefined
+  /** Whether the coordinator manages the resource of that name; manifests skip it. */
+  isInternal?(name: string): boolean
   /**
    * How a whole spec is replaced: "completed" if the coordinator fills in what a file leaves open,
    * "as-written" if it does not. Absent: it is not.
@@ -90,21 +97,28 @@ export interface ManifestWishes {
   readonly spec?: 'completed' | 'as-written'
   /** Fields of the spec that a method of their own changes. */
   readonly changes?: Readonly<Record<string, FieldChange>>
-  /** Subjects of what comes to be with it, such as "volume/web-root". */
-  makes?(spec: Values): readonly string[]
+  /** Subjects and specs of the resources that are created with it, such as "volume/web-root". */
+  makes?(name: string, spec: Values): readonly (readonly [string, Values])[]
   /** Fields of the spec that are no wish for what it is; files may have them, to no effect. */
-  readonly ignores?: readonly string[]
+  ignores?(spec: Values): readonly string[]
   /** Commands that change other fields of the spec. */
   readonly verbs?: Readonly<Record<string, string>>
 }
 
-/** Changes one field of the spec; the value is that of proto3 JSON. */
-export type FieldChange = (
-  session: Session,
-  name: string,
-  value: unknown,
-  options: { readonly dryRun: boolean; readonly wait: boolean },
-) => Promise<void>
+/** The call that changes one field of the spec; values are proto3 JSON. */
+export type FieldChange = (name: string, value: unknown, before: unknown) => ManifestCall
+
+/** An API call that applies part of a manifest. */
+export interface ManifestCall {
+  // biome-ignore lint/suspicious/noExplicitAny: each method has its own messages.
+  readonly method: UnaryMethod<any, any>
+  /** In proto3 JSON. */
+  readonly request: Values
+  /** Waits for the volume or snapshot that the call needs, if this run creates or changes it. */
+  prepare?(session: Session): Promise<unknown>
+  /** Waits until nodes have carried out the call; `item` is the resource in its response. */
+  settle?(session: Session, item: unknown): Promise<unknown>
+}
 
 /** Any definition, for those who treat all alike. */
 // biome-ignore lint/suspicious/noExplicitAny: each has messages of its own.

@@ -2,6 +2,7 @@
 import {
   type DeleteNodeResponse,
   NodeServiceService,
+  type Taint,
   UpdateNodeResponse,
 } from '@keelson/shared/api'
 import { describe, type View } from '../../output/index.ts'
@@ -49,7 +50,17 @@ export const nodeDefinition: Resource<'Node'> = {
   },
   manifest: {
     madeBy: 'node enroll',
-    verbs: { schedulable: 'node cordon', taints: 'node taint', profile: 'profile apply' },
+    changes: {
+      profile: (name, profile = '') => ({
+        method: NodeServiceService.updateNode,
+        request: { name, profile },
+      }),
+      taints: (name, setTaints = [], before = []) => ({
+        method: NodeServiceService.updateNode,
+        request: { name, setTaints, removeTaints: (before as Taint[]).map(({ key }) => key) },
+      }),
+    },
+    verbs: { schedulable: 'node cordon' },
   },
 }
 

@@ -44,7 +44,7 @@ export const pool = defineNoun(
     },
     wait: waitForPool,
     // A file neither destroys what is on disks nor closes a pool.
-    manifest: { ignores: ['wipe', 'cordoned'] },
+    manifest: { ignores: () => ['wipe', 'cordoned'] },
   },
   [create, readingsVerb({ kind: poolKind, example: 'n1/local' }), restore],
 )

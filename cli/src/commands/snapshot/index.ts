@@ -1,6 +1,8 @@
 /** `keelson snapshot`: take, restore, return to. */
+
 import { defineNoun } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
+import { snapshotManifest } from '../volume/index.ts'
 import { create } from './create.ts'
 import { snapshotKind } from './kind.ts'
 import { restore } from './restore.ts'
@@ -25,7 +27,7 @@ export const snapshot = defineNoun(
         'Volumes restored from the snapshot are not affected. Fails while a restore is in progress.',
     },
     wait: waitForSnapshot,
-    manifest: { create: ({ volume }) => ({ volume }) },
+    manifest: snapshotManifest,
   },
   [create, restore, rollback],
 )

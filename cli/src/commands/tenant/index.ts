@@ -25,7 +25,7 @@ export const tenant = defineNoun(
         force: toggle('delete even if managed by a Kubernetes cluster that no longer exists'),
       },
     },
-    manifest: { spec: 'completed' },
+    manifest: { spec: 'completed', defaults: { quota: {} } },
   },
   [create, quota, usage],
 )

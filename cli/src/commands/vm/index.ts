@@ -54,9 +54,12 @@ export const vm = defineNoun(
   ],
 )
 
-function volumesMade({ disks }: Values): string[] {
-  const made = (disks as readonly { readonly newVolume?: { readonly name?: string } }[]) ?? []
-  return made.flatMap(({ newVolume }) => (newVolume?.name ? `volume/${newVolume.name}` : []))
+function volumesMade(vm: string, { disks = [] }: Values): (readonly [string, Values])[] {
+  return (disks as readonly Values[]).flatMap((disk) => {
+    if (!disk.newVolume) return []
+    const { name, spec = {} } = disk.newVolume as Values
+    return [[`volume/${name || `${vm}-${disk.name}`}`, spec as Values] as const]
+  })
 }
 
 function withVolumes(outcome: View, { deletedVolumes }: DeleteVirtualMachineResponse): View {

@@ -1,10 +1,11 @@
 /** What volumes have of their own in the verbs that all resources share. */
-import { type Volume, VolumeServiceService } from '@keelson/shared/api'
-import { usageError } from '../../errors/index.ts'
-import type { Resource, Values } from '../../resource/index.ts'
-import { type Session, text } from '../../verb/index.ts'
+
+import type { Volume } from '@keelson/shared/api'
+import type { Resource } from '../../resource/index.ts'
+import { text } from '../../verb/index.ts'
 import { describeVolume } from './describe.ts'
 import { volumeKind } from './kind.ts'
+import { volumeManifest } from './manifest.ts'
 import { resyncsOf } from './resyncs.ts'
 import { waitForVolume } from './wait.ts'
 
@@ -31,36 +32,5 @@ export const volumeDefinition: Resource<'Volume'> = {
     description: 'Fails while the volume has snapshots.',
   },
   wait: waitForVolume,
-  manifest: {
-    create: specToCreate,
-    changes: {
-      sizeBytes: grow,
-    },
-    verbs: {
-      replicas: 'volume replica',
-      storageClass: 'volume clone',
-      ...{ nodes: 'volume move', pool: 'volume move' },
-    },
-  },
-}
-
-async function grow(
-  session: Session,
-  name: string,
-  value: unknown,
-  { dryRun, wait }: { readonly dryRun: boolean; readonly wait: boolean },
-): Promise<void> {
-  const client = await session.client()
-  const sizeBytes = BigInt(String(value ?? 0))
-  const { resizeVolume } = VolumeServiceService
-  const { volume } = await client.call(resizeVolume, { name, sizeBytes, dryRun })
-  if (wait && !dryRun && volume) await waitForVolume(session, volume, { sizeBytes })
-}
-
-function specToCreate(spec: Values): Values {
-  // By way of which snapshot an image came is nobody's wish.
-  if (spec.image) return { spec: { ...spec, sourceSnapshot: '' } }
-  if (!spec.sourceSnapshot) return { spec }
-  const problem = `spec.sourceSnapshot: its data comes from snapshot "${spec.sourceSnapshot}"`
-  throw usageError(problem, 'keelson snapshot restore makes it, or leave the field out')
+  manifest: volumeManifest,
 }

@@ -14,6 +14,7 @@ import { watch } from './watch.ts'
 
 export { copyFlags, copyWish } from './copy-flags.ts'
 export { volumeKind } from './kind.ts'
+export { snapshotManifest } from './manifest.ts'
 export { placementView } from './placement.ts'
 export { waitForVolume } from './wait.ts'
 

@@ -1,0 +1,95 @@
+/** `keelson export`: the cluster's resources as a manifest for `apply`. */
+import type { ObjectMeta } from '@keelson/shared/api'
+import { contractOf } from '@keelson/shared/contract'
+import { isCode } from '@keelson/shared/errors'
+import { usageError } from '../../errors/index.ts'
+import { desiredPart } from '../../manifest/index.ts'
+import { isResourceNoun, listAll } from '../../noun/index.ts'
+import { toYaml } from '../../output/index.ts'
+import { type AnyResource, subjectOf, type Values } from '../../resource/index.ts'
+import {
+  defineVerb,
+  type Noun,
+  optionalArguments,
+  type Session,
+  text,
+  type Verb,
+} from '../../verb/index.ts'
+
+interface Item {
+  readonly meta: ObjectMeta
+}
+
+/** `export`. */
+export const exportVerb = (nouns: readonly Noun[]): Verb =>
+  defineVerb({
+    name: 'export',
+    summary: 'print resources as a manifest for apply',
+    description:
+      'Prints names, tenants, labels and specs, including cloud-init user data. Leaves out ' +
+      'resources that Kubernetes manages or that are being deleted. An export is not a backup: ' +
+      'it has no volume data, tokens or automatically assigned addresses.',
+    args: { kinds: optionalArguments('kinds to export, such as vm or network (default: all)') },
+    flags: { selector: text('selector', 'only resources with matching labels', { short: 'l' }) },
+    examples: ['export >cluster.yaml', 'export vm network -l app=shop', 'export -o json'],
+    async run({ args: { kinds }, flags: { selector = '' }, session }) {
+      const found = new Map<AnyResource, Item[]>()
+      for (const definition of await definitionsOf(nouns, kinds)) {
+        const items = await exportable(session, definition, selector).catch((error: unknown) => {
+          // A tenant exports the kinds that it may list.
+          if (kinds.length === 0 && isCode(error, 'PERMISSION_DENIED')) return []
+          throw error
+        })
+        if (items.length > 0) found.set(definition, items)
+      }
+      const names = [...found].flatMap(([{ kind }, items]) =>
+        items.map((one) => subjectOf(kind, one)),
+      )
+      const json = Object.fromEntries(
+        [...found].map(([definition, items]) => [
+          contractOf(definition.resource).items,
+          items.map((item) => manifestOf(definition, item, names)),
+        ]),
+      )
+      const yaml = await toYaml(json)
+      await session.print({ json, names, human: () => yaml })
+    },
+  })
+
+async function definitionsOf(
+  nouns: readonly Noun[],
+  kinds: readonly string[],
+): Promise<AnyResource[]> {
+  const known = new Map<string, AnyResource>()
+  for (const noun of nouns.filter(({ resource }) => resource)) {
+    const content = await noun.load()
+    if (isResourceNoun(content) && content.definition.manifest)
+      known.set(noun.name, content.definition)
+  }
+  const unknown = kinds.find((kind) => !known.has(kind))
+  if (unknown !== undefined)
+    throw usageError(`cannot export "${unknown}"`, `kinds: ${[...known.keys()].join(', ')}`)
+  return kinds.length > 0 ? kinds.map((kind) => known.get(kind)!) : [...known.values()]
+}
+
+async function exportable(
+  session: Session,
+  { manifest, resource }: AnyResource,
+  labelSelector: string,
+): Promise<Item[]> {
+  const { items } = await listAll<Item>(session, resource, { labelSelector })
+  return items.filter(
+    ({ meta }) =>
+      !meta.deletionRequestedAt && !meta.kubernetes && !manifest?.isInternal?.(meta.name),
+  )
+}
+
+function manifestOf(definition: AnyResource, item: Item, exported: readonly string[]): Values {
+  const json = contractOf(definition.resource).message.toJSON(item) as Record<string, Values>
+  const { labels, name, tenant } = json.meta ?? {}
+  const spec = { ...desiredPart(definition, json.spec) }
+  // Cordoning is maintenance state, and a volume outlives the snapshot it was restored from.
+  delete spec.schedulable
+  if (!exported.includes(`snapshot/${spec.sourceSnapshot}`)) delete spec.sourceSnapshot
+  return { meta: { name, tenant, labels }, spec }
+}

@@ -1,0 +1,69 @@
+/** How manifests create and change volumes and their snapshots. */
+import { SnapshotServiceService, type Volume, VolumeServiceService } from '@keelson/shared/api'
+import { isHidden, isImageCopy } from '@keelson/shared/model'
+import type { ManifestCall, ManifestWishes, Values } from '../../resource/index.ts'
+import type { Session } from '../../verb/index.ts'
+import { waitForSnapshot } from '../snapshot/wait.ts'
+import { waitForVolume } from './wait.ts'
+
+/** Manifests of volumes. */
+export const volumeManifest: ManifestWishes = {
+  create: restore,
+  changes: { sizeBytes: resize },
+  isInternal: isImageCopy,
+  ignores: (spec) => (spec.image || isClone(spec) ? ['sourceSnapshot'] : []),
+  caveat: (spec) =>
+    isClone(spec) ? 'was a clone and starts empty; keelson volume clone copies data' : undefined,
+  verbs: {
+    replicas: 'volume replica',
+    storageClass: 'volume clone',
+    nodes: 'volume move',
+    pool: 'volume move',
+  },
+}
+
+/** Manifests of snapshots. */
+export const snapshotManifest: ManifestWishes = {
+  create: (_, { volume = '' }) => ({
+    method: SnapshotServiceService.createSnapshot,
+    request: { volume },
+    prepare: (session) => volumeReady(session, String(volume)),
+  }),
+}
+
+/** A clone names the temporary snapshot through which it was copied. */
+function isClone({ image, sourceSnapshot }: Values): boolean {
+  return !image && isHidden(String(sourceSnapshot))
+}
+
+function restore(volume: string, { sourceSnapshot, ...spec }: Values): ManifestCall | undefined {
+  if (!sourceSnapshot) return undefined
+  const name = String(sourceSnapshot)
+  const { replicas = 0, sizeBytes = 0, storageClass = '' } = spec
+  return {
+    method: SnapshotServiceService.restoreSnapshot,
+    request: { snapshot: name, volume, replicas, sizeBytes, storageClass },
+    async prepare(session) {
+      const client = await session.client()
+      const { snapshot } = await client.call(SnapshotServiceService.getSnapshot, { name })
+      if (snapshot) await waitForSnapshot(session, snapshot, 'ready')
+    },
+  }
+}
+
+function resize(name: string, value: unknown): ManifestCall {
+  const sizeBytes = String(value ?? 0)
+  return {
+    method: VolumeServiceService.resizeVolume,
+    request: { name, sizeBytes },
+    prepare: (session) => volumeReady(session, name),
+    settle: (session, volume) =>
+      waitForVolume(session, volume as Volume, { sizeBytes: BigInt(sizeBytes) }),
+  }
+}
+
+async function volumeReady(session: Session, name: string): Promise<void> {
+  const client = await session.client()
+  const { volume } = await client.call(VolumeServiceService.getVolume, { name })
+  if (volume) await waitForVolume(session, volume, 'ready')
+}

@@ -1,0 +1,33 @@
+/** How a manifest is merged into the stored spec. All values are proto3 JSON. */
+import { cidrContains, type Values } from '../resource/index.ts'
+import { isGroup } from './compare.ts'
+
+/**
+ * `value` over `base`: an omitted field keeps its value, and null unsets it. A list has exactly the
+ * items of `value`. An item with a key is merged into the stored item with that key; any other item
+ * is taken as written.
+ */
+export function layOver(base: unknown, value: unknown): unknown {
+  if (Array.isArray(value)) return value.map((item) => layOver(storedItem(base, item), item))
+  if (!isGroup(value)) return value
+  const below = isGroup(base) ? base : {}
+  const merged = Object.entries(value).map(([key, inner]) => [key, layOver(below[key], inner)])
+  const all = { ...below, ...Object.fromEntries(merged) }
+  return Object.fromEntries(Object.entries(all).filter(([, inner]) => inner !== null))
+}
+
+/** The key is `name`, or the `cidr` of a subnet, which stays the same subnet when it is widened. */
+function storedItem(list: unknown, item: unknown): Values | undefined {
+  if (!Array.isArray(list) || !isGroup(item)) return undefined
+  const stored: Values[] = list.filter(isGroup)
+  if (item.cidr) return stored.find(({ cidr }) => cidrContains(String(item.cidr), String(cidr)))
+  const match = 'name' in item ? stored.find(({ name }) => name === String(item.name)) : undefined
+  return match && { ...match, ...displacedBy(item, match) }
+}
+
+/** A disk has one source, and the addresses of an interface belong to its network. */
+function displacedBy(item: Values, stored: Values): Values {
+  if (item.volume) return { newVolume: null }
+  if (item.newVolume) return { volume: null }
+  return item.network && item.network !== stored.network ? { ipAddresses: null } : {}
+}

@@ -1,0 +1,123 @@
+/** The order in which plans are applied: every resource after those it refers to. */
+import type { ResourceName } from '@keelson/shared/contract'
+import { lineOfTenant } from '@keelson/shared/model'
+import { isGroup } from './compare.ts'
+import type { Plan } from './plan.ts'
+
+/**
+ * The order of kinds where no reference decides. It covers what is chosen by selector or placement:
+ * pools come before volumes, and security groups are in force before their VMs start.
+ */
+const STAGES: readonly (readonly ResourceName[])[] = [
+  ['HardwareProfile'],
+  ['Node'],
+  ['Bridge'],
+  ['StoragePool'],
+  ['StorageClass'],
+  ['Tenant'],
+  ['Image'],
+  ['Network'],
+  ['SecurityGroup'],
+  ['Router'],
+  ['Volume'],
+  ['VirtualMachine', 'LoadBalancer'],
+  ['Snapshot'],
+]
+
+/** Fields of a spec that name another resource, with its noun. */
+const REFERENCES: Partial<Record<ResourceName, Readonly<Record<string, string>>>> = {
+  HardwareProfile: { extends: 'profile' },
+  LoadBalancer: { router: 'router', network: 'network' },
+  Node: { profile: 'profile' },
+  Router: {
+    networks: 'network',
+    'exit.network': 'network',
+    'exit.floatingAddresses.virtualMachine': 'vm',
+  },
+  SecurityGroup: { 'rules.groups': 'security-group' },
+  Snapshot: { volume: 'volume' },
+  Tenant: { allowedStorageClasses: 'class' },
+  VirtualMachine: {
+    'disks.volume': 'volume',
+    'disks.newVolume.spec.image': 'image',
+    'disks.newVolume.spec.storageClass': 'class',
+    'interfaces.network': 'network',
+  },
+  Volume: { image: 'image', sourceSnapshot: 'snapshot', storageClass: 'class' },
+}
+
+/** Fields that claim a number or address, which an automatic choice must not take first. */
+const CLAIMS: readonly string[] = [
+  'address',
+  'exit.floatingAddresses.address',
+  'interfaces.ipAddresses',
+  'vlanId',
+  'vni',
+]
+
+/** The values at a dotted path, through any lists on the way. */
+function valuesAt(root: unknown, path: string): unknown[] {
+  return path
+    .split('.')
+    .reduce<unknown[]>(
+      (values, key) => values.flatMap((value) => (isGroup(value) && value[key]) || []),
+      [root],
+    )
+}
+
+/** Subjects of the resources that a plan refers to. */
+export function referencesOf({ definition, madeWith, manifest, spec, tenant }: Plan): string[] {
+  const resource: ResourceName = definition.resource
+  const owner = resource === 'Tenant' ? manifest.name : tenant
+  const fields = Object.entries(REFERENCES[resource] ?? {})
+  const affinities = valuesAt(spec, 'rules.affinities').filter(isGroup)
+  return [
+    ...(madeWith ? [madeWith] : []),
+    ...(owner ? lineOfTenant(owner) : []).map((name) => `tenant/${name}`),
+    ...fields.flatMap(([path, noun]) => valuesAt(spec, path).map((name) => `${noun}/${name}`)),
+    ...affinities.flatMap((rule) => {
+      const noun = String(rule.target).includes('VOLUME') ? 'volume' : 'vm'
+      return valuesAt(rule, 'names').map((name) => `${noun}/${name}`)
+    }),
+  ]
+}
+
+/** Subjects of the resource of a plan and of those that are created with it. */
+export function subjectsOf({ companions, subject }: Plan): string[] {
+  return [subject, ...companions.keys()]
+}
+
+function rankOf({ definition, spec }: Plan): number {
+  const stage = STAGES.findIndex((kinds) => kinds.includes(definition.resource))
+  return 2 * stage + (CLAIMS.some((path) => valuesAt(spec, path).length > 0) ? 0 : 1)
+}
+
+/** Sorts by stage, and holds a plan back until all that it refers to are placed. */
+export function inDependencyOrder(plans: readonly Plan[]): Plan[] {
+  const needs = prerequisitesOf(plans)
+  const waiting = new Set(plans.toSorted((a, b) => rankOf(a) - rankOf(b)))
+  const ordered: Plan[] = []
+  while (waiting.size > 0) {
+    const next = [...waiting].find((plan) => !needs.get(plan)!.some((one) => waiting.has(one)))!
+    waiting.delete(next)
+    ordered.push(next)
+  }
+  return ordered
+}
+
+/** The plans that each plan needs, without the references that would close a cycle. */
+function prerequisitesOf(plans: readonly Plan[]): ReadonlyMap<Plan, readonly Plan[]> {
+  const providers = new Map(plans.flatMap((plan) => subjectsOf(plan).map((one) => [one, plan])))
+  for (const plan of plans) providers.set(plan.subject, plan)
+  const needs = new Map<Plan, readonly Plan[]>()
+  const visited = new Set<Plan>()
+  function visit(plan: Plan): boolean {
+    if (visited.has(plan)) return needs.has(plan)
+    visited.add(plan)
+    const referenced = referencesOf(plan).flatMap((subject) => providers.get(subject) ?? [])
+    needs.set(plan, referenced.filter(visit))
+    return true
+  }
+  for (const plan of plans) visit(plan)
+  return needs
+}

@@ -1,0 +1,109 @@
+/** Checks all steps together before any is carried out. */
+import { PlacementReport, type RefusedCall, ResourceServiceService } from '@keelson/shared/api'
+import { CODES, type Code, isCode, KeelsonError, type Reason } from '@keelson/shared/errors'
+import type { Session } from '../verb/index.ts'
+import { inFile } from './read.ts'
+import { send } from './send.ts'
+import { awaitsData, dependsOn, type Step } from './steps.ts'
+
+/** Steps in an order that the coordinator accepts. */
+export interface Preflight {
+  readonly steps: readonly Step[]
+  /** Steps whose verdict is known only after earlier steps have taken effect. */
+  readonly unchecked: readonly Step[]
+}
+
+interface Refusal {
+  readonly index: number
+  readonly error: KeelsonError
+  readonly tentative: boolean
+}
+
+/** Limits of one CheckChanges call. */
+const MAX_CALLS = 5_000
+const MAX_JSON_BYTES = 2 * 1024 ** 2
+
+/**
+ * Raises the first refusal. A refused step is first tried again after the others, because one of
+ * them may release the address, volume or quota that it needs.
+ */
+export async function preflight(session: Session, planned: readonly Step[]): Promise<Preflight> {
+  let steps = planned
+  let refusedBefore = Infinity
+  for (;;) {
+    const unchecked: Step[] = []
+    const refused = new Map<Step, KeelsonError>()
+    for (const refusal of await check(session, steps)) {
+      const step = steps[refusal.index]!
+      if (isInconclusive(refusal, steps, unchecked)) unchecked.push(step)
+      else refused.set(step, inFile(step.plan.manifest.shown, refusal.error, step.plan.subject))
+    }
+    const [first] = refused.values()
+    if (!first) return { steps, unchecked }
+    const later: Step[] = []
+    for (const step of steps) if (refused.has(step) || dependsOn(step, later)) later.push(step)
+    if (refused.size >= refusedBefore || later[0] === steps.at(-later.length)) throw first
+    refusedBefore = refused.size
+    steps = [...steps.filter((step) => !later.includes(step)), ...later]
+  }
+}
+
+function isInconclusive(
+  { error, index, tentative }: Refusal,
+  steps: readonly Step[],
+  unchecked: readonly Step[],
+): boolean {
+  if (tentative) return true
+  const step = steps[index]!
+  const earlier = steps.slice(0, index)
+  const isTooEarly = error.code === 'FAILED_PRECONDITION' && error.reason !== 'over-quota'
+  if ((isTooEarly || error.code === 'NOT_FOUND') && dependsOn(step, unchecked)) return true
+  if (isTooEarly && awaitsData(step, earlier)) return true
+  // Placement sees a new bridge only when its node has reported the link.
+  const followsBridge = earlier.some(({ plan }) => plan.definition.resource === 'Bridge')
+  return error.reason === 'not-placeable' && followsBridge && 'interfaces' in step.plan.spec
+}
+
+async function check(session: Session, steps: readonly Step[]): Promise<Refusal[]> {
+  const calls = steps.map(({ effect, method, request }) => ({
+    method: method.path.split('/').at(-1)!,
+    // UpdateVirtualMachine requires a version; CheckChanges does not compare it.
+    request: effect === 'replace' ? { ...request, expectedResourceVersion: 1 } : request,
+  }))
+  if (calls.length > MAX_CALLS || Buffer.byteLength(JSON.stringify(calls)) > MAX_JSON_BYTES)
+    return checkSeparately(session, steps)
+  const client = await session.client()
+  try {
+    const { refusals } = await client.call(ResourceServiceService.checkChanges, { calls })
+    return refusals.map((refusal) => ({ ...refusal, error: errorOf(refusal) }))
+  } catch (error) {
+    if (isCode(error, 'UNIMPLEMENTED')) return checkSeparately(session, steps)
+    throw error
+  }
+}
+
+/** For coordinators before 0.3.0 and very large runs: no step sees the effects of another. */
+async function checkSeparately(session: Session, steps: readonly Step[]): Promise<Refusal[]> {
+  const refusals: Refusal[] = []
+  for (const [index, step] of steps.entries())
+    await send(session, step, true).catch((cause: unknown) => {
+      const error = KeelsonError.from(cause)
+      if (['CANCELLED', 'DEADLINE_EXCEEDED', 'UNAVAILABLE'].includes(error.code)) throw error
+      const earlier = steps.slice(0, index)
+      const isMissing = error.code === 'NOT_FOUND' || error.reason === 'not-placeable'
+      const tentative =
+        (isMissing && earlier.some(({ effect }) => effect === 'create')) ||
+        (error.code !== 'INVALID_ARGUMENT' && dependsOn(step, earlier))
+      refusals.push({ index, error, tentative })
+    })
+  return refusals
+}
+
+function errorOf({ code, details, error, placementReport, reason }: RefusedCall): KeelsonError {
+  const name = (Object.keys(CODES) as Code[]).find((one) => CODES[one] === code) ?? 'UNKNOWN'
+  return new KeelsonError(name, error, {
+    details,
+    report: placementReport && PlacementReport.toJSON(placementReport),
+    ...(reason && { reason: reason as Reason }),
+  })
+}

@@ -1,0 +1,38 @@
+/** Sends the call of one step. */
+import { contractOf, messagesOf } from '@keelson/shared/contract'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import type { Values } from '../resource/index.ts'
+import type { Session } from '../verb/index.ts'
+import { differencesOf } from './compare.ts'
+import { fetchResource, type Plan } from './plan.ts'
+import type { Step } from './steps.ts'
+
+const MAX_ATTEMPTS = 5
+
+/** Returns the resource in the response, if any. ABORTED if another user changed the spec. */
+export async function send(session: Session, step: Step, dryRun: boolean): Promise<unknown> {
+  const { effect, method, plan, request } = step
+  const client = await session.client()
+  for (let attempt = 1; ; attempt++) {
+    const expectedResourceVersion = effect === 'replace' ? await currentVersion(session, plan) : 0n
+    const json = { ...request, dryRun, expectedResourceVersion }
+    try {
+      const answer = await client.call(method, messagesOf(method).request.fromJSON(json))
+      return (answer as Values)[contractOf(plan.definition.resource).item]
+    } catch (error) {
+      if (effect !== 'replace' || !isCode(error, 'ABORTED') || attempt === MAX_ATTEMPTS) throw error
+    }
+  }
+}
+
+/** Status reports and earlier steps raise the version too; only another spec is a conflict. */
+async function currentVersion(session: Session, plan: Plan): Promise<bigint> {
+  const found = await fetchResource(session, plan)
+  if (!found?.meta) throw new KeelsonError('NOT_FOUND', `${plan.subject} does not exist`)
+  const { spec = {} } = contractOf(plan.definition.resource).message.toJSON(found) as Values
+  if (plan.action === 'create' || differencesOf(plan.stored, spec, 'spec').length === 0)
+    return found.meta.resourceVersion
+  throw new KeelsonError('ABORTED', `${plan.subject} was changed by another client`, {
+    details: ['review the change with keelson diff, then apply again'],
+  })
+}

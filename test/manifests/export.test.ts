@@ -1,0 +1,61 @@
+/** A cluster with every kind is built from a manifest, exported, and rebuilt from the export. */
+import { readFileSync } from 'node:fs'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { nouns } from '../../cli/src/commands/index.ts'
+import { type Cluster, startCluster } from './cluster.ts'
+
+const MANIFEST = readFileSync(new URL('every-kind.yaml', import.meta.url), 'utf8')
+const KINDS = nouns.flatMap(({ name, resource }) =>
+  resource && resource !== 'Operation' ? name : [],
+)
+
+let source: Cluster
+beforeAll(async () => {
+  source = await startCluster()
+  await source.ok('apply --dry-run', MANIFEST)
+  expect(await source.ok('export pool vm network -o name')).toBe('')
+  await source.ok('apply', MANIFEST)
+  await source.ok('volume clone data --to copy')
+})
+afterAll(() => source?.[Symbol.asyncDispose]())
+
+it('has every kind, and no diff from its hand-written manifest', async () => {
+  const subjects = await source.ok('export -o name')
+  expect(new Set(subjects.match(/^[^/\n]+/gm))).toEqual(new Set(KINDS))
+  expect(await source.ok('diff', MANIFEST)).toBe('')
+  expect((await source.show('vm', 'web')).spec.compute.headless).toBeUndefined()
+})
+
+it('is reproduced on an empty cluster by its export', async () => {
+  const exported = await source.ok('export')
+  await using target = await startCluster()
+  await target.ok('apply', exported)
+  expect(await target.ok('diff', exported)).toBe('')
+  expect(await target.ok('export')).toBe(exported)
+})
+
+it('is reproduced by the output of list, even with --no-wait', async () => {
+  const lists = await Promise.all(KINDS.map((kind) => source.ok(`${kind} list -o yaml`)))
+  const listed = lists.join('---\n')
+  await using target = await startCluster()
+  expect(await target.run('apply --no-wait', listed)).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('volume/copy was a clone and starts empty'),
+  })
+  expect(await target.ok('diff', listed)).toBe('')
+})
+
+it('lets a viewer of a tenant export and diff its own resources', async () => {
+  const create = 'cluster token create --user ada --role viewer --tenant shop -o json'
+  const { token } = JSON.parse(await source.ok(create))
+  const exported = await source.ok('export', undefined, token)
+  expect(exported).not.toContain('storagePools')
+  expect(await source.ok('diff', exported.replace('shop.internal', 'SHOP.internal'), token)).toBe(
+    '',
+  )
+})
+
+it('refuses to change an image', async () => {
+  const refused = await source.run('apply', MANIFEST.replace('os.qcow2', 'other.qcow2'))
+  expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('spec.url') })
+})
