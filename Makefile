@@ -7,7 +7,7 @@ SEEDS ?= 100
 KUBE = $(if $(filter command,$(firstword $(origin KUBECONFIG))),$(abspath $(KUBECONFIG)))
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH)
 
-.PHONY: help run demo demo-data ha-demo agent test integration ci prerequisites lab operators check fmt gen freeze pictures golden sim bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
+.PHONY: help run demo demo-data ha-demo agent test integration ci prerequisites lab operators check fmt gen reference freeze pictures golden sim bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
 
 help: ## List the targets
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -63,19 +63,25 @@ lab: node_modules/.installed ## Three hosts with real kernels: replication, powe
 operators: prerequisites node_modules/.installed ## Managed apps with the operators that run them, which Go builds first
 	vitest run --config test/kubernetes/operators/vitest.config.ts
 
-check: node_modules/.installed ## Types, format, lint, contract, generated code
+check: node_modules/.installed ## Types, format, lint, contract, generated code and reference pages, links
 	tsc -p .
 	tsc -p console
 	biome ci --error-on-warnings .
 	cd proto && buf lint && buf format --diff --exit-code && buf breaking --against released.binpb
 	test/check-generated
+	node test/docs/reference/main.ts --check
+	node test/docs/check-links.ts
 
 fmt: node_modules/.installed ## Format and fix what can be fixed
 	biome check --write .
 	cd proto && buf format -w
 
-gen: node_modules/.installed ## Generate shared/src/gen from proto/
+gen: node_modules/.installed ## Generate shared/src/gen from proto/, then the reference pages
 	rm -rf shared/src/gen && cd proto && buf generate && buf build --exclude-source-info -o ../shared/src/gen/descriptors.binpb
+	node test/docs/reference/main.ts
+
+reference: node_modules/.installed ## Generate the CLI, API, app, metric, alert and flag pages in docs/reference
+	node test/docs/reference/main.ts
 
 freeze: node_modules/.installed ## Take this version as released: its contract, and samples of what it stores and answers
 	node test/released/record.ts . test/released/$$(./keelson-coordinator --version)

@@ -1,0 +1,146 @@
+/** A cluster in which every metric has a value, so that a scrape reveals all labels. */
+import type { Term } from '@keelson/coordinator/api'
+import { admitNetworkSpec } from '@keelson/coordinator/kinds'
+import type { StateView } from '@keelson/coordinator/state'
+import {
+  commandsOf,
+  createPopulatedWorld,
+  helloOf,
+  machineSpec,
+  type World,
+} from '@keelson/coordinator/testing'
+import {
+  type HardwareReadings,
+  type NetworkSpec,
+  NO_READINGS,
+  NO_RULES,
+} from '@keelson/shared/model'
+
+const NODE = 'n0'
+
+/** The parts of a leader's term that the metrics read. */
+export function sampleTerm(): Term {
+  const world = createPopulatedWorld()
+  addStorage(world)
+  world.run('RecordHello', NODE, { hello: helloOf(NODE), address: '10.0.0.1' })
+  addNetworks(world)
+  addTenantAndVm(world)
+  addFailingHardware(world)
+  const presence = { connected: true, lastSeenAt: 0, readings: usageOf(world.state) }
+  const members = [{ endpoint: 'etcd', problem: '' }]
+  return {
+    pipeline: { state: world.state },
+    dispatcher: { presence: () => presence, faults: () => [] },
+    store: { status: async () => ({ sizeBytes: 1, freeBytes: 1, revision: 1, members }) },
+    controllers: {
+      status: () => [{ name: 'healing', passes: 1, lastError: '' }],
+      resyncs: () => [{ state: 'Running', remainingBytes: 1 }],
+    },
+  } as unknown as Term
+}
+
+function addStorage(world: World): void {
+  const spec = {
+    sizeBytes: 2 ** 20,
+    storageClass: '',
+    pool: '',
+    replicas: 1,
+    nodes: [],
+    sourceSnapshot: '',
+  }
+  world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec })
+  for (const command of commandsOf(world, { does: 'reportAll' })) world.decide(command)
+  world.run('CreateSnapshot', 'daily', { name: 'daily', labels: {}, volume: 'data' })
+}
+
+function addNetworks({ run }: World): void {
+  const add = (name: string, prefix: string, overrides: Partial<NetworkSpec>): void => {
+    const spec = admitNetworkSpec({
+      kind: 'Geneve',
+      vni: 0,
+      vlanId: 0,
+      physicalNetwork: '',
+      bridgeMappings: [],
+      mtuBytes: 0,
+      allowSpoofing: false,
+      isolatePorts: false,
+      sharedWithChildren: true,
+      subnets: [{ cidr: `${prefix}.0/24`, gateway: `${prefix}.1`, excludedRanges: [] }],
+      ...overrides,
+    })
+    run('CreateNetwork', name, { name, labels: {}, spec })
+  }
+  add('lan', '10.1.0', {})
+  add('public', '192.0.2', { kind: 'Flat', physicalNetwork: 'public' })
+  const exit = { network: 'public', keepSources: false, floatingAddresses: [] }
+  run('CreateRouter', 'edge', { name: 'edge', labels: {}, spec: { networks: ['lan'], exit } })
+}
+
+function addTenantAndVm({ run }: World): void {
+  run('MakeTenants', 'root', { tenants: [{ name: 'root', uid: 'root' }] })
+  const quota = { virtualMachines: 1, classStorageBytes: {}, devices: {}, extended: {} }
+  run('CreateTenant', 'shop', {
+    name: 'shop',
+    labels: {},
+    spec: { parent: 'root', quota, nodeSelector: '', allowedStorageClasses: [] },
+  })
+  const spec = machineSpec({
+    interfaces: [{ name: 'eth0', network: 'lan', macAddress: '', ipAddresses: [] }],
+    rules: { ...NO_RULES, nodes: [NODE] },
+  })
+  run('CreateVirtualMachine', 'web', {
+    name: 'web',
+    labels: {},
+    tenant: 'shop',
+    spec,
+    volumeUids: [],
+  })
+}
+
+function addFailingHardware({ run }: World): void {
+  const failing = [
+    { id: 'A1', verdict: 'FAILING', reasons: [{ code: 'worn', message: 'worn' }] },
+  ] as const
+  run('RecordInventory', NODE, {
+    node: NODE,
+    sections: [
+      {
+        name: 'health',
+        meta: { name: 'health', sha256: 'x', collectMs: 1, status: 'OK', gaps: [], collectedAt: 0 },
+        facts: { links: [], pciDevices: [], disks: failing, memoryModules: failing },
+      },
+    ],
+  })
+}
+
+function usageOf(state: StateView): HardwareReadings {
+  const traffic = { receivedBytes: 1, sentBytes: 1 }
+  const machines = [...state.virtualMachines.values()].map(({ meta }) => ({
+    ...traffic,
+    uid: meta.uid,
+    cpuSeconds: 1,
+    memoryBytes: 1,
+    guestMemoryBytes: 1,
+    diskReadBytes: 1,
+    diskWrittenBytes: 1,
+    diskReads: 1,
+    diskWrites: 1,
+  }))
+  const ports = [...state.plugged.of('lan').ports.values()].map(({ id }) => ({
+    ...traffic,
+    id,
+    receivedPackets: 1,
+    sentPackets: 1,
+    receivedDrops: 1,
+    sentDrops: 1,
+    receivedErrors: 1,
+    sentErrors: 1,
+  }))
+  return {
+    ...NO_READINGS,
+    node: NODE,
+    collectedAt: 0,
+    machines: { collectedAt: 0, machines },
+    ports: { collectedAt: 0, ports },
+  }
+}
