@@ -120,7 +120,8 @@ export function execute(
   })
 }
 
-async function detachLoops(directory: string): Promise<number> {
+/** Detaches the loop devices of all files below a directory, and counts them. */
+export async function detachLoops(directory: string): Promise<number> {
   let count = 0
   for (const name of await readdir('/sys/block')) {
     if (!name.startsWith('loop')) continue

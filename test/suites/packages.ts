@@ -1,9 +1,13 @@
 /** Debian packages with the tools that the suites start. */
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
 import type { Tier } from './parts.ts'
 
-/** A tool, its package, and path prefixes of the tests that start it. */
+/** Runs the README, the first tutorial and the Python example. */
+const WALKTHROUGHS = 'test/docs/walkthroughs'
+
+/** A tool or the absolute path of a library, its package, and path prefixes of the tests that start it. */
 type Tool = readonly [tool: string, debianPackage: string, users: readonly string[]]
 
 /** Tests that run agents or inspect processes. */
@@ -25,7 +29,7 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['lsblk', 'util-linux', AGENTS],
   ['ip', 'iproute2', AGENTS],
   ['pkill', 'procps', AGENTS],
-  ['mkfs.ext4', 'e2fsprogs', ['test/e2e', ...FILE_SYSTEMS]],
+  ['mkfs.ext4', 'e2fsprogs', ['test/e2e', WALKTHROUGHS, ...FILE_SYSTEMS]],
   ['mkfs.xfs', 'xfsprogs', FILE_SYSTEMS],
   ['drbdadm', 'drbd-utils', ['agent/src/drbd', 'test/lab/drbd']],
   ['qemu-img', 'qemu-utils', ['agent/src/images', ...GUESTS]],
@@ -34,6 +38,11 @@ const COMMON_TOOLS: readonly Tool[] = [
     'etcd-server',
     ['coordinator', 'test/chaos', 'test/e2e', 'test/kubernetes', 'test/released'],
   ],
+  ['protoc', 'protobuf-compiler', [WALKTHROUGHS]],
+  ['grpc_python_plugin', 'protobuf-compiler-grpc', [WALKTHROUGHS]],
+  ['/usr/include/google/protobuf/timestamp.proto', 'libprotobuf-dev', [WALKTHROUGHS]],
+  ['/usr/lib/python3/dist-packages/grpc', 'python3-grpcio', [WALKTHROUGHS]],
+  ['/usr/lib/python3/dist-packages/google/protobuf', 'python3-protobuf', [WALKTHROUGHS]],
   ['chromium', 'chromium', ['test/console']],
   ['promtool', 'prometheus', ['coordinator/src/metrics', 'test/console/console']],
   ['sshd', 'openssh-server', ['shared/src/exec', 'test/e2e', 'test/lab']],
@@ -69,7 +78,7 @@ export function toolsFor(paths: readonly string[], tier: Tier): readonly Tool[] 
 export function installTools(paths: readonly string[], tier: Tier = 'integration'): void {
   const directories = `${process.env.PATH}:/usr/sbin:/sbin`.split(':')
   const missing = toolsFor(paths, tier)
-    .filter(([tool]) => !directories.some((directory) => existsSync(`${directory}/${tool}`)))
+    .filter(([tool]) => !directories.some((directory) => existsSync(resolve(directory, tool))))
     .map(([, name]) => name)
   if (missing.length === 0) return
   if (process.getuid?.() !== 0)

@@ -1,0 +1,80 @@
+/** Checks the written pages without a cluster, and the Markdown helpers behind `make check`. */
+import { nouns } from '@keelson/cli/commands'
+import { runProgram } from '@keelson/cli/program'
+import { describe, expect, it } from 'vitest'
+import { codeBlocks, codeSpans, createLinkCheck, linksOf, readPages } from './markdown.ts'
+import { escapeText, GENERATED_MARK, table } from './reference/page.ts'
+
+const written = [...readPages()].filter(([, text]) => !text.startsWith(GENERATED_MARK))
+
+/** The arguments of every `keelson` command on a page, up to a pipe, redirection or comment. */
+function commandsOf(text: string): string[][] {
+  const lines = codeBlocks(text).flatMap((block) => block.replaceAll('\\\n', '').split('\n'))
+  return [...lines, ...codeSpans(text)].flatMap((line) => {
+    const command = /^ *(?:\$ )?(?:\.+\/)?keelson ([a-z].*?)(?: [|>#&]|;|$)/.exec(line)?.[1]
+    const words = command?.replace(/\$\(.*?\)/g, 'x').match(/'[^']*'|"[^"]*"|\S+/g)
+    return words ? [words.map((word) => word.replace(/^['"]|['"]$/g, ''))] : []
+  })
+}
+
+/** Why the CLI would reject the arguments. Prose may name a command without its arguments. */
+async function usageErrorOf(words: readonly string[]): Promise<string | undefined> {
+  const accepted = new Error('accepted')
+  try {
+    await runProgram(words, {
+      nouns,
+      version: '',
+      stdout: { write: () => true },
+      openSession: () => {
+        throw accepted
+      },
+    })
+    return undefined
+  } catch (error) {
+    const isOnlyNamed = words.length <= 2 && /required/.test(String(error))
+    return error === accepted || isOnlyNamed ? undefined : String(error)
+  }
+}
+
+describe('commands in the manual', () => {
+  it('use only verbs, flags and values that the CLI accepts', async () => {
+    const commands = written.flatMap(([path, text]) =>
+      commandsOf(text).map((words) => ({ path, words })),
+    )
+    const rejected: string[] = []
+    for (const { path, words } of commands) {
+      const error = await usageErrorOf(words)
+      if (error) rejected.push(`${path}: keelson ${words.join(' ')}: ${error}`)
+    }
+    expect(commands.length).toBeGreaterThan(200)
+    expect(rejected).toEqual([])
+  })
+
+  it.each(['volume grow', 'volume list --colour', 'volume resize db --size big'])(
+    'would be reported for "%s"',
+    async (command) => {
+      const [words = []] = commandsOf(`Run \`keelson ${command}\`.`)
+      expect(await usageErrorOf(words)).toBeDefined()
+    },
+  )
+})
+
+describe('the link check', () => {
+  const isAlive = createLinkCheck(
+    new Map([['x/a.md', '# A\n\n## N+1 `vm` (HA)\n```\n# code\n```\n']]),
+  )
+
+  it.each([
+    ['[ok](a.md#n1-vm-ha) [ok](#a) [ok](../Makefile) [ok](https://example.org)', []],
+    ['`[code](b.md)`\n```\n[code](b.md)\n```', []],
+    ['[two\nlines](b.md "title") ![picture](c.png)', ['x/b.md', 'x/c.png']],
+    ['[heading](#b) [comment](a.md#code)', ['x/a.md#b', 'x/a.md#code']],
+  ])('finds the dead links in %j', (text, dead) => {
+    expect(linksOf('x/a.md', text).filter((link) => !isAlive(link))).toEqual(dead)
+  })
+})
+
+it('keeps source comments from becoming markup in generated tables', () => {
+  const cell = escapeText(' a|b <name>\n *.img `<code>`')
+  expect(table(['T'], [[cell]])).toBe('| T |\n| --- |\n| a\\|b \\<name> \\*.img `<code>` |')
+})
