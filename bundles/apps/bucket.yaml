@@ -2,28 +2,28 @@
 kind: Bucket
 plural: buckets
 prefix: bucket-
-description: Storage for objects that is reached by S3.
+description: An S3-compatible object storage bucket.
 
 spec:
   locking:
     {
       type: boolean,
       default: false,
-      description: "Whether objects stay as they are for a year, whoever wants to delete them.",
+      description: Enable object lock with a retention period of one year.,
     }
   storagePool:
     type: string
     default: ""
     maxLength: 63
     pattern: ^([a-z0-9]([a-z0-9-]*[a-z0-9])?)?$
-    description: Pool of disks that SeaweedFS calls by this name; empty takes any disk.
+    description: SeaweedFS disk pool to use; empty allows any disk.
   users:
     is: byName
-    description: Users by name. Each has a Secret with keys of its own.
+    description: Users by name. Each user gets a Secret with access keys.
     default: { admin: { readonly: false } }
     additionalProperties:
       properties:
-        readonly: { type: boolean, default: false, description: Whether they only read. }
+        readonly: { type: boolean, default: false, description: Give the user read-only access. }
 rules:
   - rule: self.locking == oldSelf.locking && self.storagePool == oldSelf.storagePool
     message: "locking and storagePool stay: make a new bucket and copy"

@@ -2,14 +2,14 @@
 kind: ClickHouse
 plural: clickhouses
 prefix: clickhouse-
-description: ClickHouse in shards that each have copies.
+description: A sharded and replicated ClickHouse database.
 
 spec:
-  shards: { type: integer, minimum: 1, maximum: 64, default: 1, description: Parts of the data. }
+  shards: { type: integer, minimum: 1, maximum: 64, default: 1, description: Number of shards. }
   replicas:
-    { type: integer, minimum: 1, maximum: 16, default: 2, description: Servers of each shard. }
-  size: { is: size, default: 10Gi, description: Disk of each server. }
-  logStorageSize: { is: size, default: 2Gi, description: Disk for the log files of each server. }
+    { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas per shard. }
+  size: { is: size, default: 10Gi, description: Volume size per replica. }
+  logStorageSize: { is: size, default: 2Gi, description: Log volume size per replica. }
   storageClass: { is: storageClass }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.small }
@@ -19,64 +19,64 @@ spec:
       minimum: 1,
       maximum: 3650,
       default: 15,
-      description: Days that system.query_log and system.query_thread_log go back.,
+      description: Retention of system.query_log and system.query_thread_log in days.,
     }
   users:
     is: byName
-    description: Users by name. Without a password one is made.
+    description: Users by name. Omitted passwords are generated.
     additionalProperties:
       properties:
-        password: { type: string, maxLength: 1000, default: "", description: Their password. }
-        readonly: { type: boolean, default: false, description: Whether they only read. }
+        password: { type: string, maxLength: 1000, default: "", description: The user's password. }
+        readonly: { type: boolean, default: false, description: Give the user read-only access. }
     x-kubernetes-validations:
       - { rule: "!('backup' in self)", message: the user backup belongs to the platform }
       - rule: self.all(name, name.matches('^[A-Za-z]'))
         message: names begin with a letter
   clickhouseKeeper:
-    description: ClickHouse Keeper, through which the servers of a shard agree.
+    description: ClickHouse Keeper settings for coordinating replication.
     properties:
-      enabled: { type: boolean, default: true, description: Whether there is one. }
+      enabled: { type: boolean, default: true, description: Enable this feature. }
       replicas:
         {
           type: integer,
           minimum: 1,
           maximum: 7,
           default: 3,
-          description: Servers; more than half of them have to run.,
+          description: Number of replicas; a majority must be running.,
         }
-      size: { is: size, default: 1Gi, description: Disk of each. }
+      size: { is: size, default: 1Gi, description: Volume size per replica. }
       resourcesPreset: { is: preset, default: t1.micro }
   backup:
     description: Backups to an S3 bucket; the last 30 are kept.
     old: [useSystemBucket, endpointCA, s3CredentialsSecret, cleanupStrategy, resticPassword]
     properties:
-      enabled: { type: boolean, default: false, description: Whether they are made. }
+      enabled: { type: boolean, default: false, description: Enable backups. }
       schedule:
-        { type: string, maxLength: 100, default: 0 2 * * *, description: "When, as a cron line." }
+        { type: string, maxLength: 100, default: 0 2 * * *, description: Backup schedule in cron format. }
       endpoint:
         {
           type: string,
           maxLength: 1000,
           default: "",
-          description: Address of the S3 service; empty for Amazon's.,
+          description: S3 endpoint; empty uses Amazon S3.,
         }
       s3Bucket:
         {
           type: string,
           maxLength: 1000,
           default: "",
-          description: "The bucket, or server and bucket: s3.example.org/bucket.",
+          description: Bucket name or host and bucket (s3.example.org/bucket).,
         }
       s3PathOverride:
         {
           type: string,
           maxLength: 1000,
           default: "",
-          description: Folder in the bucket; empty for one with the app's name.,
+          description: Path in the bucket; empty uses the app's name.,
         }
-      s3Region: { type: string, maxLength: 100, default: us-east-1, description: Its region. }
-      s3AccessKey: { type: string, maxLength: 1000, default: "", description: Access key. }
-      s3SecretKey: { type: string, maxLength: 1000, default: "", description: Secret key. }
+      s3Region: { type: string, maxLength: 100, default: us-east-1, description: S3 region. }
+      s3AccessKey: { type: string, maxLength: 1000, default: "", description: S3 access key. }
+      s3SecretKey: { type: string, maxLength: 1000, default: "", description: S3 secret key. }
 rules:
   - rule: self.clickhouseKeeper.enabled || self.replicas == 1
     message: several replicas need clickhouseKeeper

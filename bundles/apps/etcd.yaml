@@ -2,7 +2,7 @@
 kind: Etcd
 plural: etcds
 prefix: ""
-description: A store for the control planes of the tenant's Kubernetes clusters.
+description: An etcd cluster for the control planes of the tenant's Kubernetes clusters.
 
 spec:
   version:
@@ -10,15 +10,15 @@ spec:
     default: 3.6.11
     maxLength: 16
     pattern: '^[0-9]+\.[0-9]+\.[0-9]+$'
-    description: Release of etcd.
-  size: { is: size, default: 4Gi, description: Disk of each server. }
+    description: etcd version.
+  size: { is: size, default: 4Gi, description: Volume size per replica. }
   storageClass: { is: storageClass }
   replicas:
     type: integer
     minimum: 1
     maximum: 7
     default: 3
-    description: Servers; most of them have to be alive.
+    description: Number of members; a majority must be running.
     x-kubernetes-validations:
       - rule: self % 2 == 1
         message: "has to be odd: one server more would not survive one failure more"

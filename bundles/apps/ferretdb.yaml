@@ -2,7 +2,7 @@
 kind: FerretDB
 plural: ferretdbs
 prefix: ferretdb-
-description: A database for clients of MongoDB, with PostgreSQL below.
+description: A MongoDB-compatible database backed by PostgreSQL.
 
 spec:
   replicas:
@@ -11,68 +11,68 @@ spec:
       minimum: 1,
       maximum: 16,
       default: 2,
-      description: Servers; one of them takes writes.,
+      description: Number of replicas including the primary.,
     }
-  size: { is: size, default: 10Gi, description: Disk of each server. }
+  size: { is: size, default: 10Gi, description: Volume size per replica. }
   storageClass: { is: storageClass }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: micro }
   external: { is: external }
   quorum:
-    description: How many copies have a change before it is confirmed.
+    description: Synchronous replication settings.
     properties:
-      minSyncReplicas: { type: integer, minimum: 0, default: 0, description: At least. }
-      maxSyncReplicas: { type: integer, minimum: 0, default: 0, description: At most. }
+      minSyncReplicas: { type: integer, minimum: 0, default: 0, description: Minimum number of synchronous replicas. }
+      maxSyncReplicas: { type: integer, minimum: 0, default: 0, description: Maximum number of synchronous replicas. }
   users:
     is: byName
-    description: Users by name. Without a password one is made.
+    description: Users by name. Omitted passwords are generated.
     additionalProperties:
       properties:
-        password: { type: string, maxLength: 1000, default: "", description: Their password. }
+        password: { type: string, maxLength: 1000, default: "", description: The user's password. }
     x-kubernetes-validations:
       - { rule: "!('postgres' in self)", message: the user postgres belongs to the platform }
   backup:
     description: Backups to an S3 bucket.
     old: [s3Region, s3Bucket, cleanupStrategy, resticPassword]
     properties:
-      enabled: { type: boolean, default: false, description: Whether they are made. }
+      enabled: { type: boolean, default: false, description: Enable backups. }
       schedule:
-        { type: string, maxLength: 100, default: 0 2 * * *, description: "When, as a cron line." }
+        { type: string, maxLength: 100, default: 0 2 * * *, description: Backup schedule in cron format. }
       retentionPolicy:
-        { type: string, maxLength: 20, default: 30d, description: How long they are kept. }
+        { type: string, maxLength: 20, default: 30d, description: Backup retention period. }
       destinationPath:
         {
           type: string,
           maxLength: 1000,
           default: "",
-          description: "Where to, such as s3://bucket/path.",
+          description: Backup destination such as s3://bucket/path.,
         }
       endpointURL:
         {
           type: string,
           maxLength: 1000,
           default: "",
-          description: Address of the S3 service; empty for Amazon's.,
+          description: S3 endpoint; empty uses Amazon S3.,
         }
-      s3AccessKey: { type: string, maxLength: 1000, default: "", description: Access key. }
-      s3SecretKey: { type: string, maxLength: 1000, default: "", description: Secret key. }
+      s3AccessKey: { type: string, maxLength: 1000, default: "", description: S3 access key. }
+      s3SecretKey: { type: string, maxLength: 1000, default: "", description: S3 secret key. }
   bootstrap:
-    description: Backups of another FerretDB that it begins with.
+    description: Restore from the backups of another FerretDB app.
     properties:
-      enabled: { type: boolean, default: false, description: Whether there are any. }
+      enabled: { type: boolean, default: false, description: Enable this feature. }
       oldName:
         {
           type: string,
           maxLength: 200,
           default: "",
-          description: "Its folder in backup.destinationPath, such as ferretdb-shop-postgres.",
+          description: "Source directory in backup.destinationPath, such as ferretdb-shop-postgres.",
         }
       recoveryTime:
         {
           type: string,
           maxLength: 100,
           default: "",
-          description: "Moment to go to, such as 2030-01-31 12:00:00+00; empty for the last.",
+          description: "Point-in-time recovery target, such as 2030-01-31 12:00:00+00; empty uses the latest.",
         }
 rules:
   - rule: self.quorum.maxSyncReplicas < self.replicas

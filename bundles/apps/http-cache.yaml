@@ -2,27 +2,27 @@
 kind: HTTPCache
 plural: httpcaches
 prefix: http-cache-
-description: A cache in front of web servers.
+description: A caching HTTP reverse proxy.
 
 spec:
-  size: { is: size, default: 10Gi, description: Disk of each cache. }
+  size: { is: size, default: 10Gi, description: Volume size per cache replica. }
   storageClass: { is: storageClass }
   external: { is: external }
   endpoints:
-    description: "The web servers, each with its port: 192.0.2.1:80."
+    description: Backend web servers as host:port, such as 192.0.2.1:80.
     maxItems: 100
     x-kubernetes-list-type: set
     items: { type: string, maxLength: 260, pattern: '^[A-Za-z0-9.:\[\]-]+:[0-9]{1,5}$' }
   haproxy:
-    description: What shares requests among the caches.
+    description: HAProxy load balancer in front of the caches.
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Balancers. }
+      replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of HAProxy replicas. }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: t1.nano }
   nginx:
-    description: The caches.
+    description: nginx cache settings.
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Caches. }
+      replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of nginx replicas. }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: t1.nano }
 

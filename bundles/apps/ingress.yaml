@@ -2,30 +2,30 @@
 kind: Ingress
 plural: ingresses
 prefix: ""
-description: What takes web requests from outside and passes them to apps.
+description: An ingress controller for the tenant's apps.
 
 spec:
-  replicas: { type: integer, minimum: 1, maximum: 32, default: 2, description: Servers. }
+  replicas: { type: integer, minimum: 1, maximum: 32, default: 2, description: Number of replicas. }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.micro }
   whitelist:
-    description: "Networks that may ask, such as 192.0.2.0/24; without any, everybody may."
+    description: Allowed client networks, such as 192.0.2.0/24; empty allows all.
     maxItems: 200
     items: { type: string, maxLength: 49, pattern: "^[0-9A-Fa-f.:/]+$" }
   externalIPs:
-    description: Addresses to listen on, out of those that the platform allows.
+    description: External IPs to listen on, from those that the platform allows.
     maxItems: 16
     items: { type: string, maxLength: 45, pattern: "^[0-9A-Fa-f.:]+$" }
   cloudflareProxy:
     type: boolean
     default: false
-    description: "Whether Cloudflare stands before it, and says who asks."
+    description: Trust the client addresses that Cloudflare's proxy reports.
   clouflareProxy:
-    { type: boolean, default: false, description: What cloudflareProxy was called before. }
+    { type: boolean, default: false, description: Deprecated name of cloudflareProxy. }
   proxyProtocol:
     type: boolean
     default: false
-    description: "Whether a load balancer before it says who asks, by the PROXY protocol."
+    description: Accept the PROXY protocol from an upstream load balancer.
 rules:
   - rule: "!(self.proxyProtocol && (self.cloudflareProxy || self.clouflareProxy))"
     message: Cloudflare does not speak the PROXY protocol

@@ -2,24 +2,24 @@
 kind: Kafka
 plural: kafkas
 prefix: kafka-
-description: Kafka with its topics.
+description: A Kafka cluster with managed topics.
 
 spec:
   external: { is: external }
   tls:
-    description: Encryption for clients outside the cluster. Those inside can always have it.
+    description: TLS for external clients. TLS is always available inside the cluster.
     properties:
-      enabled: { type: boolean, description: Whether there is any; left out it is on. }
+      enabled: { type: boolean, description: Enable TLS; on by default. }
   kafka:
-    description: The servers that have the messages.
+    description: Kafka broker settings.
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 32, default: 3, description: Servers. }
-      size: { is: size, default: 10Gi, description: Disk of each. }
+      replicas: { type: integer, minimum: 1, maximum: 32, default: 3, description: Number of replicas. }
+      size: { is: size, default: 10Gi, description: Volume size per replica. }
       storageClass: { is: storageClass }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: c1.small }
   zookeeper:
-    description: The servers that know where everything is.
+    description: Settings of the nodes that store Kafka's cluster metadata.
     properties:
       replicas:
         {
@@ -27,14 +27,14 @@ spec:
           minimum: 1,
           maximum: 7,
           default: 3,
-          description: Servers; more than half of them have to run.,
+          description: Number of replicas; a majority must be running.,
         }
-      size: { is: size, default: 5Gi, description: Disk of each. }
+      size: { is: size, default: 5Gi, description: Volume size per replica. }
       storageClass: { is: storageClass }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: c1.small }
   topics:
-    description: Topics. One that is taken out here is deleted with its messages.
+    description: Topics. Removing a topic from this list deletes it and its messages.
     maxItems: 500
     x-kubernetes-list-type: map
     x-kubernetes-list-map-keys: [name]
@@ -46,20 +46,20 @@ spec:
           type: string
           maxLength: 200
           pattern: "^[A-Za-z0-9._-]*[A-Za-z0-9]$"
-          description: Its name.
+          description: Name.
         partitions:
           {
             type: integer,
             minimum: 1,
             maximum: 10000,
-            description: Parts that are read side by side; there can only be more.,
+            description: Number of partitions; can only increase.,
           }
         replicas:
-          { type: integer, minimum: 1, maximum: 32, description: Servers that have each message. }
+          { type: integer, minimum: 1, maximum: 32, description: Replication factor. }
         config:
           {
             type: object,
-            description: "Settings, as Kafka names them, such as retention.ms.",
+            description: Kafka topic settings such as retention.ms.,
             x-kubernetes-preserve-unknown-fields: true,
           }
 rules:

@@ -3,14 +3,14 @@ kind: Kubernetes
 plural: kuberneteses
 prefix: kubernetes-
 shortNames: [k8s]
-description: A Kubernetes cluster of the tenant's own.
+description: A managed Kubernetes cluster for the tenant.
 
 spec:
   version:
     type: string
     enum: [v1.35, v1.34, v1.33, v1.32, v1.31]
     default: v1.35
-    description: Version of Kubernetes.
+    description: Kubernetes version.
     x-kubernetes-validations:
       - rule: int(self.substring(3)) >= int(oldSelf.substring(3))
         message: never goes down
@@ -19,12 +19,12 @@ spec:
     default: ""
     maxLength: 253
     pattern: ^[a-z0-9.-]*$
-    description: Name of its API server; empty takes one below the tenant's host.
+    description: Host name of the API server; empty uses a subdomain of the tenant's host.
   storageClass:
-    { is: storageClass, default: replicated, description: StorageClass of its volumes and nodes. }
+    { is: storageClass, default: replicated, description: StorageClass for the cluster's volumes and node disks. }
   nodeGroups:
     is: byName
-    description: "Nodes by the name of their group, each a virtual machine."
+    description: Groups of worker nodes by name. Each node is a VM.
     maxProperties: 20
     default:
       md0:
@@ -44,17 +44,17 @@ spec:
           message: minReplicas is above maxReplicas
       properties:
         minReplicas:
-          { type: integer, minimum: 0, maximum: 500, default: 0, description: Nodes at least. }
+          { type: integer, minimum: 0, maximum: 500, default: 0, description: Minimum number of nodes. }
         maxReplicas:
-          { type: integer, minimum: 0, maximum: 500, default: 10, description: Nodes at most. }
+          { type: integer, minimum: 0, maximum: 500, default: 10, description: Maximum number of nodes. }
         instanceType:
           type: string
           default: u1.medium
           maxLength: 63
-          description: "CPUs and memory by name, as virtual machines have them."
+          description: VM instance type of the nodes.
         resources:
           is: resources
-          description: CPUs and memory instead of the instance type.
+          description: CPU and memory per node; overrides the instance type.
           x-kubernetes-validations:
             - rule: >-
                 (has(self.cpu) && string(self.cpu) != '') ==
@@ -62,141 +62,141 @@ spec:
               message: cpu and memory go together
             - rule: "!has(self.cpu) || string(self.cpu).matches('^([1-9][0-9]{0,2})?$')"
               message: cpu has to be a whole number of CPUs
-        diskSize: { is: quantity, default: 20Gi, description: Disk with the system and images. }
-        ephemeralStorage: { is: quantity, description: What diskSize was called before. }
+        diskSize: { is: quantity, default: 20Gi, description: Disk size for the operating system and container images. }
+        ephemeralStorage: { is: quantity, description: Deprecated name of diskSize. }
         storageClass:
           type: string
           default: ""
           maxLength: 253
-          description: StorageClass of that disk; empty takes the cluster's.
+          description: StorageClass of the node disks; empty uses the cluster's.
         roles:
           is: names
           maxItems: 10
-          description: "Roles of the nodes, which get labels such as node-role.kubernetes.io/web."
+          description: Node roles, applied as labels such as node-role.kubernetes.io/web.
         gpus:
           description: GPUs of each node.
           maxItems: 16
           items:
             required: [name]
             properties:
-              name: { type: string, maxLength: 253, description: "Such as nvidia.com/AD102GL." }
+              name: { type: string, maxLength: 253, description: GPU resource name such as nvidia.com/AD102GL. }
         kubelet:
-          description: What the kubelet keeps free.
+          description: Kubelet resource reservations and eviction thresholds.
           properties:
             evictionHardMemory: &free
               type: string
               maxLength: 16
               pattern: "^[0-9.]+(%|[KMGT]i?)?$"
-              description: "Memory below which pods are ended, such as 7% or 200Mi."
+              description: Hard eviction threshold for available memory, such as 7% or 200Mi.
             evictionSoftMemory:
-              { <<: *free, description: Memory below which pods are ended after a while. }
+              { <<: *free, description: Soft eviction threshold for available memory. }
             kubeReservedCpu: &cpu
               type: string
               maxLength: 16
               pattern: "^[0-9.]+m?$"
-              description: CPU for the kubelet and the container runtime.
+              description: CPU reserved for the kubelet and container runtime.
             kubeReservedMemory:
-              { <<: *free, description: Memory for the kubelet and the container runtime. }
-            systemReservedCpu: { <<: *cpu, description: CPU for the rest of the system. }
-            systemReservedMemory: { <<: *free, description: Memory for the rest of the system. }
+              { <<: *free, description: Memory reserved for the kubelet and container runtime. }
+            systemReservedCpu: { <<: *cpu, description: CPU reserved for system daemons. }
+            systemReservedMemory: { <<: *free, description: Memory reserved for system daemons. }
         logSerialConsole:
           type: boolean
           default: false
-          description: Whether the console of each node is a log that can be read.
+          description: Log the serial console of each node.
         maxUnhealthy: &unhealthy
           type: string
           maxLength: 4
           pattern: "^[0-9]{1,3}%?$"
-          description: "Nodes that may be ill at a time; with more, none is replaced."
+          description: Stop replacing nodes when more than this many are unhealthy.
         nodeStartupTimeout: &time
           type: string
           maxLength: 16
           pattern: "^([0-9]+[hms])+$"
-          description: How long a node may take to start.
+          description: Timeout for a node to start.
       old: [podCpuLimit, podCpuRequest]
   nodeHealthCheck:
-    description: When a node is replaced.
+    description: Health checks that trigger node replacement.
     properties:
       maxUnhealthy: { <<: *unhealthy, default: 50% }
       nodeStartupTimeout: { <<: *time, default: 20m }
       readyUnknownTimeout:
-        { <<: *time, default: 5m, description: How long nothing may be heard of a node. }
-      readyFalseTimeout: { <<: *time, default: 10m, description: How long a node may be ill. }
+        { <<: *time, default: 5m, description: Replace a node whose Ready condition is Unknown for this long. }
+      readyFalseTimeout: { <<: *time, default: 10m, description: Replace a node whose Ready condition is False for this long. }
   maxNodeProvisionTime:
-    { <<: *time, default: 30m, description: How long a new node may take to join. }
+    { <<: *time, default: 30m, description: Timeout for a new node to join the cluster. }
   controlPlane:
-    description: What controls the cluster.
+    description: Control plane settings.
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 9, default: 2, description: Copies of it. }
+      replicas: { type: integer, minimum: 1, maximum: 9, default: 2, description: Number of control plane replicas. }
       apiServer:
-        description: The API server.
+        description: kube-apiserver settings.
         old: [extraVolumes, extraVolumeMounts]
         properties:
           resources: { is: resources }
           resourcesPreset: { is: preset, default: c1.medium }
           extraArgs:
-            description: "More of its flags, such as --profiling=false."
+            description: Additional flags such as --profiling=false.
             maxItems: 50
             items: { type: string, maxLength: 1000, pattern: ^--. }
             x-kubernetes-validations:
               - rule: "!self.exists(flag, flag.startsWith('--etcd'))"
                 message: where the cluster keeps its state is not for tenants
       controllerManager:
-        description: The controller manager.
+        description: kube-controller-manager settings.
         properties: &server
           resources: { is: resources }
           resourcesPreset: { is: preset, default: t1.micro }
-      scheduler: { description: The scheduler., properties: *server }
+      scheduler: { description: kube-scheduler settings., properties: *server }
       konnectivity:
-        description: What reaches from the API server to the nodes.
-        properties: { server: { description: Its server., properties: *server } }
+        description: Konnectivity tunnel from the API server to the nodes.
+        properties: { server: { description: Konnectivity server settings., properties: *server } }
   addons:
-    description: What is installed in the cluster.
+    description: Add-ons to install in the cluster.
     old: [coredns, fluxcd, ouroboros]
     properties:
       cilium:
-        description: "Cilium, its network."
+        description: Cilium CNI plugin.
         properties:
           valuesOverride: &values
             type: object
             x-kubernetes-preserve-unknown-fields: true
-            description: Values of its Helm chart.
+            description: Overrides for the add-on's Helm values.
       verticalPodAutoscaler:
-        description: What finds out how much CPU and memory pods need.
+        description: Vertical Pod Autoscaler.
         properties: { valuesOverride: *values }
       certManager:
-        description: "cert-manager, which gets certificates."
+        description: cert-manager for issuing certificates.
         properties: &addon
-          enabled: { type: boolean, default: false, description: Whether it is installed. }
+          enabled: { type: boolean, default: false, description: Install the add-on. }
           valuesOverride: *values
       ingressNginx:
-        description: "ingress-nginx, which takes requests from outside."
+        description: ingress-nginx controller.
         properties:
           <<: *addon
           exposeMethod:
             type: string
             enum: [Proxied, LoadBalancer]
             default: Proxied
-            description: "Whether the tenant's Ingress passes requests on, or it has an address."
+            description: Expose the controller through the tenant's ingress or its own load balancer.
           hosts:
-            description: Names whose requests are passed on.
+            description: Host names that the tenant's ingress forwards to this cluster.
             maxItems: 100
             items: { type: string, maxLength: 253, pattern: '^(\*\.)?[a-z0-9.-]+$' }
       gatewayAPI:
-        description: Kinds of the Gateway API.
+        description: Gateway API CRDs.
         properties:
-          enabled: { type: boolean, default: false, description: Whether they are there. }
-      gpuOperator: { description: NVIDIA's drivers for GPUs., properties: *addon }
-      hami: { description: "HAMi, by which pods share GPUs.", properties: *addon }
+          enabled: { type: boolean, default: false, description: Install the CRDs. }
+      gpuOperator: { description: NVIDIA GPU Operator., properties: *addon }
+      hami: { description: HAMi for sharing GPUs between pods., properties: *addon }
       monitoringAgents:
-        description: What sends metrics and logs to the monitoring that serves the tenant.
+        description: Agents that send metrics and logs to the tenant's monitoring.
         properties:
-          enabled: { type: boolean, default: false, description: Whether it is installed. }
+          enabled: { type: boolean, default: false, description: Install the add-on. }
           valuesOverride:
             type: object
             x-kubernetes-preserve-unknown-fields: true
-            description: Values of its Helm charts, each below its chart's name.
-      velero: { description: "Velero, which makes backups.", properties: *addon }
+            description: Overrides for Helm values by chart name.
+      velero: { description: Velero for cluster backups., properties: *addon }
 old: [talos, images, oidc]
 rules:
   - rule: "!self.addons.hami.enabled || self.addons.gpuOperator.enabled"

@@ -2,7 +2,7 @@
 kind: MariaDB
 plural: mariadbs
 prefix: mariadb-
-description: A MariaDB database with copies and backups.
+description: A replicated MariaDB database with backups.
 
 spec:
   replicas:
@@ -11,62 +11,62 @@ spec:
       minimum: 1,
       maximum: 16,
       default: 2,
-      description: Servers; one of them takes writes.,
+      description: Number of replicas including the primary.,
     }
   version:
     {
       type: string,
       enum: [v11.8, v11.4, v10.11, v10.6],
       default: v11.8,
-      description: Version; it can go up and not down.,
+      description: Version; downgrades are not supported.,
     }
-  size: { is: size, default: 10Gi, description: Disk of each server. }
+  size: { is: size, default: 10Gi, description: Volume size per replica. }
   storageClass: { is: storageClass }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
   external: { is: external }
   users:
     is: byName
-    description: Users by name. Without a password one is made.
+    description: Users by name. Omitted passwords are generated.
     additionalProperties:
       properties:
-        password: { type: string, maxLength: 1000, default: "", description: Their password. }
+        password: { type: string, maxLength: 1000, default: "", description: The user's password. }
         maxUserConnections:
           {
             type: integer,
             minimum: 0,
             maximum: 100000,
             default: 0,
-            description: Connections at the same time; 0 sets no limit.,
+            description: Maximum concurrent connections; 0 means unlimited.,
           }
   databases:
     is: byName
-    description: Databases by name. One that is taken out here stays on the server.
+    description: Databases by name. Removing an entry does not drop the database.
     maxProperties: 100
     additionalProperties:
       properties:
         roles:
-          description: Who may do what in it.
+          description: User permissions by role.
           properties:
-            admin: { is: names, description: Users that may do everything. }
-            readonly: { is: names, description: Users that only read. }
+            admin: { is: names, description: Users with full access. }
+            readonly: { is: names, description: Users with read-only access. }
   backup:
     description: Backups to an S3 bucket, each kept for 30 days.
     old: [cleanupStrategy, resticPassword]
     properties:
-      enabled: { type: boolean, default: false, description: Whether they are made. }
+      enabled: { type: boolean, default: false, description: Enable backups. }
       schedule:
-        { type: string, maxLength: 100, default: 0 2 * * *, description: "When, as a cron line." }
+        { type: string, maxLength: 100, default: 0 2 * * *, description: Backup schedule in cron format. }
       s3Bucket:
         {
           type: string,
           maxLength: 1000,
           default: "",
-          description: "Where to, such as s3.example.org/bucket/path.",
+          description: Backup destination such as s3.example.org/bucket/path.,
         }
-      s3Region: { type: string, maxLength: 100, default: us-east-1, description: Its region. }
-      s3AccessKey: { type: string, maxLength: 1000, default: "", description: Access key. }
-      s3SecretKey: { type: string, maxLength: 1000, default: "", description: Secret key. }
+      s3Region: { type: string, maxLength: 100, default: us-east-1, description: S3 region. }
+      s3AccessKey: { type: string, maxLength: 1000, default: "", description: S3 access key. }
+      s3SecretKey: { type: string, maxLength: 1000, default: "", description: S3 secret key. }
 rules:
   - rule: "!self.backup.enabled || self.backup.s3Bucket.matches('^(https?://)?[^/]+/[^/]+')"
     message: backup.s3Bucket has to name a server and a bucket, such as s3.example.org/bucket

@@ -2,7 +2,7 @@
 kind: MongoDB
 plural: mongodbs
 prefix: mongodb-
-description: A MongoDB database with copies, and in shards if one server is too small.
+description: A replicated MongoDB database with optional sharding.
 
 spec:
   replicas:
@@ -11,10 +11,10 @@ spec:
       minimum: 1,
       maximum: 50,
       default: 3,
-      description: Servers; one of them takes writes.,
+      description: Number of replicas including the primary.,
     }
   version: { type: string, enum: [v8, v7, v6], default: v8, description: Major version. }
-  size: { is: size, default: 10Gi, description: Disk of each server. }
+  size: { is: size, default: 10Gi, description: Volume size per replica. }
   storageClass: { is: storageClass }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.small }
@@ -23,10 +23,10 @@ spec:
     {
       type: boolean,
       default: false,
-      description: "Whether there are shards: replicas and size are then those of shardingConfig.",
+      description: Enable sharding; shardingConfig then overrides replicas and size.,
     }
   shardingConfig:
-    description: How data is in shards, if it is.
+    description: Settings for a sharded cluster.
     properties:
       configServers:
         {
@@ -34,16 +34,16 @@ spec:
           minimum: 1,
           maximum: 50,
           default: 3,
-          description: Servers that know which shard has what.,
+          description: Number of config servers.,
         }
-      configServerSize: { is: size, default: 3Gi, description: Disk of each. }
+      configServerSize: { is: size, default: 3Gi, description: Volume size per replica. }
       mongos:
         {
           type: integer,
           minimum: 1,
           maximum: 50,
           default: 2,
-          description: Servers that clients talk to.,
+          description: Number of mongos routers.,
         }
       shards:
         description: Shards by name.
@@ -59,77 +59,77 @@ spec:
               type: string
               maxLength: 40
               pattern: "^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"
-              description: Its name.
-            replicas: { type: integer, minimum: 1, maximum: 50, description: Servers. }
-            size: { is: size, description: Disk of each. }
+              description: Name.
+            replicas: { type: integer, minimum: 1, maximum: 50, description: Number of replicas. }
+            size: { is: size, description: Volume size per replica. }
   users:
     is: byName
-    description: Users by name, each with a role in a database. Without a password one is made.
+    description: Users by name, each with a role in a database. Omitted passwords are generated.
     additionalProperties:
       properties:
-        password: { type: string, maxLength: 1000, default: "", description: Their password. }
+        password: { type: string, maxLength: 1000, default: "", description: The user's password. }
   databases:
     description: Databases by name.
     maxProperties: 100
     additionalProperties:
       properties:
         roles:
-          description: Who may do what in it.
+          description: User permissions by role.
           properties:
-            admin: { is: names, description: Users that write and change collections. }
-            readonly: { is: names, description: Users that only read. }
+            admin: { is: names, description: Users that can write data and manage collections. }
+            readonly: { is: names, description: Users with read-only access. }
   backup:
     description: Backups to an S3 bucket.
     properties:
-      enabled: { type: boolean, default: false, description: Whether they are made. }
+      enabled: { type: boolean, default: false, description: Enable backups. }
       schedule:
-        { type: string, maxLength: 100, default: 0 2 * * *, description: "When, as a cron line." }
+        { type: string, maxLength: 100, default: 0 2 * * *, description: Backup schedule in cron format. }
       retentionPolicy:
         {
           type: string,
           pattern: "^[0-9]{1,4}d?$",
           default: 30d,
-          description: "How many are kept: 30d is 30 of them.",
+          description: Number of backups to keep; 30d keeps 30.,
         }
       destinationPath:
         {
           type: string,
           maxLength: 1000,
           default: "",
-          description: "Where to, such as s3://bucket/path.",
+          description: Backup destination such as s3://bucket/path.,
         }
       endpointURL:
         {
           type: string,
           maxLength: 1000,
           default: "",
-          description: Address of the S3 service; empty for Amazon's.,
+          description: S3 endpoint; empty uses Amazon S3.,
         }
       insecureSkipTLSVerify:
         {
           type: boolean,
           default: false,
-          description: Whether any certificate of the S3 service will do.,
+          description: Skip verification of the S3 endpoint's TLS certificate.,
         }
-      s3AccessKey: { type: string, maxLength: 1000, default: "", description: Access key. }
-      s3SecretKey: { type: string, maxLength: 1000, default: "", description: Secret key. }
+      s3AccessKey: { type: string, maxLength: 1000, default: "", description: S3 access key. }
+      s3SecretKey: { type: string, maxLength: 1000, default: "", description: S3 secret key. }
   bootstrap:
-    description: A backup that it begins with.
+    description: Restore from an existing backup.
     properties:
-      enabled: { type: boolean, default: false, description: Whether there is one. }
+      enabled: { type: boolean, default: false, description: Enable this feature. }
       backupName:
         {
           type: string,
           maxLength: 1000,
           default: "",
-          description: Its folder in backup.destinationPath.,
+          description: Source directory in backup.destinationPath.,
         }
       recoveryTime:
         {
           type: string,
           maxLength: 100,
           default: "",
-          description: "Moment to go to, such as 2030-01-31 12:00:00; empty for the last.",
+          description: "Point-in-time recovery target, such as 2030-01-31 12:00:00; empty uses the latest.",
         }
 rules:
   - rule: >-

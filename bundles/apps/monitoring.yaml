@@ -2,7 +2,7 @@
 kind: Monitoring
 plural: monitorings
 prefix: ""
-description: Metrics, logs and alerts of the tenant and of those below.
+description: Metrics, logs and alerts for a tenant and its descendants.
 
 spec:
   host:
@@ -10,9 +10,9 @@ spec:
     default: ""
     maxLength: 253
     pattern: ^[a-z0-9.-]*$
-    description: Domain that Grafana is below; empty takes the tenant's host.
+    description: Parent domain of Grafana; empty uses the tenant's host.
   metricsStorages:
-    description: Where metrics are kept. Recent ones can have more detail than old ones.
+    description: Metrics stores, each with its own retention and resolution.
     minItems: 1
     maxItems: 8
     x-kubernetes-list-type: map
@@ -35,38 +35,38 @@ spec:
           type: string
           maxLength: 40
           pattern: "^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"
-          description: Its name.
+          description: Name.
         retentionPeriod:
           type: string
           default: 14d
           maxLength: 16
           pattern: "^[0-9]+[hdwy]?$"
-          description: "How long they are kept: 12h, 14d, 2y, or a number of months."
+          description: Retention period such as 12h, 14d, 2y or a number of months.
         deduplicationInterval:
           type: string
           default: 15s
           maxLength: 16
           pattern: "^([0-9]+(ms|[smhd]))+$"
-          description: Of all values within such a time the last is kept.
-        storage: &disk { is: size, default: 10Gi, description: Disk of each of its two servers. }
+          description: Keep only the last sample in each interval of this length.
+        storage: &disk { is: size, default: 10Gi, description: Volume size for each of the two replicas. }
         storageClassName: { is: storageClass }
         vminsert: &room
-          description: CPU and memory of what takes metrics.
+          description: Resources of vminsert, which ingests metrics.
           properties:
             minAllowed:
-              description: What each server is sure to have.
+              description: Resource requests per replica.
               properties:
                 cpu: { is: quantity, default: 100m, description: CPUs. }
                 memory: { is: quantity, default: 256Mi, description: Memory. }
             maxAllowed:
-              description: What each server has at most.
+              description: Resource limits per replica.
               properties:
                 cpu: { is: quantity, default: "1", description: CPUs. }
                 memory: { is: quantity, default: 1Gi, description: Memory. }
-        vmselect: { <<: *room, description: CPU and memory of what answers questions. }
-        vmstorage: { <<: *room, description: CPU and memory of what keeps them. }
+        vmselect: { <<: *room, description: "Resources of vmselect, which serves queries." }
+        vmstorage: { <<: *room, description: "Resources of vmstorage, which stores metrics." }
   logsStorages:
-    description: Where logs are kept.
+    description: Log stores.
     maxItems: 8
     x-kubernetes-list-type: map
     x-kubernetes-list-map-keys: [name]
@@ -80,67 +80,67 @@ spec:
           default: "1"
           maxLength: 16
           pattern: "^[0-9]+[hdwy]?$"
-          description: "How long they are kept: 12h, 14d, 2y, or a number of months."
+          description: Retention period such as 12h, 14d, 2y or a number of months.
         storage: *disk
         storageClassName: { is: storageClass, default: replicated }
   vmagent:
-    description: What collects metrics.
+    description: Settings of the vmagent metrics scraper.
     properties:
       externalLabels:
-        description: Labels that all metrics get.
+        description: Labels added to all metrics.
         maxProperties: 20
         default: { cluster: main }
         additionalProperties: { type: string, maxLength: 200 }
       remoteWrite:
-        description: Where metrics go.
+        description: Remote write targets.
         properties:
           urls:
-            description: Addresses; without any, all of metricsStorages.
+            description: Remote write URLs; empty uses all metricsStorages.
             maxItems: 16
             items: { type: string, maxLength: 500, pattern: "^https?://" }
   alerta:
-    description: Alerts.
+    description: Alerting settings.
     old: [storage, storageClassName, resources]
     properties:
       alerts:
-        description: Who is told of them.
+        description: Notification channels.
         properties:
           telegram:
-            description: A bot of Telegram.
+            description: Telegram notifications.
             properties:
-              token: { type: string, default: "", maxLength: 200, description: The bot's token. }
+              token: { type: string, default: "", maxLength: 200, description: Telegram bot token. }
               chatID:
                 type: string
                 default: ""
                 maxLength: 500
                 pattern: "^(-?[0-9]+(, *-?[0-9]+)*)?$"
-                description: "Chats by number, with commas between."
+                description: Comma-separated chat IDs.
               disabledSeverity: &quiet
                 x-kubernetes-preserve-unknown-fields: true
                 default: []
-                description: "Severities that are not worth a message, as a list."
+                description: List of severities that send no notification.
           slack:
-            description: Slack.
+            description: Slack notifications.
             properties:
               url:
-                { type: string, default: "", maxLength: 500, description: Address of its webhook. }
+                { type: string, default: "", maxLength: 500, description: Slack webhook URL. }
               disabledSeverity: *quiet
   grafana:
-    description: Grafana.
+    description: Grafana settings.
     properties:
       db:
-        description: Its database.
-        properties: { size: { is: size, default: 10Gi, description: Disk of each server. } }
+        description: Grafana's database.
+        properties: { size: { is: size, default: 10Gi, description: Volume size per replica. } }
       resources:
-        description: CPU and memory of each server.
+        description: CPU and memory per replica.
         properties:
           requests:
-            description: What it is sure to have.
+            description: Resource requests.
             properties:
               cpu: { is: quantity, default: 100m, description: CPUs. }
               memory: { is: quantity, default: 256Mi, description: Memory. }
           limits:
-            description: What it has at most.
+            description: Resource limits.
             properties:
               cpu: { is: quantity, default: "1", description: CPUs. }
               memory: { is: quantity, default: 1Gi, description: Memory. }

@@ -2,36 +2,36 @@
 kind: NATS
 plural: natses
 prefix: nats-
-description: NATS for messages between programs, kept on disk by JetStream.
+description: A NATS messaging cluster with JetStream persistence.
 
 spec:
-  replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Servers. }
+  replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas. }
   storageClass: { is: storageClass }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
   external: { is: external }
   tls:
-    description: Encryption, with certificates of cert-manager.
+    description: TLS with certificates from cert-manager.
     properties:
-      enabled: { type: boolean, description: Whether there is any; left out it is as external is. }
+      enabled: { type: boolean, description: Enable TLS; defaults to the value of external. }
   users:
     is: byName
-    description: Users by name. Without a password one is made. Without users it is open.
+    description: Users by name. Omitted passwords are generated. With no users, authentication is off.
     additionalProperties:
       properties:
-        password: { type: string, maxLength: 1000, default: "", description: Their password. }
+        password: { type: string, maxLength: 1000, default: "", description: The user's password. }
   jetstream:
-    description: Messages that are kept.
+    description: JetStream persistence settings.
     properties:
-      enabled: { type: boolean, default: true, description: Whether any are. }
-      size: { is: size, default: 10Gi, description: Disk of each server. }
+      enabled: { type: boolean, default: true, description: Enable JetStream. }
+      size: { is: size, default: 10Gi, description: Volume size per replica. }
   config:
-    description: More settings.
+    description: Additional NATS configuration.
     old: [resolver]
     properties:
       merge:
         type: object
-        description: "Settings, as nats.conf has them, over those that are made; sizes are in bytes."
+        description: Settings merged over the generated nats.conf; sizes are in bytes.
         x-kubernetes-preserve-unknown-fields: true
         default: {}
 

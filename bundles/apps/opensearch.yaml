@@ -2,12 +2,12 @@
 kind: OpenSearch
 plural: opensearches
 prefix: opensearch-
-description: OpenSearch, with dashboards if they are wanted.
+description: An OpenSearch cluster with optional dashboards.
 
 spec:
-  replicas: { type: integer, minimum: 1, maximum: 32, default: 3, description: Servers. }
+  replicas: { type: integer, minimum: 1, maximum: 32, default: 3, description: Number of replicas. }
   version: { type: string, enum: [v3, v2, v1], default: v2, description: Major version. }
-  size: { is: size, default: 10Gi, description: Disk of each server. }
+  size: { is: size, default: 10Gi, description: Volume size per replica. }
   storageClass: { is: storageClass }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: c1.large }
@@ -17,45 +17,45 @@ spec:
       type: string,
       enum: [soft, hard],
       default: soft,
-      description: "Servers on different hosts and in different zones: if it can be, or always.",
+      description: Whether spreading replicas across nodes and zones is preferred or required.,
     }
   images:
-    description: Images of your own.
+    description: Custom container images.
     properties:
       opensearch:
         {
           type: string,
           maxLength: 1000,
           default: "",
-          description: That of the servers; empty for the official one.,
+          description: OpenSearch image; empty uses the official image.,
         }
   nodeRoles:
-    description: What each server does.
+    description: Roles of the OpenSearch nodes.
     properties:
-      master: { type: boolean, default: true, description: Leads the cluster if it is chosen. }
-      data: { type: boolean, default: true, description: Has data. }
-      ingest: { type: boolean, default: true, description: Changes documents as they come in. }
-      ml: { type: boolean, default: false, description: Runs models. }
+      master: { type: boolean, default: true, description: Make the nodes eligible as cluster manager. }
+      data: { type: boolean, default: true, description: Enable the data role. }
+      ingest: { type: boolean, default: true, description: Enable the ingest role. }
+      ml: { type: boolean, default: false, description: Enable the machine learning role. }
     x-kubernetes-validations:
       - { rule: self.master, message: "without master there is nobody to lead the cluster" }
   users:
     is: byName
-    description: Users by name. Without a password one is made.
+    description: Users by name. Omitted passwords are generated.
     additionalProperties:
       properties:
-        password: { type: string, maxLength: 1000, default: "", description: Their password. }
+        password: { type: string, maxLength: 1000, default: "", description: The user's password. }
         roles:
           is: names
           default: [readall]
-          description: "Their roles, such as readall or all_access."
+          description: The user's roles such as readall or all_access.
     x-kubernetes-validations:
       - rule: "!('admin' in self) && !('kibanaserver' in self)"
         message: the users admin and kibanaserver belong to the platform
   dashboards:
-    description: Pages to search and draw with.
+    description: OpenSearch Dashboards settings.
     properties:
-      enabled: { type: boolean, default: false, description: Whether there are any. }
-      replicas: { type: integer, minimum: 1, maximum: 16, default: 1, description: Servers. }
+      enabled: { type: boolean, default: false, description: Enable this feature. }
+      replicas: { type: integer, minimum: 1, maximum: 16, default: 1, description: Number of replicas. }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: c1.small }
 

@@ -3,7 +3,7 @@ kind: Postgres
 plural: postgreses
 prefix: postgres-
 shortNames: [pg]
-description: A PostgreSQL database with copies and backups.
+description: A replicated PostgreSQL database with backups.
 
 spec:
   replicas:
@@ -12,7 +12,7 @@ spec:
       minimum: 1,
       maximum: 16,
       default: 2,
-      description: Servers; one of them takes writes.,
+      description: Number of replicas including the primary.,
     }
   version:
     {
@@ -21,16 +21,16 @@ spec:
       default: v18,
       description: Major version.,
     }
-  size: { is: size, default: 10Gi, description: Disk of each server. }
+  size: { is: size, default: 10Gi, description: Volume size per replica. }
   storageClass: { is: storageClass }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.micro }
   external: { is: external }
   postgresql:
-    description: The server itself.
+    description: PostgreSQL server settings.
     properties:
       parameters:
-        description: Settings, as postgresql.conf has them.
+        description: Parameters for postgresql.conf.
         additionalProperties: { x-kubernetes-int-or-string: true, maxLength: 1000 }
         default: { max_connections: "100" }
         maxProperties: 200
@@ -40,18 +40,18 @@ spec:
               key == 'dynamic_library_path')
             message: settings that run programs are not for tenants
   quorum:
-    description: How many copies have a change before it is confirmed.
+    description: Synchronous replication settings.
     properties:
-      minSyncReplicas: { type: integer, minimum: 0, default: 0, description: At least. }
-      maxSyncReplicas: { type: integer, minimum: 0, default: 0, description: At most. }
+      minSyncReplicas: { type: integer, minimum: 0, default: 0, description: Minimum number of synchronous replicas. }
+      maxSyncReplicas: { type: integer, minimum: 0, default: 0, description: Maximum number of synchronous replicas. }
   users:
-    description: Users by name. Without a password one is made.
+    description: Users by name. Omitted passwords are generated.
     maxProperties: 200
     additionalProperties:
       properties:
-        password: { type: string, maxLength: 1000, description: Their password. }
+        password: { type: string, maxLength: 1000, description: The user's password. }
         replication:
-          { type: boolean, default: false, description: May follow the server's changes. }
+          { type: boolean, default: false, description: Grant the REPLICATION attribute. }
     x-kubernetes-validations:
       - { rule: "!('postgres' in self)", message: the user postgres belongs to the platform }
   databases:
@@ -60,61 +60,61 @@ spec:
     additionalProperties:
       properties:
         roles:
-          description: Who may do what in it.
+          description: User permissions by role.
           properties:
-            admin: { is: names, description: Users that own it. }
-            readonly: { is: names, description: Users that only read. }
+            admin: { is: names, description: Users that own the database. }
+            readonly: { is: names, description: Users with read-only access. }
         extensions: { is: names, description: Extensions to create. }
   backup:
     description: Backups to an S3 bucket.
     old: [useSystemBucket, s3Region, s3Bucket, cleanupStrategy, resticPassword]
     properties:
-      enabled: { type: boolean, default: false, description: Whether they are made. }
+      enabled: { type: boolean, default: false, description: Enable backups. }
       schedule:
         {
           type: string,
           default: 0 0 2 * * *,
           maxLength: 100,
-          description: "When, as a cron line that may begin with seconds; empty makes none by itself.",
+          description: Backup schedule in cron format with optional seconds; empty disables scheduled backups.,
         }
-      retentionPolicy: { type: string, default: 30d, description: How long they are kept. }
+      retentionPolicy: { type: string, default: 30d, description: Backup retention period. }
       destinationPath:
-        { type: string, default: "", description: "Where to, such as s3://bucket/path." }
+        { type: string, default: "", description: Backup destination such as s3://bucket/path. }
       endpointURL:
-        { type: string, default: "", description: Address of the S3 service; empty for Amazon's. }
-      s3AccessKey: { type: string, default: "", description: Access key. }
-      s3SecretKey: { type: string, default: "", description: Secret key. }
+        { type: string, default: "", description: S3 endpoint; empty uses Amazon S3. }
+      s3AccessKey: { type: string, default: "", description: S3 access key. }
+      s3SecretKey: { type: string, default: "", description: S3 secret key. }
       s3CredentialsSecret:
-        description: "A Secret with both keys, instead of them."
+        description: Secret to use instead of s3AccessKey and s3SecretKey.
         properties:
-          name: { type: string, default: "", maxLength: 253, description: Its name. }
-          accessKeyIDKey: { type: string, default: "", description: What has the access key in it. }
+          name: { type: string, default: "", maxLength: 253, description: Name. }
+          accessKeyIDKey: { type: string, default: "", description: Key in the Secret that holds the access key ID. }
           secretAccessKeyKey:
-            { type: string, default: "", description: What has the secret key in it. }
+            { type: string, default: "", description: Key in the Secret that holds the secret access key. }
       endpointCA:
-        description: "A Secret with the authority of the S3 service, if few know it."
+        description: Secret with the CA certificate of the S3 endpoint.
         properties:
-          name: { type: string, default: "", maxLength: 253, description: Its name. }
-          key: { type: string, default: "", description: What has the certificate in it. }
+          name: { type: string, default: "", maxLength: 253, description: Name. }
+          key: { type: string, default: "", description: Key in the Secret that holds the certificate. }
   bootstrap:
-    description: Backups of another Postgres that it begins with; they are in backup.destinationPath.
+    description: Restore from the backups of another Postgres app in backup.destinationPath.
     properties:
-      enabled: { type: boolean, default: false, description: Whether there are any. }
+      enabled: { type: boolean, default: false, description: Enable this feature. }
       oldName:
         {
           type: string,
           maxLength: 200,
           default: "",
-          description: "Full name of the other, such as postgres-shop.",
+          description: Full name of the source app such as postgres-shop.,
         }
       serverName:
-        { type: string, maxLength: 200, default: "", description: Its folder if not its name. }
+        { type: string, maxLength: 200, default: "", description: Backup directory of the source app if it differs from oldName. }
       recoveryTime:
         {
           type: string,
           maxLength: 100,
           default: "",
-          description: "Moment to go to, such as 2030-01-31 12:00:00+00; empty for the last.",
+          description: "Point-in-time recovery target, such as 2030-01-31 12:00:00+00; empty uses the latest.",
         }
 old: [tls]
 rules:

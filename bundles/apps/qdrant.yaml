@@ -2,19 +2,19 @@
 kind: Qdrant
 plural: qdrants
 prefix: qdrant-
-description: Qdrant, which finds vectors that are like others.
+description: A Qdrant vector database.
 
 spec:
-  replicas: { type: integer, minimum: 1, maximum: 32, default: 1, description: Servers. }
-  size: { is: size, default: 10Gi, description: Disk of each server. }
+  replicas: { type: integer, minimum: 1, maximum: 32, default: 1, description: Number of replicas. }
+  size: { is: size, default: 10Gi, description: Volume size per replica. }
   storageClass: { is: storageClass }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.small }
   external: { is: external }
   tls:
-    description: Encryption, with certificates of cert-manager.
+    description: TLS with certificates from cert-manager.
     properties:
-      enabled: { type: boolean, description: Whether there is any; left out it is as external is. }
+      enabled: { type: boolean, description: Enable TLS; defaults to the value of external. }
 
 values:
   domain: ${tenant}.svc.${platform.?clusterDomain.orValue("cluster.local")}

@@ -2,7 +2,7 @@
 kind: RabbitMQ
 plural: rabbitmqs
 prefix: rabbitmq-
-description: RabbitMQ with its users and virtual hosts.
+description: A RabbitMQ cluster with managed users and virtual hosts.
 
 spec:
   replicas:
@@ -10,7 +10,7 @@ spec:
     minimum: 1
     maximum: 9
     default: 3
-    description: Servers. Queues go on while more than half of them run.
+    description: Number of replicas. Queues stay available while a majority is running.
     x-kubernetes-validations:
       - rule: self >= oldSelf
         message: "servers can only be added: queues may be on those that would go"
@@ -19,29 +19,29 @@ spec:
       type: string,
       enum: [v4.2, v4.1, v4.0, v3.13],
       default: v4.2,
-      description: Version; it goes up one at a time.,
+      description: Version; upgrade one version at a time.,
     }
-  size: { is: size, default: 10Gi, description: Disk of each server. }
+  size: { is: size, default: 10Gi, description: Volume size per replica. }
   storageClass: { is: storageClass }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.small }
   external: { is: external }
   users:
     is: byName
-    description: Users by name. Without a password one is made.
+    description: Users by name. Omitted passwords are generated.
     additionalProperties:
       properties:
-        password: { type: string, maxLength: 1000, default: "", description: Their password. }
+        password: { type: string, maxLength: 1000, default: "", description: The user's password. }
   vhosts:
     description: Virtual hosts by name.
     maxProperties: 100
     additionalProperties:
       properties:
         roles:
-          description: Who may do what in it.
+          description: User permissions by role.
           properties:
-            admin: { is: names, description: Users that may do everything. }
-            readonly: { is: names, description: Users that only read. }
+            admin: { is: names, description: Users with full access. }
+            readonly: { is: names, description: Users with read-only access. }
     x-kubernetes-validations:
       - rule: self.all(name, name.matches('[A-Za-z0-9]$'))
         message: names end with a letter or a digit

@@ -2,7 +2,7 @@
 kind: Redis
 plural: redises
 prefix: redis-
-description: Redis, with another server that takes over when the first fails.
+description: Redis with automatic failover through Sentinel.
 
 spec:
   replicas:
@@ -11,7 +11,7 @@ spec:
       minimum: 1,
       maximum: 16,
       default: 2,
-      description: Servers; one of them takes writes.,
+      description: Number of replicas including the primary.,
     }
   version: { type: string, enum: [v8, v7], default: v8, description: Major version. }
   size:
@@ -19,7 +19,7 @@ spec:
     anyOf: [{ type: integer }, { type: string }]
     maxLength: 32
     default: 1Gi
-    description: Disk of each server; empty keeps data in memory only.
+    description: Volume size per replica; empty disables persistence.
     x-kubernetes-validations:
       - rule: type(self) == int || self == '' || isQuantity(self)
         message: must be a quantity such as 10Gi, or empty
@@ -35,7 +35,7 @@ spec:
     {
       type: boolean,
       default: true,
-      description: Whether it asks for a password. Without one it is open to whoever reaches it.,
+      description: "Require a password. If false, any client that can connect has full access.",
     }
 
 values:

@@ -2,7 +2,7 @@
 kind: SeaweedFS
 plural: seaweedfses
 prefix: ""
-description: A store for buckets, on disks of the cluster.
+description: A SeaweedFS object store that backs Bucket apps.
 
 spec:
   host:
@@ -10,66 +10,66 @@ spec:
     default: ""
     maxLength: 253
     pattern: "^[a-z0-9.-]*$"
-    description: Name that S3 is reached by; empty takes s3 below the tenant's host.
+    description: Host name of the S3 endpoint; empty uses the s3 subdomain of the tenant's host.
   topology:
     type: string
     enum: [Simple, MultiZone]
     default: Simple
-    description: "Whether copies are on other hosts, or in other zones."
+    description: Whether to replicate across nodes or across zones.
   replicationFactor:
     {
       type: integer,
       minimum: 1,
       maximum: 9,
       default: 2,
-      description: "Copies of each object, the first included.",
+      description: Total number of copies of each object.,
     }
   db:
-    description: "The database with the names of objects."
+    description: Database for object metadata.
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 9, default: 2, description: Servers. }
-      size: { is: size, default: 10Gi, description: Disk of each. }
+      replicas: { type: integer, minimum: 1, maximum: 9, default: 2, description: Number of replicas. }
+      size: { is: size, default: 10Gi, description: Volume size per replica. }
       storageClass: { is: storageClass }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: t1.small }
   master:
-    description: What knows where everything is.
+    description: SeaweedFS master settings.
     properties:
       replicas:
         type: integer
         minimum: 1
         maximum: 7
         default: 3
-        description: Servers; most of them have to be alive.
+        description: Number of members; a majority must be running.
         x-kubernetes-validations: [{ rule: self % 2 == 1, message: has to be odd }]
       resources: { is: resources }
       resourcesPreset: { is: preset, default: t1.small }
   filer:
-    description: What makes directories of objects.
+    description: SeaweedFS filer settings.
     old: [grpcHost, grpcPort, whitelist]
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Servers. }
+      replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas. }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: t1.small }
   s3:
-    description: What speaks S3.
+    description: S3 gateway settings.
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Servers. }
+      replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas. }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: t1.small }
   replicas:
     type: integer
     minimum: 1
     maximum: 64
-    description: What volume.replicas was called before.
-  size: { is: size, description: What volume.size was called before. }
-  storageClass: { is: storageClass, description: What volume.storageClass was called before. }
+    description: Deprecated name of volume.replicas.
+  size: { is: size, description: Deprecated name of volume.size. }
+  storageClass: { is: storageClass, description: Deprecated name of volume.storageClass. }
   volume:
-    description: The disks.
+    description: SeaweedFS volume server settings.
     properties:
       pools: &pools
         is: byName
-        description: More disks of another kind by name; buckets choose one by storagePool.
+        description: Additional disk pools by name, which buckets select with storagePool.
         maxProperties: 8
         x-kubernetes-validations:
           - { rule: "!('lock' in self)", message: lock is the name of buckets that lock objects }
@@ -80,22 +80,22 @@ spec:
               type: string
               maxLength: 16
               pattern: ^[a-z0-9]+$
-              description: "What the disks are called, such as ssd."
+              description: Disk type tag such as ssd.
             replicas: &disks
               type: integer
               minimum: 1
               maximum: 64
-              description: Servers with a disk each.
+              description: Number of volume servers.
               x-kubernetes-validations:
                 - rule: self >= oldSelf
                   message: "cannot shrink: objects would go with the disks"
-            size: { is: size, description: Each disk. }
+            size: { is: size, description: Disk size per volume server. }
             storageClass: { is: storageClass }
             resources: { is: resources }
             resourcesPreset: { is: preset }
       zones:
         is: byName
-        description: "Zones by name, for the topology MultiZone."
+        description: Zones by name for the MultiZone topology.
         maxProperties: 8
         additionalProperties:
           properties:
@@ -103,17 +103,17 @@ spec:
               type: string
               maxLength: 63
               pattern: ^[A-Za-z0-9_.-]+$
-              description: What SeaweedFS calls the zone.
+              description: SeaweedFS data center name of the zone.
             nodeSelector:
               type: string
               maxLength: 1000
-              description: "Labels of the zone's hosts, one a line, such as rack: a."
+              description: "Node labels of the zone, one per line, such as rack: a."
             replicas: *disks
-            size: { is: size, description: Each disk. }
+            size: { is: size, description: Disk size per volume server. }
             storageClass: { is: storageClass }
             pools: *pools
       replicas: { <<: *disks, default: 2 }
-      size: { is: size, default: 10Gi, description: Each disk. }
+      size: { is: size, default: 10Gi, description: Disk size per volume server. }
       storageClass: { is: storageClass }
       diskType: { <<: *kind, default: "", pattern: "^[a-z0-9]*$" }
       resources: { is: resources }

@@ -2,38 +2,38 @@
 kind: TCPBalancer
 plural: tcpbalancers
 prefix: tcp-balancer-
-description: A load balancer for HTTP and HTTPS that leaves certificates to the servers.
+description: A TCP load balancer for HTTP and HTTPS with TLS passthrough.
 
 spec:
-  replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Balancers. }
+  replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of HAProxy replicas. }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
   external: { is: external }
   httpAndHttps:
-    description: Where connections go.
+    description: Backend settings.
     properties:
       mode:
         {
           type: string,
           enum: [tcp, tcp-with-proxy],
           default: tcp,
-          description: "With proxy, servers are told the client's address by the PROXY protocol.",
+          description: Whether to send client addresses to the backends with the PROXY protocol.,
         }
       targetPorts:
-        description: Ports of the servers.
+        description: Backend ports.
         properties:
-          http: { type: integer, minimum: 1, maximum: 65535, default: 80, description: For HTTP. }
+          http: { type: integer, minimum: 1, maximum: 65535, default: 80, description: Backend HTTP port. }
           https:
-            { type: integer, minimum: 1, maximum: 65535, default: 443, description: For HTTPS. }
+            { type: integer, minimum: 1, maximum: 65535, default: 443, description: Backend HTTPS port. }
       endpoints:
-        description: Names or addresses of the servers.
+        description: Host names or IP addresses of the backends.
         maxItems: 100
         x-kubernetes-list-type: set
         items: { type: string, maxLength: 253, pattern: "^[A-Za-z0-9.:-]+$" }
   whitelistHTTP:
-    { type: boolean, default: false, description: Whether only the networks below may connect. }
+    { type: boolean, default: false, description: Accept connections only from the networks in whitelist. }
   whitelist:
-    description: "Networks of clients, such as 192.0.2.0/24."
+    description: Allowed client networks such as 192.0.2.0/24.
     maxItems: 100
     items: { type: string, maxLength: 49, pattern: "^[0-9A-Fa-f.:/]+$" }
 rules:

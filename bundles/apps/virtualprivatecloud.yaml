@@ -3,40 +3,40 @@ kind: VirtualPrivateCloud
 plural: virtualprivateclouds
 prefix: virtualprivatecloud-
 shortNames: [vpc]
-description: Networks of a tenant that nobody else reaches.
+description: An isolated virtual private cloud (VPC) on Kube-OVN.
 
 spec:
   subnets:
-    description: Subnets. Those of one cloud reach each other.
+    description: Subnets of the VPC. Traffic between them is routed.
     maxItems: 64
     x-kubernetes-list-type: map
     x-kubernetes-list-map-keys: [name]
     items:
       required: [name]
       properties:
-        name: { type: string, maxLength: 63, minLength: 1, description: Name within the cloud. }
+        name: { type: string, maxLength: 63, minLength: 1, description: Subnet name within the VPC. }
         cidr:
           type: string
           default: ""
           maxLength: 100
           pattern: ^([0-9a-fA-F.:]+/[0-9]{1,3}(,[0-9a-fA-F.:]+/[0-9]{1,3})?)?$
-          description: "Addresses, such as 10.1.0.0/24; also IPv4 and IPv6 with a comma between."
+          description: CIDR such as 10.1.0.0/24, or comma-separated IPv4 and IPv6 CIDRs.
   peers:
-    description: "Clouds of other tenants that it reaches, once those name this one, too."
+    description: VPCs to peer with. Each VPC must list the other.
     maxItems: 64
     items:
       required: [tenantNamespace, vpcName]
       properties:
-        tenantNamespace: { type: string, maxLength: 63, description: Namespace of that tenant. }
-        vpcName: { type: string, maxLength: 200, description: Name of the cloud there. }
+        tenantNamespace: { type: string, maxLength: 63, description: Namespace of the peer VPC. }
+        vpcName: { type: string, maxLength: 200, description: Name of the peer VPC. }
   routes:
-    description: Where packets for other addresses go.
+    description: Static routes.
     maxItems: 64
     items:
       required: [cidr, nextHopIP]
       properties:
         cidr: { type: string, maxLength: 50, description: "Destination, such as 10.9.0.0/16." }
-        nextHopIP: { type: string, maxLength: 50, description: Address in one of the subnets. }
+        nextHopIP: { type: string, maxLength: 50, description: Next hop address in one of the VPC's subnets. }
 rules:
   - rule: self.subnets.all(one, one.cidr != "")
     message: each subnet needs a cidr

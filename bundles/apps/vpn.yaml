@@ -5,25 +5,25 @@ prefix: vpn-
 description: A VPN for users of Outline and other Shadowsocks clients.
 
 spec:
-  replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Servers. }
+  replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas. }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
   external:
-    { is: external, description: "Whether servers see the addresses of clients, not of hosts." }
+    { is: external, description: Preserve the source addresses of clients. }
   host:
     type: string
     default: ""
     maxLength: 253
     pattern: "^[A-Za-z0-9.:-]*$"
-    description: Name or address in the users' links; empty takes what the load balancer got.
+    description: Host name or IP address in the users' access links; empty uses the load balancer's address.
   users:
     is: byName
-    description: Users by name. Without a password one is made.
+    description: Users by name. Omitted passwords are generated.
     additionalProperties:
       properties:
-        password: { type: string, minLength: 1, maxLength: 200, description: Their password. }
+        password: { type: string, minLength: 1, maxLength: 200, description: The user's password. }
   externalIPs:
-    description: Addresses to listen on, out of those that the platform allows.
+    description: External IPs to listen on, from those that the platform allows.
     maxItems: 16
     items: { type: string, maxLength: 45, pattern: "^[0-9A-Fa-f.:]+$" }
 

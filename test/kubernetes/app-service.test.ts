@@ -34,10 +34,10 @@ it('tells what can be ordered, with its fields', async () => {
   const { appKinds } = await admin('ListAppKinds', {})
   expect(appKinds).toContainEqual({
     ...{ kind: 'Postgres', forTenants: true },
-    description: 'A PostgreSQL database with copies and backups.',
+    description: 'A replicated PostgreSQL database with backups.',
   })
   const { appKind } = await admin('GetAppKind', { kind: 'Postgres' })
-  expect(JSON.parse(appKind.schema).properties.size.description).toBe('Disk of each server.')
+  expect(JSON.parse(appKind.schema).properties.size.description).toBe('Volume size per replica.')
   await expect(admin('GetAppKind', { kind: 'Postgers' })).rejects.toMatchObject({
     ...{ code: 'NOT_FOUND', details: [expect.stringMatching(/^kinds are Bucket, /)] },
   })

@@ -50,7 +50,7 @@ it('has a kind for every file, with a description of each field', async () => {
     const plural = /^plural: (\w+)$/m.exec(text)?.[1]
     await shows(new RegExp(`^${plural}.${APPS}$`, 'm'), 'api-resources', '-o', 'name')
   }
-  await shows(/Disk of each server/, 'explain', 'postgres.spec.size')
+  await shows(/Volume size per replica/, 'explain', 'postgres.spec.size')
 })
 
 it('makes objects that the API server takes', async () => {
