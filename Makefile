@@ -135,5 +135,5 @@ bench-machines: node_modules/.installed ## Measure guests that start and move, b
 bench-kubernetes: node_modules/.installed ## Measure the layer before a real API server, with thousands of objects
 	BENCH_ONLY=kubernetes,restart,orders node test/bench/main.ts
 
-bench-storage: node_modules/.installed ## Measure replicated volumes beside bare commands, in the lab [BENCH_FULL=1]
+bench-storage: node_modules/.installed ## Measure replicated volumes beside bare commands, in the lab [BENCH_ROWS=fio,boot,failover BENCH_FULL=1]
 	BENCH_ONLY=storage node test/bench/main.ts
