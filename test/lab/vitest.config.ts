@@ -1,7 +1,9 @@
 import { defineConfig } from 'vitest/config'
 import { WAIT_MS } from './guest-shell.ts'
 
-const DRBD_9 = ['failover', 'quorum'].map((name) => `test/lab/scenarios/${name}.lab.ts`)
+const DRBD_9 = ['failover', 'quorum', 'random-faults', 'transitions'].map(
+  (name) => `test/lab/scenarios/${name}.lab.ts`,
+)
 
 export default defineConfig({
   test: {

@@ -43,8 +43,7 @@ const FAULTS: readonly Fault[] = [
   async function isolation(world, signal) {
     const { name } = someHost(world)
     world.note(`${name} reaches no other host`)
-    for (const other of world.hosts)
-      if (other.name !== name) world.replication.setLink(name, other.name, false)
+    world.replication.isolate(name)
     await sleep(world.clock, world.rng.next() * 30_000, signal)
     joinHosts(world)
   },

@@ -17,12 +17,13 @@ import {
   mayShare,
   nodeOf,
   peerOf,
+  reachesData,
   suspendedBy,
 } from './fake-group.ts'
 import { compareGenerations } from './fake-metadata.ts'
 import { updateQuorum } from './fake-quorum.ts'
 import { compareEnds, stopSync, turnSyncs } from './fake-sync.ts'
-import { advanceWrites, failWrites } from './fake-writes.ts'
+import { advanceWrites, failWrites, outdateOthers } from './fake-writes.ts'
 
 /** How long hosts take to find each other. */
 const HANDSHAKE_MS = 200
@@ -36,8 +37,12 @@ export const pairOf = (a: string, b: string): string => [a, b].sort().join('|')
 /** Derives everything that follows from the present state of a volume. */
 export function settle(fabric: Fabric, group: Group): void {
   const again = () => settle(fabric, group)
-  for (const link of [...group.links])
-    if (!mayConnect(fabric, group, ...link.ends)) dropLink(fabric, group, link)
+  const lost = [...group.links].filter(({ ends }) => !mayConnect(fabric, group, ...ends))
+  for (const link of lost) dropLink(fabric, group, link)
+  // A replica that loses the primary asks the others, and outdates itself if they still reach it.
+  for (const end of lost.flatMap(({ ends, up }) => (up ? ends : [])))
+    if (end.primary && reachesData(group, end))
+      outdateOthers(group, end, new Set(connectedTo(group, end)))
   const members = [...group.members.values()]
   members.forEach((member, index) => {
     for (const other of members.slice(index + 1))

@@ -116,7 +116,7 @@ function send(fabric: Fabric, group: Group, item: Write, again: () => void): voi
  * Whoever a write passes by, and still can be told, knows from then on that its data is old: it
  * must not be taken for the newest when the others are gone.
  */
-function outdateOthers(group: Group, primary: Member, targets: ReadonlySet<Member>): void {
+export function outdateOthers(group: Group, primary: Member, targets: ReadonlySet<Member>): void {
   const reachable = reachableFrom(group, primary)
   for (const member of reachable) {
     const data = dataOf(member)

@@ -14,7 +14,9 @@ import { openShells } from './shells.ts'
 
 /** The first two hosts of a lab, without any resource. */
 export async function createLabHarness(lab: Lab): Promise<ReplicationHarness> {
-  const [first, second] = await Promise.all(['n1', 'n2'].map((name) => open(lab.host(name))))
+  const [first, second] = await Promise.all(
+    ['n1', 'n2'].map((name) => openReplicationHost(lab.host(name))),
+  )
   if (first === undefined || second === undefined)
     throw new Error('the lab has less than two hosts')
   return {
@@ -33,7 +35,10 @@ export async function createLabHarness(lab: Lab): Promise<ReplicationHarness> {
   }
 }
 
-async function open(guest: LabHost): Promise<ReplicationHost & { close(): Promise<void> }> {
+/** A real driver for the kernel of one lab node. */
+export async function openReplicationHost(
+  guest: LabHost,
+): Promise<ReplicationHost & { close(): Promise<void> }> {
   const shells = await openShells(guest)
   await shells.ok('modprobe loop')
   const base = await mkdtemp(join(tmpdir(), `keelson-drbd-${guest.name}-`))
