@@ -3,34 +3,33 @@
  * gives its hosts such a module.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { type LabCluster, startLabCluster } from '../cluster.ts'
-import { type Lab, startLab } from '../index.ts'
+import type { LabCluster } from '../cluster.ts'
+import type { Lab } from '../index.ts'
 import { readSum, write } from './data.ts'
-import { diskfulNodes, isEqual } from './replicas.ts'
+import { createJournal } from './journal.ts'
+import { isolate, rejoin } from './partitions.ts'
+import { connectedTo, diskfulNodes, hasNoDifferences, isEqual } from './replicas.ts'
+import { type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
+let storage: StorageCluster
 let lab: Lab
 let cluster: LabCluster
 beforeAll(async () => {
-  lab = await startLab({ name: 'quorum' })
-  cluster = await startLabCluster(lab)
-  for (const { disk, name } of lab.hosts)
-    await keelson(`pool create fast --node ${name} --kind LVM_THIN --disks ${disk('d1')}`)
+  storage = await startStorageCluster('quorum')
+  ;({ cluster, lab } = storage)
 })
-afterAll(async () => {
-  await cluster?.[Symbol.asyncDispose]()
-  await lab?.[Symbol.asyncDispose]()
-})
+afterAll(() => storage?.[Symbol.asyncDispose]())
 
-const keelson = (command: string) => cluster.ask(...command.split(' '), '--timeout', '5m')
+const keelson = (command: string) => storage.keelson(command)
+const run = (command: string) => cluster.run(...command.split(' '))
 const host = (name: string) => lab.host(name)
-
-async function cutPowerAndReturn(name: string, meanwhile: () => Promise<void>): Promise<void> {
-  await host(name).powerCut()
-  await cluster.untilNode(name, 'OFFLINE')
-  await meanwhile()
-  await host(name).boot()
-  await cluster.startAgent(name)
-}
+const untilNoQuorum = (volume: string, node: string) =>
+  cluster.untilVolume(volume, ({ status }) =>
+    status.replicas.some(
+      (one: { node: string; replication?: { quorum?: boolean } }) =>
+        one.node === node && one.replication?.quorum === false,
+    ),
+  )
 
 describe('three replicas', () => {
   let sum: string
@@ -44,7 +43,7 @@ describe('three replicas', () => {
   })
 
   it('are written on while one host has no power', async () => {
-    await cutPowerAndReturn('n3', async () => {
+    await storage.whilePoweredOff('n3', async () => {
       sum = await write(host('n1'), 'data', 'two of three')
     })
     await cluster.untilVolume('data', isEqual)
@@ -68,8 +67,13 @@ describe('three replicas', () => {
   })
 
   it('are used elsewhere with all data when the host that used them has no power', async () => {
-    await cutPowerAndReturn('n1', async () => {
-      await keelson('volume attach data --node n2 --force')
+    // Its last report says that it lost its peers, which must not make their data count as old.
+    isolate(lab, 'n1')
+    await untilNoQuorum('data', 'n1')
+    await storage.whilePoweredOff('n1', async () => {
+      rejoin(lab, 'n1')
+      await storage.takeOver('data', 'n2')
+      expect((await run('node delete n1 --lost --dry-run')).stdout).not.toMatch(/Lost volumes/)
       expect(await readSum(host('n2'), 'data')).toBe(sum)
       sum = await write(host('n2'), 'data', 'without n1')
     })
@@ -77,19 +81,122 @@ describe('three replicas', () => {
     await keelson('volume detach data')
     await keelson('volume attach data --node n1')
     expect(await readSum(host('n1'), 'data')).toBe(sum)
+    await keelson('volume detach data')
+    await keelson('volume delete data')
+  })
+})
+
+describe('a mounted volume with a writer', () => {
+  const journal = createJournal('files', true)
+
+  it('restores from a snapshot with identical replicas', async () => {
+    await keelson('volume create files --size 32MiB --class ext4')
+    await storage.takeOver('files', 'n1')
+    await journal.start(host('n1'))
+    await cluster.untilVolume('files', hasNoDifferences)
+    const before = [...journal.acknowledged]
+    await storage.takeSnapshot('live', 'files')
+    await journal.progress()
+    expect((await keelson('snapshot show live')).snapshot.status.moment.replicasEqual).toBe(true)
+    await keelson('snapshot restore live --to copy')
+    await storage.expectEqualBytes('copy')
+    await keelson('volume attach copy --node n3')
+    await journal.expectRecords(host('n3'), 'copy', before)
+    await keelson('volume detach copy')
+    await keelson('volume delete copy')
+  })
+
+  it('writes again after a partition interrupts a snapshot', async () => {
+    isolate(lab, 'n1')
+    expect((await run('snapshot create torn --volume files')).code).toBe(6)
+    await untilNoQuorum('files', 'n1')
+    rejoin(lab, 'n1')
+    await journal.progress()
+    await cluster.untilVolume('files', isEqual)
+  })
+
+  it('fails over from a partitioned node, which rejoins without a reboot', async () => {
+    await storage.whilePartitioned('n1', async () => {
+      await storage.takeOver('files', 'n2')
+      await journal.start(host('n2'))
+    })
+    const { status } = await cluster.untilVolume('files', isEqual)
+    expect(JSON.stringify(status.conditions)).not.toContain('SplitBrain')
+    await journal.stop(host('n1'))
+    await journal.stop(host('n2'))
+    await storage.expectEqualBytes('files')
+  })
+
+  it('is not detached under a read-only mount, and the mount is named', async () => {
+    await host('n2').ok('mount -o ro /run/keelson/volumes/files /mnt/files')
+    await keelson('volume detach files --no-wait')
+    const refusal = async () => (await run('volume attach files --node n1')).stderr
+    await expect.poll(refusal).toContain('mounted at /mnt/files')
+    await host('n2').ok('umount /mnt/files')
+    await storage.takeOver('files', 'n1')
+    await journal.expectRecords(host('n1'), 'files', journal.acknowledged)
+    await keelson('volume detach files')
+  })
+
+  it('resyncs after restoring or rolling back a snapshot whose replicas differ', async () => {
+    await cluster.untilVolume('files', hasNoDifferences)
+    await host('n3').ok(
+      'dd if=/dev/urandom of=$(drbdadm sh-ll-dev files) bs=4k seek=8000 count=1 oflag=direct',
+    )
+    expect((await run('volume verify files --timeout 5m')).stdout).toContain('4KiB')
+    await storage.takeSnapshot('unequal', 'files')
+    await keelson('snapshot restore unequal --to copy')
+    await storage.expectEqualBytes('copy')
+    await keelson('volume delete copy')
+    await keelson('snapshot rollback unequal')
+    await storage.expectEqualBytes('files')
   })
 })
 
 describe('two replicas and a witness', () => {
   it('go on with one of them', async () => {
-    await keelson('volume create pair --size 256MiB --replicas 2 --pool fast')
+    await keelson('volume create pair --size 32MiB --class pair')
     const volume = await cluster.untilVolume('pair', isEqual)
     expect(volume.status.replicas).toHaveLength(3)
     const [user = '', other = ''] = diskfulNodes(volume)
     await keelson(`volume attach pair --node ${user}`)
-    await cutPowerAndReturn(other, async () => {
+    await storage.whilePoweredOff(other, async () => {
       await write(host(user), 'pair', 'with the witness')
     })
     await cluster.untilVolume('pair', isEqual)
+  })
+
+  it('need --force when the survivor rebooted and the primary is confirmed off', async () => {
+    const [user = '', survivor = ''] = diskfulNodes(await cluster.untilVolume('pair', isEqual))
+    const sum = await readSum(host(user), 'pair')
+    await host(survivor).powerCut()
+    await cluster.untilVolume('pair', connectedTo(survivor, false))
+    await write(host(user), 'pair', 'to be given up')
+    await storage.whilePoweredOff(user, async () => {
+      await host(survivor).boot()
+      await cluster.startAgent(survivor)
+      await untilNoQuorum('pair', survivor)
+      await expect.poll(() => keelson(`node confirm-off ${user} --reason test`)).toBeDefined()
+      expect((await run(`volume attach pair --node ${survivor}`)).stderr).toContain('has no quorum')
+      await expect
+        .poll(() => keelson(`volume attach pair --node ${survivor} --force`))
+        .toBeDefined()
+      expect(await readSum(host(survivor), 'pair')).toBe(sum)
+      await write(host(survivor), 'pair', 'without quorum')
+    })
+    await storage.expectEqualBytes('pair')
+  })
+})
+
+describe('a paused resync', () => {
+  it('also holds a replica that is added later', async () => {
+    await keelson('volume create paused --size 16MiB --replicas 2 --no-tie-breaker')
+    const [node = ''] = diskfulNodes(await cluster.untilVolume('paused', isEqual))
+    await keelson('volume resync paused --pause')
+    await keelson('volume replica add paused --no-wait')
+    const status = 'drbdsetup status paused --verbose'
+    await host(node).waitFor(`[ $(${status} | grep -c resync-suspended:user) = 2 ]`)
+    await keelson('volume resync paused --resume')
+    await storage.expectEqualBytes('paused')
   })
 })

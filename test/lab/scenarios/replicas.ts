@@ -11,6 +11,7 @@ interface Peer {
   readonly node: string
   readonly connection: string
   readonly disk: string
+  readonly outOfSyncBytes?: string
 }
 
 /** The part of a volume that this is about. */
@@ -47,4 +48,9 @@ export function isEqual(volume: Volume): boolean {
     replicas.every(({ node, replication }) => isCurrent({ ...replication, node })) &&
     peersOf(volume).every((peer) => peer.connection === 'Connected' && isCurrent(peer))
   )
+}
+
+/** Whether all replicas are up to date, and no block is marked out of sync between them. */
+export function hasNoDifferences(volume: Volume): boolean {
+  return isEqual(volume) && peersOf(volume).every(({ outOfSyncBytes }) => !Number(outOfSyncBytes))
 }

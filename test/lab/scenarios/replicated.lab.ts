@@ -8,7 +8,7 @@ import { type LabCluster, startLabCluster } from '../cluster.ts'
 import { FULL_MATRIX, type Lab, startLab } from '../index.ts'
 import { readSum, write } from './data.ts'
 import { itInFull } from './in-full.ts'
-import { connectedTo, isEqual } from './replicas.ts'
+import { connectedTo, diskfulNodes, isEqual } from './replicas.ts'
 
 /** Kinds of pools; LAB_POOLS names others. CI has thin LVM in the scenario of faults. */
 const KINDS = (process.env.LAB_POOLS ?? (FULL_MATRIX ? 'LVM_THIN ZFS_THIN' : 'ZFS_THIN')).split(' ')
@@ -45,10 +45,11 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   }
 
   it('begins as equal on two hosts, without copying anything', async () => {
-    await keelson('volume create data --size 128MiB --replicas 2 --pool fast')
+    // Without quorum DRBD 8.4 and 9 behave alike. `quorum.lab.ts` covers the tie-breaker.
+    await keelson('volume create data --size 128MiB --replicas 2 --pool fast --no-tie-breaker')
     const { volume } = await keelson('volume show data')
     expect(volume.status.phase).toBe('VOLUME_PHASE_READY')
-    expect(volume.status.replicas).toHaveLength(2)
+    expect(diskfulNodes(volume).sort()).toEqual(['n1', 'n2'])
   })
 
   it('is used on one host at a time', async () => {

@@ -1,0 +1,87 @@
+/** Three lab nodes with a thin LVM pool each, and what the DRBD 9 scenarios do to them. */
+import { expect } from 'vitest'
+import { type LabCluster, startLabCluster } from '../cluster.ts'
+import { type Lab, startLab } from '../index.ts'
+import { isolate, rejoin } from './partitions.ts'
+import { diskfulNodes, isEqual } from './replicas.ts'
+
+/** An emulated node on a busy machine can take more than DRBD's default 0.5 s to answer a ping. */
+const PATIENT = '--drbd-option net.ping-timeout=40'
+
+/** The cluster ends with its scope, and the lab with it. */
+export interface StorageCluster extends AsyncDisposable {
+  readonly lab: Lab
+  readonly cluster: LabCluster
+  /** Runs a command that must succeed; resolves to its JSON. */
+  keelson(command: string): ReturnType<LabCluster['ask']>
+  /** Attaches without `--force`, as soon as the other nodes have noticed the primary's loss. */
+  takeOver(volume: string, node: string): Promise<void>
+  /** Retries, because a snapshot is given up when emulated nodes exceed its lease. */
+  takeSnapshot(name: string, volume: string): Promise<void>
+  whilePoweredOff(node: string, meanwhile: () => Promise<void>): Promise<void>
+  /** The node reaches neither its peers nor the coordinator. */
+  whilePartitioned(node: string, meanwhile: () => Promise<void>): Promise<void>
+  /** Compares the backing devices of an idle volume, below DRBD. */
+  expectEqualBytes(volume: string): Promise<void>
+}
+
+/** Starts the lab of that name, with the pool `fast` and the classes `ext4` and `pair`. */
+export async function startStorageCluster(name: string): Promise<StorageCluster> {
+  await using stack = new AsyncDisposableStack()
+  const lab = stack.use(await startLab({ name }))
+  const cluster = stack.use(await startLabCluster(lab))
+  const keelson = (command: string) => cluster.ask(...command.split(' '), '--timeout', '5m')
+  for (const host of lab.hosts)
+    await keelson(`pool create fast --node ${host.name} --kind LVM_THIN --disks ${host.disk('d1')}`)
+  await keelson(`class create ext4 --replicas 3 --filesystem ext4 ${PATIENT}`)
+  await keelson(`class create pair --replicas 2 ${PATIENT}`)
+  const owned = stack.move()
+  return {
+    lab,
+    cluster,
+    keelson,
+    async takeOver(volume, node) {
+      await expect.poll(() => keelson(`volume attach ${volume} --node ${node}`)).toBeDefined()
+    },
+    async takeSnapshot(snapshot, volume) {
+      for (let tries = 1; ; tries++) {
+        await cluster.untilVolume(volume, isEqual)
+        const { code, stderr } = await cluster.run(
+          'snapshot',
+          'create',
+          snapshot,
+          '--volume',
+          volume,
+        )
+        if (code === 0) return
+        expect(tries, stderr).toBeLessThan(6)
+        await cluster.run('snapshot', 'delete', snapshot, '--timeout', '5m')
+      }
+    },
+    async whilePoweredOff(node, meanwhile) {
+      await lab.host(node).powerCut()
+      await cluster.untilNode(node, 'OFFLINE')
+      await meanwhile()
+      await lab.host(node).boot()
+      await cluster.startAgent(node)
+      await cluster.untilNode(node, 'ONLINE')
+    },
+    async whilePartitioned(node, meanwhile) {
+      isolate(lab, node)
+      await lab.host(node).setControlLink(false)
+      await cluster.untilNode(node, 'OFFLINE')
+      await meanwhile()
+      rejoin(lab, node)
+      await lab.host(node).setControlLink(true)
+      await cluster.untilNode(node, 'ONLINE')
+    },
+    async expectEqualBytes(volume) {
+      const found = await cluster.untilVolume(volume, isEqual)
+      const script = `set -o pipefail; dd if=$(drbdadm sh-ll-dev ${volume}) bs=1M \\
+        count=${found.spec.sizeBytes} iflag=direct,count_bytes status=none | md5sum`
+      const sums = await Promise.all(diskfulNodes(found).map((node) => lab.host(node).ok(script)))
+      expect(sums, `replicas of ${volume}`).toEqual(Array(found.spec.replicas).fill(sums[0]))
+    },
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+  }
+}
