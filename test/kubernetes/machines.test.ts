@@ -255,6 +255,27 @@ it('runs machines that were made without Kubernetes, too', async () => {
   await shows(/^((?!plain).)*$/s, 'get', 'persistentvolumeclaims,persistentvolumes', ...IN)
 })
 
+it('leaves a VM to libvirt if that is the setting, also after the setting changes', async () => {
+  const engine = async (...args: string[]) =>
+    (await keelson('cluster', 'vm-engine', ...args, '-o', 'json')).json().status
+  const runsOn = () =>
+    until('the VM to run', async () => {
+      const { status } = (await keelson('vm', 'show', 'native', '-o', 'json')).json().virtualMachine
+      return status.phase.endsWith('RUNNING') ? status.engine.name : undefined
+    })
+  expect(await engine('set', 'libvirt')).toMatchObject({ kubevirtInstalled: true })
+  await keelson('vm', 'create', 'native', '--cpu', '1', '--memory', '1GiB', '--node', HOSTS[0]!)
+  expect(await runsOn()).toBe('libvirt')
+  expect(await engine('set', 'auto')).toMatchObject({ engine: 'KubeVirt' })
+  for (const verb of ['stop', 'start'])
+    expect(await keelson('vm', verb, 'native')).toMatchObject({ code: 0 })
+  expect(await runsOn()).toBe('libvirt')
+  expect(await kubectl('get', 'virtualmachines.kubevirt.io', '-A', '-o', 'name')).not.toContain(
+    'native',
+  )
+  expect(await keelson('vm', 'delete', 'native')).toMatchObject({ code: 0 })
+})
+
 it('gives a machine the life that it has on hosts without Kubernetes', async () => {
   const ask = askerOf(keelson)
   await ask('vm create lived --cpu 1 --memory 1GiB --disk 1GiB,replicas=3')

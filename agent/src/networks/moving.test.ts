@@ -4,6 +4,7 @@ import {
   createTenant,
   createTestHosts,
   type Guest,
+  groupItem,
   type TestHost,
   type TestHosts,
 } from './testing/index.ts'
@@ -11,6 +12,7 @@ import {
 const red = createTenant('red', 51)
 /** The one that moves, on both its hosts. */
 const ADDRESSES = ['10.1.0.12', 'fd00:1::12']
+const HTTP_ONLY = { direction: 'Ingress', protocol: 'Tcp', fromPort: 80, toPort: 80 } as const
 
 let world: TestHosts
 let [h1, h2, h3]: readonly TestHost[] = []
@@ -33,6 +35,7 @@ function items(host: TestHost, next?: { node: string; tunnelAddress: string }): 
     red.network(host),
     ...[red.port(21, h1!), red.port(22, h2!), red.port(23, h3!)],
     red.port(12, h1!, next && { next }),
+    ...(host === h3 ? [] : [groupItem(0, [red.port(12, h1!)], [HTTP_ONLY])]),
   ]
 }
 
@@ -54,4 +57,7 @@ it('a guest is reached where it runs on, before any host is told that it has mov
   await after!.run('ip', 'link', 'set', 'eth0', 'up')
   await after!.run('ip', 'address', 'replace', 'fd00:1::12/64', 'dev', 'eth0', 'nodad')
   await expect.poll(answers).toEqual(Array(6).fill(after!.name))
+  // Its security group is in force there, too.
+  const blocked = await Promise.all(callers.map((caller) => caller.ask(ADDRESSES[0]!, 8080)))
+  expect(blocked).toEqual(['', '', ''])
 })

@@ -29,6 +29,7 @@ const CHANGES: Readonly<Partial<Record<Role, ReadonlySet<string>>>> = {
     'MoveVirtualMachine',
     'DeleteVirtualMachine',
     'ReportVirtualMachine',
+    'ReportKubeVirt',
     'ReportEviction',
     'ReportPodUse',
     'ReportViolations',

@@ -33,6 +33,7 @@ import {
 import { changing } from './changing.ts'
 import { left, resourceHandlers, shown } from './resource.ts'
 import type { CurrentTerm, Term } from './term.ts'
+import { vmEngineHandlers } from './vm-engine.ts'
 
 /** Most creations in one batch. */
 const LARGEST_BATCH = 256
@@ -43,6 +44,7 @@ export function virtualMachineHandlers(
 ): ServiceHandlers<typeof VirtualMachineServiceService> {
   return {
     ...resourceHandlers(current, virtualMachines),
+    ...vmEngineHandlers(current),
 
     async createVirtualMachine(request, context) {
       const { actor, term } = changing(current, context)
@@ -121,7 +123,10 @@ function creation(
   request: CreateVirtualMachineRequest,
 ): CommandOf<'CreateVirtualMachine'> {
   const asked = required(virtualMachineSpecCodec).read(request.spec, 'spec')
-  const spec = completeMachineSpec(pipeline.state, request.name, asked)
+  const spec = completeMachineSpec(pipeline.state, request.name, asked, {
+    tenant: request.tenant,
+    ...originOf(request),
+  })
   return createVirtualMachineCommand(admission, actor, { ...request, ...originOf(request) }, spec)
 }
 

@@ -8,6 +8,7 @@ import { decideRecordObserved } from './observed.ts'
 import { KINDS } from './registry.ts'
 import { enforceIsolation } from './tenant/isolation.ts'
 import { holdToQuotas } from './tenant/quota.ts'
+import { withUsageCounted } from './tenant/usage.ts'
 
 /** What concerns every kind. */
 const EVERY = {
@@ -38,9 +39,9 @@ export function decide(state: StateView, command: Command): Decision {
   // The entry is that of the command's own type, which the compiler cannot follow.
   const decision = DECISIONS[command.type](state, command as never)
   // What hosts report and controllers mend is there, whatever a quota says.
-  if (command.stamp.actor.startsWith('user/')) {
+  if (command.stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine') {
     enforceIsolation(state, decision.writes)
     holdToQuotas(state, decision.writes)
   }
-  return decision
+  return withUsageCounted(state, command.stamp, decision)
 }

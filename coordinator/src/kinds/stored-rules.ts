@@ -12,6 +12,7 @@ import { checkFloatingIps, checkRouterNetworks, storedRecords } from './network/
 import { checkMtu, checkSegment } from './network/physical.ts'
 import { admitRouterSpec } from './router/resource.ts'
 import { admitSecurityGroupSpec } from './security-group/resource.ts'
+import { checkIsolation, checkTenantInterfaces } from './tenant/isolation.ts'
 import { admitMachineSpec } from './vm/admit.ts'
 
 /** Throws the error that a request for this record would get today. */
@@ -25,9 +26,15 @@ const RULES: { readonly [K in RecordKind]?: readonly StoredRule<K>[] } = {
     (_, { spec }) => admitRouterSpec(spec),
     (state, router) => checkRouterNetworks(storedRecords(state), router),
     (state, router) => checkFloatingIps(storedRecords(state), router),
+    (state, value) => checkIsolation(state, { kind: 'router', value }),
   ],
   securityGroup: [(_, { spec }) => admitSecurityGroupSpec(spec)],
-  virtualMachine: [(_, { meta, spec }) => admitMachineSpec(meta.name, spec)],
+  virtualMachine: [
+    (_, { meta, spec }) => admitMachineSpec(meta.name, spec),
+    (_, vm) => checkTenantInterfaces(vm),
+    (state, value) => checkIsolation(state, { kind: 'virtualMachine', value }),
+  ],
+  volume: [(state, value) => checkIsolation(state, { kind: 'volume', value })],
 }
 
 /** Kinds of records that have rules. */

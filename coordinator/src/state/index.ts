@@ -1,6 +1,7 @@
 /** The cluster in memory: records, tables, indexes, invariants. Pure: no time, chance or I/O. */
 export * from './amounts.ts'
 export * from './cluster-state.ts'
+export * from './held-compute.ts'
 export type { Candidate, HostIndex } from './host-index.ts'
 export * from './invariants.ts'
 export type { Change, Journal } from './journal.ts'
@@ -21,3 +22,4 @@ export {
   useOf,
 } from './tenant-index.ts'
 export * from './tenant-restrictions.ts'
+export * from './vm-engine.ts'

@@ -28,6 +28,10 @@ export interface ClusterInfo {
   readonly forms?: StoredForms
   /** When the last whole backup was handed out; absent if none is known. */
   readonly lastBackupAt?: number
+  /** The engine that an administrator chose for new VMs; absent for "auto". */
+  readonly vmEngine?: 'libvirt' | 'KubeVirt'
+  /** The last report of the Kubernetes layer; absent if there was none. */
+  readonly kubevirtInstalled?: boolean
 }
 
 /** Forms of stored records, see `record-forms.ts`. */

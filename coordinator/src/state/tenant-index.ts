@@ -6,6 +6,7 @@
  * A tenant carries a *load*: what it uses itself and what its children are charged with. A child
  * with a quota is charged with all of it, used or not; one without shares its parent's.
  */
+
 import {
   isHidden,
   type LoadBalancer,
@@ -18,6 +19,7 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { type Amounts, addTo, amountsOf, classKey, deviceKey } from './amounts.ts'
+import { heldCompute } from './held-compute.ts'
 import type { Write } from './records.ts'
 import { type Rows, rowsOver } from './rows.ts'
 
@@ -125,15 +127,16 @@ function useOfSnapshot({ meta, status }: Snapshot): Use | undefined {
   return { tenant, direct, drawn: NOTHING }
 }
 
-/** What a machine takes of its tenant: room only while it is to run. */
-function useOfMachine({ meta, spec, status }: VirtualMachine): Use | undefined {
+/** What a machine takes of its tenant: compute while it should run, and until it has stopped. */
+function useOfMachine(vm: VirtualMachine): Use | undefined {
+  const { meta, spec, status } = vm
   const { tenant } = meta
   if (tenant === undefined) return undefined
   const outside = status.interfaces.filter((one) => one.outside)
   const addresses = outside.flatMap(({ ipAddresses }) => ipAddresses).length
   const direct = new Map([['virtualMachines', 1], ...outsideAddresses(addresses)])
-  if (spec.runPolicy === 'Halted') return { tenant, direct, drawn: NOTHING }
-  const { devices, memoryBytes, vcpus } = spec.compute
+  if (spec.runPolicy === 'Halted' && status.node === '') return { tenant, direct, drawn: NOTHING }
+  const { devices, memoryBytes, vcpus } = heldCompute(vm)
   const room = new Map([
     ['cpuMillis', vcpus * 1000],
     ['memoryBytes', memoryBytes],

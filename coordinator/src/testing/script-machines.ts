@@ -34,6 +34,7 @@ import type { Fields, World } from './world.ts'
 export const MACHINE_VERBS: Readonly<Record<string, Verb>> = {
   'vm create': (world, command, [name = '']) =>
     submit(world, 'CreateVirtualMachine', name, creation(world, command, name)),
+  'vm kubevirt-installed': (world) => submit(world, 'ReportKubeVirt', 'info', { installed: true }),
   'vm create-batch': createBatch,
   'vm update': (world, command, [name = '']) => {
     const { flag, has } = command

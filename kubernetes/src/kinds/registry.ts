@@ -5,7 +5,7 @@ import { keepOwnApps, MANAGED_APPS, managedApp } from './app/index.ts'
 import { APPS_GROUP, type App, keepApps, SDN_GROUP } from './apps-group/index.ts'
 import { hosts } from './host/index.ts'
 import { keepInstalled } from './installed/index.ts'
-import { adoptMachines, runMachines, sweepClaims } from './kubevirt/index.ts'
+import { adoptMachines, reportKubeVirt, runMachines, sweepClaims } from './kubevirt/index.ts'
 import { evictPods, keepNodes, markSwitches } from './node/index.ts'
 import { comparePersistentVolumes, keepPersistentVolumes } from './persistent-volume/index.ts'
 import { reportPodUse } from './pod/index.ts'
@@ -50,6 +50,7 @@ export function controllersOf(
     keepPersistentVolumes(world),
     comparePersistentVolumes(world),
     runMachines(world, { VMInstance: guestsOfInstances(world) }),
+    reportKubeVirt(world),
     adoptMachines(world),
     sweepClaims(world),
   ]

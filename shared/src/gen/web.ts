@@ -862,6 +862,21 @@ export const reportVirtualMachine: Method<{ readonly name?: string; readonly rep
   answer: () => ReportVirtualMachineResponseShape,
 }
 
+export const getVmEngine: Method<{ readonly virtualMachine?: string }, GetVmEngineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/GetVmEngine',
+  answer: () => GetVmEngineResponseShape,
+}
+
+export const setVmEngine: Method<{ readonly setting?: string; readonly dryRun?: boolean }, SetVmEngineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/SetVmEngine',
+  answer: () => SetVmEngineResponseShape,
+}
+
+export const reportKubeVirt: Method<{ readonly installed?: boolean }, ReportKubeVirtResponse> = {
+  path: '/keelson.v1.VirtualMachineService/ReportKubeVirt',
+  answer: () => ReportKubeVirtResponseShape,
+}
+
 export interface GetReplicationSettingsResponse {
   readonly settings?: model.ReplicationSettings
 }
@@ -1730,6 +1745,17 @@ export interface DeleteVirtualMachineResponse {
 }
 
 export interface ReportVirtualMachineResponse {
+}
+
+export interface GetVmEngineResponse {
+  readonly status?: model.VmEngineStatus
+}
+
+export interface SetVmEngineResponse {
+  readonly status?: model.VmEngineStatus
+}
+
+export interface ReportKubeVirtResponse {
 }
 
 const GetReplicationSettingsResponseShape: Shape = {
@@ -4263,6 +4289,7 @@ const HostReservationShape: Shape = {
   hugepageSizeBytes: 0,
   numaNodes: [() => NumaReservationShape],
   devices: [() => DeviceReservationShape],
+  heldCompute: { maybe: () => ComputeDemandShape },
 }
 
 const NumaReservationShape: Shape = {
@@ -4358,4 +4385,21 @@ const DeleteVirtualMachineResponseShape: Shape = {
 }
 
 const ReportVirtualMachineResponseShape: Shape = {
+}
+
+const GetVmEngineResponseShape: Shape = {
+  status: { maybe: () => VmEngineStatusShape },
+}
+
+const VmEngineStatusShape: Shape = {
+  setting: '',
+  kubevirtInstalled: false,
+  engine: '',
+}
+
+const SetVmEngineResponseShape: Shape = {
+  status: { maybe: () => VmEngineStatusShape },
+}
+
+const ReportKubeVirtResponseShape: Shape = {
 }

@@ -1,4 +1,5 @@
 /** `keelson cluster`: health, verification, backups, care for replicas, who may come in. */
+
 import type { VerbGroup } from '../../verb/index.ts'
 import { adopt } from './adopt/index.ts'
 import { backup } from './backup.ts'
@@ -8,10 +9,11 @@ import { restore } from './restore.ts'
 import { status } from './status.ts'
 import { token } from './token/index.ts'
 import { verify } from './verify.ts'
+import { vmEngine } from './vm-engine.ts'
 
 /** The noun. */
 export const cluster: VerbGroup = {
   name: 'cluster',
   summary: 'manage cluster health, backups, tokens and replication',
-  verbs: [status, verify, backup, restore, replication, token, joinToken, adopt],
+  verbs: [status, verify, backup, restore, replication, vmEngine, token, joinToken, adopt],
 }

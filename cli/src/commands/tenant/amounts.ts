@@ -115,3 +115,10 @@ export function sortsOf(all: readonly (TenantResources | undefined)[]): readonly
   )
   return [...PLAIN, ...named].filter(({ read }) => known.some((one) => read(one) !== undefined))
 }
+
+/** The flag for a tenant's priority ceiling. */
+export const maxPriority = wholeNumber(
+  'number',
+  "highest VM priority that the tenant may set (default: the parent's, or 1000)",
+  [0, 2 ** 31 - 1],
+)

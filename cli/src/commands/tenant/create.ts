@@ -1,7 +1,7 @@
 import { CreateTenantResponse, TenantResources, TenantServiceService } from '@keelson/shared/api'
 import { outcomeView, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, labels, mutating, text, texts } from '../../verb/index.ts'
-import { amountFlags, withAmounts } from './amounts.ts'
+import { amountFlags, maxPriority, withAmounts } from './amounts.ts'
 import { tenantKind } from './kind.ts'
 
 /** `tenant create`. */
@@ -14,6 +14,7 @@ export const create = defineVerb({
   args: { name: argument('name of the tenant: words of a-z and 0-9 with "-" between them') },
   flags: {
     ...amountFlags,
+    maxPriority,
     class: texts('name', 'allow only these storage classes; may be repeated', {
       complete: 'class',
     }),
@@ -34,6 +35,7 @@ export const create = defineVerb({
         parent: '',
         quota: withAmounts(TenantResources.fromPartial({}), flags),
         isolationLevel: 0,
+        maxPriority: flags.maxPriority,
         nodeSelector: flags.nodeSelector ?? '',
         allowedStorageClasses: [...flags.class],
       },

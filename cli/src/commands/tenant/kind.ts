@@ -49,6 +49,7 @@ export const tenantKind: Kind<Tenant> = {
       ['Trouble', trouble(item), 'warning'],
       ['Classes', spec?.allowedStorageClasses.join(', ') || 'all'],
       ['Hosts', spec?.nodeSelector || 'all'],
+      ['Max priority', String(spec?.maxPriority ?? '')],
       ...lifeFields(meta, nowMs),
     ])
     const amounts = [

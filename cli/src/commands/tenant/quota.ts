@@ -1,7 +1,7 @@
 import { TenantResources, TenantServiceService, UpdateTenantResponse } from '@keelson/shared/api'
 import { outcomeView, present, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, mutating, texts } from '../../verb/index.ts'
-import { amountFlags, withAmounts } from './amounts.ts'
+import { amountFlags, maxPriority, withAmounts } from './amounts.ts'
 import { tenantKind } from './kind.ts'
 
 /** `tenant quota`. */
@@ -14,6 +14,7 @@ export const quota = defineVerb({
   args: { name: argument('name of the tenant', 'tenant') },
   flags: {
     ...amountFlags,
+    maxPriority,
     unbounded: texts('resource', 'quota limits to remove, such as "storage"', {
       complete: [
         'cpu',
@@ -39,7 +40,11 @@ export const quota = defineVerb({
     const response = await client.call(TenantServiceService.updateTenant, {
       ...{ name, setLabels: {}, removeLabels: [], dryRun: flags.dryRun },
       expectedResourceVersion: meta!.resourceVersion,
-      spec: { ...spec!, quota: without(changed, flags.unbounded) },
+      spec: {
+        ...spec!,
+        maxPriority: flags.maxPriority ?? spec?.maxPriority,
+        quota: without(changed, flags.unbounded),
+      },
     })
     const json = UpdateTenantResponse.toJSON(response)
     if (flags.dryRun) return session.print(outcomeView(`tenant/${name}`, 'would be changed', json))

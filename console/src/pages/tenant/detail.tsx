@@ -58,6 +58,9 @@ function Parts({ of: tenant }: { readonly of: Tenant }) {
           ],
           ['Parent', spec.parent ? <a href={to('tenants', spec.parent)}>{spec.parent}</a> : 'none'],
           ['Isolation', words(status.isolationLevel)],
+          ...(spec.maxPriority === undefined
+            ? []
+            : [['Max priority', String(spec.maxPriority)] as const]),
           ...(spec.nodeSelector ? [['Nodes', spec.nodeSelector] as const] : []),
           ...(spec.allowedStorageClasses.length > 0
             ? [['Classes', spec.allowedStorageClasses.join(', ')] as const]

@@ -1,4 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest'
+import { findingsOf } from '../../findings/index.ts'
+import { desiredItems, untoldOf } from '../../kinds/index.ts'
 import { createStamps, made, replicatingHello } from '../../testing/index.ts'
 import { type Asker, type Cluster, startCluster } from './fixture.ts'
 
@@ -172,6 +174,9 @@ it('a tenant that is limited to storage classes gets nothing beyond them', async
   await expect(volume({ storageClass: 'basic', replicas: 3 })).rejects.toThrow('replica count')
   await expect(volume({ storageClass: 'gold' }, 'shop-web')).rejects.toThrow('may not use')
   expect(await volume({})).toMatchObject({ volume: { spec: { storageClass: 'basic' } } })
+  const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: GIB } } }]
+  await createVm(SHOP, 'till', { ...vmSpec('aisle'), interfaces: [], disks })
+  expect(cluster.state.volumes.get('till-root')?.spec.storageClass).toBe('basic')
   const clone = cluster.ask('CloneVolume', { volume: 'cart', name: 'copy', replicas: 3 }, SHOP)
   await expect(clone).rejects.toThrow('replica count')
   await update(ADMIN, 'Tenant', 'shop', { allowedStorageClasses: ['basic', 'gold'] })
@@ -200,4 +205,42 @@ it('a new tenant does not see the events of a deleted one with the same name', a
   expect(await cluster.ask('ListEvents', {}, BANK)).toMatchObject({
     events: [{ reason: 'TenantCreated' }],
   })
+})
+
+it('cluster status names stored records that break isolation, which stay editable', async () => {
+  const { admission, pipeline } = cluster.term
+  const router = { name: 'door', tenant: 'shop', labels: {}, spec: { networks: ['common'] } }
+  await pipeline.submit(admission.plain('CreateRouter', 'controller/older-release', router))
+  await createVm(ADMIN, 'till', vmSpec('storage'), 'shop')
+  const invalid = () =>
+    findingsOf(cluster.state, { now: 0, caExpiresAt: 2 ** 50, members: [], controllers: [] }).find(
+      ({ reason }) => reason === 'RecordInvalid',
+    )?.summary
+  await update(SHOP, 'Router', 'door', { networks: ['common', 'aisle'] })
+  expect(invalid()).toContain('router/door, vm/till')
+  await update(SHOP, 'Router', 'door', { networks: ['aisle'] })
+  await update(SHOP, 'VirtualMachine', 'till', vmSpec('aisle'))
+  expect(invalid()).toBeUndefined()
+})
+
+it('a migration target gets the security groups of a port together with the port', async () => {
+  const { ask, state, term } = cluster
+  await create(SHOP, 'SecurityGroup', 'closed', {})
+  await createVm(SHOP, 'till', { ...vmSpec('aisle'), runPolicy: 'RUN_POLICY_ALWAYS' })
+  const vm = () => state.virtualMachines.get('till')!
+  const report = {
+    name: 'KubeVirt',
+    phase: 'VIRTUAL_MACHINE_PHASE_RUNNING',
+    node: vm().status.node,
+  }
+  await ask('ReportVirtualMachine', { name: 'till', report })
+  await ask('MoveVirtualMachine', { name: 'till' })
+  const carriers = untoldOf(state, [{ kind: 'network', name: 'aisle' }])
+  await term.pipeline.submit(
+    term.admission.plain('TellCarriers', 'controller/carriers', { carriers }),
+  )
+  for (const node of [vm().status.node, vm().status.targetNode])
+    expect(desiredItems(state, node).filter(({ kind }) => kind === 'securityGroup')).toMatchObject([
+      { spec: { ports: [`${vm().meta.uid}-eth0`] } },
+    ])
 })

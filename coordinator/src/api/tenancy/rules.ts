@@ -95,6 +95,9 @@ export const RULES: Readonly<Record<string, Rule>> = {
   CaptureScreen: CHANGE,
   WriteConsole: CHANGE,
   ReportVirtualMachine: 'closed',
+  GetVmEngine: 'closed',
+  SetVmEngine: 'closed',
+  ReportKubeVirt: 'closed',
 
   // Apps in Kubernetes. The layer is told the tenant, too, and looks by itself.
   ListAppKinds: SEEN,

@@ -16,7 +16,7 @@ const THINGS: readonly RecordKind[] = ['volume', 'virtualMachine', 'snapshot', '
 
 /** A word that can be a name, with what says of what: `vm/web`, `volume "data"`. */
 const NAME =
-  /((?:volume|vm|machine|snapshot|tenant)(?:\/| "))?(?<![\w-])([a-z0-9][-a-z0-9]*)(?![\w-])/g
+  /((?:volume|vm|VM|machine|snapshot|tenant)(?:\/| "))?(?<![\w-])([a-z0-9][-a-z0-9]*)(?![\w-])/g
 
 /** The query of an image's URL can hold a signature, and download errors quote it. */
 const URL_QUERY = /(https?:\/\/[^\s?]{1,2000})\?\S*/g

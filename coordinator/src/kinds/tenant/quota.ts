@@ -2,6 +2,7 @@
  * Quotas hold because each decision is weighed as a whole before it is taken: whatever makes a
  * tenant use more is found in what is to be written, not in who asked.
  */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, lineOfTenant } from '@keelson/shared/model'
 import {
@@ -15,6 +16,7 @@ import {
   useOf,
   type Write,
 } from '../../state/index.ts'
+import { invalid } from '../common/refuse.ts'
 
 /** What is lacking under a quota, and what Kubernetes could give back of it. */
 export interface Shortage {
@@ -47,6 +49,8 @@ export function holdToQuotas(state: StateView, writes: readonly Write[]): void {
     count(useOf(write), 1)
     count(useOf({ kind, value: state.table(kind).get(id) } as Write), -1)
   }
+  // One request can make several tenants grow under the same quota.
+  const needed = new Map<string, number>()
   for (const [tenant, { direct, drawn }] of grown) {
     const standing = state.tenancy.standing(tenant)
     for (const key of new Set([...direct.keys(), ...drawn.keys()])) {
@@ -56,9 +60,21 @@ export function holdToQuotas(state: StateView, writes: readonly Write[]): void {
         drawn: plus(standing.drawn, drawn, key),
       }
       const more = ownUse(after, key) - ownUse(standing, key)
-      if (more > 0) refuseAbove(state, tenant, key, more)
+      if (more <= 0) continue
+      refuseDeviceAlias(state, tenant, key)
+      const quota = `${boundOf(state, tenant, key)?.tenant} ${key}`
+      needed.set(quota, (needed.get(quota) ?? 0) + more)
+      refuseAbove(state, tenant, key, needed.get(quota)!)
     }
   }
+}
+
+/** Placement takes "vendor.com.gpu" for "vendor.com/gpu", which would escape that device's quota. */
+function refuseDeviceAlias(state: StateView, tenant: string, key: string): void {
+  if (splitKey(key)[0] !== 'devices' || boundOf(state, tenant, key)) return
+  const dotted = (text: string): string => text.replaceAll('/', '.')
+  const bound = [...boundKeys(state, tenant)].find((one) => dotted(one) === dotted(key))
+  if (bound) invalid(`device "${nameOf(key)}" has a quota as "${nameOf(bound)}": use that name`)
 }
 
 function plus(sum: Amounts, grown: Amounts, key: string): Amounts {

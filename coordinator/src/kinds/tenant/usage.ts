@@ -1,17 +1,25 @@
 /**
- * What tenants used over time, for whoever writes bills: amounts times hours, added up by day. What
- * is there at a look counts for the time since the last one, so a pause loses nothing.
+ * What tenants used over time, for whoever writes bills: amounts times hours, added up by day. Usage
+ * is counted periodically and just before it changes, so it is constant between two counts.
  */
-import type { TenantUsage } from '@keelson/shared/model'
-import { type Amounts, type StateView, splitKey, usedBy } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { ROOT_TENANT, sameData, type TenantUsage } from '@keelson/shared/model'
+import {
+  type Amounts,
+  type StateView,
+  splitKey,
+  type Use,
+  usedBy,
+  useOf,
+  type Write,
+} from '../../state/index.ts'
+import type { CommandOf, Stamp } from '../common/command.ts'
+import { createDraft, type Decision, type Draft, MAXIMUM_WRITES } from '../common/draft.ts'
 
 /** One month of a tenant. */
 export interface MonthOfUse {
   /** Everything up to here is counted. */
   readonly countedUntil: number
-  /** Whether it used anything at the last look. */
+  /** Whether it may have used anything since then. */
   readonly isUsing: boolean
   /** Amounts times milliseconds by day, such as "2026-12-24", and by sort. */
   readonly days: Readonly<Record<string, Readonly<Record<string, number>>>>
@@ -19,6 +27,8 @@ export interface MonthOfUse {
 
 const DAY_MS = 24 * 3_600_000
 const HOUR_MS = 3_600_000
+/** Changes within this time share one count, so that a burst of requests writes little. */
+const RESOLUTION_MS = 1_000
 const GIB = 2 ** 30
 
 /** "2026-12-24". */
@@ -37,27 +47,59 @@ export function decideRecordUsage(
   { stamp, tenants }: CommandOf<'RecordTenantUsage'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  for (const tenant of tenants) {
-    const newest = newestMonth(state, tenant)
-    const used = new Map(
-      [...usedBy(state.tenancy.standing(tenant))].filter(([key]) => isBilled(key)),
-    )
-    const isUsing = used.size > 0
-    let from = newest?.isUsing ? Math.min(newest.countedUntil, stamp.now) : stamp.now
-    do {
-      const until = Math.min(stamp.now, (Math.floor(from / DAY_MS) + 1) * DAY_MS)
-      const day = dayOf(from)
-      const id = usageId(tenant, day)
-      const { days = {} } = draft.get('tenantUsage', id) ?? {}
-      const counted = until > from && isUsing
-      draft.put('tenantUsage', id, {
-        ...{ countedUntil: until, isUsing },
-        days: counted ? { ...days, [day]: grown(days[day], used, until - from) } : days,
-      })
-      from = until
-    } while (from < stamp.now)
-  }
+  for (const tenant of tenants) countUntilNow(draft, tenant, false)
   return draft.decision({ name: '' })
+}
+
+/** Adds the counts of the tenants whose billed usage the decision changes. */
+export function withUsageCounted(state: StateView, stamp: Stamp, decision: Decision): Decision {
+  // Without the root tenant, a coordinator that cannot read usage records may still lead.
+  if (!state.table('tenant').has(ROOT_TENANT)) return decision
+  const tenants = new Set(decision.writes.flatMap((write) => billedTenant(state, write) ?? []))
+  if (tenants.size === 0) return decision
+  const draft = createDraft(state, stamp)
+  // A count that spans the end of a month takes two writes. The periodic count takes the rest.
+  const spare = Math.max(0, Math.floor((MAXIMUM_WRITES - decision.writes.length) / 2))
+  for (const tenant of [...tenants].slice(0, spare)) {
+    const newest = newestMonth(state, tenant)
+    if (!newest?.isUsing || stamp.now - newest.countedUntil >= RESOLUTION_MS)
+      countUntilNow(draft, tenant, true)
+  }
+  return { ...decision, writes: [...decision.writes, ...draft.decision(decision.outcome).writes] }
+}
+
+/** The tenant whose billed usage a write changes. */
+function billedTenant(state: StateView, write: Write): string | undefined {
+  const { id, kind, value } = write
+  if (kind === 'tenant') {
+    const used = state.table(kind).get(id)?.status.kubernetesGrant?.used
+    return sameData(used, value?.status.kubernetesGrant?.used) ? undefined : id
+  }
+  const before = useOf({ kind, value: state.table(kind).get(id) } as Write)
+  const after = useOf(write)
+  const billed = (use: Use | undefined) =>
+    use ? [...use.direct, ...use.drawn].filter(([key]) => isBilled(key)) : []
+  return sameData(billed(before), billed(after)) ? undefined : (after ?? before)?.tenant
+}
+
+function countUntilNow(draft: Draft, tenant: string, isChanging: boolean): void {
+  const { stamp, state } = draft
+  const newest = newestMonth(state, tenant)
+  const used = new Map([...usedBy(state.tenancy.standing(tenant))].filter(([key]) => isBilled(key)))
+  const isUsing = used.size > 0
+  let from = isUsing && newest?.isUsing ? Math.min(newest.countedUntil, stamp.now) : stamp.now
+  do {
+    const until = Math.min(stamp.now, (Math.floor(from / DAY_MS) + 1) * DAY_MS)
+    const day = dayOf(from)
+    const id = usageId(tenant, day)
+    const { days = {} } = draft.get('tenantUsage', id) ?? {}
+    draft.put('tenantUsage', id, {
+      countedUntil: until,
+      isUsing: isUsing || isChanging,
+      days: until > from ? { ...days, [day]: grown(days[day], used, until - from) } : days,
+    })
+    from = until
+  } while (from < stamp.now)
 }
 
 function newestMonth(state: StateView, tenant: string): MonthOfUse | undefined {

@@ -24,7 +24,7 @@ import { tellCosts } from './move.ts'
 import { isOnHost, machinePhase, wantsPlace } from './phase.ts'
 import { placeAgain, refuseMachine, withoutPlace, withPlace, withTruth } from './place.ts'
 import { withPower } from './power.ts'
-import { roomWithGuest } from './room.ts'
+import { heldAfterResize, roomWithGuest } from './room.ts'
 import { checkAttachable, completeDisks, diskStatuses } from './volumes.ts'
 
 /**
@@ -56,6 +56,7 @@ export function decideUpdateVirtualMachine(
     spec,
     status: {
       ...withPower(before, spec),
+      ...heldAfterResize(before, spec.compute),
       disks: diskStatuses(spec),
       interfaces: withObserved(
         plugIn(draft, interfaceOwner(before), spec.interfaces, before.status.interfaces),

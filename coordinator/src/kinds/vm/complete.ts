@@ -6,8 +6,8 @@ import {
   type VolumeSpec,
 } from '@keelson/shared/model'
 import { commonModel, fleetView } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
-import { findVolume } from '../common/lookup.ts'
+import { defaultClassOf, type StateView } from '../../state/index.ts'
+import { findVolume, type Origin } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { isAgentEngine } from './on-host.ts'
@@ -24,9 +24,15 @@ const FIRMWARE_BYTES = 2 ** 22
 export function completeMachineSpec(
   state: StateView,
   name: string,
-  spec: VirtualMachineSpec,
+  asked: VirtualMachineSpec,
+  origin: Origin = {},
 ): VirtualMachineSpec {
   const existing = state.virtualMachines.get(name)
+  const spec = withDefaultClass(
+    asked,
+    defaultClassOf(state, (existing?.meta ?? origin).tenant ?? ''),
+    existing?.spec,
+  )
   const { compute, disks } = spec
   const had = existing?.spec.compute.cpuModel
   const isNamed = had !== undefined && !had.startsWith('host-')
@@ -35,7 +41,9 @@ export function completeMachineSpec(
   const completed = { ...spec, compute: { ...compute, cpuModel } }
   if (!compute.tpm || disks.some(isFirmware)) return completed
   if (!existing)
-    return isAgentEngine(state) ? withDisk(completed, firmwareDisk(state, spec)) : completed
+    return !origin.kubernetes && isAgentEngine(state)
+      ? withDisk(completed, firmwareDisk(state, spec))
+      : completed
   const own = existing.spec.disks.find(isFirmware)
   if (!own && !existing.spec.compute.tpm && existing.status.engine?.name === LIBVIRT)
     forbid(
@@ -43,6 +51,23 @@ export function completeMachineSpec(
       'create a volume of 4MiB, and add it to the spec as a disk with the bus FIRMWARE',
     )
   return own ? withDisk(completed, own) : completed
+}
+
+/** Gives new volumes the tenant's only class, unless the VM was created with none for that disk. */
+function withDefaultClass(
+  spec: VirtualMachineSpec,
+  storageClass: string,
+  stored: VirtualMachineSpec | undefined,
+): VirtualMachineSpec {
+  const disks = spec.disks.map((disk): VirtualMachineDisk => {
+    const { source } = disk
+    if (source.type === 'Volume' || source.newVolume.spec.storageClass !== '') return disk
+    const had = stored?.disks.find(({ name }) => name === disk.name)?.source
+    if (had?.type === 'NewVolume' && had.newVolume.spec.storageClass === '') return disk
+    const newVolume = { ...source.newVolume, spec: { ...source.newVolume.spec, storageClass } }
+    return { ...disk, source: { ...source, newVolume } }
+  })
+  return { ...spec, disks }
 }
 
 const isFirmware = ({ bus }: VirtualMachineDisk) => bus === 'Firmware'

@@ -1,5 +1,5 @@
 /**
- * Machines that agents run, with libvirt. Where Kubernetes is, KubeVirt runs them: never both, for
+ * Machines that agents run, with libvirt. KubeVirt runs the others: never both, for
  * two guests would write to one disk. So whoever has a machine first keeps it.
  */
 import type {
@@ -11,7 +11,7 @@ import type {
   VirtualMachineSpec,
 } from '@keelson/shared/model'
 import { bridgeNamed } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
+import { engineOf, needsLibvirt, type StateView, vmEngineStatus } from '../../state/index.ts'
 import { seedOf } from '../cloud-init/index.ts'
 import type { HostItem } from '../common/host-item.ts'
 import { forbid } from '../common/refuse.ts'
@@ -70,28 +70,24 @@ export const machineSort: Sort = {
 
 /** FAILED_PRECONDITION for what the engine that would run a new machine does not do. */
 export function checkEngine(state: StateView, spec: VirtualMachineSpec): void {
-  const { cloudInit, compute, disks } = spec
-  const isOurs = cloudInit || compute.firmware || disks.some(({ bus }) => bus === 'Firmware')
-  if (isOurs && isKubernetesEngine(state))
-    forbid('Kubernetes runs the machines of this cluster: a VMInstance has cloud-init and firmware')
+  if (needsLibvirt(spec) && vmEngineStatus(state).engine !== LIBVIRT)
+    forbid(
+      'KubeVirt runs the new VMs of this cluster, and takes cloud-init and firmware settings only from a VMInstance',
+      'create a VMInstance, or run: keelson cluster vm-engine set libvirt',
+    )
 }
 
 /** Whether agents run the machines that are made from now on. */
 export function isAgentEngine(state: StateView): boolean {
   const canRun = ({ status }: Node) => status.capabilities.includes(CAPABILITY)
-  return !isKubernetesEngine(state) && [...state.nodes.values()].some(canRun)
+  return vmEngineStatus(state).engine === LIBVIRT && [...state.nodes.values()].some(canRun)
 }
 
-/** Whether machines of this cluster are KubeVirt's, as far as they are made from now on. */
-function isKubernetesEngine(state: StateView): boolean {
-  return [...state.userTokens.values()].some(({ role }) => role === 'kubernetes')
-}
-
-function isRunByAgent(state: StateView, { meta, status }: VirtualMachine): boolean {
-  if (status.engine) return status.engine.name === LIBVIRT
-  const { capabilities = [] } = state.nodes.get(status.node)?.status ?? {}
+function isRunByAgent(state: StateView, vm: VirtualMachine): boolean {
+  const { engine, node } = vm.status
+  const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
   return (
-    !isKubernetesEngine(state) && meta.kubernetes === undefined && capabilities.includes(CAPABILITY)
+    engineOf(state, vm) === LIBVIRT && (engine !== undefined || capabilities.includes(CAPABILITY))
   )
 }
 

@@ -1,4 +1,5 @@
 /** What an engine says about a machine becomes its record: where it runs, and how it fares. */
+
 import type { EngineReport, VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
@@ -7,6 +8,7 @@ import { findMachine, isOnline } from '../common/lookup.ts'
 import { withObserved } from '../network/plug.ts'
 import { sayHalted } from './change.ts'
 import { canGo, endDeletion } from './delete.ts'
+import { refuseSecondEngine } from './engine-setting.ts'
 import { endMove, followMove } from './move.ts'
 import { isOnHost, wantsPlace } from './phase.ts'
 import { placeThere, withoutPlace, withPlace, withTruth } from './place.ts'
@@ -20,7 +22,8 @@ export function decideReportVirtualMachine(
   const draft = createDraft(state, stamp)
   // Said again because the first answer was lost.
   if (!report && !state.virtualMachines.has(name)) return draft.decision({ name })
-  findMachine(state, name)
+  const vm = findMachine(state, name)
+  if (report) refuseSecondEngine(state, vm, report.name)
   recordReport(draft, name, report)
   return draft.decision({ name })
 }

@@ -2,9 +2,14 @@
  * What a machine is to have holds from its next start. Until then its guest has what it began with,
  * so its host keeps room for both.
  */
-import type { HostReservation, VirtualMachine } from '@keelson/shared/model'
+import {
+  type ComputeDemand,
+  type HostReservation,
+  sameData,
+  type VirtualMachine,
+} from '@keelson/shared/model'
 import { effectivePolicy, reservationFor } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
+import { heldCompute, type StateView } from '../../state/index.ts'
 import { isOnHost } from './phase.ts'
 import { placeThere, withPlace, withTruth } from './place.ts'
 
@@ -18,6 +23,7 @@ export function roomWithGuest(
   const hasMorePages = has.hugepageBytes > gets.hugepageBytes
   return {
     ...gets,
+    heldCompute: heldCompute(before),
     cpuMillis: Math.max(has.cpuMillis, gets.cpuMillis),
     memoryBytes: Math.max(has.memoryBytes, gets.memoryBytes),
     hugepageBytes: Math.max(has.hugepageBytes, gets.hugepageBytes),
@@ -32,11 +38,8 @@ export function plainRoom(state: StateView, { meta, spec }: VirtualMachine): Hos
 }
 
 /** The machine with room for what it is to have and no more: the guest from before has ended. */
-export function withOwnRoom(
-  state: StateView,
-  machine: VirtualMachine,
-  now: number,
-): VirtualMachine {
+export function withOwnRoom(state: StateView, before: VirtualMachine, now: number): VirtualMachine {
+  const machine = withoutHeldCompute(before)
   const { node, reserved, standbyNode } = machine.status
   const needed = plainRoom(state, machine)
   const isRight = (['cpuMillis', 'memoryBytes', 'hugepageBytes'] as const).every(
@@ -45,4 +48,19 @@ export function withOwnRoom(
   const placement = isRight || node === '' ? undefined : placeThere(state, machine, node)
   if (!placement) return withTruth(state, machine, now)
   return withPlace(state, machine, { ...placement, standbyNode }, now)
+}
+
+function withoutHeldCompute(vm: VirtualMachine): VirtualMachine {
+  if (!vm.status.reserved?.heldCompute) return vm
+  const { heldCompute: _, ...reserved } = vm.status.reserved
+  return { ...vm, status: { ...vm.status, reserved } }
+}
+
+/** The status fields that record what a guest holds, if its VM is resized. */
+export function heldAfterResize(
+  before: VirtualMachine,
+  compute: ComputeDemand,
+): Pick<VirtualMachine['status'], 'reserved'> {
+  const reserved = roomWithGuest(before, before.status.reserved)
+  return reserved && !sameData(compute, before.spec.compute) ? { reserved } : {}
 }

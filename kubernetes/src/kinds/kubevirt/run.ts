@@ -1,4 +1,5 @@
 /** Machines that Keelson has placed are run by KubeVirt, and it is told how they fare. */
+
 import type { KubernetesObject, VirtualMachine } from '@keelson/shared/api'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
@@ -16,6 +17,7 @@ import { placesIn } from './places.ts'
 import { plainGuests } from './plain.ts'
 import { createPlugs } from './plugs.ts'
 import { ENGINE, engineReport, isKnown } from './report.ts'
+import { isForKubeVirt } from './selection.ts'
 
 /** What an object says of its machine's guest, or what it waits for as a sentence. */
 export type GuestOf = (machine: VirtualMachine, object: KubernetesObject) => Promise<Guest | string>
@@ -131,7 +133,7 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
       const { deletionRequestedAt, kubernetes } = machine.meta!
       // Objects go with their definitions: without KubeVirt there are none.
       if (deletionRequestedAt) return end(scene)
-      if (!found) return AGAIN_MS
+      if (!found || !(await isForKubeVirt(world, machine))) return AGAIN_MS
       await places.listed
       if (!isTheirs(kubernetes)) return run(scene)
       if (!scene.instance || !places.mustStop(machine)) return seen && lead(scene)

@@ -74,6 +74,7 @@ export const hostReservationCodec = to.record<pb.HostReservation, model.HostRese
   hugepageSizeBytes: to.int64,
   numaNodes: to.list(numaReservationCodec),
   devices: to.list(deviceReservationCodec),
+  heldCompute: to.optional(computeDemandCodec),
 })
 
 export const virtualMachineDiskStatusCodec = to.record<pb.VirtualMachineDiskStatus, model.VirtualMachineDiskStatus>({
@@ -130,4 +131,10 @@ export const virtualMachineCodec = to.record<pb.VirtualMachine, model.VirtualMac
   meta: to.required(objectMetaCodec),
   spec: to.required(virtualMachineSpecCodec),
   status: to.required(virtualMachineStatusCodec),
+})
+
+export const vmEngineStatusCodec = to.record<pb.VmEngineStatus, model.VmEngineStatus>({
+  setting: to.text,
+  kubevirtInstalled: to.bool,
+  engine: to.text,
 })

@@ -133,6 +133,11 @@ export interface HostReservation {
   readonly numaNodes: readonly NumaReservation[]
   /** Devices. */
   readonly devices: readonly DeviceReservation[]
+  /**
+   * The most vCPUs, memory and devices that the running guest has had. They count against its tenant's
+   * quota until it restarts. Absent unless the VM was resized or migrated since it started.
+   */
+  readonly heldCompute?: ComputeDemand
 }
 
 /** How a disk fares. */
@@ -242,4 +247,14 @@ export interface VirtualMachine {
   readonly spec: VirtualMachineSpec
   /** Where it is and how it fares. */
   readonly status: VirtualMachineStatus
+}
+
+/** Which engine runs VMs, and why. */
+export interface VmEngineStatus {
+  /** "libvirt", "KubeVirt", or "auto": KubeVirt if it is installed, otherwise libvirt. */
+  readonly setting: string
+  /** Whether the Kubernetes layer has found KubeVirt. */
+  readonly kubevirtInstalled: boolean
+  /** The engine in effect: "libvirt" or "KubeVirt". */
+  readonly engine: string
 }

@@ -630,6 +630,11 @@ export interface HostReservation {
   numaNodes: NumaReservation[];
   /** Devices. */
   devices: DeviceReservation[];
+  /**
+   * The most vCPUs, memory and devices that the running guest has had. They count against its tenant's
+   * quota until it restarts. Absent unless the VM was resized or migrated since it started.
+   */
+  heldCompute?: ComputeDemand | undefined;
 }
 
 /** What one NUMA node of a host sets aside for a machine. */
@@ -950,6 +955,52 @@ export interface ReportVirtualMachineRequest {
 
 /** Nothing further. */
 export interface ReportVirtualMachineResponse {
+}
+
+/** Which engine runs VMs, and why. */
+export interface VmEngineStatus {
+  /** "libvirt", "KubeVirt", or "auto": KubeVirt if it is installed, otherwise libvirt. */
+  setting: string;
+  /** Whether the Kubernetes layer has found KubeVirt. */
+  kubevirtInstalled: boolean;
+  /** The engine in effect: "libvirt" or "KubeVirt". */
+  engine: string;
+}
+
+/** Asks for the VM engine. */
+export interface GetVmEngineRequest {
+  /** Name of a VM; empty asks about new VMs. */
+  virtualMachine: string;
+}
+
+/** The VM engine. */
+export interface GetVmEngineResponse {
+  /** The setting and its effect. */
+  status: VmEngineStatus | undefined;
+}
+
+/** Changes the VM engine setting. */
+export interface SetVmEngineRequest {
+  /** "auto", "libvirt" or "KubeVirt", in any case. */
+  setting: string;
+  /** Validate only. */
+  dryRun: boolean;
+}
+
+/** The VM engine after the change. */
+export interface SetVmEngineResponse {
+  /** The setting and its effect on new VMs. */
+  status: VmEngineStatus | undefined;
+}
+
+/** What the Kubernetes layer has found. */
+export interface ReportKubeVirtRequest {
+  /** Whether the API server has KubeVirt's VirtualMachine kind. */
+  installed: boolean;
+}
+
+/** Empty. */
+export interface ReportKubeVirtResponse {
 }
 
 function createBaseVirtualMachine(): VirtualMachine {
@@ -2408,6 +2459,7 @@ function createBaseHostReservation(): HostReservation {
     hugepageSizeBytes: 0n,
     numaNodes: [],
     devices: [],
+    heldCompute: undefined,
   };
 }
 
@@ -2448,6 +2500,9 @@ export const HostReservation: MessageFns<HostReservation> = {
     }
     for (const v of message.devices) {
       DeviceReservation.encode(v!, writer.uint32(58).fork()).join();
+    }
+    if (message.heldCompute !== undefined) {
+      ComputeDemand.encode(message.heldCompute, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -2521,6 +2576,14 @@ export const HostReservation: MessageFns<HostReservation> = {
             message.devices.push(DeviceReservation.decode(reader, reader.uint32()));
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.heldCompute = ComputeDemand.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2568,6 +2631,11 @@ export const HostReservation: MessageFns<HostReservation> = {
       devices: globalThis.Array.isArray(object?.devices)
         ? object.devices.map((e: any) => DeviceReservation.fromJSON(e))
         : [],
+      heldCompute: isSet(object.heldCompute)
+        ? ComputeDemand.fromJSON(object.heldCompute)
+        : isSet(object.held_compute)
+        ? ComputeDemand.fromJSON(object.held_compute)
+        : undefined,
     };
   },
 
@@ -2594,6 +2662,9 @@ export const HostReservation: MessageFns<HostReservation> = {
     if (message.devices?.length) {
       obj.devices = message.devices.map((e) => DeviceReservation.toJSON(e));
     }
+    if (message.heldCompute !== undefined) {
+      obj.heldCompute = ComputeDemand.toJSON(message.heldCompute);
+    }
     return obj;
   },
 
@@ -2617,6 +2688,9 @@ export const HostReservation: MessageFns<HostReservation> = {
       : 0n;
     message.numaNodes = object.numaNodes?.map((e) => NumaReservation.fromPartial(e)) || [];
     message.devices = object.devices?.map((e) => DeviceReservation.fromPartial(e)) || [];
+    message.heldCompute = (object.heldCompute !== undefined && object.heldCompute !== null)
+      ? ComputeDemand.fromPartial(object.heldCompute)
+      : undefined;
     return message;
   },
 };
@@ -5847,6 +5921,530 @@ export const ReportVirtualMachineResponse: MessageFns<ReportVirtualMachineRespon
   },
 };
 
+function createBaseVmEngineStatus(): VmEngineStatus {
+  return { setting: "", kubevirtInstalled: false, engine: "" };
+}
+
+export const VmEngineStatus: MessageFns<VmEngineStatus> = {
+  encode(message: VmEngineStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.setting !== "") {
+      writer.uint32(10).string(message.setting);
+    }
+    if (message.kubevirtInstalled !== false) {
+      writer.uint32(16).bool(message.kubevirtInstalled);
+    }
+    if (message.engine !== "") {
+      writer.uint32(26).string(message.engine);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VmEngineStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVmEngineStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.setting = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.kubevirtInstalled = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.engine = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): VmEngineStatus {
+    return {
+      setting: isSet(object.setting) ? globalThis.String(object.setting) : "",
+      kubevirtInstalled: isSet(object.kubevirtInstalled)
+        ? globalThis.Boolean(object.kubevirtInstalled)
+        : isSet(object.kubevirt_installed)
+        ? globalThis.Boolean(object.kubevirt_installed)
+        : false,
+      engine: isSet(object.engine) ? globalThis.String(object.engine) : "",
+    };
+  },
+
+  toJSON(message: VmEngineStatus): unknown {
+    const obj: any = {};
+    if (message.setting !== "") {
+      obj.setting = message.setting;
+    }
+    if (message.kubevirtInstalled !== false) {
+      obj.kubevirtInstalled = message.kubevirtInstalled;
+    }
+    if (message.engine !== "") {
+      obj.engine = message.engine;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<VmEngineStatus>, I>>(base?: I): VmEngineStatus {
+    return VmEngineStatus.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<VmEngineStatus>, I>>(object: I): VmEngineStatus {
+    const message = createBaseVmEngineStatus();
+    message.setting = object.setting ?? "";
+    message.kubevirtInstalled = object.kubevirtInstalled ?? false;
+    message.engine = object.engine ?? "";
+    return message;
+  },
+};
+
+function createBaseGetVmEngineRequest(): GetVmEngineRequest {
+  return { virtualMachine: "" };
+}
+
+export const GetVmEngineRequest: MessageFns<GetVmEngineRequest> = {
+  encode(message: GetVmEngineRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.virtualMachine !== "") {
+      writer.uint32(10).string(message.virtualMachine);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetVmEngineRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetVmEngineRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.virtualMachine = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): GetVmEngineRequest {
+    return {
+      virtualMachine: isSet(object.virtualMachine)
+        ? globalThis.String(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? globalThis.String(object.virtual_machine)
+        : "",
+    };
+  },
+
+  toJSON(message: GetVmEngineRequest): unknown {
+    const obj: any = {};
+    if (message.virtualMachine !== "") {
+      obj.virtualMachine = message.virtualMachine;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GetVmEngineRequest>, I>>(base?: I): GetVmEngineRequest {
+    return GetVmEngineRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetVmEngineRequest>, I>>(object: I): GetVmEngineRequest {
+    const message = createBaseGetVmEngineRequest();
+    message.virtualMachine = object.virtualMachine ?? "";
+    return message;
+  },
+};
+
+function createBaseGetVmEngineResponse(): GetVmEngineResponse {
+  return { status: undefined };
+}
+
+export const GetVmEngineResponse: MessageFns<GetVmEngineResponse> = {
+  encode(message: GetVmEngineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.status !== undefined) {
+      VmEngineStatus.encode(message.status, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetVmEngineResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetVmEngineResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.status = VmEngineStatus.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): GetVmEngineResponse {
+    return { status: isSet(object.status) ? VmEngineStatus.fromJSON(object.status) : undefined };
+  },
+
+  toJSON(message: GetVmEngineResponse): unknown {
+    const obj: any = {};
+    if (message.status !== undefined) {
+      obj.status = VmEngineStatus.toJSON(message.status);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GetVmEngineResponse>, I>>(base?: I): GetVmEngineResponse {
+    return GetVmEngineResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetVmEngineResponse>, I>>(object: I): GetVmEngineResponse {
+    const message = createBaseGetVmEngineResponse();
+    message.status = (object.status !== undefined && object.status !== null)
+      ? VmEngineStatus.fromPartial(object.status)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseSetVmEngineRequest(): SetVmEngineRequest {
+  return { setting: "", dryRun: false };
+}
+
+export const SetVmEngineRequest: MessageFns<SetVmEngineRequest> = {
+  encode(message: SetVmEngineRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.setting !== "") {
+      writer.uint32(10).string(message.setting);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(16).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetVmEngineRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetVmEngineRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.setting = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SetVmEngineRequest {
+    return {
+      setting: isSet(object.setting) ? globalThis.String(object.setting) : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: SetVmEngineRequest): unknown {
+    const obj: any = {};
+    if (message.setting !== "") {
+      obj.setting = message.setting;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SetVmEngineRequest>, I>>(base?: I): SetVmEngineRequest {
+    return SetVmEngineRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetVmEngineRequest>, I>>(object: I): SetVmEngineRequest {
+    const message = createBaseSetVmEngineRequest();
+    message.setting = object.setting ?? "";
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseSetVmEngineResponse(): SetVmEngineResponse {
+  return { status: undefined };
+}
+
+export const SetVmEngineResponse: MessageFns<SetVmEngineResponse> = {
+  encode(message: SetVmEngineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.status !== undefined) {
+      VmEngineStatus.encode(message.status, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetVmEngineResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetVmEngineResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.status = VmEngineStatus.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SetVmEngineResponse {
+    return { status: isSet(object.status) ? VmEngineStatus.fromJSON(object.status) : undefined };
+  },
+
+  toJSON(message: SetVmEngineResponse): unknown {
+    const obj: any = {};
+    if (message.status !== undefined) {
+      obj.status = VmEngineStatus.toJSON(message.status);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SetVmEngineResponse>, I>>(base?: I): SetVmEngineResponse {
+    return SetVmEngineResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetVmEngineResponse>, I>>(object: I): SetVmEngineResponse {
+    const message = createBaseSetVmEngineResponse();
+    message.status = (object.status !== undefined && object.status !== null)
+      ? VmEngineStatus.fromPartial(object.status)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseReportKubeVirtRequest(): ReportKubeVirtRequest {
+  return { installed: false };
+}
+
+export const ReportKubeVirtRequest: MessageFns<ReportKubeVirtRequest> = {
+  encode(message: ReportKubeVirtRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.installed !== false) {
+      writer.uint32(8).bool(message.installed);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportKubeVirtRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportKubeVirtRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.installed = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReportKubeVirtRequest {
+    return { installed: isSet(object.installed) ? globalThis.Boolean(object.installed) : false };
+  },
+
+  toJSON(message: ReportKubeVirtRequest): unknown {
+    const obj: any = {};
+    if (message.installed !== false) {
+      obj.installed = message.installed;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReportKubeVirtRequest>, I>>(base?: I): ReportKubeVirtRequest {
+    return ReportKubeVirtRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportKubeVirtRequest>, I>>(object: I): ReportKubeVirtRequest {
+    const message = createBaseReportKubeVirtRequest();
+    message.installed = object.installed ?? false;
+    return message;
+  },
+};
+
+function createBaseReportKubeVirtResponse(): ReportKubeVirtResponse {
+  return {};
+}
+
+export const ReportKubeVirtResponse: MessageFns<ReportKubeVirtResponse> = {
+  encode(_: ReportKubeVirtResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportKubeVirtResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportKubeVirtResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): ReportKubeVirtResponse {
+    return {};
+  },
+
+  toJSON(_: ReportKubeVirtResponse): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReportKubeVirtResponse>, I>>(base?: I): ReportKubeVirtResponse {
+    return ReportKubeVirtResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportKubeVirtResponse>, I>>(_: I): ReportKubeVirtResponse {
+    const message = createBaseReportKubeVirtResponse();
+    return message;
+  },
+};
+
 /** Virtual machines: create, list, watch, change, move, delete. */
 export type VirtualMachineServiceService = typeof VirtualMachineServiceService;
 export const VirtualMachineServiceService = {
@@ -5988,6 +6586,38 @@ export const VirtualMachineServiceService = {
       Buffer.from(ReportVirtualMachineResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReportVirtualMachineResponse => ReportVirtualMachineResponse.decode(value),
   },
+  /** Returns the engine that runs new VMs, or one VM; NOT_FOUND if that VM does not exist. */
+  getVmEngine: {
+    path: "/keelson.v1.VirtualMachineService/GetVmEngine" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetVmEngineRequest): Buffer => Buffer.from(GetVmEngineRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetVmEngineRequest => GetVmEngineRequest.decode(value),
+    responseSerialize: (value: GetVmEngineResponse): Buffer => Buffer.from(GetVmEngineResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetVmEngineResponse => GetVmEngineResponse.decode(value),
+  },
+  /** Chooses the engine for new VMs. Existing VMs keep theirs. INVALID_ARGUMENT for an unknown setting. */
+  setVmEngine: {
+    path: "/keelson.v1.VirtualMachineService/SetVmEngine" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetVmEngineRequest): Buffer => Buffer.from(SetVmEngineRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetVmEngineRequest => SetVmEngineRequest.decode(value),
+    responseSerialize: (value: SetVmEngineResponse): Buffer => Buffer.from(SetVmEngineResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetVmEngineResponse => SetVmEngineResponse.decode(value),
+  },
+  /** Records whether KubeVirt is installed. The Kubernetes layer calls it. */
+  reportKubeVirt: {
+    path: "/keelson.v1.VirtualMachineService/ReportKubeVirt" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReportKubeVirtRequest): Buffer =>
+      Buffer.from(ReportKubeVirtRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReportKubeVirtRequest => ReportKubeVirtRequest.decode(value),
+    responseSerialize: (value: ReportKubeVirtResponse): Buffer =>
+      Buffer.from(ReportKubeVirtResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReportKubeVirtResponse => ReportKubeVirtResponse.decode(value),
+  },
 } as const;
 
 export interface VirtualMachineServiceServer extends UntypedServiceImplementation {
@@ -6027,6 +6657,12 @@ export interface VirtualMachineServiceServer extends UntypedServiceImplementatio
   deleteVirtualMachine: handleUnaryCall<DeleteVirtualMachineRequest, DeleteVirtualMachineResponse>;
   /** Says how a machine fares; called by the engine that runs it. */
   reportVirtualMachine: handleUnaryCall<ReportVirtualMachineRequest, ReportVirtualMachineResponse>;
+  /** Returns the engine that runs new VMs, or one VM; NOT_FOUND if that VM does not exist. */
+  getVmEngine: handleUnaryCall<GetVmEngineRequest, GetVmEngineResponse>;
+  /** Chooses the engine for new VMs. Existing VMs keep theirs. INVALID_ARGUMENT for an unknown setting. */
+  setVmEngine: handleUnaryCall<SetVmEngineRequest, SetVmEngineResponse>;
+  /** Records whether KubeVirt is installed. The Kubernetes layer calls it. */
+  reportKubeVirt: handleUnaryCall<ReportKubeVirtRequest, ReportKubeVirtResponse>;
 }
 
 export interface VirtualMachineServiceClient extends Client {
@@ -6199,6 +6835,54 @@ export interface VirtualMachineServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReportVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the engine that runs new VMs, or one VM; NOT_FOUND if that VM does not exist. */
+  getVmEngine(
+    request: GetVmEngineRequest,
+    callback: (error: ServiceError | null, response: GetVmEngineResponse) => void,
+  ): ClientUnaryCall;
+  getVmEngine(
+    request: GetVmEngineRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetVmEngineResponse) => void,
+  ): ClientUnaryCall;
+  getVmEngine(
+    request: GetVmEngineRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetVmEngineResponse) => void,
+  ): ClientUnaryCall;
+  /** Chooses the engine for new VMs. Existing VMs keep theirs. INVALID_ARGUMENT for an unknown setting. */
+  setVmEngine(
+    request: SetVmEngineRequest,
+    callback: (error: ServiceError | null, response: SetVmEngineResponse) => void,
+  ): ClientUnaryCall;
+  setVmEngine(
+    request: SetVmEngineRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetVmEngineResponse) => void,
+  ): ClientUnaryCall;
+  setVmEngine(
+    request: SetVmEngineRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetVmEngineResponse) => void,
+  ): ClientUnaryCall;
+  /** Records whether KubeVirt is installed. The Kubernetes layer calls it. */
+  reportKubeVirt(
+    request: ReportKubeVirtRequest,
+    callback: (error: ServiceError | null, response: ReportKubeVirtResponse) => void,
+  ): ClientUnaryCall;
+  reportKubeVirt(
+    request: ReportKubeVirtRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReportKubeVirtResponse) => void,
+  ): ClientUnaryCall;
+  reportKubeVirt(
+    request: ReportKubeVirtRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReportKubeVirtResponse) => void,
   ): ClientUnaryCall;
 }
 

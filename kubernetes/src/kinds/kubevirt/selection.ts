@@ -1,0 +1,40 @@
+/** The coordinator chooses each VM's engine. The layer reports KubeVirt, and follows that choice. */
+import type { VirtualMachine } from '@keelson/shared/api'
+import { isCode } from '@keelson/shared/errors'
+import type { Controller } from '../../controllers/index.ts'
+import { DEFINITIONS } from '../published/index.ts'
+import type { World } from '../world.ts'
+import { VIRTUAL_MACHINES } from './objects.ts'
+import { ENGINE } from './report.ts'
+
+const REPORT_INTERVAL_MS = 10_000
+
+/** Makes the controller that tells the coordinator whether KubeVirt is installed. */
+export function reportKubeVirt({ api, cluster }: World): Controller {
+  return {
+    name: 'kubevirt',
+    follow: (look) => look(`${VIRTUAL_MACHINES.plural}.kubevirt.io`),
+    async reconcile(definition) {
+      const installed = (await api.get(DEFINITIONS, definition)) !== undefined
+      await cluster.api.virtualMachines.reportKubeVirt({ installed }).catch(ignoreOlderCoordinator)
+      return REPORT_INTERVAL_MS
+    },
+  }
+}
+
+/** Whether KubeVirt is to run a VM. */
+export async function isForKubeVirt(
+  { cluster }: World,
+  { meta, status }: VirtualMachine,
+): Promise<boolean> {
+  if (status?.engine) return status.engine.name === ENGINE
+  if (meta!.kubernetes) return true
+  const answer = await cluster.api.virtualMachines
+    .getVmEngine({ virtualMachine: meta!.name })
+    .catch(ignoreOlderCoordinator)
+  return answer === undefined || answer.status?.engine === ENGINE
+}
+
+function ignoreOlderCoordinator(error: unknown): undefined {
+  if (!isCode(error, 'UNIMPLEMENTED')) throw error
+}
