@@ -50,8 +50,8 @@ export async function browserCertificate(
   if (shared !== undefined)
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      `hosts reach this coordinator as ${shared}, for which the console's certificate is, too`,
-      { details: ['they trust only the cluster itself: give the console a name of its own'] },
+      `the console certificate covers ${shared}, which nodes also use to reach this coordinator`,
+      { details: ['nodes trust only the cluster CA; give the console its own DNS name'] },
     )
   return (serverName) => {
     if (clock.now() > readAt + FRESH_MS) {

@@ -80,7 +80,7 @@ describe('signing in', () => {
     const other = await ask(`${CLUSTER}/GetIdentity`, {}, { origin: 'https://elsewhere.test' })
     expect(other).toMatchObject({ status: 403 })
     const again = await openBrowser()(`${CLUSTER}/SignIn`, { code })
-    expect(again.answer.message).toMatch(/^the link does not work any more/)
+    expect(again.answer.message).toMatch(/^the sign-in link has expired/)
   })
 
   it('is as who has the token, and no more', async () => {
@@ -193,7 +193,7 @@ it('refuses a certificate for a name that hosts use', async () => {
     join(site.path, `${one}.pem`),
   ])
   const started = site.start('wrong', ...files, '--advertise', CONSOLE)
-  await expect(started).rejects.toThrow(`hosts reach this coordinator as ${CONSOLE}`)
+  await expect(started).rejects.toThrow(`the console certificate covers ${CONSOLE}`)
 })
 
 it('any of several coordinators answers a page, by asking the one that leads', async () => {

@@ -138,7 +138,7 @@ it('one that stands by says so, and tells what it last knew to who takes that', 
   const next = start('next', ...store, '--listen', `127.0.0.1:${port}`)
   const classes = '/keelson.v1.StorageClassService/ListStorageClasses'
   const ready = () => post('/readyz', {}, undefined, { port }).then(text, () => '')
-  await expect.poll(ready).toBe('this coordinator stands by\n')
+  await expect.poll(ready).toBe('this coordinator is a standby, not the leader\n')
   const refused = await post(classes, {}, admin, { port })
   expect(refused.resume().statusCode).toBe(503)
   const recalled = await post(classes, {}, admin, { port, recall: '1' })

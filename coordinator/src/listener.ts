@@ -51,7 +51,8 @@ export function answerFrom(terms: () => Terms | undefined, recall: Recall): Term
   return (header) => {
     try {
       const leading = terms()
-      if (leading === undefined) throw new KeelsonError('UNAVAILABLE', 'this coordinator stands by')
+      if (leading === undefined)
+        throw new KeelsonError('UNAVAILABLE', 'this coordinator is a standby, not the leader')
       return leading.current()
     } catch (error) {
       const term = header?.(RECALL_HEADER) === undefined ? undefined : recall()

@@ -57,7 +57,7 @@ describe('restoring a backup', () => {
     const failed = await run('restore', '--data', data, backup)
     expect(failed.stderr).toMatch(/^error: .*disk is full, \d+ bytes are free/)
     expect(failed.code).toBe(1)
-    const aside = /^the store before is kept at (.*)\n$/.exec(failed.stdout)?.[1]
+    const aside = /^the previous store is kept at (.*)\n$/.exec(failed.stdout)?.[1]
     expect(await readdir(aside ?? '')).toContain('data.mdb')
 
     execFileSync('mount', ['-o', `remount,size=${64 * MIB}`, data])

@@ -54,7 +54,7 @@ it('moves a cluster into etcd and back, and leaves none behind that could be use
 
   await move(false)
   expect(said[0]).toBe('restored 1 records of revision 1')
-  expect(said[1]).toMatch(/^the store before is kept at .*\/store\.before-restore-/)
+  expect(said[1]).toMatch(/^the previous store is kept at .*\/store\.before-restore-/)
   await expect(
     openLmdbStore({ directory: join(dataDirectory, 'store'), create: false }),
   ).rejects.toThrow()

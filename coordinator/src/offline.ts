@@ -75,7 +75,7 @@ export async function migrate(
       const own = await openLmdbStore({ directory: data.storePath, create: false })
       await writeBackup(own, file, systemClock).finally(() => own.close())
       await intoEtcd(file, store, data, tell)
-      tell(`the store before is kept at ${await data.setStoreAside(Date.now())}`)
+      tell(`the previous store is kept at ${await data.setStoreAside(Date.now())}`)
     })
   } finally {
     await rm(file, { force: true })
@@ -96,7 +96,7 @@ const isUsable = (store: Store) =>
 async function intoDirectory(file: string, data: DataDirectory, tell: Tell): Promise<void> {
   const aside = await data.setStoreAside(Date.now())
   // Told first: whoever sees the rest fail has to know where it is.
-  if (aside) tell(`the store before is kept at ${aside}`)
+  if (aside) tell(`the previous store is kept at ${aside}`)
   const store = await openLmdbStore({ directory: data.storePath })
   try {
     const info = await restoreBackup(file, store)
@@ -113,7 +113,7 @@ async function intoEtcd(file: string, store: Store, data: DataDirectory, tell: T
   const aside = join(data.path, `before-restore-${time}.backup`)
   if (keys > 0) {
     await writeBackup(store, aside, systemClock)
-    tell(`the store before is kept at ${aside}`)
+    tell(`the previous store is kept at ${aside}`)
   }
   const info = await restoreBackup(file, store, { replace: true })
   tell(`restored ${info.records} records of revision ${info.clusterRevision}`)
@@ -129,7 +129,9 @@ async function withEtcd(
     const leader = await findLeader(client)
     if (leader !== undefined)
       throw new KeelsonError('FAILED_PRECONDITION', `the coordinator at ${leader} is running`, {
-        details: ['stop every coordinator first; a dead one is gone after two seconds'],
+        details: [
+          "stop every coordinator first; a crashed leader's lease expires after two seconds",
+        ],
       })
     const parts = { clock: systemClock, rng: systemRng, name: 'a restore', version: '' }
     const shared = shareStore(client, { ...parts, restores: true })

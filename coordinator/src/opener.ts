@@ -59,7 +59,7 @@ export async function openerOf(parts: CoordinatorParts): Promise<Opener> {
     log.info({ name }, 'leading')
     if (isNew() || owned.store.revision > 0) return owned
     await owned.store.close()
-    const problem = `${client.location} is empty, and cluster ${data.clusterId} was there`
+    const problem = `${client.location} is empty, but should hold cluster ${data.clusterId}`
     throw new KeelsonError('DATA_LOSS', problem)
   }
   const recall = createRecall(shared, { clock, rng })

@@ -74,5 +74,5 @@ function recalledTerm(
 }
 
 function noLeader(): KeelsonError {
-  return new KeelsonError('UNAVAILABLE', 'this coordinator does not lead, and can only be read')
+  return new KeelsonError('UNAVAILABLE', 'this coordinator is a standby and is read-only')
 }

@@ -146,7 +146,7 @@ describe('when the store refuses a transaction', () => {
     const lost = first.pipeline.submit(createClass('lost'))
     await expect(lost).rejects.toMatchObject({ code: 'UNAVAILABLE' })
     expect(classes(first)).toEqual(['durable', 'lost'])
-    expect(current).toThrow('the coordinator cannot use its store, and goes on trying')
+    expect(current).toThrow('the coordinator cannot use its store and is retrying')
     expect(serving).toEqual([true, false])
     faults.commit = undefined as never
     await clock.advance(1_000)
@@ -184,7 +184,7 @@ describe('when the store refuses a transaction', () => {
   it('what was begun in the term is done in the next one', async () => {
     const { clock, faults, start, createClass } = bench()
     const leading = await start()
-    faults.commit = new KeelsonError('UNAVAILABLE', 'the lease to lead was lost')
+    faults.commit = new KeelsonError('UNAVAILABLE', 'the leader lease was lost')
     const submit = ({ pipeline }: Term) => pipeline.submit(createClass('wanted'))
     const done = inTerm(leading, clock, submit)
     await clock.advance(500)

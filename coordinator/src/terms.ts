@@ -203,8 +203,8 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
 
 /** Only who has a store that answers is loading. */
 function whyNobody(hasTerm: boolean, failure: KeelsonError | undefined): string {
-  if (failure) return 'the coordinator cannot use its store, and goes on trying'
-  if (hasTerm) return 'the coordinator waits for its store, which does not answer'
+  if (failure) return 'the coordinator cannot use its store and is retrying'
+  if (hasTerm) return 'the coordinator is waiting for its store to respond'
   return 'the coordinator is loading its state; try again'
 }
 
@@ -287,7 +287,7 @@ async function initialize(
 
 async function endTerm(term: Term): Promise<void> {
   const { controllers, dispatcher, layers, pipeline, store } = term
-  const over = new KeelsonError('UNAVAILABLE', 'this coordinator leads no longer')
+  const over = new KeelsonError('UNAVAILABLE', 'this coordinator is no longer the leader')
   dispatcher.stop(over)
   layers.stop(over)
   await Promise.all([controllers.stop(), pipeline.stop()])

@@ -50,7 +50,7 @@ export function authenticateForAll(term: Term, clock: Clock, text: string): void
   if (tenant !== undefined)
     throw new KeelsonError(
       'PERMISSION_DENIED',
-      `the token of "${name}" is limited to tenant "${tenant}", and this tells of all`,
+      `the token of "${name}" is limited to tenant "${tenant}", but this request needs a cluster-wide token`,
     )
 }
 

@@ -124,7 +124,7 @@ describe('an operator asks', () => {
 
   it('and is told the same wherever they look', async () => {
     await demo.simulate('one-switch sim-a-03')
-    await reads('sim-a-03 hangs on one switch')
+    await reads('sim-a-03 has no switch redundancy')
     // What follows from a lost host is still coming in.
     const reasons = await vi.waitFor(reasonsEverywhere, { timeout: 300_000, interval: 500 })
     expect(reasons).toEqual(expect.arrayContaining(['HostOffline', 'OneSwitch']))
@@ -187,9 +187,9 @@ describe('an operator asks', () => {
     const interfaces = part('Interfaces')
     await interfaces.getByRole('link', { name: 'atlas-lan' }).click()
     await demo.simulate(`stop ${node}`)
-    await reads(`${node}: the host is offline`)
+    await reads(`${node}: the node is offline`)
     await demo.simulate(`start ${node}`)
-    await page.getByText(`${node}: the host is offline`).waitFor({ state: 'detached' })
+    await page.getByText(`${node}: the node is offline`).waitFor({ state: 'detached' })
   })
 
   it('where is room, what runs out first?', async () => {

@@ -172,7 +172,7 @@ it.each(COPIES)(
 
     const data = await create('data', 320)
     // After a power cut nothing is mounted yet: a pod would write to the host's own disk.
-    await expect(showTo('early', data)).rejects.toThrow(`volume "data" is not at`)
+    await expect(showTo('early', data)).rejects.toThrow('volume "data" is not staged at')
     expect(await readdir(directory.path)).not.toContain('early')
     await host.call('nodeStageVolume', await staging(data))
     await showTo('first', data)

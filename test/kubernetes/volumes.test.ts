@@ -100,7 +100,7 @@ it('tells on a claim what is wrong with it, and makes nothing twice', async () =
   await apply(claimOf({ name: 'early', mib: 32, storageClass: 'early' }))
   await hears(
     'huge',
-    /100 TiB is more than the largest pool can promise, e2e\/local with [\d.]+ .iB/,
+    /100 TiB is more than the largest pool can provision, e2e\/local with [\d.]+ .iB/,
   )
   await hears('early', /class "late" does not exist/)
   expect((await keelson('class', 'create', 'late', '--replicas', '1')).code).toBe(0)

@@ -65,7 +65,7 @@ it('shows the screen, and ends with the machine', async () => {
   expect((await cluster.keelson('vm', 'stop', 'web')).code).toBe(0)
   await expect.poll(shown).toMatch(/VM web has stopped\..*ended with 0/s)
   const late = await cluster.keelson('vm', 'screen', 'web')
-  expect(late.stderr).toContain('it has a console while it runs')
+  expect(late.stderr).toContain('the console is available only while it is running')
 })
 
 it('gets the same image again from the same file, and the coordinator lets go of it', async () => {

@@ -33,7 +33,7 @@ export async function isMounted(device: string, place: string): Promise<boolean>
   const found = await mountedAt(place)
   if (found === undefined) return false
   if (found.device === (await deviceNumberOf(device))) return true
-  throw new KeelsonError('FAILED_PRECONDITION', `${place} has ${found.source} mounted`)
+  throw new KeelsonError('FAILED_PRECONDITION', `${found.source} is already mounted at ${place}`)
 }
 
 /** Runs mount. */

@@ -51,7 +51,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
   const find = (name: string): LocalVolume => {
     const volume = options.find(name)
     if (volume) return volume
-    throw new KeelsonError('NOT_FOUND', `host "${node}" has no volume "${name}"`)
+    throw new KeelsonError('NOT_FOUND', `node "${node}" has no volume "${name}"`)
   }
   const capabilities = [Rpc.STAGE_UNSTAGE_VOLUME, Rpc.GET_VOLUME_STATS, Rpc.EXPAND_VOLUME]
 
@@ -93,7 +93,10 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
         const device = knownDeviceOf(name, volume)
         const staged = await existing(required('staging_target_path', stagingTargetPath))
         if (!(await isMounted(device, staged)))
-          throw new KeelsonError('FAILED_PRECONDITION', `volume "${name}" is not at ${staged} yet`)
+          throw new KeelsonError(
+            'FAILED_PRECONDITION',
+            `volume "${name}" is not staged at ${staged} yet`,
+          )
         await showDirectory(runner, device, staged, await existing(target), readonly)
       })
       return {}

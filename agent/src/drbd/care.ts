@@ -38,7 +38,7 @@ export function takeCare(
   const next = () => {
     timer = clock.after(LOOK_MS, () => {
       looking = look()
-        .catch((error) => warn(`a stuck volume could not be helped: ${errorChain(error)}`))
+        .catch((error) => warn(`could not recover a stuck volume: ${errorChain(error)}`))
         .finally(() => void (ended || next()))
     })
   }

@@ -128,7 +128,7 @@ async function forgetPeer(subject: Subject, nodeId: string): Promise<void> {
   const place = [String(config.minor), 'v09', config.disk as string, 'internal']
   const args = ['--node-id', nodeId, ...place, 'forget-peer']
   if ((await context.tools.meta(args, { signal })) !== undefined) return
-  const problem = `the disk of volume ${config.name} does not forget the replica of a former host`
+  const problem = `cannot remove a former peer from the DRBD metadata of volume ${config.name}`
   throw new KeelsonError('FAILED_PRECONDITION', problem)
 }
 

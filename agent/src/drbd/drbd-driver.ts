@@ -170,13 +170,16 @@ function checkName({ records, watch }: DrbdContext, { uid, name, provisioned }: 
   if (other !== undefined)
     throw new KeelsonError('ALREADY_EXISTS', `${name} is still the name of volume ${other.uid}`)
   if (records.get(uid) === undefined && watch.find(name) !== undefined && !provisioned)
-    throw new KeelsonError('ALREADY_EXISTS', `DRBD has a resource ${name} that is not of Keelson`)
+    throw new KeelsonError(
+      'ALREADY_EXISTS',
+      `DRBD resource ${name} exists and is not managed by Keelson`,
+    )
 }
 
 /** Without the kernel's account a resource that is up looks as if it were not there. */
 async function awaitAccount({ watch }: DrbdContext, signal?: AbortSignal): Promise<void> {
   if (!(await watch.until(() => watch.isComplete(), FIRST_ACCOUNT_MS, signal)))
-    throw new KeelsonError('UNAVAILABLE', 'DRBD has not told its state yet')
+    throw new KeelsonError('UNAVAILABLE', 'DRBD has not reported its state yet')
 }
 
 /** Each step at most once: what has to be done again waits for the next call. */

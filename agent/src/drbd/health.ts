@@ -65,14 +65,14 @@ function suspicionsOf(resource: KernelResource, isSomethingCopied: boolean): Sus
   const found = peers.map((peer) => suspicionOf(resource, peer, isSomethingCopied))
   const reasons = suspended.filter((reason) => reason !== 'user')
   if (reasons.length > 0) {
-    const text = `holds back writes (${reasons.join(', ')})`
+    const text = `has suspended I/O (${reasons.join(', ')})`
     found.push({ resource: name, text, patienceMs: MINUTE_MS })
   }
   // The errors were meant for whoever had it open when it lost its role.
   if (forcesIoFailures && role === 'Secondary')
     found.push({
       resource: name,
-      text: 'still answers with errors after it was forced out of use',
+      text: 'still returns I/O errors after a forced demotion',
       remedy: 'restart',
       patienceMs: MINUTE_MS / 2,
     })
@@ -87,11 +87,11 @@ function suspicionOf(
   const { name, nodeId, connection, outOfSyncBytes, replication, syncSuspended } = peer
   const toHelp = { remedy: 'reconnect', nodeId } as const
   if (PASSING.has(connection)) {
-    const text = `does not get on with its connection to ${name}: ${connection}`
+    const text = `has a stalled connection to ${name}: ${connection}`
     return { resource, text, ...toHelp, patienceMs: MINUTE_MS }
   }
   if (syncSuspended.includes('dependency') && !isSomethingCopied) {
-    const text = `waits to be copied to or from ${name} after others, but nothing is being copied`
+    const text = `has a resync with ${name} queued, but no other resync is running`
     return { resource, text, ...toHelp, patienceMs: 2 * MINUTE_MS }
   }
   if (BEFORE_RESYNC.test(replication)) {
@@ -107,7 +107,7 @@ function suspicionOf(
     return { resource, text, ...toHelp, patienceMs: MINUTE_MS, progress: outOfSyncBytes }
   }
   if (!isCopying(peer)) return undefined
-  const text = `makes no progress in being copied to or from ${name}`
+  const text = `has a stalled resync with ${name}`
   return { resource, text, ...toHelp, patienceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
 }
 

@@ -60,7 +60,7 @@ async function loadModule(runner: CommandRunner): Promise<string> {
   try {
     await runner.run({ file: 'modprobe', args: ['drbd'], timeoutMs: 30_000 })
   } catch (cause) {
-    throw new KeelsonError('FAILED_PRECONDITION', 'the kernel of this host has no DRBD', { cause })
+    throw new KeelsonError('FAILED_PRECONDITION', 'the kernel of this node has no DRBD', { cause })
   }
   const version = await readVersion()
   if (version !== undefined) return version
@@ -80,7 +80,7 @@ async function keepHelperAway(): Promise<string | undefined> {
   if (helper === 'disabled') return undefined
   return writeFile(HELPER, 'disabled').then(
     () => undefined,
-    () => `DRBD calls ${helper} of the host, which does not know the volumes: connections may drop`,
+    () => `DRBD calls ${helper} of the node, which does not know the volumes: connections may drop`,
   )
 }
 

@@ -144,7 +144,7 @@ describe('what is done in a state', () => {
     const lack = findLack(situation(HEALTHY, {}, { configHash: 'another' }))
     expect(lack).toEqual({
       step: 'configure',
-      text: 'has another configuration than is wanted',
+      text: 'has an outdated configuration',
     })
   })
   it('it grows when every disk is there and nothing is being copied', () => {

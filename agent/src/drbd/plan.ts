@@ -79,7 +79,7 @@ function isOverstay({ kernel, twoPrimaries }: Situation): boolean {
 /** Whoever does not use the device gives way, so that one is left also without a coordinator. */
 function findYield({ isDue }: Situation): Lack | undefined {
   if (!isDue('yield')) return undefined
-  return { step: 'yield', text: 'is primary beside another host, whose time together is over' }
+  return { step: 'yield', text: 'is still dual-primary after the allowed period' }
 }
 
 /** Metadata, configuration, the attached disk. */
@@ -88,7 +88,7 @@ function findMissing({ config, configHash, record, kernel, isDue }: Situation): 
     return { step: 'makeMetadata', text: 'has no metadata yet' }
   if (kernel?.device === undefined) return { step: 'configure', text: 'is not up' }
   if (record?.configHash !== configHash)
-    return { step: 'configure', text: 'has another configuration than is wanted' }
+    return { step: 'configure', text: 'has an outdated configuration' }
   if (config.disk !== undefined && kernel.device.disk === 'Diskless' && isDue('attach'))
     return { step: 'attach', text: 'has lost its disk' }
   return undefined
@@ -117,7 +117,7 @@ export function findNews(situation: Situation): Partial<ResourceRecord> | undefi
 }
 
 function findUnremembered(situation: Situation): Lack | undefined {
-  const text = 'has changed in ways that are to be remembered'
+  const text = 'has state changes to record'
   return findNews(situation) && { step: 'remember', text }
 }
 
@@ -137,10 +137,12 @@ function findUnconnected(situation: Situation): Lack | undefined {
   const peers = kernel?.peers ?? []
   if (wanted.length === 0) {
     const isWaiting = peers.some((peer) => peer.connection !== 'StandAlone')
-    return isWaiting ? { step: 'disconnect', text: 'waits for a host it does not have' } : undefined
+    return isWaiting
+      ? { step: 'disconnect', text: 'is waiting for a peer that it does not have' }
+      : undefined
   }
   if (config.replication.discardChanges && !record?.discarded) {
-    const text = 'has changes that are to be given up'
+    const text = 'has split-brain changes to discard'
     return isDue('discard') ? { step: 'discard', text } : undefined
   }
   const given = wanted.filter((peer) => {
@@ -149,7 +151,7 @@ function findUnconnected(situation: Situation): Lack | undefined {
   })
   if (given.length === 0 || !isDue('connect')) return undefined
   const names = given.map(({ node }) => node).join(' and ')
-  return { step: 'connect', text: `has given up its connection to ${names}` }
+  return { step: 'connect', text: `has dropped its connection to ${names}` }
 }
 
 /**
@@ -174,7 +176,7 @@ function findFirstSync({ config, record, kernel }: Situation): Lack | undefined 
   const others = diskfulPeers(config, kernel)
   const areReady = others.every((peer) => peer && isLinked(peer) && peer.disk === 'Inconsistent')
   if (!areReady || others.some((peer) => peer?.replication !== 'Established')) return undefined
-  return { step: 'firstSync', text: 'has not begun its first sync' }
+  return { step: 'firstSync', text: 'has not started its initial sync' }
 }
 
 function findSize({ config, kernel, isDue }: Situation): Lack | undefined {
@@ -211,16 +213,16 @@ function findCopying({ config, profile, record, kernel, isDue }: Situation): Lac
   const known = kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
   const paused = known.filter(isSyncPaused)
   if (syncPaused && paused.length < known.length)
-    return { step: 'pauseSync', text: 'may copy, but is to wait' }
+    return { step: 'pauseSync', text: 'needs its resync paused' }
   if (!syncPaused && paused.length > 0)
-    return { step: 'resumeSync', text: 'waits with copying, but may copy' }
+    return { step: 'resumeSync', text: 'needs its resync resumed' }
   if (verifyToken === '' || verifyToken === record?.verifyToken || !isDue('verify'))
     return undefined
   const isReady = (peer: KernelPeer | undefined) =>
     peer?.disk === 'UpToDate' && (peer.replication === 'Established' || isVerifying(peer))
   if (kernel?.device?.disk !== 'UpToDate') return undefined
   if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined
-  return { step: 'verify', text: 'has not been compared with the others' }
+  return { step: 'verify', text: 'has an online verify pending' }
 }
 
 /** Whether this node has paused resync with the peer. */

@@ -79,5 +79,5 @@ async function readRecord(path: string): Promise<ResourceRecord> {
   } catch (cause) {
     throw new KeelsonError('DATA_LOSS', `${path} cannot be read`, { cause })
   }
-  throw new KeelsonError('DATA_LOSS', `${path} is no record of a replicated device`)
+  throw new KeelsonError('DATA_LOSS', `${path} is not a valid DRBD device record`)
 }

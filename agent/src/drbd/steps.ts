@@ -136,7 +136,7 @@ async function isUnwritten({ config, context, signal }: Subject): Promise<boolea
 async function discard(subject: Subject): Promise<boolean> {
   const { config, kernel } = subject
   if (kernel()?.role === 'Primary') {
-    const problem = `volume ${config.name} is in use here: its changes are not given up`
+    const problem = `volume ${config.name} is in use on this node, so its changes cannot be discarded`
     throw new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'in-use' })
   }
   if (!isStandingAlone(kernel())) {

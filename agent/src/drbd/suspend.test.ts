@@ -61,7 +61,7 @@ describe('suspended I/O', () => {
 
   it('fails when the lease expires, and resumes if the kernel obeys later', async () => {
     const { begin, clock, heldMinors, signals } = setUp(LEASE_MS * 2)
-    await expect(begin(LEASE_MS)).rejects.toThrow('writes were still under way after 10 s')
+    await expect(begin(LEASE_MS)).rejects.toThrow('writes were still in flight after 10 s')
     expect(signals.map(({ aborted }) => aborted)).toEqual([true])
     await clock.advance(LEASE_MS * 5)
     expect([...heldMinors]).toEqual([])

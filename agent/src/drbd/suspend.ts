@@ -59,7 +59,7 @@ export function createSuspensions(context: DrbdContext): Suspensions {
       const lease: SuspendLease = { resume: () => (released ??= release()) }
       const timer = context.clock.after(leaseMs, () => {
         isExpired = true
-        const problem = `writes were still under way after ${leaseMs / 1_000} s`
+        const problem = `writes were still in flight after ${leaseMs / 1_000} s`
         expiry.reject(new KeelsonError('DEADLINE_EXCEEDED', problem))
         context.warn(`resuming I/O of ${uids.length} volume(s): the snapshot took too long`)
         void lease.resume()

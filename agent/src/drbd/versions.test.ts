@@ -28,7 +28,7 @@ describe('what a version can do', () => {
     const full = profileOf('9.2.17', '9.22.0')
     const noData = { disk: undefined }
     expect(findRefusal(old, configFixture(1))).toBe(undefined)
-    expect(findRefusal(old, configFixture(2))).toMatch(/without data/)
+    expect(findRefusal(old, configFixture(2))).toMatch(/diskless peer/)
     expect(findRefusal(old, configFixture(1, {}, { quorum: true }))).toMatch(/quorum/)
     expect(findRefusal(old, configFixture(3))).toMatch(/3 replicas/)
     expect(findRefusal(full, configFixture(2, noData))).toBe(undefined)

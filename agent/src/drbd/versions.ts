@@ -58,7 +58,7 @@ export function profileOf(moduleVersion: string, toolsVersion: string): Profile 
   if (module[0] === 8 && module[1] === 4) return twoReplicas(versions)
   if (module[0] !== 9 || compare(module, OLDEST_FULL) < 0)
     throw new KeelsonError('FAILED_PRECONDITION', `DRBD ${moduleVersion} is too old`, {
-      details: ['8.4 keeps two replicas; more need 9.1 or later, best 9.2.19 or later'],
+      details: ['8.4 supports two replicas; more need 9.1 or later, preferably 9.2.19 or later'],
     })
   if (numbersOf(toolsVersion)[0] !== 9)
     throw new KeelsonError(
@@ -78,8 +78,8 @@ export function profileOf(moduleVersion: string, toolsVersion: string): Profile 
         'new volumes are copied once',
     canUseWithoutData
       ? undefined
-      : `DRBD ${moduleVersion} may lose writes of a host without data (fixed in 9.2.19): ` +
-        'volumes are used only where they have a replica',
+      : `DRBD ${moduleVersion} may lose writes from a diskless client (fixed in 9.2.19): volumes ` +
+        'are used only where they have a replica',
     canForceSecondary
       ? undefined
       : 'forced demotion needs DRBD 9.1.7 and drbd-utils 9.21: reboot a partitioned primary after a failover',
@@ -97,8 +97,8 @@ export function profileOf(moduleVersion: string, toolsVersion: string): Profile 
 
 function twoReplicas(versions: { moduleVersion: string; toolsVersion: string }): Profile {
   const limits = [
-    `DRBD ${versions.moduleVersion} keeps data on at most 2 hosts, without quorum or witnesses; ` +
-      'DRBD 9 has them',
+    `DRBD ${versions.moduleVersion} supports at most 2 replicas, without quorum or ` +
+      'tie-breakers; these need DRBD 9',
   ]
   return {
     kind: 'TwoReplicas',
@@ -125,14 +125,14 @@ export function findRefusal(profile: Profile, config: ResourceConfig): string | 
   const { moduleVersion, maximumReplicas } = profile.abilities
   const others = replication.peers.filter((peer) => peer.role === 'Diskful').length
   if (others + (disk === undefined ? 0 : 1) > maximumReplicas)
-    return `cannot have ${others + 1} replicas: DRBD ${moduleVersion} keeps ${maximumReplicas}`
+    return `cannot have ${others + 1} replicas: DRBD ${moduleVersion} supports ${maximumReplicas}`
   if (profile.kind === 'Full') {
     if (disk !== undefined || !replication.primary || profile.canUseWithoutData) return undefined
-    return `cannot be used on a host without a replica with DRBD ${moduleVersion}`
+    return `cannot be used on a node without a replica with DRBD ${moduleVersion}`
   }
   if (disk === undefined || replication.peers.some((peer) => peer.role !== 'Diskful'))
-    return `cannot have a host without data: DRBD ${moduleVersion} has none`
-  if (replication.quorum) return `cannot have a quorum: DRBD ${moduleVersion} has none`
+    return `cannot have a diskless peer: DRBD ${moduleVersion} does not support it`
+  if (replication.quorum) return `cannot have a quorum: DRBD ${moduleVersion} does not support it`
   return undefined
 }
 

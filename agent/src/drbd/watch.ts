@@ -111,9 +111,9 @@ export function watchKernel(options: WatchOptions): KernelWatch {
       stream = await options.follow(onLine(own))
       if (stopped) stream.stop()
       const end: KeelsonError = await stream.ended
-      if (!stopped) warn(`the events of DRBD ended: ${end.message}`)
+      if (!stopped) warn(`the DRBD event stream ended: ${end.message}`)
     } catch (error) {
-      warn(`the events of DRBD cannot be followed: ${errorChain(error)}`)
+      warn(`cannot follow DRBD events: ${errorChain(error)}`)
     }
     if (stopped) return
     state = createKernelState()

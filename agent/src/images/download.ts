@@ -66,7 +66,7 @@ export async function download(wanted: Download): Promise<void> {
     signal.throwIfAborted()
     if (error instanceof KeelsonError) throw error
     const isStalled = stall.signal.aborted
-    const why = isStalled ? `nothing came for ${STALL_MS / 1_000} s` : (error as Error).message
+    const why = isStalled ? `no data received for ${STALL_MS / 1_000} s` : (error as Error).message
     const got = bytes > 0 ? ` after ${formatSize(bytes)}` : ''
     throw new KeelsonError('UNAVAILABLE', `${url} cannot be read${got}: ${why}`)
   } finally {
@@ -74,8 +74,8 @@ export async function download(wanted: Download): Promise<void> {
   }
   const found = hash.digest('hex')
   if (found === checksum) return
-  throw new KeelsonError('DATA_LOSS', `${url} has another checksum: ${found}`, {
-    details: [`asked for ${checksum}`, `${bytes} bytes were read`],
+  throw new KeelsonError('DATA_LOSS', `checksum mismatch: ${url} has ${found}`, {
+    details: [`expected ${checksum}`, `${bytes} bytes were read`],
   })
 }
 
@@ -110,9 +110,9 @@ async function roomBeside(path: string): Promise<number> {
 
 function checkRoom(bytes: number, room: number): void {
   if (bytes <= room) return
-  const left = `${formatSize(Math.max(0, room))} beside the ${formatSize(KEPT_BYTES)} that stay free`
+  const left = `only ${formatSize(Math.max(0, room))} free above its reserve of ${formatSize(KEPT_BYTES)}`
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',
-    `the image has ${formatSize(bytes)} or more, and its host has ${left}`,
+    `the image needs at least ${formatSize(bytes)}, but the node has ${left}`,
   )
 }

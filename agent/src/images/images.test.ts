@@ -129,11 +129,11 @@ it('may be raw, and known by a longer checksum', async () => {
 })
 
 it.each<[number, string, Change, string]>([
-  [2, 'cut.qcow2', {}, 'damaged or cut short'],
+  [2, 'cut.qcow2', {}, 'damaged or truncated'],
   [3, 'page.html', {}, 'neither qcow2 nor a raw disk, and begins with "<html>moved'],
-  [4, 'disk.raw', { sha256: '0'.repeat(64) }, 'has another checksum'],
+  [4, 'disk.raw', { sha256: '0'.repeat(64) }, 'checksum mismatch'],
   [5, 'disk.raw', { path: 'none' }, '/none answers 404'],
-  [8, 'disk.raw', { path: 'moved' }, 'has another checksum'],
+  [8, 'disk.raw', { path: 'moved' }, 'checksum mismatch'],
   [6, 'disk.raw', { url: 'file:///etc/shadow' }, 'image refused'],
   [7, 'disk.raw', { volumes: [{ ...VOLUME, name: 'data' }] }, 'image refused'],
 ])('are refused with the cause: %s %s', async (number, file, change, message) => {

@@ -149,7 +149,7 @@ async function checkImage(runner: CommandRunner, path: string, signal: AbortSign
   if (exitCode === 0 || exitCode === 3) return
   const { corruptions } = exitCode === 2 ? JSON.parse(stdout) : { corruptions: undefined }
   const why = corruptions === undefined ? stderr.trim() : `${corruptions} of its parts are missing`
-  throw new KeelsonError('DATA_LOSS', `the image is damaged or cut short: ${why}`)
+  throw new KeelsonError('DATA_LOSS', `the image is damaged or truncated: ${why}`)
 }
 
 async function writeImage(
@@ -163,7 +163,7 @@ async function writeImage(
   const target = await realpath(device).catch(() => '')
   if (target === '') throw new KeelsonError('UNAVAILABLE', `waits for volume ${volume.name}`)
   if (!(await stat(target)).isBlockDevice())
-    throw new KeelsonError('FAILED_PRECONDITION', `${device} is no block device`)
+    throw new KeelsonError('FAILED_PRECONDITION', `${device} is not a block device`)
   const [holder] = await findHolders(target)
   if (holder !== undefined)
     throw new KeelsonError('UNAVAILABLE', `volume ${volume.name} is in use: ${holder}`)

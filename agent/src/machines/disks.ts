@@ -69,5 +69,5 @@ export function faultOf(
       ? []
       : `disk ${disk?.name ?? target} ${isFull ? 'is full' : 'cannot be read or written'}`
   })
-  return `${words.join(', ') || 'a disk cannot be written'}: paused until that has changed`
+  return `${words.join(', ') || 'a disk cannot be written'}: paused until this is fixed`
 }

@@ -67,7 +67,7 @@ export function openFirmware({ deviceDirectory, libvirtDirectory, node }: Firmwa
       if (all.length > PLACE_BYTES)
         throw new KeelsonError(
           'RESOURCE_EXHAUSTED',
-          `TPM and UEFI remember ${all.length} bytes, volume ${volume} keeps ${PLACE_BYTES}`,
+          `the TPM and UEFI state needs ${all.length} bytes, but volume ${volume} holds only ${PLACE_BYTES}`,
         )
       await device.write(all, 0, all.length, (sequence % 2) * PLACE_BYTES)
       await device.sync()
@@ -92,8 +92,8 @@ async function readNewest(device: FileHandle, volume: string): Promise<Saved | u
   const whole = places.filter((one) => typeof one === 'object')
   if (whole.length > 0 || places[1] === 'Empty')
     return whole.sort((a, b) => b.sequence - a.sequence)[0]
-  throw new KeelsonError('DATA_LOSS', `what TPM and UEFI remember on volume ${volume} is damaged`, {
-    details: ['it is not made anew: the guest could not open what it has sealed'],
+  throw new KeelsonError('DATA_LOSS', `the TPM and UEFI state on volume ${volume} is damaged`, {
+    details: ['it is not recreated, because the guest would lose access to its sealed keys'],
   })
 }
 

@@ -111,7 +111,7 @@ describe('machines', () => {
     // Some of the kernel: what is all zeros would need no room.
     const write = 'dd if=$(disk boot) skip=8 bs=1M count=1 conv=fsync of=$(disk extra) 2>&1'
     const written = run(write)
-    const message = 'disk extra is full: paused until that has changed'
+    const message = 'disk extra is full: paused until this is fixed'
     await expect.poll(() => host.told(web)).toMatchObject({ phase: 'Pending', message })
     host.giveRoom('extra', 4 * MIB)
     await expect.poll(() => host.told(web)).toMatchObject({ phase: 'Ready' })
@@ -165,7 +165,7 @@ describe('machines', () => {
 
   it('are left paused by who paused them', async () => {
     host.libvirt.virsh('suspend', web)
-    const paused = { phase: 'Pending', message: 'paused by somebody on its host' }
+    const paused = { phase: 'Pending', message: 'paused outside Keelson' }
     await expect.poll(() => host.told(web)).toMatchObject(paused)
     expect(host.libvirt.virsh('domstate', web)).toContain('paused')
     host.libvirt.virsh('resume', web)
@@ -199,7 +199,7 @@ describe('machines', () => {
       machine(uidOf(4), { vcpus: 0 }),
     )
     await expect.poll(() => host.told(empty)).toMatchObject({ phase: 'Ready', message: '' })
-    const message = 'machine refused: vcpus 0 is wrong'
+    const message = 'VM refused: vcpus 0 is wrong'
     await expect.poll(() => host.told(uidOf(4))).toMatchObject({ phase: 'Failed', message })
     const xml = host.libvirt.virsh('dumpxml', empty)
     expect(xml).toContain("<vcpupin vcpu='1' cpuset='1'/>")
@@ -241,7 +241,7 @@ describe('machines', () => {
     host.makeVolume('db', { sizeBytes: MIB })
     await host.killAgent()
     host.tell({ items: wanted, isHeard: false, standings: { db: { consent: 'Unknown' } } })
-    await expect.poll(() => host.told(first)?.message).toMatch('may run elsewhere by now')
+    await expect.poll(() => host.told(first)?.message).toMatch('may have failed over')
     await expect.poll(() => host.told(last)?.message).toMatch('starts after db')
     host.tell({ standings: { db: { consent: 'Given' } } })
     await expect.poll(() => state(last)).toMatchObject({ state: 'Running' })

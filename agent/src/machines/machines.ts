@@ -86,7 +86,7 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
   const proof = async () => {
     const found = identity && (await identity.load())
     if (found) return found
-    throw new KeelsonError('FAILED_PRECONDITION', 'this host has not joined a cluster')
+    throw new KeelsonError('FAILED_PRECONDITION', 'this node has not joined a cluster')
   }
   const parts = { clock, libvirt, notebook, onNews, plugs, proof, rng, sysroot }
   const departures = createDepartures({
@@ -243,7 +243,7 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
       return freezer.hold(users.map(([uid]) => uid))
     },
     async stop() {
-      abort.abort(new KeelsonError('CANCELLED', 'the agent stops'))
+      abort.abort(new KeelsonError('CANCELLED', 'the agent is stopping'))
       timer?.cancel()
       tending.stop()
       watchdog.stop()

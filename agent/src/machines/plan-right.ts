@@ -9,7 +9,7 @@ export const WATCHDOG_MS = 30_000
 const LOOK_AGAIN_MS = 1_000
 
 /** Why a fenced VM has ended. */
-export const FENCED: string = `switched off after ${WATCHDOG_MS / 1_000} s without coordinator and majority`
+export const FENCED: string = `self-fenced after ${WATCHDOG_MS / 1_000} s without coordinator and quorum`
 
 /** Whether a VM must be killed, because the cluster may be about to restart it elsewhere. */
 export function mustFence(right: Right | undefined, now: number): boolean {
@@ -20,7 +20,7 @@ export function mustFence(right: Right | undefined, now: number): boolean {
 /** Reports a VM that will be fenced, and has libvirt destroy one that watchdog.ts has missed. */
 export function planWatchdog({ now, right, seen }: Situation): MachinePlan | undefined {
   if (right?.refusedSince === undefined || !seen?.mark || seen.power.is === 'Off') return undefined
-  const message = `volume ${right.volume} has no majority on its host`
+  const message = `volume ${right.volume} has no quorum on the VM's node`
   const plan = { phase: 'Pending', state: 'Running', message } as const
   if (right.isHeard) return undefined
   if (!mustFence(right, now)) return { ...plan, nextAt: now + LOOK_AGAIN_MS }
@@ -35,10 +35,10 @@ export function planWait({ bootId, notes, now, right }: Situation): MachinePlan 
 }
 
 function whyNotYet({ after, consent, isHeard, volume }: Right, isFirst: boolean) {
-  if (consent === 'Refused') return `waits until volume ${volume} has a majority on its host`
+  if (consent === 'Refused') return `waiting for volume ${volume} to have quorum on the VM's node`
   if (!isFirst) return undefined
   // While this host was off, somebody may have said so and had it started elsewhere.
   if (consent === 'Unknown' && !isHeard)
-    return `may run elsewhere by now: waits for a coordinator, or the other hosts of volume ${volume}`
+    return `may have failed over: waiting for a coordinator or the peers of volume ${volume}`
   return after && `starts after ${after}, whose priority is higher`
 }

@@ -124,12 +124,12 @@ describe('the right to a machine', () => {
   const refused = { ...alone, consent: 'Refused', refusedSince: NOW - 30_000 } as const
 
   it.each([
-    [alone, 'boot-1', 'may run elsewhere by now'],
+    [alone, 'boot-1', 'may have failed over'],
     [alone, 'boot-2', ''],
     [{ ...alone, isHeard: true }, 'boot-1', ''],
     [{ ...alone, consent: 'Given' }, 'boot-1', ''],
     [{ ...alone, consent: 'Given', after: 'db' }, 'boot-1', 'starts after db'],
-    [{ ...refused, isHeard: true }, 'boot-2', 'waits until volume root has a majority'],
+    [{ ...refused, isHeard: true }, 'boot-2', 'waiting for volume root to have quorum'],
   ] as const)('%j, last run in %s: waits with "%s"', (right, bootId, why) => {
     const { message, step } = plan(off('Unknown'), { bootId }, {}, { right })
     expect([message.slice(0, why.length), step?.type]).toEqual([why, why ? undefined : 'Start'])

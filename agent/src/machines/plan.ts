@@ -109,7 +109,7 @@ function planRun(
   if (!isNoted || wasAsked) return { ...running, step: { type: 'NoteStart' } }
   const { power } = seen
   if (power.is === 'Paused' && power.by === 'Person')
-    return pending('Running', 'paused by somebody on its host')
+    return pending('Running', 'paused outside Keelson')
   if (power.is === 'Paused' && power.by === 'Disk')
     return { ...pending('Running', faultOf(seen, wanted.disks, host)), step: { type: 'Resume' } }
   if (firmwareStamp !== undefined && firmwareStamp !== notes.firmware?.stamp)

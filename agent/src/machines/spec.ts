@@ -189,5 +189,5 @@ export function volumesOf({ disks, firmwareVolume }: MachineSpec): readonly stri
 }
 
 function refusal(problem: string): KeelsonError {
-  return new KeelsonError('INVALID_ARGUMENT', `machine refused: ${problem}`)
+  return new KeelsonError('INVALID_ARGUMENT', `VM refused: ${problem}`)
 }

@@ -48,7 +48,7 @@ export function createHolder(options: {
   function begin({ uid, volumeUids, leaseMs }: DesiredHold): void {
     const lease =
       replication?.suspend(volumeUids, leaseMs) ??
-      Promise.reject(new KeelsonError('FAILED_PRECONDITION', 'this agent does not drive DRBD'))
+      Promise.reject(new KeelsonError('FAILED_PRECONDITION', 'this agent has no DRBD support'))
     const observed: ObservedHold = { uid, phase: 'Pending', message: '', heldMs: 0 }
     const hold: Hold = { startedAt: clock.now(), lease, observed, releasing: false }
     holds.set(uid, hold)
@@ -65,7 +65,12 @@ export function createHolder(options: {
     hold.releasing = true
     try {
       const inTime = await (await hold.lease).resume()
-      tell(uid, hold, inTime ? 'Absent' : 'Failed', inTime ? '' : 'writes went on by themselves')
+      tell(
+        uid,
+        hold,
+        inTime ? 'Absent' : 'Failed',
+        inTime ? '' : 'the suspension timed out and writes resumed',
+      )
     } catch (error) {
       tell(uid, hold, 'Failed', KeelsonError.from(error, 'UNKNOWN', 'failed').message)
     }
@@ -93,7 +98,7 @@ export function createHolder(options: {
 
 /** To be let go, and not held by this agent: it was restarted, and writes went on then. */
 function forgotten(uid: string, now: number): Hold {
-  const message = 'the agent was restarted meanwhile, and writes went on'
+  const message = 'the agent restarted and writes resumed'
   const observed: ObservedHold = { uid, phase: 'Failed', message, heldMs: 0 }
   const lease = Promise.resolve({ resume: async () => false })
   return { startedAt: now, lease, observed, releasing: true }

@@ -180,7 +180,7 @@ describe('a replicated replica', () => {
       'went apart from its peer',
       { peers: [peer({ connection: 'StandAlone', disk: 'DUnknown' })] },
       'Ready',
-      'does not talk to n2',
+      'is disconnected from n2',
     ],
     [
       'is being filled',

@@ -52,10 +52,10 @@ export function planResourceRemoval(
 ): Planned<ObservedReplica> | undefined {
   const resources = replication?.list()
   if (replication === undefined) return undefined
-  if (resources === undefined) return pending(wanted, 'DRBD has not told yet what there is')
+  if (resources === undefined) return pending(wanted, 'DRBD has not reported its resources yet')
   if (!resources.has(wanted.volumeUid)) return undefined
   const item = keyOf(wanted)
-  const reason = 'its removal was asked for'
+  const reason = 'its removal was requested'
   return {
     ...pending(wanted, 'being taken down'),
     step: { type: 'RemoveResource', item, uid: wanted.volumeUid, reason },
@@ -95,7 +95,7 @@ export function planResource(
   const { replication } = context
   const resources = replication?.list()
   if (replication === undefined || resources === undefined)
-    return pending(wanted, 'DRBD has not told yet what there is')
+    return pending(wanted, 'DRBD has not reported its resources yet')
   const state = resources.get(wanted.volumeUid)
   const formats = lacksFilesystem(context, wanted) && state?.disk === 'UpToDate'
   const config = resourceConfig(context, wanted, backing, formats)
@@ -219,12 +219,12 @@ function judge(
     return { phase: 'Pending', message: 'kept aside while another replica takes its place' }
   const apart = state.peers.filter(({ connection }) => connection === 'StandAlone')
   const problem =
-    apart.length > 0 ? `does not talk to ${apart.map(({ node }) => node).join(', ')}` : ''
+    apart.length > 0 ? `is disconnected from ${apart.map(({ node }) => node).join(', ')}` : ''
   if (wanted.role !== 'Diskful') {
     const reached = state.peers.some(({ disk }) => disk === 'UpToDate')
     return reached
       ? { phase: 'Ready', message: problem }
-      : { phase: 'Pending', message: problem || 'reaches no host with the data' }
+      : { phase: 'Pending', message: problem || 'cannot reach a peer that has the data' }
   }
   if (state.disk === 'UpToDate') return { phase: 'Ready', message: problem }
   if (state.disk === 'Failed' || state.disk === 'Diskless')
@@ -242,7 +242,7 @@ function syncing({ node, outOfSyncBytes, replication }: PeerState, sizeBytes: nu
 
 function whoIsMissing({ peers }: ResourceState): string {
   const away = peers.filter(({ connection }) => connection !== 'Connected').map(({ node }) => node)
-  return away.length === 0 ? 'not equal with the others yet' : `waiting for ${away.join(', ')}`
+  return away.length === 0 ? 'not in sync with its peers yet' : `waiting for ${away.join(', ')}`
 }
 
 function waiting(planned: Planned<ObservedReplica>, message: string): Planned<ObservedReplica> {

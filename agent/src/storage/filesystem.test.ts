@@ -54,6 +54,6 @@ describe('a file system', () => {
     await ensureFilesystem(runner, device, 'xfs')
     await writeAt(IN_PROGRESS_OFFSET, 1)
     const refused = ensureFilesystem(runner, device, 'ext4')
-    await expect(refused).rejects.toThrow(/is to get ext4, and has xfs on it$/)
+    await expect(refused).rejects.toThrow(/cannot create ext4 on \S+: it already contains xfs$/)
   })
 })

@@ -33,7 +33,7 @@ export async function ensureFilesystem(
   if (found !== undefined && !isHalfMade)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `${device} is to get ${filesystem}, and has ${found} on it`,
+      `cannot create ${filesystem} on ${device}: it already contains ${found}`,
     )
   const args = [...MAKE[filesystem], ...(isHalfMade ? ['-f'] : []), device]
   await runner.run({

@@ -37,10 +37,10 @@ describe('who may call', () => {
       'node "n1" may not call CreateVolume: it needs the role admin or kubernetes',
     ],
     ['a host does not read', () => reader(as(NODE)), 'PERMISSION_DENIED', 'a user token'],
-    ['a user is no host', () => agent(as(ADMIN)), 'PERMISSION_DENIED', 'client certificate'],
+    ['a user is no host', () => agent(as(ADMIN)), 'PERMISSION_DENIED', 'valid node certificate'],
     ['nobody changes nothing', () => admin(as(NOBODY)), 'UNAUTHENTICATED', 'needs the role admin'],
     ['nobody reads nothing', () => reader(as(NOBODY)), 'UNAUTHENTICATED', 'needs a user token'],
-    ['nobody is no host', () => agent(as(NOBODY)), 'UNAUTHENTICATED', 'client certificate'],
+    ['nobody is no host', () => agent(as(NOBODY)), 'UNAUTHENTICATED', 'valid node certificate'],
   ]
   it.each(refused)('%s', (_name, call, code, message) => {
     expect(call).toThrow(expect.objectContaining({ code }))

@@ -21,7 +21,7 @@ export function reader({ identity, method }: CallContext): void {
 /** Name of the host whose agent calls. */
 export function agent({ identity, method }: CallContext): string {
   if (identity.kind === 'node') return identity.node
-  return refuse(identity, method, "a node's client certificate that is valid and of this cluster")
+  return refuse(identity, method, 'a valid node certificate issued by this cluster')
 }
 
 /** Lets other coordinators of the cluster in. */

@@ -47,7 +47,7 @@ export function enrollmentHandlers(
       const { admission, pipeline } = current()
       const token = parseJoinToken(request.joinToken)
       if (request.machineKey.length < 32)
-        throw new KeelsonError('INVALID_ARGUMENT', 'machine_key has less than 32 characters')
+        throw new KeelsonError('INVALID_ARGUMENT', 'machine_key must have at least 32 characters')
       const command = enrollNodeCommand(admission, {
         node: request.node,
         labels: request.labels,

@@ -81,7 +81,7 @@ it('holds the token of a tenant to its namespaces, and tells the layer', async (
     'AppOrdered app/tenant-shop/Postgres/db',
   ])
   const elsewhere = { ...DB, namespace: 'tenant-bank' }
-  await expect(ask('ApplyApp', elsewhere, SHOP)).rejects.toThrow('those below it, nothing else')
+  await expect(ask('ApplyApp', elsewhere, SHOP)).rejects.toThrow('its descendants')
   await expect(ask('GetApp', elsewhere, SHOP)).rejects.toThrow('app "db" does not exist')
   await expect(ask('GetApp', { ...DB, namespace: 'kube-system' }, SHOP)).rejects.toThrow(
     /not exist/,

@@ -80,16 +80,16 @@ it('is typed into by who has opened it', async () => {
   const { console } = (await stream.next()).value
   const input = Buffer.from('ls')
   expect(await service.writeConsole!({ console, input }, as('ada'))).toEqual({})
-  await expect(service.writeConsole!({ console, input }, as('bob'))).rejects.toThrow('not open')
+  await expect(service.writeConsole!({ console, input }, as('bob'))).rejects.toThrow('session is closed')
   const much = Buffer.alloc(65_537)
   await expect(service.writeConsole!({ console, input: much }, as('ada'))).rejects.toThrow('65537')
   await stream.return(undefined)
-  await expect(service.writeConsole!({ console, input }, as('ada'))).rejects.toThrow('not open')
+  await expect(service.writeConsole!({ console, input }, as('ada'))).rejects.toThrow('session is closed')
 })
 
 it.each<[string, Status]>([
-  ['it has a console while it runs', { phase: 'Stopped' }],
-  ['KubeVirt runs machine "web"', { engine: { name: 'KubeVirt', node: 'n1' } as never }],
+  ['the console is available only while it is running', { phase: 'Stopped' }],
+  ['VM "web" is run by KubeVirt', { engine: { name: 'KubeVirt', node: 'n1' } as never }],
 ])('there is none: %s', async (why, status) => {
   change(status)
   const stream = start().openConsole!({ virtualMachine: 'web' }, as('ada'))

@@ -42,7 +42,7 @@ export function consoleHandlers(
         )
       const known = open.get(id)
       if (known?.user !== user)
-        throw new KeelsonError('NOT_FOUND', 'the console is not open any more')
+        throw new KeelsonError('NOT_FOUND', 'the console session is closed; open a new one')
       known.console.write(input)
       return {}
     },
@@ -70,7 +70,7 @@ async function* consolesOf(
     if (!console)
       throw new KeelsonError(
         'FAILED_PRECONDITION',
-        `the host of "${name}" opens no consoles: only those that run machines themselves do`,
+        `the node of VM "${name}" does not offer consoles: they require libvirt on the node`,
       )
     yield console
     node = await hostAfter(pipeline, { name, uid, node }, signal)
@@ -105,12 +105,12 @@ const nodeOf = ({ status }: VirtualMachine) => status.engine?.node || status.nod
 function hostOf(machine: VirtualMachine): string {
   const { meta, status } = machine
   if (status.engine?.name === 'KubeVirt')
-    throw new KeelsonError('FAILED_PRECONDITION', `KubeVirt runs machine "${meta.name}"`, {
-      details: ['"virtctl console" and "virtctl vnc" lead to it'],
+    throw new KeelsonError('FAILED_PRECONDITION', `VM "${meta.name}" is run by KubeVirt`, {
+      details: ['use "virtctl console" or "virtctl vnc"'],
     })
   if (nodeOf(machine) !== '' && ON_A_HOST.has(status.phase)) return nodeOf(machine)
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `machine "${meta.name}" is ${status.phase}: it has a console while it runs`,
+    `VM "${meta.name}" is ${status.phase}: the console is available only while it is running`,
   )
 }

@@ -65,7 +65,7 @@ function kept(state: StateView, sequence: number): Event[] {
   if (sequence + 1 < oldest)
     throw new KeelsonError(
       'OUT_OF_RANGE',
-      `events after ${sequence} are no longer all kept, the oldest is ${oldest}`,
+      `some events after sequence ${sequence} have expired; the oldest available is ${oldest}`,
       { reason: 'compacted' },
     )
   return allAfter(state, sequence)

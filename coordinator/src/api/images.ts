@@ -75,12 +75,16 @@ export function imageFileHandlers({
       const isNamed = desiredItems(current().pipeline.state, node).some(
         ({ kind, spec }) => kind === 'image' && (spec as Image['spec']).sha256 === sha256,
       )
-      if (!isNamed) throw new KeelsonError('PERMISSION_DENIED', `${node} is told of no such image`)
+      if (!isNamed)
+        throw new KeelsonError(
+          'PERMISSION_DENIED',
+          `the requested image is not assigned to node ${node}`,
+        )
       const piece = await uploads.read(sha256, int64.read(offsetBytes, 'offset_bytes'))
       if (piece) return { sizeBytes: int64.write(piece.sizeBytes), data: Buffer.from(piece.data) }
       throw new KeelsonError(
         'NOT_FOUND',
-        'the coordinator that leads does not have it: repeat its "keelson image create"',
+        'the image file is not on the current leader; upload it again with "keelson image create"',
       )
     },
   }

@@ -38,6 +38,6 @@ function refuseForeign({ identity }: CallContext, keys: readonly string[]): void
   if (key === undefined) return
   throw new KeelsonError(
     'PERMISSION_DENIED',
-    `${role} "${name}" may not change label "${key}": it may change those under ${own}`,
+    `${role} "${name}" may not change label "${key}": only labels under ${own} are allowed`,
   )
 }

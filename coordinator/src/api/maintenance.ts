@@ -25,11 +25,14 @@ export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planM
       const selected = labelSelector === '' ? [] : selectedBy(pipeline.state, labelSelector)
       const nodes = [...new Set([...names, ...selected])]
       if (nodes.length === 0)
-        throw new KeelsonError('INVALID_ARGUMENT', 'no host is named, and none is selected')
+        throw new KeelsonError(
+          'INVALID_ARGUMENT',
+          'no node is selected; specify node names or a selector',
+        )
       if (nodes.length > MAXIMUM_HOSTS)
         throw new KeelsonError(
           'INVALID_ARGUMENT',
-          `${nodes.length} hosts are asked for, a plan has ${MAXIMUM_HOSTS} at most`,
+          `${nodes.length} nodes are selected, but a maintenance plan covers at most ${MAXIMUM_HOSTS}`,
         )
       const wish = { nodes, isDrain: drain, maximumAway: maxUnavailable || 1 }
       const steps = []

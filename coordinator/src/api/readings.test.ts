@@ -104,7 +104,7 @@ describe('readings of a host', () => {
   it('are refused beyond what is kept', async () => {
     const { count } = await start()
     await expect(count({ periodSeconds: 35 * 24 * 3_600 + 1 })).rejects.toThrow(
-      'period_seconds is 3024001: readings are kept for 35 days, 3024000 s',
+      'period_seconds is 3024001: metrics are kept for 35 days (3024000 s)',
     )
   })
 })
@@ -146,7 +146,7 @@ describe('readings of others', () => {
   it('are refused for what has none', async () => {
     const { count } = await start()
     await expect(count({ kind: 'class' })).rejects.toThrow(
-      'kind: "class" has no readings; node, pool, volume, vm have',
+      'kind: "class" has no metrics; use one of node, pool, volume, vm',
     )
     await expect(count({ name: 'n9' })).rejects.toThrow('node "n9" does not exist')
   })
@@ -163,7 +163,7 @@ describe('files of readings', () => {
     const { data } = await readReadingFile!({ name, offset: 0n }, ANOTHER)
     expect(data).toHaveLength(Number(sizeBytes))
     const outside = readReadingFile!({ name: '../cluster-id', offset: 0n }, ANOTHER)
-    await expect(outside).rejects.toThrow('there are no readings "../cluster-id"')
+    await expect(outside).rejects.toThrow('metrics history file "../cluster-id" does not exist')
     await expect(listReadingFiles!({}, VIEWER)).rejects.toThrow("a coordinator's certificate")
   })
 })

@@ -64,7 +64,7 @@ export function readingHandlers({ clock, current, readings }: ReadingApiOptions)
     if (find === undefined)
       throw new KeelsonError(
         'INVALID_ARGUMENT',
-        `kind: "${kind}" has no readings; ${Object.keys(FOUND).join(', ')} have`,
+        `kind: "${kind}" has no metrics; use one of ${Object.keys(FOUND).join(', ')}`,
       )
     const subject = subjectOf(kind, find(pipeline.state, name))
     const seconds = wish.periodSeconds || HOUR_SECONDS
@@ -128,7 +128,7 @@ function levelFor(seconds: number): Level {
   const most = REACH_SECONDS.at(-1)!
   throw new KeelsonError(
     'INVALID_ARGUMENT',
-    `period_seconds is ${seconds}: readings are kept for ${most / DAY_SECONDS} days, ${most} s`,
+    `period_seconds is ${seconds}: metrics are kept for ${most / DAY_SECONDS} days (${most} s)`,
   )
 }
 

@@ -84,7 +84,7 @@ function createReflection(): (request: ServerReflectionRequest) => ServerReflect
       case 'fileContainingSymbol':
         return respond(describe(fileOf(messageRequest.value), messageRequest.value))
       default:
-        return respond(refusal('this question is not answered'))
+        return respond(refusal('this reflection request is not supported'))
     }
   }
 }

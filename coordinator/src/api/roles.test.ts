@@ -51,7 +51,7 @@ it('the Kubernetes layer changes its own labels only', async () => {
     return expect(call(request, context)).rejects
   }
   await change('kubernetes', 'rack').toThrow(
-    'kubernetes "ada" may not change label "rack": it may change those under csi.keelson.io/',
+    'kubernetes "ada" may not change label "rack": only labels under csi.keelson.io/ are allowed',
   )
   await change('kubernetes', 'csi.keelson.io/pods').toThrow('no coordinator')
   await change('admin', 'rack').toThrow('no coordinator')

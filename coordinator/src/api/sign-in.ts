@@ -55,7 +55,7 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
     if (found) return found.token
     throw new KeelsonError(
       'UNAUTHENTICATED',
-      'the link does not work any more: it works once, for a minute; run: keelson console',
+      'the sign-in link has expired or was already used; run: keelson console',
     )
   }
 

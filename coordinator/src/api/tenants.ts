@@ -54,7 +54,7 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
       if (spec && expectedResourceVersion === 0)
         throw new KeelsonError(
           'INVALID_ARGUMENT',
-          'expected_resource_version: a whole spec replaces the one that was read; tell which',
+          'expected_resource_version: is required when replacing the whole spec',
         )
       const committed = await submit('UpdateTenant', {
         ...{ name, setLabels, removeLabels, dryRun, expectedResourceVersion },
@@ -86,7 +86,10 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
       const { pipeline } = current(context)
       for (const [name, day] of Object.entries({ from_day: fromDay, to_day: toDay }))
         if (day !== '' && !DAY.test(day))
-          throw new KeelsonError('INVALID_ARGUMENT', `${name}: "${day}" is not like "2026-12-24"`)
+          throw new KeelsonError(
+            'INVALID_ARGUMENT',
+            `${name}: "${day}" is not a date such as "2026-12-24"`,
+          )
       const after = pageToken === '' ? '' : decodeToken(pageToken)
       const limit = pageSize(asked, DEFAULT_ROWS)
       const rows = []

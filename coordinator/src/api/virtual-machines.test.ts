@@ -146,7 +146,11 @@ describe('a machine', () => {
   it.each<[string, Fields, string]>([
     ['no spec', { spec: undefined }, 'spec: is missing'],
     ['no compute', { spec: {} }, 'spec.compute: is missing'],
-    ['no CPU', { spec: { compute: { memoryBytes: GIB } } }, 'spec.compute.vcpus: 0 is not 1 to'],
+    [
+      'no CPU',
+      { spec: { compute: { memoryBytes: GIB } } },
+      'spec.compute.vcpus: 0 is not between 1 and',
+    ],
     [
       'a disk without a volume',
       { spec: { compute: { vcpus: 1, memoryBytes: GIB }, disks: [{ name: 'a' }] } },

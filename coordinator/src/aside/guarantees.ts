@@ -91,7 +91,7 @@ function ofTenant(state: StateView, check: GuaranteeCheck, tenant: string): Guar
   if (check.holds) return check
   const breaks = check.breaks.filter(({ subject }) => ownerOf(state, subject) === tenant)
   if (breaks.length > 0) return { ...check, breaks, breakCount: breaks.length }
-  const summary = `nothing of tenant "${tenant}" would break, but ${check.summary}`
+  const summary = `no resource of tenant "${tenant}" would be affected, but ${check.summary}`
   return { ...check, holds: true, summary, breaks, breakCount: 0, shortages: [] }
 }
 

@@ -85,7 +85,7 @@ export function createPipeline(options: PipelineOptions): Pipeline {
     const known = KeelsonError.from(error, 'UNAVAILABLE', 'the store refused a transaction')
     if (!failure) {
       failure = known
-      feed.end(new KeelsonError('UNAVAILABLE', 'the coordinator loads its state anew'))
+      feed.end(new KeelsonError('UNAVAILABLE', 'the coordinator is reloading its state; try again'))
       options.onFailure(known)
     }
     return known
@@ -131,7 +131,7 @@ export function createPipeline(options: PipelineOptions): Pipeline {
       // The store may have it although its answer was lost: nobody may repeat the call unseen.
       return refuse({
         reason: 'outcome-unknown',
-        details: ['the change may have been made all the same: look before you repeat it'],
+        details: ['the change may still have been applied; check before retrying'],
       })
     }
     feed.publish({ revision, changes })

@@ -87,9 +87,9 @@ describe('the command line', () => {
     [['--data', '/d', '--store', 'lmdb:/x'], '--store "lmdb:/x" is not etcd://HOST:PORT'],
     [['--data', '/d', '--store', 'etcd://host'], '--store "etcd://host" is not etcd://HOST:PORT'],
     [['--data', '/d', '--store-ca', 'file'], '--store "" is not etcd://HOST:PORT'],
-    [['--data', '/d', '--store', 'etcd://h:1', '--store-key', 'k'], 'belong together'],
+    [['--data', '/d', '--store', 'etcd://h:1', '--store-key', 'k'], 'must be used together'],
     [['--data', '/d', '--store', 'etcd://h:1', '--store-user', 'u'], 'needs --store-password'],
-    [['--data', '/d', '--log-level', 'loud'], '--log-level "loud" is none of trace'],
+    [['--data', '/d', '--log-level', 'loud'], '--log-level "loud" is not one of trace'],
     [['--data', '/d', '--colour'], '--colour'],
   ]
   it.each(bad)('%j is refused', (args, message) => {

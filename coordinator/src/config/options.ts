@@ -53,7 +53,7 @@ export interface RunOptions {
 }
 
 /** What `--help` prints. */
-export const HELP = `keelson-coordinator places volumes and tells agents what to do
+export const HELP = `keelson-coordinator stores the cluster state, schedules VMs and volumes, and serves the API
 
 Usage:
   keelson-coordinator run --data DIR [--listen HOST:PORT] [flags]
@@ -61,29 +61,29 @@ Usage:
   keelson-coordinator migrate --data DIR --store URL [--back]
 
 Flags of run:
-  --data DIR          where it keeps its state (mode 0700)
-  --listen HOST:PORT  the one TLS port, for users and agents (default 127.0.0.1:7443)
-  --metrics-listen [HOST:]PORT  metrics for Prometheus; without HOST for this machine only, without
-                      a token and TLS (default: none)
-  --advertise NAME    a further name or address clients call it by; may be repeated
-  --servers HOST:PORT[,…]  all coordinators, where clients reach them, for the CLI context
-  --cli-context FILE  write a CLI context with an admin token there, unless it has a valid one
-  --store URL         etcd://HOST:PORT[,…][/PREFIX]: several coordinators share this etcd, and one
-                      of them leads (default: a store of its own in --data)
-  --store-ca FILE     authority of etcd; with --store-cert FILE and --store-key FILE for itself
-  --store-user NAME   user of etcd, with --store-password-file FILE
-  --spread-from N     with N hosts or more, hosts may connect here while another leads (default 1000)
-  --console-cert FILE  certificate that browsers trust, with --console-key FILE: shown to who comes
-                      by one of its names, which hosts and the command line must not use
+  --data DIR          data directory (mode 0700)
+  --listen HOST:PORT  TLS address for the API, console and agents (default 127.0.0.1:7443)
+  --metrics-listen [HOST:]PORT  serve Prometheus metrics without TLS or authentication; loopback
+                      only unless HOST is given (default: disabled)
+  --advertise NAME    additional DNS name or IP address that clients use; may be repeated
+  --servers HOST:PORT[,…]  addresses of all coordinators, written to the CLI context
+  --cli-context FILE  write a CLI context with an admin token, unless FILE has a valid one
+  --store URL         etcd://HOST:PORT[,…][/PREFIX]: shared etcd for high availability with leader
+                      election (default: an embedded store in --data)
+  --store-ca FILE     etcd CA certificate; add --store-cert FILE and --store-key FILE for mTLS
+  --store-user NAME   etcd user, with --store-password-file FILE
+  --spread-from N     from N nodes on, accept agent connections as a standby too (default 1000)
+  --console-cert FILE  TLS certificate for browsers, with --console-key FILE; selected by SNI, so
+                      nodes and the CLI must use other names
   --log-level LEVEL   trace, debug, info, warn, error (default info)
-  --log-pretty        readable lines instead of JSON
-  --check             check every invariant after every transaction (slow)
+  --log-pretty        log readable lines instead of JSON
+  --check             check state consistency after every transaction (slow)
 
-For the other two all coordinators must be stopped. restore puts a backup made by "keelson cluster
-backup" in place of the store; what it had is kept in the data directory. migrate moves a cluster from
-the store in --data into the etcd of --store, or with --back from there into --data.
+Stop all coordinators before restore or migrate. restore replaces the store with a backup from
+"keelson cluster backup" and keeps the previous store in the data directory. migrate moves the
+cluster state from the embedded store in --data to the etcd in --store; --back reverses this.
 
-Exit codes: 2 for wrong flags, 6 if a newer version has written the records, 1 for all else.
+Exit codes: 2 for invalid flags, 6 if a newer version wrote the store, 1 for other errors.
 
 Examples:
   keelson-coordinator run --data /var/lib/keelson --listen 0.0.0.0:7443 --advertise 10.0.0.1
@@ -142,7 +142,10 @@ function consoleOptions({
 }: ReturnType<typeof parse>['values']): Pick<RunOptions, 'consoleCertificate'> {
   if (path === undefined && keyPath === undefined) return {}
   if (path && keyPath) return { consoleCertificate: { path, keyPath } }
-  throw new KeelsonError('INVALID_ARGUMENT', '--console-cert and --console-key go together')
+  throw new KeelsonError(
+    'INVALID_ARGUMENT',
+    '--console-cert and --console-key must be used together',
+  )
 }
 
 function parse(args: readonly string[]) {
@@ -189,7 +192,7 @@ function etcdOptions(values: ReturnType<typeof parse>['values']): Pick<RunOption
   const { 'store-ca': authorityFile, 'store-cert': certificateFile, 'store-key': keyFile } = values
   const { 'store-user': name, 'store-password-file': passwordFile } = values
   if ((certificateFile === undefined) !== (keyFile === undefined))
-    throw new KeelsonError('INVALID_ARGUMENT', '--store-cert and --store-key belong together')
+    throw new KeelsonError('INVALID_ARGUMENT', '--store-cert and --store-key must be used together')
   if (certificateFile !== undefined && authorityFile === undefined)
     throw new KeelsonError('INVALID_ARGUMENT', '--store-cert needs --store-ca')
   if ((name === undefined) !== (passwordFile === undefined))
@@ -228,6 +231,6 @@ function checkLevel(level: string): LogLevel {
   if (known) return known
   throw new KeelsonError(
     'INVALID_ARGUMENT',
-    `--log-level "${level}" is none of ${LEVELS.join(', ')}`,
+    `--log-level "${level}" is not one of ${LEVELS.join(', ')}`,
   )
 }

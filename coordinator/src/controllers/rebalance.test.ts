@@ -85,7 +85,7 @@ describe('the controller of rebalances', () => {
     expect(phases()).toEqual(['Done', 'Running'])
     expect(state.operations.get(record().operation)).toMatchObject({
       ...{ phase: 'Running', progressPercent: 50 },
-      message: 'Running: 1 of 2 moves done (1 GiB copied), 1 under way',
+      message: 'Running: 1 of 2 moves done (1 GiB copied), 1 in progress',
     })
     await report('n2')
     await report('n0')
@@ -122,7 +122,7 @@ describe('the controller of rebalances', () => {
   it('a cancelled one begins nothing more, and another may begin', async () => {
     const { admission, advance, apply, phases, pipeline, record, report } = await start()
     await advance()
-    await expect(pipeline.submit(apply)).rejects.toThrow('is under way')
+    await expect(pipeline.submit(apply)).rejects.toThrow('is in progress')
     const name = record().operation
     await pipeline.submit(admission.plain('CancelOperation', 'user/ada', { name }))
     expect([record().phase, ...phases()]).toEqual(['Done', 'Running', 'Skipped'])

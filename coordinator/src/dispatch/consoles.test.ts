@@ -45,17 +45,17 @@ it('a host speaks for its own machines only', async () => {
 it('who reads is told why a console is over, after all that was printed', async () => {
   const consoles = createConsoles()
   const { over, read } = open(consoles)
-  consoles.said(n1, { id: 1, data: bytes('bye'), ended: 'the machine has stopped' })
-  expect([await over, read]).toEqual(['the machine has stopped', ['bye']])
+  consoles.said(n1, { id: 1, data: bytes('bye'), ended: 'the VM has stopped' })
+  expect([await over, read]).toEqual(['the VM has stopped', ['bye']])
   const other = open(consoles)
   consoles.lost(n1)
-  expect(await other.over).toContain('not connected')
+  expect(await other.over).toContain('has disconnected')
 })
 
 it('the end of a machine is no error', async () => {
   const consoles = createConsoles()
   const { over, read, sent } = open(consoles)
-  const ended = 'the machine has stopped'
+  const ended = 'the VM has stopped'
   consoles.said(n1, { id: 1, data: bytes('bye'), ended, stopped: true })
   expect([await over, read]).toEqual(['closed', ['bye']])
   expect(sent).toHaveLength(1)

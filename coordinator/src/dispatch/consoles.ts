@@ -96,7 +96,7 @@ export function createConsoles(): Consoles {
       for (const console of all.values())
         if (console.link === link) {
           // Tenants read it, too, who are not told of hosts.
-          const why = 'the host of the machine is not connected any more'
+          const why = "the VM's node has disconnected"
           console.over ??= new KeelsonError('UNAVAILABLE', why)
           console.wake()
         }

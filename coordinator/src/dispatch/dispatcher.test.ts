@@ -67,14 +67,14 @@ describe('a session', () => {
         'n0',
         { type: 'heartbeat', ledgerGeneration: 0 },
         'INVALID_ARGUMENT',
-        'a session begins with hello',
+        'protocol error: an agent session must start with Hello',
       ],
       [
         'for another host than the certificate names',
         'n0',
         { type: 'hello', hello: helloOf('n1') },
         'PERMISSION_DENIED',
-        'the certificate names node "n0", it cannot speak for "n1"',
+        'the certificate was issued to node "n0" and is not valid for "n1"',
       ],
       [
         'of a host that is not enrolled',
@@ -384,7 +384,7 @@ describe('a console', () => {
     await newer.say({ type: 'console', id: 1, data: Buffer.from('login:'), ended: '' })
     expect(await output[Symbol.asyncIterator]().next()).toMatchObject({ done: false })
     newer.session.ended()
-    await expect(output[Symbol.asyncIterator]().next()).rejects.toThrow('not connected')
+    await expect(output[Symbol.asyncIterator]().next()).rejects.toThrow('has disconnected')
   })
 })
 
@@ -393,7 +393,7 @@ describe('a picture of a screen', () => {
     const { clock, connect, dispatcher } = await begin()
     const agent = connect('n0')
     await agent.hello()
-    await expect(dispatcher.captureScreen('n0', 'm1')).rejects.toThrow('takes no pictures')
+    await expect(dispatcher.captureScreen('n0', 'm1')).rejects.toThrow('cannot take screenshots')
     const newer = connect('n0')
     await newer.hello({ capturesScreens: true })
     const answer = async (png: string, refusal: string) => {
@@ -406,7 +406,7 @@ describe('a picture of a screen', () => {
     expect(await answer('PNG', '')).toBe('PNG')
     await expect(answer('', 'it is off')).rejects.toThrow('it is off')
     const late = dispatcher.captureScreen('n0', 'm1')
-    const told = expect(late).rejects.toThrow('no picture within 10 s')
+    const told = expect(late).rejects.toThrow('no screenshot within 10 s')
     await clock.advance(10_000)
     await told
   })

@@ -98,7 +98,10 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     session.lastSeenAt = clock.now()
     switch (message.type) {
       case 'hello':
-        throw new KeelsonError('INVALID_ARGUMENT', 'a session says hello once')
+        throw new KeelsonError(
+          'INVALID_ARGUMENT',
+          'protocol error: the agent sent a second Hello in one session',
+        )
       case 'heartbeat':
         noteHeartbeat(session, message, readings)
         return documents.catchUp(session)
@@ -142,7 +145,8 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     presence: (node) => presenceOf(sessions.get(node), door.arrivedAt(node), clock),
     expel(node) {
       const session = sessions.get(node)
-      if (session) endSession(session, new KeelsonError('UNAVAILABLE', 'no heartbeat came in time'))
+      if (session)
+        endSession(session, new KeelsonError('UNAVAILABLE', "the agent's heartbeat timed out"))
     },
     stop(error) {
       door.close(error)
@@ -235,13 +239,16 @@ function acceptSession(
       if (session && AT_ONCE.has(message.type)) return handle(session, message)
       if (session) return inTurn(session, message)
       if (message.type !== 'hello')
-        throw new KeelsonError('INVALID_ARGUMENT', 'a session begins with hello')
+        throw new KeelsonError(
+          'INVALID_ARGUMENT',
+          'protocol error: an agent session must start with Hello',
+        )
       session = await begin(message.hello, () => over)
     },
     ended() {
       over = true
       if (!session) return
-      session.over ??= new KeelsonError('CANCELLED', 'the session is over')
+      session.over ??= new KeelsonError('CANCELLED', 'the agent session has ended')
       session.sent = undefined
       session.timer?.cancel()
       forget(session)

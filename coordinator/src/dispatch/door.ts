@@ -46,7 +46,7 @@ export function createDoor(options: DoorOptions, sessions: Map<string, Session>)
     if (hello.node !== node)
       throw new KeelsonError(
         'PERMISSION_DENIED',
-        `the certificate names node "${node}", it cannot speak for "${hello.node}"`,
+        `the certificate was issued to node "${node}" and is not valid for "${hello.node}"`,
       )
     const before = state.nodes.get(node)
     await submit(admission.plain('RecordHello', `node/${node}`, { hello, address }))
@@ -69,12 +69,16 @@ export function createDoor(options: DoorOptions, sessions: Map<string, Session>)
       })
       const older = sessions.get(node)
       // While this was made durable, the agent may have given the session up and begun another.
-      if (isOver()) throw new KeelsonError('CANCELLED', 'the session ended as it began')
+      if (isOver())
+        throw new KeelsonError('CANCELLED', 'the agent session closed during its handshake')
       if (older && older.order > order) throw newerSession(node)
       if (closed) throw closed
       // The host was judged by its silence before this hello; only another makes it online.
       if (state.nodes.get(node)?.status.phase !== 'Online')
-        throw new KeelsonError('UNAVAILABLE', 'the host was judged offline as it came; dial again')
+        throw new KeelsonError(
+          'UNAVAILABLE',
+          'the node was marked offline while connecting; reconnect',
+        )
       const session = newSession(link, hello, { order, begunAt: clock.now(), awaySince })
       sessions.set(node, session)
       arrivals.delete(node)
@@ -111,7 +115,7 @@ function createCloneGuard({ admission, clock, heartbeatIntervalMs, pipeline }: D
     if (isNews) await pipeline.submit(report)
     throw new KeelsonError(
       'ALREADY_EXISTS',
-      `another agent speaks for node "${node}" from ${known.link.address}: is this a clone?`,
+      `another agent is connected as node "${node}" from ${known.link.address}: is this a clone?`,
     )
   }
 }

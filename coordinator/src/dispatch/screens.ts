@@ -24,11 +24,14 @@ export function createScreens(clock: Clock): Screens {
   return {
     async capture(session, machineUid) {
       if (!session?.capturesScreens || session.over)
-        throw new KeelsonError('FAILED_PRECONDITION', 'its host takes no pictures of screens now')
+        throw new KeelsonError(
+          'FAILED_PRECONDITION',
+          "the VM's node cannot take screenshots at present",
+        )
       const answer = await questions.ask((id) => send(session, { type: 'screen', id, machineUid }))
       if (!answer) {
         const waited = `${PATIENCE_MS / 1_000} s`
-        throw new KeelsonError('UNAVAILABLE', `its host has sent no picture within ${waited}`)
+        throw new KeelsonError('UNAVAILABLE', `the VM's node sent no screenshot within ${waited}`)
       }
       if (answer.refusal !== '') throw new KeelsonError('FAILED_PRECONDITION', answer.refusal)
       return answer.png

@@ -77,7 +77,10 @@ export function newSession(
 /** Sends a message; an agent that does not read loses its session. */
 export function send(session: Session, message: CoordinatorMessage): void {
   if (session.over || session.link.offer(message)) return
-  endSession(session, new KeelsonError('RESOURCE_EXHAUSTED', 'the agent does not read its session'))
+  endSession(
+    session,
+    new KeelsonError('RESOURCE_EXHAUSTED', 'the agent has stopped reading from its session'),
+  )
 }
 
 /** Ends a session; the agent dials again. */

@@ -30,8 +30,8 @@ it('tells of parts to look at, and of hosts that one switch cuts off', () => {
   const health = { disks: [sound], memoryModules, links: [], pciDevices: [] }
   state.apply([fact('health', health), fact('nics', { links })], state.revision + 1)
   expect(findingsOf(state, well)).toMatchObject([
-    { summary: 'n1 has a part to look at', effect: 'memory module A4: 37 errors corrected' },
-    { summary: 'n1 hangs on one switch', effect: 'all its 2 cables end at tor-1' },
+    { summary: 'n1 has a hardware warning', effect: 'memory module A4: 37 errors corrected' },
+    { summary: 'n1 has no switch redundancy', effect: 'all 2 links connect to tor-1' },
   ])
 })
 
@@ -54,7 +54,7 @@ it('tells of links apart from other parts, each by what is wrong with it', () =>
     { reason: 'PartSuspect', effect: 'link eno3: it link-half-duplexs' },
     { summary: 'n1 has lost a link', effect: 'eno1: it link-lost-in-bonds; eno4: it link-downs' },
     {
-      summary: 'A link of n1 comes and goes',
+      summary: 'n1 has a flapping link',
       effect: 'eno2: it link-lost-in-bonds, it link-flapss',
     },
   ])
@@ -75,17 +75,17 @@ it('tells the same trouble of many things once, the most urgent first', () => {
   const controllers = [{ name: 'healing', lastError: 'no room' }]
   const found = findingsOf(state, { ...well, caExpiresAt: 30 * DAY_MS, controllers })
   expect(found.map(({ urgency, summary }) => `${urgency}: ${summary}`)).toEqual([
-    'Now: 2 hosts are offline',
+    'Now: 2 nodes are offline',
     'Now: Pool n2/p0 has a failing disk',
-    'Soon: The controller healing fails',
-    'Soon: The authority of the cluster ends',
+    'Soon: Controller healing is failing',
+    'Soon: The cluster CA certificate expires',
   ])
   expect(found[0]).toMatchObject({
     ...{ reason: 'HostOffline', count: 2, subjects: ['node/n0', 'node/n1'] },
     command: 'keelson node list',
   })
   expect(found[1]).toMatchObject({ effect: 'sda: FAILING', since: 5 })
-  expect(found[3]?.effect).toBe('in 30 days; without it no host can connect')
+  expect(found[3]?.effect).toBe('in 30 days; after that no node can connect')
 })
 
 it('tells of a backup that is missing or old, not of one each week', () => {
@@ -120,7 +120,7 @@ it('tells of networks that are full, and of hosts that cannot have theirs', () =
   const item = { kind: 'network', uid, phase: 'Failed', message: 'no OVN', status: {} } as const
   run('RecordObserved', 'n0', { node: 'n0', observed: reportOf({ items: [item] }) })
   expect(findingsOf(state, well)).toMatchObject([
-    { summary: 'A host cannot have lan', effect: 'n0: no OVN' },
-    { summary: 'Network lan runs out of addresses', effect: '1 of 1 in 10.1.0.0/30' },
+    { summary: 'A node cannot set up lan', effect: 'n0: no OVN' },
+    { summary: 'Network lan is running out of addresses', effect: '1 of 1 in 10.1.0.0/30' },
   ])
 })

@@ -145,41 +145,41 @@ function hostTroubles(state: StateView): readonly Trouble[] {
   const ofHosts = withCases(cases, [
     {
       ...{ reason: 'HostOffline', urgency: 'Now', one: '{} is offline' },
-      ...{ many: '{} hosts are offline', command: 'keelson node show {}' },
+      ...{ many: '{} nodes are offline', command: 'keelson node show {}' },
       commandOfMany: 'keelson node list',
       effect: () => effectOfOffline(state, cases.get('HostOffline')!),
     },
     {
       ...{ reason: 'HostUnsound', urgency: 'Now', one: '{} has failing hardware' },
-      ...{ many: '{} hosts have failing hardware', command: 'keelson node hardware {}' },
+      ...{ many: '{} nodes have failing hardware', command: 'keelson node hardware {}' },
       commandOfMany: 'keelson node list',
     },
     {
-      ...{ reason: 'HostDeviates', urgency: 'Soon', one: '{} is not what its profile says' },
-      many: '{} hosts are not what their profiles say',
+      ...{ reason: 'HostDeviates', urgency: 'Soon', one: '{} deviates from its hardware profile' },
+      many: '{} nodes deviate from their hardware profiles',
       command: 'keelson node hardware {} --diff @profile',
       commandOfMany: 'keelson node list',
     },
   ])
   const ofHardware = withCases(casesInHardware(state.inventory), [
     {
-      ...{ reason: 'PartSuspect', urgency: 'Soon', one: '{} has a part to look at' },
-      ...{ many: '{} hosts have parts to look at', commandOfMany: 'keelson node list' },
+      ...{ reason: 'PartSuspect', urgency: 'Soon', one: '{} has a hardware warning' },
+      ...{ many: '{} nodes have hardware warnings', commandOfMany: 'keelson node list' },
       command: 'keelson node hardware {} --section health',
     },
     {
       ...{ reason: 'LinkDown', urgency: 'Soon', one: '{} has lost a link' },
-      ...{ many: '{} hosts have lost links', commandOfMany: 'keelson node list' },
+      ...{ many: '{} nodes have lost links', commandOfMany: 'keelson node list' },
       command: 'keelson node hardware {} --section nics',
     },
     {
-      ...{ reason: 'LinkUnsteady', urgency: 'Soon', one: 'A link of {} comes and goes' },
-      ...{ many: 'Links of {} hosts come and go', commandOfMany: 'keelson node list' },
+      ...{ reason: 'LinkUnsteady', urgency: 'Soon', one: '{} has a flapping link' },
+      ...{ many: '{} nodes have flapping links', commandOfMany: 'keelson node list' },
       command: 'keelson node hardware {} --section health',
     },
     {
-      ...{ reason: 'OneSwitch', urgency: 'Soon', one: '{} hangs on one switch' },
-      ...{ many: '{} hosts hang on one switch each', commandOfMany: 'keelson node list' },
+      ...{ reason: 'OneSwitch', urgency: 'Soon', one: '{} has no switch redundancy' },
+      ...{ many: '{} nodes have no switch redundancy', commandOfMany: 'keelson node list' },
       command: 'keelson node hardware {} --section nics',
     },
   ])
@@ -206,7 +206,7 @@ function onHosts({ hosts }: StateView, cases: readonly Case[]): string {
     for (const id of hosts.volumesOn(node)) volumes.add(id)
     machineCount += hosts.machinesOn(node).size
   }
-  return `${plural(volumes.size, 'volume')} and ${plural(machineCount, 'machine')} are there`
+  return `${plural(volumes.size, 'volume')} and ${plural(machineCount, 'VM')} are affected`
 }
 
 function storageTroubles(state: StateView): readonly Trouble[] {
@@ -214,13 +214,13 @@ function storageTroubles(state: StateView): readonly Trouble[] {
   const effectOf = (reason: string) => () => copiesOf(state, cases.get(reason)![0]!)
   const [failed, degraded] = withCases(cases, [
     {
-      ...{ reason: 'VolumeFailed', urgency: 'Now', one: 'Volume {} cannot be used' },
-      ...{ many: '{} volumes cannot be used', command: 'keelson volume show {}' },
+      ...{ reason: 'VolumeFailed', urgency: 'Now', one: 'Volume {} is unavailable' },
+      ...{ many: '{} volumes are unavailable', command: 'keelson volume show {}' },
       ...{ commandOfMany: 'keelson volume list', effect: effectOf('VolumeFailed') },
     },
     {
-      ...{ reason: 'VolumeDegraded', urgency: 'Soon', one: 'Volume {} has too few good copies' },
-      ...{ many: '{} volumes have too few good copies', command: 'keelson volume show {}' },
+      ...{ reason: 'VolumeDegraded', urgency: 'Soon', one: 'Volume {} is degraded' },
+      ...{ many: '{} volumes are degraded', command: 'keelson volume show {}' },
       ...{ commandOfMany: 'keelson volume list', effect: effectOf('VolumeDegraded') },
     },
   ])
@@ -230,7 +230,7 @@ function storageTroubles(state: StateView): readonly Trouble[] {
 function copiesOf({ volumes }: StateView, { subject }: Case): string {
   const { replicas } = volumes.get(subject.slice(subject.indexOf('/') + 1))!.status
   const good = replicas.filter(({ phase }) => phase === 'Ready').length
-  return `${good} of ${replicas.length} replicas are good`
+  return `${good} of ${replicas.length} replicas are healthy`
 }
 
 function poolTroubles(state: StateView): readonly Trouble[] {
@@ -240,8 +240,8 @@ function poolTroubles(state: StateView): readonly Trouble[] {
       ...{ many: '{} pools have failing disks', command: 'keelson disk list --troubled' },
     },
     {
-      ...{ reason: 'PoolFull', urgency: 'Now', one: 'Pool {} runs out of space' },
-      ...{ many: '{} pools run out of space', command: 'keelson placement rebalance plan' },
+      ...{ reason: 'PoolFull', urgency: 'Now', one: 'Pool {} is running out of space' },
+      ...{ many: '{} pools are running out of space', command: 'keelson placement rebalance plan' },
     },
   ])
 }
@@ -249,8 +249,8 @@ function poolTroubles(state: StateView): readonly Trouble[] {
 function machineTroubles(state: StateView): readonly Trouble[] {
   return withCases(casesOfMachines(state.virtualMachines), [
     {
-      ...{ reason: 'MachineFailed', urgency: 'Now', one: 'Machine {} has failed' },
-      ...{ many: '{} machines have failed', command: 'keelson vm show {}' },
+      ...{ reason: 'MachineFailed', urgency: 'Now', one: 'VM {} has failed' },
+      ...{ many: '{} VMs have failed', command: 'keelson vm show {}' },
       commandOfMany: 'keelson vm list',
     },
   ])
@@ -264,28 +264,28 @@ function clusterTroubles(state: StateView, around: Surroundings): readonly Troub
   const backupDays = Math.floor((now - (lastBackupAt ?? createdAt)) / DAY_MS)
   return [
     {
-      ...{ reason: 'StoreMemberUnwell', urgency: 'Now', one: 'Server {} of the store is unwell' },
-      ...{ many: '{} servers of the store are unwell', command },
+      ...{ reason: 'StoreMemberUnwell', urgency: 'Now', one: 'etcd member {} is unhealthy' },
+      ...{ many: '{} etcd members are unhealthy', command },
       cases: members
         .filter(({ problem }) => problem !== '')
         .map(({ endpoint, problem }) => ({ subject: `store/${endpoint}`, message: problem })),
     },
     {
-      ...{ reason: 'ControllerFails', urgency: 'Soon', one: 'The controller {} fails' },
-      ...{ many: '{} controllers fail', command },
+      ...{ reason: 'ControllerFails', urgency: 'Soon', one: 'Controller {} is failing' },
+      ...{ many: '{} controllers are failing', command },
       cases: controllers
         .filter(({ lastError }) => lastError !== '')
         .map(({ lastError, name }) => ({ subject: `controller/${name}`, message: lastError })),
     },
     {
-      ...{ reason: 'AuthorityEnds', urgency: 'Soon', one: 'The authority of the cluster ends' },
-      ...{ many: '', command, effect: () => `in ${days} days; without it no host can connect` },
+      ...{ reason: 'AuthorityEnds', urgency: 'Soon', one: 'The cluster CA certificate expires' },
+      ...{ many: '', command, effect: () => `in ${days} days; after that no node can connect` },
       cases: caExpiresAt - now < AUTHORITY_MS ? [{ subject: 'cluster/authority' }] : [],
     },
     {
       ...{ reason: 'BackupOld', urgency: 'Soon', one: `No backup for ${backupDays} days` },
       ...{ many: '', command: 'keelson cluster backup keelson.backup' },
-      effect: () => 'without one, what the cluster knows is lost with its store',
+      effect: () => 'without a backup, losing the store loses the cluster state',
       cases: backupDays > BACKUP_DAYS ? [{ subject: 'cluster/backup', since: lastBackupAt }] : [],
     },
   ]

@@ -66,5 +66,5 @@ function onOneSwitch({ links }: NicFacts): string | undefined {
   const neighbours = links.flatMap(({ neighbour }) => neighbour ?? [])
   const switches = new Set(neighbours.map(({ chassisId, systemName }) => systemName ?? chassisId))
   if (neighbours.length < 2 || switches.size > 1) return undefined
-  return `all its ${neighbours.length} cables end at ${[...switches][0]}`
+  return `all ${neighbours.length} links connect to ${[...switches][0]}`
 }

@@ -22,7 +22,10 @@ export interface CarrierParts {
 }
 
 /** Not UNAVAILABLE: a host would give up its connection, and shake hands with another. */
-const BROKEN = new KeelsonError('CANCELLED', 'the way to the leader has ended; dial again')
+const BROKEN = new KeelsonError(
+  'CANCELLED',
+  'the standby coordinator lost its connection to the leader; reconnect',
+)
 
 /** Begins to listen to the leader. */
 export function startCarrier(line: Line, { behindMs, onPulse }: CarrierParts): Carrier {

@@ -72,13 +72,13 @@ export function startForwarding(parts: ForwardingParts): Forwarding {
   async function forwardTo(address: string, signal: AbortSignal): Promise<void> {
     try {
       await runLine(parts, address, signal, (own) => {
-        if (!carrier) tell('info', 'taking hosts for the leader', { leader: address })
+        if (!carrier) tell('info', 'forwarding agent sessions to the leader', { leader: address })
         carrier = own
         pulseAt = clock.now()
       })
     } catch (error) {
       const about = { leader: address, problem: errorChain(error) }
-      if (!signal.aborted) tell('warn', 'hosts cannot be passed on to the leader', about)
+      if (!signal.aborted) tell('warn', 'cannot forward agent sessions to the leader', about)
     }
     carrier = undefined
     await sleep(clock, RETRY_MS, signal).catch(() => undefined)

@@ -150,7 +150,7 @@ describe('a volume', () => {
     const create = (replicas: number) =>
       createVolumeCommand(admission, 'a', named, { ...VOLUME, replicas }).spec.replicas
     expect(create(8)).toBe(8)
-    refused(() => create(9), '9 replicas asked for, at most 8 are possible')
+    refused(() => create(9), '9 replicas requested, at most 8 are possible')
   })
 
   it('does not say which snapshot it is made of', () => {
@@ -202,7 +202,7 @@ describe('pool paths', () => {
     ['srv/pool', 'pool path "srv/pool" is not absolute'],
     ['/', 'the root directory cannot be a pool'],
     ['/srv/..', 'the root directory cannot be a pool'],
-    ['/proc/keelson', '"/proc/keelson" is the kernel\'s own and keeps no files'],
+    ['/proc/keelson', '"/proc/keelson" is on a kernel pseudo file system and cannot hold a pool'],
   ]
   it.each(bad)('"%s" is refused', (given, message) => {
     refused(() => path(given), message)
@@ -219,12 +219,12 @@ describe('pool paths', () => {
     ['LVM', '/srv/pool', [], 'is not the name of a volume group'],
     ['LVM', 'a b', [], 'is not the name of a volume group'],
     ['LVM_THIN', 'fast', [], 'is not a volume group and a thin pool'],
-    ['LVM_THIN', 'fast/thin_tdata', [], 'LVM keeps names like "thin_tdata"'],
-    ['ZFS', 'mirror-0', [], 'ZFS keeps names that begin like "mirror-0"'],
+    ['LVM_THIN', 'fast/thin_tdata', [], 'the name "thin_tdata" is reserved by LVM'],
+    ['ZFS', 'mirror-0', [], '"mirror-0" starts with a prefix reserved by ZFS'],
     ['ZFS', 'tank//x', [], 'is not a ZFS pool'],
-    ['FILE', '/srv', ['/dev/sdb'], 'cannot be made of disks'],
+    ['FILE', '/srv', ['/dev/sdb'], 'a path instead of disks'],
     ['LVM', '', ['/dev/sdb', '/dev/sdb'], 'disk "/dev/sdb" is named twice'],
-    ['LVM', '', ['--force'], '"--force" is no path or serial'],
+    ['LVM', '', ['--force'], '"--force" is not a disk path or serial'],
   ]
   it.each(places)('of %s, "%s" with disks %j: %s', (kind, text, disks, wanted) => {
     const make = () =>
@@ -237,9 +237,9 @@ describe('pool paths', () => {
 describe('options of replication', () => {
   const options: [name: string, value: string, message: string][] = [
     ['net.ping-int', '15', ''],
-    ['net.protocol', 'A', 'is chosen by protocol'],
-    ['net.allow-two-primaries', 'yes', 'cannot be chosen'],
-    ['handlers.split-brain', '/bin/sh', 'is not one of options., net. or disk.'],
+    ['net.protocol', 'A', 'must be set through protocol'],
+    ['net.allow-two-primaries', 'yes', 'cannot be overridden'],
+    ['handlers.split-brain', '/bin/sh', 'must have the form options.NAME, net.NAME or disk.'],
     ['disk.c-max-rate', '100M; }', 'cannot have the value'],
   ]
   it.each(options)('%s %s: %s', (name, value, message) => {

@@ -39,10 +39,14 @@ export function decideDeleteHost(state: StateView, command: CommandOf<'DeleteNod
   const carried = [...things].map(
     ([kind, { length }]) => `${length} ${kind}${length > 1 ? 's' : ''}`,
   )
-  throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" carries ${carried.join(' and ')}`, {
-    reason: 'in-use',
-    details: ['delete them first, while its agent runs'],
-  })
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `node "${node}" still has ${carried.join(' and ')}`,
+    {
+      reason: 'in-use',
+      details: ['delete them first, while its agent runs'],
+    },
+  )
 }
 
 /** Takes some of what stands on a lost host away; what its agent alone kept goes with the host. */

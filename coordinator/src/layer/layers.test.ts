@@ -65,7 +65,7 @@ it('says that nobody knows what was done when no answer comes', async () => {
   const cut = expect(layers.ask(QUESTION)).rejects.toMatchObject(unknown)
   layer.ended()
   await cut
-  const over = new KeelsonError('UNAVAILABLE', 'this coordinator leads no longer')
+  const over = new KeelsonError('UNAVAILABLE', 'this coordinator is no longer the leader')
   const [one, other] = [call(), call()]
   const last = expect(layers.ask(QUESTION)).rejects.toMatchObject(unknown)
   layers.stop(over)
@@ -77,8 +77,8 @@ it('refuses more questions than people have, and those that nobody reads', async
   const { call, layers } = start()
   call()
   for (let count = 0; count < 256; count++) layers.ask(QUESTION).catch(() => undefined)
-  await expect(layers.ask(QUESTION)).rejects.toThrow('has 256 questions to answer already')
+  await expect(layers.ask(QUESTION)).rejects.toThrow('has 256 pending requests; try again later')
   const { call: callDeaf, layers: deaf } = start()
   callDeaf(false)
-  await expect(deaf.ask(QUESTION)).rejects.toThrow('does not read its call')
+  await expect(deaf.ask(QUESTION)).rejects.toThrow('has stopped reading requests')
 })

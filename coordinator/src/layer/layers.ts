@@ -81,7 +81,7 @@ export function createLayers(clock: Clock): Layers {
     if (place >= 0) calls.splice(place, 1)
     for (const [id, { from }] of waiting)
       if (from === call)
-        end(id)?.reject(unknown('the Kubernetes layer went away before its answer'))
+        end(id)?.reject(unknown('the Kubernetes layer disconnected before responding'))
   }
 
   return {
@@ -103,7 +103,7 @@ export function createLayers(clock: Clock): Layers {
       if (waiting.size >= MOST_WAITING)
         throw new KeelsonError(
           'RESOURCE_EXHAUSTED',
-          `the Kubernetes layer has ${waiting.size} questions to answer already`,
+          `the Kubernetes layer already has ${waiting.size} pending requests; try again later`,
         )
       const id = ++asked
       const { promise, reject, resolve } = Promise.withResolvers<Uint8Array>()
@@ -115,7 +115,10 @@ export function createLayers(clock: Clock): Layers {
       waiting.set(id, { from: call, reject, resolve, timer })
       if (!call.offer({ ...question, id })) {
         end(id)
-        throw new KeelsonError('RESOURCE_EXHAUSTED', 'the Kubernetes layer does not read its call')
+        throw new KeelsonError(
+          'RESOURCE_EXHAUSTED',
+          'the Kubernetes layer has stopped reading requests',
+        )
       }
       return promise
     },
@@ -132,7 +135,7 @@ function nobodyThere(): KeelsonError {
   return new KeelsonError('FAILED_PRECONDITION', 'no Kubernetes layer is connected', {
     details: [
       'apps and bundles live in Kubernetes: docs/tutorial/first-kubernetes-volume.md says how to connect one',
-      'one that runs is older than the coordinator, or has neither --in-cluster nor --kubeconfig',
+      'if one is running, it is older than the coordinator or has neither --in-cluster nor --kubeconfig',
     ],
   })
 }
@@ -149,7 +152,7 @@ const NAMES = new Map<number, Code>(
 type Refusal = NonNullable<LayerAnswer['refusal']>
 
 const NOTHING_SAID: Refusal = {
-  ...{ code: CODES.UNKNOWN, lines: [], message: 'the Kubernetes layer has said nothing' },
+  ...{ code: CODES.UNKNOWN, lines: [], message: 'the Kubernetes layer sent an empty response' },
 }
 
 function refusalOf({ code, lines, message }: Refusal): KeelsonError {

@@ -49,7 +49,7 @@ export function timeCommits(seconds = () => performance.now() / 1_000): CommitTi
       })
       return {
         name: 'keelson_commit_duration_seconds',
-        help: 'Time until a transaction was durable.',
+        help: 'Commit latency of store transactions.',
         type: 'histogram',
         samples: [
           ...buckets,

@@ -18,27 +18,27 @@ export function networkMetrics(state: StateView): readonly Metric[] {
   return [
     gauge(
       'network_ready',
-      'Whether every host with a machine in the network has it.',
+      'Whether the network is ready on every node that uses it.',
       each(({ status }) => Number(status.phase === 'Ready')),
     ),
     gauge(
       'network_ports',
-      'Interfaces of machines in the network.',
+      'Interfaces of VMs in the network.',
       each(({ status }) => status.portCount),
     ),
     gauge(
       'network_addresses',
-      'Addresses that may be given out.',
+      'Number of allocatable IP addresses.',
       subnets.map(({ labels, subnet }) => ({ labels, value: subnet.totalAddresses })),
     ),
     gauge(
       'network_addresses_used',
-      'Addresses that were given out.',
+      'Number of allocated IP addresses.',
       subnets.map(({ labels, subnet }) => ({ labels, value: subnet.usedAddresses })),
     ),
     gauge(
       'router_exit_online',
-      'Whether the host that carries the way out of a router is there.',
+      "Whether the router's gateway node is online.",
       routers.map(({ meta, status: { exitNode } }) => ({
         labels: { router: meta.name, node: exitNode },
         value: Number(state.nodes.get(exitNode)?.status.phase === 'Online'),

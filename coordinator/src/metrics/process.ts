@@ -22,11 +22,19 @@ export function processMetrics(): readonly Metric[] {
     one('process_resident_memory_bytes', 'Memory in use.', rss),
     one(
       'process_start_time_seconds',
-      'When the process began, since the epoch.',
+      'Unix time at which the process started.',
       Math.round(Date.now() / 1_000 - process.uptime()),
     ),
     one('process_open_fds', 'Open files and connections.', readdirSync('/proc/self/fd').length),
-    one('nodejs_heap_used_bytes', 'Memory of live objects, and garbage.', heapUsed),
-    one('nodejs_eventloop_longest_delay_seconds', 'Longest stall since the last scrape.', longest),
+    one(
+      'nodejs_heap_used_bytes',
+      'JavaScript heap in use, including uncollected garbage.',
+      heapUsed,
+    ),
+    one(
+      'nodejs_eventloop_longest_delay_seconds',
+      'Longest event loop stall since the last scrape.',
+      longest,
+    ),
   ]
 }

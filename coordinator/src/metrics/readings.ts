@@ -31,7 +31,12 @@ export function readingMetrics(hosts: Iterable<HardwareReadings>): readonly Metr
     }
   return [...samples]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, all]) => ({ name, help: 'A reading of the host.', type: 'gauge', samples: all }))
+    .map(([name, all]) => ({
+      name,
+      help: "A metric reported by the node's agent.",
+      type: 'gauge',
+      samples: all,
+    }))
 }
 
 function metricOf(node: string, { path, value }: ReadingValue) {

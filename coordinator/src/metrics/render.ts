@@ -23,11 +23,19 @@ export async function renderMetrics(source: MetricsSource): Promise<string> {
     ({ name: `keelson_${name}`, help, type: 'gauge', samples: [{ labels, value }] }) as const
   return expose([
     one('build_info', 'Version of the coordinator.', 1, { version: source.version }),
-    one('coordinator_leading', 'Whether this coordinator leads.', Number(term !== undefined)),
-    one('forwarded_sessions', 'Hosts that reach the leader by this one.', source.forwardedCount()),
+    one(
+      'coordinator_leading',
+      'Whether this coordinator is the leader.',
+      Number(term !== undefined),
+    ),
+    one(
+      'forwarded_sessions',
+      'Agent sessions that this standby forwards to the leader.',
+      source.forwardedCount(),
+    ),
     one(
       'authority_expiry_timestamp_seconds',
-      'When the certificate authority of the cluster ends, since the epoch.',
+      'Unix time at which the cluster CA certificate expires.',
       source.authorityExpiresAt / 1_000,
     ),
     ...processMetrics(),

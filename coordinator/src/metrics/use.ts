@@ -10,29 +10,29 @@ const MOST_PORTS = 64
 type Counter<Reading> = readonly [field: keyof Reading & string, name: string, help: string]
 
 const OF_PORTS: readonly Counter<PortReading>[] = [
-  ['receivedBytes', 'received_bytes', 'Bytes that the machine received.'],
-  ['sentBytes', 'sent_bytes', 'Bytes that the machine sent.'],
-  ['receivedPackets', 'received_packets', 'Packets that the machine received.'],
-  ['sentPackets', 'sent_packets', 'Packets that the machine sent.'],
+  ['receivedBytes', 'received_bytes', 'Bytes that the VM received.'],
+  ['sentBytes', 'sent_bytes', 'Bytes that the VM sent.'],
+  ['receivedPackets', 'received_packets', 'Packets that the VM received.'],
+  ['sentPackets', 'sent_packets', 'Packets that the VM sent.'],
 ]
 const LOSSES_OF_PORTS: readonly Counter<PortReading>[] = [
-  ['receivedDrops', 'received_drops', 'Packets to the machine that were thrown away.'],
-  ['sentDrops', 'sent_drops', 'Packets from the machine that were thrown away.'],
-  ['receivedErrors', 'received_errors', 'Packets to the machine that could not be handed over.'],
-  ['sentErrors', 'sent_errors', 'Packets from the machine that came damaged.'],
+  ['receivedDrops', 'received_drops', 'Dropped packets to the VM.'],
+  ['sentDrops', 'sent_drops', 'Dropped packets from the VM.'],
+  ['receivedErrors', 'received_errors', 'Errors on packets to the VM.'],
+  ['sentErrors', 'sent_errors', 'Errors on packets from the VM.'],
 ]
 const OF_MACHINES = [
-  ['cpuSeconds', 'cpu_seconds', 'Processor time.'],
-  ['diskReadBytes', 'disk_read_bytes', 'Bytes read from its disks.'],
-  ['diskWrittenBytes', 'disk_written_bytes', 'Bytes written to its disks.'],
-  ['diskReads', 'disk_reads', 'Times it read from its disks.'],
-  ['diskWrites', 'disk_writes', 'Times it wrote to its disks.'],
-  ['receivedBytes', 'received_bytes', 'Bytes that came over its networks.'],
-  ['sentBytes', 'sent_bytes', 'Bytes sent over its networks.'],
+  ['cpuSeconds', 'cpu_seconds', 'CPU time used by the VM.'],
+  ['diskReadBytes', 'disk_read_bytes', "Bytes read from the VM's disks."],
+  ['diskWrittenBytes', 'disk_written_bytes', "Bytes written to the VM's disks."],
+  ['diskReads', 'disk_reads', "Read operations on the VM's disks."],
+  ['diskWrites', 'disk_writes', "Write operations on the VM's disks."],
+  ['receivedBytes', 'received_bytes', "Bytes received on all of the VM's interfaces."],
+  ['sentBytes', 'sent_bytes', "Bytes sent on all of the VM's interfaces."],
 ] as const
 const MEMORY_OF_MACHINES = [
-  ['memoryBytes', 'memory_bytes', 'Memory of the host that it takes.'],
-  ['guestMemoryBytes', 'guest_memory_bytes', 'Memory in use within it, without caches.'],
+  ['memoryBytes', 'memory_bytes', 'Host memory used by the VM.'],
+  ['guestMemoryBytes', 'guest_memory_bytes', 'Memory in use in the guest, excluding caches.'],
 ] as const
 
 /** Metrics of machines and ports on hosts that are connected. */

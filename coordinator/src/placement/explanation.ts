@@ -105,7 +105,7 @@ export function explainMachine(
     const placed: Choice | null = host < 0 ? best : { host, standby: -1, pools: [], cost: 0 }
     const better = best && best.host !== host ? [fleet.hosts[best.host]!.name] : []
     const remark =
-      existing && (host < 0 ? 'it has no place yet' : remarkOf(best !== null, better, true))
+      existing && (host < 0 ? 'it is not placed yet' : remarkOf(best !== null, better, true))
     const options = { explain: true, full }
     const extra = { also, remark }
     const report = machineReport(view, fleet, machine, demand.compute, placed, options, extra)
@@ -117,8 +117,8 @@ export function explainMachine(
 /** What would be different if it were placed today. */
 function remarkOf(fits: boolean, better: readonly string[], placed: boolean): string | undefined {
   if (!placed) return undefined
-  if (!fits) return 'placed anew it would find no place'
-  return better.length > 0 ? `placed anew it would go to ${better.join(', ')}` : undefined
+  if (!fits) return 'it would not fit if placed now'
+  return better.length > 0 ? `if placed now it would go to ${better.join(', ')}` : undefined
 }
 
 function rowsOf(

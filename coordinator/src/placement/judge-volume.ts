@@ -65,9 +65,12 @@ function brokenSpread(
   if (mode === 'Same') {
     if (others.length === 0) return undefined
     const names = groups.map(nameOf).join(' and ')
-    return { why: `its replicas are in ${short} ${names}, and belong in one`, nodes: others.flat() }
+    return {
+      why: `its replicas are in ${short} ${names}, but must share one`,
+      nodes: others.flat(),
+    }
   }
   if (most.length <= maximumPerDomain) return undefined
   const why = `${most.length} of its ${nodes.length} replicas are in ${short} ${nameOf(most)}`
-  return { why: `${why}, at most ${maximumPerDomain} may be`, nodes: most }
+  return { why: `${why}, at most ${maximumPerDomain} allowed`, nodes: most }
 }

@@ -56,7 +56,7 @@ describe('guarantees about labels that cut across each other', () => {
     const { node, report } = placeMachine(scene.state, SUBJECT, demand, [], BRIEF)
     expect(node).toBe('')
     expect(report.summary).toMatch(
-      /a guarantee forbids n\d: n\d, which keeps room for it, is lost together with rack=a$/,
+      /a guarantee forbids n\d: its failover node n\d would be lost together with rack=a$/,
     )
   })
 })

@@ -17,9 +17,10 @@ export function tightLinks(
     const { capacity, name, used } = fleet.columns[column]!
     if (used[host]! <= capacity[host]!) return []
     const link = `link ${fleet.hosts[host]!.links?.[name]} of ${fleet.hosts[host]!.name}`
-    if (capacity[host] === 0) return `${link} is down, ${formatBitRate(used[host]!)} are promised`
+    if (capacity[host] === 0)
+      return `${link} is down, but ${formatBitRate(used[host]!)} are reserved`
     const { numbers, unit } = inOneUnit(used[host]!, capacity[host]!)
-    return `${link} carries ${numbers[1]} ${unit}, ${numbers[0]} are promised`
+    return `${link} has a capacity of ${numbers[1]} ${unit}, but ${numbers[0]} are reserved`
   })
 }
 
@@ -72,13 +73,13 @@ function checkLinks(
     const { numbers, unit } = inOneUnit(free, capacity[host]!, amount)
     const [most, all, asked] = numbers
     refuse(
-      `link ${links?.[row]} of ${name} has ${most} of ${all} ${unit} for it, ${asked} ${asked === 1 ? 'is' : 'are'} asked for`,
+      `not enough bandwidth on link ${links?.[row]} of node ${name}: ${most} of ${all} ${unit} available, ${asked} ${asked === 1 ? 'is' : 'are'} requested`,
     )
   }
 }
 
 function refuse(problem: string): never {
   throw new KeelsonError('RESOURCE_EXHAUSTED', problem, {
-    ...{ reason: 'not-placeable', details: ['move the machine to a host whose links have more'] },
+    ...{ reason: 'not-placeable', details: ['move the VM to a node with more free bandwidth'] },
   })
 }

@@ -109,25 +109,25 @@ describe('the links of a host', () => {
       'and no more',
       BONDED('802.3ad'),
       51,
-      'link bond0 of n1 has 50 of 50 Gbit/s left, 51 are asked for',
+      'link bond0 of n1 has 50 of 50 Gbit/s left, 51 are requested',
     ],
     [
       'of a bond that balances only links that are up',
       BONDED('balance-xor', DOWN),
       26,
-      'link bond0 of n1 has 25 of 25 Gbit/s left, 26 are asked for',
+      'link bond0 of n1 has 25 of 25 Gbit/s left, 26 are requested',
     ],
     [
       'of active-backup one',
       BONDED('active-backup'),
       26,
-      'link bond0 of n1 has 25 of 25 Gbit/s left, 26 are asked for',
+      'link bond0 of n1 has 25 of 25 Gbit/s left, 26 are requested',
     ],
     [
       'a VLAN is a part of the link below it',
       [bridge('lan', 'eth0.7'), vlan('eth0.7', 'eth0'), port('eth0', 10_000)],
       11,
-      'link eth0 of n1 has 10 of 10 Gbit/s left, 11 are asked for',
+      'link eth0 of n1 has 10 of 10 Gbit/s left, 11 are requested',
     ],
     [
       'a port of Open vSwitch',
@@ -136,13 +136,13 @@ describe('the links of a host', () => {
         port('eth0', 10_000, { ovs: { bridge: 'lan', port: 'eth0' } }),
       ],
       11,
-      'link eth0 of n1 has 10 of 10 Gbit/s left, 11 are asked for',
+      'link eth0 of n1 has 10 of 10 Gbit/s left, 11 are requested',
     ],
     [
       'no speed',
       [bridge('lan', 'eth0'), port('eth0')],
       1,
-      'link eth0 of n1 does not tell its speed',
+      'link eth0 of n1 does not report its speed',
     ],
     [
       'no link below the bridge',
@@ -171,9 +171,9 @@ describe('the links of a host', () => {
     network(scene, 'shop', spec)
     stand(scene, 'old', 'n1', [['lan', 45]])
     expect(reasonOf(scene, demandOf(['shop', 6]))).toContain(
-      'link bond0 of n1 has 5 of 50 Gbit/s left, 6 are asked for',
+      'link bond0 of n1 has 5 of 50 Gbit/s left, 6 are requested',
     )
-    expect(reasonOf(scene, demandOf(['shop', 3], ['lan', 3]))).toContain('6 are asked for')
+    expect(reasonOf(scene, demandOf(['shop', 3], ['lan', 3]))).toContain('6 are requested')
   })
 
   it('are those that a bridge of ours is to have, as its bonds use them', () => {
@@ -195,7 +195,7 @@ describe('the links of a host', () => {
     keep('BalanceTcp')
     expect(ask()).toBe('on n1')
     keep('ActiveBackup')
-    expect(ask()).toContain('link up of n1 has 10 of 10 Gbit/s left, 15 are asked for')
+    expect(ask()).toContain('link up of n1 has 10 of 10 Gbit/s left, 15 are requested')
   })
 
   it('have no more columns than there are common bridges, and the others take nobody', () => {
@@ -252,7 +252,7 @@ describe('parts of links', () => {
     stand(scene, 'a', 'n2', [['lan', 6]])
     expect(reasonOf(scene, demandOf(['san', 10]))).toMatch(/^on n/)
     expect(reasonOf(scene, demandOf(['lan', 6], ['san', 6]))).toContain(
-      'link eth0 of n2 has 4 of 10 Gbit/s left, 6 are asked for',
+      'link eth0 of n2 has 4 of 10 Gbit/s left, 6 are requested',
     )
   })
 
@@ -338,7 +338,7 @@ describe('parts of links', () => {
       checkRules(scene.state, { name: 'a', uid: 'a' }, demandOf(...parts))
     check(['lan', 5])
     expect(() => check(['lan', 6])).toThrow(
-      'link eth0 of n2 has 5 of 10 Gbit/s for it, 6 are asked for',
+      'not enough bandwidth on link eth0 of node n2: 5 of 10 Gbit/s available, 6 are requested',
     )
     expect(() => check(['wan', 1])).toThrow('link of n2 for network "wan" is not known')
   })
@@ -351,7 +351,7 @@ describe('parts of links', () => {
     const broken = () => brokenRules(scene.state, scene.state.virtualMachines.get('a')!)
     expect(broken()).toEqual([])
     scene.facts('n1', 'nics', { links: BONDED('802.3ad', DOWN) })
-    expect(broken()).toEqual(['link bond0 of n1 carries 25 Gbit/s, 40 are promised'])
+    expect(broken()).toEqual(['link bond0 of n1 has a capacity of 25 Gbit/s, but 40 are reserved'])
     expect(place(scene, 'c', demandOf(['lan', 1])).node).toBe('')
     expect(place(scene, 'c', machineDemand({ networks: ['lan'] })).node).toBe('n1')
   })

@@ -314,9 +314,9 @@ describe('a refusal', () => {
       { sizeBytes: 10 * GIB },
       {
         summary:
-          '1 × 10 GiB cannot be placed: 10 GiB is more than the largest pool can promise, b1/p0 with 7 GiB; all pools together have 10 GiB, but a replica lies in one',
+          '1 × 10 GiB cannot be placed: 10 GiB is more than the largest pool can provision, b1/p0 with 7 GiB; all pools together have 10 GiB, but a replica must fit in one pool',
         closestMiss: 'b1 lacks 3 GiB in pool p0',
-        suggestedFix: '3 GiB more in pool b1/p0 would do',
+        suggestedFix: 'add 3 GiB to pool b1/p0',
       },
     ],
     [

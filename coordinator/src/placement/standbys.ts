@@ -164,6 +164,6 @@ function shortagesOf(
     if (!holds) return summary
     const one = without.find(({ host }) => domains.of[host] === index)!
     const outside = `outside ${domainName(lossLabel, domain.value)}`
-    return `no host ${outside} keeps ${needText(fleet, one)} for vm/${one.name}`
+    return `no node ${outside} can reserve ${needText(fleet, one)} for vm/${one.name}`
   })
 }

@@ -156,11 +156,7 @@ describe('the report', () => {
   const tight: Demand = { rules: { nodes: ['a1', 'a2', 'b1'] } }
   const cases: [name: string, demand: Demand, remark: RegExp][] = [
     ['names the tie-breaker', ON_TWO, /; tie-breaker on (a1|b1|c1)$/],
-    [
-      'says what it cannot help',
-      tight,
-      /on a\d, though the loss of rack a would take the majority$/,
-    ],
+    ['says what it cannot help', tight, /on a\d, though the loss of rack a would lose quorum$/],
     [
       'says that there is none',
       { rules: { nodes: ['a1', 'b1'] } },

@@ -182,5 +182,5 @@ function remarkOf(
   const short = shortLabel(risky.label)
   const value = labels[risky.label]
   const domain = value === undefined ? `the nodes without a ${short}` : `${short} ${value}`
-  return `${alone}, though the loss of ${domain} would take the majority`
+  return `${alone}, though the loss of ${domain} would lose quorum`
 }

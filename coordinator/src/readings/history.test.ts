@@ -195,7 +195,9 @@ describe('what goes wrong with files', () => {
       await tell(history, START_MS, START_MS + 2 * MINUTE_MS)
       await writeFile(join(directory, 'store'), Buffer.alloc(1_900_000))
       const full = tell(history, START_MS + 2 * MINUTE_MS, START_MS + 4 * MINUTE_MS)
-      await expect(full).rejects.toThrow(/^no readings are written: .* the last 204.8 KiB are for/)
+      await expect(full).rejects.toThrow(
+        /^metrics history is not being written: .* the last 204.8 KiB are reserved for/,
+      )
       await rm(join(directory, 'store'))
       await tell(history, START_MS + 5 * MINUTE_MS, START_MS + 6 * MINUTE_MS)
       expect(await valuesOf(history, now)).toEqual({ 0: 0, 1: 1, 5: 5 })
@@ -273,7 +275,9 @@ describe('the size of files', () => {
       for (let at = 0; at < 60; at++)
         await history.record(START_MS + at * MINUTE_MS, () => many(at))
     }
-    await expect(hour()).rejects.toThrow(/^readings of each 1m would take .* may take 58.6 KiB$/)
+    await expect(hour()).rejects.toThrow(
+      /^per-1m metrics history would take .* the limit is 58.6 KiB$/,
+    )
     expect(await valuesOf(history, START_MS + HOUR_MS, { of: 'node/1' })).toHaveProperty('0')
     await history.record(START_MS + 45 * MINUTE_MS, () => many(1)).catch(() => undefined)
     const other = { of: 'node/1', level: quarters }

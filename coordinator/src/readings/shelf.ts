@@ -58,7 +58,7 @@ export function createShelf(directory: string): Shelf {
     if (sizeBytes <= level.mostBytes) return
     throw new KeelsonError(
       'RESOURCE_EXHAUSTED',
-      `readings of each ${level.name} would take ${formatSize(sizeBytes)}, and may take ` +
+      `per-${level.name} metrics history would take ${formatSize(sizeBytes)}, but the limit is ` +
         formatSize(level.mostBytes),
     )
   }
@@ -86,7 +86,7 @@ export function createShelf(directory: string): Shelf {
     async piece(name, offset) {
       const sizeBytes = (await sizes()).get(name)
       if (sizeBytes === undefined)
-        throw new KeelsonError('NOT_FOUND', `there are no readings "${name}"`)
+        throw new KeelsonError('NOT_FOUND', `metrics history file "${name}" does not exist`)
       const length = Math.min(PIECE_BYTES, Math.max(0, sizeBytes - offset))
       await using file = await open(pathOf(name))
       const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, offset)
@@ -102,7 +102,7 @@ async function appendAt(path: string, offset: number, data: Uint8Array): Promise
   await using file = await open(path, flags, 0o600)
   const { size } = await file.stat()
   if (size !== offset)
-    throw new KeelsonError('ABORTED', `${path} has ${size} bytes, and had ${offset}`)
+    throw new KeelsonError('ABORTED', `${path} shrank to ${size} bytes from ${offset}`)
   try {
     await file.appendFile(data)
   } catch (error) {
@@ -128,7 +128,7 @@ async function checkDisk(directory: string): Promise<void> {
   if (bavail * bsize >= needed) return
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',
-    `no readings are written: ${directory} has ${formatSize(bavail * bsize)} free, and the last ` +
-      `${formatSize(needed)} are for the store`,
+    `metrics history is not being written: ${directory} has ${formatSize(bavail * bsize)} ` +
+      `free, and the last ${formatSize(needed)} are reserved for the store`,
   )
 }

@@ -46,8 +46,8 @@ export function replicationProblem(
   if (!profile) return 'node cannot replicate (no DRBD)'
   const { maximumReplicas, moduleVersion } = profile
   if (hosts > maximumReplicas)
-    return `DRBD ${moduleVersion} on it connects at most ${maximumReplicas} hosts`
-  if (quorum && !profile.quorum) return `DRBD ${moduleVersion} on it knows no quorum`
+    return `the node's DRBD ${moduleVersion} connects at most ${maximumReplicas} nodes`
+  if (quorum && !profile.quorum) return `the node's DRBD ${moduleVersion} does not support quorum`
   return undefined
 }
 

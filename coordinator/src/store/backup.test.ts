@@ -110,11 +110,11 @@ describe('backups', () => {
         'line 5 has a checksum',
       ],
       ['no header', lines.slice(1).join('\n'), 'line 1 is not the beginning'],
-      ['a line lost', lines.toSpliced(2, 1).join('\n'), 'line 4 tells of 3 records'],
+      ['a line lost', lines.toSpliced(2, 1).join('\n'), 'line 4 declares 3 records'],
       [
         'a line repeated',
         lines.toSpliced(2, 0, lines[2] as string).join('\n'),
-        'line 6 tells of 3',
+        'line 6 declares 3',
       ],
       ['cut in a line', whole.slice(0, 200), 'fails its checksum'],
       ['cut between lines', `${lines.slice(0, 3).join('\n')}\n`, 'line 4 is missing'],

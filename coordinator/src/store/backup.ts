@@ -212,11 +212,15 @@ async function* readBackup(path: string): AsyncGenerator<KeyValue | BackupInfo> 
     } else throw damagedLine(path, line, 'fails its checksum')
     if (!trailer) hash.update(bytes)
   }
-  if (!header || !trailer) throw damagedLine(path, line + 1, 'is missing: the file is cut short')
+  if (!header || !trailer) throw damagedLine(path, line + 1, 'is missing: the file is truncated')
   if (trailer.records !== records)
-    throw damagedLine(path, line, `tells of ${trailer.records} records, there are ${records}`)
+    throw damagedLine(
+      path,
+      line,
+      `declares ${trailer.records} records, but the file has ${records}`,
+    )
   if (trailer.sha256 !== hash.digest('hex'))
-    throw damagedLine(path, line, 'has a checksum that the lines before it do not give')
+    throw damagedLine(path, line, 'has a checksum that does not match the preceding lines')
   const { clusterRevision, createdAt } = header
   yield { path, clusterRevision, createdAt, records, sizeBytes }
 }
@@ -261,7 +265,7 @@ function checkHeader(path: string, value: unknown): Header {
   if (header.version > VERSION)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `${path} has backup version ${header.version}, this program knows up to ${VERSION}`,
+      `${path} has backup version ${header.version}, but this release reads up to ${VERSION}`,
       NEWER_RECORDS,
     )
   return header as Header

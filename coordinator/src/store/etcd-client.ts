@@ -238,20 +238,24 @@ function explain(
   const { code, message } = KeelsonError.from(error)
   // Etcd calls a user that it does not take an invalid argument.
   if (code === 'INVALID_ARGUMENT' && REFUSED.test(message)) {
-    const who = user ? `user ${user} with this password` : 'anybody without a user'
-    return new KeelsonError('UNAUTHENTICATED', `etcd does not serve ${who}`, { cause: error })
+    const who = user ? `user ${user} with this password` : 'anonymous clients'
+    return new KeelsonError('UNAUTHENTICATED', `etcd denies access to ${who}`, { cause: error })
   }
   if (code === 'RESOURCE_EXHAUSTED' && FULL.test(message))
-    return new KeelsonError(code, 'etcd has reached its quota and takes no changes', {
+    return new KeelsonError(code, 'etcd has reached its space quota and rejects writes', {
       cause: error,
       details: ['compact, defragment, disarm: docs/how-to/cluster/high-availability.md#no-space'],
     })
   // The end of a connection does not say whose certificate it was for.
   if (certificate !== undefined && (isPassing(error) || code === 'UNAUTHENTICATED'))
-    return new KeelsonError('UNAVAILABLE', `etcd cannot take our certificate: ${certificate}`, {
-      cause: error,
-      details: ['renew it in its place: it is read again by itself'],
-    })
+    return new KeelsonError(
+      'UNAVAILABLE',
+      `the etcd client certificate is not usable: ${certificate}`,
+      {
+        cause: error,
+        details: ['replace the certificate file; it is reloaded automatically'],
+      },
+    )
   return error
 }
 

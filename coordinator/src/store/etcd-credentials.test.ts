@@ -83,7 +83,9 @@ describe('an etcd that asks for certificates', () => {
     client = await createEtcdClient({ endpoints: [etcd.endpoint], tls })
     await expect(read(client)).rejects.toMatchObject({
       code: 'UNAVAILABLE',
-      message: expect.stringMatching(/^etcd cannot take our certificate: .*own\.pem expired at 2/),
+      message: expect.stringMatching(
+        /^the etcd client certificate is not usable: .*own\.pem expired at 2/,
+      ),
     })
     await renew()
     await expect.poll(() => read(client!).then(() => 'served', String)).toBe('served')

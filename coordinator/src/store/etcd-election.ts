@@ -141,9 +141,7 @@ function hold(
       if (leftMs() <= 0) await untilRead()
       const left = leftMs()
       if (left <= 0) {
-        lost.abort(
-          new KeelsonError('UNAVAILABLE', `the lease to lead was lost after ${leaseMs} ms`),
-        )
+        lost.abort(new KeelsonError('UNAVAILABLE', `the leader lease was lost after ${leaseMs} ms`))
         return thread?.stop()
       }
       await sleep(clock, left, ended.signal)

@@ -101,11 +101,11 @@ describe('an etcd without space', () => {
     }
     await fill(async () => (await problem(store)) !== '')
     expect(await problem(store)).toMatch(
-      /^its file has \d+(\.\d)? MiB of 57\.2 MiB: etcdctl defrag gives/,
+      /^its database uses \d+(\.\d)? MiB of 57\.2 MiB: etcdctl defrag would reclaim/,
     )
     await expect(fill(async () => false)).rejects.toMatchObject({
       code: 'RESOURCE_EXHAUSTED',
-      message: 'etcd has reached its quota and takes no changes',
+      message: 'etcd has reached its space quota and rejects writes',
     })
     await expect(store.commit(put('b'))).rejects.toMatchObject({ code: 'RESOURCE_EXHAUSTED' })
     expect(await problem(store)).toContain('NOSPACE')

@@ -125,7 +125,7 @@ export function shareStore<T>(client: EtcdClient, options: LeadingOptions<T>): S
       } catch (error) {
         await leave()
         if (!leadership?.lost.aborted)
-          throw KeelsonError.from(error, 'UNAVAILABLE', 'the store cannot be taken over')
+          throw KeelsonError.from(error, 'UNAVAILABLE', 'cannot take over the store as leader')
       } finally {
         replica?.close()
         replica = undefined

@@ -32,10 +32,10 @@ export function problemsOf(
   answer: Pick<StatusResponse, 'dbSize' | 'dbSizeInUse' | 'errors' | 'leader'>,
   quotaBytes: number | undefined,
 ): string[] {
-  const problems = [...(answer.leader === 0n ? ['knows no leader'] : []), ...answer.errors]
+  const problems = [...(answer.leader === 0n ? ['has no leader'] : []), ...answer.errors]
   const sizeBytes = Number(answer.dbSize)
   if (quotaBytes === undefined || sizeBytes < FULL * quotaBytes) return problems
   const unused = formatSize(sizeBytes - Number(answer.dbSizeInUse))
-  const sizes = `its file has ${formatSize(sizeBytes)} of ${formatSize(quotaBytes)}`
-  return [...problems, `${sizes}: etcdctl defrag gives ${unused} back`]
+  const sizes = `its database uses ${formatSize(sizeBytes)} of ${formatSize(quotaBytes)}`
+  return [...problems, `${sizes}: etcdctl defrag would reclaim ${unused}`]
 }

@@ -53,6 +53,6 @@ export async function findMoment(
 
 /** The error for changes that are not kept any more. */
 export function compacted(revision: number, cause?: unknown): KeelsonError {
-  const message = `changes from revision ${revision} on are not kept any more`
+  const message = `changes from revision ${revision} have been compacted`
   return new KeelsonError('OUT_OF_RANGE', message, { reason: 'compacted', cause })
 }

@@ -177,7 +177,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
       assertOpen()
       if (revision <= compactedRevision) return
       if (revision > queue.revision)
-        throw new KeelsonError('OUT_OF_RANGE', `revision ${revision} is still to come`)
+        throw new KeelsonError('OUT_OF_RANGE', `revision ${revision} is in the future`)
       // What travelled with the next revision has to stay.
       const at = (await insist(() => findMoment(client, layout, revision + 1))) - 1
       await insist(() => client.call(KVService.compact, { revision: BigInt(at) })).catch(

@@ -132,7 +132,7 @@ function size(changes: readonly Change[]): number {
 function compactedError(fromRevision: number, compacted: number): KeelsonError {
   return new KeelsonError(
     'OUT_OF_RANGE',
-    `changes from revision ${fromRevision} are gone, kept are those after ${compacted}`,
+    `changes from revision ${fromRevision} have been compacted; history starts after ${compacted}`,
     { reason: 'compacted' },
   )
 }

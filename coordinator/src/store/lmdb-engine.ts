@@ -144,8 +144,8 @@ function checkUnchanged(database: LmdbDatabase, header: Header, directory: strin
   if (revision === header.revision) return
   throw new KeelsonError(
     'UNAVAILABLE',
-    `somebody else writes to the store in ${directory}: it is at revision ${revision}, ` +
-      `this side left it at ${header.revision}`,
+    `another process writes to the store in ${directory}: it is at revision ${revision}, ` +
+      `expected ${header.revision}`,
   )
 }
 

@@ -178,7 +178,7 @@ function inspectStore(path: string): Header {
   if (header && header.version > STORE_VERSION)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `${path} has store version ${header.version}, this program knows up to ${STORE_VERSION}`,
+      `${path} has store version ${header.version}, but this release reads up to ${STORE_VERSION}`,
       NEWER_RECORDS,
     )
   const damages = [...inspection.damages]

@@ -90,18 +90,18 @@ describe('inspecting a file', () => {
   })
 
   const cases: [string, (bytes: Buffer, fields: Fields) => void, RegExp][] = [
-    ['a page number', (b, { leaves }) => b.writeUInt32LE(1, leaves[1]), /is not what it should be/],
+    ['a page number', (b, { leaves }) => b.writeUInt32LE(1, leaves[1]), /has an unexpected header/],
     [
       'a page kind',
       (b, { leaves }) => b.writeUInt16LE(1, Number(leaves[1]) + 18),
-      /is not what it/,
+      /has an unexpected header/,
     ],
     [
       'a page of the future',
       (b, { leaves }) => b.writeUInt32LE(1_000_000, Number(leaves[1]) + 8),
       /from a later transaction/,
     ],
-    ['a depth', (b, { records }) => b.writeUInt16LE(3, records + 6), /is not what it should be/],
+    ['a depth', (b, { records }) => b.writeUInt16LE(3, records + 6), /has an unexpected header/],
     ['no depth', (b, { records }) => b.writeUInt16LE(0, records + 6), /records: depth 0/],
     ['a count', (b, { records }) => b.writeUInt32LE(61, records + 32), /62 entries were found, 61/],
     [
@@ -109,7 +109,11 @@ describe('inspecting a file', () => {
       (b, { records }) => b.writeUInt16LE(2, records + 4),
       /has unknown flags 8 and 2/,
     ],
-    ['a page size', (b, { free }) => b.writeUInt32LE(8192, free), /speaks of pages of 8192 bytes/],
+    [
+      'a page size',
+      (b, { free }) => b.writeUInt32LE(8192, free),
+      /declares a page size of 8192 bytes/,
+    ],
     [
       'the last page',
       (b, { metaAt, newest }) => b.writeUInt32LE(3, metaAt(newest) + 120),
@@ -175,7 +179,7 @@ describe('inspecting a file', () => {
       'a large value of other pages',
       (b, { find }) =>
         b.writeUInt32LE(2, Number(b.readBigUInt64LE(find('large').node + 13)) * PAGE + 20),
-      /disagrees about a large value/,
+      /has an inconsistent overflow value/,
     ],
     [
       'a free page that is in use',

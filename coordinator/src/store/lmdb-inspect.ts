@@ -192,7 +192,7 @@ function nodeValue(
   if (PAGE_HEADER_BYTES + size > count * pages.pageBytes)
     damaged(`page ${page} has a value of ${size} bytes on ${count} pages`)
   const large = pages.read(readNumber(bytes, start), count, OVERFLOW)
-  if (large.readUInt32LE(20) !== count) damaged(`page ${page} disagrees about a large value`)
+  if (large.readUInt32LE(20) !== count) damaged(`page ${page} has an inconsistent overflow value`)
   return large.subarray(PAGE_HEADER_BYTES, PAGE_HEADER_BYTES + size)
 }
 

@@ -97,7 +97,7 @@ export function createPages(file: number, sizeBytes: number, meta: Meta): Pages 
       const bytes = readAt(file, page * pageBytes, count * pageBytes)
       const kind = bytes.readUInt16LE(18) & KIND_MASK
       if (readNumber(bytes, 0) !== page || (kind & kinds) === 0 || (kind & (kind - 1)) !== 0)
-        damaged(`page ${page} is not what it should be`)
+        damaged(`page ${page} has an unexpected header`)
       if (readNumber(bytes, 8) > transaction) damaged(`page ${page} is from a later transaction`)
       return bytes
     },
@@ -163,7 +163,7 @@ function readMeta(file: number, sizeBytes: number, page: number, pageBytes: numb
     )
   const size = meta.readUInt32LE(24)
   if (size < 4096 || size > 65_536 || (size & (size - 1)) !== 0 || (page > 0 && size !== pageBytes))
-    damaged(`meta page ${page} speaks of pages of ${size} bytes`)
+    damaged(`meta page ${page} declares a page size of ${size} bytes`)
   const free = readTree('free list', meta.subarray(24))
   const records = readTree('records', meta.subarray(72))
   if (free.flags !== INTEGER_KEY || records.flags !== 0)

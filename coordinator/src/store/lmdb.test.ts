@@ -121,7 +121,7 @@ describe("an lmdb store's directory", () => {
     await database.close()
     await expect(openLmdbStore({ directory })).rejects.toMatchObject({
       ...{ code: 'FAILED_PRECONDITION', reason: 'newer-records' },
-      message: expect.stringContaining('store version 2, this program knows up to 1'),
+      message: expect.stringContaining('store version 2, but this release reads up to 1'),
     })
   })
 
@@ -140,7 +140,7 @@ describe('an lmdb engine', () => {
     const put = (engine: LmdbEngine, key: string) =>
       engine.commit([{ guards: [], operations: [{ type: 'put', key, value: 'x' }] }])
     put(one, 'a')
-    expect(() => put(other, 'b')).toThrow(/somebody else .* at revision 1, this side left it at 0$/)
+    expect(() => put(other, 'b')).toThrow(/another process .* at revision 1, expected 0$/)
     put(one, 'c')
     await other.close()
     await one.close()

@@ -53,18 +53,18 @@ export function openUploads(directory: string, keptBytes = KEPT_BYTES): Uploads 
     const { bavail, bsize } = await statfs(directory)
     const roomBytes = Math.max(0, bavail * bsize - keptBytes)
     if (neededBytes <= roomBytes) return
-    const room = `${formatSize(roomBytes)} beside the ${formatSize(keptBytes)} that stay free`
+    const room = `only ${formatSize(roomBytes)} free above its reserve of ${formatSize(keptBytes)}`
     throw new KeelsonError(
       'RESOURCE_EXHAUSTED',
-      `${formatSize(neededBytes)} of the file are to come, and the coordinator has ${room}`,
-      { details: ['hosts can get it from a web server instead: --from http://…'] },
+      `the upload needs another ${formatSize(neededBytes)}, but the coordinator has ${room}`,
+      { details: ['serve the image from a web server instead: --from http://…'] },
     )
   }
 
   async function write({ data, offsetBytes, sha256, sizeBytes }: Piece): Promise<number> {
     const path = pathOf(sha256)
     if (sizeBytes === 0 || offsetBytes + data.length > sizeBytes) {
-      const end = `the piece ends at ${offsetBytes + data.length}`
+      const end = `the chunk ends at ${offsetBytes + data.length}`
       throw new KeelsonError('INVALID_ARGUMENT', `size_bytes is ${sizeBytes}, and ${end}`)
     }
     if ((await sizeOf(path)) !== undefined) return sizeBytes
@@ -116,7 +116,7 @@ async function requireSum(path: string, sha256: string): Promise<void> {
   const found = hash.digest('hex')
   if (found === sha256) return
   await rm(path)
-  throw new KeelsonError('DATA_LOSS', `the file that was sent has another checksum: ${found}`, {
-    details: [`asked for ${sha256}`, 'if it was changed meanwhile, send it again'],
+  throw new KeelsonError('DATA_LOSS', `checksum mismatch: the uploaded file has ${found}`, {
+    details: [`expected ${sha256}`, 'if the file changed during the upload, upload it again'],
   })
 }

@@ -30,8 +30,10 @@ it('refuses what is not the file, what does not fit, and names that are paths', 
   const { read, write } = openUploads(directory, 0)
   await expect(write(piece(0, 'kielson'))).rejects.toMatchObject({ code: 'DATA_LOSS' })
   expect(await readdir(directory)).toEqual([])
-  await expect(write(piece(4, 'sons'))).rejects.toThrow('the piece ends at 8')
-  await expect(write({ ...piece(0, ''), sizeBytes: 2 ** 52 })).rejects.toThrow('4 PiB of the file')
+  await expect(write(piece(4, 'sons'))).rejects.toThrow('the chunk ends at 8')
+  await expect(write({ ...piece(0, ''), sizeBytes: 2 ** 52 })).rejects.toThrow(
+    'needs another 4 PiB',
+  )
   await expect(read('../store/data.mdb', 0)).rejects.toThrow('is not 64 hexadecimal digits')
 })
 

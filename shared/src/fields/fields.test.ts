@@ -32,7 +32,7 @@ describe('what is wrong with a message', () => {
       { disks: [{ volume: 'a', newVolume: {} }] },
       'disks[0] has volume and newVolume: only one of them is possible',
     ],
-    [MACHINE, null, 'there is nothing in it'],
+    [MACHINE, null, 'the document is empty'],
     [MACHINE, { priority: '1e3' }, 'priority is the text "1e3", not a number in digits alone'],
     [
       POLICY,
@@ -43,7 +43,7 @@ describe('what is wrong with a message', () => {
     [MACHINE, { disks: [null] }, 'disks[0] is empty'],
     [MACHINE, { compute: null }, undefined],
     [POLICY, { weights: { space: 'many' } }, 'weights.space is the text "many", not a number'],
-    [POLICY, { guarantees: { a: 1 } }, 'guarantees is a group of fields, not a list'],
+    [POLICY, { guarantees: { a: 1 } }, 'guarantees is a mapping, not a list'],
     [POLICY, { scope: 'storage-class', weights: { space: 0.5 } }, undefined],
   ])('%s %j: %s', (message, value, problem) => {
     const found = findFieldProblem(message, value)

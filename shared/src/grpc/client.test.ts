@@ -174,7 +174,7 @@ describe('several servers', () => {
     const call = callUnary(channel, TestService.say, 'hi')
     const failure = expect(call).rejects.toMatchObject({
       code: 'UNAVAILABLE',
-      message: expect.stringContaining('the call may have had its effect'),
+      message: expect.stringContaining('the request may have been applied'),
     })
     await arrived.promise
     port.line.close()

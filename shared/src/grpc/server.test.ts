@@ -248,7 +248,7 @@ describe('answers', () => {
     const channel = cluster.channel({ servers: [address] })
     await expect(callUnary(channel, TestService.say, 'x'.repeat(1000))).rejects.toMatchObject({
       code: 'RESOURCE_EXHAUSTED',
-      message: 'more was sent at once than a message may hold',
+      message: 'the request exceeds the message size limit',
       cause: expect.objectContaining({ message: expect.stringContaining('1002 vs 1000') }),
     })
     await expect(callUnary(channel, TestService.say, 'big')).rejects.toMatchObject({
@@ -267,7 +267,7 @@ describe('answers', () => {
     const usual = cluster.channel({ servers: [address] })
     await expect(
       callUnary(usual, TestService.say, 'x'.repeat(5 * 1024 * 1024)),
-    ).rejects.toMatchObject({ message: 'more was sent at once than a message may hold' })
+    ).rejects.toMatchObject({ message: 'the request exceeds the message size limit' })
   })
 })
 

@@ -97,7 +97,7 @@ describe('errors of the connection', () => {
       {
         code: 'UNAVAILABLE',
         message:
-          'lost the connection to host:1 before its answer; the call may have had its effect',
+          'lost the connection to host:1 before it responded; the request may have been applied',
       },
       false,
     ],

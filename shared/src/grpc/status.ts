@@ -123,12 +123,12 @@ function localError(code: Code, error: ServiceError, address: string): KeelsonEr
   if (code === 'UNAVAILABLE' || BROKEN.test(said))
     return new KeelsonError(
       'UNAVAILABLE',
-      `lost the connection to ${address} before its answer; the call may have had its effect`,
+      `lost the connection to ${address} before it responded; the request may have been applied`,
       { cause },
     )
   if (TOO_LARGE.test(said))
-    return new KeelsonError(code, 'more was sent at once than a message may hold', {
-      details: ['ask for fewer things in one call, or for less of them'],
+    return new KeelsonError(code, 'the request exceeds the message size limit', {
+      details: ['split it into smaller requests'],
       cause,
     })
   if (code === 'DEADLINE_EXCEEDED')

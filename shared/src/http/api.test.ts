@@ -228,8 +228,8 @@ describe('a request is refused', () => {
       ],
       ['with half a body', GET, { body: '{"name":' }, 400, 'the body is not JSON: Unexpected end'],
       ['in Latin-1', GET, { body: Buffer.from('"\xe4"', 'latin1') }, 400, 'it is not in UTF-8'],
-      ['with a list', GET, { body: '[]' }, 400, 'it is a list, not a group of fields'],
-      ['with nothing', GET, { body: 'null' }, 400, 'there is nothing in it'],
+      ['with a list', GET, { body: '[]' }, 400, 'it is a list, not a mapping'],
+      ['with nothing', GET, { body: 'null' }, 400, 'the document is empty'],
       ['misspelt', GET, { body: { nam: 'a' } }, 400, 'nam is not known; did you mean "name"?'],
       [
         'with too much',

@@ -109,7 +109,7 @@ function splitAddress(address: string): { host: string; port: number } {
   if (!host || !(port > 0 && port < 65_536))
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      `${JSON.stringify(address)} is no address (host:port)`,
+      `${JSON.stringify(address)} is not a valid address (host:port)`,
     )
   return { host, port }
 }

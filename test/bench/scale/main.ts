@@ -123,7 +123,7 @@ async function whileNoneLeads(endpoint: string, name: string, act: () => Promise
 function isUp(client: PlainClient): Promise<true | undefined> {
   return client.call(ClusterServiceService.getClusterStatus, {}).then(
     () => true,
-    ({ details }) => String(details).includes('stands by') || undefined,
+    ({ details }) => /stands by|is a standby/.test(String(details)) || undefined,
   )
 }
 

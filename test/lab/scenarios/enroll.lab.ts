@@ -100,7 +100,7 @@ describe('a bare host', () => {
   it('becomes a member, and is what its profile says', async () => {
     const label = ['--label', 'topology.kubernetes.io/rack=a']
     const { code, stdout, stderr } = await enroll('--profile', 'lab-r660', ...label)
-    expect([code, stderr]).toEqual([0, expect.stringContaining('as profile lab-r660 expects')])
+    expect([code, stderr]).toEqual([0, expect.stringContaining('conforms to profile lab-r660')])
     expect(stdout).toMatch(/^n1 +Online +yes +a /m)
     expect(await host.ok('ls /etc/keelson')).toBe('agent.env')
     await cluster.untilDisksAreKnown('n1')

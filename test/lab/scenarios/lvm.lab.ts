@@ -68,7 +68,7 @@ describe('a volume group made of disks', () => {
   })
   it('is not taken for another that is there already', async () => {
     await driver.preparePool(pool)
-    const message = `volume group ${h.group} is there already`
+    const message = `volume group ${h.group} already exists`
     await h.run('vgchange', '--deltag', 'keelson.pool=pool-a', h.group)
     const other = { ...pool, uid: 'pool-b' }
     await expectError(driver.preparePool(other), { code: 'FAILED_PRECONDITION', message })
@@ -79,7 +79,7 @@ describe('a volume group made of disks', () => {
     await h.run('vgreduce', h.group, theirs)
     const filter = `devices { global_filter=["r|${ours}$|"] }`
     await h.run('vgcreate', '--config', filter, h.group, theirs)
-    const message = `several volume groups of this host are called ${h.group}`
+    const message = `several volume groups of this node are called ${h.group}`
     await expectError(driver.listPool(pool), { code: 'FAILED_PRECONDITION', message })
     await h.run('vgremove', '--config', filter, h.group)
   })

@@ -24,7 +24,7 @@ export async function readGroup(
 /** LVM refuses to touch groups that share a name, and so do we: one of them is not ours. */
 function explainTwins(error: unknown, name: string): unknown {
   if (!(error instanceof KeelsonError) || !error.message.includes('Multiple VGs')) return error
-  const problem = `several volume groups of this host are called ${name}`
+  const problem = `several volume groups of this node are called ${name}`
   return new KeelsonError('FAILED_PRECONDITION', problem, {
     details: [...error.details, 'give one another name: vgrename <its uuid> <new name>'],
   })

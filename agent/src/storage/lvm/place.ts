@@ -24,7 +24,7 @@ export async function makePlace(
   const hasDisks = (pool.disks ?? []).length > 0
   const isOwn = found !== undefined && parseMarks(found.group.tags).made === pool.uid
   if (hasDisks && found !== undefined && !isOwn)
-    throw new KeelsonError('FAILED_PRECONDITION', `volume group ${place.group} is there already`, {
+    throw new KeelsonError('FAILED_PRECONDITION', `volume group ${place.group} already exists`, {
       details: ['omit the disks to adopt it, or choose another volume group name'],
     })
   if (!hasDisks && found === undefined)
@@ -63,7 +63,7 @@ async function makeThinPool(
       details: [`create it with: lvcreate --type thin-pool -l 90%FREE -n ${thinPool} ${groupName}`],
     })
   if (group.volumes.some((volume) => volume.name === thinPool))
-    throw new KeelsonError('FAILED_PRECONDITION', `${pool.path} is no thin pool`)
+    throw new KeelsonError('FAILED_PRECONDITION', `${pool.path} is not a thin pool`)
   const layout = planThinPool(group)
   const sizes = [
     ...['--size', `${layout.dataBytes}b`, '--chunksize', `${layout.chunkBytes}b`],

@@ -87,16 +87,16 @@ async function createPool(
   const disks = pool.disks ?? []
   if ((await readKernelState(zpool)) === undefined) {
     if (disks.length === 0)
-      throw new KeelsonError('FAILED_PRECONDITION', `there is no zpool ${zpool} on this host`, {
-        details: ['name the disks it shall be made of, or one that is there'],
+      throw new KeelsonError('FAILED_PRECONDITION', `there is no zpool ${zpool} on this node`, {
+        details: ['specify disks to create it on, or name an existing volume group'],
       })
     await createZpool(context, pool, disks, options)
   }
   const [root, parent, base] = await readPlaces(context, pool)
   const isOwn = root?.marks.madeFor === pool.uid
   if (disks.length > 0 && !isOwn)
-    throw new KeelsonError('FAILED_PRECONDITION', `zpool ${zpool} is there already`, {
-      details: ['name no disks to use it as it is, or another zpool to make one of these disks'],
+    throw new KeelsonError('FAILED_PRECONDITION', `zpool ${zpool} already exists`, {
+      details: ['omit the disks to adopt it, or choose another zpool name'],
     })
   if (parent?.marks.pool !== undefined)
     throw new KeelsonError(
@@ -105,7 +105,7 @@ async function createPool(
     )
   if (parent === undefined && !isOwn)
     throw new KeelsonError('FAILED_PRECONDITION', `there is no dataset ${pool.path}`, {
-      details: [`zfs create ${pool.path} makes it`],
+      details: [`create it with: zfs create ${pool.path}`],
     })
   const marks = [
     `${PROPERTIES.pool}=${pool.uid}`,

@@ -77,7 +77,10 @@ function orderOf<T>(listed: Listed<T>, by: string): Order<T> {
   try {
     const field = fieldAt(`keelson.v1.${listed.message}`, path)
     if (field.type === 'group')
-      throw new KeelsonError('INVALID_ARGUMENT', 'it has fields itself: name one of them')
+      throw new KeelsonError(
+        'INVALID_ARGUMENT',
+        'the field is an object: specify one of its fields',
+      )
     return { isDescending, field: fieldOf(listed, path, readerOf(listed.codec, field)) }
   } catch (error) {
     const { message: problem } = KeelsonError.from(error)

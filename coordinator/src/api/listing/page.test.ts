@@ -73,7 +73,9 @@ describe('a page', () => {
   })
 
   it.each(['!', 'YQ==', 'a b'])('refuses the token "%s", which is not one of ours', (pageToken) => {
-    expect(() => pageOf(table, request({ pageToken }))).toThrow('is not one of ours')
+    expect(() => pageOf(table, request({ pageToken }))).toThrow(
+      'is invalid; list again from the first page',
+    )
   })
 
   const sizes: [asked: number, fallback: number, size: number][] = [
@@ -103,7 +105,9 @@ describe('a part of a list', () => {
 
   it('begins behind a token or after some items, not both', () => {
     const { nextPageToken: pageToken } = pageOf(table, request({ pageSize: 1 }))
-    expect(() => pageOf(table, request({ skip: 1, pageToken }))).toThrow('skip: a page_token says')
+    expect(() => pageOf(table, request({ skip: 1, pageToken }))).toThrow(
+      'skip: cannot be combined with page_token',
+    )
   })
 
   it('refuses the token of a list in another order', () => {
@@ -120,7 +124,7 @@ describe('a part of a list', () => {
       [plain, order],
     ] as const)
       expect(() => pageOf(table, request({ pageToken: token }), { fits, order: wanted })).toThrow(
-        `is not of a list by "${wanted === order ? '-' : ''}spec.size"`,
+        `does not belong to a list ordered by "${wanted === order ? '-' : ''}spec.size"`,
       )
   })
 })

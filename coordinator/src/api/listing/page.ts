@@ -44,7 +44,7 @@ export function pageOf<T extends { readonly meta: ObjectMeta }>(
 ): Page<T> {
   const { countTotal, pageToken, skip } = request
   if (skip > 0 && pageToken !== '')
-    throw new KeelsonError('INVALID_ARGUMENT', 'skip: a page_token says already where to begin')
+    throw new KeelsonError('INVALID_ARGUMENT', 'skip: cannot be combined with page_token')
   const rows = rowsOf(table)
   const limit = pageSize(request.pageSize)
   const part = { countTotal, limit, pageToken, skip }
@@ -161,7 +161,10 @@ function decodeEnd(token: string, by: string): End {
   const text = decodeToken(token)
   const end: unknown = text.startsWith('[') ? JSON.parse(text) : undefined
   if (Array.isArray(end) && end.length === 3 && end[0] === by) return end as unknown as End
-  throw new KeelsonError('INVALID_ARGUMENT', `page token "${token}" is not of a list by "${by}"`)
+  throw new KeelsonError(
+    'INVALID_ARGUMENT',
+    `page token "${token}" does not belong to a list ordered by "${by}"`,
+  )
 }
 
 /** The page size asked for, within the limits. */
@@ -178,5 +181,8 @@ export function encodeToken(id: string): string {
 export function decodeToken(token: string): string {
   const id = Buffer.from(token, 'base64url').toString()
   if (encodeToken(id) === token) return id
-  throw new KeelsonError('INVALID_ARGUMENT', `page token "${token}" is not one of ours`)
+  throw new KeelsonError(
+    'INVALID_ARGUMENT',
+    `page token "${token}" is invalid; list again from the first page`,
+  )
 }

@@ -76,15 +76,15 @@ it('a flag is true or false', () => {
 })
 
 it.each([
-  ['', 'is no condition: write a field, one of = != > < >= <=, and a value'],
-  ['=a', 'is no condition'],
+  ['', 'is not a valid condition: expected a field, one of = != > < >= <=, and a value'],
+  ['=a', 'is not a valid condition'],
   ['status.phas=Ready', 'status.phas is not known; did you mean "phase"?'],
-  ['status.phase=Degradet', '"Degradet" is not known there; did you mean "degraded"?'],
+  ['status.phase=Degradet', '"Degradet" is not a known value; did you mean "degraded"?'],
   ['status.phase>Ready', '> is for numbers and times, not for a word'],
   ['spec.sizeBytes=big', '"big" is not a size'],
   ['spec.replicas=two', '"two" is not a number'],
   ['meta.createdAt>monday', '"monday" is not a time such as 2026-05-01T13:37:00Z'],
-  ['status.move=n1', 'it has fields itself'],
+  ['status.move=n1', 'the field is an object'],
 ])('%s is refused', (condition, problem) => {
   const make = () => conditionOf('Volume', condition)
   expect(make).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }))

@@ -28,7 +28,10 @@ interface Condition {
 export function parseCondition(text: string): Condition {
   const [, path = '', sign = '', value = ''] = /^([^=!<>]+)(!=|>=|<=|=|>|<)(.*)$/s.exec(text) ?? []
   if (sign === '')
-    throw refusal(text, 'is no condition: write a field, one of = != > < >= <=, and a value')
+    throw refusal(
+      text,
+      'is not a valid condition: expected a field, one of = != > < >= <=, and a value',
+    )
   return { path: path.trim(), sign: sign as Condition['sign'], value }
 }
 
@@ -99,7 +102,7 @@ function read({ numberOf, type, words }: FieldPath, text: string): string | numb
     case 'text':
       return text
     case 'word':
-      return as(numberOf(text), `not known there${suggestion(text, words)}`)
+      return as(numberOf(text), `not a known value${suggestion(text, words)}`)
     case 'flag':
       return as(['false', 'true'].indexOf(text.toLowerCase()), 'not true or false')
     case 'size':
@@ -109,6 +112,9 @@ function read({ numberOf, type, words }: FieldPath, text: string): string | numb
     case 'time':
       return as(Date.parse(text), 'not a time such as 2026-05-01T13:37:00Z')
     case 'group':
-      throw new KeelsonError('INVALID_ARGUMENT', 'it has fields itself: name one of them')
+      throw new KeelsonError(
+        'INVALID_ARGUMENT',
+        'the field is an object: specify one of its fields',
+      )
   }
 }

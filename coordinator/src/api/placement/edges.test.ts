@@ -189,10 +189,10 @@ describe('a play is bounded', () => {
   })
 
   const refused: [what: string, steps: Steps, code: string, message: string][] = [
-    ['33 steps', Array(33).fill(fail), 'INVALID_ARGUMENT', 'steps: 33'],
-    ['no step', [], 'INVALID_ARGUMENT', 'steps: 0'],
+    ['33 steps', Array(33).fill(fail), 'INVALID_ARGUMENT', 'steps: got 33'],
+    ['no step', [], 'INVALID_ARGUMENT', 'steps: got 0'],
     ['100,000 hosts', [add(100_000)], 'INVALID_ARGUMENT', 'steps[0].add_nodes.count'],
-    ['1,200 hosts in parts', [add(600), add(600)], 'INVALID_ARGUMENT', 'steps: 1200 hosts'],
+    ['1,200 hosts in parts', [add(600), add(600)], 'INVALID_ARGUMENT', 'steps: 1200 nodes'],
     ['hosts of no profile', [add(1, '__proto__')], 'INVALID_ARGUMENT', 'steps[0]: there is no'],
     ['hosts like nobody', [add(1, 'like:ghost')], 'NOT_FOUND', 'steps[0]: node "ghost"'],
     [

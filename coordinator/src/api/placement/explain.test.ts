@@ -48,7 +48,7 @@ describe('ExplainVolume', () => {
     await expect(explain({})).rejects.toEqual(withCode('INVALID_ARGUMENT', /subject/))
     await expect(explain({ subject: named })).rejects.toEqual(withCode('NOT_FOUND', /data/))
     await expect(explain({ subject: named, resourceVersion: 999n })).rejects.toEqual(
-      withCode('OUT_OF_RANGE', /revision 999 is not kept: only the newest is/),
+      withCode('OUT_OF_RANGE', /revision 999 is not available: only the latest/),
     )
   })
 })
@@ -82,12 +82,14 @@ describe('policies', () => {
     const { policy } = await get({ scope: 3, name: 'blue', effective: true })
     expect(policy).toMatchObject({ scope: 3, name: 'blue', cpuOvercommitPercent: 300 })
     expect(policy!.weights.space).toBeGreaterThan(0)
-    await expect(get({ version: 9n })).rejects.toEqual(withCode('NOT_FOUND', /1 to 2 are/))
+    await expect(get({ version: 9n })).rejects.toEqual(
+      withCode('NOT_FOUND', /available versions: 1 to 2/),
+    )
     await expect(set({ policy: {}, expectedVersion: 1n })).rejects.toEqual(
       withCode('ABORTED', /version 2, not 1/),
     )
     await expect(get({ version: 1n, effective: true })).rejects.toEqual(
-      withCode('INVALID_ARGUMENT', /needs version 0/),
+      withCode('INVALID_ARGUMENT', /cannot be combined with a version other than 0/),
     )
   })
 

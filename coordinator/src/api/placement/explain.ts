@@ -73,7 +73,7 @@ function requireNewest({ revision }: StateView, asked: bigint): void {
   if (asked === 0n || asked === BigInt(revision)) return
   throw new KeelsonError(
     'OUT_OF_RANGE',
-    `revision ${asked} is not kept: only the newest is, ${revision}`,
+    `revision ${asked} is not available: only the latest, ${revision}, can be explained`,
   )
 }
 

@@ -120,7 +120,9 @@ describe('VerifyGuarantees', () => {
     const request = { ...verifyRequest(RACK), tenant: 'other' }
     const { allHold, checks } = await handlers.verifyGuarantees!(request, VIEWER)
     expect(allHold).toBe(true)
-    expect(checks![0]!.summary).toMatch(/^nothing of tenant "other" would break, but rack=a: /)
+    expect(checks![0]!.summary).toMatch(
+      /^no resource of tenant "other" would be affected, but rack=a: /,
+    )
   })
 
   it('lists few breaks unless all are asked for', async () => {
@@ -151,8 +153,8 @@ describe('WhatIf', () => {
       { $case: 'returnNode', value: 'n1' },
     )
     expect(results!.map(({ summary }) => summary)).toEqual([
-      expect.stringContaining('rack=a (2 hosts) fails: '),
-      '1 host ax162 added: ax162-new-1',
+      expect.stringContaining('rack=a (2 nodes) fails: '),
+      '1 node ax162 added: ax162-new-1',
       expect.stringContaining('n1 comes back: '),
     ])
     expect(results![0]!.impacts[0]).toMatchObject({ subject: 'volume/logs', kind: 5 })
@@ -197,7 +199,7 @@ describe('WhatIf', () => {
       'too many hosts',
       { $case: 'addNodes', value: { profile: 'ax162', count: 1001, labels: {} } },
       'INVALID_ARGUMENT',
-      'steps[0].add_nodes.count: 1001 hosts, at most 1000',
+      'steps[0].add_nodes.count: 1001 nodes, at most 1000',
     ],
     [
       'a flavor without a demand',
@@ -209,7 +211,7 @@ describe('WhatIf', () => {
       'a policy that is none',
       { $case: 'setPolicy', value: PlacementPolicy.fromPartial({ weights: { x: 1 } }) },
       'INVALID_ARGUMENT',
-      'steps[0].set_policy: there is no score part "x"',
+      'steps[0].set_policy: unknown score component "x"',
     ],
   ]
   it.each(refused)('refuses %s', async (_name, action, code, message) => {
@@ -220,9 +222,9 @@ describe('WhatIf', () => {
 
   it('refuses no step and more than 32', async () => {
     const { whatIf } = serve()
-    await expect(whatIf()).rejects.toThrow('steps: 0, 1 to 32 are possible')
+    await expect(whatIf()).rejects.toThrow('steps: got 0, expected 1 to 32')
     const many = Array.from({ length: 33 }, () => ({ $case: 'failNode' as const, value: 'n1' }))
-    await expect(whatIf(...many)).rejects.toThrow('steps: 33, 1 to 32')
+    await expect(whatIf(...many)).rejects.toThrow('steps: got 33, expected 1 to 32')
   })
 })
 

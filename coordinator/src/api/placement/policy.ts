@@ -22,7 +22,10 @@ export function policyHandlers(
       const version = int64.read(request.version, 'version')
       const { effective, name } = request
       if (effective && version !== 0)
-        throw new KeelsonError('INVALID_ARGUMENT', 'effective: needs version 0')
+        throw new KeelsonError(
+          'INVALID_ARGUMENT',
+          'effective: cannot be combined with a version other than 0',
+        )
       const policy = effective
         ? effectiveOf(pipeline.state, scope, name)
         : versionOf(pipeline.state, scope, name, version)
@@ -74,6 +77,7 @@ function versionOf(
   if (policy) return policy
   throw new KeelsonError(
     'NOT_FOUND',
-    `version ${version} of policy ${id} is not kept: ${versions[0]!.version} to ${versions.at(-1)!.version} are`,
+    `version ${version} of policy ${id} is not stored; available versions: ` +
+      `${versions[0]!.version} to ${versions.at(-1)!.version}`,
   )
 }

@@ -81,7 +81,7 @@ describe('planning', () => {
     expect(plan!.copiedBytes).toBe(BigInt(plan!.moves.length * GIB))
     for (const move of plan!.moves) {
       expect(move).toMatchObject({ kind: MoveKind.MOVE_KIND_REPLICA, fromPool: 'p0', toPool: 'p0' })
-      expect(move.reason).toMatch(/% of its storage taken, .*: 1 GiB go over$/)
+      expect(move.reason).toMatch(/% of its storage in use, .*: moves 1 GiB$/)
     }
     expect(plan!.summary).toContain(`copying ${plan!.moves.length} GiB`)
   })
@@ -96,12 +96,16 @@ describe('planning', () => {
     const nowhere = { ...SPREAD, labelSelector: 'rack=none' }
     const { plan } = await api.planRebalance(nowhere, VIEWER)
     expect(plan!.moves).toEqual([])
-    expect(plan!.summary).toContain('no move is worth its bytes')
+    expect(plan!.summary).toContain('no move justifies the copying;')
   })
 
   const refused: [name: string, change: Partial<PlanRebalanceRequest>, message: string][] = [
-    ['load', { objective: RebalanceObjective.REBALANCE_OBJECTIVE_LOAD }, 'load of machines is not'],
-    ['wear', { objective: RebalanceObjective.REBALANCE_OBJECTIVE_WEAR }, 'wear of disks does not'],
+    ['load', { objective: RebalanceObjective.REBALANCE_OBJECTIVE_LOAD }, 'VM load is not measured'],
+    [
+      'wear',
+      { objective: RebalanceObjective.REBALANCE_OBJECTIVE_WEAR },
+      'disk wear is not supported',
+    ],
     ['a bad selector', { labelSelector: '=' }, 'selector'],
   ]
   it.each(refused)('refuses %s', async (_name, change, message) => {
@@ -126,7 +130,7 @@ describe('carrying out', () => {
     await expect(api.applyRebalance(request, ADMIN)).rejects.toThrow('does not exist')
     const another = (await api.planRebalance(SPREAD, VIEWER)).plan!.id
     await expect(api.applyRebalance({ ...request, planId: another }, ADMIN)).rejects.toThrow(
-      'is under way',
+      'is in progress',
     )
     await clock.advance(15 * MINUTE_MS)
     await expect(api.applyRebalance({ ...request, planId: another }, ADMIN)).rejects.toThrow(

@@ -38,7 +38,7 @@ export function whatIfHandlers(
       if (length < 1 || length > MOST_STEPS)
         throw new KeelsonError(
           'INVALID_ARGUMENT',
-          `steps: ${length}, 1 to ${MOST_STEPS} are possible`,
+          `steps: got ${length}, expected 1 to ${MOST_STEPS}`,
         )
       const steps = request.steps.map((step, index) =>
         checkStep(whatIfStepCodec.read(step, `steps[${index}]`), `steps[${index}]`),
@@ -67,7 +67,7 @@ function checkStep(step: WhatIfStep, path: string): WhatIfStep {
       break
     case 'AddNodes':
       if (step.count > MOST_ADDED)
-        refuse('add_nodes.count', `${step.count} hosts, at most ${MOST_ADDED} are possible`)
+        refuse('add_nodes.count', `${step.count} nodes, at most ${MOST_ADDED} are possible`)
       at(`${path}.add_nodes.labels`, () => checkLabels(step.labels))
       break
     case 'Place':
@@ -87,7 +87,7 @@ function checkStep(step: WhatIfStep, path: string): WhatIfStep {
 function checkSum(steps: readonly WhatIfStep[], type: 'AddNodes' | 'Place', most: number): void {
   const sum = steps.reduce((sum, step) => sum + (step.type === type ? step.count : 0), 0)
   if (sum <= most) return
-  const what = type === 'Place' ? 'things to place' : 'hosts to add'
+  const what = type === 'Place' ? 'workloads to place' : 'nodes to add'
   throw new KeelsonError('INVALID_ARGUMENT', `steps: ${sum} ${what}, at most ${most} are possible`)
 }
 

@@ -27,6 +27,6 @@ export const newApp: Hold<Named> = (request, reach) => {
   if (isOwn(own.namespace, reach.tenant)) return own
   throw new KeelsonError(
     'PERMISSION_DENIED',
-    `namespace: a token of tenant "${reach.tenant}" orders for it and those below it, nothing else`,
+    `namespace: a token of tenant "${reach.tenant}" can manage apps only for that tenant and its descendants`,
   )
 }

@@ -56,7 +56,7 @@ function beyond({ identity, method }: CallContext, tenant: string): KeelsonError
   const who = identity.kind === 'user' ? `${identity.role} "${identity.name}"` : identity.kind
   return new KeelsonError(
     'PERMISSION_DENIED',
-    `${who} of tenant "${tenant}" may not call ${nameOf(method)}: it needs a token of the whole cluster`,
+    `${who} of tenant "${tenant}" may not call ${nameOf(method)}: it needs a cluster-wide token`,
   )
 }
 

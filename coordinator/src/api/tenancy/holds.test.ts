@@ -44,7 +44,7 @@ const TAKEN: Case[] = [
     'CreateVirtualMachine',
     { name: 'teller', spec: {} },
     'ALREADY_EXISTS',
-    'the machine name "teller" is taken',
+    'the VM name "teller" is taken',
   ],
   [
     'volume of a new machine',
@@ -100,10 +100,16 @@ const BEYOND: Case[] = [
     'PERMISSION_DENIED',
     'cannot change the labels of a node',
   ],
-  ['hosts', 'ListNodes', {}, 'PERMISSION_DENIED', 'it needs a token of the whole cluster'],
-  ['itself', 'DeleteTenant', { name: 'shop' }, 'PERMISSION_DENIED', 'below it, not itself'],
+  ['hosts', 'ListNodes', {}, 'PERMISSION_DENIED', 'it needs a cluster-wide token'],
+  [
+    'itself',
+    'DeleteTenant',
+    { name: 'shop' },
+    'PERMISSION_DENIED',
+    'its descendants, but not the tenant itself',
+  ],
   ['a neighbour', 'DeleteTenant', { name: 'bank' }, 'NOT_FOUND', 'tenant "bank" does not exist'],
-  ['another tree', 'CreateTenant', { name: 'bank-a' }, 'PERMISSION_DENIED', '"bank-a" is none'],
+  ['another tree', 'CreateTenant', { name: 'bank-a' }, 'PERMISSION_DENIED', '"bank-a" is not one'],
 ]
 
 describe('the token of a tenant', () => {
@@ -199,7 +205,7 @@ describe('the token of a tenant', () => {
     expect(await names('ListTenants')).toEqual(['shop', 'shop-web'])
     await expect(ask('DeleteTenant', { name: 'shop-web' }, SHOP)).rejects.toThrow('owns volume/a')
     const own = ask('UpdateLabels', { kind: 'tenant', name: 'shop', setLabels: { a: 'b' } }, SHOP)
-    await expect(own).rejects.toThrow('changes tenants below it, not itself')
+    await expect(own).rejects.toThrow('can change its descendants, but not the tenant itself')
     expect(state.table('tenant').get('shop')?.meta.labels).toEqual({})
   })
 
@@ -207,7 +213,7 @@ describe('the token of a tenant', () => {
     const { ask } = await start()
     const layer = { user: 'layer', role: 'ROLE_KUBERNETES', tenant: 'shop' }
     await expect(ask('CreateUserToken', layer)).rejects.toMatchObject({
-      ...{ code: 'INVALID_ARGUMENT', message: expect.stringContaining('cares for all tenants') },
+      ...{ code: 'INVALID_ARGUMENT', message: expect.stringContaining('is cluster-wide') },
     })
   })
 

@@ -7,11 +7,15 @@ const sha256 = 'ab'.repeat(32)
 
 describe('CreateImage', () => {
   it.each([
-    [{ url: 'file:///srv/debian.qcow2', sha256 }, 'INVALID_ARGUMENT', 'spec.url: is not like'],
-    [{ url: 'https://me:secret@a/b', sha256 }, 'INVALID_ARGUMENT', 'spec.url: has a user or'],
-    [{ url }, 'INVALID_ARGUMENT', 'spec: one of sha256 and sha512 tells which file it is'],
+    [{ url: 'file:///srv/debian.qcow2', sha256 }, 'INVALID_ARGUMENT', 'spec.url: is not a URL'],
+    [
+      { url: 'https://me:secret@a/b', sha256 },
+      'INVALID_ARGUMENT',
+      'spec.url: must not contain a user or',
+    ],
+    [{ url }, 'INVALID_ARGUMENT', 'spec: a checksum is required: set one of sha256 and sha512'],
     [{ url, sha512: sha256 }, 'INVALID_ARGUMENT', 'spec.sha512: "abab'],
-    [{ url, sha256 }, 'FAILED_PRECONDITION', 'none that is online has qemu-img'],
+    [{ url, sha256 }, 'FAILED_PRECONDITION', 'no online node has qemu-img'],
   ])('refuses %j', async (spec, code, message) => {
     const refused = ask('CreateImage', { name: 'debian', spec })
     await expect(refused).rejects.toMatchObject({ code, message: expect.stringContaining(message) })
@@ -29,5 +33,5 @@ describe('CreateImage', () => {
 it('names of copies are kept for them', async () => {
   const name = 'image-00000001-00000002'
   const refused = ask('CreateVolume', { name, spec: { sizeBytes: String(2 ** 20) } })
-  await expect(refused).rejects.toThrow('is kept for copies of images')
+  await expect(refused).rejects.toThrow('is reserved for cached images')
 })

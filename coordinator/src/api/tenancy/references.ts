@@ -32,7 +32,7 @@ const NOUNS = {
   router: 'router',
   securityGroup: 'security-group',
   snapshot: 'snapshot',
-  virtualMachine: 'machine',
+  virtualMachine: 'VM',
   volume: 'volume',
 } as const
 

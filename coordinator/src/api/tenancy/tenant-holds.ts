@@ -12,8 +12,8 @@ export const newTenant: Hold<CreateTenantRequest> = (request, { tenant }) => {
   if (name !== tenant && isWithin(name, tenant)) return request
   throw new KeelsonError(
     'PERMISSION_DENIED',
-    `a token of tenant "${tenant}" makes tenants below it, and "${name}" is none`,
-    { details: [`one would be called "${tenant}-test"`] },
+    `a token of tenant "${tenant}" can only create descendants, and "${name}" is not one`,
+    { details: [`use a name such as "${tenant}-test"`] },
   )
 }
 
@@ -24,8 +24,8 @@ export const lowerTenant: Hold<{ readonly name: string }> = (request, { tenant }
   if (name !== tenant) return request
   throw new KeelsonError(
     'PERMISSION_DENIED',
-    `a token of tenant "${tenant}" changes tenants below it, not itself`,
-    { details: ['whoever has a token of the tenant above can'] },
+    `a token of tenant "${tenant}" can change its descendants, but not the tenant itself`,
+    { details: ['use a token of the parent tenant'] },
   )
 }
 

@@ -19,7 +19,7 @@ export function stepsFor(part: StateView, steps: readonly TraceStep[]): readonly
     if (word !== 'node' && part.table(findResource(word).kind).get(name) !== undefined)
       return [step]
     if (step.passes) return []
-    const message = 'something that is not yours stops them: ask who runs the cluster'
+    const message = 'blocked by a resource outside your tenant; ask the cluster administrator'
     return [{ subject: 'elsewhere', passes: false, message }]
   })
 }

@@ -22,11 +22,12 @@ export function admitBridgeSpec(spec: BridgeSpec): BridgeSpec {
   for (const [name, id] of Object.entries(accessVlans ?? {})) {
     if (!names.includes(name))
       refuseField('spec.access_vlans', `${name} is neither a port nor a bond of the bridge`)
-    if (id < 1 || id > 4_094) refuseField('spec.access_vlans', `${id} of ${name} is not 1 to 4094`)
+    if (id < 1 || id > 4_094)
+      refuseField('spec.access_vlans', `VLAN ID ${id} of ${name} is not between 1 and 4094`)
   }
   const { least, most } = PACKET_BYTES
   if (mtuBytes !== undefined && (mtuBytes < least || mtuBytes > most))
-    refuseField('spec.mtu_bytes', `${mtuBytes} is not ${least} to ${most}`)
+    refuseField('spec.mtu_bytes', `${mtuBytes} is not between ${least} and ${most}`)
   return { ...spec, ports, ...(spec.bonds && { bonds: admitted }) }
 }
 
@@ -35,16 +36,16 @@ function admitBond(bond: BridgeBond, path: string): BridgeBond {
   devices([name], `${path}.name`)
   checkLength(`${path}.links`, bond.links, MOST)
   const links = devices(bond.links, `${path}.links`)
-  if (links.length < 2) refuseField(`${path}.links`, 'a bond has two or more')
+  if (links.length < 2) refuseField(`${path}.links`, 'a bond needs at least two interfaces')
   if (mode === 'BalanceTcp' && lacp === 'Off')
-    refuseField(`${path}.lacp`, 'balance-tcp needs it: active or passive')
+    refuseField(`${path}.lacp`, 'balance-tcp requires active or passive LACP')
   return { ...bond, links }
 }
 
 /** Names in order, each once, so that equal wishes are equal. */
 function devices(names: readonly string[], path: string): readonly string[] {
   const odd = names.findIndex((name) => !DEVICE.test(name))
-  if (odd >= 0) refuseField(`${path}[${odd}]`, `"${names[odd]}" names no network device`)
+  if (odd >= 0) refuseField(`${path}[${odd}]`, `"${names[odd]}" is not a valid interface name`)
   return [...new Set(names)].sort()
 }
 

@@ -17,7 +17,8 @@ const LONGEST_NAME = 15
 export const rules = onHosts({
   kind: 'ovsBridge',
   noun: 'bridge',
-  missing: 'Open vSwitch does not answer there (Debian: apt-get install openvswitch-switch)',
+  missing:
+    'Open vSwitch is not responding on the node (Debian: apt-get install openvswitch-switch)',
   describe: describePorts,
   item: toldBridge,
   checkUnused: checkBridgeUnused,
@@ -34,7 +35,7 @@ export const rules = onHosts({
       const owner = `${bond ? `bond "${bond}" of ` : ''}bridge "${other.meta.name}"`
       throw new KeelsonError(
         'FAILED_PRECONDITION',
-        `port ${device} of ${spec.node} is in ${owner}`,
+        `port ${device} of ${spec.node} already belongs to ${owner}`,
         { reason: 'in-use' },
       )
     }

@@ -55,10 +55,12 @@ function checkOption(name: string, value: string): void {
   const refuse = (problem: string): never => {
     throw new KeelsonError('INVALID_ARGUMENT', `replication option ${name} ${problem}`)
   }
-  if (!OPTION.test(name)) refuse('is not one of options., net. or disk. and a name')
+  if (!OPTION.test(name)) refuse('must have the form options.NAME, net.NAME or disk.NAME')
   const field = OWN_OPTIONS[name]
   if (field !== undefined)
-    refuse(field === '' ? 'is set by Keelson and cannot be chosen' : `is chosen by ${field}`)
+    refuse(
+      field === '' ? 'is set by Keelson and cannot be overridden' : `must be set through ${field}`,
+    )
   if (!VALUE.test(value)) refuse(`cannot have the value ${JSON.stringify(value)}`)
 }
 

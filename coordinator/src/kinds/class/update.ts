@@ -24,7 +24,7 @@ export function decideUpdateClass(state: StateView, command: CommandOf<'UpdateCl
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `spec.${bound[0]}: it cannot change while ${users.length} volumes use class "${name}"`,
-      { reason: 'in-use', details: ['make another class, and clone volumes into it'] },
+      { reason: 'in-use', details: ['create another class and clone the volumes into it'] },
     )
   const generation = meta.generation + 1
   draft.put('class', name, { meta: { ...meta, generation }, spec })

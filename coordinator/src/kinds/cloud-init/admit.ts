@@ -21,7 +21,7 @@ export function checkCloudInit({ sshKeys, userData }: CloudInit, path: string): 
     if (key.length > MOST_KEY_CHARACTERS || !isKeyLine(key))
       refuseField(
         `${path}.ssh_keys[${index}]`,
-        'is no public key such as "ssh-ed25519 AAAA… name" in one line',
+        'is not a one-line SSH public key such as "ssh-ed25519 AAAA… name"',
       )
   const bytes = new TextEncoder().encode(userData).length
   if (bytes > MAX_USER_DATA_BYTES)

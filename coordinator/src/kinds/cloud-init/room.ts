@@ -19,8 +19,8 @@ export function requireSeedRoom(
   )
   if (hasBytes + wantedBytes <= MOST_BYTES) return
   forbid(
-    `the machines of ${node} have ${formatSize(hasBytes)} of user data, ` +
-      `and ${formatSize(wantedBytes)} more are above ${formatSize(MOST_BYTES)}`,
-    'have the guest get most of it from a server, or let the machine go to another host',
+    `the VMs on node ${node} have ${formatSize(hasBytes)} of user data; ` +
+      `${formatSize(wantedBytes)} more would exceed the limit of ${formatSize(MOST_BYTES)}`,
+    'have the guest download large content from a server, or use another node',
   )
 }

@@ -66,6 +66,8 @@ it('is refused where a host could not be told of it any more', () => {
   }
   create('large', 'x'.repeat(2 * 2 ** 20 - 10))
   create('small', 'x'.repeat(10))
-  expect(() => create('one', 'x')).toThrow('of n0 have 2 MiB of user data, and 1 B more are above')
+  expect(() => create('one', 'x')).toThrow(
+    'on node n0 have 2 MiB of user data; 1 B more would exceed',
+  )
   create('none', '')
 })

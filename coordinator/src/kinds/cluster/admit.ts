@@ -40,9 +40,7 @@ export function createUserTokenCommand(
   checkName('user', request.user)
   const owner = admitOwner(request)
   if (request.role === 'kubernetes' && owner.tenant !== undefined)
-    invalid(
-      'tenant: the role kubernetes cares for all tenants; take admin or viewer for one of them',
-    )
+    invalid('tenant: the role kubernetes is cluster-wide; use admin or viewer for a tenant token')
   const at = stamp(actor)
   return {
     type: 'CreateUserToken',

@@ -12,7 +12,7 @@ export function decideSetRecordForms(
   const draft = createDraft(state, stamp)
   draft.put('cluster', 'info', { ...info, forms })
   if (forms.written !== storedForms(info).written) {
-    const message = `form ${forms.written} from now on: older versions cannot lead any more`
+    const message = `the store now uses schema version ${forms.written}; older coordinators can no longer lead`
     draft.event('Normal', 'RecordFormChanged', 'cluster/info', message)
   }
   return draft.decision({ name: info.clusterId })

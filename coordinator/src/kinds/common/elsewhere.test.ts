@@ -26,6 +26,6 @@ it('an object is one that Kubernetes can have, or none at all', () => {
   expect(admitKubernetesObject(none)).toBe(none)
   for (const [field, text] of Object.entries({ kind: 'vm', namespace: 'A', name: '', uid: '/' }))
     expect(() => admitKubernetesObject({ ...shop, [field]: text })).toThrow(
-      `kubernetes.${field}: "${text}" is none that Kubernetes has`,
+      `kubernetes.${field}: "${text}" is not a valid Kubernetes identifier`,
     )
 })

@@ -21,7 +21,10 @@ export function admitKubernetesObject(object: KubernetesObject): KubernetesObjec
   if ([kind, name, namespace, uid].every((text) => text === '')) return object
   const check = (field: string, text: string, allowed: RegExp) => {
     if (!allowed.test(text))
-      refuseField(`kubernetes.${field}`, `"${text.slice(0, 80)}" is none that Kubernetes has`)
+      refuseField(
+        `kubernetes.${field}`,
+        `"${text.slice(0, 80)}" is not a valid Kubernetes identifier`,
+      )
   }
   check('kind', kind, KIND)
   check('namespace', namespace, NAMESPACE)

@@ -53,7 +53,7 @@ function recordOne<K extends OnHostKind>(
   if (status === undefined) {
     draft.remove(kind, id)
     draft.touchNode(node)
-    return shelf.tell(draft, 'Deleted', id, `${node} has let go of it`)
+    return shelf.tell(draft, 'Deleted', id, `removed from node ${node}`)
   }
   if (sameData(status, thing.status)) return
   shelf.put(draft, id, { ...thing, status })

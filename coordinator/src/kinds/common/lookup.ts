@@ -51,7 +51,7 @@ export function findSnapshot(state: StateView, name: string): Snapshot {
 
 /** The machine of that name. */
 export function findMachine(state: StateView, name: string): VirtualMachine {
-  return found(state.virtualMachines.get(name), 'machine', name)
+  return found(state.virtualMachines.get(name), 'VM', name)
 }
 
 /**
@@ -136,7 +136,7 @@ export function differences<T extends object>(existing: T, wanted: T): string[] 
   const keys = Object.keys(wanted) as (keyof T & string)[]
   return keys
     .filter((key) => !sameData(existing[key], wanted[key]))
-    .map((key) => `${key} is ${show(existing[key])}, asked for ${show(wanted[key])}`)
+    .map((key) => `${key} is ${show(existing[key])}, requested ${show(wanted[key])}`)
 }
 
 function show(value: unknown): string {
@@ -153,7 +153,7 @@ export function checkVersion(
   if (expected === 0 || expected === resourceVersion) return
   throw new KeelsonError(
     'ABORTED',
-    `${kind} "${name}" has changed: it is at ${resourceVersion}, not ${expected}`,
-    { details: ['read it again, and make the change anew'] },
+    `${kind} "${name}" has changed: its resource version is ${resourceVersion}, expected ${expected}`,
+    { details: ['read it again and retry the change'] },
   )
 }

@@ -41,7 +41,7 @@ export function checkLength(path: string, list: readonly unknown[], most: number
 /** INVALID_ARGUMENT if a text is there twice. */
 export function checkUnique(path: string, texts: readonly string[]): void {
   const twice = texts.find((text, index) => texts.indexOf(text) !== index)
-  if (twice !== undefined) refuseField(path, `"${twice}" is there twice`)
+  if (twice !== undefined) refuseField(path, `"${twice}" is listed twice`)
 }
 
 /** The rules with lists of names in order, so that equal wishes are equal; INVALID_ARGUMENT. */
@@ -91,7 +91,8 @@ function names(list: readonly string[], kind: string, path: string): readonly st
 
 function checkToleration({ key, value }: Toleration, path: string): void {
   if (key !== '') at(`${path}.key`, () => checkLabelKey(key))
-  else if (value !== undefined) refuseField(`${path}.value`, 'a value needs a key')
+  else if (value !== undefined)
+    refuseField(`${path}.value`, 'a toleration with a value needs a key')
   if (value !== undefined) at(`${path}.value`, () => checkLabelValue(key, value))
 }
 
@@ -99,16 +100,16 @@ function admitAffinity(rule: AffinityRule, path: string): AffinityRule {
   const { failureDomain, labelSelector, target, weight } = rule
   at(`${path}.label_selector`, () => parseSelector(labelSelector))
   if (target === 'Tenant' && labelSelector !== '')
-    refuseField(`${path}.label_selector`, 'tenants are meant by their names')
+    refuseField(`${path}.label_selector`, 'tenants must be selected by name')
   if (rule.names.length === 0 && labelSelector === '')
     refuseField(path, 'names and label_selector are both empty')
   if (failureDomain !== '') at(`${path}.failure_domain`, () => checkLabelKey(failureDomain))
   if (!Number.isFinite(weight) || weight <= 0)
-    refuseField(`${path}.weight`, `${weight} is not above 0`)
+    refuseField(`${path}.weight`, `${weight} must be greater than 0`)
   return { ...rule, names: names(rule.names, KINDS[target], `${path}.names`) }
 }
 
-const KINDS = { Volume: 'volume', VirtualMachine: 'machine', Tenant: 'tenant' } as const
+const KINDS = { Volume: 'volume', VirtualMachine: 'VM', Tenant: 'tenant' } as const
 
 function checkGroup({ failureDomain, name }: GroupRule, path: string): void {
   at(`${path}.name`, () => checkName('group', name))

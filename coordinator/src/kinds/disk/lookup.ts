@@ -43,7 +43,7 @@ export function findDisk(state: StateView, node: string, text: string): Physical
   const disk = known.find((one) => one.kernelName === text || isCalled(one, text))
   if (disk) return disk
   throw new KeelsonError('NOT_FOUND', `node "${node}" has no disk "${text}"`, {
-    details: [`it has ${known.map(({ kernelName }) => kernelName).join(', ') || 'none'}`],
+    details: [`its disks: ${known.map(({ kernelName }) => kernelName).join(', ') || 'none'}`],
   })
 }
 

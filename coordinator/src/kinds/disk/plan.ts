@@ -84,10 +84,10 @@ export function problemOf(disk: PhysicalDisk, wipe: boolean): string {
   if (partitions.length > 0)
     return `has ${partitions.length} partition${partitions.length > 1 ? 's' : ''}; delete them first`
   if (readOnly) return 'is read-only'
-  if (zoning === 'HOST_MANAGED') return 'is a zoned disk that cannot be written at will'
+  if (zoning === 'HOST_MANAGED') return 'is a zoned disk that does not support random writes'
   if (usage === 'FREE' || wipe) return ''
-  if (usage === undefined) return 'could not be examined; wipe would take it all the same'
-  return `is not empty: ${signature || usage} is on it; wipe would destroy that`
+  if (usage === undefined) return 'could not be examined; use wipe to take it anyway'
+  return `is not empty: it contains ${signature || usage}, which wipe would destroy`
 }
 
 /** What making it part of a pool does to a disk. */
@@ -97,6 +97,6 @@ export function actionOf(
 ): string {
   const [group = ''] = path.split('/')
   const part = kind.startsWith('ZFS') ? 'part of ZFS pool' : 'a physical volume of'
-  const loses = usage === 'FREE' ? '' : `loses ${signature || 'what is on it'}, then `
+  const loses = usage === 'FREE' ? '' : `loses ${signature || 'its contents'}, then `
   return isFile(kind) ? '' : `${loses}becomes ${part} ${group}`
 }

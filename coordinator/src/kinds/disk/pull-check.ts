@@ -20,9 +20,9 @@ export function whyNotPull(state: StateView, node: string, disk: PhysicalDisk): 
       state.snapshots.get(snapshot)?.status.replicas.some((one) => one.pool === name),
     ).length
     if (volumes > 0)
-      return `pool ${id} holds ${plural(volumes, 'volume')}; empty it: keelson disk drain ${place}`
+      return `pool ${id} holds ${plural(volumes, 'volume')}; drain it: keelson disk drain ${place}`
     if (snapshots > 0)
       return `pool ${id} holds ${plural(snapshots, 'snapshot')}, to be deleted first`
-    return `pool ${id} is made of it; delete it: keelson pool delete ${name} --node ${node}`
+    return `pool ${id} uses the disk; delete the pool: keelson pool delete ${name} --node ${node}`
   })
 }

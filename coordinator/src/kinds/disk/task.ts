@@ -39,7 +39,7 @@ export function decideStartDiskTask(
   draft.put('diskTask', diskTaskId(task), task)
   if (type === 'Wipe') {
     const what = `${disk.kernelName} (${describeDisk(disk)})`
-    const content = disk.signature || disk.usage || 'what could not be examined'
+    const content = disk.signature || disk.usage || 'unknown contents'
     draft.event('Warning', 'DiskWipeAsked', `node/${node}`, `${what} loses ${content}`)
   }
   return draft.decision({ name: node, diskTask: id })
@@ -51,7 +51,7 @@ function refuseInUse(state: StateView, node: string, disk: PhysicalDisk): void {
   if (use === '') return
   throw new KeelsonError('FAILED_PRECONDITION', `disk ${disk.kernelName} of ${node} ${use}`, {
     reason: 'in-use',
-    details: pool === undefined ? [] : ['empty the pool and delete it first'],
+    details: pool === undefined ? [] : ['drain and delete the pool first'],
   })
 }
 
@@ -123,7 +123,7 @@ export function decideAdoptDisk(
   if (owners.includes(id)) return draft.decision({ name: id, diskPlans: [plan] })
   if (!disks)
     refuse(
-      `pool "${id}" was not made of disks by Keelson`,
+      `pool "${id}" uses storage that Keelson did not create`,
       `add the disk to ${path} by hand; the pool grows with it`,
     )
   if (pool.status.phase === 'Deleting') refuse(`pool "${id}" is being deleted`)

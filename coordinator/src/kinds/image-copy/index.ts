@@ -23,7 +23,7 @@ export { isImageCopy }
 
 /** INVALID_ARGUMENT for a name that users cannot give: hosts write images to such volumes. */
 export function refuseCopyName(name: string): void {
-  if (isImageCopy(name)) invalid(`volume name "${name}" is kept for copies of images`)
+  if (isImageCopy(name)) invalid(`volume name "${name}" is reserved for cached images`)
 }
 
 /** The image of that name, if a volume of that size can begin with it. */
@@ -56,13 +56,13 @@ export function beginWithImage(
   const image = requireImage(state, spec.image, spec.sizeBytes)
   if (!state.nodes.get(first.node)?.status.capabilities.includes('image'))
     forbid(
-      `${first.node} cannot get images: it has no qemu-img`,
-      'apt-get install qemu-utils there, or choose other hosts with --node',
+      `node ${first.node} cannot import images: qemu-img is not installed`,
+      'apt-get install qemu-utils there, or choose other nodes with --node',
     )
   // For the moment of the copy there is a snapshot besides.
   const others = state.volumes.has(copyIn(state, image, first)) ? 1 : 2
   requireRoom(state, first, spec.sizeBytes + others * image.status.sizeBytes)
-  const message = `waits for image ${spec.image}`
+  const message = `waiting for image ${spec.image}`
   startOperation(draft, 'VolumeClone', `volume/${meta.name}`, message, meta.uid)
   return { ...spec, sourceSnapshot: hiddenName(image.meta.uid, meta.uid) }
 }
@@ -87,7 +87,7 @@ export function forgetCopy(draft: Draft, name: string): void {
       draft.put('image', id, { ...image, status: { ...image.status, copies } })
     else {
       draft.remove('image', id)
-      draft.event('Normal', 'ImageDeleted', `image/${id}`, 'every host has let go of it')
+      draft.event('Normal', 'ImageDeleted', `image/${id}`, 'removed from all nodes')
     }
   }
 }

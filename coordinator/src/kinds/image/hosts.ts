@@ -51,7 +51,7 @@ export const imageHosts: HostSide = {
     for (const id of draft.state.table('image').sortedIds()) {
       const image = draft.get('image', id)
       if (image?.status.node !== node) continue
-      const message = `${node} is gone, which checked it: create it again`
+      const message = `node ${node} was removed while verifying the image; create the image again`
       draft.put('image', id, { ...image, status: { ...image.status, node: '', message } })
     }
   },

@@ -27,7 +27,7 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     'Normal',
     'ImageCreated',
     `image/${name}`,
-    `${node} gets it from ${spec.url || 'the coordinator'}`,
+    `${node} is downloading it from ${spec.url || 'the coordinator'}`,
   )
   return draft.decision({ name })
 }
@@ -43,8 +43,8 @@ function checkerOf(state: StateView): string {
   const [node] = able.toSorted((a, b) => load(a) - load(b))
   if (node !== undefined) return node
   forbid(
-    'no host can get an image: none that is online has qemu-img',
-    'on each host with pools for machines: apt-get install qemu-utils',
+    'cannot import the image: no online node has qemu-img',
+    'on each node with pools for VMs: apt-get install qemu-utils',
   )
 }
 
@@ -59,7 +59,10 @@ export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteIm
     return state.volumes.get(subject.slice('volume/'.length))?.spec.image === name
   })
   if (waiting)
-    occupied(`image "${name}" is being copied to ${waiting.subject}`, 'wait for it, or cancel that')
+    occupied(
+      `image "${name}" is being copied to ${waiting.subject}`,
+      'wait for the copy, or cancel its operation',
+    )
   const copies = image.status.copies.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
   if (image.status.node !== '') draft.touchNode(image.status.node)
   if (copies.length === 0) draft.remove('image', name)
@@ -68,6 +71,6 @@ export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteIm
     draft.put('image', name, { ...image, meta, status: { ...image.status, phase: 'Deleting' } })
   }
   for (const copy of copies) if (!copy.meta.deletionRequestedAt) markDeleting(draft, copy)
-  draft.event('Normal', 'ImageDeleting', `image/${name}`, 'its copies go with it')
+  draft.event('Normal', 'ImageDeleting', `image/${name}`, 'its cached copies are deleted too')
   return draft.decision({ name })
 }

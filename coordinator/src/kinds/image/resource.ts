@@ -31,12 +31,15 @@ export function admitImageSpec({ sha256, sha512, url }: ImageSpec): ImageSpec {
     return { url, sha256: admitSum('spec.sha256', sha256, 64), sha512 }
   const parsed = URL.canParse(url) ? new URL(url) : undefined
   if (!parsed || !/^https?:$/.test(parsed.protocol) || url.length > MOST_CHARACTERS)
-    refuseField('spec.url', 'is not like "https://example.com/debian-13.qcow2"')
+    refuseField('spec.url', 'is not a URL such as "https://example.com/debian-13.qcow2"')
   // Whoever may see the image would see them.
   if (parsed.username !== '' || parsed.password !== '')
-    refuseField('spec.url', 'has a user or password: give hosts a way to it that needs none')
+    refuseField(
+      'spec.url',
+      'must not contain a user or password; use a URL that needs no credentials',
+    )
   if ((sha256 === '') === (sha512 === ''))
-    refuseField('spec', 'one of sha256 and sha512 tells which file it is')
+    refuseField('spec', 'a checksum is required: set one of sha256 and sha512')
   return {
     url: parsed.href,
     sha256: admitSum('spec.sha256', sha256, 64),

@@ -42,7 +42,9 @@ export function decideUpdateBalancer(
   checkVersion('load-balancer', name, before.meta, expectedResourceVersion)
   for (const field of ['router', 'network'] as const)
     if (spec[field] !== before.spec[field])
-      forbid(`load balancer "${name}": ${field} stays as created, ${before.spec[field] || 'unset'}`)
+      forbid(
+        `load balancer "${name}": ${field} is immutable (currently ${before.spec[field] || 'unset'})`,
+      )
   const draft = createDraft(state, stamp)
   if (sameData(spec, before.spec)) return draft.decision({ name })
   const isSame = spec.address === '' || spec.address === before.status.address
@@ -82,9 +84,11 @@ function routerFor(state: StateView, tenant: string, { router }: LoadBalancerSpe
 /** The network that the address is in. */
 function placeOf({ meta, spec }: RouterRecord, { network }: LoadBalancerSpec): string {
   if (network !== '' && !spec.networks.includes(network))
-    return forbid(`network "${network}" is not in router "${meta.name}"`)
+    return forbid(`network "${network}" is not attached to router "${meta.name}"`)
   if (network === '' && !spec.exit)
-    return forbid(`router "${meta.name}" has no way out: name one of its networks for the address`)
+    return forbid(
+      `router "${meta.name}" has no external network; specify one of its networks for the virtual IP`,
+    )
   return network || spec.exit!.network
 }
 
@@ -95,7 +99,7 @@ function takeAddress(draft: Draft, place: string, wish: string): string {
   const subnet = isOutside
     ? subnetOutside(network)
     : network.spec.subnets.find(({ cidr }) => !family || networkOf(cidr)!.family === family)
-  if (!subnet) return forbid(`network "${place}" has no subnet for such an address`)
+  if (!subnet) return forbid(`network "${place}" has no subnet for the virtual IP`)
   const taken = draft.state.plugged.of(place).addresses
   const address = chooseAddress(network, subnet, taken, wish)
   if (wish === '') {

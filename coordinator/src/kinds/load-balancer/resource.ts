@@ -35,19 +35,20 @@ export function admitLoadBalancerSpec(spec: LoadBalancerSpec): LoadBalancerSpec 
   at('spec.router', () => checkName('router', router))
   if (network !== '') at('spec.network', () => checkName('network', network))
   if (address !== '' && !addressOf(address))
-    refuseField('spec.address', `"${address.slice(0, 80)}" is no address`)
+    refuseField('spec.address', `"${address.slice(0, 80)}" is not an IP address`)
   at('spec.machine_selector', () => parseSelector(machineSelector))
   checkLength('spec.ports', ports, MOST_PORTS)
   if (ports.length === 0) refuseField('spec.ports', 'needs at least one port')
   const seen = new Set<string>()
   for (const [index, { port, protocol, targetPort }] of ports.entries()) {
     const path = `spec.ports[${index}]`
-    if (protocol !== 'Tcp' && protocol !== 'Udp') refuseField(`${path}.protocol`, 'is TCP or UDP')
+    if (protocol !== 'Tcp' && protocol !== 'Udp')
+      refuseField(`${path}.protocol`, 'must be TCP or UDP')
     if (port < 1 || port > LAST_PORT)
-      refuseField(`${path}.port`, `${port} is not 1 to ${LAST_PORT}`)
+      refuseField(`${path}.port`, `${port} is not between 1 and ${LAST_PORT}`)
     if (targetPort > LAST_PORT)
-      refuseField(`${path}.target_port`, `${targetPort} is not 1 to ${LAST_PORT}`)
-    if (seen.has(`${protocol} ${port}`)) refuseField(`${path}.port`, `${port} is there twice`)
+      refuseField(`${path}.target_port`, `${targetPort} is not between 1 and ${LAST_PORT}`)
+    if (seen.has(`${protocol} ${port}`)) refuseField(`${path}.port`, `${port} is listed twice`)
     seen.add(`${protocol} ${port}`)
   }
   return {

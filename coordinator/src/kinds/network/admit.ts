@@ -44,21 +44,32 @@ export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
   const { bridgeMappings, kind, mtuBytes, physicalNetwork, subnets, vlanId, vni } = spec
   const isTunnel = kind === 'Geneve'
   if (kind === 'Vxlan')
-    refuseField('spec.kind', 'VXLAN tells only 4,095 networks apart; leave it out for Geneve')
+    refuseField(
+      'spec.kind',
+      'VXLAN is limited to 4,095 networks and not supported; omit the field to use Geneve',
+    )
   if (isTunnel !== (physicalNetwork === ''))
     refuseField(
       'spec.physical_network',
-      isTunnel ? 'tunnels lead to none' : `${kind} needs the name of one, such as "public"`,
+      isTunnel
+        ? 'must be empty for an overlay network'
+        : `${kind} requires a physical network name, such as "public"`,
     )
   if (!isTunnel) at('spec.physical_network', () => checkName('physical network', physicalNetwork))
   if (vlanId > 4_094 || (vlanId > 0 && kind !== 'Vlan'))
-    refuseField('spec.vlan_id', kind === 'Vlan' ? `${vlanId} is not 1 to 4094` : 'only of a VLAN')
+    refuseField(
+      'spec.vlan_id',
+      kind === 'Vlan' ? `${vlanId} is not between 1 and 4094` : 'applies only to VLAN networks',
+    )
   if (vni >= 2 ** 24 || (vni > 0 && !isTunnel))
-    refuseField('spec.vni', isTunnel ? `${vni} is not 1 to 16777215` : 'only of tunnels')
+    refuseField(
+      'spec.vni',
+      isTunnel ? `${vni} is not between 1 and 16777215` : 'applies only to overlay networks',
+    )
   if (mtuBytes !== 0 && (mtuBytes < PACKET_BYTES.least || mtuBytes > PACKET_BYTES.most))
     refuseField(
       'spec.mtu_bytes',
-      `${mtuBytes} is not ${PACKET_BYTES.least} to ${PACKET_BYTES.most}`,
+      `${mtuBytes} is not between ${PACKET_BYTES.least} and ${PACKET_BYTES.most}`,
     )
   checkLength('spec.bridge_mappings', bridgeMappings, MOST)
   for (const [index, { bridge, nodeSelector }] of bridgeMappings.entries()) {
@@ -66,17 +77,19 @@ export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
     at(`${path}.node_selector`, () => parseSelector(nodeSelector))
     if (bridge === OWN_BRIDGE)
       refuseField(`${path}.bridge`, `${bridge} is reserved for overlay networks`)
-    if (!BRIDGE_NAME.test(bridge)) refuseField(`${path}.bridge`, `"${bridge}" names no bridge`)
+    if (!BRIDGE_NAME.test(bridge))
+      refuseField(`${path}.bridge`, `"${bridge}" is not a valid bridge name`)
   }
   const admitted = subnets.map((subnet, index) => admitSubnet(subnet, `spec.subnets[${index}]`))
   const families = admitted.map(({ cidr }) => networkOf(cidr)!.family)
   if (new Set(families).size !== families.length)
-    refuseField('spec.subnets', 'at most one of each family is possible')
+    refuseField('spec.subnets', 'at most one IPv4 and one IPv6 subnet are allowed')
   // Absent as long as nobody wants it, as in records of older versions.
   const { domain = '', metadata, ...others } = spec
   const rest = { ...others, ...(metadata && { metadata }) }
   if (domain === '') return { ...rest, subnets: admitted }
-  if (!DOMAIN.test(domain)) refuseField('spec.domain', `"${domain.slice(0, 80)}" is no domain`)
+  if (!DOMAIN.test(domain))
+    refuseField('spec.domain', `"${domain.slice(0, 80)}" is not a valid domain name`)
   return { ...rest, subnets: admitted, domain: domain.toLowerCase() }
 }
 
@@ -86,9 +99,13 @@ function admitSubnet(subnet: Subnet, path: string): Subnet {
   if (!whole)
     return refuseField(
       `${path}.cidr`,
-      `"${cidr.slice(0, 80)}" is not like "10.20.0.0/24"${nearest(cidr)}`,
+      `"${cidr.slice(0, 80)}" is not a CIDR such as "10.20.0.0/24"${nearest(cidr)}`,
     )
-  if (sizeOf([whole]) < 4n) refuseField(`${path}.cidr`, `${cidr} has no room for two guests`)
+  if (sizeOf([whole]) < 4n)
+    refuseField(
+      `${path}.cidr`,
+      `${cidr} is too small: a subnet needs addresses for at least two VMs`,
+    )
   const reserved = RESERVED.find(({ range }) => overlaps(range, whole))
   if (reserved)
     refuseField(
@@ -100,7 +117,7 @@ function admitSubnet(subnet: Subnet, path: string): Subnet {
     return range && overlaps(whole, range) && range.first >= whole.first && range.last <= whole.last
   }
   if (gateway !== '' && (isIP(gateway) === 0 || !isInside(gateway)))
-    refuseField(`${path}.gateway`, `"${gateway.slice(0, 80)}" is no address within ${cidr}`)
+    refuseField(`${path}.gateway`, `"${gateway.slice(0, 80)}" is not an address within ${cidr}`)
   const gatewayAt = addressOf(gateway)?.first
   if (whole.family === 4 && (gatewayAt === whole.first || gatewayAt === whole.last))
     refuseField(
@@ -119,7 +136,7 @@ function admitSubnet(subnet: Subnet, path: string): Subnet {
     cidr: `${textOf(whole.family, whole.first)}/${cidr.slice(cidr.indexOf('/') + 1)}`,
     gateway: gateway === '' ? '' : plainAddress(gateway),
   }
-  if (freeRanges(admitted).length === 0) refuseField(path, `nothing of ${cidr} is left for guests`)
+  if (freeRanges(admitted).length === 0) refuseField(path, `no address in ${cidr} is left for VMs`)
   return dhcp ? { ...admitted, dhcp: admitDhcp(dhcp, whole.family, `${path}.dhcp`) } : admitted
 }
 
@@ -148,13 +165,16 @@ function admitDhcp(dhcp: DhcpOptions, family: 4 | 6, path: string): DhcpOptions 
       if (isIP(one) !== family)
         refuseField(
           `${path}.${field}[${index}]`,
-          `"${one.slice(0, 80)}" is no IPv${family} address`,
+          `"${one.slice(0, 80)}" is not an IPv${family} address`,
         )
   }
   checkLength(`${path}.search_domains`, searchDomains, MOST)
   for (const [index, one] of searchDomains.entries())
     if (!DOMAIN.test(one))
-      refuseField(`${path}.search_domains[${index}]`, `"${one.slice(0, 80)}" is no domain`)
+      refuseField(
+        `${path}.search_domains[${index}]`,
+        `"${one.slice(0, 80)}" is not a valid domain name`,
+      )
   checkLength(`${path}.routes`, routes, MOST)
   for (const [index, { destination, nextHop }] of routes.entries())
     if (

@@ -6,7 +6,7 @@ import { silentEnds } from './probing.ts'
 import type { LoadBalancerRecord, RouterRecord } from './records.ts'
 import { addressOf } from './subnets.ts'
 
-const DOWN = 'it does not run'
+const DOWN = 'the VM is not running'
 
 interface Known {
   /** What it was made of: all of it is the same objects as long as nothing changes. */
@@ -47,7 +47,7 @@ function findMachines(
       if (address === undefined || found.has(port.machine) || !isMember(port)) continue
       const deaf = spec.ports.filter(({ targetPort }) => silent.has(endOf(address, targetPort)))
       const at = deaf.map(({ targetPort }) => targetPort).join(', ')
-      const message = port.isUp ? at && `it does not answer at ${at}` : DOWN
+      const message = port.isUp ? at && `health check fails on ${at}` : DOWN
       found.set(port.machine, { name: port.machine, address, message })
     }
   return [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1))

@@ -37,14 +37,14 @@ export function dealOut(
   const own = ports.find((one) => one.port === port && one.protocol === protocol)
   if (!own) {
     const known = ports.map((one) => `${one.protocol.toLowerCase()}:${one.port}`)
-    return stopped(`it deals out ${known.join(', ')} only`)
+    return stopped(`it balances only ${known.join(', ')}`)
   }
   const machines = balancedMachines(state, balancer)
   const [first, ...others] = machines.filter(({ message }) => message === '')
-  if (!first) return stopped(`none of its ${machines.length} machines runs`)
+  if (!first) return stopped(`none of its ${machines.length} backend VMs is running`)
   const more = others.length > 0 ? ` or ${others.length} more` : ''
   return {
-    step: { subject, passes: true, message: `gives it to ${first.name}${more}` },
+    step: { subject, passes: true, message: `forwards to ${first.name}${more}` },
     next: { ...packets, to: first.address, port: own.targetPort },
   }
 }

@@ -43,5 +43,8 @@ export function nextPortKey(network: string, taken: ReadonlySet<number>, previou
     const key = ((previous + step) % LAST_PORT_KEY) + 1
     if (!taken.has(key)) return key
   }
-  throw new KeelsonError('RESOURCE_EXHAUSTED', `network "${network}" has ${LAST_PORT_KEY} ports`)
+  throw new KeelsonError(
+    'RESOURCE_EXHAUSTED',
+    `network "${network}" has reached the limit of ${LAST_PORT_KEY} ports`,
+  )
 }

@@ -107,16 +107,20 @@ export function decideDeleteNetwork(
   if (network.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
   const { addresses, ports, router } = state.plugged.of(name)
   if (router !== '' || (ports.size === 0 && addresses.size > 0))
-    throw new KeelsonError('FAILED_PRECONDITION', `network "${name}" is in a router`, {
-      reason: 'in-use',
-      details: [`routers: ${routersWith(state, name).join(', ')}`],
-    })
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `network "${name}" is attached to a router; detach it first`,
+      {
+        reason: 'in-use',
+        details: [`routers: ${routersWith(state, name).join(', ')}`],
+      },
+    )
   const machines = [...new Set([...ports.values()].map((one) => one.machine))]
   if (machines.length > 0)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `network "${name}" has ${plural(machines.length, 'machine')} plugged in`,
-      { reason: 'in-use', details: [`machines: ${machines.sort().slice(0, 20).join(', ')}`] },
+      `network "${name}" has ${plural(machines.length, 'VM')} attached`,
+      { reason: 'in-use', details: [`VMs: ${machines.sort().slice(0, 20).join(', ')}`] },
     )
   const meta = { ...network.meta, deletionRequestedAt: stamp.now }
   draft.put('network', name, { ...network, meta, status: { ...network.status, phase: 'Deleting' } })
@@ -140,10 +144,10 @@ function refuseUsedName(state: StateView, name: string): void {
   const names = users.map(({ meta }) => meta.name).sort()
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `${plural(users.length, 'machine')} already in what hosts call "${name}"`,
+    `the name "${name}" is already used for a node network by ${plural(users.length, 'VM')}`,
     {
       reason: 'in-use',
-      details: [`machines: ${names.slice(0, 20).join(', ')}`, 'choose another name'],
+      details: [`VMs: ${names.slice(0, 20).join(', ')}`, 'choose another name'],
     },
   )
 }
@@ -162,7 +166,7 @@ function refuseOverlaps(state: StateView, name: string, spec: NetworkSpec, tenan
         if (overlaps(networkOf(cidr)!, networkOf(other.cidr)!))
           throw new KeelsonError(
             'FAILED_PRECONDITION',
-            `${cidr} overlaps ${other.cidr} of network "${meta.name}", which can be used beside it`,
+            `${cidr} overlaps ${other.cidr} of network "${meta.name}", which the same VMs can use`,
           )
   }
 }
@@ -189,20 +193,26 @@ function checkChange(state: StateView, before: NetworkRecord, spec: NetworkSpec)
     throw new KeelsonError('FAILED_PRECONDITION', `network "${name}": ${problem}`)
   }
   const lasting = LASTING.find((field) => spec[field] !== before.spec[field])
-  if (lasting) refuse(`${lasting} stays as it was created, ${before.spec[lasting] || 'unset'}`)
+  if (lasting) refuse(`${lasting} is immutable (currently ${before.spec[lasting] || 'unset'})`)
   const { addresses, ports: plugged, router } = state.plugged.of(name)
   if (router !== '' && spec.subnets.every(({ gateway }) => gateway === ''))
-    refuse(`router "${router}" answers at its gateways: it needs one`)
+    refuse(`a gateway is required while router "${router}" is attached`)
   const ports = [...plugged.values()]
-  const families = (one: NetworkSpec) => one.subnets.map(({ cidr }) => networkOf(cidr)!.family).sort()
+  const families = (one: NetworkSpec) =>
+    one.subnets.map(({ cidr }) => networkOf(cidr)!.family).sort()
   if (ports.length > 0 && `${families(spec)}` !== `${families(before.spec)}`)
-    refuse(`the families of its subnets stay while ${ports.length} ports have addresses there`)
+    refuse(
+      `the IP families of its subnets cannot change while ${ports.length} ports have addresses`,
+    )
   const free = spec.subnets.flatMap(freeRanges)
   const isLost = (one: string) => !free.some((range) => overlaps(range, addressOf(one)!))
   const stranded = ports.find(({ ipAddresses }) => ipAddresses.some(isLost))
   if (stranded)
-    refuse(`${stranded.machine} has ${stranded.ipAddresses.join(', ')}, which would not be in it`)
+    refuse(
+      `VM ${stranded.machine} uses ${stranded.ipAddresses.join(', ')}, which would be outside the allocation range`,
+    )
   const lost = [...addresses].find((one) => one !== '' && isLost(one))
-  if (lost !== undefined) refuse(`a router or load balancer has ${lost}, which would not be in it`)
+  if (lost !== undefined)
+    refuse(`a router or load balancer uses ${lost}, which would be outside the allocation range`)
   refuseOverlaps(state, name, spec, tenant)
 }

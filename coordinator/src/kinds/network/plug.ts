@@ -146,7 +146,7 @@ function wanted(
   if (!freeRanges(subnet).some((free) => overlaps(free, range)))
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      `${address} is none of the addresses that network "${network}" gives out`,
+      `${address} is outside the allocation range of network "${network}"`,
       { details: [`subnet ${subnet.cidr}, gateway ${subnet.gateway || 'none'}`] },
     )
   if (!taken.has(address)) return address
@@ -157,7 +157,7 @@ function exhausted(network: string, cidr: string, total: bigint): KeelsonError {
   return new KeelsonError(
     'RESOURCE_EXHAUSTED',
     `network "${network}" has no address left in ${cidr}: all ${total} are taken`,
-    { details: [`who has them: keelson network ports ${network}`] },
+    { details: [`to list the allocations: keelson network ports ${network}`] },
   )
 }
 

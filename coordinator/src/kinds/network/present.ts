@@ -20,7 +20,7 @@ export function presentNetwork(state: StateView, network: NetworkRecord): Networ
       node,
       bridge: spec.kind === 'Geneve' ? OWN_BRIDGE : (bridgeTo(spec, labels) ?? ''),
       ready: isOnline && said?.phase === 'Ready',
-      message: isOnline ? (said?.message ?? '') : 'the host is offline',
+      message: isOnline ? (said?.message ?? '') : 'the node is offline',
     }
   })
   const ill = nodes.filter(({ ready }) => !ready)

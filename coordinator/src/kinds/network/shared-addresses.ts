@@ -24,7 +24,7 @@ export function refuseSharedAddresses(draft: Draft, router: string): void {
     if (shared)
       throw new KeelsonError(
         'FAILED_PRECONDITION',
-        `${shared.cidr} of "${shared.network}" overlaps what router "${peer}" reaches`,
+        `${shared.cidr} of network "${shared.network}" overlaps a subnet of peer router "${peer}"`,
       )
   }
   const seen = peersOf(router).flatMap((peer) => subnetsOf(peer).map((one) => ({ ...one, peer })))
@@ -33,6 +33,6 @@ export function refuseSharedAddresses(draft: Draft, router: string): void {
       if (one.peer !== other.peer && overlaps(one.range, other.range))
         throw new KeelsonError(
           'FAILED_PRECONDITION',
-          `routers "${one.peer}" and "${other.peer}" reach the same addresses`,
+          `peer routers "${one.peer}" and "${other.peer}" have overlapping subnets`,
         )
 }

@@ -81,7 +81,7 @@ export function routeStep(state: StateView, from: End, to: End): TraceStep {
     return { subject, passes: true, message: `through its external gateway ${gateway}` }
   if (!router) {
     const target = to.network === '' ? to.address : `"${to.network}"`
-    return { subject, passes: false, message: `no router leads from it to ${target}` }
+    return { subject, passes: false, message: `no router connects it to ${target}` }
   }
   return missingGateway(state, from) ?? routerStep(state, router, from, to)
 }
@@ -96,12 +96,12 @@ function routerStep(state: StateView, router: RouterRecord, from: End, to: End):
     return missingGateway(state, to) ?? { subject, passes: true, message }
   }
   if (state.table('network').get(to.network)?.spec.kind === 'Geneve')
-    return { subject, passes: false, message: `it is not in "${to.network}"` }
+    return { subject, passes: false, message: `it is not attached to "${to.network}"` }
   if (!spec.exit || from.address.includes(':'))
     return { subject, passes: false, message: `it has no external route to ${to.address}` }
   if (!isOnline(state, status.exitNode))
     return { subject, passes: false, message: 'it has no gateway node that is online' }
-  const message = `out by ${status.exitNode} as ${afterSnat(state, from).address}`
+  const message = `leaves through gateway node ${status.exitNode} as ${afterSnat(state, from).address}`
   return { subject, passes: true, message }
 }
 

@@ -38,8 +38,10 @@ export function tracePackets(state: StateView, { from, port, protocol, to }: Pac
     return { arrives, steps: [dealt.step, ...steps] }
   }
   const targets = addressOf(to) ? endsAt(state, sources, plainAddress(to)) : endsOf(state, to)
-  if (sources.length === 0) return stopped(`vm/${from}`, 'it is in no network of Keelson')
-  if (targets.length === 0) return stopped(`vm/${to}`, 'it is in no network of Keelson')
+  if (sources.length === 0)
+    return stopped(`vm/${from}`, 'the VM is not attached to a Keelson network')
+  if (targets.length === 0)
+    return stopped(`vm/${to}`, 'the VM is not attached to a Keelson network')
   const ways = sources.flatMap((source) =>
     targets
       .filter((target) => source.address.includes(':') === target.address.includes(':'))
@@ -49,7 +51,7 @@ export function tracePackets(state: StateView, { from, port, protocol, to }: Pac
   const [best] = ways.sort(
     (a, b) => Number(b.arrives) - Number(a.arrives) || b.steps.length - a.steps.length,
   )
-  return best ?? stopped(`vm/${from}`, `it has no address of the family of ${to}`)
+  return best ?? stopped(`vm/${from}`, `the VM has no address in the same IP family as ${to}`)
 }
 
 const stoppedAt = (steps: readonly TraceStep[]): Trace => ({ arrives: false, steps })
@@ -115,13 +117,15 @@ function hostStep(state: StateView, { network, port }: End): TraceStep | undefin
   if (!port) return undefined
   const { machine, node } = port
   if (node === '')
-    return { subject: `vm/${machine}`, passes: false, message: 'it is on no host at present' }
+    return { subject: `vm/${machine}`, passes: false, message: 'the VM is not placed on a node' }
   const subject = `node/${node}`
-  if (!isOnline(state, node)) return { subject, passes: false, message: 'the host is offline' }
+  if (!isOnline(state, node)) return { subject, passes: false, message: 'the node is offline' }
   const said = state.table('hostItem').get(hostItemId(node, { kind: 'network', name: network }))
   const passes = said?.phase === 'Ready'
   const why = said?.message || 'not yet'
-  const message = passes ? `${machine} is plugged into "${network}"` : `has no "${network}": ${why}`
+  const message = passes
+    ? `${machine} is attached to "${network}"`
+    : `has not set up network "${network}": ${why}`
   return { subject, passes, message }
 }
 
@@ -147,9 +151,13 @@ function groupStep(
   const found = rules.find(({ rule }) => lets(state, rule, peer, packet, groups))
   const way = direction === 'Ingress' ? `into ${port.machine}` : `out of ${port.machine}`
   if (found)
-    return { subject: `security-group/${found.group}`, passes: true, message: `lets it ${way}` }
+    return {
+      subject: `security-group/${found.group}`,
+      passes: true,
+      message: `allows traffic ${way}`,
+    }
   const names = groups.map(({ meta }) => meta.name)
-  const message = `no rule of ${names.join(', ')} lets it ${way}`
+  const message = `no rule of ${names.join(', ')} allows traffic ${way}`
   return { subject: `security-group/${names[0]}`, passes: false, message }
 }
 

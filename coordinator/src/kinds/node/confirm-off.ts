@@ -33,7 +33,7 @@ export function decideConfirmNodeOff(
   const confirmedOff = { confirmedAt: now, actor, reason: why, offlineSince }
   draft.put('node', name, { ...node, status: { ...node.status, confirmedOff } })
   const { volumes, waiting } = released
-  const counts = `volumes free for others: ${volumes.length}, waiting for it: ${waiting.length}`
+  const counts = `volumes released for failover: ${volumes.length}, waiting for the node: ${waiting.length}`
   const message = why === '' ? counts : `${why}; ${counts}`
   draft.event('Normal', 'NodeConfirmedOff', `node/${name}`, message)
   return draft.decision({ name, released })
@@ -44,10 +44,10 @@ function refuseHeard(state: StateView, { meta, status }: Node): void {
   if (status.phase !== 'Offline') {
     const ready = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionAt
     const since = ready === undefined ? '' : ` since ${new Date(ready).toISOString()}`
-    const from = status.address === '' ? '' : `, heard from ${status.address}`
+    const from = status.address === '' ? '' : `, connected from ${status.address}`
     occupied(
       `node "${name}" is ${status.phase}${since}${from}: it is not off`,
-      `to move what is on it: keelson node drain ${name}`,
+      `to move its VMs and replicas: keelson node drain ${name}`,
       JUST_NOW,
     )
   }
@@ -55,7 +55,8 @@ function refuseHeard(state: StateView, { meta, status }: Node): void {
     const witness = witnessOf(state, state.volumes.get(volume)!, name)
     if (witness === undefined) continue
     occupied(
-      `node "${name}" is not off: only its agent is silent, ${witness} exchanges data of volume "${volume}" with it`,
+      `node "${name}" is not off: its agent is unreachable, but ${witness} still replicates ` +
+        `volume "${volume}" with it`,
       JUST_NOW,
     )
   }

@@ -69,11 +69,11 @@ function* planDrains(
   yield* prepareView(trial)
   for (const node of nodes) {
     if (trial.nodes.get(node)?.status.phase !== 'Online') {
-      yield { ...NOTHING, nodes: [node], reasons: [`${node} is offline: it cannot be asked`] }
+      yield { ...NOTHING, nodes: [node], reasons: [`${node} is offline, so its state is unknown`] }
       continue
     }
     const { blockers, copiedBytes, moves } = emptyTrial(trial, stamp, { node })
-    const reasons = blockers.map(({ reason, subject }) => `${subject} cannot leave: ${reason}`)
+    const reasons = blockers.map(({ reason, subject }) => `${subject} cannot be moved: ${reason}`)
     const { durationMs, isAssumed } = drainTime(before, moves, {})
     const known = isAssumed ? {} : { durationMs }
     yield { ...NOTHING, nodes: [node], reasons, copiedBytes, ...known }

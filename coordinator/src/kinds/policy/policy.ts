@@ -24,7 +24,7 @@ export function decideSetPolicy(state: StateView, command: CommandOf<'SetPolicy'
     throw new KeelsonError(
       'ABORTED',
       `the policy of ${id} has version ${version}, not ${expectedVersion}`,
-      { details: ['read it again, and set it with the version that was read'] },
+      { details: ['read the policy again and retry with its current version'] },
     )
   const draft = createDraft(state, stamp)
   const next: PlacementPolicy = { ...policy, version: version + 1, updatedAt: stamp.now }

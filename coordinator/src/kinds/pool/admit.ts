@@ -30,14 +30,14 @@ export function admitPoolSpec(name: string, spec: StoragePoolSpec): StoragePoolS
 
 function checkDisks({ disks = [], kind, wipe }: StoragePoolSpec): readonly string[] {
   if (isFile(kind) && disks.length > 0)
-    throw invalid(`a ${kind} pool is a directory and cannot be made of disks`)
-  if (wipe && disks.length === 0) throw invalid('wipe is for pools that are made of disks')
+    throw invalid(`a ${kind} pool is a directory; specify a path instead of disks`)
+  if (wipe && disks.length === 0) throw invalid('wipe applies only to pools created on disks')
   if (disks.length > MOST_DISKS)
     throw invalid(`${disks.length} disks, at most ${MOST_DISKS} are possible`)
   const twice = disks.find((disk, index) => disks.indexOf(disk) !== index)
   if (twice !== undefined) throw invalid(`disk "${twice}" is named twice`)
   const odd = disks.find((disk) => !/^[!-~]+$/.test(disk) || disk.startsWith('-'))
-  if (odd !== undefined) throw invalid(`${JSON.stringify(odd)} is no path or serial of a disk`)
+  if (odd !== undefined) throw invalid(`${JSON.stringify(odd)} is not a disk path or serial number`)
   return disks
 }
 
@@ -50,7 +50,7 @@ function directory(path: string): string {
   const clean = normalize(path).replace(/\/+$/, '')
   if (clean === '') throw invalid('the root directory cannot be a pool')
   if (/^\/(proc|sys|dev)(\/|$)/.test(clean))
-    throw invalid(`"${clean}" is the kernel's own and keeps no files`)
+    throw invalid(`"${clean}" is on a kernel pseudo file system and cannot hold a pool`)
   return clean
 }
 
@@ -70,14 +70,14 @@ const RESERVED_VOLUME =
 function place(kind: StoragePoolKind, path: string): string {
   const { parts, words } = kind === 'LVM' || kind === 'LVM_THIN' ? PLACES[kind] : PLACES.ZFS
   const names = path.split('/')
-  if (path === '') throw invalid(`path is missing: ${words}, or disks to make one of`)
+  if (path === '') throw invalid(`path is missing: specify ${words}, or disks for a new pool`)
   if (names.length < parts[0] || names.length > parts[1] || !names.every((one) => PART.test(one)))
     throw invalid(`path "${path}" is not ${words}`)
   const [first = '', second = ''] = names
   if (kind === 'LVM_THIN' && RESERVED_VOLUME.test(second))
-    throw invalid(`LVM keeps names like "${second}" for itself`)
+    throw invalid(`the name "${second}" is reserved by LVM`)
   if (kind.startsWith('ZFS') && RESERVED_GROUP.test(first))
-    throw invalid(`ZFS keeps names that begin like "${first}" for itself`)
+    throw invalid(`the name "${first}" starts with a prefix reserved by ZFS`)
   return path
 }
 

@@ -75,5 +75,5 @@ function verdictOn(
   })
   if (failing.length > 0)
     return { status: 'False', reason: DISK_FAILING, message: failing.join('; ') }
-  return { status: 'True', reason: 'DisksSound', message: 'nothing speaks against its disks' }
+  return { status: 'True', reason: 'DisksSound', message: 'its disks are healthy' }
 }

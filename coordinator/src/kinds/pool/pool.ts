@@ -65,7 +65,7 @@ function requireFit(id: string, plans: readonly DiskPlan[]): void {
   if (unfit.length === 0) return
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `pool "${id}" cannot be made: ${unfit.length} of ${plans.length} disks cannot be used`,
+    `pool "${id}" cannot be created: ${unfit.length} of ${plans.length} disks cannot be used`,
     { details: unfit.map(({ disk, problem }) => `${disk} ${problem}`) },
   )
 }

@@ -14,7 +14,7 @@ export function recordPool(draft: Draft, node: string, item: ObservedPool): void
   if (pool.status.phase === 'Deleting' && item.phase === 'Absent') {
     draft.remove('pool', id)
     draft.touchNode(node)
-    draft.event('Normal', 'PoolDeleted', `pool/${id}`, `${node} has let go of it`)
+    draft.event('Normal', 'PoolDeleted', `pool/${id}`, `removed from node ${node}`)
     return
   }
   const next = judgeSpace(draft, withReport(pool, item, draft.stamp.now))
@@ -22,7 +22,7 @@ export function recordPool(draft: Draft, node: string, item: ObservedPool): void
   draft.put('pool', id, next)
   if (next.status.phase === pool.status.phase) return
   if (next.status.phase === 'Ready')
-    draft.event('Normal', 'PoolReady', `pool/${id}`, `${formatSize(item.totalBytes)} in all`)
+    draft.event('Normal', 'PoolReady', `pool/${id}`, `${formatSize(item.totalBytes)} in total`)
   if (next.status.phase === 'Failed')
     draft.event('Warning', 'PoolFailed', `pool/${id}`, item.message)
 }

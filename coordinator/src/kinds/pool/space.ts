@@ -84,12 +84,12 @@ function verdictOn(
   const percent = Math.floor((freeBytes * 100) / totalBytes)
   const lastsMs = remainingMs(pool.status, stamp.now) ?? Number.POSITIVE_INFINITY
   const isSoon = percent < HALF_PERCENT && lastsMs < (isLow ? LASTS_MS : SOON_MS)
-  const rate = isSoon ? `, for ${about(lastsMs)} if it goes on like this` : ''
+  const rate = isSoon ? `, enough for ${about(lastsMs)} at the current rate` : ''
   const left = `${percent} % of ${formatSize(totalBytes)} are left${rate}`
   if (percent >= (isLow ? ENOUGH_PERCENT : LOW_PERCENT) && !isSoon)
     return { status: 'True', reason: 'HasSpace', message: left }
   const names = largestVolumes(state, pool)
-  const most = names.length > 0 ? `; most is taken by ${names.join(', ')}` : ''
+  const most = names.length > 0 ? `; largest consumers: ${names.join(', ')}` : ''
   const isFull = percent < FULL_PERCENT
   const what = `writes to its volumes fail${isFull ? '' : ' when it is full'}`
   const reason = isFull ? 'Full' : 'NearlyFull'

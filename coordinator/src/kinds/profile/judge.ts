@@ -89,7 +89,7 @@ function withSoundness(state: StateView, node: Node, now: number): Node {
   const told = failing.map((part) => `${memoryPart(part.id)} is ${describeHealth(part)}`)
   const found =
     failing.length === 0
-      ? ({ status: 'True', reason: 'MemorySound', message: 'its memory is well' } as const)
+      ? ({ status: 'True', reason: 'MemorySound', message: 'its memory is healthy' } as const)
       : ({ status: 'False', reason: 'MemoryFailing', message: told.join('; ') } as const)
   const next = setCondition(conditions, { type: SOUND, ...found }, now)
   return next === conditions ? node : { ...node, status: { ...node.status, conditions: next } }
@@ -137,10 +137,10 @@ function unknown(message: string): Verdict {
 
 function verdict(profile: ResolvedProfile, sections: readonly HardwareSection[]): Verdict {
   const { name } = profile
-  if (sections.length === 0) return unknown('the host has not reported its hardware yet')
+  if (sections.length === 0) return unknown('the node has not reported its hardware yet')
   const deviations = judge(profile, sections).filter(({ severity }) => severity !== 'info')
   if (deviations.length === 0)
-    return { status: 'True', reason: 'AsDeclared', message: `as profile ${name} expects` }
+    return { status: 'True', reason: 'AsDeclared', message: `conforms to profile ${name}` }
   const told = deviations
     .slice(0, TOLD)
     .map(({ actual, expected, fact }) => `${fact} is ${actual}, expected ${expected}`)
@@ -150,7 +150,7 @@ function verdict(profile: ResolvedProfile, sections: readonly HardwareSection[])
   return {
     status: 'False',
     reason: isBlocked ? BLOCKED : 'Deviates',
-    message: `not as profile ${name} expects: ${told.join('; ')}`,
+    message: `not compliant with profile ${name}: ${told.join('; ')}`,
   }
 }
 

@@ -45,14 +45,14 @@ describe('a host that names a profile', () => {
     const world = createPopulatedWorld()
     create(world, 'strict', STRICT)
     name(world, 'strict')
-    expect(judge(world).said).toBe('Unknown NotJudged: the host has not reported its hardware yet')
+    expect(judge(world).said).toBe('Unknown NotJudged: the node has not reported its hardware yet')
     report(world, 64)
     expect(isMisjudged(world.state, NODE)).toBe(true)
-    expect(judge(world).said).toBe('True AsDeclared: as profile strict expects')
+    expect(judge(world).said).toBe('True AsDeclared: conforms to profile strict')
     report(world, 32)
     expect(judge(world).said).toBe(
-      'False Blocked: not as profile strict expects: ' +
-        'memory.installedBytes is 32 GiB, expected 64 GiB',
+      'False Blocked: not compliant with profile strict: memory.installedBytes is 32 GiB, ' +
+        'expected 64 GiB',
     )
     judge(world)
     const told = [...world.state.events.values()].filter(({ reason }) =>
@@ -151,8 +151,8 @@ describe('a profile', () => {
     name(world, 'strict')
     const remove = (profile: string) =>
       world.run('DeleteHardwareProfile', profile, { name: profile })
-    expect(() => remove('base')).toThrow('named by 0 nodes and 1 profiles')
-    expect(() => remove('strict')).toThrow('named by 1 nodes and 0 profiles')
+    expect(() => remove('base')).toThrow('used by 0 nodes and 1 profiles')
+    expect(() => remove('strict')).toThrow('used by 1 nodes and 0 profiles')
     name(world, '')
     remove('strict')
     remove('base')

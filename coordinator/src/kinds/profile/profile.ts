@@ -17,7 +17,7 @@ export function decideCreateHardwareProfile(
   const existing = state.hardwareProfiles.get(name)
   if (existing) {
     if (canonicalJson(existing.spec) !== canonicalJson(spec))
-      conflicting('hardware profile', name, ['the spec is another one'])
+      conflicting('hardware profile', name, ['the spec differs'])
     return draft.decision({ name })
   }
   adoptProfiles(draft, adopted)
@@ -32,7 +32,12 @@ export function adoptProfiles(draft: Draft, adopted: readonly AdoptedProfile[]):
   for (const { name, spec, uid } of adopted) {
     if (draft.get('hardwareProfile', name)) continue
     draft.put('hardwareProfile', name, { meta: newMeta(name, {}, { ...draft.stamp, uid }), spec })
-    draft.event('Normal', 'HardwareProfileCreated', `profile/${name}`, 'taken from the library')
+    draft.event(
+      'Normal',
+      'HardwareProfileCreated',
+      `profile/${name}`,
+      'created from the built-in profile',
+    )
   }
 }
 
@@ -47,7 +52,7 @@ export function decideUpdateHardwareProfile(
     throw new KeelsonError(
       'ABORTED',
       `hardware profile "${name}" has version ${meta.resourceVersion}, not ${expectedResourceVersion}`,
-      { details: ['read it again, and change what was read'] },
+      { details: ['read the profile again and retry the change'] },
     )
   const draft = createDraft(state, stamp)
   if (canonicalJson(before) === canonicalJson(spec)) return draft.decision({ name })
@@ -72,7 +77,7 @@ export function decideDeleteHardwareProfile(
   if (nodes.length + extending.length > 0)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `hardware profile "${name}" is named by ${nodes.length} nodes and ${extending.length} profiles`,
+      `hardware profile "${name}" is used by ${nodes.length} nodes and ${extending.length} profiles`,
       { reason: 'in-use', details: [...nodes, ...extending].slice(0, 20).map(nameOf) },
     )
   const draft = createDraft(state, stamp)

@@ -40,7 +40,7 @@ export function tellProgress(draft: Draft, record: RebalanceRecord): void {
 
 function evictionText({ message, podsLeft }: NonNullable<RebalanceRecord['eviction']>): string {
   const count = podsLeft === undefined ? 'the pods' : plural(podsLeft, 'pod')
-  return `Evicting: waits for ${count} to leave${message && `; ${message}`}`
+  return `Evicting: waiting for ${count} to leave${message && `; ${message}`}`
 }
 
 /** By bytes, with what is copied of moves under way; by moves if nothing is copied. */
@@ -76,7 +76,7 @@ export function summaryOf({ moves }: RebalanceRecord): string {
   const parts = [
     `${count('Done')} of ${moves.length} moves done (${formatSize(copied)} copied)`,
     ...[
-      [count('Running'), 'under way'] as const,
+      [count('Running'), 'in progress'] as const,
       [count('Skipped'), 'skipped'] as const,
       [count('Failed'), 'failed'] as const,
     ].flatMap(([number, word]) => (number > 0 ? `${number} ${word}` : [])),

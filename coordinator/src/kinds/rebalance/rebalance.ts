@@ -31,13 +31,13 @@ export function decideApplyRebalance(
   const other = state.runningOperation('Rebalance', SUBJECT)
   if (other)
     occupied(
-      `rebalance "${other.meta.name}" is under way: ${other.message}`,
+      `rebalance "${other.meta.name}" is in progress: ${other.message}`,
       'wait for it, or cancel its operation',
     )
   if (plan.moves.length === 0) forbid(`plan "${plan.id}" has no moves: ${plan.summary}`)
   if (plan.moves.length > MAXIMUM_MOVES)
     invalid(
-      `the plan has ${plan.moves.length} moves, at most ${MAXIMUM_MOVES} are carried out at once`,
+      `the plan has ${plan.moves.length} moves, but a rebalance is limited to ${MAXIMUM_MOVES}`,
     )
   const draft = createDraft(state, stamp)
   const operation = startOperation(draft, 'Rebalance', SUBJECT, plan.summary)
@@ -91,7 +91,7 @@ export function findRebalance(state: StateView, operation: string): RebalanceRec
   const running = state.runningOperation('Rebalance', SUBJECT)
   const record = running && state.rebalances.get(running.meta.name)
   if (record) return record
-  throw new KeelsonError('NOT_FOUND', 'no rebalance is under way')
+  throw new KeelsonError('NOT_FOUND', 'no rebalance is in progress')
 }
 
 /** Lets moves under way end and begins no further one. */
@@ -126,5 +126,5 @@ export function decideResumeRebalance(
 }
 
 function refuseDone({ operation, phase }: RebalanceRecord): void {
-  if (phase === 'Done') forbid(`rebalance "${operation}" is over`)
+  if (phase === 'Done') forbid(`rebalance "${operation}" has already ended`)
 }

@@ -59,9 +59,9 @@ export function decideAssignStandbys(
   if (without.length > 0) {
     const named = without.slice(0, MOST_NAMED).join(', ')
     const more = without.length > MOST_NAMED ? ` and ${without.length - MOST_NAMED} more` : ''
-    const have = without.length === 1 ? 'machine has' : 'machines have'
+    const have = without.length === 1 ? 'VM has' : 'VMs have'
     const why = settled.shortages.join('; ')
-    const message = `${without.length} ${have} no standby: ${named}${more}; ${why}`
+    const message = `${without.length} ${have} no failover node: ${named}${more}; ${why}`
     draft.event('Warning', 'GuaranteeBroken', `policy/${policyId('Cluster', '')}`, message)
   }
   return draft.decision({ name: '' })
@@ -77,7 +77,7 @@ function isBroken({ status }: VirtualMachine): boolean {
 function withoutStandby(machine: VirtualMachine, now: number): VirtualMachine {
   const broken = {
     ...{ type: GUARANTEED, status: 'False' as const, reason: 'NoStandby' },
-    message: 'no host in another failure domain has room for it',
+    message: 'no node in another failure domain has failover capacity for it',
   }
   const conditions = setCondition(machine.status.conditions, broken, now)
   return { ...machine, status: { ...machine.status, conditions } }

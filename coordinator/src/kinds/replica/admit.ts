@@ -49,5 +49,5 @@ export function checkSize(sizeBytes: number): number {
 /** A number of replicas within the limits; raises INVALID_ARGUMENT. */
 export function checkReplicas(replicas: number): number {
   if (replicas <= MAXIMUM_REPLICAS) return replicas
-  invalid(`${replicas} replicas asked for, at most ${MAXIMUM_REPLICAS} are possible`)
+  invalid(`${replicas} replicas requested, at most ${MAXIMUM_REPLICAS} are possible`)
 }

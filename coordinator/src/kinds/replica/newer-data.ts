@@ -29,8 +29,8 @@ export function newerThan(state: StateView, volume: Volume, own: Replica): reado
     const isSame = isCounted && replication.role !== 'Primary' && differs === 0
     if (isSame && !isLeftBehind(own)) return []
     const since = new Date(reportedAt).toISOString()
-    const much = differs > 0 ? `${formatSize(differs)} differ` : 'nobody knows how much differs'
-    return { node, words: `${node} went on without it and was heard last at ${since}: ${much}` }
+    const much = differs > 0 ? `${formatSize(differs)} differ` : 'the amount out of sync is unknown'
+    return { node, words: `${node} continued without it and was last seen at ${since}: ${much}` }
   })
 }
 

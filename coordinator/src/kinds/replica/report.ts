@@ -78,13 +78,14 @@ type Judgement = Pick<Replica, 'phase' | 'message'>
 function judgeData({ disk, peers }: ReplicationState, sizeBytes: number): Judgement {
   const apart = peers.filter(({ connection }) => connection !== 'Connected')
   if (disk === 'UpToDate') return { phase: 'Ready', message: apart.map(apartWords).join(', ') }
-  if (disk === 'Unconfigured') return { phase: 'Pending', message: 'takes no part at present' }
+  if (disk === 'Unconfigured')
+    return { phase: 'Pending', message: 'not participating in replication' }
   if (disk === 'Diskless' || disk === 'Failed')
-    return { phase: 'Failed', message: 'the disk below it has failed and was let go' }
+    return { phase: 'Failed', message: 'its backing disk failed and was detached' }
   const source = peers.find(({ replication }) => /^(Paused)?Sync(Target|T)$/.test(replication))
   if (!source) return { phase: 'Pending', message: `its data is ${disk}` }
-  const percent = `${equalPercent(source.outOfSyncBytes, sizeBytes)} % equal with ${source.node}`
-  const waits = source.replication === 'SyncTarget' ? 'is being copied' : 'waits to be copied'
+  const percent = `${equalPercent(source.outOfSyncBytes, sizeBytes)} % in sync with ${source.node}`
+  const waits = source.replication === 'SyncTarget' ? 'is resyncing' : 'is queued for resync'
   return { phase: 'Pending', message: `${waits}, ${percent}` }
 }
 
@@ -95,7 +96,7 @@ function judgeReach({ peers }: ReplicationState): Judgement {
 }
 
 function apartWords({ connection, node }: PeerState): string {
-  if (connection === 'Connected') return `comparing histories with ${node}`
+  if (connection === 'Connected') return `DRBD handshake with ${node} in progress`
   return `not connected to ${node} (${connection})`
 }
 

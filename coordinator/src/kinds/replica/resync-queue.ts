@@ -143,7 +143,7 @@ export function decideUpdateResync(
   const volume = findVolume(state, name)
   if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', name)
   if (!volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined))
-    refuse(volume, 'is not replicated, so nothing is copied')
+    refuse(volume, 'is not replicated, so it has no resync')
   const draft = createDraft(state, stamp)
   const { resyncPaused = false, resyncPriority = 0 } = volume.status
   const isPaused = paused ?? resyncPaused
@@ -154,7 +154,7 @@ export function decideUpdateResync(
   if (isPaused !== resyncPaused) {
     touchHosts(draft, volume)
     const reason = isPaused ? 'ResyncPaused' : 'ResyncResumed'
-    draft.event('Normal', reason, `volume/${name}`, isPaused ? 'copies wait' : 'copies go on')
+    draft.event('Normal', reason, `volume/${name}`, isPaused ? 'resync paused' : 'resync resumed')
   }
   return draft.decision({ name })
 }

@@ -31,14 +31,14 @@ export function decideResolveSplitBrain(
   const volume = findVolume(state, name)
   const draft = createDraft(state, stamp)
   if (volume.status.discardingNode === discardNode) return draft.decision({ name })
-  requireIdle(state, volume, 'cannot give up changes')
+  requireIdle(state, volume, 'cannot discard changes')
   const copies = copiesOf(volume)
   const loser = copies.find(({ node }) => node === discardNode)
   if (!loser)
     return refuse(
       volume,
       `has no data on ${discardNode}`,
-      `it has some on ${copies.map(({ node }) => node).join(', ')}`,
+      `its replicas are on ${copies.map(({ node }) => node).join(', ')}`,
     )
   // Hosts try again now and then, and do not stand alone for that moment.
   const isKnown = hasSplitBrain(volume)
@@ -46,11 +46,15 @@ export function decideResolveSplitBrain(
     (one) => one !== loser && (areApart(one, loser) || (isKnown && !isConnected(one, loser.node))),
   )
   if (winners.length === 0)
-    refuse(volume, `has no split brain: nothing is known that ${discardNode} would have to give up`)
+    refuse(volume, `has no split brain: ${discardNode} has no known changes to discard`)
   if (!winners.some(({ phase }) => phase === 'Ready'))
     refuse(volume, `has no other replica that is up to date: ${discardNode} has the best data`)
   if (isUsedOn(volume, discardNode))
-    inUse(volume, `is used on ${discardNode}: its changes cannot be given up`, 'detach it first')
+    inUse(
+      volume,
+      `is in use on ${discardNode}, so its changes there cannot be discarded`,
+      'detach it first',
+    )
   const primary = volume.status.attachments?.find(({ node }) => isConnected(loser, node))
   const hasOnlyQuorum = isQuorate(state, loser) && winners.every(lacksQuorum)
   if (primary || hasOnlyQuorum)
@@ -60,7 +64,7 @@ export function decideResolveSplitBrain(
       primary ? `it is in sync with the primary on ${primary.node}` : 'only its side has quorum',
       `the diverged data is on ${winners.map(({ node }) => node).join(', ')}`,
     )
-  const message = `${discardNode} gives up its changes; ${sidesOf([loser, ...winners])}`
+  const message = `${discardNode} discards its changes; ${sidesOf([loser, ...winners])}`
   const told = withCondition(volume, 'ChangesGivenUp', message, stamp.now)
   putVolume(draft, withStatus(told, { discardingNode: discardNode }))
   touchHosts(draft, volume)
@@ -109,7 +113,7 @@ function sidesOf(replicas: readonly Replica[]): string {
       const bytes = Math.max(0, ...others.map(({ node }) => outOfSyncBytes(one, node)))
       const role = one.replication?.role === 'Primary' ? 'in use' : 'not in use'
       const heard = new Date(one.reportedAt ?? 0).toISOString()
-      return `${one.node} has ${formatSize(bytes)} that differ, is ${role}, heard at ${heard}`
+      return `${one.node} has ${formatSize(bytes)} out of sync, is ${role}, last seen at ${heard}`
     })
     .join('; ')
 }
@@ -129,7 +133,7 @@ export function followSplitBrain(draft: Draft, volume: Volume, seen: Replica): V
   if (isKnown || apart.length === 0 || discardingNode !== undefined) return volume
   const { name } = volume.meta
   const way = `keelson volume resolve ${name} --discard NODE`
-  const message = `${sidesOf([seen, ...apart])}; choose whose changes are given up: ${way}`
+  const message = `${sidesOf([seen, ...apart])}; choose whose changes to discard: ${way}`
   draft.event('Warning', CONDITION, `volume/${name}`, message)
   return withCondition(volume, 'WentApart', message, draft.stamp.now)
 }

@@ -23,14 +23,14 @@ export function decideVerifyVolume(
   const draft = createDraft(state, stamp)
   const running = state.runningOperation('VolumeVerify', `volume/${name}`)
   if (running) return draft.decision({ name, operation: running.meta.name })
-  requireStable(state, volume, 'cannot be compared')
+  requireStable(state, volume, 'cannot be verified')
   const copies = copiesOf(volume)
   if (copies.length < 2) refuse(volume, 'has one replica: there is nothing to compare')
   for (const { message, node, phase } of copies)
     if (phase !== 'Ready')
-      refuse(volume, `cannot be compared: ${node} is ${phase}${message && `, ${message}`}`)
+      refuse(volume, `cannot be verified: ${node} is ${phase}${message && `, ${message}`}`)
   const parted = partedCopies(volume)
-  if (parted) refuse(volume, `cannot be compared: ${parted[0]} is not connected to ${parted[1]}`)
+  if (parted) refuse(volume, `cannot be verified: ${parted[0]} is not connected to ${parted[1]}`)
   const words = `comparing ${copies.length} × ${formatSize(volume.spec.sizeBytes)}`
   const operation = startOperation(draft, 'VolumeVerify', `volume/${name}`, words)
   const verification = { operation, startedAt: stamp.now, outOfSyncBytes: 0, comparedNodes: [] }
@@ -45,7 +45,8 @@ export const volumeVerify: Life<Volume, 'Comparing'> = {
   kind: 'VolumeVerify',
   stageOf: () => 'Comparing',
   stages: { Comparing: { Succeeded: allCompared } },
-  past: (_, { subject }) => `${subject} is being compared; hosts end that by themselves`,
+  past: (_, { subject }) =>
+    `the online verify of ${subject} cannot be cancelled; wait for it to finish`,
 }
 
 /** The volume with what a host has found. */
@@ -69,7 +70,8 @@ function allCompared(draft: Draft, volume: Volume): Taken<Volume> {
     return undefined
   for (const { node } of copies) draft.touchNode(node)
   const { outOfSyncBytes } = verification
-  const words = outOfSyncBytes === 0 ? 'equal everywhere' : `${formatSize(outOfSyncBytes)} differ`
+  const words =
+    outOfSyncBytes === 0 ? 'all replicas are identical' : `${formatSize(outOfSyncBytes)} differ`
   const finished = { ...verification, finishedAt: draft.stamp.now }
   return [withStatus(volume, { verification: finished }), words]
 }

@@ -23,7 +23,10 @@ export function admitSettings(change: SettingsChange): Partial<ReplicationSettin
     const [least, most] = LIMITS[name as keyof ReplicationSettings] ?? []
     if (least === undefined || most === undefined) continue
     if ((value as number) < least || (value as number) > most)
-      throw new KeelsonError('INVALID_ARGUMENT', `${name} ${value} is not in ${least} to ${most}`)
+      throw new KeelsonError(
+        'INVALID_ARGUMENT',
+        `${name} ${value} is not between ${least} and ${most}`,
+      )
   }
   return Object.fromEntries(set)
 }

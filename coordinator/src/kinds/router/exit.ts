@@ -38,7 +38,7 @@ export function decideMoveExits(
     const exitNode = router && nextExitNode(state, router)
     if (!router || exitNode === undefined) continue
     draft.put('router', name, { ...router, status: { ...router.status, exitNode } })
-    const from = router.status.exitNode || 'no host'
+    const from = router.status.exitNode || 'no node'
     draft.event('Warning', 'RouterExitMoved', `router/${name}`, `from ${from} to ${exitNode}`)
   }
   return draft.decision({ name: '' })

@@ -47,9 +47,9 @@ export function admitRouterSpec({ exit, networks, peers = [] }: RouterSpec): Rou
   const path = 'spec.exit.floating_addresses'
   checkLength(path, exit.floatingAddresses, MOST_ADDRESSES)
   const floatingAddresses = exit.floatingAddresses.map(({ address, virtualMachine }, index) => {
-    at(`${path}[${index}].virtual_machine`, () => checkName('machine', virtualMachine))
+    at(`${path}[${index}].virtual_machine`, () => checkName('VM', virtualMachine))
     if (address !== '' && addressOf(address)?.family !== 4)
-      refuseField(`${path}[${index}].address`, `"${address.slice(0, 80)}" is no IPv4 address`)
+      refuseField(`${path}[${index}].address`, `"${address.slice(0, 80)}" is not an IPv4 address`)
     return { virtualMachine, address: address && plainAddress(address) }
   })
   return { networks: all, exit: { ...exit, floatingAddresses }, ...others }
@@ -65,7 +65,8 @@ function presentRouter(state: StateView, router: RouterRecord): RouterRecord {
   })
   const isStranded = spec.exit !== undefined && status.exitNode === ''
   const problems = ill.map(({ message, node }) => `${node}: ${message}`)
-  if (isStranded) problems.unshift(`no host that is there reaches "${spec.exit.network}"`)
+  if (isStranded)
+    problems.unshift(`no online node is connected to external network "${spec.exit.network}"`)
   const isNew = !isStranded && ill.every(({ message }) => message === NOT_YET)
   const phase = problems.length === 0 ? 'Ready' : isNew ? 'Pending' : 'Degraded'
   return { ...router, status: { ...status, phase, message: problems.join('; ') } }

@@ -87,7 +87,7 @@ function describe({ networks }: RouterSpec, { status }: Parts): string {
   const between = `between ${plural(networks.length, 'network')}`
   return exitAddress === ''
     ? between
-    : `${between}, out by ${exitNode || 'no host'} as ${exitAddress}`
+    : `${between}, external address ${exitAddress} on ${exitNode || 'no node'}`
 }
 
 type Parts = Pick<RouterRecord, 'ports' | 'status'>
@@ -122,11 +122,15 @@ function forbid(problem: string, ...details: readonly string[]): never {
 
 function checkInside(state: StateView, owner: Owner, { meta, spec }: NetworkRecord): void {
   const { router } = state.plugged.of(meta.name)
-  if (spec.kind !== 'Geneve') forbid(`network "${meta.name}" leads out: it can be the exit's`)
+  if (spec.kind !== 'Geneve')
+    forbid(`network "${meta.name}" is external: use it as the router's external network`)
   if (router !== '' && router !== owner.name)
-    forbid(`network "${meta.name}" is in router "${router}"`)
+    forbid(`network "${meta.name}" is already attached to router "${router}"`)
   if (spec.subnets.every(({ gateway }) => gateway === ''))
-    forbid(`network "${meta.name}" has no gateway`, 'a router answers at the gateways of subnets')
+    forbid(
+      `network "${meta.name}" has no gateway`,
+      'give a subnet a gateway address for the router to use',
+    )
 }
 
 function putRouter(draft: Draft, router: RouterRecord): void {
@@ -151,7 +155,10 @@ function openExit(
 ): Pick<RouterRecord['status'], 'exitNode' | 'exitAddress' | 'floatingAddresses'> {
   const { state } = draft
   const { meta, spec } = usable(draft, owner, exit.network)
-  if (spec.kind === 'Geneve') forbid(`network "${meta.name}" leads nowhere: it is in tunnels`)
+  if (spec.kind === 'Geneve')
+    forbid(
+      `network "${meta.name}" is an overlay network; the external network must be VLAN or flat`,
+    )
   const subnet = subnetOutside({ spec })
   if (!subnet) return forbid(`network "${meta.name}" has no IPv4 subnet with a gateway`)
   const had = before?.spec.exit?.network === exit.network ? before.status : undefined
@@ -171,7 +178,7 @@ function openExit(
   const keptExit = had?.exitAddress && choose(had.exitAddress)
   const fixed = exit.floatingAddresses.map(({ address, virtualMachine }) => {
     if (addressWithin(state, networks, virtualMachine) === undefined)
-      forbid(`machine "${virtualMachine}" has no IPv4 address in a network of the router`)
+      forbid(`VM "${virtualMachine}" has no IPv4 address in a network of the router`)
     const earlier = had?.floatingAddresses.find((one) => one.virtualMachine === virtualMachine)
     const wish = address || earlier?.address
     return { virtualMachine, address: wish && choose(wish) }

@@ -53,7 +53,7 @@ export function decideDeleteGroup(
   if (users.length > 0)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `security group "${name}" stands in the rules of ${users.sort().join(', ')}`,
+      `security group "${name}" is referenced by the rules of ${users.sort().join(', ')}`,
       { reason: 'in-use' },
     )
   const draft = createDraft(state, stamp)

@@ -47,12 +47,19 @@ function admitRule(rule: SecurityRule, path: string): SecurityRule {
   if (!hasPorts && fromPort + toPort > 0)
     refuseField(`${path}.from_port`, 'only TCP and UDP have ports')
   if (fromPort > LAST_PORT || toPort > LAST_PORT || (toPort > 0 && toPort < fromPort))
-    refuseField(`${path}.to_port`, `${fromPort} to ${toPort} are no ports from 1 to ${LAST_PORT}`)
-  if (toPort > 0 && fromPort === 0) refuseField(`${path}.from_port`, 'needs the first port, too')
+    refuseField(
+      `${path}.to_port`,
+      `${fromPort} to ${toPort} is not a port range within 1 to ${LAST_PORT}`,
+    )
+  if (toPort > 0 && fromPort === 0)
+    refuseField(`${path}.from_port`, 'a port range also needs its first port')
   checkLength(`${path}.cidrs`, cidrs, MOST)
   for (const [index, cidr] of cidrs.entries())
     if (!networkOf(cidr) || cidr.includes('%'))
-      refuseField(`${path}.cidrs[${index}]`, `"${cidr.slice(0, 80)}" is not like "10.0.0.0/8"`)
+      refuseField(
+        `${path}.cidrs[${index}]`,
+        `"${cidr.slice(0, 80)}" is not a CIDR such as "10.0.0.0/8"`,
+      )
   checkLength(`${path}.groups`, groups, MOST)
   for (const [index, name] of groups.entries())
     at(`${path}.groups[${index}]`, () => checkName('security-group', name))

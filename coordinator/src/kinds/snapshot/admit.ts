@@ -52,14 +52,14 @@ export function restoreSnapshotCommand(
 
 function checkSnapshotName(name: string): void {
   checkName('snapshot', name)
-  if (isHidden(name)) invalid(`snapshot name "${name}" is kept for copies`)
+  if (isHidden(name)) invalid(`snapshot name "${name}" is reserved for clones`)
 }
 
 /** The volumes; INVALID_ARGUMENT unless each can have a snapshot named after group and volume. */
 function checkGroup(name: string, volumes: readonly string[]): readonly string[] {
   checkName('group', name)
   if (volumes.length < 2 || volumes.length > MAXIMUM_GROUP)
-    invalid(`volumes: ${volumes.length} are named, one moment has 2 to ${MAXIMUM_GROUP}`)
+    invalid(`volumes: a snapshot group needs 2 to ${MAXIMUM_GROUP} volumes, got ${volumes.length}`)
   for (const [index, volume] of volumes.entries()) {
     checkSnapshotName(`${name}-${volume}`)
     if (volumes.indexOf(volume) !== index) invalid(`volumes: "${volume}" is named twice`)

@@ -67,7 +67,7 @@ describe('writes are held back', () => {
     expect([stage(), phase(), wanted(user)]).toEqual(['Taken', 'Ready', ['s1']])
     expect(said()).toMatchObject({
       phase: 'Succeeded',
-      message: `taken (Reflink); writes waited 43 ms on ${user}`,
+      message: `taken (Reflink); writes were suspended for 43 ms on ${user}`,
     })
   })
 
@@ -79,10 +79,18 @@ describe('writes are held back', () => {
         reportHold(user, 'Ready')
         reportHold(user, 'Absent', 10_000)
       },
-      /let writes go on before it was told to/,
+      /resumed writes before the snapshot was complete/,
     ],
-    ['the host that holds them is gone', () => lose(user), /is offline, where writes/],
-    ['a host with a copy is gone', () => lose(other), /is offline, which has to take/],
+    [
+      'the host that holds them is gone',
+      () => lose(user),
+      /cannot suspend writes on \S+ the node is offline/,
+    ],
+    [
+      'a host with a copy is gone',
+      () => lose(other),
+      /cannot take the snapshot on \S+ the node is offline/,
+    ],
     [
       'a snapshot cannot be taken',
       () => {

@@ -84,7 +84,7 @@ export function recordHold(draft: Draft, node: string, item: ObservedHold): void
     return putMoment(draft, taking, { heldMs: { ...heldMs, [node]: 0 } })
   if (item.phase !== 'Absent' || heldMs[node] !== 0) return
   if (stage !== 'Releasing')
-    return giveUpMoment(draft, taking, `${node} let writes go on before it was told to`)
+    return giveUpMoment(draft, taking, `${node} resumed writes before the snapshot was complete`)
   const confirmed = item.confirmed && { confirmedNodes: [...confirmedNodes, node] }
   putMoment(draft, taking, {
     heldMs: { ...heldMs, [node]: Math.max(1, item.heldMs) },
@@ -140,7 +140,9 @@ function isOver(draft: Draft, snapshot: Snapshot): Taken<Snapshot> {
   if (taking) putMoment(draft, taking, { stage: 'Taken', replicasEqual: areEqual(draft, taking) })
   for (const node of holders) draft.touchNode(node)
   const methods = new Set(replicasOf(snapshots).map(({ method }) => method ?? 'unknown'))
-  const waited = holders.map((node) => `; writes waited ${waitedMs(node)} ms on ${node}`)
+  const waited = holders.map(
+    (node) => `; writes were suspended for ${waitedMs(node)} ms on ${node}`,
+  )
   return [snapshot, `taken (${[...methods].join(', ')})${waited.join('')}`]
 }
 
@@ -168,17 +170,18 @@ function areReady(snapshots: readonly Snapshot[]): boolean {
 function whyNotOneMoment(draft: Draft, taking: Taking): string | undefined {
   const { holders, moment, snapshots } = taking
   const lostHolder = holders.find((node) => !moment.heldMs[node] && !isOnline(draft.state, node))
-  if (lostHolder !== undefined) return `${lostHolder} is offline, where writes were to be held back`
+  if (lostHolder !== undefined) return `cannot suspend writes on ${lostHolder}: the node is offline`
   for (const { spec } of snapshots) {
     const volume = draft.get('volume', spec.volume)
     const parted = volume && partedCopies(volume)
-    if (parted) return `${parted[0]} lost touch with ${parted[1]}: ${spec.volume} may differ there`
+    if (parted)
+      return `${parted[0]} lost its connection to ${parted[1]}: the replicas of ${spec.volume} may differ`
   }
   const open = replicasOf(snapshots).filter(({ phase }) => phase !== 'Ready')
   const failed = open.find(({ phase }) => phase === 'Failed')
   if (failed) return `${failed.node}: ${failed.message}`
   const lost = open.find(({ node }) => !isOnline(draft.state, node))
-  if (lost) return `${lost.node} is offline, which has to take a snapshot`
+  if (lost) return `cannot take the snapshot on ${lost.node}: the node is offline`
   const begunAt = snapshots[0]!.meta.createdAt
   if (draft.stamp.now - begunAt <= MOMENT_TIMEOUT_MS) return undefined
   const slow = holders.find((node) => moment.heldMs[node] === undefined) ?? open[0]?.node
@@ -190,7 +193,7 @@ function whyNotWaiting({ stamp, state }: Draft, { snapshots }: Taking): string |
   for (const { node, phase } of replicasOf(snapshots)) {
     const { offlineSince = stamp.now } = state.nodes.get(node)?.status ?? {}
     if (phase !== 'Ready' && stamp.now - offlineSince > QUIET_TIMEOUT_MS)
-      return `${node} is offline, which has to take a snapshot`
+      return `cannot take the snapshot on ${node}: the node is offline`
   }
   return undefined
 }

@@ -16,7 +16,7 @@ const NAME = /^[a-z][a-z0-9]*(-[a-z][a-z0-9]*)*$/
 export function checkTenantName(name: string): string {
   checkName('tenant', name, LONGEST_NAME)
   if (!NAME.test(name))
-    refuseField('name', `"${name}" is not words of a-z and 0-9 with "-" between them`)
+    refuseField('name', `"${name}" must consist of a-z and 0-9, with single hyphens between words`)
   return name
 }
 
@@ -26,10 +26,10 @@ export function admitTenantSpec(name: string, spec: TenantSpec): TenantSpec {
   if (spec.parent !== '' && spec.parent !== parent)
     refuseField(
       'spec.parent',
-      `the parent of "${name}" is "${parent}": a child's name is its parent's, "-" and a word`,
+      `the parent of "${name}" is "${parent}": a child tenant is named <parent>-<word>`,
     )
   at('spec.node_selector', () => parseSelector(spec.nodeSelector))
   if (name === ROOT_TENANT && spec.allowedStorageClasses.length > 0)
-    refuseField('spec.allowed_storage_classes', 'the root may use all')
+    refuseField('spec.allowed_storage_classes', 'the root tenant cannot be restricted')
   return { ...spec, parent, allowedStorageClasses: [...new Set(spec.allowedStorageClasses)].sort() }
 }

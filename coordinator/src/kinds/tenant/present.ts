@@ -86,7 +86,7 @@ export function isolationOf(state: StateView, name: string): IsolationLevel {
 function conditionsOf({ meta, spec }: Tenant, state: StateView): readonly Condition[] {
   const over = [...amountsOf(spec.quota)].flatMap(([key, quota]) => {
     const surplus = state.tenancy.load(meta.name, key) - quota
-    return surplus > 0 ? `${say(key, surplus)} too much of ${nameOf(key)}` : []
+    return surplus > 0 ? `${say(key, surplus)} of ${nameOf(key)}` : []
   })
   const lastTransitionAt = meta.createdAt
   const isWithin = over.length === 0
@@ -96,7 +96,7 @@ function conditionsOf({ meta, spec }: Tenant, state: StateView): readonly Condit
       type: 'WithinQuota',
       status: isWithin ? 'True' : 'False',
       reason: isWithin ? 'Fits' : 'QuotaLowered',
-      message: isWithin ? '' : `it uses ${over.join(', ')}: nothing new is allowed`,
+      message: isWithin ? '' : `over quota by ${over.join(', ')}: new resources are blocked`,
       lastTransitionAt,
     },
   ]

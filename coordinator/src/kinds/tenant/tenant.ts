@@ -35,7 +35,7 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
     })
     if (changed.length > 0) conflicting('tenant', name, changed)
     if (kubernetes && kubernetes.uid !== existing.meta.kubernetes?.uid)
-      conflicting('tenant', name, ['it was not made for this object of Kubernetes'])
+      conflicting('tenant', name, ['it does not belong to this Kubernetes object'])
     return draft.decision({ name })
   }
   findTenant(state, spec.parent)
@@ -68,8 +68,7 @@ function checkClasses(state: StateView, { allowedStorageClasses, parent }: Tenan
   if (parent === '') return
   const allowed = allowedClasses(state, parent)
   const odd = allowed && allowedStorageClasses.find((name) => !allowed.has(name))
-  if (odd !== undefined)
-    forbid(`tenant "${parent}" may not use class "${odd}", nor who is below it`)
+  if (odd !== undefined) forbid(`tenant "${parent}" and its descendants may not use class "${odd}"`)
 }
 
 /** Changes labels and spec. A quota may go below the use: that stops only what is new. */
@@ -94,9 +93,10 @@ export function decideUpdateTenant(state: StateView, command: CommandOf<'UpdateT
   put(draft, { ...before, meta, spec })
   const below = [...has!].flatMap(([key, quota]) => {
     const over = state.tenancy.load(name, key) - quota
-    return over > 0 ? `${say(key, over)} more of ${nameOf(key)} are used` : []
+    return over > 0 ? `usage of ${nameOf(key)} exceeds the quota by ${say(key, over)}` : []
   })
-  const message = below.length > 0 ? `${below.join(', ')}: that stays, nothing new is allowed` : ''
+  const message =
+    below.length > 0 ? `${below.join(', ')}: existing resources are kept, new ones are blocked` : ''
   const type = below.length > 0 ? 'Warning' : 'Normal'
   draft.event(type, 'TenantUpdated', `tenant/${name}`, message || `generation ${generation}`)
   return draft.decision({ name })
@@ -107,9 +107,9 @@ const MOST_NAMED = 3
 /** Deletes a tenant that has nothing any more. */
 export function decideDeleteTenant(state: StateView, command: CommandOf<'DeleteTenant'>): Decision {
   const { force, name, stamp } = command
-  if (name === ROOT_TENANT) forbid('the root tenant stays: it owns the whole tree')
+  if (name === ROOT_TENANT) forbid('the root tenant cannot be deleted')
   const { meta } = findTenant(state, name)
-  const help = `if Kubernetes is gone for good: keelson tenant delete ${name} --force`
+  const help = `if the Kubernetes cluster no longer exists: keelson tenant delete ${name} --force`
   if (!force) refuseElsewhere('tenant', meta, stamp, 'delete', help)
   const children = [...state.tenancy.childrenOf(name)]
   if (children.length > 0)
@@ -167,7 +167,7 @@ export function decideMakeTenants(state: StateView, command: CommandOf<'MakeTena
       allowedStorageClasses: [],
     }
     put(draft, { meta: newMeta(name, {}, { ...command.stamp, uid }), spec, status: withoutSums() })
-    const why = name === ROOT_TENANT ? 'the first' : 'for what carries its name'
+    const why = name === ROOT_TENANT ? 'the first' : 'for existing resources that name it'
     draft.event('Normal', 'TenantCreated', `tenant/${name}`, why)
   }
   return draft.decision({ name: '' })

@@ -32,7 +32,7 @@ export function reportVirtualMachineCommand(
 function admitReport(report: EngineReport): EngineReport {
   const { addresses, message, name, phase } = report
   if (name === '' || name.length > LONGEST_NAME)
-    refuseField('report.name', `an engine has a name of 1 to ${LONGEST_NAME} characters`)
+    refuseField('report.name', `an engine name must have 1 to ${LONGEST_NAME} characters`)
   if (!PHASES.has(phase))
     refuseField('report.phase', `${phase} is not one of ${[...PHASES].join(', ')}`)
   checkLength('report.addresses', addresses, MOST_INTERFACES)

@@ -80,7 +80,7 @@ export function admitMachineSpec(name: string, spec: VirtualMachineSpec): Virtua
 export function checkCompute(compute: ComputeDemand, path: string): void {
   const { cpuFeatures, cpuPolicy, devices, hugepageSizeBytes, memoryBytes, vcpus } = compute
   if (vcpus < 1 || vcpus > MOST_VCPUS)
-    refuseField(`${path}.vcpus`, `${vcpus} is not 1 to ${MOST_VCPUS}`)
+    refuseField(`${path}.vcpus`, `${vcpus} is not between 1 and ${MOST_VCPUS}`)
   if (compute.isolateEmulatorThread && cpuPolicy !== 'Dedicated')
     refuseField(`${path}.isolate_emulator_thread`, 'needs dedicated CPUs')
   if (!HUGEPAGE_SIZES.includes(hugepageSizeBytes))
@@ -89,7 +89,7 @@ export function checkCompute(compute: ComputeDemand, path: string): void {
   if (memoryBytes <= 0 || memoryBytes > MOST_MEMORY_BYTES)
     refuseField(
       `${path}.memory_bytes`,
-      `${memoryBytes} is not 1 MiB to ${formatSize(MOST_MEMORY_BYTES)}`,
+      `${memoryBytes} is not between 1 MiB and ${formatSize(MOST_MEMORY_BYTES)}`,
     )
   if (memoryBytes % unitBytes !== 0)
     refuseField(
@@ -108,16 +108,19 @@ export function checkCompute(compute: ComputeDemand, path: string): void {
 }
 
 function checkWord(path: string, word: string): void {
-  if (!WORD.test(word)) refuseField(path, `"${word.slice(0, 80)}" is not a word`)
+  if (!WORD.test(word)) refuseField(path, `"${word.slice(0, 80)}" is not a valid identifier`)
 }
 
 function checkDevice({ count, pciId, resource }: DeviceDemand, path: string): void {
   if ((resource === '') === (pciId === ''))
-    refuseField(path, 'one of resource and pci_id tells the sort of device')
+    refuseField(path, 'set exactly one of resource and pci_id')
   if (resource !== '' && !RESOURCE.test(resource))
-    refuseField(`${path}.resource`, `"${resource.slice(0, 80)}" is not the name of a resource`)
+    refuseField(
+      `${path}.resource`,
+      `"${resource.slice(0, 80)}" is not a valid device resource name`,
+    )
   if (pciId !== '' && !PCI_ID.test(pciId))
-    refuseField(`${path}.pci_id`, `"${pciId.slice(0, 80)}" is not like "10de:1eb8"`)
+    refuseField(`${path}.pci_id`, `"${pciId.slice(0, 80)}" is not a PCI ID such as "10de:1eb8"`)
   if (count > MOST_DEVICES)
     refuseField(`${path}.count`, `${count} devices, at most ${MOST_DEVICES} are possible`)
 }
@@ -134,7 +137,7 @@ function admitDisks(
   checkUnique('spec.disks', admitted.map(volumeOf))
   const firmware = disks.filter(({ bus }) => bus === 'Firmware')
   if (firmware.length > 1 || firmware[0]?.readOnly)
-    refuseField('spec.disks', 'one disk has the bus FIRMWARE at most, and it is written to')
+    refuseField('spec.disks', 'at most one disk can use the bus FIRMWARE, and it must be writable')
   const made = disks.filter(({ source }) => source.type === 'NewVolume')
   if (made.length > MOST_NEW_VOLUMES)
     refuseField(
@@ -170,10 +173,10 @@ function checkInterface(item: VirtualMachineInterface, path: string): void {
   if (macAddress !== '' && !MAC.test(macAddress))
     refuseField(
       `${path}.mac_address`,
-      `"${macAddress.slice(0, 80)}" is not like "52:54:00:12:34:56"`,
+      `"${macAddress.slice(0, 80)}" is not a MAC address such as "52:54:00:12:34:56"`,
     )
   if (macAddress !== '' && Number.parseInt(macAddress.slice(0, 2), 16) % 2 === 1)
-    refuseField(`${path}.mac_address`, `${macAddress} is an address of a group`)
+    refuseField(`${path}.mac_address`, `${macAddress} is a multicast address`)
   if (macAddress === '00:00:00:00:00:00')
     refuseField(`${path}.mac_address`, 'must not be all zeros; omit it to have one assigned')
   const families = ipAddresses.map((address, index) => {
@@ -196,7 +199,7 @@ export function createVirtualMachineCommand(
   named: Named & Owned,
   spec: VirtualMachineSpec,
 ): CommandOf<'CreateVirtualMachine'> {
-  checkName('machine', named.name)
+  checkName('VM', named.name)
   const wanted = admitMachineSpec(named.name, spec)
   const made = wanted.disks.filter(({ source }) => source.type === 'NewVolume')
   return admission.plain('CreateVirtualMachine', actor, {
@@ -215,11 +218,14 @@ export function updateVirtualMachineCommand(
 ): CommandOf<'UpdateVirtualMachine'> {
   const { expectedResourceVersion, name, runPolicy, spec } = request
   if (spec && runPolicy)
-    throw new KeelsonError('INVALID_ARGUMENT', 'run_policy: spec has one of its own')
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      'run_policy: cannot be combined with spec, which has its own run policy',
+    )
   if (spec && expectedResourceVersion === 0)
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      'expected_resource_version: a whole spec replaces the one that was read; tell which',
+      'expected_resource_version: is required when replacing the whole spec',
     )
   const wanted = spec && { spec: admitMachineSpec(name, spec) }
   if (request.kubernetes) admitKubernetesObject(request.kubernetes)

@@ -27,7 +27,7 @@ export function decideDeleteVirtualMachine(
   const { force = false, keepVolumes, name, stamp } = command
   const machine = findMachine(state, name)
   const help = `if its cluster is gone: keelson vm delete ${name} --force`
-  if (!force) refuseElsewhere('machine', machine.meta, stamp, 'delete', help)
+  if (!force) refuseElsewhere('VM', machine.meta, stamp, 'delete', help)
   const draft = createDraft(state, stamp)
   const volumes = keepVolumes ? [] : volumesOfItsOwn(machine)
   for (const volume of volumes) {
@@ -39,7 +39,12 @@ export function decideDeleteVirtualMachine(
     const going = asGoing(machine, keepVolumes, stamp.now)
     draft.put('virtualMachine', name, withTruth(state, going, stamp.now))
     if (machine.meta.deletionRequestedAt === undefined)
-      draft.event('Normal', 'VirtualMachineDeleting', `vm/${name}`, `${engine.name} stops it first`)
+      draft.event(
+        'Normal',
+        'VirtualMachineDeleting',
+        `vm/${name}`,
+        `waiting for ${engine.name} to stop it`,
+      )
     return draft.decision({ name, volumes })
   }
   for (const volume of volumes) refuseAttached(state, findVolume(state, volume))
@@ -50,10 +55,10 @@ export function decideDeleteVirtualMachine(
 function removeMachine(draft: Draft, machine: VirtualMachine, volumes: readonly string[]): void {
   const { meta } = machine
   const subject = `vm/${meta.name}`
-  failOperations(draft, subject, 'the machine was deleted')
+  failOperations(draft, subject, 'the VM was deleted')
   for (const volume of volumes) {
     markDeleting(draft, findVolume(draft.state, volume))
-    draft.event('Normal', 'VolumeDeleting', `volume/${volume}`, `it goes with ${subject}`)
+    draft.event('Normal', 'VolumeDeleting', `volume/${volume}`, `deleted with ${subject}`)
   }
   releaseFloatingIps(draft, machine)
   draft.remove('virtualMachine', meta.name)
@@ -103,7 +108,7 @@ function refuseShared(state: StateView, volume: string, name: string): void {
   if (others.length === 0) return
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `volume "${volume}" of machine "${name}" is used by machine "${others[0]}" too`,
-    { reason: 'in-use', details: ['keep the volumes, or take it from the other machine first'] },
+    `volume "${volume}" of VM "${name}" is used by VM "${others[0]}" too`,
+    { reason: 'in-use', details: ['keep the volumes, or detach this one from the other VM first'] },
   )
 }

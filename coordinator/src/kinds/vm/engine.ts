@@ -44,7 +44,7 @@ function unknown(state: StateView, machine: VirtualMachine): Found {
   const why = isOpen ? whyNotOutvoted(state, machine) : undefined
   const waits = why
     ? ` and may still run it: ${why}; if it is off: keelson node confirm-off ${node}`
-    : `, and outvoted: after ${OUTVOTED_MS / 1_000} s of that another host may have it`
+    : ` and has lost quorum: the VM can fail over after ${OUTVOTED_MS / 1_000} s`
   const message = `${node} is offline${isOpen ? waits : ''}`
   return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
 }
@@ -52,7 +52,7 @@ function unknown(state: StateView, machine: VirtualMachine): Found {
 function readyCondition(engine: EngineReport, node: string, phase: VirtualMachinePhase): Found {
   const type = 'Ready'
   const isElsewhere = engine.node !== '' && engine.node !== node && engine.phase === 'Running'
-  const elsewhere = isElsewhere ? `${engine.name} says that it runs on ${engine.node}` : ''
+  const elsewhere = isElsewhere ? `${engine.name} reports the VM on ${engine.node}` : ''
   const status = READY.has(phase) ? 'True' : 'False'
   return { type, status, reason: phase, message: engine.message || elsewhere }
 }

@@ -173,7 +173,7 @@ function breaksOf({ state }: World): Set<string> {
     verifyLoss(view.fleet, enforcedRules(view, label), label)
       .checks.flatMap(({ breaks }) => breaks)
       .filter(({ kind, reason, subject }) =>
-        reason.startsWith('no host left')
+        reason.startsWith('no remaining node')
           ? kind === 'Stops'
           : complete && (kind === 'Stops' || enforced(label, subject)),
       ),
@@ -223,7 +223,7 @@ describe('guarantees, whatever happens', () => {
           settle(world)
           const told = toldOf(world)
           // Of two that have no room for both either may be the one that was told.
-          const lost = [...breaksOf(world)].filter((text) => text.includes('no host left'))
+          const lost = [...breaksOf(world)].filter((text) => text.includes('no remaining node'))
           const silent = told.length === 0 ? lost : []
           expect(silent).toEqual([])
           const fresh = told.filter((name) => !before.told.includes(name))

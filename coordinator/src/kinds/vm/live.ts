@@ -24,18 +24,18 @@ export function whyNotLive(
   const { confidentialMode, devices } = spec.compute
   const isOnAgent = status.engine?.name === LIBVIRT
   if (isOnAgent && !canMove(state, status.node))
-    return { reason: 'Restarted', message: 'libvirt starts it anew on the other host' }
+    return { reason: 'Restarted', message: 'libvirt restarts it on the target node' }
   if (spec.evictionPolicy === 'Restart')
     return { reason: 'Restarted', message: 'its eviction policy is Restart' }
   if (devices.length > 0) {
     const count = devices.reduce((sum, device) => sum + device.count, 0)
     const noun = count === 1 ? 'device' : 'devices'
-    return { reason: 'Devices', message: `it has ${count} ${noun} of its host` }
+    return { reason: 'Devices', message: `it has ${count} passthrough ${noun}` }
   }
   if (confidentialMode)
-    return { reason: 'Confidential', message: `its memory is sealed by ${confidentialMode}` }
+    return { reason: 'Confidential', message: `its memory is encrypted with ${confidentialMode}` }
   if (isOnAgent && status.reserved?.numaNodes.some(({ cpuIds }) => cpuIds.length > 0))
-    return { reason: 'Processors', message: 'it has processors of its host to itself' }
+    return { reason: 'Processors', message: 'it has pinned CPUs' }
   const alone = status.disks.find(({ volume }) => {
     const record = state.volumes.get(volume)
     return record !== undefined && !isReplicated(record)
@@ -57,7 +57,7 @@ export function whyNotTo(
   { spec, status }: VirtualMachine,
   to: string,
 ): string | undefined {
-  if (!canMove(state, to)) return 'its agent takes no machines that run'
+  if (!canMove(state, to)) return 'its agent does not support live migration'
   const missing = missingFeatures(state, status.node, to)
   if (FROM_HOST.has(spec.compute.cpuModel) && missing.length > 0)
     return `its CPU lacks ${missing.join(', ')}, which the guest may use`
@@ -66,7 +66,7 @@ export function whyNotTo(
       portKey === undefined &&
       bridgeNamed(state, status.node, network) !== bridgeNamed(state, to, network),
   )
-  return differs && `network ${differs.network} is another bridge there`
+  return differs && `network ${differs.network} uses a different bridge there`
 }
 
 /** Hosts that cannot take a guest which agents run, as it runs now, with the reason. */
@@ -76,9 +76,9 @@ export function unfitHosts(state: StateView, machine: VirtualMachine): ReadonlyM
   for (const [name, { status }] of state.nodes.entries()) {
     const item = hostItemId(name, { kind: 'machine', name: machine.meta.name })
     const why = !status.capabilities.includes('machine')
-      ? 'it cannot run machines now'
+      ? 'it cannot run VMs now'
       : state.table('hostItem').has(item)
-        ? 'it has not let go of it yet'
+        ? 'it has not released the VM yet'
         : whyNotTo(state, machine, name)
     if (why !== undefined) unfit.set(name, why)
   }

@@ -38,7 +38,7 @@ export function decideCreateVirtualMachine(
   const draft = createDraft(state, stamp)
   const existing = state.virtualMachines.get(name)
   if (existing) {
-    if (existing.meta.deletionRequestedAt !== undefined) stillDeleting('machine', name)
+    if (existing.meta.deletionRequestedAt !== undefined) stillDeleting('VM', name)
     refuseOther(existing, spec, command)
     return draft.decision({ name })
   }
@@ -50,7 +50,7 @@ export function decideCreateVirtualMachine(
   if (halted && volumeUids.length === 0) {
     checkRules(state, machine.meta, demandOf(spec, tenant))
     draft.put('virtualMachine', name, withPlace(state, machine, NOWHERE, stamp.now))
-    draft.event('Normal', 'VirtualMachineCreated', `vm/${name}`, 'it does not run')
+    draft.event('Normal', 'VirtualMachineCreated', `vm/${name}`, 'the VM is not running')
     return draft.decision({ name })
   }
   const placement = placeNew(state, command, spec)
@@ -68,7 +68,7 @@ export function decideCreateVirtualMachine(
   const warnings = machineWarnings(state, machine.meta, demand, names, placed)
   const report = tellWarnings(draft, `vm/${name}`, placement.report, warnings)
   draft.put('virtualMachine', name, withPlace(state, machine, place, stamp.now))
-  const message = halted ? 'it does not run' : `placed on ${placement.node}`
+  const message = halted ? 'the VM is not running' : `placed on ${placement.node}`
   draft.event('Normal', 'VirtualMachineCreated', `vm/${name}`, message)
   return draft.decision({ name, report })
 }
@@ -111,9 +111,9 @@ function refuseOther(
     ...differences<object>(has, { confidentialMode: undefined, firmware: undefined, ...wants }),
     ...differences(others, wanted),
     // Not what it says: users write passwords into it.
-    ...(sameData(told, cloudInit) ? [] : ['cloudInit is another one']),
+    ...(sameData(told, cloudInit) ? [] : ['cloudInit differs']),
   ]
-  if (changed.length > 0) conflicting('machine', meta.name, changed)
+  if (changed.length > 0) conflicting('VM', meta.name, changed)
 }
 
 /** A name that exists nowhere is a mistake, not a shortage: NOT_FOUND before placing. */

@@ -113,7 +113,7 @@ export function moveMachine(
   }
   draft.put('virtualMachine', name, withTarget(state, machine, placement, stamp.now))
   draft.event('Normal', 'VirtualMachineMigrating', `vm/${name}`, way)
-  const operation = startOperation(draft, 'VirtualMachineMove', `vm/${name}`, `on its way ${way}`)
+  const operation = startOperation(draft, 'VirtualMachineMove', `vm/${name}`, `migrating ${way}`)
   return { operation, report: tellCosts(draft, machine, placement) }
 }
 
@@ -122,7 +122,7 @@ function noteOutvoted(draft: Draft, { meta: { name }, status: { node } }: Virtua
   const id = hostItemId(node, { kind: 'machine', name })
   const item = draft.get('hostItem', id)
   if (item) draft.put('hostItem', id, { ...item, isOutvoted: true })
-  const message = `${node} is silent, and has lacked the majority of its volumes for ${OUTVOTED_MS / 1_000} s`
+  const message = `${node} is unreachable and has had no quorum for the VM's volumes for ${OUTVOTED_MS / 1_000} s`
   draft.event('Warning', 'VirtualMachineOutvoted', `vm/${name}`, message)
 }
 
@@ -130,8 +130,8 @@ const NONE: ReadonlyMap<string, string> = new Map()
 
 function refuseLive(name: string, why: string): never {
   return refuseMachine(
-    ...([name, `runs, and cannot be migrated live${why}`] as const),
-    `to stop it and start it there: keelson vm move ${name} --allow-restart`,
+    ...([name, `is running and cannot be migrated live${why}`] as const),
+    `to restart it on the target node: keelson vm move ${name} --allow-restart`,
   )
 }
 
@@ -183,23 +183,25 @@ function refuseToMove(
   const refuse = (problem: string, ...details: string[]) =>
     refuseMachine(meta.name, problem, ...details)
   const { node, targetNode } = status
-  if (meta.deletionRequestedAt !== undefined) stillDeleting('machine', meta.name)
+  if (meta.deletionRequestedAt !== undefined) stillDeleting('VM', meta.name)
   if (targetNode !== '')
-    refuse(`is on its way from ${node} to ${targetNode}`, 'wait for its operation, or cancel it')
+    refuse(`is migrating from ${node} to ${targetNode}`, 'wait for its operation, or cancel it')
   if (!wantsPlace(spec))
     refuse(
-      node === '' ? 'has no place to move from: it does not run' : `is being stopped on ${node}`,
+      node === ''
+        ? 'is not running, so it has no node to migrate from'
+        : `is being stopped on ${node}`,
     )
   if (status.phase === 'Unknown' && !isEnded)
     refuse(
       `is on ${node}, which is offline: it may still run there`,
-      `if ${node} is off for certain: keelson node confirm-off ${node}`,
+      `if ${node} is powered off: keelson node confirm-off ${node}`,
     )
-  if (spec.rules.pinned) refuse('is pinned: it stays where it is')
-  if (spec.evictionPolicy === 'Block') refuse('stays where it is: its eviction policy is Block')
+  if (spec.rules.pinned) refuse('is pinned to its node and cannot be moved')
+  if (spec.evictionPolicy === 'Block') refuse('cannot be moved: its eviction policy is Block')
   const { nodes } = spec.rules
   if (toNode !== '' && nodes.length > 0 && !nodes.includes(toNode))
-    refuse(`may live on ${nodes.join(', ')} only, not on ${toNode}`)
+    refuse(`is restricted to ${nodes.join(', ')} and cannot run on ${toNode}`)
 }
 
 /** The machine with room on the host it goes to. It keeps its standby, unless it goes there. */
@@ -261,7 +263,7 @@ function whyFailed(
   { message, node, phase }: EngineReport,
   before: EngineReport | undefined,
 ): string | undefined {
-  if (phase === 'Failed') return message || 'its guest has ended'
+  if (phase === 'Failed') return message || 'its guest has shut down'
   if (phase !== 'Running') return undefined
   if (node !== status.node) return isOnline(state, node) ? `it runs on ${node}` : undefined
   // What was said before the move began is not about the move.

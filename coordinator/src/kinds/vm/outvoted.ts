@@ -22,12 +22,12 @@ export function whyNotOutvoted(
   const { engine, node } = status
   const capabilities = state.nodes.get(node)?.status.capabilities ?? []
   if (engine?.name !== LIBVIRT || !capabilities.includes(CAPABILITY))
-    return `${node} does not end machines by itself`
+    return `${node} does not support self-fencing`
   const written = spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
-  if (written.length === 0) return 'it writes to no volume that could be taken from it'
+  if (written.length === 0) return 'it writes to no volume that is protected by quorum'
   const open = written.find((name) => {
     const volume = state.volumes.get(name)
     return !volume || !hasWrittenAll(state, volume, node)
   })
-  return open && `no majority of volume ${open} is known to be elsewhere`
+  return open && `volume ${open} is not known to have quorum on other nodes`
 }

@@ -174,7 +174,7 @@ function withGuarantee(
     return others.length < conditions.length ? others : conditions
   }
   if (standbyNode === '') return conditions
-  const message = `${standbyNode} keeps room for it`
+  const message = `failover capacity is reserved on ${standbyNode}`
   const kept = { type: GUARANTEED, status: 'True' as const, reason: 'StandbyKept', message }
   return setCondition(conditions, kept, now)
 }
@@ -184,15 +184,16 @@ function placedCondition({ spec, status }: VirtualMachine) {
     ...{ type: 'Placed', status: truth, reason, message },
   })
   if (status.node !== '') return condition('True', 'Placed', `on ${status.node}`)
-  if (!wantsPlace(spec)) return condition('False', 'Halted', 'it does not run and holds no room')
-  return condition('False', 'NoRoom', 'it has no place')
+  if (!wantsPlace(spec))
+    return condition('False', 'Halted', 'the VM is not running and has no reservation')
+  return condition('False', 'NoRoom', 'the VM is not placed')
 }
 
 function compliantCondition(state: StateView, machine: VirtualMachine) {
   const condition = (truth: ConditionStatus, reason: string, message: string) => ({
     ...{ type: COMPLIANT, status: truth, reason, message },
   })
-  if (machine.status.node === '') return condition('Unknown', 'NoPlace', 'it has no place')
+  if (machine.status.node === '') return condition('Unknown', 'NoPlace', 'the VM is not placed')
   const broken = brokenRules(state, machine)
   if (broken.length === 0) return condition('True', 'RulesKept', '')
   return condition('False', 'RulesBroken', broken.join('; '))
@@ -200,5 +201,5 @@ function compliantCondition(state: StateView, machine: VirtualMachine) {
 
 /** FAILED_PRECONDITION about a machine. */
 export function refuseMachine(name: string, problem: string, ...details: string[]): never {
-  throw new KeelsonError('FAILED_PRECONDITION', `machine "${name}" ${problem}`, { details })
+  throw new KeelsonError('FAILED_PRECONDITION', `VM "${name}" ${problem}`, { details })
 }

@@ -38,17 +38,21 @@ function refusePower({ meta, spec, status }: VirtualMachine, { action, stamp }: 
   const { name } = meta
   const { engine, node, targetNode } = status
   const verb = action.toLowerCase()
-  if (meta.deletionRequestedAt !== undefined) stillDeleting('machine', name)
-  refuseElsewhere('machine', meta, stamp, 'edit')
+  if (meta.deletionRequestedAt !== undefined) stillDeleting('VM', name)
+  refuseElsewhere('VM', meta, stamp, 'edit')
   if (!wantsPlace(spec)) refuseMachine(name, 'is halted', `keelson vm start ${name}`)
   if (action !== 'Restart' && spec.runPolicy !== 'Manual')
     refuseMachine(name, `has the run policy ${spec.runPolicy}`, `keelson vm ${verb} ${name}`)
-  if (!engine || node === '') refuseMachine(name, 'has no host that runs it')
+  if (!engine || node === '') refuseMachine(name, 'is not running on any node')
   if (targetNode !== '')
-    refuseMachine(name, `is on its way from ${node} to ${targetNode}`, 'wait until it has arrived')
+    refuseMachine(
+      name,
+      `is migrating from ${node} to ${targetNode}`,
+      'wait for the migration to finish',
+    )
   // The others are not started again by KubeVirt when their guest is taken away.
   if (engine.name !== LIBVIRT && spec.runPolicy !== 'Always')
-    refuseMachine(name, `is ${spec.runPolicy} in ${engine.name}`, `"virtctl ${verb}" does it`)
+    refuseMachine(name, `is ${spec.runPolicy} in ${engine.name}`, `use "virtctl ${verb}"`)
 }
 
 /**

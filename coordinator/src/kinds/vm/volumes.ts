@@ -50,7 +50,7 @@ export function checkAttachable(
     const volume = findVolume(state, name)
     if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', name)
     if (isImageCopy(name))
-      forbid(`volume "${name}" has an image: machines get a volume that begins with it`)
+      forbid(`volume "${name}" is a cached image; create a volume from the image instead`)
     if (disk.readOnly) continue
     const writer = [...state.hosts.machinesOf(name)].sort().find((other) => {
       if (other === machine) return false
@@ -60,8 +60,8 @@ export function checkAttachable(
     if (writer !== undefined)
       throw new KeelsonError(
         'FAILED_PRECONDITION',
-        `volume "${name}" is written by machine "${writer}"`,
-        { reason: 'in-use', details: ['one machine alone may write to a volume'] },
+        `volume "${name}" is attached read-write to VM "${writer}"`,
+        { reason: 'in-use', details: ['only one VM can write to a volume'] },
       )
   }
 }
@@ -79,7 +79,7 @@ export function refuseAttachedElsewhere(
     const { name } = volume.meta
     inUse(
       volume,
-      `is attached on ${other.node}, and the machine would run on ${node}`,
+      `is attached on ${other.node}, and the VM would run on ${node}`,
       `keelson volume detach ${name} --node ${other.node}`,
     )
   }

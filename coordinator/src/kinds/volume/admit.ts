@@ -55,7 +55,5 @@ export function cloneVolumeCommand(
 /** How long two hosts may use a volume; raises INVALID_ARGUMENT. */
 export function checkSharedMs(sharedMs: number): number {
   if (sharedMs <= MAXIMUM_SHARED_MS) return sharedMs
-  invalid(
-    `shared_ms ${sharedMs} is above ${MAXIMUM_SHARED_MS}: two hosts share a volume only for a while`,
-  )
+  invalid(`shared_ms ${sharedMs} exceeds the dual-primary time limit of ${MAXIMUM_SHARED_MS}`)
 }

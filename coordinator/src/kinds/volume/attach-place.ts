@@ -29,7 +29,7 @@ export function usableReplica(
   const own = replicas.find((replica) => replica.node === node)
   if (!own || !isDiskful(own)) refuseOldSource(draft.state, volume, node)
   if (!own) return addClient(draft.state, volume, node)
-  if (own.phase === 'Deleting') refuse(volume, `is still being let go of by ${node}`)
+  if (own.phase === 'Deleting') refuse(volume, `is still being removed from ${node}`)
   if (parkedNode(draft.state, volume) === node)
     refuse(
       volume,
@@ -39,7 +39,7 @@ export function usableReplica(
   if (discardingNode === node && !force)
     refuse(
       volume,
-      `is old on ${node}, which has to get what it lacks from the others first`,
+      `is outdated on ${node}; wait for that replica to resync`,
       ...forceHint(draft.state, volume, node, copiesOf(volume)),
     )
   if (!isDiskful(own)) return volume
@@ -48,12 +48,12 @@ export function usableReplica(
   if ((newer.length > 0 || isLeftBehind(own)) && !force)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `the data of volume "${volume.meta.name}" on ${node} may be old`,
+      `the data of volume "${volume.meta.name}" on ${node} may be outdated`,
       {
         reason: 'breaks-redundancy',
         details: [
           ...newer.map(({ words }) => words),
-          ...newer.slice(0, 1).map((one) => `attach it on ${one.node}, or bring that host back`),
+          ...newer.slice(0, 1).map((one) => `attach it on ${one.node}, or bring that node back`),
           ...forceHint(draft.state, volume, node, newer),
         ],
       },
@@ -61,7 +61,7 @@ export function usableReplica(
   const lost = new Set([...silenced, ...newer.map((one) => one.node)])
   const losers = replicas.filter((one) => isDiskful(one) && lost.has(one.node))
   if (losers.length > 1)
-    refuse(volume, `has newer data on ${losers.length} hosts; attach it on one of them`)
+    refuse(volume, `has newer data on ${losers.length} nodes; attach it on one of them`)
   const [loser] = losers
   if (!loser && discardingNode !== node) return volume
   return withStatus(volume, { discardingNode: loser?.node })
@@ -81,12 +81,12 @@ function refuseOldSource(state: StateView, volume: Volume, node: string): void {
     const { name } = volume.meta
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `volume "${name}" has no data on ${node}, and what ${copy.node} would give it may be old`,
+      `volume "${name}" has no replica on ${node}, and the replica on ${copy.node} may be outdated`,
       {
         reason: 'breaks-redundancy',
         details: [
           newer.words,
-          `attach it on ${newer.node}, or wait until both are equal`,
+          `attach it on ${newer.node}, or wait for the resync`,
           ...forceHint(state, volume, copy.node, [newer]),
         ],
       },
@@ -130,7 +130,7 @@ function addClient(state: StateView, volume: Volume, node: string): Volume {
     const profile = replicationOf(state.nodes.get(name))
     if (profile?.quorum) continue
     const why = profile
-      ? `DRBD ${profile.moduleVersion} on ${name} knows no replicas without data`
+      ? `DRBD ${profile.moduleVersion} on ${name} does not support diskless clients`
       : `${name} cannot replicate (no DRBD)`
     refuse(
       volume,
@@ -138,9 +138,12 @@ function addClient(state: StateView, volume: Volume, node: string): Volume {
       `attach it on ${places.join(' or ')}, or move a replica to ${node} first`,
     )
   }
-  if (move) refuse(volume, 'is on the move', `wait for operation ${move.operation}, or cancel it`)
+  if (move) refuse(volume, 'is being moved', `wait for operation ${move.operation}, or cancel it`)
   if (replicas.length >= MAXIMUM_HOSTS)
-    refuse(volume, `is known to ${replicas.length} hosts, some of which have to let go of it first`)
+    refuse(
+      volume,
+      `is already configured on ${replicas.length} nodes; remove a replica or diskless client first`,
+    )
   const client = newReplica(state, { node, pool: '' }, freeNodeId(replicas))
   return withStatus(volume, { replicas: [...replicas, { ...client, role: 'Diskless' }] })
 }
@@ -160,7 +163,7 @@ export function refuseSharing(
   if (second) inUse(volume, `is attached on ${first.node} and ${second.node} already`)
   const { protocol = 'C' } = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
   if (protocol !== 'C')
-    refuse(volume, `replicates by protocol ${protocol}; two hosts can use it with C only`)
+    refuse(volume, `uses DRBD protocol ${protocol}, but dual-primary requires protocol C`)
   const here = volume.status.replicas.find((one) => one.node === node)
   const there = volume.status.replicas.find((one) => one.node === first.node)
   if (!here || !there?.replication || isConnected(there, node)) return

@@ -57,5 +57,5 @@ function makeCopy(draft: Draft, image: Image, name: string, place: Place): strin
   draft.touchNode(node)
   const message = `image ${image.meta.name} in pool ${node}/${pool}`
   draft.event('Normal', 'VolumeCreated', `volume/${name}`, message)
-  return `${node} gets image ${image.meta.name}`
+  return `${node} is downloading image ${image.meta.name}`
 }

@@ -31,7 +31,8 @@ export function decideResizeVolume(state: StateView, command: CommandOf<'ResizeV
   putVolume(draft, { ...volume, meta, spec: { ...volume.spec, sizeBytes } })
   touchHosts(draft, volume)
   const earlier = state.runningOperation('VolumeResize', `volume/${name}`)
-  if (earlier) endOperation(draft, earlier, 'Cancelled', `${formatSize(sizeBytes)} are wanted now`)
+  if (earlier)
+    endOperation(draft, earlier, 'Cancelled', `superseded by a resize to ${formatSize(sizeBytes)}`)
   const message = `growing from ${formatSize(volume.spec.sizeBytes)} to ${formatSize(sizeBytes)}`
   const operation = startOperation(draft, 'VolumeResize', `volume/${name}`, message)
   return draft.decision({ name, operation })
@@ -56,7 +57,7 @@ function shrinkBack(draft: Draft, volume: Volume): Taken<Volume> {
   const { actualSizeBytes: sizeBytes, replicas } = volume.status
   const reached = Math.max(...replicas.map((replica) => replica.sizeBytes))
   if (sizeBytes === 0)
-    refuse(volume, 'is not made on every host yet, there is no size to go back to')
+    refuse(volume, 'is not created on every node yet, so there is no earlier size to return to')
   if (reached > sizeBytes)
     refuse(volume, `has a replica of ${formatSize(reached)} already, growing cannot be undone`)
   touchHosts(draft, volume)

@@ -72,7 +72,13 @@ function withVerdict(draft: Draft, volume: Volume): Volume {
   if (before?.status === verdict.status && before.message === message) return volume
   if (verdict.status === 'False')
     draft.event('Warning', 'VolumeRulesBroken', `volume/${meta.name}`, message)
-  else if (before) draft.event('Normal', 'VolumeRulesKept', `volume/${meta.name}`, 'all are kept')
+  else if (before)
+    draft.event(
+      'Normal',
+      'VolumeRulesKept',
+      `volume/${meta.name}`,
+      'all placement rules are satisfied',
+    )
   const condition = { type: COMPLIANT, ...verdict }
   return withStatus(volume, {
     conditions: setCondition(status.conditions, condition, draft.stamp.now),

@@ -68,12 +68,12 @@ export function refuseSilent(
   if (witness !== undefined)
     inUse(
       volume,
-      `${problem} on ${node}, whose agent is silent${since}; but ${witness} still sees the host`,
+      `${problem} on ${node}, whose agent is unreachable${since}; but ${witness} still sees the node`,
       `start its agent again, or switch ${node} off`,
     )
   return inUse(
     volume,
     `${problem} on ${node}, which is offline${since} and may still write`,
-    `if ${node} is off for certain: keelson node confirm-off ${node}`,
+    `if ${node} is powered off: keelson node confirm-off ${node}`,
   )
 }

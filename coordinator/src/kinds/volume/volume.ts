@@ -93,7 +93,7 @@ export function markDeleting(draft: Draft, volume: Volume): void {
   const { sourceSnapshot } = volume.spec
   const source = isHidden(sourceSnapshot) && draft.get('snapshot', sourceSnapshot)
   if (source && source.meta.deletionRequestedAt === undefined)
-    giveUpSnapshot(draft, source, 'the copy was given up')
+    giveUpSnapshot(draft, source, 'the clone was cancelled')
   const idle = { attachments: undefined, move: undefined, rollback: undefined }
   const next = withStatus(
     withLeaving(volume, () => true),

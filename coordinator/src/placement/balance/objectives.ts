@@ -26,10 +26,10 @@ export function objectiveOf(
       return { ...capacityObjective(usualNeeds(view.fleet)), excluded }
     case 'Load':
       if (loads.size === 0)
-        throw unmeasured('the load of machines is not measured: no host tells of one that it runs')
+        throw unmeasured('VM load is not measured: no node reports metrics for a running VM')
       return { ...loadObjective(loads, view.fleet.columns[CPU]!.capacity), excluded }
     case 'Wear':
-      throw unmeasured('the wear of disks does not guide moves yet')
+      throw unmeasured('rebalancing by disk wear is not supported yet')
   }
 }
 

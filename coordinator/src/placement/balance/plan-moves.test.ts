@@ -139,7 +139,7 @@ describe('a plan for the cluster as it is', () => {
     )
     expect([busy.length, new Set(ends).size]).toEqual([2, 2])
     const reasons = moves.map(({ reason }) => reason).join()
-    expect(reasons).toMatch(/of its processor time taken, .*: 1.5 CPUs of it go over/)
+    expect(reasons).toMatch(/of its CPU time in use, .*: moves 1.5 CPUs of load/)
   })
 
   it('migrates guests, and stops none', () => {
@@ -173,7 +173,7 @@ it('brings a replica back under its rule before anything else', () => {
   world.run('UpdateNode', second!.node, { node: second!.node, setLabels, removeLabels: [] })
   world.run('RefreshVolumes', 'data', { volumes: ['data'] })
   const plan = planMoves(world.state, SPREAD)
-  expect(plan.summary).toMatch(/^1 move keeps a broken rule again; /)
+  expect(plan.summary).toMatch(/^1 move fixes a rule violation; /)
   expect(plan.moves[0]).toMatchObject({
     subject: 'volume/data',
     reason: expect.stringContaining('2 of its 2 replicas'),

@@ -76,7 +76,7 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
 }
 
 function repairsText(count: number): string {
-  return count === 1 ? '1 move keeps a broken rule again' : `${count} moves keep broken rules again`
+  return count === 1 ? '1 move fixes a rule violation' : `${count} moves fix rule violations`
 }
 
 /** Places to look at, so that nobody is held up for longer than hosts may be silent. */
@@ -124,7 +124,7 @@ function tellMove(
   const toNode = fleet.hosts[toHost]!.name
   const percent = (part: number) => `${(part * 100).toFixed(1)} %`
   const compare = (share: (host: number) => number, what: string) =>
-    `${fromNode} has ${percent(share(fromHost))} of its ${what} taken, ${toNode} ${percent(share(toHost))}`
+    `${fromNode} has ${percent(share(fromHost))} of its ${what} in use, ${toNode} ${percent(share(toHost))}`
   if (kind === 'Replica')
     return {
       ...{ kind, fromNode, toNode, copiedBytes, gain },
@@ -134,7 +134,7 @@ function tellMove(
       reason:
         'why' in planned
           ? planned.why
-          : `${compare(storageShare(fleet), 'storage')}: ${formatSize(copiedBytes)} go over`,
+          : `${compare(storageShare(fleet), 'storage')}: moves ${formatSize(copiedBytes)}`,
     }
   const live = state.virtualMachines.get(subject)?.status.phase === 'Running'
   return {
@@ -143,8 +143,8 @@ function tellMove(
     copiedBytes: live ? memoryBytes : 0,
     reason:
       loads.size > 0
-        ? `${compare(busyShare(fleet, loads), 'processor time')}: ${(loads.get(subject) ?? 0) / 1_000} CPUs of it go over`
-        : `${compare(memoryShare(fleet), 'memory')}: ${formatSize(memoryBytes)} go over`,
+        ? `${compare(busyShare(fleet, loads), 'CPU time')}: moves ${(loads.get(subject) ?? 0) / 1_000} CPUs of load`
+        : `${compare(memoryShare(fleet), 'memory')}: moves ${formatSize(memoryBytes)}`,
   }
 }
 
@@ -198,8 +198,9 @@ function summaryOf(
   // What capacity is measured by has no meaning to people, and can be negative.
   if (objective === 'Capacity')
     return moves.length === 0
-      ? 'no move that is worth its bytes makes room for more'
-      : `${many} make room for more`
-  if (moves.length === 0) return `no move is worth its bytes, the imbalance stays ${number(before)}`
+      ? 'no move frees enough capacity to justify the copying'
+      : `${many} free capacity for more workloads`
+  if (moves.length === 0)
+    return `no move justifies the copying; the imbalance stays ${number(before)}`
   return `${many} lower the imbalance from ${number(before)} to ${number(after)}`
 }

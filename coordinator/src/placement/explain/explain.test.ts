@@ -42,7 +42,7 @@ describe('a suggested fix is true when tried', () => {
   it('more room, where nothing can move', () => {
     const scene = hosts(1)
     scene.volume('old', 95, ['n0'], { pinned: true })
-    expect(refused(scene).suggestedFix).toBe('5 GiB more in pool n0/p would do')
+    expect(refused(scene).suggestedFix).toBe('add 5 GiB to pool n0/p')
     scene.pool('n0', 'p', 105)
     expect(fits(scene)).toBe(true)
   })
@@ -99,7 +99,9 @@ describe('an explanation', () => {
     expect(report.summary).toMatch(/^1 × 80 GiB on n1\/p/)
     scene.volume('neighbour', 15, ['n1'])
     const crowded = explainVolume(scene.state, { volume: scene.state.volumes.get('data')! }, plain)
-    expect(crowded.report.summary).toMatch(/^1 × 80 GiB on n1\/p; placed anew it would go to n[02]/)
+    expect(crowded.report.summary).toMatch(
+      /^1 × 80 GiB on n1\/p; if placed now it would go to n[02]/,
+    )
   })
 
   it('of a machine that exists leaves its own room out of account, and nothing behind', () => {
@@ -125,14 +127,14 @@ describe('an explanation', () => {
       { demand: volumeDemand() },
       { whyNotNode: 'n1', full: false },
     )
-    expect(whyNot!.summary).toBe('n1/p is out: node is not schedulable (cordoned)')
+    expect(whyNot!.summary).toBe('n1/p is rejected: node is not schedulable (cordoned)')
     expect(whyNot!.filters.filter(({ passed }) => !passed)).toEqual([
       {
         filter: 'node-schedulable',
         passed: false,
         reason: 'node is not schedulable (cordoned)',
       },
-      { filter: 'space', passed: false, reason: 'needs 10 GiB, 5 GiB can be promised' },
+      { filter: 'space', passed: false, reason: 'needs 10 GiB, 5 GiB can be provisioned' },
     ])
   })
 

@@ -89,7 +89,7 @@ export function judgeVolume(fleet: Fleet, volume: CompiledVolume): Judge {
 }
 
 function spaceReason({ has, needs }: Obstacle): string {
-  return `needs ${formatSize(needs)}, ${formatSize(has)} can be promised`
+  return `needs ${formatSize(needs)}, ${formatSize(has)} can be provisioned`
 }
 
 /** Judges the hosts for a machine in a fleet. */
@@ -201,14 +201,17 @@ function numberObstacle(
 
 function machineReason({ column = 'memory', has, needs, rule, volume }: Obstacle): string {
   if (rule === 'cpu') return `needs ${cpus(needs)} of CPU, ${cpus(Math.max(0, has))} are left`
-  if (rule === 'locality') return `has the data of ${has} of its ${needs} volumes`
+  if (rule === 'locality') return `has local replicas of ${has} of the VM's ${needs} volumes`
   if (rule === 'standby') {
     const told = (amount: number) =>
       column === 'memory' ? formatSize(amount) : amountOf(column, amount)
-    return `no other failure domain keeps ${told(needs)} for it, as a guarantee asks; ${told(has)} is the most`
+    return (
+      `a guarantee requires reserving ${told(needs)} in another failure domain; at most ` +
+      `${told(has)} is available`
+    )
   }
   if (rule === 'space')
-    return `needs ${formatSize(needs)} for ${volume}, ${formatSize(has)} can be promised`
+    return `needs ${formatSize(needs)} for ${volume}, ${formatSize(has)} can be provisioned`
   if (rule.startsWith('device/'))
     return `needs ${needs} of ${rule.slice('device/'.length)}, ${Math.max(0, has)} are left`
   const what = rule === 'memory' ? 'memory' : rule
@@ -228,7 +231,7 @@ function linkReason(
   if (capacity === 0) return `link ${link} of ${name} is down`
   const { numbers, unit } = inOneUnit(Math.max(0, has), capacity, needs)
   const [left, all, asked] = numbers
-  return `link ${link} of ${name} has ${left} of ${all} ${unit} left, ${asked} ${asked === 1 ? 'is' : 'are'} asked for`
+  return `link ${link} of ${name} has ${left} of ${all} ${unit} left, ${asked} ${asked === 1 ? 'is' : 'are'} requested`
 }
 
 function cpus(millis: number): string {

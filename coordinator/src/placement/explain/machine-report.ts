@@ -53,7 +53,9 @@ export function machineReport(
     contradictions: [...contradictions, ...homelessOf(parts)],
     warnings,
     shortage:
-      volumes.length > 0 ? 'but not together with its volumes' : 'but nowhere with a standby',
+      volumes.length > 0
+        ? 'but not together with its volumes'
+        : 'but none with failover capacity elsewhere',
     suggestedFix: choice || contradictions.length > 0 ? '' : fixOf(view, fleet, machine, judge),
     parts,
   }

@@ -126,7 +126,7 @@ function roomFix(
   trial.setPoolCapacity(row, fleet.poolPromised[row]! + volume.request.sizeBytes)
   if (!volumeFits(trial, volume, volume.request)) return ''
   const missing = formatSize(judge.missing(row))
-  return `${missing} more in pool ${judge.node(row)}/${judge.pool(row)} would do`
+  return `add ${missing} to pool ${judge.node(row)}/${judge.pool(row)}`
 }
 
 /** A label that puts the host into a domain of its own. */

@@ -67,7 +67,7 @@ function withoutPools(node: string): WhyNot {
 function summaryOf({ nodes, placeable }: PlacementReport, verdict: NodeVerdict): string {
   const { chosen, node, pool, reason, rejectedBy, totalScore } = verdict
   const where = pool === '' ? node : `${node}/${pool}`
-  if (rejectedBy !== '') return `${where} ${chosen ? 'is in use, but' : 'is out'}: ${reason}`
+  if (rejectedBy !== '') return `${where} ${chosen ? 'is in use, but' : 'is rejected'}: ${reason}`
   if (chosen) return `${where} was chosen`
   if (!placeable) return `${where} fits by itself`
   const last = nodes
@@ -79,12 +79,12 @@ function summaryOf({ nodes, placeable }: PlacementReport, verdict: NodeVerdict):
   if (behind > 0)
     return `${where} fits and scores ${shown(totalScore)}, ${shown(behind)} less than ${other}${partsOf(last.scores, verdict.scores)}`
   if (behind === 0)
-    return `${where} fits and scores as much as ${other}; the tie was broken by chance`
+    return `${where} fits and scores as much as ${other}; the tie was broken at random`
   const more = `${where} fits and scores ${shown(-behind)} more than ${other}`
   // Of pools several are chosen together; a host may have become the better one since.
   return pool === ''
     ? `${more} by itself, as things are now`
-    : `${more}, but not together with the other chosen`
+    : `${more}, but not together with the other chosen nodes`
 }
 
 function shown(score: number): string {

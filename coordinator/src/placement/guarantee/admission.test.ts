@@ -36,21 +36,27 @@ describe('a choice', () => {
 
   const cases: [name: string, gib: number, host: string, standby: string, breaches: string[]][] = [
     ['in another rack with a standby in a third', 2, 'n5', 'n3', []],
-    ['whose standby is lost with it', 2, 'n3', 'n4', ['n4, which keeps room for it, is lost']],
-    ['without a standby', 2, 'n3', '', ['no host keeps room for it should rack=b be lost']],
+    ['whose standby is lost with it', 2, 'n3', 'n4', ['its failover node n4 would be lost']],
+    [
+      'without a standby',
+      2,
+      'n3',
+      '',
+      ['no node reserves failover capacity for the loss of rack=b'],
+    ],
     [
       'whose standby has no room for all of the rack',
       3,
       'n2',
       'n3',
-      ['n3 has 16 GiB of memory for the 17 GiB of memory that the loss of rack=a brings'],
+      ['n3 has 16 GiB of memory, but failover from rack=a needs 17 GiB of memory'],
     ],
     [
       'that takes room kept for others',
       3,
       'n3',
       'n5',
-      ['n3 has 13 GiB of memory for the 14 GiB of memory that the loss of rack=a brings'],
+      ['n3 has 13 GiB of memory, but failover from rack=a needs 14 GiB of memory'],
     ],
   ]
   it.each(cases)('%s', (_name, gib, host, standby, breaches) => {
@@ -69,7 +75,7 @@ describe('a choice', () => {
       Object.assign(crossed.hosts[row]!.labels, labels)
     const found = wouldBreak(crossed, machine('new', 1), at(crossed, 'n1', 'n2'), ['rack', 'feed'])
     expect(found).toEqual([
-      { label: 'feed', reason: 'n2, which keeps room for it, is lost together with feed=1' },
+      { label: 'feed', reason: 'its failover node n2 would be lost together with feed=1' },
     ])
   })
 

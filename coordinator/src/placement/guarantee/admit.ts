@@ -40,10 +40,10 @@ function machineBreach(
   label: string,
 ): string | null {
   const lost = nameOf(fleet, label, host)
-  if (standby < 0) return `no host keeps room for it should ${lost} be lost`
+  if (standby < 0) return `no node reserves failover capacity for the loss of ${lost}`
   const domains = fleet.domainsOf(label)
   if (domains[host] === domains[standby])
-    return `${fleet.hosts[standby]!.name}, which keeps room for it, is lost together with ${lost}`
+    return `its failover node ${fleet.hosts[standby]!.name} would be lost together with ${lost}`
   const added = { amounts: request.amounts, host, standby }
   return overfull(fleet, added, host, label) ?? overfull(fleet, added, standby, label)
 }
@@ -92,7 +92,7 @@ function overfull(
       const lost = nameOf(fleet, label, domains.indexOf(domain))
       const has = amountOf(name, Math.max(0, free))
       const needs = amountOf(name, amount)
-      return `${fleet.hosts[row]!.name} has ${has} for the ${needs} that the loss of ${lost} brings`
+      return `${fleet.hosts[row]!.name} has ${has}, but failover from ${lost} needs ${needs}`
     }
   }
   return null

@@ -38,7 +38,7 @@ export function findRoom(fleet: Fleet, homeless: readonly Homeless[], lost: Uint
   const proof = whyImpossible(fleet, fresh, homeless)
   const second = refit(fresh, homeless)
   if (second.left.length === 0) return foundIn(fresh, second, null)
-  const proven = proof ?? (second.exhausted ? 'every way was tried' : null)
+  const proven = proof ?? (second.exhausted ? 'the search was exhaustive' : null)
   const better = second.left.length < rest.left.length
   return better ? foundIn(fresh, second, proven) : foundIn(room, first, proven)
 }

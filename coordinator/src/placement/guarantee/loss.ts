@@ -113,8 +113,9 @@ export function lossText({ pools }: PlacedVolume, survival: Survival): string {
   const { allVotes, replicas, upToDate, votes } = survival
   if (replicas === 0)
     return pools.length === 1 ? 'its only replica is lost' : `all ${pools.length} replicas are lost`
-  if (upToDate === 0) return `no up-to-date one of its ${pools.length} replicas is left`
-  return `${votes} of ${allVotes} votes are left, which is no majority`
+  if (upToDate === 0)
+    return `none of its ${pools.length} replicas would be both available and up to date`
+  return `${votes} of ${allVotes} votes are left, so quorum is lost`
 }
 
 interface Machines {
@@ -193,13 +194,13 @@ function proofText({ fleet, found, loss, machines, volumes }: Told): string {
   const { size } = found.refit.hosts
   if (size > 0)
     parts.push(
-      `${size === 1 ? '1 machine starts' : `all ${size} machines start`} again, ${tightest(fleet, found)}`,
+      `${size === 1 ? '1 VM starts' : `all ${size} VMs start`} again, ${tightest(fleet, found)}`,
     )
   if (volumes.reduced > 0)
     parts.push(`${plural(volumes.reduced, 'volume')} keep data and quorum with fewer replicas`)
   if (machines.uncovered > 0)
-    parts.push(`${plural(machines.uncovered, 'machine')} without a guarantee stop`)
-  return `${loss.name}: ${parts.length === 0 ? 'nothing is lost with it' : parts.join('; ')}`
+    parts.push(`${plural(machines.uncovered, 'VM')} without a guarantee stop`)
+  return `${loss.name}: ${parts.length === 0 ? 'no VM or volume is affected' : parts.join('; ')}`
 }
 
 /** The host that has the smallest share left, of those that take something. */
@@ -212,10 +213,10 @@ function tightest(fleet: Fleet, { free, refit: { hosts } }: FoundRoom): string {
       const share = capacity > 0 ? free(host, index) / capacity : Infinity
       if (share < best.share) best = { host, index, share }
     }
-  if (best.host < 0) return 'with room to spare'
+  if (best.host < 0) return 'with capacity to spare'
   const { name } = fleet.columns[columns[best.index]!]!
   const spare = amountOf(name, Math.max(0, free(best.host, best.index)))
-  return `the fullest host ${fleet.hosts[best.host]!.name} with ${spare} to spare`
+  return `the fullest node ${fleet.hosts[best.host]!.name} with ${spare} to spare`
 }
 
 function breakText({ breaks, found, loss, machines, shortages, volumes }: Told): string {
@@ -225,13 +226,13 @@ function breakText({ breaks, found, loss, machines, shortages, volumes }: Told):
     const all = machines.homeless.length
     const short = shortages.map(({ missing, resource }) => missingText(resource, missing))
     const lack = short.length > 0 ? `: ${short.join(' and ')} short` : ''
-    const proof = found.proof ? `proven, ${found.proof}` : 'not proven, but no way was found'
+    const proof = found.proof ? `proven, ${found.proof}` : 'not proven, but no placement was found'
     const find = all === 1 ? 'finds' : 'find'
-    const what = short.length > 0 ? 'room' : 'host'
-    parts.push(`${left.length} of ${plural(all, 'machine')} ${find} no ${what}${lack} (${proof})`)
+    const what = short.length > 0 ? 'room' : 'node'
+    parts.push(`${left.length} of ${plural(all, 'VM')} ${find} no ${what}${lack} (${proof})`)
   }
   if (machines.cutOff.length > 0)
-    parts.push(`${plural(machines.cutOff.length, 'machine')} lose their volumes`)
+    parts.push(`${plural(machines.cutOff.length, 'VM')} lose their volumes`)
   if (volumes.breaks.length > 0)
     parts.push(`${plural(volumes.breaks.length, 'replicated volume')} cannot be used`)
   return `${loss.name}: ${parts.join('; ') || plural(breaks.length, 'break')}`

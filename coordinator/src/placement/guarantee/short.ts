@@ -18,17 +18,17 @@ export function whyImpossible(
   const bigger = machines.find((one) => !someCandidate(room, one, (host) => fits(room, one, host)))
   if (bigger) {
     const can = someCandidate(room, bigger, () => true) ? 'can' : 'may'
-    return `no host left ${can} take ${bigger.machine.name}`
+    return `no remaining node ${can} take ${bigger.machine.name}`
   }
   for (const [index, column] of room.columns.entries()) {
     const { name } = fleet.columns[column]!
     const needs = machines.map((one) => one.needs[index]!).filter((need) => need > 0)
     const wanted = needs.reduce((sum, need) => sum + need, 0)
-    if (wanted > sumOf(room, index, 0)) return `all hosts left have too little ${name}`
+    if (wanted > sumOf(room, index, 0)) return `the remaining nodes have too little ${name}`
     for (const size of new Set(needs)) {
       const big = needs.filter((need) => need >= size).length
       if (big > sumOf(room, index, size))
-        return `${big} machines need as much ${name} as fits only ${times(sumOf(room, index, size))}`
+        return `${big} VMs each need an amount of ${name} that fits only ${times(sumOf(room, index, size))}`
     }
   }
   return null

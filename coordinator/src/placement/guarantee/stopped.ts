@@ -22,12 +22,12 @@ export function whyStopped(
   const rule = forbidden === undefined ? null : rules.machine(machine.name).whyNot?.(forbidden)
   const because = rule ? `: ${rule}` : ''
   if (allowed === 0 && forbidden !== undefined)
-    return `its rules allow none of the ${plural(leftCount, 'host')} left${because}`
+    return `its rules allow none of the ${plural(leftCount, 'node')} left${because}`
   if (beside < allowed)
-    return `it has to be beside its data, and no such host left has room for its ${need}`
+    return `it requires local replicas, and no remaining node with them has capacity for its ${need}`
   if (forbidden !== undefined)
-    return `no host left that its rules allow has room for its ${need}${because}`
-  return `no host left has room for its ${need}`
+    return `no remaining node that its rules allow has capacity for its ${need}${because}`
+  return `no remaining node has capacity for its ${need}`
 }
 
 function firstForbidden(

@@ -29,9 +29,9 @@ describe('the loss of each rack', () => {
     putMachine(fleet, 'db', 6, 'n2', { standby: 'n3' })
     putMachine(fleet, 'mail', 4, 'n4', { standby: 'n1' })
     expect(told(fleet)).toEqual([
-      'holds: rack=a: all 2 machines start again, the fullest host n3 with 2 GiB of memory to spare',
-      'holds: rack=b: nothing is lost with it',
-      'holds: rack=c: 1 machine starts again, the fullest host n1 with 4 GiB of memory to spare',
+      'holds: rack=a: all 2 VMs start again, the fullest node n3 with 2 GiB of memory to spare',
+      'holds: rack=b: no VM or volume is affected',
+      'holds: rack=c: 1 VM starts again, the fullest node n1 with 4 GiB of memory to spare',
     ])
   })
 
@@ -59,8 +59,8 @@ describe('the loss of each rack', () => {
       holds: false,
       impossible: true,
       summary:
-        'rack=a: 1 of 2 machines find no room: 12 GiB of memory short ' +
-        '(proven, no host left can take db)',
+        'rack=a: 1 of 2 VMs find no room: 12 GiB of memory short (proven, no remaining node ' +
+        'can take db)',
       breaks: [{ subject: 'vm/db', kind: 'Stops' }],
       shortages: [{ resource: 'memory_bytes', where: '', missing: 12 * GIB }],
     })
@@ -77,7 +77,7 @@ describe('the loss of each rack', () => {
       putMachine(fleet, `m${index}`, gib, 'n1')
     expect(verifyLoss(fleet, rulesOf(), 'rack').checks[0]!.holds).toBe(true)
     putMachine(fleet, 'more', 1, 'n1')
-    expect(told(fleet)[0]).toContain('proven, all hosts left have too little memory')
+    expect(told(fleet)[0]).toContain('proven, the remaining nodes have too little memory')
   })
 
   it('counts votes: data alone is no quorum', () => {
@@ -91,12 +91,12 @@ describe('the loss of each rack', () => {
       {
         subject: 'volume/two',
         kind: 'Unavailable',
-        reason: '1 of 3 votes are left, which is no majority',
+        reason: '1 of 3 votes are left, so quorum is lost',
       },
       {
         subject: 'volume/near',
         kind: 'Unavailable',
-        reason: '1 of 3 votes are left, which is no majority',
+        reason: '1 of 3 votes are left, so quorum is lost',
       },
     ])
     expect(b!.summary).toBe('rack=b: 2 volumes keep data and quorum with fewer replicas')
@@ -107,7 +107,7 @@ describe('the loss of each rack', () => {
     putVolume(fleet, 'data', 10, ['n1', 'n3'])
     const rules = rulesOf({ volumes: { data: { stale: [2] } } })
     expect(verifyLoss(fleet, rules, 'rack').checks[0]!.breaks).toMatchObject([
-      { reason: 'no up-to-date one of its 2 replicas is left' },
+      { reason: 'none of its 2 replicas would be both available and up to date' },
     ])
   })
 
@@ -117,9 +117,7 @@ describe('the loss of each rack', () => {
     putMachine(fleet, 'ci', 8, 'n1', { volumes: ['local'] })
     putMachine(fleet, 'test', 8, 'n2')
     const rules = rulesOf({ machines: { test: { standby: 'None' } } })
-    expect(told(fleet, 'rack', 1, rules)[0]).toBe(
-      'holds: rack=a: 2 machines without a guarantee stop',
-    )
+    expect(told(fleet, 'rack', 1, rules)[0]).toBe('holds: rack=a: 2 VMs without a guarantee stop')
   })
 
   it('starts machines only beside their data, if they have to be there', () => {
@@ -129,7 +127,7 @@ describe('the loss of each rack', () => {
     putMachine(fleet, 'mail', 12, 'n3')
     const rules = rulesOf({ machines: { db: { locality: 'Required' } } })
     expect(told(fleet, 'rack', 1, rules)[0]).toContain('4 GiB of memory short')
-    expect(told(fleet)[0]).toContain('1 machine starts again')
+    expect(told(fleet)[0]).toContain('1 VM starts again')
   })
 
   it('loses hosts without the label together', () => {
@@ -140,7 +138,7 @@ describe('the loss of each rack', () => {
     ])
     putMachine(fleet, 'x', 10, 'n1')
     putMachine(fleet, 'y', 10, 'n2')
-    expect(told(fleet)[0]).toMatch(/^impossible: no rack: 1 of 2 machines find no room/)
+    expect(told(fleet)[0]).toMatch(/^impossible: no rack: 1 of 2 VMs find no room/)
   })
 })
 

@@ -18,7 +18,7 @@ export function amountOf(column: string, amount: number): string {
   if (resource === 'cpu_millis') return plural(Math.round(amount / 100) / 10, 'CPU')
   if (resource === 'memory_bytes') return `${formatSize(amount)} of memory`
   if (resource === 'hugepage_bytes') return `${formatSize(amount)} of ${column}`
-  if (resource === 'link_bits_per_second') return `${formatBitRate(amount)} of links`
+  if (resource === 'link_bits_per_second') return `${formatBitRate(amount)} of bandwidth`
   return `${amount} of ${resource}`
 }
 

@@ -22,7 +22,7 @@ export function checkPolicy(policy: PlacementPolicy): void {
   if ((policy.scope === 'Cluster') !== (policy.name === ''))
     refuse(
       policy.scope === 'Cluster'
-        ? `the cluster's policy has no name, not "${policy.name}"`
+        ? `the cluster policy must not have a name, got "${policy.name}"`
         : `a policy of a ${policy.scope === 'Tenant' ? 'tenant' : 'storage class'} needs its name`,
     )
   checkWeights(policy.weights)
@@ -40,7 +40,7 @@ function checkWeights(weights: PlacementPolicy['weights']): void {
   const known = Object.keys(DEFAULT_WEIGHTS)
   for (const [part, weight] of Object.entries(weights)) {
     if (!known.includes(part))
-      refuse(`there is no score part "${part}"; known ones are ${known.join(', ')}`)
+      refuse(`unknown score component "${part}"; use one of ${known.join(', ')}`)
     if (!Number.isFinite(weight)) refuse(`weight of "${part}" is ${weight}, it must be finite`)
     if (weight < 0) refuse(`weight of "${part}" is ${weight}, it must not be negative`)
     if (weight > LARGEST_WEIGHT)
@@ -71,7 +71,7 @@ export function checkOneGuarantee(guarantee: Guarantee): void {
 }
 
 function whatOf({ failureDomain }: Guarantee): string {
-  return failureDomain === '' ? 'single hosts' : failureDomain
+  return failureDomain === '' ? 'single nodes' : failureDomain
 }
 
 /** Checks limits of rebalancing; raises INVALID_ARGUMENT that names the first thing wrong. */
@@ -81,15 +81,15 @@ export function checkLimits(limits: RebalanceLimits): void {
   const counts = { movesPerNode, movesPerDomain, bandwidthBytesPerSecond }
   for (const [name, count] of Object.entries(counts))
     if (!Number.isInteger(count) || count < 0)
-      refuse(`${name} is ${count}, it must be a whole number from 0 on`)
+      refuse(`${name} is ${count}, it must be a non-negative integer`)
   if (windows.length > MOST_WINDOWS)
     refuse(`${windows.length} bandwidth windows, at most ${MOST_WINDOWS} are possible`)
   for (const { bandwidthBytesPerSecond: bandwidth, endMinute, startMinute } of windows) {
     for (const minute of [startMinute, endMinute])
       if (!Number.isInteger(minute) || minute < 0 || minute >= MINUTES_OF_A_DAY)
-        refuse(`minute ${minute} is not one of a day, 0 to ${MINUTES_OF_A_DAY - 1}`)
+        refuse(`minute of the day ${minute} is not between 0 and ${MINUTES_OF_A_DAY - 1}`)
     if (!Number.isInteger(bandwidth) || bandwidth < 0)
-      refuse(`bandwidth of a window is ${bandwidth}, it must be a whole number from 0 on`)
+      refuse(`bandwidth of a window is ${bandwidth}, it must be a non-negative integer`)
   }
 }
 

@@ -28,13 +28,13 @@ describe('a policy', () => {
     [{ weights: { space: Infinity } }, /weight of "space" is Infinity, it must be finite/],
     [{ weights: { space: -1 } }, /weight of "space" is -1, it must not be negative/],
     [{ weights: { space: 1e9 } }, /weight of "space" is 1000000000, at most 1000000/],
-    [{ weights: { speed: 1 } }, /no score part "speed"; known ones are .*headroom.*space/],
+    [{ weights: { speed: 1 } }, /unknown score component "speed"; use one of .*headroom.*space/],
     [{ cpuOvercommitPercent: 99 }, /cpu_overcommit_percent is 99, .* from 100 to/],
     [{ minFreeDataPercent: 100 }, /min_free_data_percent is 100, .* from 0 to 99/],
     [{ minFreeDataPercent: 1.5 }, /min_free_data_percent is 1.5, it must be a whole number/],
     [{ minFreeMetadataPercent: -1 }, /min_free_metadata_percent is -1/],
     [{ maxWearPercent: 101 }, /max_wear_percent is 101/],
-    [{ name: 'x' }, /the cluster's policy has no name/],
+    [{ name: 'x' }, /the cluster policy must not have a name/],
     [{ scope: 'Tenant' }, /a policy of a tenant needs its name/],
     [{ guarantees: [{ failureDomain: 'a b', losses: 1, mode: 'Warn' }] }, /label key "a b"/],
     [{ guarantees: [{ failureDomain: '', losses: 0, mode: 'Warn' }] }, /has 0 losses/],
@@ -45,7 +45,7 @@ describe('a policy', () => {
           { failureDomain: '', losses: 2, mode: 'Off' },
         ],
       },
-      /two guarantees about single hosts/,
+      /two guarantees about single nodes/,
     ],
     [
       {
@@ -66,7 +66,7 @@ describe('a policy', () => {
           windows: [{ startMinute: 0, endMinute: 1440, bandwidthBytesPerSecond: 1 }],
         },
       },
-      /minute 1440 is not one of a day/,
+      /minute of the day 1440 is not between/,
     ],
   ]
   it.each(refused)('is refused: %j', (changes, message) => {

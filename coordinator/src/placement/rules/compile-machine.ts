@@ -146,7 +146,7 @@ function reachesReplicated({ nodes }: FleetView): Rule {
 /** A resource that no host has. */
 function unknownResource(column: string): Rule {
   const what = column.startsWith('device/') ? column.slice('device/'.length) : column
-  return { name: column, check: () => `no node has any ${what} for machines` }
+  return { name: column, check: () => `no node has any ${what} for VMs` }
 }
 
 /** How a machine stands to the data of its volumes. */

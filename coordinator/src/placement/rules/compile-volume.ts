@@ -249,7 +249,7 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
         const { freeBytes, thin, totalBytes } = pools[row]!
         const floor = thin ? minFreeDataPercent : minFreeThickPercent
         if (freeBytes * 100 >= totalBytes * floor) return null
-        return `${formatSize(freeBytes)} of ${formatSize(totalBytes)} really free, floor is ${floor} %`
+        return `${formatSize(freeBytes)} of ${formatSize(totalBytes)} physically free, the minimum is ${floor} %`
       },
     },
     {
@@ -258,7 +258,7 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
         const { metadataFreeBytes = 0, metadataTotalBytes = 0 } = pools[row]!.pool.status
         if (metadataFreeBytes * 100 >= metadataTotalBytes * minFreeMetadataPercent) return null
         const room = `${formatSize(metadataFreeBytes)} of ${formatSize(metadataTotalBytes)}`
-        return `${room} for the pool's own records free, floor is ${minFreeMetadataPercent} %`
+        return `${room} of pool metadata space free, the minimum is ${minFreeMetadataPercent} %`
       },
     },
   ]
@@ -272,8 +272,8 @@ export function replicationRule(
   const { always = false, quorum } = replication
   const alone = always ? 'its class always replicates' : 'its replica joins others'
   const majority = quorum === 'Majority'
-  const why = majority ? 'its class asks for a majority' : alone
-  const reason = replicas > 1 && !majority ? `${replicas} replicas are wanted` : why
+  const why = majority ? 'its class requires quorum' : alone
+  const reason = replicas > 1 && !majority ? `${replicas} replicas are requested` : why
   return {
     name: 'replication',
     check(host) {

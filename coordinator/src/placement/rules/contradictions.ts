@@ -37,7 +37,7 @@ function affinityContradictions({ affinities }: PlacementRules): string[] {
       if (both.length === 0 && a.names.length + b.names.length > 0) return []
       const whom = both.length > 0 ? both.join(', ') : `"${a.labelSelector}"`
       const domain = a.failureDomain === '' ? 'node' : shortLabel(a.failureDomain)
-      return [`it must be on the same ${domain} as ${whom}, and on another one`]
+      return [`its rules require both the same ${domain} as ${whom} and a different one`]
     }),
   )
 }
@@ -87,7 +87,7 @@ function domainContradictions(
       return [
         counts.size < needed
           ? `${replicas} replicas need ${needed} ${label}s, ${counts.size} exist`
-          : `${replicas} replicas with at most ${maximumPerDomain} in one ${label} need more nodes: ${places} places exist`,
+          : `${replicas} replicas with at most ${maximumPerDomain} in one ${label} need more nodes: only ${places} can be placed`,
       ]
     }
     const largest = Math.max(0, ...counts.values())
@@ -125,10 +125,10 @@ function sizeContradictions(
   const sum = rows.reduce((bytes, row) => bytes + capacityOf(row), 0)
   const together =
     sizeBytes <= sum
-      ? `; all ${isAny ? 'pools' : 'of these'} together have ${formatSize(sum)}, but a replica lies in one`
+      ? `; all ${isAny ? 'pools' : 'of these'} together have ${formatSize(sum)}, but a replica must fit in one pool`
       : ''
   return [
-    `${formatSize(sizeBytes)} is more than the largest pool ${isAny ? '' : 'it may use '}can promise, ` +
-      `${where}${together}`,
+    `${formatSize(sizeBytes)} is more than the largest pool ${isAny ? '' : 'it may use '}can ` +
+      `provision, ${where}${together}`,
   ]
 }

@@ -34,7 +34,7 @@ export function selectionRules(view: FleetView, rules: PlacementRules): Rule[] {
     const excluded = new Set(excludedNodes)
     found.push({
       name: 'excluded-node',
-      check: (host) => (excluded.has(hosts[host]!.name) ? 'node is excluded by the demand' : null),
+      check: (host) => (excluded.has(hosts[host]!.name) ? 'node is excluded by the request' : null),
     })
   }
   if (nodeSelector !== '') {

@@ -203,7 +203,7 @@ const cases: readonly [
     'devices nobody has',
     () => undefined,
     { compute: { devices: [device] } },
-    'device/10de:1eb8: no node has any 10de:1eb8 for machines',
+    'device/10de:1eb8: no node has any 10de:1eb8 for VMs',
   ],
   [
     'too few devices',
@@ -218,7 +218,7 @@ const cases: readonly [
     'devices that the host uses itself',
     (scene) => scene.facts('n1', 'pci', gpus(2, 'nvidia')),
     { compute: { devices: [device] } },
-    'device/10de:1eb8: no node has any 10de:1eb8 for machines',
+    'device/10de:1eb8: no node has any 10de:1eb8 for VMs',
   ],
   [
     'devices that a label promises',
@@ -245,13 +245,13 @@ const cases: readonly [
     'more memory than one NUMA node has',
     (scene) => scene.facts('n1', 'numa', numa([32, 32])),
     { compute: { numaPolicy: 'Single', memoryBytes: 30 * GIB } },
-    'numa: needs 30.4 GiB on one NUMA node, the freest has 28 GiB',
+    'numa: needs 30.4 GiB on one NUMA node, at most 28 GiB is free',
   ],
   [
     'more CPUs than one NUMA node has',
     (scene) => scene.facts('n1', 'numa', numa([32, 32])),
     { compute: { numaPolicy: 'Single', vcpus: 9, cpuPolicy: 'Dedicated' } },
-    'numa: needs 9 CPUs on one NUMA node, the freest has 8',
+    'numa: needs 9 CPUs on one NUMA node, at most 8 are free',
   ],
   [
     'equal parts',
@@ -263,7 +263,7 @@ const cases: readonly [
     'equal parts on one NUMA node',
     (scene) => scene.facts('n1', 'numa', numa([64])),
     { compute: { numaPolicy: 'Spread' } },
-    'numa: host has 1 NUMA node, equal parts need 2',
+    'numa: node has 1 NUMA node, but spreading needs at least 2',
   ],
   [
     'a volume without DRBD elsewhere',
@@ -278,7 +278,7 @@ const cases: readonly [
       scene.volume('db', 1, ['n2', 'n3'])
     },
     { volumes: ['db'], volumeLocality: 'Required' },
-    'locality: has the data of 0 of its 1 volumes',
+    "locality: has local replicas of 0 of the VM's 1 volumes",
   ],
 ]
 
@@ -353,7 +353,7 @@ describe('a machine', () => {
       ['n2', 'memory'],
     ])
     expect(report.nodes[0]!.reason).toMatch(
-      /^no other failure domain keeps 30\.4 GiB for it, as a guarantee asks; 20\.\d GiB is the most$/,
+      /^a guarantee requires 30\.4 GiB of failover capacity in another failure domain; at most 20\.\d GiB is available$/,
     )
   })
 

@@ -206,13 +206,14 @@ function affinityRule(
       name: 'affinity',
       surplus: (host) => (domains[host]! < 0 ? Infinity : countIn(domains[host]!)),
       check(host) {
-        if (domains[host]! < 0) return `node has no label ${label}, which a rule to be apart needs`
+        if (domains[host]! < 0)
+          return `node has no label ${label}, which an anti-affinity rule needs`
         if (!taken.has(domains[host]!)) return null
         const there = placed.filter((thing) =>
           thing.hosts.some((one) => domains[one] === domains[host]),
         )
         const who = listed(there.map(idOf), 3)
-        return `must be apart from ${who}, which is on ${domainName(view, label, host)}`
+        return `anti-affinity with ${who}, which is on ${domainName(view, label, host)}`
       },
     }
   }
@@ -232,7 +233,7 @@ function affinityRule(
         ],
         3,
       )
-      return `must be together with ${listed(missing.things.map(idOf), 3)}, which is on ${where}`
+      return `affinity with ${listed(missing.things.map(idOf), 3)}, which is on ${where}`
     },
   }
 }
@@ -250,7 +251,7 @@ function repelledBy(
     name: 'affinity',
     check: (host) =>
       taken.has(domains[host]!)
-        ? `${idOf(thing)} on ${domainName(view, label, host)} must be apart from it`
+        ? `${idOf(thing)} on ${domainName(view, label, host)} has anti-affinity with it`
         : null,
   }
 }
@@ -306,9 +307,9 @@ function groupRule(
       const there = counts.get(domains[host]!) ?? 0
       const where = domainName(view, label, host)
       if (relation === 'Together')
-        return there > 0 ? null : `group "${name}" is together, and no member is on ${where}`
+        return there > 0 ? null : `affinity group "${name}" has no member on ${where}`
       if (there < maximumPerDomain) return null
-      return `${where} has ${there} of group "${name}", at most ${maximumPerDomain} may be there`
+      return `${where} has ${there} of group "${name}", at most ${maximumPerDomain} allowed`
     },
   }
 }

@@ -52,15 +52,15 @@ function missingFor(
 ): string | null {
   const owner = fleet.hosts[host]!.labels[SWITCH_LABEL] ?? SHARED
   if (owner !== SHARED)
-    return `node cannot have network "${meta.name}" (${owner} has its Open vSwitch)`
+    return `node cannot carry network "${meta.name}" (${owner} controls its Open vSwitch)`
   if (!nodes[host]?.status.capabilities.includes(CAPABILITY))
-    return `node cannot have network "${meta.name}" (Open vSwitch or OVN does not answer there)`
+    return `node cannot carry network "${meta.name}" (Open vSwitch or OVN is not responding)`
   const mtuProblem = whyMtuTooLarge(state, nodes[host], spec)
   if (mtuProblem) return `node cannot carry network "${meta.name}" (${mtuProblem})`
   if (spec.kind === 'Geneve') return null
   const bridge = bridgeTo(spec, fleet.hosts[host]!.labels)
   if (bridge !== undefined && facts(host).links.has(bridge)) return null
-  const why = bridge === undefined ? 'no bridge is named for it' : `no bridge ${bridge}`
+  const why = bridge === undefined ? 'no bridge is mapped to it' : `no bridge ${bridge}`
   return `node does not reach "${spec.physicalNetwork}" (${why})`
 }
 
@@ -87,7 +87,7 @@ export function linkRule(
       if (uplinks.length === 0)
         return `link of ${name} for network "${network}" is not known${label}`
       const silent = uplinks.find(({ bitsPerSecond }) => bitsPerSecond === undefined)
-      return silent ? `link ${silent.name} of ${name} does not tell its speed` : null
+      return silent ? `link ${silent.name} of ${name} does not report its speed` : null
     },
   }
 }

@@ -33,7 +33,7 @@ export function fitNuma(
   others: readonly PlacedThing[] = [],
 ): NumaFit {
   const cells = freeCells(view, host, compute.hugepageSizeBytes, except, others)
-  if (cells.length === 0) return { reason: 'NUMA nodes of the host are not known' }
+  if (cells.length === 0) return { reason: "the node's NUMA topology is not known" }
   const memoryBytes =
     compute.memoryBytes + (compute.hugepageSizeBytes > 0 ? 0 : overheadBytes(compute))
   const dedicated = dedicatedCpus(compute)
@@ -55,9 +55,9 @@ export function fitNuma(
     )
     if (fit) return fit
   }
-  if (cells.length < 2) return { reason: 'host has 1 NUMA node, equal parts need 2' }
+  if (cells.length < 2) return { reason: 'node has 1 NUMA node, but spreading needs at least 2' }
   return {
-    reason: `no equal parts of ${compute.vcpus} vCPUs and ${formatSize(memoryBytes)} fit its ${cells.length} NUMA nodes`,
+    reason: `${compute.vcpus} vCPUs and ${formatSize(memoryBytes)} cannot be split evenly over its ${cells.length} NUMA nodes`,
   }
 }
 
@@ -123,7 +123,7 @@ function misfit(cells: readonly FreeCell[], memoryBytes: number, cpus: number): 
   const memory = Math.max(...cells.map((cell) => cell.memoryBytes))
   const most = Math.max(...cells.map(({ cpuIds }) => cpuIds.length))
   if (memory < memoryBytes)
-    return `needs ${formatSize(memoryBytes)} on one NUMA node, the freest has ${formatSize(Math.max(0, memory))}`
-  if (most < cpus) return `needs ${cpus} CPUs on one NUMA node, the freest has ${most}`
+    return `needs ${formatSize(memoryBytes)} on one NUMA node, at most ${formatSize(Math.max(0, memory))} is free`
+  if (most < cpus) return `needs ${cpus} CPUs on one NUMA node, at most ${most} are free`
   return `no NUMA node has both ${cpus} CPUs and ${formatSize(memoryBytes)}`
 }

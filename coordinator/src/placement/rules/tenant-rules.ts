@@ -62,7 +62,7 @@ export function machineIsolation(
           (one) =>
             one.kind === 'VirtualMachine' && one.hosts.includes(host) && isStranger(one.tenant),
         ).length
-        return refusal(there + coming, 'node', 'machine')
+        return refusal(there + coming, 'node', 'VM')
       },
     },
   ]
@@ -99,5 +99,5 @@ export function volumeIsolation(
 /** Nobody learns whose the others are. */
 function refusal(count: number, place: string, noun: string): string | null {
   if (count === 0) return null
-  return `${place} has ${count} ${noun}${count > 1 ? 's' : ''} of tenants that share none`
+  return `tenant isolation: ${place} has ${count} ${noun}${count > 1 ? 's' : ''} of other tenants`
 }

@@ -78,7 +78,7 @@ const cases: readonly Case[] = [
     'hosts left out',
     nothing,
     volumeDemand({ rules: { excludedNodes: ['a1'] } }),
-    { a1: 'excluded-node: node is excluded by the demand' },
+    { a1: 'excluded-node: node is excluded by the request' },
   ],
   [
     'hosts by label',
@@ -129,7 +129,7 @@ const cases: readonly Case[] = [
     'hosts that cannot replicate',
     (scene) => scene.host('a1', 'a', { status: { capabilities: [] } }),
     volumeDemand({ replicas: 2 }),
-    { a1: 'replication: node cannot replicate (no DRBD), and 2 replicas are wanted' },
+    { a1: 'replication: node cannot replicate (no DRBD), and 2 replicas are requested' },
   ],
   [
     'a replica rule over a label',
@@ -144,7 +144,7 @@ const cases: readonly Case[] = [
     'room',
     (scene) => scene.volume('db', 95, ['a1']),
     volumeDemand(),
-    { a1: 'space: needs 10 GiB, 5 GiB can be promised' },
+    { a1: 'space: needs 10 GiB, 5 GiB can be provisioned' },
   ],
   [
     'a floor that the policy sets',
@@ -156,7 +156,7 @@ const cases: readonly Case[] = [
       scene.write({ kind: 'pool', id: 'a1/p', value: { ...pool, status } })
     },
     volumeDemand(),
-    { a1: 'data-floor: 30 GiB of 100 GiB really free, floor is 40 %' },
+    { a1: 'data-floor: 30 GiB of 100 GiB physically free, the minimum is 40 %' },
   ],
   [
     "a floor of the pool's own records",
@@ -169,7 +169,7 @@ const cases: readonly Case[] = [
     },
     volumeDemand(),
     {
-      a1: "metadata-floor: 9 MiB of 100 MiB for the pool's own records free, floor is 10 %",
+      a1: 'metadata-floor: 9 MiB of 100 MiB of pool metadata space free, the minimum is 10 %',
     },
   ],
   [
@@ -177,9 +177,9 @@ const cases: readonly Case[] = [
     (scene) => scene.volume('db', 1, ['a1']),
     volumeDemand({ rules: { affinities: [apart()] } }),
     {
-      a1: 'affinity: must be apart from volume/db, which is on rack=a',
-      a2: 'affinity: must be apart from volume/db, which is on rack=a',
-      x1: `affinity: node has no label ${RACK_LABEL}, which a rule to be apart needs`,
+      a1: 'affinity: anti-affinity with volume/db, which is on rack=a',
+      a2: 'affinity: anti-affinity with volume/db, which is on rack=a',
+      x1: `affinity: node has no label ${RACK_LABEL}, which an anti-affinity rule needs`,
     },
   ],
   [
@@ -204,10 +204,7 @@ const cases: readonly Case[] = [
       },
     }),
     Object.fromEntries(
-      ['a1', 'a2', 'x1'].map((node) => [
-        node,
-        'affinity: must be together with vm/web, which is on b1',
-      ]),
+      ['a1', 'a2', 'x1'].map((node) => [node, 'affinity: affinity with vm/web, which is on b1']),
     ),
   ],
   [
@@ -217,7 +214,7 @@ const cases: readonly Case[] = [
         affinities: [apart({ names: ['new'], failureDomain: '' })],
       }),
     volumeDemand(),
-    { b1: 'affinity: volume/db on b1 must be apart from it' },
+    { b1: 'affinity: volume/db on b1 has anti-affinity with it' },
   ],
   [
     'apart from a tenant',
@@ -226,7 +223,7 @@ const cases: readonly Case[] = [
       tenant: 'red',
       rules: { affinities: [apart({ target: 'Tenant', names: ['blue'], failureDomain: '' })] },
     }),
-    { b1: 'affinity: must be apart from volume/db, which is on b1' },
+    { b1: 'affinity: anti-affinity with volume/db, which is on b1' },
   ],
   [
     'a preference, which rejects nobody',
@@ -239,8 +236,8 @@ const cases: readonly Case[] = [
     (scene) => scene.volume('db', 1, ['a1'], { groups: [group()] }),
     volumeDemand({ rules: { groups: [group()] } }),
     {
-      a1: 'group: rack=a has 1 of group "web", at most 1 may be there',
-      a2: 'group: rack=a has 1 of group "web", at most 1 may be there',
+      a1: 'group: rack=a has 1 of group "web", at most 1 allowed',
+      a2: 'group: rack=a has 1 of group "web", at most 1 allowed',
       x1: `group: node has no label ${RACK_LABEL}, which group "web" needs`,
     },
   ],
@@ -260,7 +257,7 @@ const cases: readonly Case[] = [
     Object.fromEntries(
       ['a1', 'a2', 'x1'].map((node) => [
         node,
-        `group: group "web" is together, and no member is on ${node}`,
+        `group: affinity group "web" has no member on ${node}`,
       ]),
     ),
   ],
@@ -346,7 +343,7 @@ describe('a contradiction is named', () => {
     [
       'together and apart',
       volumeDemand({ rules: { affinities: [apart(), apart({ relation: 'Together' })] } }),
-      'it must be on the same rack as db, and on another one',
+      'its rules require both the same rack as db and a different one',
     ],
     [
       'more domains than there are',
@@ -372,7 +369,7 @@ describe('a contradiction is named', () => {
     [
       'larger than any pool',
       volumeDemand({ sizeBytes: 150 * GIB }),
-      '150 GiB is more than the largest pool can promise, a1/p with 100 GiB; all pools together have 400 GiB, but a replica lies in one',
+      '150 GiB is more than the largest pool can provision, a1/p with 100 GiB; all pools together have 400 GiB, but a replica must fit in one pool',
     ],
   ]
   it.each(contradictions)('%s', (_name, demand, sentence) => {

@@ -48,7 +48,14 @@ function migrate(play: Play, chooser: Chooser, machine: PlacedMachine, notes: No
   const after = alone.map((volume, index) => {
     const pool = choice.pools[index]![0]!
     fleet.putVolume({ ...volume, pools: [pool] })
-    return addReplicaMove(play, volume, volume.pools[0]!, pool, 'its machine needs it near', notes)
+    return addReplicaMove(
+      play,
+      volume,
+      volume.pools[0]!,
+      pool,
+      'its VM requires a local replica',
+      notes,
+    )
   })
   fleet.putMachine({ ...bare, host: choice.host, standby: choice.standby })
   const { name: toNode } = fleet.hosts[choice.host]!

@@ -138,7 +138,7 @@ function withLoss(
   label: string,
   options: CapacityOptions,
 ): CapacityCount {
-  const lost = label === '' ? 'host' : domainName(label, '').replace(/^no /, '')
+  const lost = label === '' ? 'node' : domainName(label, '').replace(/^no /, '')
   if (request.volumes.some(({ replicas }) => replicas === 1))
     return nothing(`a volume with one replica is lost with its ${lost}`)
   const alone = request.amounts.length === 0
@@ -152,7 +152,7 @@ function withLoss(
   })
   const kept = { ...request, volumes, standby: alone ? ('None' as const) : standby }
   const already =
-    unprotected > 0 ? `; ${plural(unprotected, 'machine')} there could not start again today` : ''
+    unprotected > 0 ? `; ${plural(unprotected, 'VM')} there could not fail over today` : ''
   return countIn(fleet, kept, options, already)
 }
 
@@ -178,7 +178,7 @@ function toCount(
 ): CapacityCount {
   // A flavor that takes nothing has no bound.
   const upperBound = Number.isFinite(bound) ? bound : Number.MAX_SAFE_INTEGER
-  const proof = count === bound ? 'and no more' : `at most ${upperBound} by proof`
+  const proof = count === bound ? 'and no more' : `proven upper bound ${upperBound}`
   const first =
     bindingResource === '' ? '' : `; ${bindingResource} ${LIMITS[bindingResource] ?? RUNS_OUT}`
   return { count, upperBound, bindingResource, summary: `${count} fit, ${proof}${first}${remark}` }
@@ -190,7 +190,7 @@ const LIMITS: Readonly<Record<string, string>> = {
   hugepages: 'run out first',
   devices: 'run out first',
   links: 'run out first',
-  domains: 'are what limits it',
+  domains: 'are the limit',
 }
 
 /** The first of what limits a flavor that has a name in the contract. */

@@ -95,7 +95,7 @@ function restartAll(
     const volume = machine.volumes.find((name) => lost.has(name))
     if (volume !== undefined)
       stop(play, machine, `it needs volume/${volume}, which is not usable`, notes)
-    else if (machine.pinned) stop(play, machine, 'it is pinned to its host', notes)
+    else if (machine.pinned) stop(play, machine, 'it is pinned to its node', notes)
     else able.push(homeless)
   }
   const { left, places, shortages } = planRestarts(play, able)
@@ -132,13 +132,13 @@ function planRestarts(play: Play, able: readonly Homeless[]): RestartPlan {
   }
   const waiting = able.filter((one) => {
     const fits = standbyFits(play, one, columns)
-    if (fits) go(one, one.machine.standby, 'which keeps room for it')
+    if (fits) go(one, one.machine.standby, 'its reserved failover node')
     return !fits
   })
   const chooser = createChooser(fleet)
   const without = waiting.filter((one) => {
     const host = chooseHost(play, chooser, one)
-    if (host >= 0) go(one, host, 'which has the most room')
+    if (host >= 0) go(one, host, 'which has the most free capacity')
     return host < 0
   })
   const room = roomWithout(fleet, down, columns)
@@ -160,7 +160,7 @@ function planRestarts(play: Play, able: readonly Homeless[]): RestartPlan {
   return { places: anew, left: tight.refit.left, shortages }
 }
 
-const KEPT_FOR_OTHERS = 'with room kept for others'
+const KEPT_FOR_OTHERS = 'using capacity reserved for other VMs'
 
 function inOrder(
   { down, fleet, rules }: Play,
@@ -232,7 +232,7 @@ function restart(
   stopped.delete(machine.name)
   fleet.putMachine({ ...machine, host, standby: -1 })
   const subject = `vm/${machine.name}`
-  notes.impacts.push({ subject, kind: 'Restarts', reason: `it starts again on ${to}, ${why}` })
+  notes.impacts.push({ subject, kind: 'Restarts', reason: `it restarts on ${to}, ${why}` })
   addMove(notes, {
     kind: 'Restart',
     subject,

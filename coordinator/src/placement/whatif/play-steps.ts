@@ -123,10 +123,10 @@ function countsOf(impacts: readonly Impact[]): ImpactCount[] {
 }
 
 const SENTENCES: Readonly<Record<ImpactKind, readonly [one: string, many: string]>> = {
-  Restarts: ['machine starts again', 'machines start again'],
-  RedundancyReduced: ['volume lacks a replica for a while', 'volumes lack replicas for a while'],
-  RedundancyLost: ['volume keeps too few replicas', 'volumes keep too few replicas'],
-  Stops: ['machine stops', 'machines stop'],
+  Restarts: ['VM restarts', 'VMs restart'],
+  RedundancyReduced: ['volume is temporarily degraded', 'volumes are temporarily degraded'],
+  RedundancyLost: ['volume stays degraded', 'volumes stay degraded'],
+  Stops: ['VM stops', 'VMs stop'],
   Unavailable: ['volume cannot be used', 'volumes cannot be used'],
   DataLost: ['volume loses its data', 'volumes lose their data'],
 }

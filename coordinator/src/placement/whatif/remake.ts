@@ -38,7 +38,13 @@ export function makeReplicas(
       pools[index] = found
       hosts.push(fleet.poolHost[found]!)
       made.push(
-        addReplica(fleet, volume, found, `the one on ${fleet.hosts[from]!.name} is lost`, notes),
+        addReplica(
+          fleet,
+          volume,
+          found,
+          `the replica on ${fleet.hosts[from]!.name} is lost`,
+          notes,
+        ),
       )
     }
     if (made.length > 0) {
@@ -93,6 +99,6 @@ function reducedImpact(
   return {
     subject,
     kind: 'RedundancyLost',
-    reason: `${there} of ${pools.length} replicas: no allowed pool has room for ${size} more`,
+    reason: `${there} of ${pools.length} replicas: no allowed pool has capacity for ${size} more`,
   }
 }

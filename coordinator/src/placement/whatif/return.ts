@@ -91,7 +91,7 @@ function resume(play: Play, notes: Notes): void {
     notes.impacts.push({
       subject: `vm/${name}`,
       kind: 'Restarts',
-      reason: `it starts again on ${host}`,
+      reason: `it restarts on ${host}`,
     })
   }
 }

@@ -54,7 +54,7 @@ describe('a play on the records of a cluster', () => {
   it('returns a host that is offline', () => {
     const nodes = FOUR.with(0, ['n1', 'a', 16, 'Offline'])
     const [result] = play(stateOf(nodes, STANDING), { type: 'ReturnNode', node: 'n1' })
-    expect(result!.summary).toBe('n1 comes back: 1 machine starts again')
+    expect(result!.summary).toBe('n1 comes back: 1 VM restarts')
     const back = play(stateOf(nodes, STANDING), { type: 'ReturnNode', node: 'n1' }, failRack)[1]!
     expect(back).toEqual(play(stateOf(FOUR, STANDING), failRack)[0]!)
   })
@@ -75,10 +75,10 @@ describe('a play on the records of a cluster', () => {
     const results = play(stateOf(FOUR), place, add('ax162'), place, add('like:n1'), failRack)
     expect(results.map(({ summary }) => summary)).toEqual([
       expect.stringMatching(/^0 of 3 × big placed: /),
-      '2 hosts ax162 added: ax162-new-1, ax162-new-2',
+      '2 nodes ax162 added: ax162-new-1, ax162-new-2',
       expect.stringMatching(/^2 of 3 × big placed: /),
-      '2 hosts like n1 added: n1-new-1, n1-new-2',
-      'rack=a (2 hosts) fails',
+      '2 nodes like n1 added: n1-new-1, n1-new-2',
+      'rack=a (2 nodes) fails',
     ])
     expect(results[2]!.report).toMatchObject({ placeable: false, subject: expect.any(String) })
   })
@@ -109,7 +109,7 @@ describe('a play on the records of a cluster', () => {
     const state = stateOf(FOUR, { machines: { web: ['n1', 8] } })
     const before = JSON.stringify([...state.nodes.values(), ...state.policies.values()])
     const [result] = play(state, { type: 'SetPolicy', policy })
-    expect(result!.summary).toBe('policy of the cluster replaced, 1 machine gets a standby')
+    expect(result!.summary).toBe('policy of the cluster replaced, 1 VM gets a standby')
     expect(JSON.stringify([...state.nodes.values(), ...state.policies.values()])).toBe(before)
   })
 
@@ -187,7 +187,7 @@ describe('the capacity for a flavor', () => {
     const [one, two] = flavors.map(createFlavorCounter(fleetView(stateOf(FOUR)), question))
     expect([one!.now.count, one!.withNodeLoss.count]).toEqual([40, 0])
     expect(one!.withNodeLoss.summary).toBe(
-      'none fit: a volume with one replica is lost with its host',
+      'none fit: a volume with one replica is lost with its node',
     )
     expect([two!.now.count, two!.withNodeLoss.count]).toEqual([20, 20])
     expect(two!.now.bindingResource).toBe('storage')

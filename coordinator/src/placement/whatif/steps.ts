@@ -34,7 +34,7 @@ export function playStep(play: Play, step: WhatIfStep, notes: Notes): Outcome {
       return failHosts(
         play,
         rows,
-        `${domainName(label, value)} (${plural(rows.length, 'host')})`,
+        `${domainName(label, value)} (${plural(rows.length, 'node')})`,
         notes,
       )
     }
@@ -88,12 +88,12 @@ function drain(play: Play, node: string, notes: Notes): Outcome {
   if (play.down[host] === 1)
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has failed: remove or return it`)
   const remains = emptyHost(play, host, notes)
-  return { headline: `${node} is emptied${staysText(play, remains)}` }
+  return { headline: `${node} is drained${staysText(play, remains)}` }
 }
 
 function staysText(play: Play, { machines, volumes }: Remains): string {
   const parts = [
-    ...(machines.length > 0 ? [plural(machines.length, 'machine')] : []),
+    ...(machines.length > 0 ? [plural(machines.length, 'VM')] : []),
     ...(volumes.length > 0 ? [plural(volumes.length, 'replica')] : []),
   ]
   if (parts.length === 0) return ''
@@ -105,7 +105,7 @@ function staysText(play: Play, { machines, volumes }: Remains): string {
 
 /** What keeps a machine on a host that is emptied. */
 function whyStays({ closed, down, fleet, rules }: Play, machine: PlacedMachine): string {
-  if (machine.pinned) return 'it is pinned to the host'
+  if (machine.pinned) return 'it is pinned to the node'
   const mask = rules.machine(machine.name).hosts
   return whyStopped(
     fleet,
@@ -129,7 +129,7 @@ function remove(play: Play, node: string, notes: Notes): Outcome {
     const reason = whyStays(play, machine)
     notes.impacts.push({ subject: `vm/${machine.name}`, kind: 'Stops', reason })
   }
-  return { headline: `${node} is taken away${failed ? ' after it failed' : ''}` }
+  return { headline: `${node} is removed${failed ? ' after it failed' : ''}` }
 }
 
 function standingOn(play: Play, host: number): Remains {
@@ -150,12 +150,13 @@ function leaveBehind(play: Play, volume: PlacedVolume, notes: Notes): void {
   const subject = `volume/${volume.name}`
   const all = volume.pools.length
   if (survivalOf(fleet, volume, rule, removed).upToDate === 0) {
-    const reason = all === 1 ? 'its only replica goes' : `the last of its ${all} replicas goes`
+    const reason =
+      all === 1 ? 'its only replica is removed' : `the last of its ${all} replicas is removed`
     notes.impacts.push({ subject, kind: 'DataLost', reason })
     return
   }
   const { replicas, usable } = survivalOf(fleet, volume, rule, down)
-  const reason = `${replicas} of ${all} replicas are left, and there is no room for another`
+  const reason = `${replicas} of ${all} replicas are left, and there is no capacity for another`
   notes.impacts.push({ subject, kind: usable ? 'RedundancyLost' : 'Unavailable', reason })
 }
 
@@ -175,7 +176,7 @@ function addNodes(
   retry(play, notes)
   const what = profile.startsWith('like:') ? `like ${stem}` : stem
   const more = count > 4 ? ', …' : ''
-  const headline = `${plural(count, 'host')} ${what} added: ${names.slice(0, 4).join(', ')}${more}`
+  const headline = `${plural(count, 'node')} ${what} added: ${names.slice(0, 4).join(', ')}${more}`
   return { headline }
 }
 
@@ -225,9 +226,7 @@ function setPolicy(play: Play, policy: PlacementPolicy): Outcome {
   for (const { machine, standby } of assigned)
     fleet.putMachine({ ...fleet.machines.get(machine)!, standby })
   const parts = [`policy of ${scope} replaced`]
-  if (assigned.length > 0)
-    parts.push(`${plural(assigned.length, 'machine gets', 'machines get')} a standby`)
-  if (impossible.length > 0)
-    parts.push(`${plural(impossible.length, 'machine finds', 'machines find')} none`)
+  if (assigned.length > 0) parts.push(`${plural(assigned.length, 'VM gets', 'VMs get')} a standby`)
+  if (impossible.length > 0) parts.push(`${plural(impossible.length, 'VM finds', 'VMs find')} none`)
   return { headline: parts.join(', ') }
 }

@@ -45,11 +45,10 @@ describe('a machine that finds no other host', () => {
     })
     const { reasons, summary } = reasonsIn(scene)
     expect(reasons).toEqual([
-      'its rules allow none of the 2 hosts left: ' +
-        'rack=b has 1 of group "web", at most 1 may be there',
+      'its rules allow none of the 2 nodes left: rack=b has 1 of group "web", at most 1 allowed',
     ])
     expect(summary).toMatch(
-      /: 1 of 1 machine finds no host \(proven, no host left may take web-1\)/,
+      /: 1 of 1 VM finds no node \(proven, no remaining node may take web-1\)/,
     )
   })
 
@@ -60,7 +59,7 @@ describe('a machine that finds no other host', () => {
     })
     expect(reasonsIn(scene).reasons).toEqual([
       expect.stringMatching(
-        /^no host left that its rules allow has room for its 40.* GiB of memory .*: only a1, b1 may/,
+        /^no remaining node that its rules allow has capacity for its 40.* GiB of memory .*: only a1, b1 may/,
       ),
     ])
   })
@@ -70,7 +69,9 @@ describe('a machine that finds no other host', () => {
       machine('db', 'a1', { memoryBytes: 40 * GIB })
       for (const host of ['b1', 'b2']) machine(`full-${host}`, host, { memoryBytes: 40 * GIB })
     })
-    expect(reasonsIn(scene).reasons).toEqual([expect.stringMatching(/^no host left has room for/)])
+    expect(reasonsIn(scene).reasons).toEqual([
+      expect.stringMatching(/^no remaining node has capacity for/),
+    ])
   })
 
   it('stays on a host that is emptied, for the same reasons', () => {
@@ -79,8 +80,8 @@ describe('a machine that finds no other host', () => {
       { type: 'DrainNode', node: 'a1' },
     ])
     expect(result!.summary).toBe(
-      'a1 is emptied, but 1 machine finds no other place; vm/db: its rules allow none of the ' +
-        '3 hosts left: only a1 may be used',
+      'a1 is drained, but 1 VM finds no other place; vm/db: its rules allow none of the 3 ' +
+        'nodes left: only a1 may be used',
     )
   })
 })

@@ -73,13 +73,13 @@ describe('a step', () => {
   it('fails a rack: machines start on their standbys, replicas are made again', () => {
     const options = { volumes: witness, guarantees: [lossOfOne('rack')] }
     expect(play(smallCluster(), [failRack('a')], options)).toMatchInlineSnapshot(`
-      "rack=a (2 hosts) fails: 1 volume cannot be used; 1 machine stops; 2 volumes lack replicas for a while; 2 machines start again; 4 moves, 150 GiB to copy; 2 further losses would break a guarantee
+      "rack=a (2 nodes) fails: 1 volume cannot be used; 1 VM stops; 2 volumes are temporarily degraded; 2 VMs restart; 4 moves, 150 GiB to copy; 2 further losses would break a guarantee
         Unavailable volume/scratch: its only replica is lost
         Stops vm/ci: it needs volume/scratch, which is not usable
         RedundancyReduced volume/data: 1 of 2 replicas until 100 GiB are copied to n6/p
         RedundancyReduced volume/logs: 2 of 3 replicas until 50 GiB are copied to n3/p
-        Restarts vm/db: it starts again on n3, which keeps room for it
-        Restarts vm/web: it starts again on n5, which keeps room for it
+        Restarts vm/db: it restarts on n3, its reserved failover node
+        Restarts vm/web: it restarts on n5, its reserved failover node
         1. Restart vm/db n1 -> n3, 0 GiB
         2. Restart vm/web n2 -> n5, 0 GiB
         3. AddReplica volume/data -> n6/p, 100 GiB
@@ -91,11 +91,11 @@ describe('a step', () => {
 
   it('fails a host that has the last replica of a volume', () => {
     expect(play(smallCluster(), [{ type: 'FailNode', node: 'n1' }])).toMatchInlineSnapshot(`
-      "n1 fails: 1 volume cannot be used; 1 machine stops; 1 volume lacks a replica for a while; 1 machine starts again; 2 moves, 100 GiB to copy
+      "n1 fails: 1 volume cannot be used; 1 VM stops; 1 volume is temporarily degraded; 1 VM restarts; 2 moves, 100 GiB to copy
         Unavailable volume/scratch: its only replica is lost
         Stops vm/ci: it needs volume/scratch, which is not usable
         RedundancyReduced volume/data: 1 of 2 replicas until 100 GiB are copied to n6/p
-        Restarts vm/db: it starts again on n3, which keeps room for it
+        Restarts vm/db: it restarts on n3, its reserved failover node
         1. Restart vm/db n1 -> n3, 0 GiB
         2. AddReplica volume/data -> n6/p, 100 GiB"
     `)
@@ -104,29 +104,29 @@ describe('a step', () => {
   it('fails more than there is room for', () => {
     const steps: WhatIfStep[] = [failRack('a'), failRack('b'), failRack('c')]
     expect(play(smallCluster(), steps, { volumes: witness })).toMatchInlineSnapshot(`
-      "rack=a (2 hosts) fails: 1 volume cannot be used; 1 machine stops; 2 volumes lack replicas for a while; 2 machines start again; 4 moves, 150 GiB to copy
+      "rack=a (2 nodes) fails: 1 volume cannot be used; 1 VM stops; 2 volumes are temporarily degraded; 2 VMs restart; 4 moves, 150 GiB to copy
         Unavailable volume/scratch: its only replica is lost
         Stops vm/ci: it needs volume/scratch, which is not usable
         RedundancyReduced volume/data: 1 of 2 replicas until 100 GiB are copied to n6/p
         RedundancyReduced volume/logs: 2 of 3 replicas until 50 GiB are copied to n3/p
-        Restarts vm/db: it starts again on n3, which keeps room for it
-        Restarts vm/web: it starts again on n5, which keeps room for it
+        Restarts vm/db: it restarts on n3, its reserved failover node
+        Restarts vm/web: it restarts on n5, its reserved failover node
         1. Restart vm/db n1 -> n3, 0 GiB
         2. Restart vm/web n2 -> n5, 0 GiB
         3. AddReplica volume/data -> n6/p, 100 GiB
         4. AddReplica volume/logs -> n3/p, 50 GiB
-      rack=b (2 hosts) fails: 1 volume cannot be used; 1 machine stops; 1 volume lacks a replica for a while; 1 machine starts again; 2 moves, 100 GiB to copy
-        Unavailable volume/logs: 1 of 3 votes are left, which is no majority
+      rack=b (2 nodes) fails: 1 volume cannot be used; 1 VM stops; 1 volume is temporarily degraded; 1 VM restarts; 2 moves, 100 GiB to copy
+        Unavailable volume/logs: 1 of 3 votes are left, so quorum is lost
         Stops vm/web: it needs volume/logs, which is not usable
         RedundancyReduced volume/data: 1 of 2 replicas until 100 GiB are copied to n5/p
-        Restarts vm/db: it starts again on n5, which keeps room for it
+        Restarts vm/db: it restarts on n5, its reserved failover node
         1. Restart vm/db n3 -> n5, 0 GiB
         2. AddReplica volume/data -> n5/p, 100 GiB
-      rack=c (2 hosts) fails: 2 volumes cannot be used; 2 machines stop
+      rack=c (2 nodes) fails: 2 volumes cannot be used; 2 VMs stop
         Unavailable volume/data: all 2 replicas are lost
         Unavailable volume/logs: all 3 replicas are lost
         Stops vm/db: it needs volume/data, which is not usable
-        Stops vm/mail: no host left has room for its 12 GiB of memory"
+        Stops vm/mail: no remaining node has capacity for its 12 GiB of memory"
     `)
   })
 
@@ -136,15 +136,15 @@ describe('a step', () => {
       { type: 'ReturnNode', node: 'n1' },
     ]
     expect(play(smallCluster(), steps)).toMatchInlineSnapshot(`
-      "n1 fails: 1 volume cannot be used; 1 machine stops; 1 volume lacks a replica for a while; 1 machine starts again; 2 moves, 100 GiB to copy
+      "n1 fails: 1 volume cannot be used; 1 VM stops; 1 volume is temporarily degraded; 1 VM restarts; 2 moves, 100 GiB to copy
         Unavailable volume/scratch: its only replica is lost
         Stops vm/ci: it needs volume/scratch, which is not usable
         RedundancyReduced volume/data: 1 of 2 replicas until 100 GiB are copied to n6/p
-        Restarts vm/db: it starts again on n3, which keeps room for it
+        Restarts vm/db: it restarts on n3, its reserved failover node
         1. Restart vm/db n1 -> n3, 0 GiB
         2. AddReplica volume/data -> n6/p, 100 GiB
-      n1 comes back: 1 machine starts again; 2 moves, 8 GiB to copy
-        Restarts vm/ci: it starts again on n1
+      n1 comes back: 1 VM restarts; 2 moves, 8 GiB to copy
+        Restarts vm/ci: it restarts on n1
         1. Replica volume/data n6/p -> n1/p, 0 GiB
         2. Migrate vm/db n3 -> n1, 8 GiB"
     `)
@@ -153,15 +153,15 @@ describe('a step', () => {
   it('returns a host that had failed before the play began', () => {
     const steps: WhatIfStep[] = [{ type: 'ReturnNode', node: 'n1' }]
     expect(play(smallCluster(), steps, { gone: ['n1'] })).toMatchInlineSnapshot(`
-      "n1 comes back: 2 machines start again
-        Restarts vm/db: it starts again on n1
-        Restarts vm/ci: it starts again on n1"
+      "n1 comes back: 2 VMs restart
+        Restarts vm/db: it restarts on n1
+        Restarts vm/ci: it restarts on n1"
     `)
   })
 
   it('empties a host', () => {
     expect(play(smallCluster(), [{ type: 'DrainNode', node: 'n1' }])).toMatchInlineSnapshot(`
-      "n1 is emptied: 4 moves, 122 GiB to copy
+      "n1 is drained: 4 moves, 122 GiB to copy
         1. Migrate vm/ci n1 -> n2, 4 GiB
         2. Migrate vm/db n1 -> n3, 8 GiB
         3. Replica volume/data n1/p -> n6/p, 100 GiB
@@ -186,9 +186,9 @@ describe('a step', () => {
     putMachine(fleet, 'fits', 8, 'n1')
     putMachine(fleet, 'not', 12, 'n1')
     expect(play(fleet, [{ type: 'RemoveNode', node: 'n1' }])).toMatchInlineSnapshot(`
-      "n1 is taken away: 1 volume loses its data; 1 machine stops; 1 move, 8 GiB to copy
-        DataLost volume/big: its only replica goes
-        Stops vm/not: no host left has room for its 12 GiB of memory
+      "n1 is removed: 1 volume loses its data; 1 VM stops; 1 move, 8 GiB to copy
+        DataLost volume/big: its only replica is removed
+        Stops vm/not: no remaining node has capacity for its 12 GiB of memory
         1. Migrate vm/fits n1 -> n2, 8 GiB
         short: storage_bytes 60 GiB"
     `)
@@ -203,11 +203,11 @@ describe('a step', () => {
       { type: 'AddNodes', profile: 'like:n1', count: 2, labels: { rack: 'z' } },
     ]
     expect(play(fleet, steps)).toMatchInlineSnapshot(`
-      "n1 fails: 1 machine stops
-        Stops vm/a: no host left has room for its 12 GiB of memory
+      "n1 fails: 1 VM stops
+        Stops vm/a: no remaining node has capacity for its 12 GiB of memory
         short: memory_bytes 8 GiB
-      2 hosts like n1 added: n1-new-1, n1-new-2: 1 machine starts again; 1 move
-        Restarts vm/a: it starts again on n1-new-1, which has the most room
+      2 nodes like n1 added: n1-new-1, n1-new-2: 1 VM restarts; 1 move
+        Restarts vm/a: it restarts on n1-new-1, which has the most free capacity
         1. Restart vm/a n1 -> n1-new-1, 0 GiB"
     `)
   })
@@ -235,7 +235,7 @@ describe('a step', () => {
       ...{ scope: 'Cluster', name: '', version: 0, weights: {}, guarantees },
     }
     expect(play(fleet, [{ type: 'SetPolicy', policy }])).toMatchInlineSnapshot(
-      `"policy of the cluster replaced, 3 machines get a standby"`,
+      '"policy of the cluster replaced, 3 VMs get a standby"',
     )
   })
 })

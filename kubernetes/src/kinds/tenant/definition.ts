@@ -10,7 +10,7 @@ const QUANTITY = String.raw`^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([eE][+-]?[0-9]+|[nu
 
 /** A service that a tenant may run itself. */
 function service(name: string): Schema {
-  const description = `Runs ${name} of its own. Otherwise it uses that of the nearest ancestor with one.`
+  const description = `Deploys ${name} for this tenant. Otherwise the tenant uses its nearest ancestor's.`
   return { type: 'boolean', default: false, description }
 }
 
@@ -18,8 +18,8 @@ function service(name: string): Schema {
 export const DEFINITION = appDefinition({
   kind: KIND,
   description:
-    'An owner of resources with a namespace of its own. It lives in the namespace of its parent, ' +
-    'and its tenants live in its own: x in tenant-root has tenant-x, y in tenant-x has tenant-x-y.',
+    "An owner of resources with its own namespace. Create it in its parent's namespace: x in " +
+    'tenant-root gets the namespace tenant-x, and y in tenant-x gets tenant-x-y.',
   columns: [
     { name: 'Own namespace', type: 'string', jsonPath: '.status.namespace' },
     { name: 'Ready', type: 'string', jsonPath: readyPath('status') },
@@ -30,8 +30,8 @@ export const DEFINITION = appDefinition({
     host: {
       ...{ type: 'string', default: '', maxLength: 253 },
       description:
-        'Domain below which its services are reached. Empty takes its name and the host of its ' +
-        'parent: x below example.org has x.example.org.',
+        "Base domain of the tenant's services. Defaults to its name under its parent's domain, " +
+        'such as x.example.org.',
     },
     etcd: service('an etcd for Kubernetes clusters'),
     monitoring: service('a monitoring'),
@@ -40,39 +40,39 @@ export const DEFINITION = appDefinition({
     gateway: service('a gateway of the Gateway API'),
     computeplane: {
       ...{ type: 'boolean', default: false },
-      description: 'Runs a cluster of its own for code that nobody trusts.',
+      description: 'Deploys a separate cluster for untrusted code.',
     },
     schedulingClass: {
       ...{ type: 'string', default: '' },
       description:
-        'SchedulingClass for the pods in it. One that the parent has stands; empty takes it.',
+        "SchedulingClass for the tenant's pods. The parent's class, if set, takes precedence.",
     },
     resourceQuotas: {
       ...{ type: 'object', default: {} },
       additionalProperties: { 'x-kubernetes-int-or-string': true, pattern: QUANTITY },
       description:
-        'Most that it and the tenants below it may use together, such as cpu, memory, storage, ' +
-        'pods, services.loadbalancers, nvidia.com/gpu, or ' +
-        '<class>.storageclass.storage.k8s.io/requests.storage. What is left out is bounded by ' +
-        'the nearest ancestor that has it.',
+        'Quota for the tenant and its descendants, such as cpu, memory, storage, pods, ' +
+        'services.loadbalancers, nvidia.com/gpu, or ' +
+        '<class>.storageclass.storage.k8s.io/requests.storage. An omitted resource is limited ' +
+        'by the nearest ancestor that sets it.',
     },
     allowedStorageClasses: {
       ...{ type: 'array', items: { type: 'string' } },
       description:
-        'Classes of Keelson that it and the tenants below it may use; an empty list allows those ' +
-        'of the parent.',
+        'Keelson storage classes that the tenant and its descendants may use; an empty list ' +
+        "inherits the parent's.",
     },
     nodeSelector: {
       ...{ type: 'string' },
       description:
-        'Labels of the hosts for its volumes and machines, such as pool=shop; those of the ' +
-        'parent hold, too.',
+        "Node selector for the tenant's volumes and VMs, such as pool=shop. The parent's " +
+        'selector also applies.',
     },
     isolationLevel: {
       ...{ type: 'string', enum: ISOLATION_LEVELS },
       description:
-        'Host: its machines share no host with those of tenants beside it. Storage: nor do its ' +
-        'volumes share a pool. Inherited takes that of the parent, and Network is the least.',
+        'Isolation level. Network is the minimum. Host: VMs share no node with other tenants. ' +
+        "Storage: volumes share no pool either. Inherited: the parent's level.",
     },
     maxPriority: {
       type: 'integer',
@@ -81,19 +81,19 @@ export const DEFINITION = appDefinition({
     },
     isolated: {
       ...{ type: 'boolean' },
-      description: 'Does nothing: tenants are always kept apart. Older manifests have it.',
+      description: 'Does nothing: tenants are always isolated. Accepted for older manifests.',
     },
   },
   status: {
-    namespace: { type: 'string', description: 'Namespace for what it owns.' },
-    host: { type: 'string', description: 'Domain below which its services are reached.' },
+    namespace: { type: 'string', description: "Namespace of the tenant's resources." },
+    host: { type: 'string', description: "Base domain of the tenant's services." },
   },
   rules: [
     {
       rule: "self.metadata.name.matches('^[a-z][a-z0-9]*$')",
       message:
-        'tenant names must start with a lowercase letter and contain only lowercase letters and ' +
-        'digits; dashes are not allowed, because they part the names of a tree',
+        'tenant names must start with a lowercase letter and contain only lowercase letters ' +
+        'and digits; dashes are not allowed, because they separate parent and child names',
     },
   ],
 })
