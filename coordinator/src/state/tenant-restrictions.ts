@@ -19,7 +19,7 @@ export function defaultClassOf(state: StateView, tenant: string): string {
   return others.length === 0 ? only : ''
 }
 
-/** The highest VM priority that a tenant may set. Only top-level tenants can exceed the parent's. */
+/** A tenant's highest VM priority. Only top-level tenants can exceed the parent's. */
 export function maxPriorityOf(state: StateView, tenant: string): number {
   const own = state.table('tenant').get(tenant)?.spec.maxPriority
   const parent = parentTenant(tenant)

@@ -20,7 +20,7 @@ export function parseTimeout(text: string): number | undefined {
 }
 
 /**
- * Makes this thread's servers leave timeouts of more than 24.8 days to the client. grpc-js cuts them
+ * Makes this thread's servers leave timeouts above 24.8 days to the client. grpc-js cuts them
  * to 32 bits before any interceptor runs, and would end such a call early.
  */
 export function ignoreLongTimeouts(): void {

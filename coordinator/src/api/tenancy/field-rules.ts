@@ -235,7 +235,7 @@ function storedSpec<K extends 'network' | 'router' | 'tenant' | 'virtualMachine'
   }
 }
 
-/** The spec that an update replaces, for kinds on which administrators can set more than tenants. */
+/** The spec that an update replaces, where administrators can set more than tenants. */
 export const STORED_SPECS: Readonly<Record<string, StoredSpec>> = {
   UpdateNetwork: storedSpec('network', networkSpecCodec),
   UpdateRouter: storedSpec('router', routerSpecCodec),

@@ -61,7 +61,7 @@ function isolationViolations(state: StateView, { kind, value }: Write): readonly
   return kind === 'volume' ? forbiddenClass(state, value) : []
 }
 
-/** A router is the gateway of its networks and publishes VMs, so sharing is not enough for either. */
+/** A router is the gateway of its networks and publishes VMs, so sharing is not enough. */
 function foreignMembers(state: StateView, { meta, spec }: Router): readonly Violation[] {
   const { name, tenant = '' } = meta
   const isForeign = (record: { readonly meta: ObjectMeta } | undefined): boolean =>

@@ -69,7 +69,7 @@ export function holdToQuotas(state: StateView, writes: readonly Write[]): void {
   }
 }
 
-/** Placement takes "vendor.com.gpu" for "vendor.com/gpu", which would escape that device's quota. */
+/** Placement takes "vendor.com.gpu" for "vendor.com/gpu", which would escape its quota. */
 function refuseDeviceAlias(state: StateView, tenant: string, key: string): void {
   if (splitKey(key)[0] !== 'devices' || boundOf(state, tenant, key)) return
   const dotted = (text: string): string => text.replaceAll('/', '.')

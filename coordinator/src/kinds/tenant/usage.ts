@@ -1,5 +1,5 @@
 /**
- * What tenants used over time, for whoever writes bills: amounts times hours, added up by day. Usage
+ * What tenants used over time, for billing: amounts times hours, added up by day. Usage
  * is counted periodically and just before it changes, so it is constant between two counts.
  */
 import { ROOT_TENANT, sameData, type TenantUsage } from '@keelson/shared/model'

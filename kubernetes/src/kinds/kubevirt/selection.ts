@@ -1,4 +1,4 @@
-/** The coordinator chooses each VM's engine. The layer reports KubeVirt, and follows that choice. */
+/** The coordinator chooses each VM's engine. The layer reports KubeVirt and follows the choice. */
 import type { VirtualMachine } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import type { Controller } from '../../controllers/index.ts'

@@ -32,5 +32,6 @@ function columns(nowMs: number): readonly Column<UserToken>[] {
     { title: 'TENANT', cell: ({ tenant }) => tenant ?? '' },
     { title: 'AGE', cell: ({ createdAt }) => age(createdAt, nowMs) },
     { title: 'ENDS', cell: ({ expiresAt }) => until(expiresAt, nowMs) || 'never' },
+    { title: 'SESSION OF', cell: ({ parentId }) => parentId ?? '', wide: true },
   ]
 }
