@@ -1,4 +1,4 @@
-description: Network and storage on machines of your own, and whatever operators you choose.
+description: Networking and storage on your own servers, with optional operators.
 from: paas-full
 components:
   cilium: {}

@@ -1,4 +1,4 @@
-description: Flux and certificates on a Kubernetes that others run, and whatever operators you choose.
+description: Flux and certificates on a hosted Kubernetes cluster, with optional operators.
 from: paas-full
 components:
   fluxcd-operator: {}

@@ -1,4 +1,4 @@
-description: Databases, monitoring and tenants on a Kubernetes that others run.
+description: Databases, monitoring and tenants on a hosted Kubernetes cluster.
 from: paas-full
 components:
   fluxcd-operator: {}

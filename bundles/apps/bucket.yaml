@@ -26,7 +26,7 @@ spec:
         readonly: { type: boolean, default: false, description: Give the user read-only access. }
 rules:
   - rule: self.locking == oldSelf.locking && self.storagePool == oldSelf.storagePool
-    message: "locking and storagePool stay: make a new bucket and copy"
+    message: locking and storagePool are immutable; create a new bucket and copy the data
 
 values:
   store: ${platform.?tenant.?seaweedfs.orValue("")}

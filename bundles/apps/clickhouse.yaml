@@ -31,7 +31,7 @@ spec:
     x-kubernetes-validations:
       - { rule: "!('backup' in self)", message: the user backup belongs to the platform }
       - rule: self.all(name, name.matches('^[A-Za-z]'))
-        message: names begin with a letter
+        message: names must start with a letter
   clickhouseKeeper:
     description: ClickHouse Keeper settings for coordinating replication.
     properties:

@@ -21,7 +21,7 @@ spec:
     description: Number of members; a majority must be running.
     x-kubernetes-validations:
       - rule: self % 2 == 1
-        message: "has to be odd: one server more would not survive one failure more"
+        message: has to be odd, since an even member count adds no fault tolerance
   resources: { is: resources }
 
 reads:

@@ -59,7 +59,7 @@ spec:
             - rule: >-
                 (has(self.cpu) && string(self.cpu) != '') ==
                 (has(self.memory) && string(self.memory) != '')
-              message: cpu and memory go together
+              message: cpu and memory must be set together
             - rule: "!has(self.cpu) || string(self.cpu).matches('^([1-9][0-9]{0,2})?$')"
               message: cpu has to be a whole number of CPUs
         diskSize: { is: quantity, default: 20Gi, description: Disk size for the operating system and container images. }

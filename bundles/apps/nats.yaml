@@ -37,9 +37,9 @@ spec:
 
 rules:
   - rule: self.jetstream.enabled == oldSelf.jetstream.enabled
-    message: "jetstream.enabled stays, since disks cannot come or go: make a new app and copy"
+    message: jetstream.enabled is immutable; create a new app and copy the data
   - rule: "!oldSelf.jetstream.enabled || (self.replicas > 1) == (oldSelf.replicas > 1)"
-    message: "one server and several keep messages in different ways: make a new app and copy"
+    message: cannot switch between one server and a cluster; create a new app and copy the data
 
 values:
   release: 2.11.10

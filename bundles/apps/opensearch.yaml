@@ -37,7 +37,7 @@ spec:
       ingest: { type: boolean, default: true, description: Enable the ingest role. }
       ml: { type: boolean, default: false, description: Enable the machine learning role. }
     x-kubernetes-validations:
-      - { rule: self.master, message: "without master there is nobody to lead the cluster" }
+      - { rule: self.master, message: the master role is required to elect a cluster manager }
   users:
     is: byName
     description: Users by name. Omitted passwords are generated.

@@ -44,7 +44,7 @@ spec:
             readonly: { is: names, description: Users with read-only access. }
     x-kubernetes-validations:
       - rule: self.all(name, name.matches('[A-Za-z0-9]$'))
-        message: names end with a letter or a digit
+        message: names must end with a letter or a digit
 
 values:
   releases: { v4.2: "4.2.4", v4.1: "4.1.8", v4.0: "4.0.9", v3.13: "3.13.7" }

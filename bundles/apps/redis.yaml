@@ -26,7 +26,8 @@ spec:
       - rule: >-
           string(self) == string(oldSelf) || (string(self) != '' && string(oldSelf) != '' &&
           quantity(string(self)).compareTo(quantity(string(oldSelf))) >= 0)
-        message: "a disk can only grow, and cannot come or go: make a new app and copy"
+        message: >-
+          a disk can only grow, and cannot be added or removed; create a new app and copy the data
   storageClass: { is: storageClass }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }

@@ -72,7 +72,7 @@ spec:
         description: Additional disk pools by name, which buckets select with storagePool.
         maxProperties: 8
         x-kubernetes-validations:
-          - { rule: "!('lock' in self)", message: lock is the name of buckets that lock objects }
+          - { rule: "!('lock' in self)", message: the name lock is reserved for buckets with object lock }
         additionalProperties:
           required: [diskType]
           properties:
@@ -88,7 +88,7 @@ spec:
               description: Number of volume servers.
               x-kubernetes-validations:
                 - rule: self >= oldSelf
-                  message: "cannot shrink: objects would go with the disks"
+                  message: cannot shrink, because objects on the removed disks would be lost
             size: { is: size, description: Disk size per volume server. }
             storageClass: { is: storageClass }
             resources: { is: resources }

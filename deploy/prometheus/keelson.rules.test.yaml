@@ -20,35 +20,35 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: No coordinator leads. Volumes stay usable, nothing can be changed.
+              summary: The cluster has no leader. Volumes stay usable, but no changes are possible.
               command: keelson cluster status --last-known
       - eval_time: 10m
         alertname: KeelsonCoordinatorAway
         exp_alerts:
           - exp_labels: { severity: warning, job: keelson, instance: b }
             exp_annotations:
-              summary: Coordinator b does not answer.
+              summary: Coordinator b is not responding.
               command: keelson cluster status
       - eval_time: 10m
         alertname: KeelsonStoreNearlyFull
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: 512MiB are left where the store is. Without room nothing can be changed.
+              summary: 512MiB are free for the store. A full store rejects changes.
               command: keelson cluster status
       - eval_time: 15m
         alertname: KeelsonControllerFails
         exp_alerts:
           - exp_labels: { severity: warning, controller: healing }
             exp_annotations:
-              summary: Controller healing fails; see cluster status.
+              summary: Controller healing is failing; see cluster status.
               command: keelson cluster status
       - eval_time: 10m
         alertname: KeelsonStoreMemberUnwell
         exp_alerts:
           - exp_labels: { severity: warning, endpoint: "etcd-1:2379" }
             exp_annotations:
-              summary: Store member etcd-1:2379 is not well.
+              summary: etcd member etcd-1:2379 is unhealthy.
               command: keelson cluster status
 
   - name: hosts and their hardware
@@ -72,21 +72,21 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, node: n2 }
             exp_annotations:
-              summary: Host n2 has been silent for five minutes.
+              summary: Node n2 has been offline for five minutes.
               command: keelson node show n2
       - eval_time: 10m
         alertname: KeelsonRackOffline
         exp_alerts:
           - exp_labels: { severity: critical, rack: b }
             exp_annotations:
-              summary: Every host of rack b is silent.
+              summary: All nodes in rack b are offline.
               command: keelson node list --selector topology.kubernetes.io/rack=b
       - eval_time: 60m
         alertname: KeelsonNodeJustLost
         exp_alerts:
           - exp_labels: { severity: none, node: n2 }
             exp_annotations:
-              summary: Host n2 was lost within the last 90 minutes.
+              summary: Node n2 was lost within the last 90 minutes.
               command: keelson volume resync
       - { eval_time: 100m, alertname: KeelsonNodeJustLost }
       - eval_time: 10m
@@ -94,28 +94,28 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, node: n1 }
             exp_annotations:
-              summary: 2 disks of host n1 fail, or will soon.
+              summary: 2 disks of node n1 are failing or have failed.
               command: keelson disk list --troubled --node n1
       - eval_time: 10m
         alertname: KeelsonHardwareFails
         exp_alerts:
           - exp_labels: { severity: warning, node: n1, part: bmc }
             exp_annotations:
-              summary: Host n1 has a bmc that fails.
+              summary: Node n1 has a failing bmc.
               command: keelson node hardware n1 --section health
       - eval_time: 70m
         alertname: KeelsonDiskWornOut
         exp_alerts:
           - exp_labels: { severity: warning, node: n1, disk: S2 }
             exp_annotations:
-              summary: Disk S2 of host n1 has used 95% of its endurance.
+              summary: Disk S2 of node n1 has used 95% of its endurance.
               command: keelson disk list --troubled --node n1
       - eval_time: 70m
         alertname: KeelsonLinkUnsteady
         exp_alerts:
           - exp_labels: { severity: warning, node: n1, link: eth0 }
             exp_annotations:
-              summary: Link eth0 of host n1 came and went 60 times within an hour.
+              summary: Link eth0 of node n1 changed carrier state 60 times within an hour.
               command: keelson node hardware n1 --section nics
 
   - name: data and its room
@@ -155,7 +155,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, pool: fast }
             exp_annotations:
-              summary: The copies of a lost host would not fit into the other pools named fast.
+              summary: The replicas of a failed node would not fit into the other pools named fast.
               command: keelson pool list --sort-by free
       - { eval_time: 45m, alertname: KeelsonResyncStandsStill }
       - eval_time: 55m
@@ -163,14 +163,14 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: 3 copies are under way, and what is left has not become less for half an hour.
+              summary: 3 resyncs have made no progress for 30 minutes.
               command: keelson volume resync
       - eval_time: 20m
         alertname: KeelsonVolumesDegraded
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: 4 volumes have fewer good copies than they should.
+              summary: 4 volumes are degraded.
               command: keelson volume list --sort-by phase
 
   - name: tenants
@@ -206,5 +206,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, reason: OneSwitch }
             exp_annotations:
-              summary: "OneSwitch, 2 times: cluster status says where."
+              summary: "OneSwitch affects 2 resources; see cluster status."
               command: keelson cluster status

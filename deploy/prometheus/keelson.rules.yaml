@@ -9,14 +9,14 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: No coordinator leads. Volumes stay usable, nothing can be changed.
+          summary: The cluster has no leader. Volumes stay usable, but no changes are possible.
           command: keelson cluster status --last-known
       - alert: KeelsonCoordinatorAway
         expr: up{job=~".*keelson.*"} == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Coordinator {{ $labels.instance }} does not answer.
+          summary: Coordinator {{ $labels.instance }} is not responding.
           command: keelson cluster status
       - alert: KeelsonCommitsSlow
         expr: >-
@@ -25,21 +25,21 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: One transaction in a hundred takes {{ $value | humanizeDuration }} to be durable.
+          summary: The 99th percentile of commit latency is {{ $value | humanizeDuration }}.
           command: keelson cluster status
       - alert: KeelsonControllerFails
         expr: max by (controller) (keelson_controller_failing) == 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: Controller {{ $labels.controller }} fails; see cluster status.
+          summary: Controller {{ $labels.controller }} is failing; see cluster status.
           command: keelson cluster status
       - alert: KeelsonStoreMemberUnwell
         expr: min by (endpoint) (keelson_store_member_healthy) == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Store member {{ $labels.endpoint }} is not well.
+          summary: etcd member {{ $labels.endpoint }} is unhealthy.
           command: keelson cluster status
       - alert: KeelsonStoreNearlyFull
         expr: min(keelson_store_free_bytes) < 2 ^ 30
@@ -47,21 +47,20 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: >-
-            {{ $value | humanize1024 }}B are left where the store is. Without room nothing can be
-            changed.
+            {{ $value | humanize1024 }}B are free for the store. A full store rejects changes.
           command: keelson cluster status
       - alert: KeelsonAuthorityEnds
         expr: min(keelson_authority_expiry_timestamp_seconds) - time() < 90 * 86400
         labels: { severity: warning }
         annotations:
-          summary: The certificate authority ends in {{ $value | humanizeDuration }}.
+          summary: The cluster CA certificate expires in {{ $value | humanizeDuration }}.
           command: keelson cluster status
       - alert: KeelsonBackupOld
         expr: max(keelson_findings{reason="BackupOld"}) > 0
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: The last backup of the cluster's records is older than a week.
+          summary: The last backup of the cluster state is older than a week.
           command: keelson cluster backup keelson.backup
       # Hosts.
       - alert: KeelsonNodeOffline
@@ -69,7 +68,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Host {{ $labels.node }} has been silent for five minutes.
+          summary: Node {{ $labels.node }} has been offline for five minutes.
           command: keelson node show {{ $labels.node }}
       # It tells nobody: Alertmanager has it keep back what a lost host makes others say, until its
       # copies should have been replaced.
@@ -79,7 +78,7 @@ groups:
           max by (node) (max_over_time(keelson_node_online[90m])) == 1
         labels: { severity: none }
         annotations:
-          summary: Host {{ $labels.node }} was lost within the last 90 minutes.
+          summary: Node {{ $labels.node }} was lost within the last 90 minutes.
           command: keelson volume resync
       - alert: KeelsonRackOffline
         expr: >-
@@ -88,21 +87,21 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: Every host of rack {{ $labels.rack }} is silent.
+          summary: All nodes in rack {{ $labels.rack }} are offline.
           command: keelson node list --selector topology.kubernetes.io/rack={{ $labels.rack }}
       - alert: KeelsonClockNotInStep
         expr: min by (node) (keelson_node_clock_synchronized) == 0
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: The clock of host {{ $labels.node }} is not kept in step.
+          summary: The clock of node {{ $labels.node }} is not synchronized.
           command: keelson node hardware {{ $labels.node }} --readings
       - alert: KeelsonDiskFails
         expr: sum by (node) (keelson_node_parts{part="disk",verdict=~"FAILING|FAILED"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} disks of host {{ $labels.node }} fail, or will soon."
+          summary: "{{ $value }} disks of node {{ $labels.node }} are failing or have failed."
           command: keelson disk list --troubled --node {{ $labels.node }}
       - alert: KeelsonDiskWornOut
         expr: max by (node, disk) (keelson_node_disk_wear_used_ratio) > 0.9
@@ -110,21 +109,21 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: >-
-            Disk {{ $labels.disk }} of host {{ $labels.node }} has used {{ $value | humanizePercentage }} of its endurance.
+            Disk {{ $labels.disk }} of node {{ $labels.node }} has used {{ $value | humanizePercentage }} of its endurance.
           command: keelson disk list --troubled --node {{ $labels.node }}
       - alert: KeelsonHardwareFails
         expr: sum by (node, part) (keelson_node_parts{part!="disk",verdict=~"FAILING|FAILED"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Host {{ $labels.node }} has a {{ $labels.part }} that fails.
+          summary: Node {{ $labels.node }} has a failing {{ $labels.part }}.
           command: keelson node hardware {{ $labels.node }} --section health
       - alert: KeelsonLinkUnsteady
         expr: max by (node, link) (increase(keelson_node_link_carrier_changes[1h])) > 6
         labels: { severity: warning }
         annotations:
           summary: >-
-            Link {{ $labels.link }} of host {{ $labels.node }} came and went {{ $value | humanize }} times within an hour.
+            Link {{ $labels.link }} of node {{ $labels.node }} changed carrier state {{ $value | humanize }} times within an hour.
           command: keelson node hardware {{ $labels.node }} --section nics
       # Data.
       - alert: KeelsonVolumesFailed
@@ -139,7 +138,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} volumes have fewer good copies than they should."
+          summary: "{{ $value }} volumes are degraded."
           command: keelson volume list --sort-by phase
       - alert: KeelsonResyncStandsStill
         expr: >-
@@ -149,8 +148,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: >-
-            {{ $value }} copies are under way, and what is left has not become less for half an
-            hour.
+            {{ $value }} resyncs have made no progress for 30 minutes.
           command: keelson volume resync
       - alert: KeelsonPoolNotReady
         expr: min by (node, pool) (keelson_pool_ready) == 0
@@ -175,7 +173,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: >-
-            The copies of a lost host would not fit into the other pools named {{ $labels.pool }}.
+            The replicas of a failed node would not fit into the other pools named {{ $labels.pool }}.
           command: keelson pool list --sort-by free
       # Machines and tenants.
       - alert: KeelsonMachinesFailed
@@ -183,7 +181,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} machines failed."
+          summary: "{{ $value }} VMs have failed."
           command: keelson vm list --sort-by phase
       - alert: KeelsonQuotaNearlyUsed
         expr: >-
@@ -202,5 +200,5 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.reason }}, {{ $value }} times: cluster status says where."
+          summary: "{{ $labels.reason }} affects {{ $value }} resources; see cluster status."
           command: keelson cluster status

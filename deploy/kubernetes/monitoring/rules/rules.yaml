@@ -12,7 +12,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: No coordinator leads. Volumes stay usable, nothing can be changed.
+            summary: The cluster has no leader. Volumes stay usable, but no changes are possible.
             command: keelson cluster status --last-known
         - alert: KeelsonCoordinatorAway
           expr: up{job=~".*keelson.*"} == 0
@@ -20,7 +20,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Coordinator {{ $labels.instance }} does not answer.
+            summary: Coordinator {{ $labels.instance }} is not responding.
             command: keelson cluster status
         - alert: KeelsonCommitsSlow
           expr: histogram_quantile(0.99, sum by (le) (rate(keelson_commit_duration_seconds_bucket[10m]))) >
@@ -29,7 +29,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: One transaction in a hundred takes {{ $value | humanizeDuration }} to be durable.
+            summary: The 99th percentile of commit latency is {{ $value | humanizeDuration }}.
             command: keelson cluster status
         - alert: KeelsonControllerFails
           expr: max by (controller) (keelson_controller_failing) == 1
@@ -37,7 +37,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Controller {{ $labels.controller }} fails; see cluster status.
+            summary: Controller {{ $labels.controller }} is failing; see cluster status.
             command: keelson cluster status
         - alert: KeelsonStoreMemberUnwell
           expr: min by (endpoint) (keelson_store_member_healthy) == 0
@@ -45,7 +45,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Store member {{ $labels.endpoint }} is not well.
+            summary: etcd member {{ $labels.endpoint }} is unhealthy.
             command: keelson cluster status
         - alert: KeelsonStoreNearlyFull
           expr: min(keelson_store_free_bytes) < 2 ^ 30
@@ -53,15 +53,14 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: "{{ $value | humanize1024 }}B are left where the store is. Without room nothing can be
-              changed."
+            summary: "{{ $value | humanize1024 }}B are free for the store. A full store rejects changes."
             command: keelson cluster status
         - alert: KeelsonAuthorityEnds
           expr: min(keelson_authority_expiry_timestamp_seconds) - time() < 90 * 86400
           labels:
             severity: warning
           annotations:
-            summary: The certificate authority ends in {{ $value | humanizeDuration }}.
+            summary: The cluster CA certificate expires in {{ $value | humanizeDuration }}.
             command: keelson cluster status
         - alert: KeelsonBackupOld
           expr: max(keelson_findings{reason="BackupOld"}) > 0
@@ -69,7 +68,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The last backup of the cluster's records is older than a week.
+            summary: The last backup of the cluster state is older than a week.
             command: keelson cluster backup keelson.backup
         - alert: KeelsonNodeOffline
           expr: max by (node) (keelson_node_online) == 0
@@ -77,7 +76,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Host {{ $labels.node }} has been silent for five minutes.
+            summary: Node {{ $labels.node }} has been offline for five minutes.
             command: keelson node show {{ $labels.node }}
         - alert: KeelsonNodeJustLost
           expr: max by (node) (keelson_node_online) == 0 and max by (node)
@@ -85,7 +84,7 @@ spec:
           labels:
             severity: none
           annotations:
-            summary: Host {{ $labels.node }} was lost within the last 90 minutes.
+            summary: Node {{ $labels.node }} was lost within the last 90 minutes.
             command: keelson volume resync
         - alert: KeelsonRackOffline
           expr: max by (rack) (keelson_node_online * on (node) group_left (rack) max by (node, rack)
@@ -94,7 +93,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: Every host of rack {{ $labels.rack }} is silent.
+            summary: All nodes in rack {{ $labels.rack }} are offline.
             command: keelson node list --selector topology.kubernetes.io/rack={{ $labels.rack }}
         - alert: KeelsonClockNotInStep
           expr: min by (node) (keelson_node_clock_synchronized) == 0
@@ -102,7 +101,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The clock of host {{ $labels.node }} is not kept in step.
+            summary: The clock of node {{ $labels.node }} is not synchronized.
             command: keelson node hardware {{ $labels.node }} --readings
         - alert: KeelsonDiskFails
           expr: sum by (node) (keelson_node_parts{part="disk",verdict=~"FAILING|FAILED"}) > 0
@@ -110,7 +109,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $value }} disks of host {{ $labels.node }} fail, or will soon."
+            summary: "{{ $value }} disks of node {{ $labels.node }} are failing or have failed."
             command: keelson disk list --troubled --node {{ $labels.node }}
         - alert: KeelsonDiskWornOut
           expr: max by (node, disk) (keelson_node_disk_wear_used_ratio) > 0.9
@@ -118,7 +117,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Disk {{ $labels.disk }} of host {{ $labels.node }} has used {{ $value | humanizePercentage
+            summary: Disk {{ $labels.disk }} of node {{ $labels.node }} has used {{ $value | humanizePercentage
               }} of its endurance.
             command: keelson disk list --troubled --node {{ $labels.node }}
         - alert: KeelsonHardwareFails
@@ -127,15 +126,15 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Host {{ $labels.node }} has a {{ $labels.part }} that fails.
+            summary: Node {{ $labels.node }} has a failing {{ $labels.part }}.
             command: keelson node hardware {{ $labels.node }} --section health
         - alert: KeelsonLinkUnsteady
           expr: max by (node, link) (increase(keelson_node_link_carrier_changes[1h])) > 6
           labels:
             severity: warning
           annotations:
-            summary: Link {{ $labels.link }} of host {{ $labels.node }} came and went {{ $value | humanize }}
-              times within an hour.
+            summary: Link {{ $labels.link }} of node {{ $labels.node }} changed carrier state {{ $value |
+              humanize }} times within an hour.
             command: keelson node hardware {{ $labels.node }} --section nics
         - alert: KeelsonVolumesFailed
           expr: sum(keelson_volumes{phase="Failed"}) > 0
@@ -151,7 +150,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $value }} volumes have fewer good copies than they should."
+            summary: "{{ $value }} volumes are degraded."
             command: keelson volume list --sort-by phase
         - alert: KeelsonResyncStandsStill
           expr: sum(keelson_resyncs{state="Running"}) > 0 and on ()
@@ -160,7 +159,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $value }} copies are under way, and what is left has not become less for half an hour."
+            summary: "{{ $value }} resyncs have made no progress for 30 minutes."
             command: keelson volume resync
         - alert: KeelsonPoolNotReady
           expr: min by (node, pool) (keelson_pool_ready) == 0
@@ -185,7 +184,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The copies of a lost host would not fit into the other pools named {{ $labels.pool }}.
+            summary: The replicas of a failed node would not fit into the other pools named {{ $labels.pool }}.
             command: keelson pool list --sort-by free
         - alert: KeelsonMachinesFailed
           expr: sum(keelson_virtual_machines{phase="Failed"}) > 0
@@ -193,7 +192,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $value }} machines failed."
+            summary: "{{ $value }} VMs have failed."
             command: keelson vm list --sort-by phase
         - alert: KeelsonQuotaNearlyUsed
           expr: max by (tenant, resource) (keelson_tenant_used_in_tree) / (max by (tenant, resource)
@@ -213,5 +212,5 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $labels.reason }}, {{ $value }} times: cluster status says where."
+            summary: "{{ $labels.reason }} affects {{ $value }} resources; see cluster status."
             command: keelson cluster status

@@ -1,59 +1,59 @@
 // Made of keelson/v1/app.proto by `make gen`.
 import { type Condition, type KubernetesObject, type ObjectMeta } from './common.ts'
 
-/** How far an app is. */
+/** Progress of an app. */
 export type AppPhase = 'Ready' | 'Deleting' | 'Progressing' | 'Blocked'
 
-/** How far a component of a bundle is. */
+/** Progress of a component of a bundle. */
 export type ComponentState = 'Ready' | 'Suspended' | 'Waiting' | 'Starting' | 'Failed'
 
-/** How an app fares. */
+/** Status of an app. */
 export interface AppStatus {
-  /** How far it is. */
+  /** Current phase. */
   readonly phase: AppPhase
-  /** What holds and what does not, Ready above all. */
+  /** Current conditions, including Ready. */
   readonly conditions: readonly Condition[]
-  /** What runs, such as "18.1"; empty if that is not known. */
+  /** Running version, such as "18.1"; empty if unknown. */
   readonly version: string
-  /** Disks that it asks for, such as "2 × 10Gi"; empty if that is not known. */
+  /** Requested storage, such as "2 × 10Gi"; empty if unknown. */
   readonly storage: string
-  /** When the last backup ended that is whole; absent if there is none. */
+  /** Completion time of the last successful backup; absent if there is none. */
   readonly lastBackupAt?: number
   /**
-   * Where it answers, such as "postgres-db-rw.tenant-shop.svc"; with ports, and addresses outside the
-   * cluster, unless in lists.
+   * Service endpoints, such as "postgres-db-rw.tenant-shop.svc". Lists omit ports and external
+   * addresses.
    */
   readonly endpoints: readonly string[]
-  /** Names of the Secrets with what its users need. */
+  /** Names of the Secrets with the app's credentials. */
   readonly secrets: readonly string[]
-  /** What it became; empty in lists. */
+  /** Kubernetes objects generated for the app; empty in lists. */
   readonly objects: readonly KubernetesObject[]
 }
 
-/** An app that was ordered. */
+/** An instance of a managed app. */
 export interface App {
   /** Its name, unique among those of its kind in a namespace. `kubernetes` says which object it is. */
   readonly meta: ObjectMeta
   /**
-   * What is wanted of it, as a JSON object with the fields of its kind; empty unless GetApp was asked
-   * for it.
+   * Desired state as a JSON object with the fields of the app's kind; empty unless requested from
+   * GetApp.
    */
   readonly spec: string
-  /** How it fares. */
+  /** Observed state. */
   readonly status: AppStatus
 }
 
-/** A kind of apps that can be ordered. */
+/** An available kind of managed app. */
 export interface AppKind {
   /** Its name, such as "Postgres". */
   readonly kind: string
-  /** What it is, in a sentence. */
+  /** One-sentence description. */
   readonly description: string
-  /** Whether tokens of tenants may order it; others are for those who run the cluster. */
+  /** Whether tenant tokens may create apps of this kind; otherwise only administrators can. */
   readonly forTenants: boolean
-  /** Schema of the spec, as a JSON object in the words of OpenAPI 3; empty in lists. */
+  /** OpenAPI 3 schema of the spec, as JSON; empty in lists. */
   readonly schema: string
-  /** A spec that shows what it can do, as a JSON object; empty in lists. */
+  /** Example spec as JSON; empty in lists. */
   readonly example: string
 }
 
@@ -61,11 +61,11 @@ export interface AppKind {
 export interface BundleComponent {
   /** Its name, such as "cert-manager". */
   readonly name: string
-  /** Where it is. */
+  /** Kubernetes namespace. */
   readonly namespace: string
   /** Version of its chart. */
   readonly version: string
-  /** How far it is. */
+  /** Current phase. */
   readonly state: ComponentState
   /** Why it fails, or what it waits for; may be empty. */
   readonly message: string
@@ -75,6 +75,6 @@ export interface BundleComponent {
 export interface AppSecretEntry {
   /** Its key, such as the name of a user. */
   readonly key: string
-  /** Its value; of one that is no text in base64. */
+  /** The value; base64-encoded if it is not text. */
   readonly value: string
 }

@@ -1,71 +1,68 @@
 // Made of keelson/v1/bridge.proto by `make gen`.
 import { type ObjectMeta } from './common.ts'
 
-/** What forwards the packets of a bridge. */
+/** Open vSwitch datapath type. */
 export type BridgeDatapath = 'System' | 'Userspace'
 
-/** Life of a bridge. */
+/** Lifecycle phase of a bridge. */
 export type BridgePhase = 'Pending' | 'Ready' | 'Failed' | 'Deleting'
 
-/** How a bond uses its links. */
+/** Bonding mode. */
 export type BondMode = 'ActiveBackup' | 'BalanceSlb' | 'BalanceTcp'
 
-/** Whether a bond agrees with the switch on its links (IEEE 802.1AX). */
+/** LACP mode of a bond (IEEE 802.1AX). */
 export type LacpMode = 'Off' | 'Active' | 'Passive'
 
-/**
- * Network devices that are one port of a bridge. Open vSwitch has its own: the kernel needs no
- * module for them.
- */
+/** An Open vSwitch bond. It does not need the kernel's bonding module. */
 export interface BridgeBond {
   /** Name, at most 15 characters. */
   readonly name: string
-  /** Two or more network devices of the host. */
+  /** Two or more network devices of the node. */
   readonly links: readonly string[]
-  /** How it uses them. */
+  /** Bonding mode. */
   readonly mode: BondMode
-  /** Whether it agrees with the switch on them. */
+  /** LACP mode. */
   readonly lacp: LacpMode
 }
 
-/** What is wanted of a bridge. */
+/** Desired state of a bridge. */
 export interface BridgeSpec {
-  /** Host that has it; stays as created. */
+  /** Node of the bridge. Immutable. */
   readonly node: string
-  /** Network devices of the host in it, such as "eth1". One that leads to the coordinator needs "trial". */
+  /** Interfaces to add as ports, such as "eth1". The management interface requires "trial". */
   readonly ports: readonly string[]
-  /** What forwards its packets. */
+  /** Datapath type. */
   readonly datapath: BridgeDatapath
-  /** Bonds in it. */
+  /** Bonded ports. */
   readonly bonds?: readonly BridgeBond[]
   /**
-   * VLAN that a port or bond is in, 1 to 4094, by its name: packets leave it without a tag. Others
-   * carry every VLAN, with tags.
+   * Access VLAN (1 to 4094) by port or bond name; their traffic is untagged. All other ports are
+   * trunks.
    */
   readonly accessVlans?: Readonly<Record<string, number>>
-  /** Largest packet that its devices carry, 1280 to 9216 bytes; absent leaves them as they are. */
+  /** MTU of the bridge's interfaces, 1280 to 9216 bytes; unchanged if absent. */
   readonly mtuBytes?: number
   /**
-   * Takes in the device that leads to the coordinator, too, with its addresses and routes. The host
-   * puts everything back unless a coordinator answers it within a minute.
+   * Allows moving the management interface into the bridge, with its addresses and routes. The node
+   * rolls back unless it reaches a coordinator within a minute.
    */
   readonly trial?: boolean
 }
 
-/** What there is of a bridge. */
+/** Observed state of a bridge. */
 export interface BridgeStatus {
-  /** Where it is in its life. */
+  /** Lifecycle phase. */
   readonly phase: BridgePhase
-  /** Why it is not as wanted, or what it lacks. */
+  /** Description of the current problem, if any. */
   readonly message: string
 }
 
-/** An Open vSwitch bridge on one host. */
+/** An Open vSwitch bridge on one node. */
 export interface Bridge {
-  /** Identity. Names are unique on a host, and are those that Open vSwitch shows. */
+  /** Identity. Names are unique on a node, and are those that Open vSwitch shows. */
   readonly meta: ObjectMeta
-  /** What is wanted. */
+  /** Desired state. */
   readonly spec: BridgeSpec
-  /** What there is. */
+  /** Observed state. */
   readonly status: BridgeStatus
 }

@@ -1,20 +1,20 @@
 // Made of keelson/v1/common.proto by `make gen`.
 
-/** Truth of a condition. */
+/** Status of a condition. */
 export type ConditionStatus = 'True' | 'False' | 'Unknown'
 
 /** What happened to a resource in a watch. */
 export type WatchType = 'Added' | 'Modified' | 'Deleted' | 'Bookmark'
 
-/** An object of Kubernetes. */
+/** Reference to a Kubernetes object. */
 export interface KubernetesObject {
   /** Its kind, such as "VMInstance". */
   readonly kind: string
   /** Its namespace; empty if its kind has none. */
   readonly namespace: string
-  /** Its name. */
+  /** Resource name. */
   readonly name: string
-  /** UID that Kubernetes gave it: one that was deleted and made anew has another. */
+  /** Kubernetes UID, which distinguishes recreated objects of the same name. */
   readonly uid: string
 }
 
@@ -27,7 +27,7 @@ export interface ObjectMeta {
   readonly name: string
   /** UUID given at creation; a deleted and recreated name has another. */
   readonly uid: string
-  /** Tenant that owns the resource; absent for the operator's own. */
+  /** Owning tenant; absent for resources without one. */
   readonly tenant?: string
   /** Key/value pairs for selection, with Kubernetes' syntax for keys and values. */
   readonly labels: Readonly<Record<string, string>>
@@ -37,12 +37,9 @@ export interface ObjectMeta {
   readonly resourceVersion: number
   /** When the resource was created. */
   readonly createdAt: number
-  /** When its deletion was asked for; it disappears once every host has let go of it. */
+  /** When deletion was requested. The resource disappears once every node has removed it. */
   readonly deletionRequestedAt?: number
-  /**
-   * Object of Kubernetes that it was made for, and where its spec is changed; absent if it is
-   * changed here.
-   */
+  /** Kubernetes object that manages the resource's spec; absent if it is managed through this API. */
   readonly kubernetes?: KubernetesObject
 }
 
@@ -52,9 +49,9 @@ export interface Condition {
   readonly type: string
   /** Whether it holds. */
   readonly status: ConditionStatus
-  /** Why, as one CamelCase word for programs. */
+  /** Machine-readable reason in CamelCase. */
   readonly reason: string
-  /** Why, as a sentence with numbers for people. */
+  /** Human-readable explanation. */
   readonly message: string
   /** When status last changed. */
   readonly lastTransitionAt: number

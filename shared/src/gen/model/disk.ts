@@ -1,22 +1,22 @@
 // Made of keelson/v1/disk.proto by `make gen`.
 import { type DiskReading, type PartHealth, type PhysicalDisk } from './hardware.ts'
 
-/** How far a task is. */
+/** Progress of a task. */
 export type DiskTaskPhase = 'Pending' | 'Done' | 'Failed'
 
-/** One disk of a host, as its last hardware report has it. */
+/** One disk of a node, as its last hardware report has it. */
 export interface Disk {
-  /** Host it is in. */
+  /** Node it is in. */
   readonly node: string
-  /** What it is. */
+  /** Hardware details. */
   readonly disk: PhysicalDisk
-  /** How it is; absent if it is not judged. */
+  /** Health verdict; absent if the disk is not evaluated. */
   readonly health?: PartHealth
-  /** What it last told of its state; absent while the host is offline. */
+  /** Latest SMART data; absent while the node is offline. */
   readonly reading?: DiskReading
-  /** Pool that it is part of, by its name on the host; empty for none. */
+  /** Pool that it is part of, by its name on the node; empty for none. */
   readonly pool: string
-  /** Why it must not be pulled now, one sentence each; empty if it can be. */
+  /** Reasons why the disk is not safe to remove; empty if it is safe. */
   readonly pullBlockers: readonly string[]
   /** Until when its locate LED is lit; absent if it is not. */
   readonly locateUntil?: number

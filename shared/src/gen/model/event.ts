@@ -1,6 +1,6 @@
 // Made of keelson/v1/event.proto by `make gen`.
 
-/** Whether an event asks for attention. */
+/** Severity of an event. */
 export type EventType = 'Normal' | 'Warning'
 
 /** One thing that happened. Durable; the last 10000 are kept. */
@@ -9,18 +9,18 @@ export interface Event {
   readonly sequence: number
   /** When it happened. */
   readonly time: number
-  /** Whether it asks for attention. */
+  /** Severity. */
   readonly type: EventType
   /** What happened, as one CamelCase word, such as "VolumeCreated". */
   readonly reason: string
-  /** What it happened to, such as "volume/data". */
+  /** Affected resource, such as "volume/data". */
   readonly subject: string
-  /** What happened, as a sentence with numbers. */
+  /** What happened, as a human-readable sentence. */
   readonly message: string
   /** Who caused it: "user/<name>", "node/<name>" or "controller/<name>". */
   readonly actor: string
-  /** Of a group: how many events it stands for. */
+  /** Number of events in the group, if grouped. */
   readonly count?: number
-  /** Of a group: when the first of them happened. */
+  /** Time of the first event in the group, if grouped. */
   readonly firstTime?: number
 }

@@ -4,7 +4,7 @@ import type * as words from '../../model/words.ts'
 /** How far a section could be read. */
 export type SectionStatus = 'OK' | 'PARTIAL' | 'UNAVAILABLE' | 'STALE'
 
-/** How the machine was started. */
+/** Boot mode of the server. */
 export type BootMode = 'UEFI' | 'BIOS'
 
 /** What a cache holds. */
@@ -34,12 +34,12 @@ export type LinkDuplex = 'FULL' | 'HALF'
 /** How a kernel module is present. */
 export type KernelModuleState = 'LOADED' | 'BUILT_IN' | 'AVAILABLE' | 'MISSING'
 
-/** How a part is. */
+/** Health of a component. */
 export type HealthVerdict = 'OK' | 'WARN' | 'FAILING' | 'FAILED' | 'UNKNOWN'
 
-/** One thing that should have been readable and was not. */
+/** A value that should have been readable but was not. */
 export interface Gap {
-  /** Where it would stand in the facts, such as "bios.version" or "disks[sda].wwid". */
+  /** Field path, such as "bios.version" or "disks[sda].wwid". */
   readonly path: string
   /** Why it is missing, for a person: "/sys/class/dmi/id does not exist". */
   readonly reason: string
@@ -57,13 +57,13 @@ export interface SectionMeta {
   readonly status: SectionStatus
   /** What could not be read, in order of path. */
   readonly gaps: readonly Gap[]
-  /** When it was read, by the host's clock. */
+  /** When it was read, by the node's clock. */
   readonly collectedAt: number
 }
 
-/** Firmware of the machine. */
+/** Firmware of the server. */
 export interface Bios {
-  /** Maker. */
+  /** Manufacturer. */
   readonly vendor?: string
   /** Version. */
   readonly version?: string
@@ -73,7 +73,7 @@ export interface Bios {
 
 /** Main board. */
 export interface Board {
-  /** Maker. */
+  /** Manufacturer. */
   readonly vendor?: string
   /** Model. */
   readonly name?: string
@@ -85,9 +85,9 @@ export interface Board {
   readonly assetTag?: string
 }
 
-/** Case of the machine. */
+/** Server chassis. */
 export interface Chassis {
-  /** Maker. */
+  /** Manufacturer. */
   readonly vendor?: string
   /** Form, such as "Rack Mount Chassis". */
   readonly type?: string
@@ -97,19 +97,22 @@ export interface Chassis {
   readonly assetTag?: string
 }
 
-/** The machine as its maker describes it. Placeholders such as "To be filled by O.E.M." are gaps. */
+/**
+ * The server as its manufacturer describes it. Placeholders such as "To be filled by O.E.M." are
+ * gaps.
+ */
 export interface SystemFacts {
-  /** Maker, such as "Dell Inc.". */
+  /** Manufacturer, such as "Dell Inc.". */
   readonly vendor?: string
   /** Product, such as "PowerEdge R660". */
   readonly product?: string
-  /** The maker's version of the product. */
+  /** The manufacturer's version of the product. */
   readonly version?: string
-  /** The maker's order number. */
+  /** The manufacturer's order number. */
   readonly sku?: string
   /** Family of products. */
   readonly family?: string
-  /** Serial number of the machine (Dell: service tag). */
+  /** Serial number of the server (Dell: service tag). */
   readonly serial?: string
   /** SMBIOS UUID, lower case. */
   readonly uuid?: string
@@ -117,9 +120,9 @@ export interface SystemFacts {
   readonly bios?: Bios
   /** Main board. */
   readonly board?: Board
-  /** Case. */
+  /** Chassis. */
   readonly chassis?: Chassis
-  /** How the machine was started. */
+  /** Boot mode of the server. */
   readonly bootMode?: BootMode
   /** Whether UEFI Secure Boot is on. */
   readonly secureBoot?: boolean
@@ -127,7 +130,7 @@ export interface SystemFacts {
   readonly tpmVersion?: string
   /** Kernel lockdown: none, integrity or confidentiality. */
   readonly lockdown?: string
-  /** Hypervisor the machine runs under, such as "kvm", "vmware" or "unknown"; empty on bare metal. */
+  /** Hypervisor the server runs under, such as "kvm", "vmware" or "unknown"; empty on bare metal. */
   readonly hypervisor?: string
 }
 
@@ -135,7 +138,7 @@ export interface SystemFacts {
 export interface CpuPackage {
   /** The kernel's number of the socket. */
   readonly id: number
-  /** Maker's id, such as "GenuineIntel". */
+  /** Manufacturer's id, such as "GenuineIntel". */
   readonly vendor?: string
   /** Model name. */
   readonly modelName?: string
@@ -159,7 +162,7 @@ export interface CpuPackage {
 
 /** One logical CPU. */
 export interface CpuThread {
-  /** The kernel's number of it. */
+  /** Kernel number. */
   readonly id: number
   /** Whether the kernel uses it. */
   readonly online: boolean
@@ -191,7 +194,7 @@ export interface CpuCache {
   readonly sharedCpus: string
 }
 
-/** Processors. */
+/** CPUs. */
 export interface CpuFacts {
   /** Instruction set, such as "x86_64". */
   readonly architecture?: string
@@ -229,7 +232,7 @@ export interface HugePages {
 
 /** One NUMA node. */
 export interface NumaNode {
-  /** The kernel's number of it. */
+  /** Kernel number. */
   readonly id: number
   /** Logical CPUs, as a list such as "0-15,32-47"; empty for a node of memory alone. */
   readonly cpus: string
@@ -241,7 +244,7 @@ export interface NumaNode {
   readonly hugePages: readonly HugePages[]
 }
 
-/** Memory and CPUs by distance. */
+/** NUMA topology. */
 export interface NumaFacts {
   /** In order of number. */
   readonly nodes: readonly NumaNode[]
@@ -253,7 +256,7 @@ export interface Dimm {
   readonly locator: string
   /** Bank, such as "Bank 0". */
   readonly bank?: string
-  /** Size in bytes; absent if the firmware does not tell. */
+  /** Size in bytes; absent if the firmware does not report it. */
   readonly sizeBytes?: number
   /** Technology, such as "DDR5". */
   readonly type?: string
@@ -265,7 +268,7 @@ export interface Dimm {
   readonly speedMts?: number
   /** Speed it runs at, in mega-transfers per second. */
   readonly configuredMts?: number
-  /** Maker, as the firmware writes it. */
+  /** Manufacturer, as the firmware writes it. */
   readonly manufacturer?: string
   /** Part number. */
   readonly partNumber?: string
@@ -273,7 +276,7 @@ export interface Dimm {
   readonly serial?: string
   /** Ranks. */
   readonly rank?: number
-  /** The part of its size that outlasts a power cut (NVDIMM); absent for plain memory. */
+  /** Persistent (NVDIMM) part of the size; absent for ordinary memory. */
   readonly persistentBytes?: number
 }
 
@@ -286,7 +289,7 @@ export interface MemoryFacts {
    * a size in it is unknown.
    */
   readonly installedBytes?: number
-  /** What modules keep over a power cut, in bytes: no memory for machines. Absent if there is none. */
+  /** Persistent memory in bytes, which is not available to VMs; absent if there is none. */
   readonly persistentBytes?: number
   /** Slots on the board. */
   readonly slots?: number
@@ -296,13 +299,13 @@ export interface MemoryFacts {
   readonly dimms: readonly Dimm[]
   /** Locators of slots without a module. */
   readonly emptySlots: readonly string[]
-  /** Huge pages reserved on the whole host, in order of size. */
+  /** Huge pages reserved on the whole node, in order of size. */
   readonly hugePages: readonly HugePages[]
 }
 
-/** One way to a disk. */
+/** One path to a disk. */
 export interface DiskPath {
-  /** The kernel's name of it, such as "sdb"; of NVMe multipath the controller, such as "nvme0". */
+  /** Kernel name, such as "sdb"; of NVMe multipath the controller, such as "nvme0". */
   readonly kernelName: string
   /** Device number, such as "8:16"; absent for an NVMe controller. */
   readonly deviceNumber?: string
@@ -359,7 +362,7 @@ export interface DiskPartition {
   readonly uuid?: string
   /** GPT name of the partition. */
   readonly label?: string
-  /** What is on it, in the words of blkid: "ext4", "vfat", "LVM2_member"; absent if not known. */
+  /** Content type as reported by blkid: "ext4", "vfat", "LVM2_member"; absent if unknown. */
   readonly content?: string
   /** Where it is mounted. */
   readonly mountPoint?: string
@@ -369,17 +372,17 @@ export interface DiskPartition {
 
 /** One disk. */
 export interface PhysicalDisk {
-  /** Stable identity, unique on the host, such as "serial:KCD8XRUG3T84:7350A0QD"; see identity. */
+  /** Stable identity, unique on the node, such as "serial:KCD8XRUG3T84:7350A0QD"; see identity. */
   readonly uid: string
   /** Where the identity comes from. */
   readonly identity: DiskIdentity
   /** The kernel's name at present, such as "nvme0n1"; of several paths the first. */
   readonly kernelName: string
-  /** Every way to the disk: one, or more with multipath. */
+  /** Paths to the disk; several with multipath. */
   readonly paths: readonly DiskPath[]
   /** Links below /dev that udev made, such as "/dev/disk/by-path/pci-0000:00:1f.2-ata-1", sorted. */
   readonly links: readonly string[]
-  /** Maker, where the disk tells it apart from the model. */
+  /** Manufacturer, if reported separately from the model. */
   readonly vendor?: string
   /** Model. */
   readonly model?: string
@@ -389,7 +392,7 @@ export interface PhysicalDisk {
   readonly wwid?: string
   /** Firmware revision. */
   readonly firmware?: string
-  /** How it is reached. */
+  /** Transport protocol. */
   readonly transport?: DiskTransport
   /** Size in bytes. */
   readonly sizeBytes?: number
@@ -415,7 +418,7 @@ export interface PhysicalDisk {
   readonly readOnly?: boolean
   /** NUMA node it is nearest to. */
   readonly numaNode?: number
-  /** Bay it sits in, where an enclosure tells. */
+  /** Drive bay, if the enclosure reports it. */
   readonly bay?: DiskBay
   /** Controller's view, for a RAID volume. */
   readonly raid?: RaidVolume
@@ -434,17 +437,17 @@ export interface PhysicalDisk {
 }
 
 /**
- * One disk behind a hardware RAID controller. Which volume it belongs to, only the controller's own
- * tools tell.
+ * A disk behind a hardware RAID controller. Its RAID volume is known only to the controller's
+ * tools.
  */
 export interface ControllerDisk {
-  /** Stable identity, unique on the host, made as that of PhysicalDisk. */
+  /** Stable identity, unique on the node, made as that of PhysicalDisk. */
   readonly uid: string
   /** PCI address of the controller. */
   readonly controller?: string
   /** How smartctl names it: "megaraid,0". */
   readonly device: string
-  /** Maker. */
+  /** Manufacturer. */
   readonly vendor?: string
   /** Model. */
   readonly model?: string
@@ -502,7 +505,7 @@ export interface LinkBridge {
 export interface LinkVlan {
   /** VLAN id, 1 to 4094. */
   readonly id: number
-  /** Link below. */
+  /** Parent link. */
   readonly parent?: string
 }
 
@@ -524,7 +527,7 @@ export interface LinkSriov {
   readonly enabledFunctions?: number
 }
 
-/** The port at the other end of a cable. What it tells of itself by LLDP (IEEE 802.1AB). */
+/** An LLDP neighbor (IEEE 802.1AB). */
 export interface LinkNeighbour {
   /** Id of the switch, most often a MAC address. */
   readonly chassisId: string
@@ -534,7 +537,7 @@ export interface LinkNeighbour {
   readonly portId: string
   /** Description of its port. */
   readonly portDescription?: string
-  /** VLAN of packets without a tag. */
+  /** Native VLAN. */
   readonly vlanId?: number
   /** Largest frame the port takes in bytes, its header included. */
   readonly maxFrameBytes?: number
@@ -542,7 +545,7 @@ export interface LinkNeighbour {
 
 /** One network link. */
 export interface NetworkLink {
-  /** The kernel's name of it. */
+  /** Kernel name. */
   readonly name: string
   /** Kind. */
   readonly kind: LinkKind
@@ -550,15 +553,15 @@ export interface NetworkLink {
   readonly mac?: string
   /** Address burnt into the adapter, lower case. */
   readonly permanentMac?: string
-  /** Largest packet in bytes. */
+  /** MTU in bytes. */
   readonly mtu?: number
-  /** Whether an administrator set it up. */
+  /** Whether the link is administratively up. */
   readonly adminUp?: boolean
-  /** Whether there is a signal from the other side; absent while it is set down. */
+  /** Whether the link has carrier; absent while it is administratively down. */
   readonly carrier?: boolean
   /** Operational state (RFC 2863), such as "up", "down" or "lowerlayerdown". */
   readonly operstate?: string
-  /** Speed in Mbit/s; absent while there is no carrier or the driver does not tell. */
+  /** Speed in Mbit/s; absent while there is no carrier or the driver does not report it. */
   readonly speedMbps?: number
   /** Duplex. */
   readonly duplex?: LinkDuplex
@@ -592,15 +595,15 @@ export interface NetworkLink {
   readonly sriov?: LinkSriov
   /** PCI address of the physical function, for a virtual function. */
   readonly physicalFunction?: string
-  /** The port at the other end of the cable, as it tells by LLDP. */
+  /** LLDP neighbor. */
   readonly neighbour?: LinkNeighbour
-  /** IP addresses of the host on it, without those that only count on the link. */
+  /** IP addresses on the link, excluding link-local ones. */
   readonly ipAddresses?: readonly string[]
 }
 
 /** Network links. */
 export interface NicFacts {
-  /** Every link but those that come and go with guests and pods (tap, veth), in order of name. */
+  /** All links except those of VMs and pods (tap, veth), sorted by name. */
   readonly links: readonly NetworkLink[]
 }
 
@@ -629,9 +632,8 @@ export interface PciDevice {
   /** Label of the slot it is plugged into. */
   readonly slot?: string
   /**
-   * Speed of the link in GT/s when there is work. Links slow down at rest, so a speed below what both
-   * ends can is told only when the link was not seen faster for a day; absent until then, and for
-   * display devices, which rest longer.
+   * Link speed under load in GT/s. Idle links slow down, so a reduced speed is reported only after
+   * a day without a faster one. Absent until then, and for display devices.
    */
   readonly linkGts?: number
   /** Lanes in use. */
@@ -652,7 +654,7 @@ export interface PciDevice {
 export interface Gpu {
   /** PCI address. */
   readonly pciAddress: string
-  /** Maker. */
+  /** Manufacturer. */
   readonly vendor?: string
   /** Model. */
   readonly model?: string
@@ -682,13 +684,13 @@ export interface KernelModule {
   readonly version?: string
 }
 
-/** How the clock is kept. Its offset is a reading. */
+/** Time synchronization settings. The offset is in ClockReading. */
 export interface ClockFacts {
-  /** What the kernel counts time with, such as "tsc". */
+  /** Kernel clock source, such as "tsc". */
   readonly source?: string
-  /** Service that keeps it in step, such as "systemd-timesyncd" or "chrony"; empty if none is seen. */
+  /** Time service, such as "systemd-timesyncd" or "chrony"; empty if none is detected. */
   readonly service?: string
-  /** Whether it is in step. */
+  /** Whether the clock is synchronized. */
   readonly synchronized?: boolean
 }
 
@@ -716,29 +718,29 @@ export interface OsFacts {
   readonly modules: readonly KernelModule[]
   /** Whether /dev/kvm is there. */
   readonly kvmDevice?: boolean
-  /** Whether guests may run guests. */
+  /** Whether nested virtualization is enabled. */
   readonly kvmNested?: boolean
-  /** Whether the clock is kept in step with others, and by what. */
+  /** Time synchronization. */
   readonly clock?: ClockFacts
   /** Watchdog timers by the name of their driver, sorted. */
   readonly watchdogs: readonly string[]
 }
 
-/** The management controller of the machine. */
+/** The server's baseboard management controller (BMC). */
 export interface BmcFacts {
-  /** Whether there is one that the kernel can speak to. */
+  /** Whether a BMC is accessible from the kernel. */
   readonly present: boolean
   /** Address in the management network. */
   readonly address?: string
   /** Where the address comes from: "static", "dhcp", … */
   readonly addressSource?: string
-  /** Hardware address of its port, lower case. */
+  /** MAC address of its port, lower case. */
   readonly mac?: string
   /** VLAN of its port; 0 for none. */
   readonly vlanId?: number
   /** Version of its firmware. */
   readonly firmware?: string
-  /** Maker. */
+  /** Manufacturer. */
   readonly vendor?: string
   /** Product. */
   readonly product?: string
@@ -750,23 +752,23 @@ export interface BmcFacts {
 export interface HealthReason {
   /** Stable code, such as "disk-media-errors-grow". */
   readonly code: string
-  /** The reason in a sentence, without numbers that move. */
+  /** Human-readable reason, without volatile values. */
   readonly message: string
 }
 
 /** The verdict on one part. */
 export interface PartHealth {
-  /** Which part; see the list it is in. */
+  /** Component ID; its format depends on the list. */
   readonly id: string
   /** The verdict: the worst of the reasons. */
   readonly verdict: HealthVerdict
-  /** What led to it, the worst first; empty for OK. */
+  /** Reasons for the verdict, worst first; empty for OK. */
   readonly reasons: readonly HealthReason[]
 }
 
 /**
- * Verdicts on parts of the host. They change when a part's state does, never with the numbers that
- * led to them: those are in HardwareReadings. A part that is not listed is not judged.
+ * Health verdicts for the node's components. They change only with a component's state; the
+ * underlying metrics are in HardwareReadings. Unlisted components are not evaluated.
  */
 export interface HealthFacts {
   /** Disks, those behind RAID controllers included, by their uid. */
@@ -777,7 +779,7 @@ export interface HealthFacts {
   readonly links: readonly PartHealth[]
   /** PCI devices with a link of their own, by address. */
   readonly pciDevices: readonly PartHealth[]
-  /** What the management controller tells of power supplies, fans, temperatures and its event log. */
+  /** Power supplies, fans, temperatures and event log, as reported by the BMC. */
   readonly bmc?: PartHealth
 }
 
@@ -805,9 +807,9 @@ export interface LoadReading {
   readonly fifteenMinutes: number
 }
 
-/** How well the clock is kept. */
+/** Clock synchronization metrics. */
 export interface ClockReading {
-  /** Whether it is in step. */
+  /** Whether the clock is synchronized. */
   readonly synchronized?: boolean
   /** How far it is ahead of its reference, in microseconds. */
   readonly offsetUs?: number
@@ -845,15 +847,18 @@ export interface LinkReading {
   readonly sentBytes?: number
 }
 
-/** State of one disk (SMART). Counters are of the disk's whole life; what it does not tell is absent. */
+/** SMART data of one disk. Counters cover its lifetime; unreported values are absent. */
 export interface DiskReading {
   /** Uid of the disk. */
   readonly uid: string
-  /** When the disk was asked, by the host's clock; a disk is asked rarely, and never woken. */
+  /**
+   * Collection time by the node's clock. Disks are polled infrequently and never woken from
+   * standby.
+   */
   readonly collectedAt: number
   /** Temperature in degrees Celsius. */
   readonly temperatureCelsius?: number
-  /** Time under power in hours. */
+  /** Power-on hours. */
   readonly powerOnHours?: number
   /** Part of the rated endurance that is used, in percent; may be more than 100. */
   readonly wearUsedPercent?: number
@@ -865,11 +870,11 @@ export interface DiskReading {
   readonly reallocatedSectors?: number
   /** Sectors that could not be read and wait to be written. */
   readonly pendingSectors?: number
-  /** Transfers that came damaged over the cable. */
+  /** Interface CRC errors. */
   readonly crcErrors?: number
-  /** Times power went before the disk was told. */
+  /** Number of unsafe shutdowns. */
   readonly unsafeShutdowns?: number
-  /** Data written by the host, in bytes. */
+  /** Data written by the node, in bytes. */
   readonly bytesWritten?: number
 }
 
@@ -883,7 +888,7 @@ export interface MemoryModuleReading {
   readonly id: string
   /** Errors that were corrected. */
   readonly correctableErrors: number
-  /** Errors that were not. */
+  /** Uncorrectable errors. */
   readonly uncorrectableErrors: number
 }
 
@@ -897,22 +902,22 @@ export interface BmcSensor {
   readonly unit: string
   /**
    * What it belongs to and which of these, such as "power supply 2"; absent if the controller does
-   * not tell.
+   * not report it.
    */
   readonly part?: string
 }
 
 /** What the management controller measures. */
 export interface BmcReading {
-  /** When it was asked, by the host's clock; it is slow and asked rarely. */
+  /** Collection time by the node's clock. The BMC is polled infrequently. */
   readonly collectedAt: number
   /** Sensors that measure something, in the controller's order. */
   readonly sensors: readonly BmcSensor[]
-  /** Use of its event log in percent; a full log forgets what happens. */
+  /** Event log usage in percent; a full log loses events. */
   readonly eventLogUsedPercent?: number
 }
 
-/** How fast counters of a port grow. */
+/** Traffic rates of a port. */
 export interface PortRates {
   /** Bytes that it receives each second. */
   readonly receivedBytesPerSecond: number
@@ -920,103 +925,100 @@ export interface PortRates {
   readonly sentBytesPerSecond: number
 }
 
-/**
- * Counters of one port since it was plugged in, as its machine sees them: what it received was sent
- * to it.
- */
+/** Counters of one port since it was attached, from the VM's point of view. */
 export interface PortReading {
   /** Id of the port, as NetworkPort has it. */
   readonly id: string
-  /** Bytes that it received. */
+  /** Bytes received by the VM. */
   readonly receivedBytes: number
-  /** Bytes that it sent. */
+  /** Bytes sent by the VM. */
   readonly sentBytes: number
-  /** Packets that it received. */
+  /** Packets received by the VM. */
   readonly receivedPackets: number
-  /** Packets that it sent. */
+  /** Packets sent by the VM. */
   readonly sentPackets: number
-  /** Packets to it that the switch threw away. */
+  /** Dropped packets to the VM. */
   readonly receivedDrops: number
-  /** Packets from it that the switch threw away. */
+  /** Dropped packets from the VM. */
   readonly sentDrops: number
-  /** Packets to it that could not be handed over. */
+  /** Errors on packets to the VM. */
   readonly receivedErrors: number
-  /** Packets from it that came damaged. */
+  /** Errors on packets from the VM. */
   readonly sentErrors: number
-  /** How fast they grew since they were last told; absent the first time. Agents leave it out. */
+  /** Rates since the previous report, computed by the coordinator; absent for the first report. */
   readonly rates?: PortRates
 }
 
-/** Counters of the ports of networks on a host. */
+/** Counters of the ports of networks on a node. */
 export interface PortReadings {
-  /** When they were read, by the host's clock. */
+  /** When they were read, by the node's clock. */
   readonly collectedAt: number
   /** In order of id. */
   readonly ports: readonly PortReading[]
 }
 
-/** How fast counters of a machine grow. */
+/** Usage rates of a VM. */
 export interface MachineRates {
-  /** Processors that it keeps busy: 1.5 is one, and another half of the time. */
+  /** Average number of busy CPUs, such as 1.5. */
   readonly cpus: number
   /** Bytes that it reads each second. */
   readonly diskReadBytesPerSecond: number
   /** Bytes that it writes each second. */
   readonly diskWrittenBytesPerSecond: number
-  /** Times that it reads each second. */
+  /** Read IOPS. */
   readonly diskReadsPerSecond: number
-  /** Times that it writes each second. */
+  /** Write IOPS. */
   readonly diskWritesPerSecond: number
-  /** Bytes that come to it each second. */
+  /** Bytes received per second. */
   readonly receivedBytesPerSecond: number
   /** Bytes that it sends each second. */
   readonly sentBytesPerSecond: number
 }
 
-/** What one machine uses. Counters are since it was started. */
+/** Resource usage of one VM. Counters start when the VM starts. */
 export interface MachineReading {
-  /** Uid of the machine. */
+  /** Uid of the VM. */
   readonly uid: string
-  /** Processor time in seconds. */
+  /** CPU time in seconds. */
   readonly cpuSeconds: number
-  /** Memory of the host that it takes, in bytes. */
+  /** Host memory used, in bytes. */
   readonly memoryBytes: number
-  /** Memory that is in use within it, without caches, in bytes; absent if it does not tell. */
+  /** Memory in use in the guest, excluding caches, in bytes; absent if the guest does not report it. */
   readonly guestMemoryBytes?: number
   /** Bytes read from its disks. */
   readonly diskReadBytes: number
-  /** Bytes written to them. */
+  /** Bytes written to its disks. */
   readonly diskWrittenBytes: number
-  /** Times it read. */
+  /** Disk read operations. */
   readonly diskReads: number
-  /** Times it wrote. */
+  /** Disk write operations. */
   readonly diskWrites: number
-  /** Bytes that came to it over its networks. */
+  /** Bytes received on all interfaces. */
   readonly receivedBytes: number
-  /** Bytes that it sent. */
+  /** Bytes sent by the VM. */
   readonly sentBytes: number
-  /** How fast these grew since they were last told; absent the first time. Agents leave it out. */
+  /** Rates since the previous report, computed by the coordinator; absent for the first report. */
   readonly rates?: MachineRates
 }
 
-/** What the machines of a host use. */
+/** Resource usage of a node's VMs. */
 export interface MachineReadings {
-  /** When they were read, by the host's clock. */
+  /** When they were read, by the node's clock. */
   readonly collectedAt: number
-  /** Those that run. */
+  /** Running VMs. */
   readonly machines: readonly MachineReading[]
   /**
-   * Names of machines that somebody else runs in the libvirt of the host, separated by commas; at most
-   * 20. Absent if there are none.
+   * Comma-separated names of up to 20 libvirt domains that Keelson does not manage; absent if there
+   * are none.
    */
   readonly foreignMachines?: string
 }
 
-/** What moves by itself. Sent with heartbeats, kept in memory only. */
+/** Volatile metrics, sent with heartbeats. */
 export interface HardwareReadings {
-  /** Name of the host. */
+  /** Name of the node. */
   readonly node: string
-  /** When they were read, by the host's clock. */
+  /** When they were read, by the node's clock. */
   readonly collectedAt: number
   /** Memory. */
   readonly memory?: MemoryReading
@@ -1032,14 +1034,14 @@ export interface HardwareReadings {
   readonly links: readonly LinkReading[]
   /** What could not be read. */
   readonly gaps: readonly Gap[]
-  /** One entry per disk that tells its state, those behind RAID controllers included. */
+  /** One entry per disk with SMART data, including disks behind RAID controllers. */
   readonly disks: readonly DiskReading[]
   /** One entry per memory module whose errors the kernel counts. */
   readonly memoryModules: readonly MemoryModuleReading[]
   /** What the management controller measures. */
   readonly bmc?: BmcReading
-  /** Ports of networks. Agents tell of them once a minute; the coordinator keeps what they said last. */
+  /** Latest counters of network ports, which agents report once a minute. */
   readonly ports?: PortReadings
-  /** Machines that the host runs. */
+  /** VMs that the node runs. */
   readonly machines?: MachineReadings
 }

@@ -1,7 +1,7 @@
 // Made of keelson/v1/hardware_history.proto by `make gen`.
 import type * as words from '../../model/words.ts'
 
-/** A part that became another one. */
+/** A change of one component. */
 export interface PartChange {
   /** The part, such as "memory slot A2". */
   readonly part: string
@@ -9,13 +9,13 @@ export interface PartChange {
   readonly before: string
   /** What it became; "-" if there is none any more. */
   readonly after: string
-  /** When the host was last seen with what was before, by the coordinator's clock. */
+  /** When the old value was last seen, by the coordinator's clock. */
   readonly lastSeenAt: number
-  /** When it was first seen with what came after. */
+  /** When the new value was first seen. */
   readonly firstSeenAt: number
 }
 
-/** The parts of one hardware section, and how they came to be. */
+/** Components of one hardware section and their change history. */
 export interface SectionTimeline {
   /** Name of the section, such as "memory". */
   readonly section: words.SectionName
@@ -30,7 +30,7 @@ export interface SectionTimeline {
   readonly changes: readonly PartChange[]
 }
 
-/** A reading at one time. */
+/** One sample of a metric. */
 export interface ReadingPoint {
   /** When it was reported, by the coordinator's clock, to the interval. */
   readonly time: number
@@ -38,11 +38,11 @@ export interface ReadingPoint {
   readonly value: number
 }
 
-/** One reading over time. */
+/** Time series of one metric. */
 export interface ReadingSeries {
   /**
-   * Of a host where it stands in HardwareReadings, such as "memory.availableBytes" or
-   * "links[eth0].carrierChanges"; of others where it stands in their status.
+   * Field path in HardwareReadings for a node, such as "memory.availableBytes" or
+   * "links[eth0].carrierChanges", or in the status of another resource.
    */
   readonly name: string
   /** Values, the oldest first; a time without a report has none. */

@@ -1,57 +1,54 @@
 // Made of keelson/v1/image.proto by `make gen`.
 import { type ObjectMeta } from './common.ts'
 
-/** Life of an image. */
+/** Lifecycle phase of an image. */
 export type ImagePhase = 'Pending' | 'Ready' | 'Failed' | 'Deleting'
 
-/** What is wanted of an image. It stays as created. */
+/** Desired state of an image. Immutable. */
 export interface ImageSpec {
   /**
-   * Where hosts get it, by HTTP or HTTPS: qcow2, or a raw disk. Without user and password. Empty
-   * for a file that was uploaded, which sha256 names.
+   * HTTP or HTTPS URL of a qcow2 or raw image, without credentials. Empty for an uploaded file,
+   * which sha256 identifies.
    */
   readonly url: string
-  /** SHA-256 of the file in hexadecimal; empty if sha512 tells it. No host uses another file. */
+  /** SHA-256 of the file in hexadecimal; empty if sha512 is set. Every node verifies it. */
   readonly sha256: string
-  /** SHA-512 of the file in hexadecimal; empty if sha256 tells it. */
+  /** SHA-512 of the file in hexadecimal; empty if sha256 is set. */
   readonly sha512: string
 }
 
-/** A copy of an image in a pool: a volume that only clones are made of. */
+/** A cached copy of an image in a pool: a volume that is only used as a clone source. */
 export interface ImageCopy {
   /** Name of the volume. */
   readonly volume: string
-  /** Whether all of the image is on it. */
+  /** Whether the copy is complete. */
   readonly written: boolean
-  /** How far it is, or what its host lacks. */
+  /** Progress or error message from the node. */
   readonly message: string
 }
 
-/** What there is of an image. */
+/** Observed state of an image. */
 export interface ImageStatus {
-  /** Life of the image. */
+  /** Lifecycle phase of the image. */
   readonly phase: ImagePhase
-  /** How far it is, or what is wrong with it. */
+  /** Progress or error message. */
   readonly message: string
   /** Size of its disk, as a guest sees it; 0 until it was checked. */
   readonly sizeBytes: number
   /** "qcow2" or "raw"; empty until it was checked. */
   readonly format: string
-  /** Host that checks it; empty once that is done. */
+  /** Node that checks it; empty once that is done. */
   readonly node: string
-  /** Its copies, in the order in which they were needed. */
+  /** Cached copies, in order of first use. */
   readonly copies: readonly ImageCopy[]
 }
 
-/**
- * The disk of a system as somebody publishes it. Each pool that needs it gets a copy, from which volumes
- * are cloned.
- */
+/** A VM disk image. Each pool that needs it caches a copy, from which volumes are cloned. */
 export interface Image {
-  /** Identity. */
+  /** Resource metadata. */
   readonly meta: ObjectMeta
-  /** What is wanted. */
+  /** Desired state. */
   readonly spec: ImageSpec
-  /** What there is. */
+  /** Observed state. */
   readonly status: ImageStatus
 }

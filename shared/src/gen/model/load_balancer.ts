@@ -6,59 +6,56 @@ import { type ObjectMeta } from './common.ts'
 export interface LoadBalancerPort {
   /** TCP or UDP. */
   readonly protocol: TrafficProtocol
-  /** Port at the address. */
+  /** Port on the virtual IP. */
   readonly port: number
-  /** Port of the machines; 0 for the same. */
+  /** Backend port; 0 means the same as port. */
   readonly targetPort: number
 }
 
-/** What is wanted of a load balancer. */
+/** Desired state of a load balancer. */
 export interface LoadBalancerSpec {
-  /** Router whose networks have the machines. It stays as created, and so does `network`. */
+  /** Router of the backend VMs' networks. Immutable, as is `network`. */
   readonly router: string
-  /**
-   * The network of the router that the address is in; empty for the one outside that the router's
-   * exit leads to.
-   */
+  /** Network of the virtual IP; empty for the router's external network. */
   readonly network: string
-  /** The address; empty lets the coordinator choose. */
+  /** Virtual IP; empty allocates one. */
   readonly address: string
-  /** The machines: those of its tenant whose labels match this Kubernetes selector; empty matches all. */
+  /** Label selector for the backends among the tenant's VMs; empty matches all. */
   readonly machineSelector: string
-  /** What is dealt out, at most 64. */
+  /** Ports to balance, at most 64. */
   readonly ports: readonly LoadBalancerPort[]
-  /** Whether machines get their part without being asked, every few seconds, whether they answer. */
+  /** Disables backend health checks. */
   readonly unchecked: boolean
 }
 
-/** A machine behind a load balancer. */
+/** A VM behind a load balancer. */
 export interface LoadBalancerMachine {
-  /** Its name. */
+  /** Resource name. */
   readonly name: string
-  /** Address that packets go to. */
+  /** Backend address. */
   readonly address: string
-  /** Why it gets nothing; empty if it gets its part. */
+  /** Why the backend receives no traffic; empty if it is healthy. */
   readonly message: string
 }
 
-/** What there is of a load balancer. */
+/** Observed state of a load balancer. */
 export interface LoadBalancerStatus {
-  /** Its address. */
+  /** Virtual IP. */
   readonly address: string
-  /** Machines that it deals to, in order of name. */
+  /** Backend VMs, sorted by name. */
   readonly machines: readonly LoadBalancerMachine[]
 }
 
 /**
- * One address that stands for several machines. Each host deals out what its own machines send there;
- * what comes from outside is dealt out by the host of the router's exit. A connection stays with the
- * machine that it began with.
+ * A virtual IP that balances connections over backend VMs. Each node balances traffic from its own
+ * VMs, and the router's gateway node balances external traffic. A connection stays with one
+ * backend.
  */
 export interface LoadBalancer {
-  /** Identity. */
+  /** Resource metadata. */
   readonly meta: ObjectMeta
-  /** What is wanted. */
+  /** Desired state. */
   readonly spec: LoadBalancerSpec
-  /** What there is. */
+  /** Observed state. */
   readonly status: LoadBalancerStatus
 }

@@ -2,24 +2,24 @@
 import { type Condition, type ObjectMeta } from './common.ts'
 import { type PortReading } from './hardware.ts'
 
-/** How a network travels between hosts. */
+/** Network type. */
 export type NetworkKind = 'Vxlan' | 'Geneve' | 'Vlan' | 'Flat'
 
-/** Life of a network. */
+/** Lifecycle phase of a network. */
 export type NetworkPhase = 'Pending' | 'Ready' | 'Degraded' | 'Deleting'
 
-/** Which bridge of some hosts leads to the physical network. */
+/** Maps a physical network to a bridge on selected nodes. */
 export interface BridgeMapping {
-  /** Hosts whose labels match this Kubernetes selector; empty matches all. */
+  /** Nodes whose labels match this Kubernetes selector; empty matches all. */
   readonly nodeSelector: string
   /**
-   * Open vSwitch bridge on these hosts, such as "br-public". It must exist and is never changed,
+   * Open vSwitch bridge on these nodes, such as "br-public". It must exist and is never changed,
    * unless Keelson made it.
    */
   readonly bridge: string
 }
 
-/** A route guests learn. */
+/** A static route announced by DHCP. */
 export interface Route {
   /** Destination, such as "10.30.0.0/16". */
   readonly destination: string
@@ -27,10 +27,7 @@ export interface Route {
   readonly nextHop: string
 }
 
-/**
- * What the network tells guests. Each host answers its own guests, so that no server can fail for
- * all.
- */
+/** DHCP options. Each node serves its own VMs, so there is no central DHCP server. */
 export interface DhcpOptions {
   /** How long a lease lasts, in seconds; 0 means 3600. */
   readonly leaseSeconds: number
@@ -44,7 +41,7 @@ export interface DhcpOptions {
   readonly routes: readonly Route[]
 }
 
-/** Addresses of one family. */
+/** An IPv4 or IPv6 subnet. */
 export interface Subnet {
   /**
    * Network and prefix length, such as "10.20.0.0/24"; must not overlap another subnet of a network
@@ -54,17 +51,20 @@ export interface Subnet {
   /** Address of the gateway within cidr; empty for none. */
   readonly gateway: string
   /**
-   * Ranges that are not given out, such as "10.20.0.1-10.20.0.9" or a single address. The gateway
-   * never is.
+   * Ranges or addresses excluded from allocation, such as "10.20.0.1-10.20.0.9". The gateway is
+   * always excluded.
    */
   readonly excludedRanges: readonly string[]
-  /** How guests learn their addresses; absent for not at all. */
+  /** DHCP options; absent disables DHCP. */
   readonly dhcp?: DhcpOptions
 }
 
-/** What is wanted of a network. Kind, segment and the families of subnets stay as created. */
+/**
+ * Desired state of a network. The kind, the segment and the IP families of the subnets are
+ * immutable.
+ */
 export interface NetworkSpec {
-  /** How it travels between hosts. */
+  /** Network type. */
   readonly kind: NetworkKind
   /** GENEVE: 1 to 16777215, unique in the cluster; 0 lets the coordinator choose. */
   readonly vni: number
@@ -73,45 +73,41 @@ export interface NetworkSpec {
   /** VLAN and FLAT: name of the physical network, such as "public"; empty for tunnels. */
   readonly physicalNetwork: string
   /**
-   * VLAN and FLAT: which bridge leads to the physical network, on which hosts; the first entry that
-   * matches a host counts, and a host that none matches does not reach the network. Empty leaves it
-   * to the hosts' hardware profiles.
+   * VLAN and FLAT: uplink bridges by node. The first matching entry applies, and a node without a
+   * match cannot reach the network. Empty uses the nodes' hardware profiles.
    */
   readonly bridgeMappings: readonly BridgeMapping[]
-  /** Subnets, at most one IPv4 and one IPv6; without any, addresses are the guests' own affair. */
+  /** At most one IPv4 and one IPv6 subnet. Without subnets, Keelson does no IPAM. */
   readonly subnets: readonly Subnet[]
   /**
-   * Largest packet in bytes, 1280 to 9216; 0 takes 1442 in tunnels and 1500 outside, which pass
-   * between hosts whose links take 1500.
+   * MTU in bytes, 1280 to 9216; 0 means 1442 for overlay and 1500 for external networks, which fits
+   * a link MTU of 1500.
    */
   readonly mtuBytes: number
   /** Whether ports may send from other MAC and IP addresses than their own. */
   readonly allowSpoofing: boolean
   /** Whether ports are kept from each other and reach only the gateway. */
   readonly isolatePorts: boolean
-  /** Whether tenants below the owner may plug machines in. */
+  /** Whether descendant tenants may attach VMs. */
   readonly sharedWithChildren: boolean
   /**
-   * Domain that its machines find each other in, such as "shop.internal": each host answers for
-   * "web.shop.internal" and for the address the other way round. Empty for none.
+   * DNS domain for VM names, such as "shop.internal". Each node answers forward and reverse
+   * queries. Empty for none.
    */
   readonly domain?: string
-  /**
-   * Whether machines may ask their hosts at 169.254.169.254 who they are, and what they are told at
-   * their first boot.
-   */
+  /** Enables the metadata service at 169.254.169.254. */
   readonly metadata?: boolean
 }
 
-/** A network on one host. */
+/** A network on one node. */
 export interface NetworkNode {
-  /** Host. */
+  /** Node. */
   readonly node: string
   /** Bridge it is on. */
   readonly bridge: string
   /** Whether it works. */
   readonly ready: boolean
-  /** What the host says, when it is not well. */
+  /** Problem reported by the node, if any. */
   readonly message: string
 }
 
@@ -119,15 +115,15 @@ export interface NetworkNode {
 export interface SubnetUsage {
   /** The subnet. */
   readonly cidr: string
-  /** Addresses that may be given out; 9007199254740991 (2^53-1) if there are more. */
+  /** Allocatable addresses, capped at 9007199254740991 (2^53-1). */
   readonly totalAddresses: number
-  /** Addresses given out. */
+  /** Allocated addresses. */
   readonly usedAddresses: number
 }
 
-/** What there is of a network. */
+/** Observed state of a network. */
 export interface NetworkStatus {
-  /** Life of the network. */
+  /** Lifecycle phase of the network. */
   readonly phase: NetworkPhase
   /** "Ready" and its reason. */
   readonly conditions: readonly Condition[]
@@ -135,13 +131,13 @@ export interface NetworkStatus {
   readonly vni: number
   /** VLAN in use; 0 if it has none. */
   readonly vlanId: number
-  /** Largest packet, in bytes. */
+  /** MTU in bytes. */
   readonly mtuBytes: number
-  /** Hosts that have it because a machine there is plugged in, in order of name. */
+  /** Nodes with an attached VM, sorted by name. */
   readonly nodes: readonly NetworkNode[]
-  /** How many hosts could have it. */
+  /** Number of nodes that can carry the network. */
   readonly reachableNodeCount: number
-  /** Ports of machines. */
+  /** Ports of VMs. */
   readonly portCount: number
   /** Addresses in each subnet, in the order of the spec. */
   readonly subnets: readonly SubnetUsage[]
@@ -149,41 +145,38 @@ export interface NetworkStatus {
 
 /** A layer 2 network with the addresses on it. */
 export interface Network {
-  /** Identity. */
+  /** Resource metadata. */
   readonly meta: ObjectMeta
-  /** What is wanted. */
+  /** Desired state. */
   readonly spec: NetworkSpec
-  /** What there is. */
+  /** Observed state. */
   readonly status: NetworkStatus
 }
 
-/** A machine's interface, seen from the network. */
+/** A VM's interface, seen from the network. */
 export interface NetworkPort {
-  /** Machine. */
+  /** VM. */
   readonly virtualMachine: string
-  /** Name of the interface in the machine. */
+  /** Name of the interface in the VM. */
   readonly interface: string
-  /** Host it is on; empty while the machine has no place. */
+  /** Node it is on; empty while the VM is not placed. */
   readonly node: string
-  /** Hardware address, unique in the network. */
+  /** MAC address, unique in the network. */
   readonly macAddress: string
-  /** Addresses, unique in the network; kept while the interface exists, wherever the machine moves. */
+  /** Addresses, unique in the network; kept while the interface exists, wherever the VM moves. */
   readonly ipAddresses: readonly string[]
-  /**
-   * What whoever runs the machine writes into `external_ids:iface-id` of its device in Open vSwitch:
-   * that plugs it in.
-   */
+  /** Value for `external_ids:iface-id` that binds an Open vSwitch interface to this port. */
   readonly id?: string
-  /** What went through it, as its host last said; absent if it has said nothing. */
+  /** Latest traffic counters; absent until the node reports them. */
   readonly reading?: PortReading
 }
 
-/** Something that packets meet. */
+/** One step of a trace. */
 export interface TraceStep {
-  /** What it is, such as "security-group/web" or "node/n1". */
+  /** Resource, such as "security-group/web" or "node/n1". */
   readonly subject: string
-  /** Whether they pass. */
+  /** Whether the traffic passes this step. */
   readonly passes: boolean
-  /** Why. */
+  /** Human-readable reason. */
   readonly message: string
 }

@@ -3,36 +3,36 @@ import type * as words from '../../model/words.ts'
 import { type Condition, type ObjectMeta } from './common.ts'
 import { type NodeReplication } from './replication.ts'
 
-/** Liveness of a host's agent, from its session with the coordinator. */
+/** Liveness of a node's agent, from its session with the coordinator. */
 export type NodePhase = 'Pending' | 'Online' | 'Offline'
 
-/** A taint of a host, as in Kubernetes. */
+/** A taint of a node, as in Kubernetes. */
 export interface Taint {
-  /** Key, with the syntax of a label key; unique among the taints of a host with the same effect. */
+  /** Key, with the syntax of a label key; unique among the taints of a node with the same effect. */
   readonly key: string
   /** Value; may be empty. */
   readonly value: string
   /**
-   * "NoSchedule" keeps new work away, "PreferNoSchedule" does if there is room elsewhere,
-   * "NoExecute" keeps new work away too; what is there already stays until it is moved.
+   * "NoSchedule" and "NoExecute" block new placements; "PreferNoSchedule" avoids the node if
+   * another has capacity. Nothing is evicted.
    */
   readonly effect: words.TaintEffect
 }
 
-/** What the operator wants of a host. */
+/** Desired state of a node. */
 export interface NodeSpec {
   /** Whether new replicas and virtual machines may be placed here. */
   readonly schedulable: boolean
   /**
-   * Name of the hardware profile the host should match; empty if none. Whether it does is the
+   * Name of the hardware profile the node should match; empty if none. Whether it does is the
    * condition "Conformant".
    */
   readonly profile: string
-  /** What keeps work away that does not put up with it. */
+  /** Taints, which repel VMs and replicas that do not tolerate them. */
   readonly taints?: readonly Taint[]
 }
 
-/** Countable resources of a host. */
+/** Countable resources of a node. */
 export interface NodeResources {
   /** Logical CPUs, in thousandths. */
   readonly cpuMillis: number
@@ -42,19 +42,19 @@ export interface NodeResources {
   readonly storageBytes: number
 }
 
-/** Somebody's word that a host which does not answer is off: nothing on it runs or writes. */
+/** Manual fencing: a confirmation that an unreachable node is powered off. */
 export interface OffConfirmation {
-  /** When it was given. */
+  /** Time of the request. */
   readonly confirmedAt: number
-  /** Who gave it, such as "user/ada". */
+  /** Who confirmed it, such as "user/ada". */
   readonly actor: string
-  /** Why they know; may be empty. */
+  /** How it was verified; may be empty. */
   readonly reason: string
-  /** Since when the host was silent: the word is about that absence only. */
+  /** Start of the outage to which the confirmation applies. */
   readonly offlineSince: number
 }
 
-/** What the pods of a host ask for together. */
+/** Total resource requests of a node's pods. */
 export interface PodUse {
   /** CPU time, in thousandths of a logical CPU. */
   readonly cpuMillis: number
@@ -62,15 +62,15 @@ export interface PodUse {
   readonly memoryBytes: number
 }
 
-/** What was seen of a host. */
+/** Observed state of a node. */
 export interface NodeStatus {
   /** Liveness. */
   readonly phase: NodePhase
-  /** Further observed facts, "Ready" above all. */
+  /** Current conditions, including "Ready". */
   readonly conditions: readonly Condition[]
-  /** Everything the host has. */
+  /** Total resources of the node. */
   readonly capacity?: NodeResources
-  /** What is left for tenants after the reserve of the host itself. */
+  /** Resources available to tenants after the host reservation. */
   readonly allocatable?: NodeResources
   /** Version of the agent. */
   readonly agentVersion: string
@@ -78,11 +78,11 @@ export interface NodeStatus {
   readonly address: string
   /** Last heartbeat; kept in the coordinator's memory only, absent after its restart. */
   readonly lastSeenAt?: number
-  /** Generation of the desired state the coordinator has for the host. */
+  /** Generation of the desired state the coordinator has for the node. */
   readonly desiredGeneration: number
   /** Generation of the desired state the agent has stored and carried out. */
   readonly appliedGeneration: number
-  /** What the host can do, one word each: "file", "drbd", "kvm", "openvswitch", "zfs", "lvm-thin". */
+  /** What the node can do, one word each: "file", "drbd", "kvm", "openvswitch", "zfs", "lvm-thin". */
   readonly capabilities: readonly string[]
   /** Operating system's name and kernel release, such as "Debian GNU/Linux 12, Linux 6.1.0-25". */
   readonly os: string
@@ -90,131 +90,131 @@ export interface NodeStatus {
   readonly simulated: boolean
   /** Boot id of the running kernel; changes with each reboot. */
   readonly bootId: string
-  /** What replication can do here; absent where the agent drives none. */
+  /** DRBD capabilities; absent if the node has no DRBD support. */
   readonly replication?: NodeReplication
   /** When its last session ended; absent while it has one. */
   readonly offlineSince?: number
-  /** Somebody's word that it is off; absent as soon as its agent is heard again. */
+  /** Manual fencing confirmation; cleared when the agent reconnects. */
   readonly confirmedOff?: OffConfirmation
-  /** What pods of Kubernetes have there; machines get the rest. Absent where nobody reports it. */
+  /** Resources requested by Kubernetes pods, which are unavailable to VMs; absent if not reported. */
   readonly podUse?: PodUse
   /** IP address for snapshot transfers and offline moves; absent if the agent is too old for them. */
   readonly transferAddress?: string
 }
 
-/** A host that runs a Keelson agent. */
+/** A node that runs a Keelson agent. */
 export interface Node {
   /**
    * Identity; labels such as topology.kubernetes.io/zone and topology.kubernetes.io/rack are
    * failure domains.
    */
   readonly meta: ObjectMeta
-  /** What the operator wants. */
+  /** Desired state. */
   readonly spec: NodeSpec
-  /** What was seen. */
+  /** Observed state. */
   readonly status: NodeStatus
 }
 
-/** What is taken, as parts of what there is; more than 1 where more is promised than there is. */
+/** Utilization as fractions of capacity; above 1 when overcommitted. */
 export interface NodeUse {
-  /** Memory that machines and pods have. */
+  /** Share of memory allocated to VMs and pods. */
   readonly memory: number
-  /** CPU time that they have. */
+  /** Share of CPU allocated to VMs and pods. */
   readonly cpu: number
-  /** Written in the pools. */
+  /** Share of pool space that is written. */
   readonly poolWritten: number
-  /** Promised by the pools, of what they may promise. */
+  /** Provisioned share of pool capacity, including overcommit. */
   readonly poolPromised: number
-  /** Memory there is for machines, in bytes. */
+  /** Memory available for VMs, in bytes. */
   readonly memoryBytes: number
   /** Size of the pools in bytes. */
   readonly poolBytes: number
-  /** What the pools may promise in all, in bytes. */
+  /** Total provisionable pool capacity, in bytes. */
   readonly promisableBytes: number
 }
 
-/** A disk as it is seen from outside. */
+/** Summary of one drive bay. */
 export interface BaySummary {
-  /** Bay; empty for a disk inside. */
+  /** Bay; empty for an internal disk. */
   readonly slot: string
   /** Whether it is failing. */
   readonly failing: boolean
 }
 
-/** A host in a few numbers. */
+/** Summary of one node. */
 export interface NodeSummary {
-  /** Its name. */
+  /** Resource name. */
   readonly name: string
   /** Liveness. */
   readonly phase: NodePhase
-  /** Whether new work may be placed there. */
+  /** Whether the node is schedulable. */
   readonly schedulable: boolean
   /** What is wrong with it in one word, such as "DiskFailing"; empty if nothing is. */
   readonly trouble: string
-  /** Why, as a sentence. */
+  /** Human-readable explanation. */
   readonly message: string
-  /** Parts that are taken. */
+  /** Resource utilization. */
   readonly use: NodeUse
-  /** Machines that run or have their place there. */
+  /** Number of VMs placed on the node. */
   readonly machineCount: number
-  /** Copies of volumes there. */
+  /** Number of replicas on the node. */
   readonly replicaCount: number
-  /** Wear of its most worn disk in percent; absent if no disk tells. */
+  /** Wear of its most worn disk in percent; absent if no disk reports it. */
   readonly wearPercent?: number
-  /** Temperature of the air that it takes in, in degrees Celsius; absent if it does not tell. */
+  /** Inlet temperature in degrees Celsius; absent if not reported. */
   readonly inletCelsius?: number
-  /** Power it takes in watts; absent if it does not tell. */
+  /** Power draw in watts; absent if not reported. */
   readonly powerWatts?: number
   /** Its disks in order of their bays. */
   readonly bays: readonly BaySummary[]
 }
 
-/** The hosts of a failure domain together. */
+/** The nodes of a failure domain together. */
 export interface DomainSummary {
   /** Value of the label. */
   readonly domain: string
-  /** How many hosts there are. */
+  /** How many nodes there are. */
   readonly nodeCount: number
-  /** How many of them are not online. */
+  /** Number of nodes that are not online. */
   readonly offlineCount: number
-  /** How many need a person, those that are not online included. */
+  /** Number of nodes that need attention, including offline ones. */
   readonly troubledCount: number
-  /** Parts that are taken. */
+  /** Resource utilization. */
   readonly use: NodeUse
-  /** Power they take in watts, as far as they tell; absent if none does. */
+  /** Total reported power draw in watts; absent if no node reports it. */
   readonly powerWatts?: number
-  /** The hosts in order of name, if they were asked for. */
+  /** The nodes in order of name, if they were requested. */
   readonly nodes: readonly NodeSummary[]
 }
 
-/** One thing that leaves a host. */
+/** One move of a drain. */
 export interface DrainStep {
-  /** What, such as "volume/data" or "vm/web". */
+  /** Resource, such as "volume/data" or "vm/web". */
   readonly subject: string
-  /** Host it goes to. */
+  /** Target node. */
   readonly toNode: string
   /** Bytes to copy. */
   readonly copyBytes: number
 }
 
-/** One thing that cannot leave a host. */
+/** A resource that cannot be moved off a node. */
 export interface DrainBlocker {
-  /** What, such as "volume/data". */
+  /** Resource, such as "volume/data". */
   readonly subject: string
-  /** Why, with what would help. */
+  /** Reason and suggested fix. */
   readonly reason: string
 }
 
-/** Hosts that have their turn together. */
+/** Nodes that are maintained at the same time. */
 export interface MaintenanceStep {
-  /** Their names. */
+  /** Node names. */
   readonly nodes: readonly string[]
-  /** What keeps them from it, one sentence each; empty if nothing does. */
+  /** Blockers; empty if there are none. */
   readonly reasons: readonly string[]
-  /** Volumes that have several copies, and only one that is up to date meanwhile. */
+  /** Replicated volumes left with one up-to-date replica during this step. */
   readonly exposedVolumes: readonly string[]
   /** Bytes to copy before. */
   readonly copyBytes: number
-  /** As long as such things took lately, in milliseconds; absent when there were none. */
+  /** Estimated duration in milliseconds, based on recent runs; absent if there were none. */
   readonly durationMs?: number
 }

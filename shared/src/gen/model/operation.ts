@@ -4,22 +4,22 @@ import { type ObjectMeta } from './common.ts'
 /** What an operation does. */
 export type OperationKind = 'SnapshotCreate' | 'SnapshotRestore' | 'VolumeResize' | 'VolumeMove' | 'Rebalance' | 'ReplicaAdd' | 'VolumeVerify' | 'VolumeRollback' | 'VolumeClone' | 'NodeDrain' | 'PoolDrain' | 'VirtualMachineMove'
 
-/** Life of an operation. */
+/** Lifecycle phase of an operation. */
 export type OperationPhase = 'Running' | 'Succeeded' | 'Failed' | 'Cancelled'
 
-/** A piece of work on one subject. The last 1000 finished ones are kept. */
+/** A long-running operation on one resource. The last 1000 finished ones are kept. */
 export interface Operation {
   /** Identity; names are made by the coordinator. */
   readonly meta: ObjectMeta
-  /** What it does. */
+  /** Operation type. */
   readonly kind: OperationKind
-  /** What it works on, such as "volume/data". */
+  /** Affected resource, such as "volume/data". */
   readonly subject: string
-  /** Life of the operation. */
+  /** Lifecycle phase of the operation. */
   readonly phase: OperationPhase
-  /** Done so far, in hundredths of the whole; 100 when succeeded. */
+  /** Progress in percent; 100 on success. */
   readonly progressPercent: number
-  /** Where it is, or why it ended. */
+  /** Progress or result message. */
   readonly message: string
   /** When it ended; absent while running. */
   readonly finishedAt?: number

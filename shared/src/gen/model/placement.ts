@@ -2,43 +2,43 @@
 import { type NodeVerdict, type PlacementReport } from './placement_report.ts'
 import { type VirtualMachineDemand, type VolumeDemand } from './placement_demand.ts'
 
-/** What happens to a volume or machine. The higher, the worse. */
+/** What happens to a volume or VM. The higher, the worse. */
 export type ImpactKind = 'Restarts' | 'RedundancyReduced' | 'RedundancyLost' | 'Stops' | 'Unavailable' | 'DataLost'
 
 /** What happens when admission would break a guarantee. */
 export type GuaranteeMode = 'Off' | 'Warn' | 'Enforce'
 
-/** How something gets from one place to another. */
+/** Method of a move. */
 export type MoveKind = 'Migrate' | 'Restart' | 'Replica' | 'AddReplica'
 
-/** What a rebalance is for. */
+/** Goal of a rebalance. */
 export type RebalanceObjective = 'Spread' | 'Capacity' | 'Load' | 'Wear'
 
-/** Life of a rebalance. */
+/** Lifecycle phase of a rebalance. */
 export type RebalancePhase = 'Running' | 'Pausing' | 'Paused' | 'Done'
 
-/** Life of a move. */
+/** Lifecycle phase of a move. */
 export type MovePhase = 'Waiting' | 'Running' | 'Done' | 'Skipped' | 'Failed'
 
 /** What a policy applies to. The narrower wins: tenant, its ancestors, class, cluster. */
 export type PolicyScope = 'Cluster' | 'StorageClass' | 'Tenant'
 
-/** What becomes of a host without the label a rule about failure domains needs. */
+/** How to treat a node that lacks a failure domain label. */
 export type MissingLabelAction = 'Refuse' | 'Warn'
 
-/** What one filter says of one host. */
+/** Result of one filter for one node. */
 export interface FilterResult {
   /** Name of the filter. */
   readonly filter: string
-  /** Whether the host passes it. */
+  /** Whether the node passes it. */
   readonly passed: boolean
-  /** Why, with numbers. */
+  /** Human-readable reason. */
   readonly reason: string
 }
 
-/** Why a host was not chosen, filter by filter. */
+/** Why a node was not chosen, filter by filter. */
 export interface WhyNot {
-  /** The host's verdict. */
+  /** The node's verdict. */
   readonly verdict: NodeVerdict
   /** Every filter, also those after the first that rejected it. */
   readonly filters: readonly FilterResult[]
@@ -46,32 +46,32 @@ export interface WhyNot {
   readonly summary: string
 }
 
-/** Something to count. */
+/** A VM or volume size to count. */
 export interface Flavor {
   /** Name in the answer, such as "4cpu,16GiB,100GiB,r2". */
   readonly name: string
-  /** What one of it needs. */
+  /** Requirements of one instance. */
   readonly demand: { readonly type: 'VirtualMachine'; readonly virtualMachine: VirtualMachineDemand } | { readonly type: 'Volume'; readonly volume: VolumeDemand }
 }
 
 /** A count and what limits it. */
 export interface CapacityCount {
-  /** How many were placed in the trial. */
+  /** Number placed in the simulation. */
   readonly count: number
-  /** Proven upper bound: more than this cannot be placed by anybody. */
+  /** Proven upper bound for any placement. */
   readonly upperBound: number
   /**
    * What runs out first: "vcpus", "memory", "hugepages", "storage", "devices", "links",
    * "domains" or "quota".
    */
   readonly bindingResource: string
-  /** The same as a sentence with numbers. */
+  /** Human-readable summary. */
   readonly summary: string
 }
 
 /** How many fit into one failure domain. */
 export interface DomainCapacity {
-  /** Value of the label; empty for hosts without it. */
+  /** Value of the label; empty for nodes without it. */
   readonly domain: string
   /** How many, and what limits it. */
   readonly capacity: CapacityCount
@@ -81,13 +81,13 @@ export interface DomainCapacity {
 export interface FlavorCapacity {
   /** Name of the flavor. */
   readonly flavor: string
-  /** As far as rules and space allow. */
+  /** Count without failover reserve. */
   readonly now: CapacityCount
-  /** While any one host can still be lost. */
+  /** Count with reserve for the loss of any one node (N+1). */
   readonly withNodeLoss: CapacityCount
-  /** While any one failure domain can still be lost. */
+  /** Count with reserve for the loss of any one failure domain. */
   readonly withDomainLoss: CapacityCount
-  /** now, split by the failure domain of the machine (of the first replica for a volume), by name. */
+  /** now, split by the failure domain of the VM (of the first replica for a volume), by name. */
   readonly domains: readonly DomainCapacity[]
 }
 
@@ -99,7 +99,7 @@ export interface FailureDomain {
   readonly value: string
 }
 
-/** Hosts to add. */
+/** Nodes to add. */
 export interface AddNodes {
   /** Name of the hardware profile they match. */
   readonly profile: string
@@ -109,33 +109,33 @@ export interface AddNodes {
   readonly labels: Readonly<Record<string, string>>
 }
 
-/** Things to place. */
+/** VMs or volumes to place. */
 export interface PlaceFlavor {
-  /** What one of them needs. */
+  /** Requirements of one instance. */
   readonly flavor: Flavor
   /** How many; 0 means 1. */
   readonly count: number
 }
 
-/** What happens to one volume or machine. */
+/** What happens to one volume or VM. */
 export interface Impact {
-  /** What it happens to, such as "vm/web". */
+  /** Affected resource, such as "vm/web". */
   readonly subject: string
   /** What happens. */
   readonly kind: ImpactKind
-  /** Why, with numbers. */
+  /** Human-readable reason. */
   readonly reason: string
 }
 
-/** How often something happens. */
+/** Number of impacts of one kind. */
 export interface ImpactCount {
   /** What happens. */
   readonly kind: ImpactKind
-  /** To how many volumes or machines. */
+  /** Number of affected volumes or VMs. */
   readonly count: number
 }
 
-/** Something there is too little of. */
+/** A resource shortage. */
 export interface Shortage {
   /**
    * What: "memory_bytes", "storage_bytes", "cpu_millis", "hugepage_bytes", "link_bits_per_second", or a
@@ -152,34 +152,34 @@ export interface Shortage {
 export interface Move {
   /** Number within its list, from 1. */
   readonly number: number
-  /** How it is done. */
+  /** Method of the move. */
   readonly kind: MoveKind
   /** What moves, such as "volume/data". */
   readonly subject: string
-  /** Host it leaves; empty for ADD_REPLICA. */
+  /** Source node; empty for ADD_REPLICA. */
   readonly fromNode: string
-  /** Pool it leaves; empty for a machine. */
+  /** Source pool; empty for a VM. */
   readonly fromPool: string
-  /** Host it goes to. */
+  /** Target node. */
   readonly toNode: string
-  /** Pool it goes to; empty for a machine. */
+  /** Target pool; empty for a VM. */
   readonly toPool: string
-  /** Bytes it copies: of the replica, or of the memory of a live machine. */
+  /** Bytes it copies: of the replica, or of the memory of a live VM. */
   readonly copiedBytes: number
   /** By how much it lowers the imbalance. */
   readonly gain: number
-  /** Why, in one sentence with numbers. */
+  /** Why, as a human-readable sentence. */
   readonly reason: string
   /** Numbers of moves that must end before it begins, so that no rule is broken on the way. */
   readonly after: readonly number[]
 }
 
 /**
- * The promise that losing failure domains stops nothing for good: every machine finds room on the
- * hosts left, and every volume with more than one replica keeps an up-to-date one and its quorum.
+ * A failover guarantee: after the loss of failure domains, every VM fits on the remaining nodes,
+ * and every replicated volume keeps an up-to-date replica and quorum.
  */
 export interface Guarantee {
-  /** Node label that names the failure domains; empty means single hosts (N+1). */
+  /** Node label that names the failure domains; empty means single nodes (N+1). */
   readonly failureDomain: string
   /** How many domains may be lost at once; 0 means 1. */
   readonly losses: number
@@ -191,31 +191,31 @@ export interface Guarantee {
 export interface GuaranteeCheck {
   /** The guarantee. */
   readonly guarantee: Guarantee
-  /** The domains lost together, by their values (names of hosts without a label). */
+  /** The domains lost together, by their values (names of nodes without a label). */
   readonly domains: readonly string[]
   /** Whether it holds. */
   readonly holds: boolean
-  /** The proof in one sentence with numbers, such as "the largest of 31 machines still fits in n9". */
+  /** The proof as a human-readable sentence, such as "the largest of 31 VMs still fits in n9". */
   readonly summary: string
-  /** What would break; at most 20 unless full was asked for. */
+  /** What would break; at most 20 unless full was requested. */
   readonly breaks: readonly Impact[]
-  /** How much would break. */
+  /** Number of resources that would break. */
   readonly breakCount: number
-  /** What is short. */
+  /** Missing resources. */
   readonly shortages: readonly Shortage[]
 }
 
 /** What one step would do. */
 export interface WhatIfResult {
-  /** The outcome in one sentence with numbers. */
+  /** The outcome as a human-readable sentence. */
   readonly summary: string
-  /** What it does to volumes and machines, the worst first; at most 100 unless full was asked for. */
+  /** What it does to volumes and VMs, the worst first; at most 100 unless full was requested. */
   readonly impacts: readonly Impact[]
   /** How many there are of each kind, those left out above included. */
   readonly impactCounts: readonly ImpactCount[]
-  /** What is short, if anything finds no place. */
+  /** Missing resources, if anything cannot be placed. */
   readonly shortages: readonly Shortage[]
-  /** What would be moved or copied, in order; at most 100 unless full was asked for. */
+  /** What would be moved or copied, in order; at most 100 unless full was requested. */
   readonly moves: readonly Move[]
   /** How many moves there are. */
   readonly moveCount: number
@@ -223,15 +223,15 @@ export interface WhatIfResult {
   readonly copiedBytes: number
   /** Guarantees that no longer hold once all moves are done. */
   readonly brokenGuarantees: readonly GuaranteeCheck[]
-  /** For a step that places something: why its last one went where it did, or found no place. */
+  /** For a placement step: the report for its last instance. */
   readonly report?: PlacementReport
 }
 
-/** Moves that make the cluster better. */
+/** A planned sequence of rebalance moves. */
 export interface RebalancePlan {
-  /** Name to apply it by. */
+  /** Plan ID for ApplyRebalance. */
   readonly id: string
-  /** What it is for. */
+  /** Goal of the rebalance. */
   readonly objective: RebalanceObjective
   /** Moves in an order in which every intermediate state keeps every rule. */
   readonly moves: readonly Move[]
@@ -241,11 +241,11 @@ export interface RebalancePlan {
   readonly imbalanceBefore: number
   /** Imbalance after all moves. */
   readonly imbalanceAfter: number
-  /** The plan in one sentence with numbers. */
+  /** The plan as a human-readable sentence. */
   readonly summary: string
   /** Store revision it is based on. */
   readonly resourceVersion: number
-  /** When the coordinator forgets it unless it is applied. */
+  /** When the plan expires unless it is applied. */
   readonly expiresAt?: number
 }
 
@@ -255,29 +255,29 @@ export interface BandwidthWindow {
   readonly startMinute: number
   /** Minute of the day it ends before, UTC; not above start_minute means on the next day. */
   readonly endMinute: number
-  /** Most bytes copied per second; 0 starts no move in the window. */
+  /** Maximum bytes copied per second; 0 starts no move in the window. */
   readonly bandwidthBytesPerSecond: number
 }
 
-/** How hard a rebalance may press. 0 leaves a limit to the policy. */
+/** Concurrency and bandwidth limits of a rebalance. 0 uses the policy's limit. */
 export interface RebalanceLimits {
-  /** Most moves at once from or to one host. */
+  /** Maximum concurrent moves from or to one node. */
   readonly movesPerNode: number
-  /** Most moves at once from or to one failure domain. */
+  /** Maximum concurrent moves from or to one failure domain. */
   readonly movesPerDomain: number
   /** Node label of those domains; empty means topology.kubernetes.io/rack. */
   readonly failureDomain: string
-  /** Most bytes copied per second over the whole cluster outside the windows. */
+  /** Maximum bytes copied per second over the whole cluster outside the windows. */
   readonly bandwidthBytesPerSecond: number
   /** Times of day with another bandwidth; the first that matches counts. */
   readonly windows: readonly BandwidthWindow[]
 }
 
-/** How far a move is. */
+/** Progress of a move. */
 export interface MoveStatus {
   /** Number of the move in the plan. */
   readonly number: number
-  /** Life of the move. */
+  /** Lifecycle phase of the move. */
   readonly phase: MovePhase
   /** Bytes copied so far. */
   readonly copiedBytes: number
@@ -291,7 +291,7 @@ export interface Rebalance {
   readonly operation: string
   /** The plan. */
   readonly plan: RebalancePlan
-  /** Life of the rebalance. */
+  /** Lifecycle phase of the rebalance. */
   readonly phase: RebalancePhase
   /** Limits in force. */
   readonly limits: RebalanceLimits
@@ -300,8 +300,8 @@ export interface Rebalance {
 }
 
 /**
- * Limits and preferences of placement, as data. What is absent is left to the wider scope, except
- * that of guarantees about one failure domain the strictest applies.
+ * Placement limits and preferences. Absent fields are inherited from the wider scope. Of several
+ * guarantees for one failure domain, the strictest applies.
  */
 export interface PlacementPolicy {
   /** What it applies to. */
@@ -314,18 +314,18 @@ export interface PlacementPolicy {
   readonly updatedAt?: number
   /** Weight of each score part by name; finite and not negative, 0 switches the part off. */
   readonly weights: Readonly<Record<string, number>>
-  /** What must survive. */
+  /** Failover guarantees. */
   readonly guarantees: readonly Guarantee[]
-  /** Shared virtual CPUs per logical CPU, in hundredths (400 = four to one), at least 100. */
+  /** CPU overcommit in percent (400 = four vCPUs per logical CPU), at least 100. */
   readonly cpuOvercommitPercent?: number
-  /** Share of a pool's data space that stays free, in hundredths, whatever is promised: 0 to 99. */
+  /** Percentage of a pool's data space to keep physically free, 0 to 99. */
   readonly minFreeDataPercent?: number
-  /** Share of a thin pool's metadata space that stays free, in hundredths: 0 to 99. */
+  /** Percentage of a thin pool's metadata space to keep free, 0 to 99. */
   readonly minFreeMetadataPercent?: number
-  /** Wear of a disk in hundredths from which its pools take nothing new; 0 means never. */
+  /** Disk wear in percent at which its pools stop taking new replicas; 0 means never. */
   readonly maxWearPercent?: number
-  /** Hosts without a domain label. */
+  /** Nodes without a domain label. */
   readonly missingLabelAction?: MissingLabelAction
-  /** How hard rebalancing may press; only in the cluster's policy. */
+  /** Rebalance limits; allowed only in the cluster policy. */
   readonly rebalanceLimits?: RebalanceLimits
 }

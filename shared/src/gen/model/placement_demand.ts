@@ -7,51 +7,45 @@ import { type TieBreakerMode } from './replication.ts'
 /** Whether CPUs are shared. */
 export type CpuPolicy = 'Shared' | 'Dedicated'
 
-/** How a machine lies on a host's NUMA nodes. */
+/** NUMA placement of a VM. */
 export type NumaPolicy = 'Any' | 'Single' | 'Spread'
 
-/** Encryption of a machine's memory against its host. */
+/** Memory encryption that protects a VM from its host. */
 export type ConfidentialMode = 'SEV' | 'SEV_ES' | 'SEV_SNP' | 'TDX'
 
-/** What a guest starts from. */
+/** Boot firmware. */
 export type Firmware = 'Uefi' | 'UefiSecureBoot'
 
-/** Whether a rule binds. */
+/** Whether a rule is required or preferred. */
 export type RuleStrength = 'Required' | 'Preferred'
 
-/** How things stand to each other. */
+/** Affinity or anti-affinity. */
 export type RuleRelation = 'Together' | 'Apart'
 
 /** What an affinity refers to. */
 export type AffinityTarget = 'Volume' | 'VirtualMachine' | 'Tenant'
 
-/** How close a machine is to the data of its volumes. */
+/** Data locality of a VM. */
 export type VolumeLocality = 'Preferred' | 'Required' | 'Ignored'
 
-/** Host devices of one sort, given to the guest as a whole. */
+/** A request for passthrough devices of one type. */
 export interface DeviceDemand {
-  /**
-   * Name of the sort as the operator publishes it, such as "nvidia.com/TU104GL_Tesla_T4"; empty if
-   * pci_id tells it.
-   */
+  /** Device resource name, such as "nvidia.com/TU104GL_Tesla_T4"; empty if pci_id is set. */
   readonly resource: string
   /**
-   * PCI vendor and product id in lower-case hexadecimal, such as "10de:1eb8"; empty if resource
-   * tells it.
+   * PCI vendor and product ID in lower-case hexadecimal, such as "10de:1eb8"; empty if resource is
+   * set.
    */
   readonly pciId: string
   /** How many; 0 means 1. */
   readonly count: number
 }
 
-/**
- * CPU, memory and devices the guest of a machine gets. The host sets aside more: see
- * VirtualMachineStatus.
- */
+/** CPU, memory and devices of a guest. The node also reserves overhead: see VirtualMachineStatus. */
 export interface ComputeDemand {
   /** Virtual CPUs, 1 to 1024. */
   readonly vcpus: number
-  /** Whether they are shared. */
+  /** Whether vCPUs are shared or pinned. */
   readonly cpuPolicy: CpuPolicy
   /** Whether the emulator gets a dedicated CPU of its own besides; needs cpu_policy DEDICATED. */
   readonly isolateEmulatorThread: boolean
@@ -59,17 +53,16 @@ export interface ComputeDemand {
   readonly memoryBytes: number
   /** Size of the pages that back it: 2097152 or 1073741824; 0 for ordinary memory. */
   readonly hugepageSizeBytes: number
-  /** How it lies on NUMA nodes. */
+  /** NUMA placement. */
   readonly numaPolicy: NumaPolicy
-  /** Host devices given to the guest. */
+  /** Devices for PCI passthrough. */
   readonly devices: readonly DeviceDemand[]
   /**
-   * CPU model: "host-model", "host-passthrough" or a name such as "EPYC-Milan"; empty means
-   * "host-model". A machine that is created with "baseline" gets the name of the newest model that all
-   * hosts can be on which it may live.
+   * CPU model: "host-model" (the default), "host-passthrough" or a name such as "EPYC-Milan". At
+   * creation, "baseline" is replaced by the newest model that all eligible nodes support.
    */
   readonly cpuModel: string
-  /** CPU features the host must have, such as "avx512f". */
+  /** CPU features the node must have, such as "avx512f". */
   readonly cpuFeatures: readonly string[]
   /** Architecture as in kubernetes.io/arch; empty means amd64. */
   readonly architecture: string
@@ -79,11 +72,11 @@ export interface ComputeDemand {
   readonly confidentialMode?: ConfidentialMode
   /** Whether it has no graphics device. */
   readonly headless: boolean
-  /** What the guest starts from. */
+  /** Boot firmware. */
   readonly firmware?: Firmware
 }
 
-/** A taint that is put up with, as in Kubernetes. */
+/** Toleration of a taint, as in Kubernetes. */
 export interface Toleration {
   /** Key of the taint; empty means every key. */
   readonly key: string
@@ -93,19 +86,19 @@ export interface Toleration {
   readonly effect?: words.TaintEffect
 }
 
-/** How something stands to others. Without names and label_selector it is refused. */
+/** An affinity or anti-affinity rule. Requires names or label_selector. */
 export interface AffinityRule {
-  /** What kind of things the others are. */
+  /** Kind of the target resources. */
   readonly target: AffinityTarget
-  /** Their names; one that does not exist yet binds from its creation on. */
+  /** Target names. The rule applies to a missing target once it is created. */
   readonly names: readonly string[]
-  /** Or a Kubernetes selector over their labels; with names, both must match. */
+  /** Label selector for the targets; with names, both must match. */
   readonly labelSelector: string
-  /** Together or apart. */
+  /** Affinity or anti-affinity. */
   readonly relation: RuleRelation
-  /** Node label that names the failure domains; empty means single hosts. */
+  /** Node label that names the failure domains; empty means single nodes. */
   readonly failureDomain: string
-  /** Whether it binds. */
+  /** Whether the rule is required or preferred. */
   readonly strength: RuleStrength
   /** How much a PREFERRED rule counts, above 0; 0 means 1. */
   readonly weight: number
@@ -120,25 +113,25 @@ export interface GroupRule {
   readonly name: string
   /** APART spreads the members, TOGETHER packs them. */
   readonly relation: RuleRelation
-  /** Node label that names the failure domains; empty means single hosts. */
+  /** Node label that names the failure domains; empty means single nodes. */
   readonly failureDomain: string
-  /** Whether it binds. */
+  /** Whether the rule is required or preferred. */
   readonly strength: RuleStrength
   /** With APART, most members in one domain; 0 means 1. */
   readonly maximumPerDomain: number
 }
 
-/** Where something may live and beside what, whatever its size. */
+/** Node selection, tolerations and affinity rules. */
 export interface PlacementRules {
-  /** Only hosts whose labels match this Kubernetes selector; empty allows all. */
+  /** Only nodes whose labels match this Kubernetes selector; empty allows all. */
   readonly nodeSelector: string
-  /** Only these hosts; empty allows all. */
+  /** Only these nodes; empty allows all. */
   readonly nodes: readonly string[]
-  /** None of these hosts. */
+  /** None of these nodes. */
   readonly excludedNodes: readonly string[]
-  /** Taints of hosts it puts up with. */
+  /** Tolerated node taints. */
   readonly tolerations: readonly Toleration[]
-  /** How it stands to other volumes, machines and tenants. */
+  /** Affinity and anti-affinity with other volumes, VMs and tenants. */
   readonly affinities: readonly AffinityRule[]
   /** Groups it is a member of. */
   readonly groups: readonly GroupRule[]
@@ -146,20 +139,17 @@ export interface PlacementRules {
   readonly pinned: boolean
 }
 
-/** How the replicas of one volume stand to one sort of failure domain. */
+/** How a volume's replicas are spread over one type of failure domain. */
 export interface ReplicaRule {
   /** Node label that names the failure domains. */
   readonly failureDomain: string
-  /** How they stand to them. */
+  /** How replicas are spread over the domains. */
   readonly mode: FailureDomainMode
   /** With DIFFERENT and PREFER_DIFFERENT, most replicas in one domain; 0 means 1. */
   readonly maximumPerDomain: number
 }
 
-/**
- * What of a volume decides where it can live. What VolumeSpec has under the same name means the
- * same there.
- */
+/** Placement requirements of a volume. Fields mean the same as in VolumeSpec. */
 export interface VolumeDemand {
   /** Usable size in bytes, a multiple of 4096. */
   readonly sizeBytes: number
@@ -171,43 +161,40 @@ export interface VolumeDemand {
   readonly poolKinds: readonly StoragePoolKind[]
   /** Diskful replicas, 1 to 8; 0 takes the class's number, or 1 without a class. */
   readonly replicas: number
-  /** Where it may live. */
+  /** Placement rules. */
   readonly rules: PlacementRules
-  /** How its replicas stand to failure domains, besides the rule of the class. */
+  /** Rules for spreading replicas over failure domains, in addition to the class's rule. */
   readonly replicaRules: readonly ReplicaRule[]
   /** Whether it gets a tie-breaker. */
   readonly tieBreakerMode: TieBreakerMode
-  /** Tenant that pays for it; empty for the operator. */
+  /** Tenant that pays for it; empty for no tenant. */
   readonly tenant: string
 }
 
-/** Part of the links by which a network leaves a host, kept for one machine. */
+/** Bandwidth reserved for one VM on a network's uplink. */
 export interface NetworkReservation {
   /** Name of the network. */
   readonly network: string
-  /** Bits per second. Several parts of one link add up. */
+  /** Bits per second. Reservations on the same link add up. */
   readonly bitsPerSecond: number
 }
 
-/**
- * What of a virtual machine decides where it can live, its new volumes included: all of it is one
- * decision.
- */
+/** Placement requirements of a VM and its new volumes, which are placed together. */
 export interface VirtualMachineDemand {
   /** CPU, memory and devices. */
   readonly compute: ComputeDemand
-  /** Where it may live. */
+  /** Placement rules. */
   readonly rules: PlacementRules
-  /** Networks the host must reach. */
+  /** Networks the node must reach. */
   readonly networks: readonly string[]
   /** Existing volumes it uses. */
   readonly volumes: readonly string[]
   /** Volumes to be made with it. */
   readonly newVolumes: readonly VolumeDemand[]
-  /** How close it is to their data. */
+  /** Data locality. */
   readonly volumeLocality: VolumeLocality
-  /** Tenant that pays for it; empty for the operator. */
+  /** Tenant that pays for it; empty for no tenant. */
   readonly tenant: string
-  /** Parts of links that its host has to keep for it. */
+  /** Bandwidth to reserve on the node. */
   readonly networkReservations?: readonly NetworkReservation[]
 }

@@ -1,42 +1,39 @@
 // Made of keelson/v1/replication.proto by `make gen`.
 
-/** When a write counts as done. */
+/** DRBD protocol, which defines when a write completes. */
 export type ReplicationProtocol = 'A' | 'B' | 'C'
 
-/** Whether a majority of replicas is needed to write. */
+/** Whether writes require quorum. */
 export type QuorumMode = 'Auto' | 'Majority' | 'Off'
 
 /** What happens to writes without quorum. */
 export type NoQuorumPolicy = 'SuspendIO' | 'IOError'
 
-/** Whether a replicated volume gets a witness without data, so that a majority can be told. */
+/** Whether a replicated volume gets a diskless tie-breaker for quorum. */
 export type TieBreakerMode = 'Auto' | 'Never'
 
-/** Where a copy stands in the queue. */
+/** State of a resync. */
 export type ResyncState = 'Running' | 'Waiting' | 'Paused'
 
 /** How the volumes of a class are replicated. */
 export interface ReplicationPolicy {
-  /**
-   * Whether volumes with a single replica are replicated devices too, so that they can move and get
-   * further replicas.
-   */
+  /** Whether single-replica volumes also use DRBD, so that they can move online and gain replicas. */
   readonly always?: boolean
-  /** When a write counts as done. */
+  /** DRBD protocol, which defines when a write completes. */
   readonly protocol?: ReplicationProtocol
-  /** Whether a majority is needed to write. */
+  /** Whether writes require quorum. */
   readonly quorum?: QuorumMode
   /** What happens to writes without quorum. */
   readonly onNoQuorum?: NoQuorumPolicy
-  /** Options of DRBD by section and name, such as "net.ping-int"; checked by the hosts' own tools. */
+  /** Options of DRBD by section and name, such as "net.ping-int"; checked by the nodes' own tools. */
   readonly options?: Readonly<Record<string, string>>
   /** Whether volumes get a tie-breaker unless they say otherwise. */
   readonly tieBreakerMode?: TieBreakerMode
 }
 
-/** How one host sees the replica of another. */
+/** DRBD state of a peer, as seen from one node. */
 export interface PeerState {
-  /** The other host. */
+  /** The other node. */
   readonly node: string
   /** State of the connection, such as "Connected". */
   readonly connection: string
@@ -45,29 +42,29 @@ export interface PeerState {
   /** State of its disk, such as "UpToDate". */
   readonly disk: string
   /**
-   * What goes on between the two: "Established", "SyncSource", "SyncTarget", "PausedSyncS",
-   * "VerifyS", "Off", and others.
+   * Replication state: "Established", "SyncSource", "SyncTarget", "PausedSyncS", "VerifyS", "Off",
+   * and others.
    */
   readonly replication: string
   /** Bytes that differ, as far as is known. */
   readonly outOfSyncBytes: number
 }
 
-/** How one host sees its replicated device, in DRBD's words. */
+/** DRBD state of a volume on one node. */
 export interface ReplicationState {
   /** "Primary" or "Secondary". */
   readonly role: string
   /** State of the local disk: "UpToDate", "Inconsistent", "Outdated", "Diskless", and others. */
   readonly disk: string
-  /** Why writes are held back: "user", "quorum", "no-data", "fencing"; empty if they are not. */
+  /** Why I/O is suspended: "user", "quorum", "no-data", "fencing"; empty if it is not. */
   readonly suspended: readonly string[]
-  /** Whether enough hosts are connected; absent where DRBD knows no quorum. */
+  /** Whether the node has quorum; absent if its DRBD lacks quorum support. */
   readonly quorum?: boolean
-  /** The other hosts. */
+  /** DRBD peers. */
   readonly peers: readonly PeerState[]
 }
 
-/** What replication on a host can do. */
+/** DRBD capabilities of a node. */
 export interface NodeReplication {
   /** IP address for replication. */
   readonly address: string
@@ -75,39 +72,39 @@ export interface NodeReplication {
   readonly moduleVersion: string
   /** Version of the tools, such as "9.22.0". */
   readonly toolsVersion: string
-  /** Most hosts that can have the data of one volume. */
+  /** Maximum number of diskful replicas per volume. */
   readonly maximumReplicas: number
-  /** Whether there are quorum, tie-breakers and replicas without data. */
+  /** Whether quorum, tie-breakers and diskless clients are supported. */
   readonly quorum: boolean
-  /** What is limited on this host, and why. */
+  /** What is limited on this node, and why. */
   readonly limits: readonly string[]
 }
 
-/** How the cluster cares for replicas by itself. */
+/** Settings for automatic replica replacement and resyncs. */
 export interface ReplicationSettings {
   /** Whether lost replicas are replaced. */
   readonly heal: boolean
-  /** How long a host has to be gone before its replicas are replaced, in milliseconds. */
+  /** How long a node must be offline before its replicas are replaced, in milliseconds. */
   readonly healAfterMs: number
-  /** Nothing is replaced while more than this part of all hosts is gone, in hundredths. */
+  /** Replacement pauses while more than this percentage of nodes is offline. */
   readonly healMaximumOfflinePercent: number
-  /** Most copies under way at once on one host; 0 means 2. */
+  /** Maximum concurrent resyncs per node; 0 means 2. */
   readonly resyncsPerNode: number
-  /** Whether no copy goes on. */
+  /** Whether all resyncs are paused. */
   readonly resyncPaused: boolean
-  /** Whether pools whose disks are about to fail are emptied. */
+  /** Whether pools on failing disks are evacuated automatically. */
   readonly evacuateFailingDisks: boolean
 }
 
-/** A replica that is being made equal, or waits for that. */
+/** A running or queued resync. */
 export interface Resync {
   /** Volume. */
   readonly volume: string
-  /** Host that gets the data. */
+  /** Resync target. */
   readonly toNode: string
-  /** Host that has it. */
+  /** Resync source. */
   readonly fromNode: string
-  /** Where it stands. */
+  /** State of the resync. */
   readonly state: ResyncState
   /** Bytes still to copy. */
   readonly remainingBytes: number
@@ -115,6 +112,6 @@ export interface Resync {
   readonly rateBytes: number
   /** When it will be done at this rate; absent if not known. */
   readonly expectedAt?: number
-  /** Larger ones go first; 0 unless set. */
+  /** Priority; higher values go first. Defaults to 0. */
   readonly priority: number
 }

@@ -2,68 +2,65 @@
 import { type NetworkPhase } from './network.ts'
 import { type ObjectMeta } from './common.ts'
 
-/** An address outside that leads to a machine. */
+/** A floating IP: an external address mapped to a VM. */
 export interface FloatingAddress {
-  /** Machine with an interface in one of the networks. */
+  /** VM with an interface in one of the networks. */
   readonly virtualMachine: string
-  /** Address in the subnet of the exit's network; empty lets the coordinator choose. */
+  /** Address in the external network's subnet; empty allocates one. */
   readonly address: string
 }
 
-/** A way out of the cluster, for IPv4. */
+/** An IPv4 NAT gateway to an external network. */
 export interface RouterExit {
-  /** VLAN or flat network that leads there. The gateway of its subnet is the next hop. */
+  /** External VLAN or flat network. Its subnet's gateway is the next hop. */
   readonly network: string
-  /**
-   * Whether packets keep the addresses of their machines; otherwise they leave with that of the
-   * router, unless their machine has one outside.
-   */
+  /** Disables SNAT. Otherwise outbound traffic uses the VM's floating IP or the router's address. */
   readonly keepSources: boolean
-  /** Addresses outside that belong to single machines, at most 1000. */
+  /** Floating IPs, at most 1000. */
   readonly floatingAddresses: readonly FloatingAddress[]
 }
 
-/** What is wanted of a router. */
+/** Desired state of a router. */
 export interface RouterSpec {
   /**
-   * Networks in tunnels, at most 64. It answers at the gateways of their subnets; a network is in one
-   * router at most.
+   * Attached overlay networks, at most 64. The router uses their subnets' gateway addresses. A
+   * network can have only one router.
    */
   readonly networks: readonly string[]
-  /** The way out; absent for none. */
+  /** NAT gateway; absent for none. */
   readonly exit?: RouterExit
   /**
-   * Other routers, at most 16, also those of other tenants. The networks of both reach each other as
-   * soon as each router names the other.
+   * Up to 16 routers to peer with, including those of other tenants. Peering takes effect once both
+   * routers name each other.
    */
   readonly peers?: readonly string[]
 }
 
-/** What there is of a router. */
+/** Observed state of a router. */
 export interface RouterStatus {
-  /** Whether the hosts have it. */
+  /** Whether the router is set up on its nodes. */
   readonly phase: NetworkPhase
-  /** Why it is not as wanted, or what it lacks. */
+  /** Description of the current problem, if any. */
   readonly message: string
-  /** The host that packets leave by; empty without an exit, or without a host for it. */
+  /** Gateway node; empty if there is no NAT gateway or no eligible node. */
   readonly exitNode: string
-  /** Its address outside; empty without an exit. */
+  /** External address; empty without a NAT gateway. */
   readonly exitAddress: string
-  /** Addresses outside with the machines that they lead to. */
+  /** Assigned floating IPs. */
   readonly floatingAddresses: readonly FloatingAddress[]
-  /** Routers that it names as peers and that name it, in order of name. */
+  /** Routers with which peering is established, sorted by name. */
   readonly connectedPeers?: readonly string[]
 }
 
 /**
- * Lets the machines of some networks reach each other and, by one host, what is outside. Each host
- * routes for its own machines.
+ * A distributed router between networks, with an optional NAT gateway on one node. Each node routes
+ * for its own VMs.
  */
 export interface Router {
-  /** Identity. */
+  /** Resource metadata. */
   readonly meta: ObjectMeta
-  /** What is wanted. */
+  /** Desired state. */
   readonly spec: RouterSpec
-  /** What there is. */
+  /** Observed state. */
   readonly status: RouterStatus
 }

@@ -1,52 +1,52 @@
 // Made of keelson/v1/security_group.proto by `make gen`.
 import { type ObjectMeta } from './common.ts'
 
-/** Which way, seen from the machine. Answers to what was let through always pass. */
+/** Traffic direction, from the VM's point of view. Replies to allowed traffic always pass. */
 export type TrafficDirection = 'Ingress' | 'Egress'
 
-/** What packets carry. */
+/** IP protocol. */
 export type TrafficProtocol = 'Any' | 'Tcp' | 'Udp' | 'Icmp'
 
-/** Something that is let through. */
+/** A rule that allows traffic. */
 export interface SecurityRule {
-  /** Which way. */
+  /** Ingress or egress. */
   readonly direction: TrafficDirection
-  /** What. */
+  /** IP protocol. */
   readonly protocol: TrafficProtocol
-  /** TCP and UDP: the first port it is sent to; 0 for all. */
+  /** First TCP or UDP destination port; 0 for all ports. */
   readonly fromPort: number
-  /** The last of these ports; 0 for only that one. */
+  /** Last port of the range; 0 for a single port. */
   readonly toPort: number
-  /** Addresses at the other end, such as "10.0.0.0/8"; with `groups` empty, too, anybody. */
+  /** Remote CIDRs, such as "10.0.0.0/8". If `groups` is empty too, any address matches. */
   readonly cidrs: readonly string[]
-  /** Security groups of the same tenant whose machines may be at the other end. */
+  /** Remote security groups, of the same tenant. */
   readonly groups: readonly string[]
 }
 
-/** What is wanted of a security group. */
+/** Desired state of a security group. */
 export interface SecurityGroupSpec {
-  /** Its machines: those of its tenant whose labels match this Kubernetes selector; empty matches all. */
+  /** Label selector for the members among the tenant's VMs; empty matches all. */
   readonly machineSelector: string
-  /** What is let through, at most 64. */
+  /** Allow rules, at most 64. */
   readonly rules: readonly SecurityRule[]
 }
 
-/** What there is of a security group. */
+/** Observed state of a security group. */
 export interface SecurityGroupStatus {
-  /** Machines that it holds for. */
+  /** Number of member VMs. */
   readonly machineCount: number
 }
 
 /**
- * A firewall for machines of one tenant, in networks of Keelson's. A machine that is in a group
- * receives only what a rule of one of its groups lets in. It may send anything, until one of its
- * groups has a rule for EGRESS: then only what such a rule lets out.
+ * A firewall for one tenant's VMs on Keelson networks. Ingress to a member is denied unless a rule
+ * in one of its groups allows it. Egress is unrestricted until one of its groups has an EGRESS
+ * rule.
  */
 export interface SecurityGroup {
-  /** Identity. */
+  /** Resource metadata. */
   readonly meta: ObjectMeta
-  /** What is wanted. */
+  /** Desired state. */
   readonly spec: SecurityGroupSpec
-  /** What there is. */
+  /** Observed state. */
   readonly status: SecurityGroupStatus
 }

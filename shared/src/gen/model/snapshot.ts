@@ -1,28 +1,28 @@
 // Made of keelson/v1/snapshot.proto by `make gen`.
 import { type Condition, type ObjectMeta } from './common.ts'
 
-/** Life of a snapshot. */
+/** Lifecycle phase of a snapshot. */
 export type SnapshotPhase = 'Pending' | 'Ready' | 'Failed' | 'Deleting'
 
 /** How the data of a snapshot was kept. */
 export type SnapshotMethod = 'Reflink' | 'Copy'
 
-/** Where the taking of a moment stands. */
+/** Stage of a coordinated snapshot. */
 export type SnapshotStage = 'Holding' | 'Taking' | 'Releasing' | 'Taken'
 
-/** What is wanted of a snapshot. */
+/** Desired state of a snapshot. */
 export interface SnapshotSpec {
   /** Name of the volume. */
   readonly volume: string
 }
 
-/** A snapshot on one host. */
+/** A snapshot on one node. */
 export interface SnapshotReplica {
-  /** Host. */
+  /** Node. */
   readonly node: string
-  /** Pool on that host. */
+  /** Pool on that node. */
   readonly pool: string
-  /** Life on that host. */
+  /** Lifecycle phase on that node. */
   readonly phase: SnapshotPhase
   /** How the data was kept; not set until it was taken, and kept when the data is lost. */
   readonly method?: SnapshotMethod
@@ -30,21 +30,21 @@ export interface SnapshotReplica {
   readonly allocatedBytes: number
   /** Bytes copied so far while Pending; 0 for reflinks. */
   readonly copiedBytes: number
-  /** What the host says, when it is not well. */
+  /** Problem reported by the node, if any. */
   readonly message: string
   /** Operation that is transferring this copy. The copy cannot be restored while this is set. */
   readonly transferOperation?: string
 }
 
-/** One moment, the same for several replicas and volumes: writes are held back while it is taken. */
+/** A consistency group: snapshots of several replicas or volumes, taken while writes are suspended. */
 export interface SnapshotMoment {
   /** UUID. */
   readonly uid: string
-  /** Where it stands. */
+  /** Current stage. */
   readonly stage: SnapshotStage
-  /** Names of all snapshots of the moment. */
+  /** Names of all snapshots in the group. */
   readonly snapshots: readonly string[]
-  /** Hosts that hold writes back, by name, with how long they did in milliseconds; 0 while they do. */
+  /** How long each node suspended writes, in milliseconds; 0 while they are still suspended. */
   readonly heldMs: Readonly<Record<string, number>>
   /** Primary nodes whose kernel confirmed that I/O stayed suspended while the snapshots were taken. */
   readonly confirmedNodes?: readonly string[]
@@ -55,9 +55,9 @@ export interface SnapshotMoment {
   readonly replicasEqual?: boolean
 }
 
-/** What was made. */
+/** Observed state. */
 export interface SnapshotStatus {
-  /** Life of the snapshot. */
+  /** Lifecycle phase of the snapshot. */
   readonly phase: SnapshotPhase
   /** "Ready" and its reason. */
   readonly conditions: readonly Condition[]
@@ -65,18 +65,18 @@ export interface SnapshotStatus {
   readonly replicas: readonly SnapshotReplica[]
   /** Size of the volume when it was taken, in bytes. */
   readonly sizeBytes: number
-  /** The moment it shares with others; absent where one host takes it by itself. */
+  /** Consistency group; absent if one node takes the snapshot alone. */
   readonly moment?: SnapshotMoment
   /** Uid of the volume's content it was taken of. */
   readonly contentUid?: string
 }
 
-/** A point in time of a volume. */
+/** A point-in-time snapshot of a volume. */
 export interface Snapshot {
-  /** Identity. */
+  /** Resource metadata. */
   readonly meta: ObjectMeta
-  /** What is wanted. */
+  /** Desired state. */
   readonly spec: SnapshotSpec
-  /** What was made. */
+  /** Observed state. */
   readonly status: SnapshotStatus
 }

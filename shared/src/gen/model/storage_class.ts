@@ -4,7 +4,7 @@ import { type StoragePoolKind } from './storage_pool.ts'
 import { type ReplicationPolicy } from './replication.ts'
 import { type ObjectMeta } from './common.ts'
 
-/** Rules for where replicas stand to each other. */
+/** How replicas are spread over failure domains. */
 export type FailureDomainMode = 'Different' | 'PreferDifferent' | 'Same'
 
 /** The rules of a class. */
@@ -19,7 +19,7 @@ export interface StorageClassSpec {
   readonly poolSelector: string
   /** Node label that names failure domains; empty means topology.kubernetes.io/rack. */
   readonly failureDomain: string
-  /** How replicas stand to the domains; unset means PREFER_DIFFERENT. */
+  /** How replicas are spread over the domains; defaults to PREFER_DIFFERENT. */
   readonly failureDomainMode: FailureDomainMode
   /** How the volumes are replicated; absent leaves everything to the defaults. */
   readonly replication?: ReplicationPolicy
@@ -29,7 +29,7 @@ export interface StorageClassSpec {
 
 /** A named set of rules, chosen by volumes. */
 export interface StorageClass {
-  /** Identity. */
+  /** Resource metadata. */
   readonly meta: ObjectMeta
   /** The rules. */
   readonly spec: StorageClassSpec

@@ -4,56 +4,56 @@ import { type Condition, type ObjectMeta } from './common.ts'
 /** How a pool stores its volumes. */
 export type StoragePoolKind = 'LVM' | 'LVM_THIN' | 'ZFS' | 'ZFS_THIN' | 'FILE' | 'FILE_THIN'
 
-/** Life of a pool. */
+/** Lifecycle phase of a pool. */
 export type StoragePoolPhase = 'Pending' | 'Ready' | 'Failed' | 'Deleting'
 
-/** What the operator wants of a pool. */
+/** Desired state of a pool. */
 export interface StoragePoolSpec {
-  /** Host that has the pool. */
+  /** Node that has the pool. */
   readonly node: string
   /** How it stores volumes. */
   readonly kind: StoragePoolKind
   /**
-   * Where it lives on the host: an absolute directory for FILE and FILE_THIN, "group" for LVM,
+   * Where it lives on the node: an absolute directory for FILE and FILE_THIN, "group" for LVM,
    * "group/pool" for LVM_THIN, "pool" or "pool/dataset" for ZFS and ZFS_THIN. Empty with disks: a
    * name is made of the pool's.
    */
   readonly path: string
   /**
-   * Thin kinds: how many times the pool's size may be promised, in hundredths (200 = twice).
-   * 0 means 200. Thick kinds always have 100.
+   * Overcommit limit of a thin pool in percent (200 = twice its size). 0 means 200. Always 100 for
+   * thick pools.
    */
   readonly overcommitPercent: number
-  /** Disks to make it of, such as "/dev/nvme1n1"; empty takes what is there by the name of path. */
+  /** Disks to create the pool on, such as "/dev/nvme1n1"; empty adopts the existing storage at path. */
   readonly disks?: readonly string[]
   /**
-   * Whether what is on these disks may be destroyed. Disks in use are refused all the same. Disks
-   * that are added later are never wiped for it.
+   * Whether the disks may be wiped. Disks in use are still rejected, and disks added later are
+   * never wiped.
    */
   readonly wipe?: boolean
-  /** Whether nothing new is placed here. */
+  /** Whether the pool is closed to new replicas. */
   readonly cordoned?: boolean
 }
 
 /** Free space of a pool at one time. */
 export interface SpaceSample {
-  /** When. */
+  /** Sample time. */
   readonly time: number
   /** Bytes free then. */
   readonly freeBytes: number
 }
 
-/** What was seen of a pool. */
+/** Observed state of a pool. */
 export interface StoragePoolStatus {
-  /** Life of the pool. */
+  /** Lifecycle phase of the pool. */
   readonly phase: StoragePoolPhase
-  /** "Ready" and its reason; "Sound" says whether its disks are, False keeps new work away. */
+  /** "Ready", and "Sound" for disk health. A pool that is not Sound takes no new replicas. */
   readonly conditions: readonly Condition[]
-  /** Bytes the pool has in all; 0 until the host reported it. */
+  /** Bytes the pool has in total; 0 until the node reported it. */
   readonly totalBytes: number
-  /** Bytes free, as last reported; reported anew when it moves by 1 % of total_bytes. */
+  /** Bytes free, as last reported; reported again when it moves by 1 % of total_bytes. */
   readonly freeBytes: number
-  /** Bytes promised: the sizes of all replicas and snapshots placed here, summed up when it is read. */
+  /** Provisioned size of all replicas and snapshots in the pool, in bytes. */
   readonly promisedBytes: number
   /** Replicas placed here. */
   readonly replicaCount: number
@@ -61,9 +61,9 @@ export interface StoragePoolStatus {
   readonly reflink: boolean
   /** Files found in the pool's directory that are not Keelson's; never touched. */
   readonly foreignFiles: readonly string[]
-  /** Bytes for the pool's own records where they have a room of their own; 0 if they have none. */
+  /** Size of the pool's metadata area in bytes; 0 if it has none. */
   readonly metadataTotalBytes?: number
-  /** Bytes free of them. */
+  /** Free metadata space in bytes. */
   readonly metadataFreeBytes?: number
   /**
    * Why nothing new is placed here, and the command that opens the pool again; empty for one that is
@@ -71,32 +71,32 @@ export interface StoragePoolStatus {
    */
   readonly closed?: string
   /**
-   * Whether space that volumes get may read as what was written there before; replicas there are
-   * copied when a volume is made.
+   * Whether newly allocated space may contain old data. Replicas in such a pool need a full initial
+   * sync.
    */
   readonly unzeroed?: boolean
-  /** Free space of half an hour to an hour ago, the oldest first: how fast a thin pool fills. */
+  /**
+   * Free space samples from 30 to 60 minutes ago, oldest first, for estimating how fast a thin pool
+   * fills.
+   */
   readonly earlierSpace?: readonly SpaceSample[]
-  /** Bytes that a new replica may have here at most, summed up when it is read. */
+  /** Maximum size of a new replica, in bytes. */
   readonly availableBytes?: number
 }
 
-/**
- * A pool of one host. Its name is unique on its host; pools of the same name on many hosts form
- * one choice for a volume.
- */
+/** A storage pool on one node. Names are unique per node; a volume can select all pools of one name. */
 export interface StoragePool {
   /** Identity; labels take part in the pool selectors of classes. */
   readonly meta: ObjectMeta
-  /** What the operator wants. */
+  /** Desired state. */
   readonly spec: StoragePoolSpec
-  /** What was seen. */
+  /** Observed state. */
   readonly status: StoragePoolStatus
 }
 
-/** What making a pool does to one disk. */
+/** Planned action for one disk of a new pool. */
 export interface DiskPlan {
-  /** As asked for. */
+  /** The disk as named in the request. */
   readonly disk: string
   /** What it is, such as "Samsung PM9A3, 3.5 TiB, serial S64…". */
   readonly description: string

@@ -2,27 +2,24 @@
 import { type Condition, type ObjectMeta } from './common.ts'
 
 /**
- * What a tenant shares with tenants outside its own tree (itself and those below it). Each level
+ * What a tenant shares with tenants outside its own tree (itself and its descendants). Each level
  * includes the ones before. A child's boundary may be stricter than its parent's, never looser.
  */
 export type IsolationLevel = 'None' | 'Network' | 'Host' | 'Storage'
 
-/** Life of a tenant. */
+/** Lifecycle phase of a tenant. */
 export type TenantPhase = 'Active' | 'Deleting'
 
 /**
- * Amounts of what tenants use. In a quota, what is absent has no bound of its own and is bounded by
- * the nearest ancestor that has one, whose amount it shares; 0 allows none. In a status, an amount
- * is absent where it has no meaning, or no bound.
+ * Resource amounts for quotas and usage. In a quota, an absent amount shares the limit of the
+ * nearest ancestor that sets one, and 0 allows none. In a status, an absent amount is unlimited or
+ * does not apply.
  */
 export interface TenantResources {
-  /**
-   * Virtual CPUs of machines that are to run, in thousandths, before over-commit. Cozystack's
-   * "cpu".
-   */
+  /** Virtual CPUs of VMs that are to run, in thousandths, before over-commit. Cozystack's "cpu". */
   readonly cpuMillis?: number
   /**
-   * Memory of machines that are to run, in bytes, without the hypervisor's overhead. Cozystack's
+   * Memory of VMs that are to run, in bytes, without the hypervisor's overhead. Cozystack's
    * "memory".
    */
   readonly memoryBytes?: number
@@ -31,7 +28,7 @@ export interface TenantResources {
    * "storage".
    */
   readonly storageBytes?: number
-  /** The same by storage class; a class that is left out is absent. */
+  /** Volume sizes in bytes by storage class. */
   readonly classStorageBytes: Readonly<Record<string, number>>
   /** Sizes of snapshots, in bytes. */
   readonly snapshotBytes?: number
@@ -43,32 +40,33 @@ export interface TenantResources {
   readonly snapshots?: number
   /** Networks. */
   readonly networks?: number
-  /** Host devices by resource, such as "nvidia.com/TU104GL_Tesla_T4"; one left out is absent. */
+  /** Node devices by resource, such as "nvidia.com/TU104GL_Tesla_T4"; one left out is absent. */
   readonly devices: Readonly<Record<string, number>>
   /**
-   * Whatever else Kubernetes counts, by its name, such as "pods" or "services.loadbalancers", in
-   * units of one or bytes. The tree's sums are checked here, the use by the Kubernetes layer.
+   * Other Kubernetes quota resources, such as "pods" or "services.loadbalancers", as counts or
+   * bytes. The coordinator checks the totals in the hierarchy, and the Kubernetes layer enforces
+   * usage.
    */
   readonly extended: Readonly<Record<string, number>>
-  /** Addresses in networks that lead outside: of machines, routers and load balancers. */
+  /** Addresses of VMs, routers and load balancers on external networks. */
   readonly outsideAddresses?: number
 }
 
-/** What is wanted of a tenant. */
+/** Desired state of a tenant. */
 export interface TenantSpec {
-  /** Name of the parent; empty only for the root. Stays as created. */
+  /** Name of the parent; empty only for the root. Immutable. */
   readonly parent: string
-  /** Most it and those below it may use together. Must fit into what the parent has left. */
+  /** Quota for the tenant and its descendants. Must fit within the parent's remaining quota. */
   readonly quota: TenantResources
-  /** What it shares with others. */
+  /** Isolation from other tenants. */
   readonly isolationLevel?: IsolationLevel
   /**
-   * Only hosts whose labels match this Kubernetes selector, and the selectors of all ancestors;
+   * Only nodes whose labels match this Kubernetes selector, and the selectors of all ancestors;
    * empty adds nothing. Cozystack's scheduling class becomes one.
    */
   readonly nodeSelector: string
   /**
-   * Storage classes it and those below it may use, from those of the parent; empty allows all of
+   * Storage classes it and its descendants may use, from those of the parent; empty allows all of
    * them.
    */
   readonly allowedStorageClasses: readonly string[]
@@ -84,46 +82,43 @@ export interface TenantSpec {
  * much, so that pods and claims beyond it are refused at their creation.
  */
 export interface KubernetesGrant {
-  /** Set aside for the namespace, used or not. What is absent has no bound there. */
+  /** Amounts reserved for the namespace, used or not. Absent amounts are unlimited. */
   readonly granted: TenantResources
-  /** What the namespace used of it when last told. */
+  /** Last reported usage of the namespace. */
   readonly used: TenantResources
 }
 
-/**
- * Amounts that somebody waits for while namespaces of Kubernetes have them and do not use them:
- * grants leave them out.
- */
+/** Unused quota that is withheld from Kubernetes namespaces because a pending request needs it. */
 export interface HeldBack {
-  /** How much. */
+  /** Withheld amounts. */
   readonly amounts: TenantResources
-  /** When nobody waits any more. */
+  /** When the hold expires. */
   readonly until: number
 }
 
-/** What a tenant uses. */
+/** Observed state and usage of a tenant. */
 export interface TenantStatus {
-  /** Life of the tenant. */
+  /** Lifecycle phase of the tenant. */
   readonly phase: TenantPhase
   /** "Ready", and "WithinQuota": false when a quota was lowered below the use. */
   readonly conditions: readonly Condition[]
   /** Names of its ancestors, the root first; empty for the root. */
   readonly ancestors: readonly string[]
-  /** What it uses itself. */
+  /** Usage excluding descendants. */
   readonly used: TenantResources
-  /** What it and all tenants below it use. */
+  /** Usage including descendants. */
   readonly usedInTree: TenantResources
   /** Sum of the quotas of its children: set aside for them, used or not. */
   readonly reservedForChildren: TenantResources
-  /** What it may still use, or give to children, under its own quota and every ancestor's. */
+  /** Remaining quota, considering the limits of all ancestors. */
   readonly available: TenantResources
   /** Isolation in force. */
   readonly isolationLevel: IsolationLevel
   /** How many children it has. */
   readonly childCount: number
-  /** What its namespace in Kubernetes may use by itself; absent before the first grant. */
+  /** Quota granted to the tenant's Kubernetes namespace; absent before the first grant. */
   readonly kubernetesGrant?: KubernetesGrant
-  /** What is waited for under its own quota; absent if nothing is. */
+  /** Quota being reclaimed for pending requests; absent if there is none. */
   readonly heldBack?: HeldBack
 }
 
@@ -135,13 +130,13 @@ export interface Tenant {
    * it, and the tree can be told from the names. At most 56 characters.
    */
   readonly meta: ObjectMeta
-  /** What the operator, or the parent's owner, wants. */
+  /** Desired state. */
   readonly spec: TenantSpec
-  /** What is used. */
+  /** Observed state and usage. */
   readonly status: TenantStatus
 }
 
-/** What one tenant used on one day, without those below it: amounts times hours. */
+/** Resource-hours of one tenant on one day, excluding its descendants. */
 export interface TenantUsage {
   /** Name of the tenant. */
   readonly tenant: string

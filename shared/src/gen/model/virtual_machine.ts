@@ -3,61 +3,61 @@ import { type VolumeSpec } from './volume.ts'
 import { type ComputeDemand, type PlacementRules, type VolumeLocality } from './placement_demand.ts'
 import { type Condition, type ObjectMeta } from './common.ts'
 
-/** When a machine runs. The words are KubeVirt's run strategies. */
+/** When a VM runs. The words are KubeVirt's run strategies. */
 export type RunPolicy = 'Always' | 'Halted' | 'Manual' | 'RerunOnFailure' | 'Once'
 
-/** What becomes of a machine when its host is emptied. */
+/** What happens to a VM when its node is drained. */
 export type EvictionPolicy = 'Migrate' | 'MigrateOrRestart' | 'Restart' | 'Block'
 
-/** Life of a machine. */
+/** Lifecycle phase of a VM. */
 export type VirtualMachinePhase = 'Pending' | 'Starting' | 'Running' | 'Migrating' | 'Stopping' | 'Stopped' | 'Failed' | 'Unknown' | 'Deleting'
 
-/** How a guest reaches a disk. */
+/** Disk bus. */
 export type DiskBus = 'Virtio' | 'Scsi' | 'Sata' | 'Firmware'
 
-/** What is done to the guest of a machine. */
+/** Power action for a VM. */
 export type PowerAction = 'Start' | 'Stop' | 'Restart'
 
-/** A volume made together with a machine. */
+/** A volume made together with a VM. */
 export interface NewVolume {
-  /** Its name; empty means the machine's name, '-', and the disk's. */
+  /** Its name; empty means the VM's name, '-', and the disk's. */
   readonly name: string
-  /** What is wanted of it. */
+  /** Desired state. */
   readonly spec: VolumeSpec
-  /** Whether it stays when the machine is deleted. */
+  /** Whether it stays when the VM is deleted. */
   readonly keep: boolean
 }
 
-/** A disk of a machine. */
+/** A disk of a VM. */
 export interface VirtualMachineDisk {
   /** DNS label; the guest sees it as the disk's serial, cut to 20 characters. */
   readonly name: string
   /** The volume behind it. */
   readonly source: { readonly type: 'Volume'; readonly volume: string } | { readonly type: 'NewVolume'; readonly newVolume: NewVolume }
-  /** How the guest reaches it. */
+  /** Disk bus. */
   readonly bus: DiskBus
   /** Whether the guest may only read it. */
   readonly readOnly: boolean
 }
 
-/** A network interface of a machine. */
+/** A network interface of a VM. */
 export interface VirtualMachineInterface {
   /** DNS label. */
   readonly name: string
-  /** Network it is plugged into. */
+  /** Network to attach to. */
   readonly network: string
   /** Six octets in lower-case hexadecimal with colons; empty lets the coordinator choose. */
   readonly macAddress: string
   /** Addresses it gets, at most one of each family; of a family left out, the coordinator chooses. */
   readonly ipAddresses: readonly string[]
   /**
-   * Part of the links of its host that is kept for it, in bits per second; 0 for none. Only hosts with
-   * so much left take the machine.
+   * Bandwidth to reserve on the node, in bits per second; 0 for none. Only nodes with enough
+   * unreserved bandwidth are eligible.
    */
   readonly reservedBitsPerSecond?: number
 }
 
-/** What cloud-init in the guest is told, besides name and addresses of the machine. */
+/** cloud-init data, in addition to the VM's name and addresses. */
 export interface CloudInit {
   /** Public keys that may log in as the user of the image, each as a line of authorized_keys. */
   readonly sshKeys: readonly string[]
@@ -65,71 +65,68 @@ export interface CloudInit {
   readonly userData: string
 }
 
-/** What is wanted of a machine. */
+/** Desired state of a VM. */
 export interface VirtualMachineSpec {
-  /** When it runs. */
+  /** Run policy. */
   readonly runPolicy: RunPolicy
   /**
-   * CPU, memory and devices of the guest. A change takes effect at the next start; with libvirt
-   * more CPUs and memory come at once where the guest has room for them.
+   * CPU, memory and devices of the guest. Changes take effect at the next start; libvirt hotplugs
+   * added CPUs and memory where possible.
    */
   readonly compute: ComputeDemand
-  /** Where it may live, and beside what. A change moves nothing by itself; "Compliant" tells. */
+  /** Placement rules. Changing them does not move the VM; see the "Compliant" condition. */
   readonly rules: PlacementRules
-  /** Disks, in boot order; their names are unique within the machine. */
+  /** Disks, in boot order; their names are unique within the VM. */
   readonly disks: readonly VirtualMachineDisk[]
-  /** Network interfaces in the order the guest sees them; their names are unique within the machine. */
+  /** Network interfaces in the order the guest sees them; their names are unique within the VM. */
   readonly interfaces: readonly VirtualMachineInterface[]
-  /** How close it is to the data of its disks. */
+  /** Data locality. */
   readonly volumeLocality: VolumeLocality
-  /** What becomes of it when its host is emptied. */
+  /** What happens to the VM when its node is drained. */
   readonly evictionPolicy: EvictionPolicy
-  /** Who gets room first when not all can have it, as after the loss of a rack; higher goes first. */
+  /** Priority when capacity is short, such as after the loss of a rack; higher goes first. */
   readonly priority: number
-  /**
-   * What the guest is told when it boots for the first time; absent for nothing. Who may see the
-   * machine sees it.
-   */
+  /** cloud-init data for the first boot; optional. Readable by everyone who can read the VM. */
   readonly cloudInit?: CloudInit
 }
 
-/** What one NUMA node of a host sets aside for a machine. */
+/** Resources reserved for a VM on one NUMA node. */
 export interface NumaReservation {
-  /** Number of the NUMA node on the host. */
+  /** NUMA node number. */
   readonly numaNode: number
-  /** Dedicated logical CPUs by the host's numbers; empty for shared ones. KubeVirt pins them. */
+  /** Dedicated logical CPUs by the node's numbers; empty for shared ones. KubeVirt pins them. */
   readonly cpuIds: readonly number[]
   /** Memory or hugepages, in bytes. */
   readonly memoryBytes: number
 }
 
-/** A device a host gives to a machine. */
+/** A passthrough device assigned to a VM. */
 export interface DeviceReservation {
   /** Which demand of the spec it serves, by position from 0. */
   readonly demandIndex: number
-  /** PCI address on the host, such as "0000:3b:00.0"; empty while KubeVirt has not chosen it. */
+  /** PCI address on the node, such as "0000:3b:00.0"; empty while KubeVirt has not chosen it. */
   readonly pciAddress: string
 }
 
-/** What a host sets aside for a machine. */
+/** Resources that a node reserves for a VM. */
 export interface HostReservation {
   /**
-   * CPU of the host, in thousandths of a logical CPU: virtual CPUs over the over-commit ratio, or
+   * CPU of the node, in thousandths of a logical CPU: virtual CPUs over the over-commit ratio, or
    * the dedicated ones.
    */
   readonly cpuMillis: number
   /**
-   * Ordinary memory of the host in bytes, overhead_bytes included; the guest's own memory is in
+   * Ordinary memory of the node in bytes, overhead_bytes included; the guest's own memory is in
    * hugepage_bytes instead if hugepages back it.
    */
   readonly memoryBytes: number
   /** Part of memory_bytes the hypervisor needs for itself, by KubeVirt's formula. */
   readonly overheadBytes: number
-  /** Hugepages of the host, in bytes. */
+  /** Hugepages of the node, in bytes. */
   readonly hugepageBytes: number
   /** Size of each, in bytes; 0 if there are none. */
   readonly hugepageSizeBytes: number
-  /** Parts by NUMA node; empty if the machine lies anywhere. */
+  /** Reservations by NUMA node; empty without a NUMA policy. */
   readonly numaNodes: readonly NumaReservation[]
   /** Devices. */
   readonly devices: readonly DeviceReservation[]
@@ -140,35 +137,35 @@ export interface HostReservation {
   readonly heldCompute?: ComputeDemand
 }
 
-/** How a disk fares. */
+/** Status of a disk. */
 export interface VirtualMachineDiskStatus {
   /** Name of the disk. */
   readonly name: string
   /** Name of its volume. */
   readonly volume: string
-  /** Whether the host has an up-to-date diskful replica, rather than reading over the network. */
+  /** Whether the node has an up-to-date diskful replica, rather than reading over the network. */
   readonly local: boolean
   /** What is wrong with it; empty if nothing is. */
   readonly message: string
 }
 
-/** How an interface fares. */
+/** Status of an interface. */
 export interface VirtualMachineInterfaceStatus {
   /** Name of the interface. */
   readonly name: string
-  /** Network it is plugged into. */
+  /** Network to attach to. */
   readonly network: string
-  /** Its hardware address. */
+  /** MAC address. */
   readonly macAddress: string
   /** Addresses reserved for it. */
   readonly ipAddresses: readonly string[]
-  /** Addresses the guest says it has; empty without a guest agent. */
+  /** Addresses reported by the guest agent, if there is one. */
   readonly observedIpAddresses: readonly string[]
   /** What is wrong with it; empty if nothing is. */
   readonly message: string
-  /** Number of its port in a network of Keelson's; absent for one that only the hosts know. */
+  /** Port number in a Keelson network; absent for a node-level network. */
   readonly portKey?: number
-  /** Whether the network leads outside of the cluster, so that its addresses count as such. */
+  /** Whether the network is external, so that its addresses count against that quota. */
   readonly outside?: boolean
 }
 
@@ -180,43 +177,46 @@ export interface GuestAddresses {
   readonly ipAddresses: readonly string[]
 }
 
-/** What an engine says about a machine that it runs. */
+/** An engine's status report for a VM. */
 export interface EngineReport {
   /** Name of the engine, such as "KubeVirt". */
   readonly name: string
   /** STARTING, RUNNING, MIGRATING, STOPPING, STOPPED or FAILED. */
   readonly phase: VirtualMachinePhase
-  /** Host that runs it; empty if none does. */
+  /** Node that runs it; empty if none does. */
   readonly node: string
   /**
-   * What hinders it; empty if nothing does. A new one of a machine that migrates and runs on its old
-   * host says that the migration has failed.
+   * Current problem, if any. A new message for a migrating VM that still runs on its source node
+   * means that the migration failed.
    */
   readonly message: string
   /** When the guest last started; absent if it never did. */
   readonly startedAt?: number
-  /** Addresses the guest says it has. */
+  /** Addresses reported by the guest. */
   readonly addresses: readonly GuestAddresses[]
-  /** meta.generation of which it has done all that can be done now; absent if it does not tell. */
+  /** Latest meta.generation that the engine has applied as far as possible; absent if not reported. */
   readonly observedGeneration?: number
 }
 
-/** Where a machine is and how it fares. */
+/** Placement and observed state of a VM. */
 export interface VirtualMachineStatus {
-  /** Life of the machine. */
+  /** Lifecycle phase of the VM. */
   readonly phase: VirtualMachinePhase
-  /** "Ready", "Placed", "LiveMigratable", and "Compliant": whether its place still keeps its rules. */
+  /**
+   * "Ready", "Placed", "LiveMigratable", and "Compliant" (whether the placement still satisfies the
+   * rules).
+   */
   readonly conditions: readonly Condition[]
-  /** Host it is placed on; empty if it has no place. */
+  /** Node it is placed on; empty if it is not placed. */
   readonly node: string
   /**
-   * Host it is on its way to; empty unless it migrates. Its engine takes it there: live, or by
-   * stopping it if the condition "LiveMigratable" is false. Once it has stopped, node is that host.
+   * Migration target; empty unless the VM is migrating. The engine migrates it live, or restarts it
+   * if "LiveMigratable" is false. Once it has stopped, node becomes the target.
    */
   readonly targetNode: string
-  /** What its host sets aside for it; absent if it has no place. */
+  /** Resources reserved on its node; absent if the VM is not placed. */
   readonly reserved?: HostReservation
-  /** The same on target_node; absent unless it migrates. */
+  /** Resources reserved on target_node during a migration. */
   readonly targetReserved?: HostReservation
   /** Its disks, in the order of the spec. */
   readonly disks: readonly VirtualMachineDiskStatus[]
@@ -224,28 +224,28 @@ export interface VirtualMachineStatus {
   readonly interfaces: readonly VirtualMachineInterfaceStatus[]
   /** When the guest last started; absent if it never did. */
   readonly startedAt?: number
-  /** Host that keeps room for it for the day its own is lost; empty if no guarantee asks for one. */
+  /** Failover node with an N+1 reservation for the VM; empty if no guarantee requires one. */
   readonly standbyNode: string
-  /** Host it had before it was halted, where it goes again if it can; empty if it never had one. */
+  /** Node on which the VM last ran, preferred at the next start; empty if there is none. */
   readonly lastNode?: string
-  /** What the engine that runs it last said; absent if none does. */
+  /** Latest report from the VM's engine; absent if no engine runs it. */
   readonly engine?: EngineReport
-  /** How often a start was asked for after the first one; a guest of an earlier start makes way. */
+  /** Number of start requests after the first. A guest from an earlier start is replaced. */
   readonly starts?: number
   /** Whether it was started by hand, and not stopped since; only with the run policy MANUAL. */
   readonly poweredOn?: boolean
 }
 
 /**
- * A virtual machine. An engine such as KubeVirt runs it; Keelson decides where, and keeps the room
- * for it.
+ * A virtual machine. An engine (libvirt or KubeVirt) runs it; Keelson places it and reserves its
+ * resources.
  */
 export interface VirtualMachine {
-  /** Identity. */
+  /** Resource metadata. */
   readonly meta: ObjectMeta
-  /** What is wanted. */
+  /** Desired state. */
   readonly spec: VirtualMachineSpec
-  /** Where it is and how it fares. */
+  /** Placement and observed state. */
   readonly status: VirtualMachineStatus
 }
 

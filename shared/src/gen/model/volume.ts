@@ -3,16 +3,16 @@ import { type PlacementRules, type ReplicaRule } from './placement_demand.ts'
 import { type ReplicationState, type TieBreakerMode } from './replication.ts'
 import { type Condition, type ObjectMeta } from './common.ts'
 
-/** Life of a volume, derived from its replicas. */
+/** Lifecycle phase of a volume, derived from its replicas. */
 export type VolumePhase = 'Pending' | 'Ready' | 'Degraded' | 'Failed' | 'Deleting'
 
-/** What a replica is for. */
+/** Role of a replica. */
 export type ReplicaRole = 'Diskful' | 'Diskless' | 'TieBreaker'
 
-/** Life of a replica on its host. */
+/** Lifecycle phase of a replica on its node. */
 export type ReplicaPhase = 'Pending' | 'Ready' | 'Failed' | 'Unknown' | 'Deleting'
 
-/** What is wanted of a volume. */
+/** Desired state of a volume. */
 export interface VolumeSpec {
   /** Usable size in bytes, a multiple of 4096. */
   readonly sizeBytes: number
@@ -22,31 +22,31 @@ export interface VolumeSpec {
   readonly pool: string
   /** Diskful replicas, 1 to 8; 0 in a request takes the class's number, or 1 without a class. */
   readonly replicas: number
-  /** Only these hosts; empty allows all. */
+  /** Only these nodes; empty allows all. */
   readonly nodes: readonly string[]
   /** Snapshot the volume starts as a copy of; empty starts with zeros. */
   readonly sourceSnapshot: string
-  /** Where it may live, and beside what; absent binds it to nothing. */
+  /** Placement rules; optional. */
   readonly rules?: PlacementRules
-  /** How its replicas stand to failure domains, besides the rule of the class. */
+  /** Rules for spreading replicas over failure domains, in addition to the class's rule. */
   readonly replicaRules?: readonly ReplicaRule[]
   /** Whether it gets a tie-breaker. */
   readonly tieBreakerMode?: TieBreakerMode
-  /** Image that it begins with; absent for none. */
+  /** Image to create the volume from; optional. */
   readonly image?: string
 }
 
-/** One copy (or witness) of a volume on one host. */
+/** A replica or tie-breaker of a volume on one node. */
 export interface Replica {
-  /** Host. */
+  /** Node. */
   readonly node: string
-  /** Pool on that host; empty for diskless roles. */
+  /** Pool on that node; empty for diskless roles. */
   readonly pool: string
-  /** What it is for. */
+  /** Role of the replica. */
   readonly role: ReplicaRole
-  /** Life on its host. */
+  /** Lifecycle phase on its node. */
   readonly phase: ReplicaPhase
-  /** Stable path of the block device on the host; empty until it exists. */
+  /** Stable path of the block device on the node; empty until it exists. */
   readonly devicePath: string
   /** The kernel's name of the device at present, such as /dev/loop3; changes with reboots. */
   readonly kernelDevice: string
@@ -54,25 +54,25 @@ export interface Replica {
   readonly allocatedBytes: number
   /** Size it has reached, in bytes. */
   readonly sizeBytes: number
-  /** What the host says, when it is not well. */
+  /** Problem reported by the node, if any. */
   readonly message: string
   /** DRBD node id, unique within the volume; absent for a volume without replication. */
   readonly drbdNodeId?: number
-  /** DRBD minor, unique on the host; absent without replication. */
+  /** DRBD minor, unique on the node; absent without replication. */
   readonly drbdMinor?: number
-  /** TCP port of DRBD, unique on the host; absent without replication. */
+  /** TCP port of DRBD, unique on the node; absent without replication. */
   readonly drbdPort?: number
-  /** When the host last changed its report of it. */
+  /** When the node last changed its report of it. */
   readonly reportedAt?: number
-  /** How the host sees its replicated device; absent without replication or before the first report. */
+  /** DRBD state on the node; absent without replication or before the first report. */
   readonly replication?: ReplicationState
 }
 
-/** A replica on its way: it is added and made equal in the new place before it leaves the old one. */
+/** A replica move. The new replica is synchronized before the old one is removed. */
 export interface ReplicaMove {
-  /** Host it leaves. */
+  /** Source node. */
   readonly fromNode: string
-  /** Node it goes to; empty if only snapshots leave from_node. */
+  /** Target node; empty if only snapshots leave from_node. */
   readonly toNode: string
   /** Name of the operation. */
   readonly operation: string
@@ -80,25 +80,28 @@ export interface ReplicaMove {
   readonly offline?: boolean
 }
 
-/** Leave to use a volume on a host. */
+/** Attachment of a volume to a node. */
 export interface Attachment {
-  /** Host. */
+  /** Node. */
   readonly node: string
-  /** When it was given. */
+  /** Time of the request. */
   readonly attachedAt: number
-  /** When it ends by itself; absent for the first. The second one is for moving a running machine. */
+  /** Expiry time of a second (dual-primary) attachment for live migration; absent for the first. */
   readonly expiresAt?: number
   /** The attach was forced while the node had no quorum. */
   readonly overridesQuorum?: boolean
 }
 
-/** A volume on its way back to a snapshot. */
+/** A rollback to a snapshot. */
 export interface VolumeRollback {
   /** Name of the snapshot. */
   readonly snapshot: string
   /** Name of the operation. */
   readonly operation: string
-  /** UUID of the content that goes; once the volume has another one, that is being made. */
+  /**
+   * UUID of the content being discarded. Once content_uid differs, the new content is being
+   * created.
+   */
   readonly leavingUid?: string
 }
 
@@ -108,54 +111,54 @@ export interface VolumeVerification {
   readonly operation: string
   /** When it began. */
   readonly startedAt: number
-  /** When it ended; absent while it goes on. */
+  /** Completion time; absent while in progress. */
   readonly finishedAt?: number
   /** Bytes that differ. */
   readonly outOfSyncBytes: number
-  /** Hosts that are done. */
+  /** Nodes that are done. */
   readonly comparedNodes: readonly string[]
 }
 
-/** Where a volume is and how it fares. */
+/** Placement and observed state of a volume. */
 export interface VolumeStatus {
-  /** Life of the volume. */
+  /** Lifecycle phase of the volume. */
   readonly phase: VolumePhase
   /** "Ready" and its reason. */
   readonly conditions: readonly Condition[]
-  /** Copies and witnesses, in order of creation. */
+  /** Replicas and tie-breakers, in order of creation. */
   readonly replicas: readonly Replica[]
   /** Size every replica has reached, in bytes; below spec.size_bytes while growing. */
   readonly actualSizeBytes: number
-  /** The replica on its way to another host; absent unless one is. */
+  /** Replica move in progress, if any. */
   readonly move?: ReplicaMove
-  /** Hosts on which the volume may be used. Without replication it may be used where it is. */
+  /** Nodes to which the volume is attached. Unreplicated volumes need no attachment. */
   readonly attachments?: readonly Attachment[]
-  /** Whether its replicas were equal once: from then on data is only copied from equal ones. */
+  /** Whether the initial sync has finished. Afterwards only up-to-date replicas are resync sources. */
   readonly initialized?: boolean
   /** Uid of its present content; empty for the first. A rollback gives another. */
   readonly contentUid?: string
-  /** The return to a snapshot; absent unless one is under way. */
+  /** Rollback in progress, if any. */
   readonly rollback?: VolumeRollback
-  /** The last comparison of all replicas; absent if there was none. */
+  /** Latest online verify, if any. */
   readonly verification?: VolumeVerification
-  /** Host whose changes are being given up after the replicas went apart; empty if none. */
+  /** Split-brain victim whose changes are being discarded; empty if none. */
   readonly discardingNode?: string
-  /** Whether its copies are held by an operator. */
+  /** Whether an administrator has paused the volume's resyncs. */
   readonly resyncPaused?: boolean
-  /** Place of its copies in the queue, larger ones first. */
+  /** Resync priority; higher values go first. */
   readonly resyncPriority?: number
   /** File system it was given; empty for none. */
   readonly filesystem?: string
-  /** Hosts whose copies wait for their turn. */
+  /** Nodes with a queued resync. */
   readonly resyncWaitingNodes?: readonly string[]
 }
 
-/** A block device with one or more copies of its data. */
+/** A block device with one or more replicas. */
 export interface Volume {
-  /** Identity. */
+  /** Resource metadata. */
   readonly meta: ObjectMeta
-  /** What is wanted. */
+  /** Desired state. */
   readonly spec: VolumeSpec
-  /** Where it is and how it fares. */
+  /** Placement and observed state. */
   readonly status: VolumeStatus
 }

@@ -31,17 +31,17 @@ export const protobufFileName = "keelson/v1/app.proto";
  * connected.
  */
 
-/** How far an app is. */
+/** Progress of an app. */
 export const AppPhase = {
   /** APP_PHASE_UNSPECIFIED - Not set. */
   APP_PHASE_UNSPECIFIED: 0,
-  /** APP_PHASE_READY - It works as it was ordered. */
+  /** APP_PHASE_READY - The app is running as specified. */
   APP_PHASE_READY: 1,
   /** APP_PHASE_DELETING - It is being removed. */
   APP_PHASE_DELETING: 2,
-  /** APP_PHASE_PROGRESSING - Its operator works on it; the condition Ready says how far it is. */
+  /** APP_PHASE_PROGRESSING - The app's operator is reconciling it; see the Ready condition. */
   APP_PHASE_PROGRESSING: 3,
-  /** APP_PHASE_BLOCKED - It waits for a person; the condition Ready says for what. */
+  /** APP_PHASE_BLOCKED - The app needs attention; see the Ready condition. */
   APP_PHASE_BLOCKED: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -99,19 +99,19 @@ export function appPhaseToJSON(object: AppPhase): string {
   }
 }
 
-/** How far a component of a bundle is. */
+/** Progress of a component of a bundle. */
 export const ComponentState = {
   /** COMPONENT_STATE_UNSPECIFIED - Not set. */
   COMPONENT_STATE_UNSPECIFIED: 0,
-  /** COMPONENT_STATE_READY - It works. */
+  /** COMPONENT_STATE_READY - The component is ready. */
   COMPONENT_STATE_READY: 1,
-  /** COMPONENT_STATE_SUSPENDED - Somebody has told Flux to leave it as it is. */
+  /** COMPONENT_STATE_SUSPENDED - Flux reconciliation is suspended. */
   COMPONENT_STATE_SUSPENDED: 2,
-  /** COMPONENT_STATE_WAITING - It waits for others. */
+  /** COMPONENT_STATE_WAITING - Waiting for dependencies. */
   COMPONENT_STATE_WAITING: 3,
   /** COMPONENT_STATE_STARTING - It is being installed or changed. */
   COMPONENT_STATE_STARTING: 4,
-  /** COMPONENT_STATE_FAILED - It fails by itself. */
+  /** COMPONENT_STATE_FAILED - The component itself has failed. */
   COMPONENT_STATE_FAILED: 5,
   UNRECOGNIZED: -1,
 } as const;
@@ -175,57 +175,57 @@ export function componentStateToJSON(object: ComponentState): string {
   }
 }
 
-/** An app that was ordered. */
+/** An instance of a managed app. */
 export interface App {
   /** Its name, unique among those of its kind in a namespace. `kubernetes` says which object it is. */
   meta:
     | ObjectMeta
     | undefined;
   /**
-   * What is wanted of it, as a JSON object with the fields of its kind; empty unless GetApp was asked
-   * for it.
+   * Desired state as a JSON object with the fields of the app's kind; empty unless requested from
+   * GetApp.
    */
   spec: string;
-  /** How it fares. */
+  /** Observed state. */
   status: AppStatus | undefined;
 }
 
-/** How an app fares. */
+/** Status of an app. */
 export interface AppStatus {
-  /** How far it is. */
+  /** Current phase. */
   phase: AppPhase;
-  /** What holds and what does not, Ready above all. */
+  /** Current conditions, including Ready. */
   conditions: Condition[];
-  /** What runs, such as "18.1"; empty if that is not known. */
+  /** Running version, such as "18.1"; empty if unknown. */
   version: string;
-  /** Disks that it asks for, such as "2 × 10Gi"; empty if that is not known. */
+  /** Requested storage, such as "2 × 10Gi"; empty if unknown. */
   storage: string;
-  /** When the last backup ended that is whole; absent if there is none. */
+  /** Completion time of the last successful backup; absent if there is none. */
   lastBackupAt?:
     | Date
     | undefined;
   /**
-   * Where it answers, such as "postgres-db-rw.tenant-shop.svc"; with ports, and addresses outside the
-   * cluster, unless in lists.
+   * Service endpoints, such as "postgres-db-rw.tenant-shop.svc". Lists omit ports and external
+   * addresses.
    */
   endpoints: string[];
-  /** Names of the Secrets with what its users need. */
+  /** Names of the Secrets with the app's credentials. */
   secrets: string[];
-  /** What it became; empty in lists. */
+  /** Kubernetes objects generated for the app; empty in lists. */
   objects: KubernetesObject[];
 }
 
-/** A kind of apps that can be ordered. */
+/** An available kind of managed app. */
 export interface AppKind {
   /** Its name, such as "Postgres". */
   kind: string;
-  /** What it is, in a sentence. */
+  /** One-sentence description. */
   description: string;
-  /** Whether tokens of tenants may order it; others are for those who run the cluster. */
+  /** Whether tenant tokens may create apps of this kind; otherwise only administrators can. */
   forTenants: boolean;
-  /** Schema of the spec, as a JSON object in the words of OpenAPI 3; empty in lists. */
+  /** OpenAPI 3 schema of the spec, as JSON; empty in lists. */
   schema: string;
-  /** A spec that shows what it can do, as a JSON object; empty in lists. */
+  /** Example spec as JSON; empty in lists. */
   example: string;
 }
 
@@ -233,21 +233,21 @@ export interface AppKind {
 export interface BundleComponent {
   /** Its name, such as "cert-manager". */
   name: string;
-  /** Where it is. */
+  /** Kubernetes namespace. */
   namespace: string;
   /** Version of its chart. */
   version: string;
-  /** How far it is. */
+  /** Current phase. */
   state: ComponentState;
   /** Why it fails, or what it waits for; may be empty. */
   message: string;
 }
 
-/** Nothing to say. */
+/** No fields. */
 export interface ListAppKindsRequest {
 }
 
-/** Kinds that can be ordered. */
+/** Available app kinds. */
 export interface ListAppKindsResponse {
   /** In order of name. */
   appKinds: AppKind[];
@@ -269,25 +269,25 @@ export interface GetAppKindResponse {
 export interface ListAppsRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
   /**
-   * Conditions on fields, such as "meta.kubernetes.kind=Postgres"; common.proto says how they are
-   * written. All have to hold.
+   * Conditions on fields, such as "meta.kubernetes.kind=Postgres"; see common.proto for the syntax.
+   * All must match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
@@ -297,7 +297,7 @@ export interface ListAppsResponse {
   apps: App[];
   /** Token of the next page; empty at the end. */
   nextPageToken: string;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
@@ -307,11 +307,11 @@ export interface GetAppRequest {
   kind: string;
   /** Its namespace, such as "tenant-shop". */
   namespace: string;
-  /** Its name. */
+  /** Resource name. */
   name: string;
   /**
-   * Return its spec, too. That may have passwords in it: whoever may not call GetAppSecret gets
-   * PERMISSION_DENIED, and an event says who asked.
+   * Include the spec, which may contain passwords. PERMISSION_DENIED unless the caller may call
+   * GetAppSecret. The access is recorded as an event.
    */
   withSpec: boolean;
 }
@@ -322,29 +322,29 @@ export interface GetAppResponse {
   app: App | undefined;
 }
 
-/** What to order. */
+/** An app to create or update. */
 export interface ApplyAppRequest {
   /** Its kind, such as "Postgres". */
   kind: string;
   /** Its namespace, such as "tenant-shop". */
   namespace: string;
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** What is wanted of it, as a JSON object with the fields of its kind. */
+  /** Desired state as a JSON object with the fields of the app's kind. */
   spec: string;
-  /** The `meta.generation` that is changed; 0 orders a new app. */
+  /** The `meta.generation` to update; 0 creates a new app. */
   expectedGeneration: bigint;
-  /** Only ask the API server what it would say. */
+  /** Validate with the Kubernetes API server without storing anything. */
   dryRun: boolean;
 }
 
-/** What was ordered. */
+/** The applied app. */
 export interface ApplyAppResponse {
   /** The app as it is, or would be, stored. */
   app:
     | App
     | undefined;
-  /** What the API server warns of, such as fields that do nothing. */
+  /** Warnings from the API server, such as fields without effect. */
   warnings: string[];
 }
 
@@ -354,13 +354,13 @@ export interface DeleteAppRequest {
   kind: string;
   /** Its namespace, such as "tenant-shop". */
   namespace: string;
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** What goes. */
+/** The deleted app. */
 export interface DeleteAppResponse {
   /** The app as it was. */
   app: App | undefined;
@@ -372,7 +372,7 @@ export interface GetAppSecretRequest {
   kind: string;
   /** Its namespace, such as "tenant-shop". */
   namespace: string;
-  /** Its name. */
+  /** Resource name. */
   name: string;
   /** Name of the Secret, one of `status.secrets`. */
   secret: string;
@@ -388,17 +388,17 @@ export interface GetAppSecretResponse {
 export interface AppSecretEntry {
   /** Its key, such as the name of a user. */
   key: string;
-  /** Its value; of one that is no text in base64. */
+  /** The value; base64-encoded if it is not text. */
   value: string;
 }
 
-/** Nothing to say. */
+/** No fields. */
 export interface ListBundleComponentsRequest {
 }
 
 /** Components of bundles. */
 export interface ListBundleComponentsResponse {
-  /** Those that fail come first, then those that wait. */
+  /** Components, failed ones first, then waiting ones. */
   components: BundleComponent[];
 }
 
@@ -2591,12 +2591,12 @@ export const ListBundleComponentsResponse: MessageFns<ListBundleComponentsRespon
 };
 
 /**
- * Managed apps and bundles. A token of a tenant reaches what is in the tenant's namespace, and in
- * those of tenants below it.
+ * Managed apps and bundles. A tenant token has access to the namespaces of the tenant and its
+ * descendants.
  */
 export type AppServiceService = typeof AppServiceService;
 export const AppServiceService = {
-  /** Lists the kinds that can be ordered. */
+  /** Lists the available app kinds. */
   listAppKinds: {
     path: "/keelson.v1.AppService/ListAppKinds" as const,
     requestStream: false as const,
@@ -2638,8 +2638,8 @@ export const AppServiceService = {
     responseDeserialize: (value: Buffer): GetAppResponse => GetAppResponse.decode(value),
   },
   /**
-   * Orders an app, or changes the one that was read. ALREADY_EXISTS if there is one and no
-   * generation was named, ABORTED if it was changed since, INVALID_ARGUMENT for what its kind refuses.
+   * Creates or updates an app. ALREADY_EXISTS if it exists and no generation is given, ABORTED if
+   * it was modified since, INVALID_ARGUMENT for an invalid spec.
    */
   applyApp: {
     path: "/keelson.v1.AppService/ApplyApp" as const,
@@ -2650,7 +2650,7 @@ export const AppServiceService = {
     responseSerialize: (value: ApplyAppResponse): Buffer => Buffer.from(ApplyAppResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ApplyAppResponse => ApplyAppResponse.decode(value),
   },
-  /** Deletes an app with its disks. Backups outside the cluster stay, and so do volumes whose class says so. */
+  /** Deletes an app and its disks. External backups and volumes whose class retains them are kept. */
   deleteApp: {
     path: "/keelson.v1.AppService/DeleteApp" as const,
     requestStream: false as const,
@@ -2660,7 +2660,7 @@ export const AppServiceService = {
     responseSerialize: (value: DeleteAppResponse): Buffer => Buffer.from(DeleteAppResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteAppResponse => DeleteAppResponse.decode(value),
   },
-  /** Returns the contents of a Secret of an app. An event says who asked. */
+  /** Returns the contents of an app's Secret and records the access as an event. */
   getAppSecret: {
     path: "/keelson.v1.AppService/GetAppSecret" as const,
     requestStream: false as const,
@@ -2686,7 +2686,7 @@ export const AppServiceService = {
 } as const;
 
 export interface AppServiceServer extends UntypedServiceImplementation {
-  /** Lists the kinds that can be ordered. */
+  /** Lists the available app kinds. */
   listAppKinds: handleUnaryCall<ListAppKindsRequest, ListAppKindsResponse>;
   /** Returns one kind with its schema; NOT_FOUND if there is none of that name. */
   getAppKind: handleUnaryCall<GetAppKindRequest, GetAppKindResponse>;
@@ -2695,20 +2695,20 @@ export interface AppServiceServer extends UntypedServiceImplementation {
   /** Returns one app; NOT_FOUND if there is none of that name. */
   getApp: handleUnaryCall<GetAppRequest, GetAppResponse>;
   /**
-   * Orders an app, or changes the one that was read. ALREADY_EXISTS if there is one and no
-   * generation was named, ABORTED if it was changed since, INVALID_ARGUMENT for what its kind refuses.
+   * Creates or updates an app. ALREADY_EXISTS if it exists and no generation is given, ABORTED if
+   * it was modified since, INVALID_ARGUMENT for an invalid spec.
    */
   applyApp: handleUnaryCall<ApplyAppRequest, ApplyAppResponse>;
-  /** Deletes an app with its disks. Backups outside the cluster stay, and so do volumes whose class says so. */
+  /** Deletes an app and its disks. External backups and volumes whose class retains them are kept. */
   deleteApp: handleUnaryCall<DeleteAppRequest, DeleteAppResponse>;
-  /** Returns the contents of a Secret of an app. An event says who asked. */
+  /** Returns the contents of an app's Secret and records the access as an event. */
   getAppSecret: handleUnaryCall<GetAppSecretRequest, GetAppSecretResponse>;
   /** Lists the components of bundles; those that fail come first. */
   listBundleComponents: handleUnaryCall<ListBundleComponentsRequest, ListBundleComponentsResponse>;
 }
 
 export interface AppServiceClient extends Client {
-  /** Lists the kinds that can be ordered. */
+  /** Lists the available app kinds. */
   listAppKinds(
     request: ListAppKindsRequest,
     callback: (error: ServiceError | null, response: ListAppKindsResponse) => void,
@@ -2773,8 +2773,8 @@ export interface AppServiceClient extends Client {
     callback: (error: ServiceError | null, response: GetAppResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Orders an app, or changes the one that was read. ALREADY_EXISTS if there is one and no
-   * generation was named, ABORTED if it was changed since, INVALID_ARGUMENT for what its kind refuses.
+   * Creates or updates an app. ALREADY_EXISTS if it exists and no generation is given, ABORTED if
+   * it was modified since, INVALID_ARGUMENT for an invalid spec.
    */
   applyApp(
     request: ApplyAppRequest,
@@ -2791,7 +2791,7 @@ export interface AppServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ApplyAppResponse) => void,
   ): ClientUnaryCall;
-  /** Deletes an app with its disks. Backups outside the cluster stay, and so do volumes whose class says so. */
+  /** Deletes an app and its disks. External backups and volumes whose class retains them are kept. */
   deleteApp(
     request: DeleteAppRequest,
     callback: (error: ServiceError | null, response: DeleteAppResponse) => void,
@@ -2807,7 +2807,7 @@ export interface AppServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteAppResponse) => void,
   ): ClientUnaryCall;
-  /** Returns the contents of a Secret of an app. An event says who asked. */
+  /** Returns the contents of an app's Secret and records the access as an event. */
   getAppSecret(
     request: GetAppSecretRequest,
     callback: (error: ServiceError | null, response: GetAppSecretResponse) => void,

@@ -26,15 +26,15 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/bridge.proto";
 
-/** Bridges: Open vSwitch bridges that hosts keep as they are wanted. */
+/** Open vSwitch bridges managed by Keelson. */
 
-/** What forwards the packets of a bridge. */
+/** Open vSwitch datapath type. */
 export const BridgeDatapath = {
-  /** BRIDGE_DATAPATH_UNSPECIFIED - Means SYSTEM. */
+  /** BRIDGE_DATAPATH_UNSPECIFIED - Defaults to SYSTEM. */
   BRIDGE_DATAPATH_UNSPECIFIED: 0,
-  /** BRIDGE_DATAPATH_SYSTEM - The host's kernel. */
+  /** BRIDGE_DATAPATH_SYSTEM - Kernel datapath. */
   BRIDGE_DATAPATH_SYSTEM: 1,
-  /** BRIDGE_DATAPATH_USERSPACE - The Open vSwitch process itself: slower, for hosts whose kernel cannot. */
+  /** BRIDGE_DATAPATH_USERSPACE - Userspace datapath: slower, for nodes without the kernel module. */
   BRIDGE_DATAPATH_USERSPACE: 2,
   UNRECOGNIZED: -1,
 } as const;
@@ -80,17 +80,17 @@ export function bridgeDatapathToJSON(object: BridgeDatapath): string {
   }
 }
 
-/** Life of a bridge. */
+/** Lifecycle phase of a bridge. */
 export const BridgePhase = {
   /** BRIDGE_PHASE_UNSPECIFIED - Not set. */
   BRIDGE_PHASE_UNSPECIFIED: 0,
-  /** BRIDGE_PHASE_PENDING - Its host has not made it yet. Next: READY, FAILED, DELETING. */
+  /** BRIDGE_PHASE_PENDING - Not created on the node yet. Next: READY, FAILED, DELETING. */
   BRIDGE_PHASE_PENDING: 1,
-  /** BRIDGE_PHASE_READY - It is as wanted. Next: FAILED, DELETING. */
+  /** BRIDGE_PHASE_READY - Matches its spec. Next: FAILED, DELETING. */
   BRIDGE_PHASE_READY: 2,
-  /** BRIDGE_PHASE_FAILED - Its host cannot make or keep it, and goes on trying. Next: READY, DELETING. */
+  /** BRIDGE_PHASE_FAILED - The node cannot apply the spec and is retrying. Next: READY, DELETING. */
   BRIDGE_PHASE_FAILED: 3,
-  /** BRIDGE_PHASE_DELETING - Its host takes it away. Next: gone. */
+  /** BRIDGE_PHASE_DELETING - Being removed from the node. */
   BRIDGE_PHASE_DELETING: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -148,15 +148,15 @@ export function bridgePhaseToJSON(object: BridgePhase): string {
   }
 }
 
-/** How a bond uses its links. */
+/** Bonding mode. */
 export const BondMode = {
-  /** BOND_MODE_UNSPECIFIED - Means ACTIVE_BACKUP. */
+  /** BOND_MODE_UNSPECIFIED - Defaults to ACTIVE_BACKUP. */
   BOND_MODE_UNSPECIFIED: 0,
-  /** BOND_MODE_ACTIVE_BACKUP - One carries everything, the others wait. Works with any switch. */
+  /** BOND_MODE_ACTIVE_BACKUP - One link is active and the others are backups. Works with any switch. */
   BOND_MODE_ACTIVE_BACKUP: 1,
-  /** BOND_MODE_BALANCE_SLB - Each sender has one of them; moved when they are loaded unevenly. Works with any switch. */
+  /** BOND_MODE_BALANCE_SLB - Balances by source MAC address and rebalances by load. Works with any switch. */
   BOND_MODE_BALANCE_SLB: 2,
-  /** BOND_MODE_BALANCE_TCP - Each connection has one of them. Needs LACP. */
+  /** BOND_MODE_BALANCE_TCP - Balances by connection. Requires LACP. */
   BOND_MODE_BALANCE_TCP: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -208,15 +208,15 @@ export function bondModeToJSON(object: BondMode): string {
   }
 }
 
-/** Whether a bond agrees with the switch on its links (IEEE 802.1AX). */
+/** LACP mode of a bond (IEEE 802.1AX). */
 export const LacpMode = {
-  /** LACP_MODE_UNSPECIFIED - Means OFF. */
+  /** LACP_MODE_UNSPECIFIED - Defaults to OFF. */
   LACP_MODE_UNSPECIFIED: 0,
-  /** LACP_MODE_OFF - It does not. */
+  /** LACP_MODE_OFF - LACP is disabled. */
   LACP_MODE_OFF: 1,
-  /** LACP_MODE_ACTIVE - It does, and asks first. */
+  /** LACP_MODE_ACTIVE - The bond initiates LACP negotiation. */
   LACP_MODE_ACTIVE: 2,
-  /** LACP_MODE_PASSIVE - It does if the switch asks. */
+  /** LACP_MODE_PASSIVE - The bond responds to LACP negotiation. */
   LACP_MODE_PASSIVE: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -268,42 +268,42 @@ export function lacpModeToJSON(object: LacpMode): string {
   }
 }
 
-/** An Open vSwitch bridge on one host. */
+/** An Open vSwitch bridge on one node. */
 export interface Bridge {
-  /** Identity. Names are unique on a host, and are those that Open vSwitch shows. */
+  /** Identity. Names are unique on a node, and are those that Open vSwitch shows. */
   meta:
     | ObjectMeta
     | undefined;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | BridgeSpec
     | undefined;
-  /** What there is. */
+  /** Observed state. */
   status: BridgeStatus | undefined;
 }
 
-/** What is wanted of a bridge. */
+/** Desired state of a bridge. */
 export interface BridgeSpec {
-  /** Host that has it; stays as created. */
+  /** Node of the bridge. Immutable. */
   node: string;
-  /** Network devices of the host in it, such as "eth1". One that leads to the coordinator needs "trial". */
+  /** Interfaces to add as ports, such as "eth1". The management interface requires "trial". */
   ports: string[];
-  /** What forwards its packets. */
+  /** Datapath type. */
   datapath: BridgeDatapath;
-  /** Bonds in it. */
+  /** Bonded ports. */
   bonds: BridgeBond[];
   /**
-   * VLAN that a port or bond is in, 1 to 4094, by its name: packets leave it without a tag. Others
-   * carry every VLAN, with tags.
+   * Access VLAN (1 to 4094) by port or bond name; their traffic is untagged. All other ports are
+   * trunks.
    */
   accessVlans: { [key: string]: number };
-  /** Largest packet that its devices carry, 1280 to 9216 bytes; absent leaves them as they are. */
+  /** MTU of the bridge's interfaces, 1280 to 9216 bytes; unchanged if absent. */
   mtuBytes?:
     | number
     | undefined;
   /**
-   * Takes in the device that leads to the coordinator, too, with its addresses and routes. The host
-   * puts everything back unless a coordinator answers it within a minute.
+   * Allows moving the management interface into the bridge, with its addresses and routes. The node
+   * rolls back unless it reaches a coordinator within a minute.
    */
   trial: boolean;
 }
@@ -313,26 +313,23 @@ export interface BridgeSpec_AccessVlansEntry {
   value: number;
 }
 
-/**
- * Network devices that are one port of a bridge. Open vSwitch has its own: the kernel needs no
- * module for them.
- */
+/** An Open vSwitch bond. It does not need the kernel's bonding module. */
 export interface BridgeBond {
   /** Name, at most 15 characters. */
   name: string;
-  /** Two or more network devices of the host. */
+  /** Two or more network devices of the node. */
   links: string[];
-  /** How it uses them. */
+  /** Bonding mode. */
   mode: BondMode;
-  /** Whether it agrees with the switch on them. */
+  /** LACP mode. */
   lacp: LacpMode;
 }
 
-/** What there is of a bridge. */
+/** Observed state of a bridge. */
 export interface BridgeStatus {
-  /** Where it is in its life. */
+  /** Lifecycle phase. */
   phase: BridgePhase;
-  /** Why it is not as wanted, or what it lacks. */
+  /** Description of the current problem, if any. */
   message: string;
 }
 
@@ -340,13 +337,13 @@ export interface BridgeStatus {
 export interface CreateBridgeRequest {
   /** Name, at most 15 characters. */
   name: string;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | BridgeSpec
     | undefined;
   /** Labels. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -363,15 +360,15 @@ export interface CreateBridgeResponse {
 
 /** A bridge to change. */
 export interface UpdateBridgeRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
   /** The whole new spec. */
   spec:
     | BridgeSpec
     | undefined;
-  /** The version it was read at; 0 does not check. */
+  /** Resource version that the change is based on; 0 skips the check. */
   expectedResourceVersion: bigint;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -385,47 +382,47 @@ export interface UpdateBridgeResponse {
 export interface ListBridgesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
-  /** Only bridges of this host; empty selects all. */
+  /** Only bridges of this node; empty selects all. */
   node: string;
   /**
-   * Conditions on fields, such as "status.phase=Degraded|Failed"; common.proto says how they are
-   * written. All have to hold.
+   * Conditions on fields, such as "status.phase=Degraded|Failed"; see common.proto for the syntax.
+   * All must match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
 /** A page of bridges. */
 export interface ListBridgesResponse {
-  /** Bridges in order of host and name. */
+  /** Bridges in order of node and name. */
   bridges: Bridge[];
   /** Token of the next page; empty at the end. */
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which bridge to return. */
 export interface GetBridgeRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Its host; may be empty if only one host has a bridge of that name. */
+  /** Its node; may be empty if only one node has a bridge of that name. */
   node: string;
 }
 
@@ -435,7 +432,7 @@ export interface GetBridgeResponse {
   bridge: Bridge | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchBridgesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -443,31 +440,31 @@ export interface WatchBridgesRequest {
   resourceVersion: bigint;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchBridgesResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The bridge; absent in a bookmark. */
   bridge:
     | Bridge
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
 /** Which bridge to delete. */
 export interface DeleteBridgeRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Its host; may be empty if only one host has a bridge of that name. */
+  /** Its node; may be empty if only one node has a bridge of that name. */
   node: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** The bridge on its way out. */
+/** The bridge being deleted. */
 export interface DeleteBridgeResponse {
-  /** The bridge; its host still has to let go of it. */
+  /** The bridge, until its node has removed it. */
   bridge: Bridge | undefined;
 }
 
@@ -2497,7 +2494,7 @@ export const DeleteBridgeResponse: MessageFns<DeleteBridgeResponse> = {
 export type BridgeServiceService = typeof BridgeServiceService;
 export const BridgeServiceService = {
   /**
-   * Creates a bridge; idempotent for the same name, host and spec. FAILED_PRECONDITION if the host
+   * Creates a bridge; idempotent for the same name, node and spec. FAILED_PRECONDITION if the node
    * cannot make bridges.
    */
   createBridge: {
@@ -2510,7 +2507,7 @@ export const BridgeServiceService = {
       Buffer.from(CreateBridgeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateBridgeResponse => CreateBridgeResponse.decode(value),
   },
-  /** Replaces the spec. ABORTED if somebody else changed the bridge since it was read. */
+  /** Replaces the spec. ABORTED if the bridge was modified since it was read. */
   updateBridge: {
     path: "/keelson.v1.BridgeService/UpdateBridge" as const,
     requestStream: false as const,
@@ -2521,7 +2518,7 @@ export const BridgeServiceService = {
       Buffer.from(UpdateBridgeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UpdateBridgeResponse => UpdateBridgeResponse.decode(value),
   },
-  /** Lists bridges in order of host and name. */
+  /** Lists bridges in order of node and name. */
   listBridges: {
     path: "/keelson.v1.BridgeService/ListBridges" as const,
     requestStream: false as const,
@@ -2552,7 +2549,7 @@ export const BridgeServiceService = {
       Buffer.from(WatchBridgesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchBridgesResponse => WatchBridgesResponse.decode(value),
   },
-  /** Has the host take a bridge away; its record goes when the host says that it is gone. */
+  /** Deletes a bridge. The record is removed once the node confirms. */
   deleteBridge: {
     path: "/keelson.v1.BridgeService/DeleteBridge" as const,
     requestStream: false as const,
@@ -2567,25 +2564,25 @@ export const BridgeServiceService = {
 
 export interface BridgeServiceServer extends UntypedServiceImplementation {
   /**
-   * Creates a bridge; idempotent for the same name, host and spec. FAILED_PRECONDITION if the host
+   * Creates a bridge; idempotent for the same name, node and spec. FAILED_PRECONDITION if the node
    * cannot make bridges.
    */
   createBridge: handleUnaryCall<CreateBridgeRequest, CreateBridgeResponse>;
-  /** Replaces the spec. ABORTED if somebody else changed the bridge since it was read. */
+  /** Replaces the spec. ABORTED if the bridge was modified since it was read. */
   updateBridge: handleUnaryCall<UpdateBridgeRequest, UpdateBridgeResponse>;
-  /** Lists bridges in order of host and name. */
+  /** Lists bridges in order of node and name. */
   listBridges: handleUnaryCall<ListBridgesRequest, ListBridgesResponse>;
   /** Returns one bridge; NOT_FOUND if there is none of that name. */
   getBridge: handleUnaryCall<GetBridgeRequest, GetBridgeResponse>;
   /** Streams bridges and their changes. */
   watchBridges: handleServerStreamingCall<WatchBridgesRequest, WatchBridgesResponse>;
-  /** Has the host take a bridge away; its record goes when the host says that it is gone. */
+  /** Deletes a bridge. The record is removed once the node confirms. */
   deleteBridge: handleUnaryCall<DeleteBridgeRequest, DeleteBridgeResponse>;
 }
 
 export interface BridgeServiceClient extends Client {
   /**
-   * Creates a bridge; idempotent for the same name, host and spec. FAILED_PRECONDITION if the host
+   * Creates a bridge; idempotent for the same name, node and spec. FAILED_PRECONDITION if the node
    * cannot make bridges.
    */
   createBridge(
@@ -2603,7 +2600,7 @@ export interface BridgeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateBridgeResponse) => void,
   ): ClientUnaryCall;
-  /** Replaces the spec. ABORTED if somebody else changed the bridge since it was read. */
+  /** Replaces the spec. ABORTED if the bridge was modified since it was read. */
   updateBridge(
     request: UpdateBridgeRequest,
     callback: (error: ServiceError | null, response: UpdateBridgeResponse) => void,
@@ -2619,7 +2616,7 @@ export interface BridgeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UpdateBridgeResponse) => void,
   ): ClientUnaryCall;
-  /** Lists bridges in order of host and name. */
+  /** Lists bridges in order of node and name. */
   listBridges(
     request: ListBridgesRequest,
     callback: (error: ServiceError | null, response: ListBridgesResponse) => void,
@@ -2661,7 +2658,7 @@ export interface BridgeServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchBridgesResponse>;
-  /** Has the host take a bridge away; its record goes when the host says that it is gone. */
+  /** Deletes a bridge. The record is removed once the node confirms. */
   deleteBridge(
     request: DeleteBridgeRequest,
     callback: (error: ServiceError | null, response: DeleteBridgeResponse) => void,

@@ -26,19 +26,19 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/cluster.proto";
 
-/** The cluster itself: health, backups, who may come in. */
+/** Cluster health, backups and authentication. */
 
-/** What a user may do. */
+/** RBAC role of a user. */
 export const Role = {
   /** ROLE_UNSPECIFIED - Not set. */
   ROLE_UNSPECIFIED: 0,
-  /** ROLE_ADMIN - Everything. */
+  /** ROLE_ADMIN - Full access. */
   ROLE_ADMIN: 1,
-  /** ROLE_VIEWER - Reading everything but secrets. */
+  /** ROLE_VIEWER - Read-only access, excluding secrets. */
   ROLE_VIEWER: 2,
   /**
-   * ROLE_KUBERNETES - Reading as a viewer does, and what the Kubernetes layer changes: volumes, their snapshots, where
-   * they are used, its own labels, and the word that a host is off.
+   * ROLE_KUBERNETES - Viewer access plus the changes that the Kubernetes layer makes: volumes, snapshots,
+   * attachments, its own labels and manual fencing.
    */
   ROLE_KUBERNETES: 3,
   UNRECOGNIZED: -1,
@@ -91,11 +91,11 @@ export function roleToJSON(object: Role): string {
   }
 }
 
-/** How soon something needs a person. */
+/** How soon a problem needs attention. */
 export const Urgency = {
   /** URGENCY_UNSPECIFIED - Not set. */
   URGENCY_UNSPECIFIED: 0,
-  /** URGENCY_NOW - Now: something is lost, stands still, or will soon. */
+  /** URGENCY_NOW - Immediately: data or availability is lost, or soon will be. */
   URGENCY_NOW: 1,
   /** URGENCY_SOON - Within days. */
   URGENCY_SOON: 2,
@@ -160,31 +160,31 @@ export interface ClusterStatus {
     | Date
     | undefined;
   /**
-   * Time from the start of the process to serving, in milliseconds; where others led before, from its
-   * turn to lead.
+   * Startup time in milliseconds, from process start or from winning the leader election until
+   * serving.
    */
   startMs: number;
-  /** Hosts by liveness and other counts, such as "nodes.online", "volumes.ready". */
+  /** Nodes by liveness and other counts, such as "nodes.online", "volumes.ready". */
   counts: { [key: string]: bigint };
-  /** When the cluster's own CA certificate ends. */
+  /** Expiry time of the cluster CA certificate. */
   caExpiresAt:
     | Date
     | undefined;
-  /** When the last whole backup was handed out; absent if none is known. */
+  /** Time of the last complete backup; absent if none is known. */
   lastBackupAt?:
     | Date
     | undefined;
-  /** Controllers and what they have been doing. */
+  /** Status of each controller. */
   controllers: ControllerStatus[];
-  /** Servers that keep the store together, if there are several. */
+  /** etcd members, if the store is etcd. */
   storeMembers: StoreMember[];
-  /** Address of the coordinator that answers, which is the one that leads. */
+  /** Address of the leader. */
   leader: string;
-  /** Coordinators that share the store, the one that leads included; empty if it has it for itself. */
+  /** All coordinators that share the store, including the leader; empty with an embedded store. */
   coordinators: CoordinatorMember[];
-  /** Form in which records are stored: the newest that every coordinator knows. */
+  /** Schema version of stored records: the newest that all coordinators support. */
   recordForm: number;
-  /** What needs a person, the most urgent first; empty if all is well. */
+  /** Problems that need attention, most urgent first. */
   findings: Finding[];
 }
 
@@ -193,25 +193,25 @@ export interface ClusterStatus_CountsEntry {
   value: bigint;
 }
 
-/** Something that needs a person. All that have the same trouble are one finding. */
+/** A problem that needs attention. Resources with the same problem share one finding. */
 export interface Finding {
-  /** A word for the trouble, such as "HostOffline"; its metric has it, too. */
+  /** Machine-readable reason, such as "HostOffline"; also a label of the findings metric. */
   reason: string;
-  /** How soon. */
+  /** Urgency of the problem. */
   urgency: Urgency;
   /** What is wrong, such as "n7 is offline". */
   summary: string;
-  /** What follows, or why it is so, with numbers; may be empty. */
+  /** Impact or cause; may be empty. */
   effect: string;
-  /** What it is about, such as "node/n7"; of many, the first ten. */
+  /** Up to ten affected resources, such as "node/n7". */
   subjects: string[];
-  /** How many it is about. */
+  /** Number of affected resources. */
   count: number;
-  /** Since when, for the first of them; absent if that is not known. */
+  /** When the first resource was affected; absent if unknown. */
   since?:
     | Date
     | undefined;
-  /** Command line that tells more, or mends it. */
+  /** CLI command that shows details or fixes the problem. */
   command: string;
 }
 
@@ -221,21 +221,21 @@ export interface CoordinatorMember {
   address: string;
   /** Its version. */
   version: string;
-  /** Newest revision it knows, some seconds ago. */
+  /** Latest revision that the coordinator has seen; may be a few seconds old. */
   revision: bigint;
-  /** Newest form of stored records that it can read and write. */
+  /** Newest schema version that the coordinator supports. */
   recordForm: number;
 }
 
-/** One of the servers of a store. */
+/** An etcd member. */
 export interface StoreMember {
   /** "host:port". */
   endpoint: string;
   /** Its version. */
   version: string;
-  /** Whether it leads the others. */
+  /** Whether it is the etcd leader. */
   leader: boolean;
-  /** Bytes of its file. */
+  /** Database size in bytes. */
   sizeBytes: bigint;
   /** What is wrong with it; empty if nothing is. */
   problem: string;
@@ -257,29 +257,29 @@ export interface ControllerStatus {
   lastError: string;
 }
 
-/** A broken invariant. */
+/** A failed consistency check. */
 export interface Violation {
   /** Name of the rule, such as "replica-minor-unique". */
   rule: string;
-  /** What breaks it, such as "volume/data". */
+  /** Affected resource, such as "volume/data". */
   subject: string;
-  /** How, with numbers. */
+  /** Human-readable details. */
   message: string;
 }
 
-/** A token a host joins with. */
+/** A join token for enrolling nodes. */
 export interface JoinToken {
   /** Public part, for listing and revoking. */
   id: string;
-  /** When it stops working. */
+  /** Expiry time. */
   expiresAt:
     | Date
     | undefined;
-  /** How many more hosts may join with it; absent means any number. */
+  /** How many more nodes may join with it; absent means any number. */
   usesLeft?:
     | number
     | undefined;
-  /** Name of the only host that may join with it; empty for any. */
+  /** Name of the only node that may join with it; empty for any. */
   node: string;
 }
 
@@ -289,17 +289,17 @@ export interface UserToken {
   id: string;
   /** Name of its user, for events. */
   user: string;
-  /** What it may do. */
+  /** RBAC role. */
   role: Role;
-  /** When it was made. */
+  /** Creation time. */
   createdAt:
     | Date
     | undefined;
-  /** When it stops working; absent means never. */
+  /** Expiry time; absent means never. */
   expiresAt?:
     | Date
     | undefined;
-  /** Tenant that it is limited to, with those below it; absent if it is not. */
+  /** Restricts the token to this tenant and its descendants; absent for a cluster-wide token. */
   tenant?:
     | string
     | undefined;
@@ -307,7 +307,7 @@ export interface UserToken {
   parentId?: string | undefined;
 }
 
-/** Nothing to say. */
+/** No fields. */
 export interface GetIdentityRequest {
 }
 
@@ -315,9 +315,9 @@ export interface GetIdentityRequest {
 export interface GetIdentityResponse {
   /** Name, for events. */
   user: string;
-  /** What it may do. */
+  /** RBAC role. */
   role: Role;
-  /** Tenant that it is limited to, with those below it; absent if it is not. */
+  /** Restricts the token to this tenant and its descendants; absent for a cluster-wide token. */
   tenant?:
     | string
     | undefined;
@@ -325,7 +325,7 @@ export interface GetIdentityResponse {
   methods: string[];
 }
 
-/** Nothing to say. */
+/** No fields. */
 export interface CreateSignInCodeRequest {
 }
 
@@ -333,11 +333,11 @@ export interface CreateSignInCodeRequest {
 export interface CreateSignInCodeResponse {
   /** The secret text; shown only here. */
   code: string;
-  /** When it stops working. */
+  /** Expiry time. */
   expiresAt: Date | undefined;
 }
 
-/** Who signs in. One of the two is enough. */
+/** Credentials: either a code or a token. */
 export interface SignInRequest {
   /** A code of CreateSignInCode. */
   code: string;
@@ -351,7 +351,7 @@ export interface SignInResponse {
   expiresAt: Date | undefined;
 }
 
-/** Nothing to say. */
+/** No fields. */
 export interface SignOutRequest {
 }
 
@@ -359,19 +359,19 @@ export interface SignOutRequest {
 export interface SignOutResponse {
 }
 
-/** Nothing to say. */
+/** No fields. */
 export interface WatchChangesRequest {
 }
 
 /** What has changed since the last answer. */
 export interface WatchChangesResponse {
-  /** Newest revision; as long as it stays, so do all records. */
+  /** Latest revision. No record changes without changing it. */
   resourceVersion: bigint;
-  /** Kinds in the words of subjects, such as "volume", "vm" and "event"; empty in the first answer. */
+  /** Changed resource kinds, such as "volume", "vm" and "event"; empty in the first response. */
   kinds: string[];
 }
 
-/** Nothing to say. */
+/** No fields. */
 export interface GetClusterStatusRequest {
 }
 
@@ -381,13 +381,13 @@ export interface GetClusterStatusResponse {
   status: ClusterStatus | undefined;
 }
 
-/** Nothing to say. */
+/** No fields. */
 export interface VerifyClusterRequest {
 }
 
-/** What was found. */
+/** Result of the consistency check. */
 export interface VerifyClusterResponse {
-  /** Broken invariants; empty if the cluster is sound. */
+  /** Failed checks; empty if the cluster is consistent. */
   violations: Violation[];
   /** Records checked. */
   recordsChecked: bigint;
@@ -395,17 +395,17 @@ export interface VerifyClusterResponse {
   resourceVersion: bigint;
 }
 
-/** All that one system disagrees with. */
+/** All inconsistencies that one system has found. */
 export interface ReportViolationsRequest {
-  /** At most 1000 count; none if the two agree. */
+  /** Inconsistencies; only the first 1000 are kept. */
   violations: Violation[];
 }
 
-/** They were taken. */
+/** No fields. */
 export interface ReportViolationsResponse {
 }
 
-/** Nothing to say. */
+/** No fields. */
 export interface BackupClusterRequest {
 }
 
@@ -417,13 +417,13 @@ export interface BackupClusterResponse {
   resourceVersion: bigint;
 }
 
-/** A join token to make. */
+/** A join token to create. */
 export interface CreateJoinTokenRequest {
-  /** Seconds it works; 0 means 3600. */
+  /** Lifetime in seconds; 0 means 3600. */
   validForSeconds: number;
-  /** How many hosts may join with it; 0 means any number. */
+  /** How many nodes may join with it; 0 means any number. */
   uses: number;
-  /** Name of the only host that may join with it; empty for any. */
+  /** Name of the only node that may join with it; empty for any. */
   node: string;
 }
 
@@ -431,11 +431,11 @@ export interface CreateJoinTokenRequest {
 export interface CreateJoinTokenResponse {
   /** The secret text for the agent; shown only here. */
   token: string;
-  /** Its public part. */
+  /** The token without its secret. */
   joinToken: JoinToken | undefined;
 }
 
-/** Nothing to say. */
+/** No fields. */
 export interface ListJoinTokensRequest {
 }
 
@@ -451,19 +451,19 @@ export interface DeleteJoinTokenRequest {
   id: string;
 }
 
-/** Nothing further. */
+/** No fields. */
 export interface DeleteJoinTokenResponse {
 }
 
-/** A user token to make. */
+/** A user token to create. */
 export interface CreateUserTokenRequest {
   /** Name of the user, for events. */
   user: string;
-  /** What it may do. */
+  /** RBAC role. */
   role: Role;
-  /** Seconds it works; 0 means until revoked. */
+  /** Lifetime in seconds; 0 means until revoked. */
   validForSeconds: number;
-  /** Tenant that it is limited to, with those below it; empty for the whole cluster. */
+  /** Restricts the token to this tenant and its descendants; empty for a cluster-wide token. */
   tenant: string;
 }
 
@@ -471,11 +471,11 @@ export interface CreateUserTokenRequest {
 export interface CreateUserTokenResponse {
   /** The secret text for the user; shown only here. */
   token: string;
-  /** Its public part. */
+  /** The token without its secret. */
   userToken: UserToken | undefined;
 }
 
-/** Nothing to say. */
+/** No fields. */
 export interface ListUserTokensRequest {
 }
 
@@ -491,7 +491,7 @@ export interface DeleteUserTokenRequest {
   id: string;
 }
 
-/** Nothing further. */
+/** No fields. */
 export interface DeleteUserTokenResponse {
 }
 
@@ -4185,7 +4185,7 @@ export const ClusterServiceService = {
       Buffer.from(GetClusterStatusResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetClusterStatusResponse => GetClusterStatusResponse.decode(value),
   },
-  /** Checks every invariant over the whole state and the store. */
+  /** Checks the consistency of the cluster state and the store. */
   verifyCluster: {
     path: "/keelson.v1.ClusterService/VerifyCluster" as const,
     requestStream: false as const,
@@ -4197,8 +4197,8 @@ export const ClusterServiceService = {
     responseDeserialize: (value: Buffer): VerifyClusterResponse => VerifyClusterResponse.decode(value),
   },
   /**
-   * Takes where another system, such as Kubernetes, disagrees with the cluster. VerifyCluster returns
-   * it for five minutes, or until the same user reports again.
+   * Records inconsistencies between the cluster and another system, such as Kubernetes.
+   * VerifyCluster returns them for five minutes, or until the same user reports again.
    */
   reportViolations: {
     path: "/keelson.v1.ClusterService/ReportViolations" as const,
@@ -4222,7 +4222,7 @@ export const ClusterServiceService = {
       Buffer.from(BackupClusterResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): BackupClusterResponse => BackupClusterResponse.decode(value),
   },
-  /** Makes a token for hosts to join with. */
+  /** Creates a token for nodes to join with. */
   createJoinToken: {
     path: "/keelson.v1.ClusterService/CreateJoinToken" as const,
     requestStream: false as const,
@@ -4258,7 +4258,7 @@ export const ClusterServiceService = {
       Buffer.from(DeleteJoinTokenResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteJoinTokenResponse => DeleteJoinTokenResponse.decode(value),
   },
-  /** Makes a token for a user. */
+  /** Creates a token for a user. */
   createUserToken: {
     path: "/keelson.v1.ClusterService/CreateUserToken" as const,
     requestStream: false as const,
@@ -4294,7 +4294,7 @@ export const ClusterServiceService = {
       Buffer.from(DeleteUserTokenResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteUserTokenResponse => DeleteUserTokenResponse.decode(value),
   },
-  /** Returns who asks, and what they may do. */
+  /** Returns the caller's identity and permissions. */
   getIdentity: {
     path: "/keelson.v1.ClusterService/GetIdentity" as const,
     requestStream: false as const,
@@ -4304,7 +4304,7 @@ export const ClusterServiceService = {
     responseSerialize: (value: GetIdentityResponse): Buffer => Buffer.from(GetIdentityResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetIdentityResponse => GetIdentityResponse.decode(value),
   },
-  /** Makes a code by which a browser signs in as whoever asks: once, and within a minute. */
+  /** Creates a one-time code, valid for a minute, that signs a browser in as the caller. */
   createSignInCode: {
     path: "/keelson.v1.ClusterService/CreateSignInCode" as const,
     requestStream: false as const,
@@ -4316,10 +4316,7 @@ export const ClusterServiceService = {
       Buffer.from(CreateSignInCodeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateSignInCodeResponse => CreateSignInCodeResponse.decode(value),
   },
-  /**
-   * Signs a browser in: it gets a cookie, which is a user token that works for 12 hours. Whoever asks
-   * is told by the code or the token in the request.
-   */
+  /** Exchanges a sign-in code or a user token for a session cookie that is valid for 12 hours. */
   signIn: {
     path: "/keelson.v1.ClusterService/SignIn" as const,
     requestStream: false as const,
@@ -4329,7 +4326,7 @@ export const ClusterServiceService = {
     responseSerialize: (value: SignInResponse): Buffer => Buffer.from(SignInResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SignInResponse => SignInResponse.decode(value),
   },
-  /** Revokes the user token that the caller shows, and takes the cookie back. */
+  /** Revokes the caller's user token and clears the session cookie. */
   signOut: {
     path: "/keelson.v1.ClusterService/SignOut" as const,
     requestStream: false as const,
@@ -4340,8 +4337,8 @@ export const ClusterServiceService = {
     responseDeserialize: (value: Buffer): SignOutResponse => SignOutResponse.decode(value),
   },
   /**
-   * Tells which kinds of resources have changed, a few times a second at most: whoever shows lists asks
-   * for them again. The first answer comes at once.
+   * Streams the kinds of resources that have changed, at most a few times per second, so that
+   * clients can refresh their lists. The first response is sent immediately.
    */
   watchChanges: {
     path: "/keelson.v1.ClusterService/WatchChanges" as const,
@@ -4358,41 +4355,38 @@ export const ClusterServiceService = {
 export interface ClusterServiceServer extends UntypedServiceImplementation {
   /** Returns the status. */
   getClusterStatus: handleUnaryCall<GetClusterStatusRequest, GetClusterStatusResponse>;
-  /** Checks every invariant over the whole state and the store. */
+  /** Checks the consistency of the cluster state and the store. */
   verifyCluster: handleUnaryCall<VerifyClusterRequest, VerifyClusterResponse>;
   /**
-   * Takes where another system, such as Kubernetes, disagrees with the cluster. VerifyCluster returns
-   * it for five minutes, or until the same user reports again.
+   * Records inconsistencies between the cluster and another system, such as Kubernetes.
+   * VerifyCluster returns them for five minutes, or until the same user reports again.
    */
   reportViolations: handleUnaryCall<ReportViolationsRequest, ReportViolationsResponse>;
   /** Streams a consistent backup; the client writes it to a file. */
   backupCluster: handleServerStreamingCall<BackupClusterRequest, BackupClusterResponse>;
-  /** Makes a token for hosts to join with. */
+  /** Creates a token for nodes to join with. */
   createJoinToken: handleUnaryCall<CreateJoinTokenRequest, CreateJoinTokenResponse>;
   /** Lists join tokens without their secrets. */
   listJoinTokens: handleUnaryCall<ListJoinTokensRequest, ListJoinTokensResponse>;
   /** Revokes a join token. */
   deleteJoinToken: handleUnaryCall<DeleteJoinTokenRequest, DeleteJoinTokenResponse>;
-  /** Makes a token for a user. */
+  /** Creates a token for a user. */
   createUserToken: handleUnaryCall<CreateUserTokenRequest, CreateUserTokenResponse>;
   /** Lists user tokens without their secrets. */
   listUserTokens: handleUnaryCall<ListUserTokensRequest, ListUserTokensResponse>;
   /** Revokes a user token; FAILED_PRECONDITION for the last admin's. */
   deleteUserToken: handleUnaryCall<DeleteUserTokenRequest, DeleteUserTokenResponse>;
-  /** Returns who asks, and what they may do. */
+  /** Returns the caller's identity and permissions. */
   getIdentity: handleUnaryCall<GetIdentityRequest, GetIdentityResponse>;
-  /** Makes a code by which a browser signs in as whoever asks: once, and within a minute. */
+  /** Creates a one-time code, valid for a minute, that signs a browser in as the caller. */
   createSignInCode: handleUnaryCall<CreateSignInCodeRequest, CreateSignInCodeResponse>;
-  /**
-   * Signs a browser in: it gets a cookie, which is a user token that works for 12 hours. Whoever asks
-   * is told by the code or the token in the request.
-   */
+  /** Exchanges a sign-in code or a user token for a session cookie that is valid for 12 hours. */
   signIn: handleUnaryCall<SignInRequest, SignInResponse>;
-  /** Revokes the user token that the caller shows, and takes the cookie back. */
+  /** Revokes the caller's user token and clears the session cookie. */
   signOut: handleUnaryCall<SignOutRequest, SignOutResponse>;
   /**
-   * Tells which kinds of resources have changed, a few times a second at most: whoever shows lists asks
-   * for them again. The first answer comes at once.
+   * Streams the kinds of resources that have changed, at most a few times per second, so that
+   * clients can refresh their lists. The first response is sent immediately.
    */
   watchChanges: handleServerStreamingCall<WatchChangesRequest, WatchChangesResponse>;
 }
@@ -4414,7 +4408,7 @@ export interface ClusterServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetClusterStatusResponse) => void,
   ): ClientUnaryCall;
-  /** Checks every invariant over the whole state and the store. */
+  /** Checks the consistency of the cluster state and the store. */
   verifyCluster(
     request: VerifyClusterRequest,
     callback: (error: ServiceError | null, response: VerifyClusterResponse) => void,
@@ -4431,8 +4425,8 @@ export interface ClusterServiceClient extends Client {
     callback: (error: ServiceError | null, response: VerifyClusterResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Takes where another system, such as Kubernetes, disagrees with the cluster. VerifyCluster returns
-   * it for five minutes, or until the same user reports again.
+   * Records inconsistencies between the cluster and another system, such as Kubernetes.
+   * VerifyCluster returns them for five minutes, or until the same user reports again.
    */
   reportViolations(
     request: ReportViolationsRequest,
@@ -4459,7 +4453,7 @@ export interface ClusterServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<BackupClusterResponse>;
-  /** Makes a token for hosts to join with. */
+  /** Creates a token for nodes to join with. */
   createJoinToken(
     request: CreateJoinTokenRequest,
     callback: (error: ServiceError | null, response: CreateJoinTokenResponse) => void,
@@ -4507,7 +4501,7 @@ export interface ClusterServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteJoinTokenResponse) => void,
   ): ClientUnaryCall;
-  /** Makes a token for a user. */
+  /** Creates a token for a user. */
   createUserToken(
     request: CreateUserTokenRequest,
     callback: (error: ServiceError | null, response: CreateUserTokenResponse) => void,
@@ -4555,7 +4549,7 @@ export interface ClusterServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteUserTokenResponse) => void,
   ): ClientUnaryCall;
-  /** Returns who asks, and what they may do. */
+  /** Returns the caller's identity and permissions. */
   getIdentity(
     request: GetIdentityRequest,
     callback: (error: ServiceError | null, response: GetIdentityResponse) => void,
@@ -4571,7 +4565,7 @@ export interface ClusterServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetIdentityResponse) => void,
   ): ClientUnaryCall;
-  /** Makes a code by which a browser signs in as whoever asks: once, and within a minute. */
+  /** Creates a one-time code, valid for a minute, that signs a browser in as the caller. */
   createSignInCode(
     request: CreateSignInCodeRequest,
     callback: (error: ServiceError | null, response: CreateSignInCodeResponse) => void,
@@ -4587,10 +4581,7 @@ export interface ClusterServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateSignInCodeResponse) => void,
   ): ClientUnaryCall;
-  /**
-   * Signs a browser in: it gets a cookie, which is a user token that works for 12 hours. Whoever asks
-   * is told by the code or the token in the request.
-   */
+  /** Exchanges a sign-in code or a user token for a session cookie that is valid for 12 hours. */
   signIn(
     request: SignInRequest,
     callback: (error: ServiceError | null, response: SignInResponse) => void,
@@ -4606,7 +4597,7 @@ export interface ClusterServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SignInResponse) => void,
   ): ClientUnaryCall;
-  /** Revokes the user token that the caller shows, and takes the cookie back. */
+  /** Revokes the caller's user token and clears the session cookie. */
   signOut(
     request: SignOutRequest,
     callback: (error: ServiceError | null, response: SignOutResponse) => void,
@@ -4623,8 +4614,8 @@ export interface ClusterServiceClient extends Client {
     callback: (error: ServiceError | null, response: SignOutResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Tells which kinds of resources have changed, a few times a second at most: whoever shows lists asks
-   * for them again. The first answer comes at once.
+   * Streams the kinds of resources that have changed, at most a few times per second, so that
+   * clients can refresh their lists. The first response is sent immediately.
    */
   watchChanges(
     request: WatchChangesRequest,

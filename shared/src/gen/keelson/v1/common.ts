@@ -13,9 +13,9 @@ export const protobufPackage = "keelson.v1";
 export const protobufFileName = "keelson/v1/common.proto";
 
 /**
- * Words every resource shares. Names follow Kubernetes where Kubernetes has a word.
+ * Types shared by all resources. Names follow Kubernetes conventions.
  *
- * Lists of all kinds choose and order by fields, which are called as in JSON: "status.phase",
+ * Lists of all kinds filter and sort by fields, which are named as in JSON: "status.phase",
  * "meta.labels.rack", "status.replicas.node" for any entry of a list. A condition of `where` is a
  * field, one of = != > < >= <= and a value:
  *
@@ -24,11 +24,11 @@ export const protobufFileName = "keelson/v1/common.proto";
  *   status.move.toNode=            absent or empty
  *   spec.sizeBytes>=100GiB         numbers, sizes and times
  *
- * Everything behind the sign is the value. In it "\|" stands for "|", and "\\" for "\". What is no
- * field, or no value of it, is INVALID_ARGUMENT with the nearest that there is.
+ * Everything after the operator is the value. In it "\|" stands for "|", and "\\" for "\".
+ * An unknown field or value is INVALID_ARGUMENT, with the closest match as a suggestion.
  */
 
-/** Truth of a condition. */
+/** Status of a condition. */
 export const ConditionStatus = {
   /** CONDITION_STATUS_UNSPECIFIED - Not set. */
   CONDITION_STATUS_UNSPECIFIED: 0,
@@ -36,7 +36,7 @@ export const ConditionStatus = {
   CONDITION_STATUS_TRUE: 1,
   /** CONDITION_STATUS_FALSE - It does not hold. */
   CONDITION_STATUS_FALSE: 2,
-  /** CONDITION_STATUS_UNKNOWN - Nobody can tell at present. */
+  /** CONDITION_STATUS_UNKNOWN - The status is unknown. */
   CONDITION_STATUS_UNKNOWN: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -168,7 +168,7 @@ export interface ObjectMeta {
   name: string;
   /** UUID given at creation; a deleted and recreated name has another. */
   uid: string;
-  /** Tenant that owns the resource; absent for the operator's own. */
+  /** Owning tenant; absent for resources without one. */
   tenant?:
     | string
     | undefined;
@@ -182,14 +182,11 @@ export interface ObjectMeta {
   createdAt:
     | Date
     | undefined;
-  /** When its deletion was asked for; it disappears once every host has let go of it. */
+  /** When deletion was requested. The resource disappears once every node has removed it. */
   deletionRequestedAt?:
     | Date
     | undefined;
-  /**
-   * Object of Kubernetes that it was made for, and where its spec is changed; absent if it is
-   * changed here.
-   */
+  /** Kubernetes object that manages the resource's spec; absent if it is managed through this API. */
   kubernetes?: KubernetesObject | undefined;
 }
 
@@ -198,15 +195,15 @@ export interface ObjectMeta_LabelsEntry {
   value: string;
 }
 
-/** An object of Kubernetes. */
+/** Reference to a Kubernetes object. */
 export interface KubernetesObject {
   /** Its kind, such as "VMInstance". */
   kind: string;
   /** Its namespace; empty if its kind has none. */
   namespace: string;
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** UID that Kubernetes gave it: one that was deleted and made anew has another. */
+  /** Kubernetes UID, which distinguishes recreated objects of the same name. */
   uid: string;
 }
 
@@ -216,9 +213,9 @@ export interface Condition {
   type: string;
   /** Whether it holds. */
   status: ConditionStatus;
-  /** Why, as one CamelCase word for programs. */
+  /** Machine-readable reason in CamelCase. */
   reason: string;
-  /** Why, as a sentence with numbers for people. */
+  /** Human-readable explanation. */
   message: string;
   /** When status last changed. */
   lastTransitionAt: Date | undefined;

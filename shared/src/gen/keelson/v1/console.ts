@@ -25,43 +25,43 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/console.proto";
 
-/** Consoles of machines: what they print and are typed, and what they show. */
+/** Serial consoles and screenshots of VMs. */
 
 /** Whose console to open. */
 export interface OpenConsoleRequest {
-  /** Name of the machine. */
+  /** Name of the VM. */
   virtualMachine: string;
 }
 
-/** What it says. */
+/** Console output. */
 export interface OpenConsoleResponse {
-  /** What to name in WriteConsole; only in the first message, which has no output. */
+  /** Console ID for WriteConsole; set only in the first message, which has no output. */
   console: string;
-  /** Bytes as the machine prints them. */
+  /** Bytes as the VM prints them. */
   output: Buffer;
 }
 
-/** What to type. */
+/** Console input. */
 export interface WriteConsoleRequest {
-  /** Of the first OpenConsoleResponse. */
+  /** Console ID from the first OpenConsoleResponse. */
   console: string;
   /** Bytes as a keyboard would send them, at most 64 KiB. */
   input: Buffer;
 }
 
-/** It was typed. */
+/** No fields. */
 export interface WriteConsoleResponse {
 }
 
-/** Whose screen to look at. */
+/** The VM to take a screenshot of. */
 export interface CaptureScreenRequest {
-  /** Name of the machine. */
+  /** Name of the VM. */
   virtualMachine: string;
 }
 
-/** What it shows. */
+/** The screenshot. */
 export interface CaptureScreenResponse {
-  /** A picture in PNG. */
+  /** PNG image. */
   png: Buffer;
 }
 
@@ -501,16 +501,15 @@ export const CaptureScreenResponse: MessageFns<CaptureScreenResponse> = {
 };
 
 /**
- * What a machine prints, and what it is typed. Two calls instead of one with two streams, so that
- * pages in a browser can do it, too.
+ * Serial console access. Input and output use separate calls, because browsers cannot use
+ * bidirectional streams.
  */
 export type ConsoleServiceService = typeof ConsoleServiceService;
 export const ConsoleServiceService = {
   /**
-   * Opens the serial console of a machine and streams what it prints, until the machine stops; it
-   * goes along when the machine changes hosts while it runs. ABORTED when somebody else opens it,
-   * UNAVAILABLE when its host is lost. FAILED_PRECONDITION if the machine does not run, or its host
-   * opens no consoles.
+   * Streams a VM's serial console output until the VM stops, following it through live migrations.
+   * ABORTED when another client takes over, UNAVAILABLE when the node is lost. FAILED_PRECONDITION
+   * if the VM is not running or its node does not support consoles.
    */
   openConsole: {
     path: "/keelson.v1.ConsoleService/OpenConsole" as const,
@@ -521,7 +520,7 @@ export const ConsoleServiceService = {
     responseSerialize: (value: OpenConsoleResponse): Buffer => Buffer.from(OpenConsoleResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): OpenConsoleResponse => OpenConsoleResponse.decode(value),
   },
-  /** Types into a console. NOT_FOUND if it is not open any more. */
+  /** Sends input to a console. NOT_FOUND if the console is closed. */
   writeConsole: {
     path: "/keelson.v1.ConsoleService/WriteConsole" as const,
     requestStream: false as const,
@@ -533,8 +532,8 @@ export const ConsoleServiceService = {
     responseDeserialize: (value: Buffer): WriteConsoleResponse => WriteConsoleResponse.decode(value),
   },
   /**
-   * Takes a picture of the screen of a machine, as its graphics card has it at this moment.
-   * FAILED_PRECONDITION if the machine does not run, or its host takes no pictures.
+   * Takes a screenshot of a VM's display. FAILED_PRECONDITION if the VM is not running or its node
+   * does not support screenshots.
    */
   captureScreen: {
     path: "/keelson.v1.ConsoleService/CaptureScreen" as const,
@@ -550,27 +549,25 @@ export const ConsoleServiceService = {
 
 export interface ConsoleServiceServer extends UntypedServiceImplementation {
   /**
-   * Opens the serial console of a machine and streams what it prints, until the machine stops; it
-   * goes along when the machine changes hosts while it runs. ABORTED when somebody else opens it,
-   * UNAVAILABLE when its host is lost. FAILED_PRECONDITION if the machine does not run, or its host
-   * opens no consoles.
+   * Streams a VM's serial console output until the VM stops, following it through live migrations.
+   * ABORTED when another client takes over, UNAVAILABLE when the node is lost. FAILED_PRECONDITION
+   * if the VM is not running or its node does not support consoles.
    */
   openConsole: handleServerStreamingCall<OpenConsoleRequest, OpenConsoleResponse>;
-  /** Types into a console. NOT_FOUND if it is not open any more. */
+  /** Sends input to a console. NOT_FOUND if the console is closed. */
   writeConsole: handleUnaryCall<WriteConsoleRequest, WriteConsoleResponse>;
   /**
-   * Takes a picture of the screen of a machine, as its graphics card has it at this moment.
-   * FAILED_PRECONDITION if the machine does not run, or its host takes no pictures.
+   * Takes a screenshot of a VM's display. FAILED_PRECONDITION if the VM is not running or its node
+   * does not support screenshots.
    */
   captureScreen: handleUnaryCall<CaptureScreenRequest, CaptureScreenResponse>;
 }
 
 export interface ConsoleServiceClient extends Client {
   /**
-   * Opens the serial console of a machine and streams what it prints, until the machine stops; it
-   * goes along when the machine changes hosts while it runs. ABORTED when somebody else opens it,
-   * UNAVAILABLE when its host is lost. FAILED_PRECONDITION if the machine does not run, or its host
-   * opens no consoles.
+   * Streams a VM's serial console output until the VM stops, following it through live migrations.
+   * ABORTED when another client takes over, UNAVAILABLE when the node is lost. FAILED_PRECONDITION
+   * if the VM is not running or its node does not support consoles.
    */
   openConsole(request: OpenConsoleRequest, options?: Partial<CallOptions>): ClientReadableStream<OpenConsoleResponse>;
   openConsole(
@@ -578,7 +575,7 @@ export interface ConsoleServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<OpenConsoleResponse>;
-  /** Types into a console. NOT_FOUND if it is not open any more. */
+  /** Sends input to a console. NOT_FOUND if the console is closed. */
   writeConsole(
     request: WriteConsoleRequest,
     callback: (error: ServiceError | null, response: WriteConsoleResponse) => void,
@@ -595,8 +592,8 @@ export interface ConsoleServiceClient extends Client {
     callback: (error: ServiceError | null, response: WriteConsoleResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Takes a picture of the screen of a machine, as its graphics card has it at this moment.
-   * FAILED_PRECONDITION if the machine does not run, or its host takes no pictures.
+   * Takes a screenshot of a VM's display. FAILED_PRECONDITION if the VM is not running or its node
+   * does not support screenshots.
    */
   captureScreen(
     request: CaptureScreenRequest,

@@ -26,13 +26,13 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/disk.proto";
 
-/** Disks of all hosts: what they are, how they are, and what uses them. */
+/** Inventory, health and usage of physical disks. */
 
-/** How far a task is. */
+/** Progress of a task. */
 export const DiskTaskPhase = {
   /** DISK_TASK_PHASE_UNSPECIFIED - Not set. */
   DISK_TASK_PHASE_UNSPECIFIED: 0,
-  /** DISK_TASK_PHASE_PENDING - The host has not done it yet. */
+  /** DISK_TASK_PHASE_PENDING - The node has not done it yet. */
   DISK_TASK_PHASE_PENDING: 1,
   /** DISK_TASK_PHASE_DONE - Done: the LED is lit, the disk is empty. */
   DISK_TASK_PHASE_DONE: 2,
@@ -88,25 +88,25 @@ export function diskTaskPhaseToJSON(object: DiskTaskPhase): string {
   }
 }
 
-/** One disk of a host, as its last hardware report has it. */
+/** One disk of a node, as its last hardware report has it. */
 export interface Disk {
-  /** Host it is in. */
+  /** Node it is in. */
   node: string;
-  /** What it is. */
+  /** Hardware details. */
   disk:
     | PhysicalDisk
     | undefined;
-  /** How it is; absent if it is not judged. */
+  /** Health verdict; absent if the disk is not evaluated. */
   health?:
     | PartHealth
     | undefined;
-  /** What it last told of its state; absent while the host is offline. */
+  /** Latest SMART data; absent while the node is offline. */
   reading?:
     | DiskReading
     | undefined;
-  /** Pool that it is part of, by its name on the host; empty for none. */
+  /** Pool that it is part of, by its name on the node; empty for none. */
   pool: string;
-  /** Why it must not be pulled now, one sentence each; empty if it can be. */
+  /** Reasons why the disk is not safe to remove; empty if it is safe. */
   pullBlockers: string[];
   /** Until when its locate LED is lit; absent if it is not. */
   locateUntil?:
@@ -118,17 +118,17 @@ export interface Disk {
 
 /** Filter of a listing. */
 export interface ListDisksRequest {
-  /** Only disks of this host; empty selects all. */
+  /** Only disks of this node; empty selects all. */
   node: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
 }
 
 /** A page of disks. */
 export interface ListDisksResponse {
-  /** Disks in order of host and kernel name. */
+  /** Disks in order of node and kernel name. */
   disks: Disk[];
   /** Token of the next page; empty at the end. */
   nextPageToken: string;
@@ -136,7 +136,7 @@ export interface ListDisksResponse {
 
 /** A disk to find in its rack. */
 export interface LocateDiskRequest {
-  /** Host it is in. */
+  /** Node it is in. */
   node: string;
   /** Its kernel name, a path, its serial number or its uid. */
   disk: string;
@@ -144,7 +144,7 @@ export interface LocateDiskRequest {
   periodSeconds: number;
 }
 
-/** What the host was told. */
+/** The task sent to the node. */
 export interface LocateDiskResponse {
   /** Id of the task; empty if there was nothing to turn off. */
   task: string;
@@ -154,15 +154,15 @@ export interface LocateDiskResponse {
 
 /** A disk to erase. */
 export interface WipeDiskRequest {
-  /** Host it is in. */
+  /** Node it is in. */
   node: string;
   /** Its kernel name, a path, its serial number or its uid. */
   disk: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** What the host was told. */
+/** The task sent to the node. */
 export interface WipeDiskResponse {
   /** Id of the task; empty after a dry run. */
   task: string;
@@ -170,55 +170,55 @@ export interface WipeDiskResponse {
   disk: Disk | undefined;
 }
 
-/** A disk to empty. */
+/** A disk to drain. */
 export interface DrainDiskRequest {
-  /** Host it is in. */
+  /** Node it is in. */
   node: string;
   /** Its kernel name, a path, its serial number or its uid. */
   disk: string;
-  /** Most moves under way at once; 0 means 2. */
+  /** Maximum concurrent moves; 0 means 2. */
   concurrency: number;
-  /** Only plan. */
+  /** Return the plan without running it. */
   dryRun: boolean;
 }
 
-/** What a drain does. */
+/** The drain plan. */
 export interface DrainDiskResponse {
-  /** Pool that is emptied, by its name on the host. */
+  /** Name of the drained pool on the node. */
   pool: string;
   /** Name of the operation to watch; empty after a dry run, or when there is nothing to move. */
   operation: string;
   /** Moves, in order. */
   steps: DrainStep[];
-  /** What cannot leave, and why. */
+  /** Resources that cannot be moved, with reasons. */
   blockers: DrainBlocker[];
-  /** Bytes to copy in all. */
+  /** Bytes to copy in total. */
   copyBytes: bigint;
 }
 
 /** A disk to use again. */
 export interface RestoreDiskRequest {
-  /** Host it is in. */
+  /** Node it is in. */
   node: string;
   /** Its kernel name, a path, its serial number or its uid. */
   disk: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** Nothing further. */
+/** No fields. */
 export interface RestoreDiskResponse {
 }
 
 /** A disk for a pool. */
 export interface AdoptDiskRequest {
-  /** Host it is in. */
+  /** Node it is in. */
   node: string;
   /** Its kernel name, a path, its serial number or its uid. */
   disk: string;
-  /** Pool of the host that gets it. */
+  /** Pool of the node that gets it. */
   pool: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -228,21 +228,21 @@ export interface AdoptDiskResponse {
   disk:
     | Disk
     | undefined;
-  /** What becomes of it, such as "becomes a physical volume of keelson-fast". */
+  /** Planned action, such as "becomes a physical volume of keelson-fast". */
   action: string;
 }
 
 /** Which task to return. */
 export interface GetDiskTaskRequest {
-  /** Host of the disk. */
+  /** Node of the disk. */
   node: string;
-  /** Id, as it was answered. */
+  /** Task ID from the response that started it. */
   task: string;
 }
 
-/** How a task fares. */
+/** Status of a task. */
 export interface GetDiskTaskResponse {
-  /** How far it is. */
+  /** Current phase. */
   phase: DiskTaskPhase;
   /** Why it failed, or what was done. */
   message: string;
@@ -1830,10 +1830,10 @@ export const GetDiskTaskResponse: MessageFns<GetDiskTaskResponse> = {
   },
 };
 
-/** Disks: list, find, empty, erase. */
+/** Disks: list, locate, drain, wipe. */
 export type DiskServiceService = typeof DiskServiceService;
 export const DiskServiceService = {
-  /** Lists disks in order of host and kernel name. */
+  /** Lists disks in order of node and kernel name. */
   listDisks: {
     path: "/keelson.v1.DiskService/ListDisks" as const,
     requestStream: false as const,
@@ -1843,7 +1843,7 @@ export const DiskServiceService = {
     responseSerialize: (value: ListDisksResponse): Buffer => Buffer.from(ListDisksResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListDisksResponse => ListDisksResponse.decode(value),
   },
-  /** Lights the locate LED of a disk's bay. FAILED_PRECONDITION if the host cannot. */
+  /** Lights the locate LED of a disk's bay. FAILED_PRECONDITION if the node cannot. */
   locateDisk: {
     path: "/keelson.v1.DiskService/LocateDisk" as const,
     requestStream: false as const,
@@ -1854,8 +1854,8 @@ export const DiskServiceService = {
     responseDeserialize: (value: Buffer): LocateDiskResponse => LocateDiskResponse.decode(value),
   },
   /**
-   * Destroys the signatures of a disk that nobody uses, so that a pool can take it.
-   * FAILED_PRECONDITION if it is in use.
+   * Wipes the signatures of an unused disk so that a pool can use it. FAILED_PRECONDITION if it is
+   * in use.
    */
   wipeDisk: {
     path: "/keelson.v1.DiskService/WipeDisk" as const,
@@ -1866,7 +1866,7 @@ export const DiskServiceService = {
     responseSerialize: (value: WipeDiskResponse): Buffer => Buffer.from(WipeDiskResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WipeDiskResponse => WipeDiskResponse.decode(value),
   },
-  /** Moves everything out of the pools that a disk is part of; the host keeps its other work. */
+  /** Evacuates the pools that use a disk. The node's other pools are not affected. */
   drainDisk: {
     path: "/keelson.v1.DiskService/DrainDisk" as const,
     requestStream: false as const,
@@ -1886,7 +1886,7 @@ export const DiskServiceService = {
     responseSerialize: (value: RestoreDiskResponse): Buffer => Buffer.from(RestoreDiskResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RestoreDiskResponse => RestoreDiskResponse.decode(value),
   },
-  /** Makes a free disk part of a pool that is there. FAILED_PRECONDITION if it is not free. */
+  /** Adds an unused disk to an existing pool. FAILED_PRECONDITION if the disk is not free. */
   adoptDisk: {
     path: "/keelson.v1.DiskService/AdoptDisk" as const,
     requestStream: false as const,
@@ -1896,7 +1896,7 @@ export const DiskServiceService = {
     responseSerialize: (value: AdoptDiskResponse): Buffer => Buffer.from(AdoptDiskResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AdoptDiskResponse => AdoptDiskResponse.decode(value),
   },
-  /** Tells how a task of a disk fares; NOT_FOUND some time after its end. */
+  /** Returns the status of a disk task; NOT_FOUND some time after it has finished. */
   getDiskTask: {
     path: "/keelson.v1.DiskService/GetDiskTask" as const,
     requestStream: false as const,
@@ -1909,27 +1909,27 @@ export const DiskServiceService = {
 } as const;
 
 export interface DiskServiceServer extends UntypedServiceImplementation {
-  /** Lists disks in order of host and kernel name. */
+  /** Lists disks in order of node and kernel name. */
   listDisks: handleUnaryCall<ListDisksRequest, ListDisksResponse>;
-  /** Lights the locate LED of a disk's bay. FAILED_PRECONDITION if the host cannot. */
+  /** Lights the locate LED of a disk's bay. FAILED_PRECONDITION if the node cannot. */
   locateDisk: handleUnaryCall<LocateDiskRequest, LocateDiskResponse>;
   /**
-   * Destroys the signatures of a disk that nobody uses, so that a pool can take it.
-   * FAILED_PRECONDITION if it is in use.
+   * Wipes the signatures of an unused disk so that a pool can use it. FAILED_PRECONDITION if it is
+   * in use.
    */
   wipeDisk: handleUnaryCall<WipeDiskRequest, WipeDiskResponse>;
-  /** Moves everything out of the pools that a disk is part of; the host keeps its other work. */
+  /** Evacuates the pools that use a disk. The node's other pools are not affected. */
   drainDisk: handleUnaryCall<DrainDiskRequest, DrainDiskResponse>;
   /** Lets new volumes into the pools of a disk again, and ends their drains. */
   restoreDisk: handleUnaryCall<RestoreDiskRequest, RestoreDiskResponse>;
-  /** Makes a free disk part of a pool that is there. FAILED_PRECONDITION if it is not free. */
+  /** Adds an unused disk to an existing pool. FAILED_PRECONDITION if the disk is not free. */
   adoptDisk: handleUnaryCall<AdoptDiskRequest, AdoptDiskResponse>;
-  /** Tells how a task of a disk fares; NOT_FOUND some time after its end. */
+  /** Returns the status of a disk task; NOT_FOUND some time after it has finished. */
   getDiskTask: handleUnaryCall<GetDiskTaskRequest, GetDiskTaskResponse>;
 }
 
 export interface DiskServiceClient extends Client {
-  /** Lists disks in order of host and kernel name. */
+  /** Lists disks in order of node and kernel name. */
   listDisks(
     request: ListDisksRequest,
     callback: (error: ServiceError | null, response: ListDisksResponse) => void,
@@ -1945,7 +1945,7 @@ export interface DiskServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListDisksResponse) => void,
   ): ClientUnaryCall;
-  /** Lights the locate LED of a disk's bay. FAILED_PRECONDITION if the host cannot. */
+  /** Lights the locate LED of a disk's bay. FAILED_PRECONDITION if the node cannot. */
   locateDisk(
     request: LocateDiskRequest,
     callback: (error: ServiceError | null, response: LocateDiskResponse) => void,
@@ -1962,8 +1962,8 @@ export interface DiskServiceClient extends Client {
     callback: (error: ServiceError | null, response: LocateDiskResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Destroys the signatures of a disk that nobody uses, so that a pool can take it.
-   * FAILED_PRECONDITION if it is in use.
+   * Wipes the signatures of an unused disk so that a pool can use it. FAILED_PRECONDITION if it is
+   * in use.
    */
   wipeDisk(
     request: WipeDiskRequest,
@@ -1980,7 +1980,7 @@ export interface DiskServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: WipeDiskResponse) => void,
   ): ClientUnaryCall;
-  /** Moves everything out of the pools that a disk is part of; the host keeps its other work. */
+  /** Evacuates the pools that use a disk. The node's other pools are not affected. */
   drainDisk(
     request: DrainDiskRequest,
     callback: (error: ServiceError | null, response: DrainDiskResponse) => void,
@@ -2012,7 +2012,7 @@ export interface DiskServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RestoreDiskResponse) => void,
   ): ClientUnaryCall;
-  /** Makes a free disk part of a pool that is there. FAILED_PRECONDITION if it is not free. */
+  /** Adds an unused disk to an existing pool. FAILED_PRECONDITION if the disk is not free. */
   adoptDisk(
     request: AdoptDiskRequest,
     callback: (error: ServiceError | null, response: AdoptDiskResponse) => void,
@@ -2028,7 +2028,7 @@ export interface DiskServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AdoptDiskResponse) => void,
   ): ClientUnaryCall;
-  /** Tells how a task of a disk fares; NOT_FOUND some time after its end. */
+  /** Returns the status of a disk task; NOT_FOUND some time after it has finished. */
   getDiskTask(
     request: GetDiskTaskRequest,
     callback: (error: ServiceError | null, response: GetDiskTaskResponse) => void,

@@ -21,20 +21,20 @@ export const protobufFileName = "keelson/v1/error.proto";
 export interface RpcStatus {
   /** gRPC status code, 1 to 16. */
   code: number;
-  /** What went wrong, for a person; it never repeats the cause. */
+  /** Human-readable error message, without the cause. */
   message: string;
   /** Details; this project sends exactly one, an ErrorDetail. */
   details: Any[];
 }
 
-/** What every error of this project may say beyond code and message. */
+/** Additional details of a Keelson error. */
 export interface ErrorDetail {
   /**
    * Why an error of a broad code happened, for programs: "not-placeable", "breaks-redundancy",
    * "in-use", "deleting", "compacted"; empty when the code says it all.
    */
   reason: string;
-  /** Lines for a person, printed indented under the message: numbers, the closest miss, a fix. */
+  /** Human-readable detail lines, such as the closest candidate or a suggested fix. */
   lines: string[];
   /**
    * A structured report, such as type.googleapis.com/keelson.v1.PlacementReport; absent when there

@@ -26,15 +26,15 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/event.proto";
 
-/** Events: what happened, for people. */
+/** The cluster's event log. */
 
-/** Whether an event asks for attention. */
+/** Severity of an event. */
 export const EventType = {
   /** EVENT_TYPE_UNSPECIFIED - Not set. */
   EVENT_TYPE_UNSPECIFIED: 0,
-  /** EVENT_TYPE_NORMAL - As it should be. */
+  /** EVENT_TYPE_NORMAL - Normal operation. */
   EVENT_TYPE_NORMAL: 1,
-  /** EVENT_TYPE_WARNING - Somebody should look. */
+  /** EVENT_TYPE_WARNING - Needs attention. */
   EVENT_TYPE_WARNING: 2,
   UNRECOGNIZED: -1,
 } as const;
@@ -88,21 +88,21 @@ export interface Event {
   time:
     | Date
     | undefined;
-  /** Whether it asks for attention. */
+  /** Severity. */
   type: EventType;
   /** What happened, as one CamelCase word, such as "VolumeCreated". */
   reason: string;
-  /** What it happened to, such as "volume/data". */
+  /** Affected resource, such as "volume/data". */
   subject: string;
-  /** What happened, as a sentence with numbers. */
+  /** What happened, as a human-readable sentence. */
   message: string;
   /** Who caused it: "user/<name>", "node/<name>" or "controller/<name>". */
   actor: string;
-  /** Of a group: how many events it stands for. */
+  /** Number of events in the group, if grouped. */
   count?:
     | number
     | undefined;
-  /** Of a group: when the first of them happened. */
+  /** Time of the first event in the group, if grouped. */
   firstTime?: Date | undefined;
 }
 
@@ -114,21 +114,21 @@ export interface ListEventsRequest {
   afterSequence?:
     | bigint
     | undefined;
-  /** Most items to return, at most 1000; 0 means 100. */
+  /** Maximum number of items to return, at most 1000; 0 means 100. */
   pageSize: number;
   /** Only warnings. */
   warningsOnly: boolean;
-  /** Events on any of these as well, each like subject. */
+  /** Additional subjects to include, in the same format as subject. */
   subjects: string[];
   /** Only events with a smaller sequence, such as first_sequence of the page before; absent for all. */
   beforeSequence?:
     | bigint
     | undefined;
-  /** The newest come first, also of those after a sequence. */
+  /** Sort newest first, even with after_sequence. */
   newestFirst: boolean;
   /**
-   * Events in a row with the same reason and type become one: the last of them, with count and
-   * first_time. A page has as many groups as it would have events.
+   * Collapse consecutive events with the same reason and type into the last one, with count and
+   * first_time. page_size then counts groups.
    */
   grouped: boolean;
 }
@@ -148,15 +148,15 @@ export interface WatchEventsRequest {
   /** Only events on this subject or below it; empty selects all. */
   subject: string;
   /**
-   * Only events with a greater sequence; absent begins with those to come. OUT_OF_RANGE if the
-   * events after it are no longer all there.
+   * Only events with a greater sequence; absent streams only new events. OUT_OF_RANGE if some of
+   * them have expired.
    */
   afterSequence?:
     | bigint
     | undefined;
   /** Only warnings. */
   warningsOnly: boolean;
-  /** Events on any of these as well, each like subject. */
+  /** Additional subjects to include, in the same format as subject. */
   subjects: string[];
 }
 

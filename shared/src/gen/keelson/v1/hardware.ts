@@ -13,12 +13,12 @@ export const protobufPackage = "keelson.v1";
 export const protobufFileName = "keelson/v1/hardware.proto";
 
 /**
- * What a host is made of. Facts come in sections, each with a hash of its facts alone, so that a
- * section travels and is stored only when the hardware changed; what moves by itself (free memory,
- * load, counters, clock offset) is in HardwareReadings, which nobody hashes or stores.
+ * Hardware inventory of a node. Each section has a hash of its facts, so it is sent and stored only
+ * when the hardware changes. Volatile metrics (free memory, load, counters, clock offset) are in
+ * HardwareReadings and are not hashed.
  *
- * Absent always means "not known", never zero: an optional field that is absent could not be read
- * or does not apply, and where it should have been readable the section carries a gap that says why.
+ * An absent field means "unknown", never zero: it could not be read or does not apply. If it should
+ * have been readable, the section has a gap with the reason.
  */
 
 /** How far a section could be read. */
@@ -31,7 +31,7 @@ export const SectionStatus = {
   SECTION_STATUS_PARTIAL: 2,
   /** SECTION_STATUS_UNAVAILABLE - There are no facts; a gap says why. */
   SECTION_STATUS_UNAVAILABLE: 3,
-  /** SECTION_STATUS_STALE - The facts are the last known ones: reading them anew did not end in time. */
+  /** SECTION_STATUS_STALE - The facts are the last known ones: reading them again did not end in time. */
   SECTION_STATUS_STALE: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -89,7 +89,7 @@ export function sectionStatusToJSON(object: SectionStatus): string {
   }
 }
 
-/** How the machine was started. */
+/** Boot mode of the server. */
 export const BootMode = {
   /** BOOT_MODE_UNSPECIFIED - Not known. */
   BOOT_MODE_UNSPECIFIED: 0,
@@ -451,7 +451,7 @@ export const DiskIdentity = {
   DISK_IDENTITY_SERIAL: 2,
   /** DISK_IDENTITY_WWID - World-wide id. */
   DISK_IDENTITY_WWID: 3,
-  /** DISK_IDENTITY_PATH - The place where it is plugged in; another disk put there has the same. */
+  /** DISK_IDENTITY_PATH - The slot path; a replacement disk in the same slot has the same identity. */
   DISK_IDENTITY_PATH: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -515,7 +515,7 @@ export const DiskZoning = {
   DISK_ZONING_UNSPECIFIED: 0,
   /** DISK_ZONING_NONE - None. */
   DISK_ZONING_NONE: 1,
-  /** DISK_ZONING_HOST_AWARE - Zones it copes without. */
+  /** DISK_ZONING_HOST_AWARE - Host-aware zones; random writes are allowed. */
   DISK_ZONING_HOST_AWARE: 2,
   /** DISK_ZONING_HOST_MANAGED - Zones that must be written in order. */
   DISK_ZONING_HOST_MANAGED: 3,
@@ -897,19 +897,19 @@ export function kernelModuleStateToJSON(object: KernelModuleState): string {
   }
 }
 
-/** How a part is. */
+/** Health of a component. */
 export const HealthVerdict = {
   /** HEALTH_VERDICT_UNSPECIFIED - Not set. */
   HEALTH_VERDICT_UNSPECIFIED: 0,
-  /** HEALTH_VERDICT_OK - Nothing speaks against it. */
+  /** HEALTH_VERDICT_OK - Healthy. */
   HEALTH_VERDICT_OK: 1,
-  /** HEALTH_VERDICT_WARN - It works; somebody should look at it. */
+  /** HEALTH_VERDICT_WARN - Working, but needs attention. */
   HEALTH_VERDICT_WARN: 2,
-  /** HEALTH_VERDICT_FAILING - It works and will not for long: nothing new should be put on it. */
+  /** HEALTH_VERDICT_FAILING - Expected to fail soon; nothing new should be placed on it. */
   HEALTH_VERDICT_FAILING: 3,
   /** HEALTH_VERDICT_FAILED - It does not work. */
   HEALTH_VERDICT_FAILED: 4,
-  /** HEALTH_VERDICT_UNKNOWN - It tells nothing about its state. */
+  /** HEALTH_VERDICT_UNKNOWN - The component reports no health data. */
   HEALTH_VERDICT_UNKNOWN: 5,
   UNRECOGNIZED: -1,
 } as const;
@@ -973,11 +973,11 @@ export function healthVerdictToJSON(object: HealthVerdict): string {
   }
 }
 
-/** The hardware report of one host. */
+/** The hardware report of one node. */
 export interface HardwareInventory {
-  /** Name of the host. */
+  /** Name of the node. */
   node: string;
-  /** When the youngest section was read, by the host's clock. */
+  /** When the youngest section was read, by the node's clock. */
   collectedAt:
     | Date
     | undefined;
@@ -987,7 +987,7 @@ export interface HardwareInventory {
 
 /** One part of the report. */
 export interface HardwareSection {
-  /** How it was read, and what could not be. */
+  /** Collection status and gaps. */
   meta:
     | SectionMeta
     | undefined;
@@ -1038,21 +1038,24 @@ export interface SectionMeta {
   status: SectionStatus;
   /** What could not be read, in order of path. */
   gaps: Gap[];
-  /** When it was read, by the host's clock. */
+  /** When it was read, by the node's clock. */
   collectedAt: Date | undefined;
 }
 
-/** One thing that should have been readable and was not. */
+/** A value that should have been readable but was not. */
 export interface Gap {
-  /** Where it would stand in the facts, such as "bios.version" or "disks[sda].wwid". */
+  /** Field path, such as "bios.version" or "disks[sda].wwid". */
   path: string;
   /** Why it is missing, for a person: "/sys/class/dmi/id does not exist". */
   reason: string;
 }
 
-/** The machine as its maker describes it. Placeholders such as "To be filled by O.E.M." are gaps. */
+/**
+ * The server as its manufacturer describes it. Placeholders such as "To be filled by O.E.M." are
+ * gaps.
+ */
 export interface SystemFacts {
-  /** Maker, such as "Dell Inc.". */
+  /** Manufacturer, such as "Dell Inc.". */
   vendor?:
     | string
     | undefined;
@@ -1060,11 +1063,11 @@ export interface SystemFacts {
   product?:
     | string
     | undefined;
-  /** The maker's version of the product. */
+  /** The manufacturer's version of the product. */
   version?:
     | string
     | undefined;
-  /** The maker's order number. */
+  /** The manufacturer's order number. */
   sku?:
     | string
     | undefined;
@@ -1072,7 +1075,7 @@ export interface SystemFacts {
   family?:
     | string
     | undefined;
-  /** Serial number of the machine (Dell: service tag). */
+  /** Serial number of the server (Dell: service tag). */
   serial?:
     | string
     | undefined;
@@ -1088,11 +1091,11 @@ export interface SystemFacts {
   board?:
     | Board
     | undefined;
-  /** Case. */
+  /** Chassis. */
   chassis?:
     | Chassis
     | undefined;
-  /** How the machine was started. */
+  /** Boot mode of the server. */
   bootMode: BootMode;
   /** Whether UEFI Secure Boot is on. */
   secureBoot?:
@@ -1106,13 +1109,13 @@ export interface SystemFacts {
   lockdown?:
     | string
     | undefined;
-  /** Hypervisor the machine runs under, such as "kvm", "vmware" or "unknown"; empty on bare metal. */
+  /** Hypervisor the server runs under, such as "kvm", "vmware" or "unknown"; empty on bare metal. */
   hypervisor?: string | undefined;
 }
 
-/** Firmware of the machine. */
+/** Firmware of the server. */
 export interface Bios {
-  /** Maker. */
+  /** Manufacturer. */
   vendor?:
     | string
     | undefined;
@@ -1126,7 +1129,7 @@ export interface Bios {
 
 /** Main board. */
 export interface Board {
-  /** Maker. */
+  /** Manufacturer. */
   vendor?:
     | string
     | undefined;
@@ -1146,9 +1149,9 @@ export interface Board {
   assetTag?: string | undefined;
 }
 
-/** Case of the machine. */
+/** Server chassis. */
 export interface Chassis {
-  /** Maker. */
+  /** Manufacturer. */
   vendor?:
     | string
     | undefined;
@@ -1164,7 +1167,7 @@ export interface Chassis {
   assetTag?: string | undefined;
 }
 
-/** Processors. */
+/** CPUs. */
 export interface CpuFacts {
   /** Instruction set, such as "x86_64". */
   architecture?:
@@ -1207,7 +1210,7 @@ export interface CpuFacts_VulnerabilitiesEntry {
 export interface CpuPackage {
   /** The kernel's number of the socket. */
   id: number;
-  /** Maker's id, such as "GenuineIntel". */
+  /** Manufacturer's id, such as "GenuineIntel". */
   vendor?:
     | string
     | undefined;
@@ -1245,7 +1248,7 @@ export interface CpuPackage {
 
 /** One logical CPU. */
 export interface CpuThread {
-  /** The kernel's number of it. */
+  /** Kernel number. */
   id: number;
   /** Whether the kernel uses it. */
   online: boolean;
@@ -1287,7 +1290,7 @@ export interface CpuCache {
   sharedCpus: string;
 }
 
-/** Memory and CPUs by distance. */
+/** NUMA topology. */
 export interface NumaFacts {
   /** In order of number. */
   nodes: NumaNode[];
@@ -1295,7 +1298,7 @@ export interface NumaFacts {
 
 /** One NUMA node. */
 export interface NumaNode {
-  /** The kernel's number of it. */
+  /** Kernel number. */
   id: number;
   /** Logical CPUs, as a list such as "0-15,32-47"; empty for a node of memory alone. */
   cpus: string;
@@ -1342,9 +1345,9 @@ export interface MemoryFacts {
   dimms: Dimm[];
   /** Locators of slots without a module. */
   emptySlots: string[];
-  /** Huge pages reserved on the whole host, in order of size. */
+  /** Huge pages reserved on the whole node, in order of size. */
   hugePages: HugePages[];
-  /** What modules keep over a power cut, in bytes: no memory for machines. Absent if there is none. */
+  /** Persistent memory in bytes, which is not available to VMs; absent if there is none. */
   persistentBytes?: bigint | undefined;
 }
 
@@ -1356,7 +1359,7 @@ export interface Dimm {
   bank?:
     | string
     | undefined;
-  /** Size in bytes; absent if the firmware does not tell. */
+  /** Size in bytes; absent if the firmware does not report it. */
   sizeBytes?:
     | bigint
     | undefined;
@@ -1380,7 +1383,7 @@ export interface Dimm {
   configuredMts?:
     | number
     | undefined;
-  /** Maker, as the firmware writes it. */
+  /** Manufacturer, as the firmware writes it. */
   manufacturer?:
     | string
     | undefined;
@@ -1396,7 +1399,7 @@ export interface Dimm {
   rank?:
     | number
     | undefined;
-  /** The part of its size that outlasts a power cut (NVDIMM); absent for plain memory. */
+  /** Persistent (NVDIMM) part of the size; absent for ordinary memory. */
   persistentBytes?: bigint | undefined;
 }
 
@@ -1415,11 +1418,11 @@ export interface DiskFacts {
 }
 
 /**
- * One disk behind a hardware RAID controller. Which volume it belongs to, only the controller's own
- * tools tell.
+ * A disk behind a hardware RAID controller. Its RAID volume is known only to the controller's
+ * tools.
  */
 export interface ControllerDisk {
-  /** Stable identity, unique on the host, made as that of PhysicalDisk. */
+  /** Stable identity, unique on the node, made as that of PhysicalDisk. */
   uid: string;
   /** PCI address of the controller. */
   controller?:
@@ -1427,7 +1430,7 @@ export interface ControllerDisk {
     | undefined;
   /** How smartctl names it: "megaraid,0". */
   device: string;
-  /** Maker. */
+  /** Manufacturer. */
   vendor?:
     | string
     | undefined;
@@ -1449,17 +1452,17 @@ export interface ControllerDisk {
 
 /** One disk. */
 export interface PhysicalDisk {
-  /** Stable identity, unique on the host, such as "serial:KCD8XRUG3T84:7350A0QD"; see identity. */
+  /** Stable identity, unique on the node, such as "serial:KCD8XRUG3T84:7350A0QD"; see identity. */
   uid: string;
   /** Where the identity comes from. */
   identity: DiskIdentity;
   /** The kernel's name at present, such as "nvme0n1"; of several paths the first. */
   kernelName: string;
-  /** Every way to the disk: one, or more with multipath. */
+  /** Paths to the disk; several with multipath. */
   paths: DiskPath[];
   /** Links below /dev that udev made, such as "/dev/disk/by-path/pci-0000:00:1f.2-ata-1", sorted. */
   links: string[];
-  /** Maker, where the disk tells it apart from the model. */
+  /** Manufacturer, if reported separately from the model. */
   vendor?:
     | string
     | undefined;
@@ -1479,7 +1482,7 @@ export interface PhysicalDisk {
   firmware?:
     | string
     | undefined;
-  /** How it is reached. */
+  /** Transport protocol. */
   transport: DiskTransport;
   /** Size in bytes. */
   sizeBytes?:
@@ -1527,7 +1530,7 @@ export interface PhysicalDisk {
   numaNode?:
     | number
     | undefined;
-  /** Bay it sits in, where an enclosure tells. */
+  /** Drive bay, if the enclosure reports it. */
   bay?:
     | DiskBay
     | undefined;
@@ -1551,9 +1554,9 @@ export interface PhysicalDisk {
   mountPoint?: string | undefined;
 }
 
-/** One way to a disk. */
+/** One path to a disk. */
 export interface DiskPath {
-  /** The kernel's name of it, such as "sdb"; of NVMe multipath the controller, such as "nvme0". */
+  /** Kernel name, such as "sdb"; of NVMe multipath the controller, such as "nvme0". */
   kernelName: string;
   /** Device number, such as "8:16"; absent for an NVMe controller. */
   deviceNumber?:
@@ -1617,7 +1620,7 @@ export interface DiskPartition {
   label?:
     | string
     | undefined;
-  /** What is on it, in the words of blkid: "ext4", "vfat", "LVM2_member"; absent if not known. */
+  /** Content type as reported by blkid: "ext4", "vfat", "LVM2_member"; absent if unknown. */
   content?:
     | string
     | undefined;
@@ -1642,13 +1645,13 @@ export interface DiskHolder {
 
 /** Network links. */
 export interface NicFacts {
-  /** Every link but those that come and go with guests and pods (tap, veth), in order of name. */
+  /** All links except those of VMs and pods (tap, veth), sorted by name. */
   links: NetworkLink[];
 }
 
 /** One network link. */
 export interface NetworkLink {
-  /** The kernel's name of it. */
+  /** Kernel name. */
   name: string;
   /** Kind. */
   kind: LinkKind;
@@ -1660,15 +1663,15 @@ export interface NetworkLink {
   permanentMac?:
     | string
     | undefined;
-  /** Largest packet in bytes. */
+  /** MTU in bytes. */
   mtu?:
     | number
     | undefined;
-  /** Whether an administrator set it up. */
+  /** Whether the link is administratively up. */
   adminUp?:
     | boolean
     | undefined;
-  /** Whether there is a signal from the other side; absent while it is set down. */
+  /** Whether the link has carrier; absent while it is administratively down. */
   carrier?:
     | boolean
     | undefined;
@@ -1676,7 +1679,7 @@ export interface NetworkLink {
   operstate?:
     | string
     | undefined;
-  /** Speed in Mbit/s; absent while there is no carrier or the driver does not tell. */
+  /** Speed in Mbit/s; absent while there is no carrier or the driver does not report it. */
   speedMbps?:
     | number
     | undefined;
@@ -1742,15 +1745,15 @@ export interface NetworkLink {
   physicalFunction?:
     | string
     | undefined;
-  /** The port at the other end of the cable, as it tells by LLDP. */
+  /** LLDP neighbor. */
   neighbour?:
     | LinkNeighbour
     | undefined;
-  /** IP addresses of the host on it, without those that only count on the link. */
+  /** IP addresses on the link, excluding link-local ones. */
   ipAddresses: string[];
 }
 
-/** The port at the other end of a cable. What it tells of itself by LLDP (IEEE 802.1AB). */
+/** An LLDP neighbor (IEEE 802.1AB). */
 export interface LinkNeighbour {
   /** Id of the switch, most often a MAC address. */
   chassisId: string;
@@ -1764,7 +1767,7 @@ export interface LinkNeighbour {
   portDescription?:
     | string
     | undefined;
-  /** VLAN of packets without a tag. */
+  /** Native VLAN. */
   vlanId?:
     | number
     | undefined;
@@ -1816,7 +1819,7 @@ export interface LinkBridge {
 export interface LinkVlan {
   /** VLAN id, 1 to 4094. */
   id: number;
-  /** Link below. */
+  /** Parent link. */
   parent?: string | undefined;
 }
 
@@ -1899,9 +1902,8 @@ export interface PciDevice {
     | string
     | undefined;
   /**
-   * Speed of the link in GT/s when there is work. Links slow down at rest, so a speed below what both
-   * ends can is told only when the link was not seen faster for a day; absent until then, and for
-   * display devices, which rest longer.
+   * Link speed under load in GT/s. Idle links slow down, so a reduced speed is reported only after
+   * a day without a faster one. Absent until then, and for display devices.
    */
   linkGts?:
     | number
@@ -1934,7 +1936,7 @@ export interface PciDevice {
 export interface Gpu {
   /** PCI address. */
   pciAddress: string;
-  /** Maker. */
+  /** Manufacturer. */
   vendor?:
     | string
     | undefined;
@@ -1992,11 +1994,11 @@ export interface OsFacts {
   kvmDevice?:
     | boolean
     | undefined;
-  /** Whether guests may run guests. */
+  /** Whether nested virtualization is enabled. */
   kvmNested?:
     | boolean
     | undefined;
-  /** Whether the clock is kept in step with others, and by what. */
+  /** Time synchronization. */
   clock?:
     | ClockFacts
     | undefined;
@@ -2014,23 +2016,23 @@ export interface KernelModule {
   version?: string | undefined;
 }
 
-/** How the clock is kept. Its offset is a reading. */
+/** Time synchronization settings. The offset is in ClockReading. */
 export interface ClockFacts {
-  /** What the kernel counts time with, such as "tsc". */
+  /** Kernel clock source, such as "tsc". */
   source?:
     | string
     | undefined;
-  /** Service that keeps it in step, such as "systemd-timesyncd" or "chrony"; empty if none is seen. */
+  /** Time service, such as "systemd-timesyncd" or "chrony"; empty if none is detected. */
   service?:
     | string
     | undefined;
-  /** Whether it is in step. */
+  /** Whether the clock is synchronized. */
   synchronized?: boolean | undefined;
 }
 
-/** The management controller of the machine. */
+/** The server's baseboard management controller (BMC). */
 export interface BmcFacts {
-  /** Whether there is one that the kernel can speak to. */
+  /** Whether a BMC is accessible from the kernel. */
   present: boolean;
   /** Address in the management network. */
   address?:
@@ -2040,7 +2042,7 @@ export interface BmcFacts {
   addressSource?:
     | string
     | undefined;
-  /** Hardware address of its port, lower case. */
+  /** MAC address of its port, lower case. */
   mac?:
     | string
     | undefined;
@@ -2052,7 +2054,7 @@ export interface BmcFacts {
   firmware?:
     | string
     | undefined;
-  /** Maker. */
+  /** Manufacturer. */
   vendor?:
     | string
     | undefined;
@@ -2065,8 +2067,8 @@ export interface BmcFacts {
 }
 
 /**
- * Verdicts on parts of the host. They change when a part's state does, never with the numbers that
- * led to them: those are in HardwareReadings. A part that is not listed is not judged.
+ * Health verdicts for the node's components. They change only with a component's state; the
+ * underlying metrics are in HardwareReadings. Unlisted components are not evaluated.
  */
 export interface HealthFacts {
   /** Disks, those behind RAID controllers included, by their uid. */
@@ -2077,17 +2079,17 @@ export interface HealthFacts {
   links: PartHealth[];
   /** PCI devices with a link of their own, by address. */
   pciDevices: PartHealth[];
-  /** What the management controller tells of power supplies, fans, temperatures and its event log. */
+  /** Power supplies, fans, temperatures and event log, as reported by the BMC. */
   bmc?: PartHealth | undefined;
 }
 
 /** The verdict on one part. */
 export interface PartHealth {
-  /** Which part; see the list it is in. */
+  /** Component ID; its format depends on the list. */
   id: string;
   /** The verdict: the worst of the reasons. */
   verdict: HealthVerdict;
-  /** What led to it, the worst first; empty for OK. */
+  /** Reasons for the verdict, worst first; empty for OK. */
   reasons: HealthReason[];
 }
 
@@ -2095,15 +2097,15 @@ export interface PartHealth {
 export interface HealthReason {
   /** Stable code, such as "disk-media-errors-grow". */
   code: string;
-  /** The reason in a sentence, without numbers that move. */
+  /** Human-readable reason, without volatile values. */
   message: string;
 }
 
-/** What moves by itself. Sent with heartbeats, kept in memory only. */
+/** Volatile metrics, sent with heartbeats. */
 export interface HardwareReadings {
-  /** Name of the host. */
+  /** Name of the node. */
   node: string;
-  /** When they were read, by the host's clock. */
+  /** When they were read, by the node's clock. */
   collectedAt:
     | Date
     | undefined;
@@ -2129,7 +2131,7 @@ export interface HardwareReadings {
   links: LinkReading[];
   /** What could not be read. */
   gaps: Gap[];
-  /** One entry per disk that tells its state, those behind RAID controllers included. */
+  /** One entry per disk with SMART data, including disks behind RAID controllers. */
   disks: DiskReading[];
   /** One entry per memory module whose errors the kernel counts. */
   memoryModules: MemoryModuleReading[];
@@ -2137,17 +2139,17 @@ export interface HardwareReadings {
   bmc?:
     | BmcReading
     | undefined;
-  /** Ports of networks. Agents tell of them once a minute; the coordinator keeps what they said last. */
+  /** Latest counters of network ports, which agents report once a minute. */
   ports?:
     | PortReadings
     | undefined;
-  /** Machines that the host runs. */
+  /** VMs that the node runs. */
   machines?: MachineReadings | undefined;
 }
 
-/** Counters of the ports of networks on a host. */
+/** Counters of the ports of networks on a node. */
 export interface PortReadings {
-  /** When they were read, by the host's clock. */
+  /** When they were read, by the node's clock. */
   collectedAt:
     | Date
     | undefined;
@@ -2155,34 +2157,31 @@ export interface PortReadings {
   ports: PortReading[];
 }
 
-/**
- * Counters of one port since it was plugged in, as its machine sees them: what it received was sent
- * to it.
- */
+/** Counters of one port since it was attached, from the VM's point of view. */
 export interface PortReading {
   /** Id of the port, as NetworkPort has it. */
   id: string;
-  /** Bytes that it received. */
+  /** Bytes received by the VM. */
   receivedBytes: bigint;
-  /** Bytes that it sent. */
+  /** Bytes sent by the VM. */
   sentBytes: bigint;
-  /** Packets that it received. */
+  /** Packets received by the VM. */
   receivedPackets: bigint;
-  /** Packets that it sent. */
+  /** Packets sent by the VM. */
   sentPackets: bigint;
-  /** Packets to it that the switch threw away. */
+  /** Dropped packets to the VM. */
   receivedDrops: bigint;
-  /** Packets from it that the switch threw away. */
+  /** Dropped packets from the VM. */
   sentDrops: bigint;
-  /** Packets to it that could not be handed over. */
+  /** Errors on packets to the VM. */
   receivedErrors: bigint;
-  /** Packets from it that came damaged. */
+  /** Errors on packets from the VM. */
   sentErrors: bigint;
-  /** How fast they grew since they were last told; absent the first time. Agents leave it out. */
+  /** Rates since the previous report, computed by the coordinator; absent for the first report. */
   rates?: PortRates | undefined;
 }
 
-/** How fast counters of a port grow. */
+/** Traffic rates of a port. */
 export interface PortRates {
   /** Bytes that it receives each second. */
   receivedBytesPerSecond: number;
@@ -2190,72 +2189,75 @@ export interface PortRates {
   sentBytesPerSecond: number;
 }
 
-/** What the machines of a host use. */
+/** Resource usage of a node's VMs. */
 export interface MachineReadings {
-  /** When they were read, by the host's clock. */
+  /** When they were read, by the node's clock. */
   collectedAt:
     | Date
     | undefined;
-  /** Those that run. */
+  /** Running VMs. */
   machines: MachineReading[];
   /**
-   * Names of machines that somebody else runs in the libvirt of the host, separated by commas; at most
-   * 20. Absent if there are none.
+   * Comma-separated names of up to 20 libvirt domains that Keelson does not manage; absent if there
+   * are none.
    */
   foreignMachines?: string | undefined;
 }
 
-/** What one machine uses. Counters are since it was started. */
+/** Resource usage of one VM. Counters start when the VM starts. */
 export interface MachineReading {
-  /** Uid of the machine. */
+  /** Uid of the VM. */
   uid: string;
-  /** Processor time in seconds. */
+  /** CPU time in seconds. */
   cpuSeconds: number;
-  /** Memory of the host that it takes, in bytes. */
+  /** Host memory used, in bytes. */
   memoryBytes: bigint;
-  /** Memory that is in use within it, without caches, in bytes; absent if it does not tell. */
+  /** Memory in use in the guest, excluding caches, in bytes; absent if the guest does not report it. */
   guestMemoryBytes?:
     | bigint
     | undefined;
   /** Bytes read from its disks. */
   diskReadBytes: bigint;
-  /** Bytes written to them. */
+  /** Bytes written to its disks. */
   diskWrittenBytes: bigint;
-  /** Times it read. */
+  /** Disk read operations. */
   diskReads: bigint;
-  /** Times it wrote. */
+  /** Disk write operations. */
   diskWrites: bigint;
-  /** Bytes that came to it over its networks. */
+  /** Bytes received on all interfaces. */
   receivedBytes: bigint;
-  /** Bytes that it sent. */
+  /** Bytes sent by the VM. */
   sentBytes: bigint;
-  /** How fast these grew since they were last told; absent the first time. Agents leave it out. */
+  /** Rates since the previous report, computed by the coordinator; absent for the first report. */
   rates?: MachineRates | undefined;
 }
 
-/** How fast counters of a machine grow. */
+/** Usage rates of a VM. */
 export interface MachineRates {
-  /** Processors that it keeps busy: 1.5 is one, and another half of the time. */
+  /** Average number of busy CPUs, such as 1.5. */
   cpus: number;
   /** Bytes that it reads each second. */
   diskReadBytesPerSecond: number;
   /** Bytes that it writes each second. */
   diskWrittenBytesPerSecond: number;
-  /** Times that it reads each second. */
+  /** Read IOPS. */
   diskReadsPerSecond: number;
-  /** Times that it writes each second. */
+  /** Write IOPS. */
   diskWritesPerSecond: number;
-  /** Bytes that come to it each second. */
+  /** Bytes received per second. */
   receivedBytesPerSecond: number;
   /** Bytes that it sends each second. */
   sentBytesPerSecond: number;
 }
 
-/** State of one disk (SMART). Counters are of the disk's whole life; what it does not tell is absent. */
+/** SMART data of one disk. Counters cover its lifetime; unreported values are absent. */
 export interface DiskReading {
   /** Uid of the disk. */
   uid: string;
-  /** When the disk was asked, by the host's clock; a disk is asked rarely, and never woken. */
+  /**
+   * Collection time by the node's clock. Disks are polled infrequently and never woken from
+   * standby.
+   */
   collectedAt:
     | Date
     | undefined;
@@ -2263,7 +2265,7 @@ export interface DiskReading {
   temperatureCelsius?:
     | number
     | undefined;
-  /** Time under power in hours. */
+  /** Power-on hours. */
   powerOnHours?:
     | bigint
     | undefined;
@@ -2287,15 +2289,15 @@ export interface DiskReading {
   pendingSectors?:
     | bigint
     | undefined;
-  /** Transfers that came damaged over the cable. */
+  /** Interface CRC errors. */
   crcErrors?:
     | bigint
     | undefined;
-  /** Times power went before the disk was told. */
+  /** Number of unsafe shutdowns. */
   unsafeShutdowns?:
     | bigint
     | undefined;
-  /** Data written by the host, in bytes. */
+  /** Data written by the node, in bytes. */
   bytesWritten?: bigint | undefined;
 }
 
@@ -2309,19 +2311,19 @@ export interface MemoryModuleReading {
   id: string;
   /** Errors that were corrected. */
   correctableErrors: bigint;
-  /** Errors that were not. */
+  /** Uncorrectable errors. */
   uncorrectableErrors: bigint;
 }
 
 /** What the management controller measures. */
 export interface BmcReading {
-  /** When it was asked, by the host's clock; it is slow and asked rarely. */
+  /** Collection time by the node's clock. The BMC is polled infrequently. */
   collectedAt:
     | Date
     | undefined;
   /** Sensors that measure something, in the controller's order. */
   sensors: BmcSensor[];
-  /** Use of its event log in percent; a full log forgets what happens. */
+  /** Event log usage in percent; a full log loses events. */
   eventLogUsedPercent?: number | undefined;
 }
 
@@ -2335,7 +2337,7 @@ export interface BmcSensor {
   unit: string;
   /**
    * What it belongs to and which of these, such as "power supply 2"; absent if the controller does
-   * not tell.
+   * not report it.
    */
   part?: string | undefined;
 }
@@ -2372,9 +2374,9 @@ export interface LoadReading {
   fifteenMinutes: number;
 }
 
-/** How well the clock is kept. */
+/** Clock synchronization metrics. */
 export interface ClockReading {
-  /** Whether it is in step. */
+  /** Whether the clock is synchronized. */
   synchronized?:
     | boolean
     | undefined;

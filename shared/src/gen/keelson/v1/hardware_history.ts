@@ -12,12 +12,9 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/hardware_history.proto";
 
-/**
- * What has become of a host's hardware: changes of its facts, and readings over time, which others
- * have, too.
- */
+/** Hardware change history and metrics over time. */
 
-/** The parts of one hardware section, and how they came to be. */
+/** Components of one hardware section and their change history. */
 export interface SectionTimeline {
   /** Name of the section, such as "memory". */
   section: string;
@@ -39,7 +36,7 @@ export interface SectionTimeline_PartsEntry {
   value: string;
 }
 
-/** A part that became another one. */
+/** A change of one component. */
 export interface PartChange {
   /** The part, such as "memory slot A2". */
   part: string;
@@ -47,26 +44,26 @@ export interface PartChange {
   before: string;
   /** What it became; "-" if there is none any more. */
   after: string;
-  /** When the host was last seen with what was before, by the coordinator's clock. */
+  /** When the old value was last seen, by the coordinator's clock. */
   lastSeenAt:
     | Date
     | undefined;
-  /** When it was first seen with what came after. */
+  /** When the new value was first seen. */
   firstSeenAt: Date | undefined;
 }
 
-/** One reading over time. */
+/** Time series of one metric. */
 export interface ReadingSeries {
   /**
-   * Of a host where it stands in HardwareReadings, such as "memory.availableBytes" or
-   * "links[eth0].carrierChanges"; of others where it stands in their status.
+   * Field path in HardwareReadings for a node, such as "memory.availableBytes" or
+   * "links[eth0].carrierChanges", or in the status of another resource.
    */
   name: string;
   /** Values, the oldest first; a time without a report has none. */
   points: ReadingPoint[];
 }
 
-/** A reading at one time. */
+/** One sample of a metric. */
 export interface ReadingPoint {
   /** When it was reported, by the coordinator's clock, to the interval. */
   time:

@@ -27,11 +27,11 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/hardware_profile.proto";
 
-/** Hardware profiles: what a host should be, checked for as long as it names one. */
+/** Hardware profiles: expected hardware that nodes are continuously checked against. */
 
-/** What hosts of one kind should be. */
+/** Expected hardware of one type of node. */
 export interface HardwareProfile {
-  /** Identity; the generation counts versions of the spec. A profile of the library has a name alone. */
+  /** Resource metadata. A built-in profile has only a name. */
   meta:
     | ObjectMeta
     | undefined;
@@ -49,7 +49,7 @@ export interface CreateHardwareProfileRequest {
     | undefined;
   /** Labels. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -66,15 +66,15 @@ export interface CreateHardwareProfileResponse {
 
 /** A profile to change. */
 export interface UpdateHardwareProfileRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
   /** The whole new spec. */
   spec:
     | { [key: string]: any }
     | undefined;
-  /** The version it was read at; 0 does not check. */
+  /** Resource version that the change is based on; 0 skips the check. */
   expectedResourceVersion: bigint;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -88,25 +88,25 @@ export interface UpdateHardwareProfileResponse {
 export interface ListHardwareProfilesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
   /**
-   * Conditions on fields, such as "status.phase=Degraded|Failed"; common.proto says how they are
-   * written. All have to hold.
+   * Conditions on fields, such as "status.phase=Degraded|Failed"; see common.proto for the syntax.
+   * All must match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
@@ -119,17 +119,17 @@ export interface ListHardwareProfilesResponse {
   /** Store revision the page shows. */
   resourceVersion: bigint;
   /**
-   * Profiles that come with the coordinator and were not created, whatever the filter; on the first
-   * page only. Naming one, in a host or in `extends`, creates it.
+   * Built-in profiles that have not been created, regardless of the filter; on the first page only.
+   * Referring to one from a node or in `extends` creates it.
    */
   library: HardwareProfile[];
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which profile to return. */
 export interface GetHardwareProfileRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
@@ -139,7 +139,7 @@ export interface GetHardwareProfileResponse {
   hardwareProfile: HardwareProfile | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchHardwareProfilesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -147,27 +147,27 @@ export interface WatchHardwareProfilesRequest {
   resourceVersion: bigint;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchHardwareProfilesResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The profile; absent in a bookmark. */
   hardwareProfile:
     | HardwareProfile
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
 /** Which profile to delete. */
 export interface DeleteHardwareProfileRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** Nothing but that it is deleted. */
+/** No fields. */
 export interface DeleteHardwareProfileResponse {
 }
 
@@ -1654,7 +1654,7 @@ export const DeleteHardwareProfileResponse: MessageFns<DeleteHardwareProfileResp
   },
 };
 
-/** Profiles: create, list, watch, change, delete. Hosts name theirs in NodeSpec. */
+/** Hardware profiles: create, list, watch, change, delete. NodeSpec assigns a profile to a node. */
 export type HardwareProfileServiceService = typeof HardwareProfileServiceService;
 export const HardwareProfileServiceService = {
   /**
@@ -1673,8 +1673,8 @@ export const HardwareProfileServiceService = {
     responseDeserialize: (value: Buffer): CreateHardwareProfileResponse => CreateHardwareProfileResponse.decode(value),
   },
   /**
-   * Replaces the spec of a profile; the hosts that name it are checked anew. ABORTED if somebody
-   * else changed it since it was read.
+   * Replaces the spec of a profile; the nodes that name it are checked again. ABORTED if it was
+   * modified since it was read.
    */
   updateHardwareProfile: {
     path: "/keelson.v1.HardwareProfileService/UpdateHardwareProfile" as const,
@@ -1699,7 +1699,7 @@ export const HardwareProfileServiceService = {
       Buffer.from(ListHardwareProfilesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListHardwareProfilesResponse => ListHardwareProfilesResponse.decode(value),
   },
-  /** Returns one profile, of the library if none of that name was created; else NOT_FOUND. */
+  /** Returns one profile, falling back to the built-in profiles; otherwise NOT_FOUND. */
   getHardwareProfile: {
     path: "/keelson.v1.HardwareProfileService/GetHardwareProfile" as const,
     requestStream: false as const,
@@ -1723,7 +1723,7 @@ export const HardwareProfileServiceService = {
       Buffer.from(WatchHardwareProfilesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchHardwareProfilesResponse => WatchHardwareProfilesResponse.decode(value),
   },
-  /** Deletes a profile; FAILED_PRECONDITION while a host or another profile names it. */
+  /** Deletes a profile; FAILED_PRECONDITION while a node or another profile names it. */
   deleteHardwareProfile: {
     path: "/keelson.v1.HardwareProfileService/DeleteHardwareProfile" as const,
     requestStream: false as const,
@@ -1744,17 +1744,17 @@ export interface HardwareProfileServiceServer extends UntypedServiceImplementati
    */
   createHardwareProfile: handleUnaryCall<CreateHardwareProfileRequest, CreateHardwareProfileResponse>;
   /**
-   * Replaces the spec of a profile; the hosts that name it are checked anew. ABORTED if somebody
-   * else changed it since it was read.
+   * Replaces the spec of a profile; the nodes that name it are checked again. ABORTED if it was
+   * modified since it was read.
    */
   updateHardwareProfile: handleUnaryCall<UpdateHardwareProfileRequest, UpdateHardwareProfileResponse>;
   /** Lists profiles in order of name. */
   listHardwareProfiles: handleUnaryCall<ListHardwareProfilesRequest, ListHardwareProfilesResponse>;
-  /** Returns one profile, of the library if none of that name was created; else NOT_FOUND. */
+  /** Returns one profile, falling back to the built-in profiles; otherwise NOT_FOUND. */
   getHardwareProfile: handleUnaryCall<GetHardwareProfileRequest, GetHardwareProfileResponse>;
   /** Streams profiles and their changes. */
   watchHardwareProfiles: handleServerStreamingCall<WatchHardwareProfilesRequest, WatchHardwareProfilesResponse>;
-  /** Deletes a profile; FAILED_PRECONDITION while a host or another profile names it. */
+  /** Deletes a profile; FAILED_PRECONDITION while a node or another profile names it. */
   deleteHardwareProfile: handleUnaryCall<DeleteHardwareProfileRequest, DeleteHardwareProfileResponse>;
 }
 
@@ -1779,8 +1779,8 @@ export interface HardwareProfileServiceClient extends Client {
     callback: (error: ServiceError | null, response: CreateHardwareProfileResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Replaces the spec of a profile; the hosts that name it are checked anew. ABORTED if somebody
-   * else changed it since it was read.
+   * Replaces the spec of a profile; the nodes that name it are checked again. ABORTED if it was
+   * modified since it was read.
    */
   updateHardwareProfile(
     request: UpdateHardwareProfileRequest,
@@ -1813,7 +1813,7 @@ export interface HardwareProfileServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListHardwareProfilesResponse) => void,
   ): ClientUnaryCall;
-  /** Returns one profile, of the library if none of that name was created; else NOT_FOUND. */
+  /** Returns one profile, falling back to the built-in profiles; otherwise NOT_FOUND. */
   getHardwareProfile(
     request: GetHardwareProfileRequest,
     callback: (error: ServiceError | null, response: GetHardwareProfileResponse) => void,
@@ -1839,7 +1839,7 @@ export interface HardwareProfileServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchHardwareProfilesResponse>;
-  /** Deletes a profile; FAILED_PRECONDITION while a host or another profile names it. */
+  /** Deletes a profile; FAILED_PRECONDITION while a node or another profile names it. */
   deleteHardwareProfile(
     request: DeleteHardwareProfileRequest,
     callback: (error: ServiceError | null, response: DeleteHardwareProfileResponse) => void,

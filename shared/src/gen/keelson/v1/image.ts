@@ -26,19 +26,19 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/image.proto";
 
-/** Images: disks that volumes of machines begin with. */
+/** VM disk images. */
 
-/** Life of an image. */
+/** Lifecycle phase of an image. */
 export const ImagePhase = {
   /** IMAGE_PHASE_UNSPECIFIED - Not set. */
   IMAGE_PHASE_UNSPECIFIED: 0,
-  /** IMAGE_PHASE_PENDING - A host gets it and checks it. Next: Ready, Failed, Deleting. */
+  /** IMAGE_PHASE_PENDING - A node is downloading and verifying the image. Next: Ready, Failed, Deleting. */
   IMAGE_PHASE_PENDING: 1,
-  /** IMAGE_PHASE_READY - Volumes can begin with it. Next: Deleting. */
+  /** IMAGE_PHASE_READY - Volumes can be created from the image. Next: Deleting. */
   IMAGE_PHASE_READY: 2,
-  /** IMAGE_PHASE_FAILED - It cannot be got, or is no image; tried again. Next: Ready, Deleting. */
+  /** IMAGE_PHASE_FAILED - The download or verification failed and is retried. Next: Ready, Deleting. */
   IMAGE_PHASE_FAILED: 3,
-  /** IMAGE_PHASE_DELETING - Being taken away. Next: gone. */
+  /** IMAGE_PHASE_DELETING - Being deleted. */
   IMAGE_PHASE_DELETING: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -96,59 +96,56 @@ export function imagePhaseToJSON(object: ImagePhase): string {
   }
 }
 
-/**
- * The disk of a system as somebody publishes it. Each pool that needs it gets a copy, from which volumes
- * are cloned.
- */
+/** A VM disk image. Each pool that needs it caches a copy, from which volumes are cloned. */
 export interface Image {
-  /** Identity. */
+  /** Resource metadata. */
   meta:
     | ObjectMeta
     | undefined;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | ImageSpec
     | undefined;
-  /** What there is. */
+  /** Observed state. */
   status: ImageStatus | undefined;
 }
 
-/** What is wanted of an image. It stays as created. */
+/** Desired state of an image. Immutable. */
 export interface ImageSpec {
   /**
-   * Where hosts get it, by HTTP or HTTPS: qcow2, or a raw disk. Without user and password. Empty
-   * for a file that was uploaded, which sha256 names.
+   * HTTP or HTTPS URL of a qcow2 or raw image, without credentials. Empty for an uploaded file,
+   * which sha256 identifies.
    */
   url: string;
-  /** SHA-256 of the file in hexadecimal; empty if sha512 tells it. No host uses another file. */
+  /** SHA-256 of the file in hexadecimal; empty if sha512 is set. Every node verifies it. */
   sha256: string;
-  /** SHA-512 of the file in hexadecimal; empty if sha256 tells it. */
+  /** SHA-512 of the file in hexadecimal; empty if sha256 is set. */
   sha512: string;
 }
 
-/** What there is of an image. */
+/** Observed state of an image. */
 export interface ImageStatus {
-  /** Life of the image. */
+  /** Lifecycle phase of the image. */
   phase: ImagePhase;
-  /** How far it is, or what is wrong with it. */
+  /** Progress or error message. */
   message: string;
   /** Size of its disk, as a guest sees it; 0 until it was checked. */
   sizeBytes: bigint;
   /** "qcow2" or "raw"; empty until it was checked. */
   format: string;
-  /** Host that checks it; empty once that is done. */
+  /** Node that checks it; empty once that is done. */
   node: string;
-  /** Its copies, in the order in which they were needed. */
+  /** Cached copies, in order of first use. */
   copies: ImageCopy[];
 }
 
-/** A copy of an image in a pool: a volume that only clones are made of. */
+/** A cached copy of an image in a pool: a volume that is only used as a clone source. */
 export interface ImageCopy {
   /** Name of the volume. */
   volume: string;
-  /** Whether all of the image is on it. */
+  /** Whether the copy is complete. */
   written: boolean;
-  /** How far it is, or what its host lacks. */
+  /** Progress or error message from the node. */
   message: string;
 }
 
@@ -156,13 +153,13 @@ export interface ImageCopy {
 export interface CreateImageRequest {
   /** Name. */
   name: string;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | ImageSpec
     | undefined;
   /** Labels. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -183,15 +180,15 @@ export interface UploadImageFileRequest {
   sha256: string;
   /** Size of the whole file. */
   sizeBytes: bigint;
-  /** Where the piece begins; one that does not follow what is there is not taken. */
+  /** Offset of the chunk. A chunk that does not continue the received data is ignored. */
   offsetBytes: bigint;
-  /** The piece; empty only asks. */
+  /** Chunk data; empty only queries the progress. */
   data: Buffer;
 }
 
-/** How far the file is. */
+/** Upload progress. */
 export interface UploadImageFileResponse {
-  /** Where the next piece begins; size_bytes when all is there and checked. */
+  /** Offset of the next chunk; equals size_bytes once the file is complete and verified. */
   receivedBytes: bigint;
 }
 
@@ -199,25 +196,25 @@ export interface UploadImageFileResponse {
 export interface ListImagesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
   /**
-   * Conditions on fields, such as "status.phase=Failed"; common.proto says how they are written. All
-   * have to hold.
+   * Conditions on fields, such as "status.phase=Failed"; see common.proto for the syntax. All must
+   * match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
@@ -229,13 +226,13 @@ export interface ListImagesResponse {
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which image to return. */
 export interface GetImageRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
@@ -245,7 +242,7 @@ export interface GetImageResponse {
   image: Image | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchImagesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -253,29 +250,29 @@ export interface WatchImagesRequest {
   resourceVersion: bigint;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchImagesResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The image; absent in a bookmark. */
   image:
     | Image
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
 /** Which image to delete. */
 export interface DeleteImageRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** What is deleted. */
+/** The deleted resource. */
 export interface DeleteImageResponse {
-  /** The image as long as hosts have to let go of it. */
+  /** The image, until all nodes have removed it. */
   image: Image | undefined;
 }
 
@@ -2110,7 +2107,7 @@ export const DeleteImageResponse: MessageFns<DeleteImageResponse> = {
 export type ImageServiceService = typeof ImageServiceService;
 export const ImageServiceService = {
   /**
-   * Has a host get an image and check it; idempotent by name for the same parameters, ALREADY_EXISTS for
+   * Imports and verifies an image; idempotent by name for the same parameters, ALREADY_EXISTS for
    * others.
    */
   createImage: {
@@ -2123,9 +2120,9 @@ export const ImageServiceService = {
     responseDeserialize: (value: Buffer): CreateImageResponse => CreateImageResponse.decode(value),
   },
   /**
-   * Takes a piece of a file for an image without url. The coordinator that leads keeps it as long as an
-   * image names it, else for a day. DATA_LOSS if the whole has another checksum, RESOURCE_EXHAUSTED if
-   * there is no room for it.
+   * Uploads a chunk of an image file. The leader keeps the file while an image refers to it,
+   * otherwise for a day. DATA_LOSS on a checksum mismatch, RESOURCE_EXHAUSTED if there is not
+   * enough space.
    */
   uploadImageFile: {
     path: "/keelson.v1.ImageService/UploadImageFile" as const,
@@ -2169,8 +2166,8 @@ export const ImageServiceService = {
     responseDeserialize: (value: Buffer): WatchImagesResponse => WatchImagesResponse.decode(value),
   },
   /**
-   * Deletes an image with its copies. Volumes that began with it stay; FAILED_PRECONDITION while one is
-   * being made.
+   * Deletes an image and its cached copies. Volumes created from it are kept; FAILED_PRECONDITION
+   * while one is being created.
    */
   deleteImage: {
     path: "/keelson.v1.ImageService/DeleteImage" as const,
@@ -2185,14 +2182,14 @@ export const ImageServiceService = {
 
 export interface ImageServiceServer extends UntypedServiceImplementation {
   /**
-   * Has a host get an image and check it; idempotent by name for the same parameters, ALREADY_EXISTS for
+   * Imports and verifies an image; idempotent by name for the same parameters, ALREADY_EXISTS for
    * others.
    */
   createImage: handleUnaryCall<CreateImageRequest, CreateImageResponse>;
   /**
-   * Takes a piece of a file for an image without url. The coordinator that leads keeps it as long as an
-   * image names it, else for a day. DATA_LOSS if the whole has another checksum, RESOURCE_EXHAUSTED if
-   * there is no room for it.
+   * Uploads a chunk of an image file. The leader keeps the file while an image refers to it,
+   * otherwise for a day. DATA_LOSS on a checksum mismatch, RESOURCE_EXHAUSTED if there is not
+   * enough space.
    */
   uploadImageFile: handleUnaryCall<UploadImageFileRequest, UploadImageFileResponse>;
   /** Lists images in order of name. */
@@ -2202,15 +2199,15 @@ export interface ImageServiceServer extends UntypedServiceImplementation {
   /** Streams images and their changes. */
   watchImages: handleServerStreamingCall<WatchImagesRequest, WatchImagesResponse>;
   /**
-   * Deletes an image with its copies. Volumes that began with it stay; FAILED_PRECONDITION while one is
-   * being made.
+   * Deletes an image and its cached copies. Volumes created from it are kept; FAILED_PRECONDITION
+   * while one is being created.
    */
   deleteImage: handleUnaryCall<DeleteImageRequest, DeleteImageResponse>;
 }
 
 export interface ImageServiceClient extends Client {
   /**
-   * Has a host get an image and check it; idempotent by name for the same parameters, ALREADY_EXISTS for
+   * Imports and verifies an image; idempotent by name for the same parameters, ALREADY_EXISTS for
    * others.
    */
   createImage(
@@ -2229,9 +2226,9 @@ export interface ImageServiceClient extends Client {
     callback: (error: ServiceError | null, response: CreateImageResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Takes a piece of a file for an image without url. The coordinator that leads keeps it as long as an
-   * image names it, else for a day. DATA_LOSS if the whole has another checksum, RESOURCE_EXHAUSTED if
-   * there is no room for it.
+   * Uploads a chunk of an image file. The leader keeps the file while an image refers to it,
+   * otherwise for a day. DATA_LOSS on a checksum mismatch, RESOURCE_EXHAUSTED if there is not
+   * enough space.
    */
   uploadImageFile(
     request: UploadImageFileRequest,
@@ -2288,8 +2285,8 @@ export interface ImageServiceClient extends Client {
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchImagesResponse>;
   /**
-   * Deletes an image with its copies. Volumes that began with it stay; FAILED_PRECONDITION while one is
-   * being made.
+   * Deletes an image and its cached copies. Volumes created from it are kept; FAILED_PRECONDITION
+   * while one is being created.
    */
   deleteImage(
     request: DeleteImageRequest,

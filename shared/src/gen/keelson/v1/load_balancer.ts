@@ -27,42 +27,39 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/load_balancer.proto";
 
-/** Load balancers: one address for several machines. */
+/** Load balancers: one address for several VMs. */
 
 /**
- * One address that stands for several machines. Each host deals out what its own machines send there;
- * what comes from outside is dealt out by the host of the router's exit. A connection stays with the
- * machine that it began with.
+ * A virtual IP that balances connections over backend VMs. Each node balances traffic from its own
+ * VMs, and the router's gateway node balances external traffic. A connection stays with one
+ * backend.
  */
 export interface LoadBalancer {
-  /** Identity. */
+  /** Resource metadata. */
   meta:
     | ObjectMeta
     | undefined;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | LoadBalancerSpec
     | undefined;
-  /** What there is. */
+  /** Observed state. */
   status: LoadBalancerStatus | undefined;
 }
 
-/** What is wanted of a load balancer. */
+/** Desired state of a load balancer. */
 export interface LoadBalancerSpec {
-  /** Router whose networks have the machines. It stays as created, and so does `network`. */
+  /** Router of the backend VMs' networks. Immutable, as is `network`. */
   router: string;
-  /**
-   * The network of the router that the address is in; empty for the one outside that the router's
-   * exit leads to.
-   */
+  /** Network of the virtual IP; empty for the router's external network. */
   network: string;
-  /** The address; empty lets the coordinator choose. */
+  /** Virtual IP; empty allocates one. */
   address: string;
-  /** The machines: those of its tenant whose labels match this Kubernetes selector; empty matches all. */
+  /** Label selector for the backends among the tenant's VMs; empty matches all. */
   machineSelector: string;
-  /** What is dealt out, at most 64. */
+  /** Ports to balance, at most 64. */
   ports: LoadBalancerPort[];
-  /** Whether machines get their part without being asked, every few seconds, whether they answer. */
+  /** Disables backend health checks. */
   unchecked: boolean;
 }
 
@@ -70,27 +67,27 @@ export interface LoadBalancerSpec {
 export interface LoadBalancerPort {
   /** TCP or UDP. */
   protocol: TrafficProtocol;
-  /** Port at the address. */
+  /** Port on the virtual IP. */
   port: number;
-  /** Port of the machines; 0 for the same. */
+  /** Backend port; 0 means the same as port. */
   targetPort: number;
 }
 
-/** What there is of a load balancer. */
+/** Observed state of a load balancer. */
 export interface LoadBalancerStatus {
-  /** Its address. */
+  /** Virtual IP. */
   address: string;
-  /** Machines that it deals to, in order of name. */
+  /** Backend VMs, sorted by name. */
   machines: LoadBalancerMachine[];
 }
 
-/** A machine behind a load balancer. */
+/** A VM behind a load balancer. */
 export interface LoadBalancerMachine {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Address that packets go to. */
+  /** Backend address. */
   address: string;
-  /** Why it gets nothing; empty if it gets its part. */
+  /** Why the backend receives no traffic; empty if it is healthy. */
   message: string;
 }
 
@@ -98,15 +95,15 @@ export interface LoadBalancerMachine {
 export interface CreateLoadBalancerRequest {
   /** Name. */
   name: string;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | LoadBalancerSpec
     | undefined;
   /** Labels. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
-  /** Tenant that owns it; empty for the operator. */
+  /** Tenant that owns it; empty for no tenant. */
   tenant: string;
 }
 
@@ -123,15 +120,15 @@ export interface CreateLoadBalancerResponse {
 
 /** A load balancer to change. */
 export interface UpdateLoadBalancerRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
   /** The whole new spec. */
   spec:
     | LoadBalancerSpec
     | undefined;
-  /** The version it was read at; 0 does not check. */
+  /** Resource version that the change is based on; 0 skips the check. */
   expectedResourceVersion: bigint;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -145,27 +142,27 @@ export interface UpdateLoadBalancerResponse {
 export interface ListLoadBalancersRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
   /** Only load balancers of this tenant; empty selects all. */
   tenant: string;
   /**
-   * Conditions on fields, such as "meta.tenant=shop"; common.proto says how they are written. All
-   * have to hold.
+   * Conditions on fields, such as "meta.tenant=shop"; see common.proto for the syntax. All must
+   * match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
@@ -177,13 +174,13 @@ export interface ListLoadBalancersResponse {
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which load balancer to return. */
 export interface GetLoadBalancerRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
@@ -193,7 +190,7 @@ export interface GetLoadBalancerResponse {
   loadBalancer: LoadBalancer | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchLoadBalancersRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -201,29 +198,29 @@ export interface WatchLoadBalancersRequest {
   resourceVersion: bigint;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchLoadBalancersResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The load balancer; absent in a bookmark. */
   loadBalancer:
     | LoadBalancer
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
 /** Which load balancer to delete. */
 export interface DeleteLoadBalancerRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** What is deleted. */
+/** The deleted resource. */
 export interface DeleteLoadBalancerResponse {
-  /** The load balancer as long as hosts have to let go of it. */
+  /** The load balancer, until all nodes have removed it. */
   loadBalancer: LoadBalancer | undefined;
 }
 
@@ -2227,7 +2224,7 @@ export const LoadBalancerServiceService = {
       Buffer.from(CreateLoadBalancerResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateLoadBalancerResponse => CreateLoadBalancerResponse.decode(value),
   },
-  /** Replaces the spec. ABORTED if somebody else changed the load balancer since it was read. */
+  /** Replaces the spec. ABORTED if the load balancer was modified since it was read. */
   updateLoadBalancer: {
     path: "/keelson.v1.LoadBalancerService/UpdateLoadBalancer" as const,
     requestStream: false as const,
@@ -2292,7 +2289,7 @@ export const LoadBalancerServiceService = {
 export interface LoadBalancerServiceServer extends UntypedServiceImplementation {
   /** Creates a load balancer; idempotent by name for the same parameters, ALREADY_EXISTS for others. */
   createLoadBalancer: handleUnaryCall<CreateLoadBalancerRequest, CreateLoadBalancerResponse>;
-  /** Replaces the spec. ABORTED if somebody else changed the load balancer since it was read. */
+  /** Replaces the spec. ABORTED if the load balancer was modified since it was read. */
   updateLoadBalancer: handleUnaryCall<UpdateLoadBalancerRequest, UpdateLoadBalancerResponse>;
   /** Lists load balancers in order of name. */
   listLoadBalancers: handleUnaryCall<ListLoadBalancersRequest, ListLoadBalancersResponse>;
@@ -2321,7 +2318,7 @@ export interface LoadBalancerServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateLoadBalancerResponse) => void,
   ): ClientUnaryCall;
-  /** Replaces the spec. ABORTED if somebody else changed the load balancer since it was read. */
+  /** Replaces the spec. ABORTED if the load balancer was modified since it was read. */
   updateLoadBalancer(
     request: UpdateLoadBalancerRequest,
     callback: (error: ServiceError | null, response: UpdateLoadBalancerResponse) => void,

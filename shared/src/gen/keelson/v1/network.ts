@@ -28,18 +28,15 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/network.proto";
 
-/** Networks: a tenant's own layer 2, over any number of hosts. */
+/** Layer 2 tenant networks that span nodes. */
 
-/** How a network travels between hosts. */
+/** Network type. */
 export const NetworkKind = {
-  /** NETWORK_KIND_UNSPECIFIED - Means GENEVE. */
+  /** NETWORK_KIND_UNSPECIFIED - Defaults to GENEVE. */
   NETWORK_KIND_UNSPECIFIED: 0,
-  /**
-   * NETWORK_KIND_VXLAN - In VXLAN tunnels between hosts. Refused: OVN tells only 4,095 networks apart there, and Geneve
-   * does the same without that limit.
-   */
+  /** NETWORK_KIND_VXLAN - VXLAN overlay. Rejected, because OVN limits VXLAN to 4,095 networks; use Geneve. */
   NETWORK_KIND_VXLAN: 1,
-  /** NETWORK_KIND_GENEVE - In Geneve tunnels between hosts, told apart by VNI. */
+  /** NETWORK_KIND_GENEVE - Geneve overlay, identified by its VNI. */
   NETWORK_KIND_GENEVE: 2,
   /** NETWORK_KIND_VLAN - On a physical network, tagged with a VLAN. */
   NETWORK_KIND_VLAN: 3,
@@ -101,17 +98,17 @@ export function networkKindToJSON(object: NetworkKind): string {
   }
 }
 
-/** Life of a network. */
+/** Lifecycle phase of a network. */
 export const NetworkPhase = {
   /** NETWORK_PHASE_UNSPECIFIED - Not set. */
   NETWORK_PHASE_UNSPECIFIED: 0,
-  /** NETWORK_PHASE_PENDING - No host that needs it has it yet. Next: Ready, Degraded, Deleting. */
+  /** NETWORK_PHASE_PENDING - Not yet set up on any node that needs it. Next: Ready, Degraded, Deleting. */
   NETWORK_PHASE_PENDING: 1,
-  /** NETWORK_PHASE_READY - Every host that needs it has it; also when none needs it. Next: Degraded, Deleting. */
+  /** NETWORK_PHASE_READY - Set up on every node that needs it, if any. Next: Degraded, Deleting. */
   NETWORK_PHASE_READY: 2,
-  /** NETWORK_PHASE_DEGRADED - Some host that needs it reports an error or is offline. Next: Ready, Deleting. */
+  /** NETWORK_PHASE_DEGRADED - Some node that needs it reports an error or is offline. Next: Ready, Deleting. */
   NETWORK_PHASE_DEGRADED: 3,
-  /** NETWORK_PHASE_DELETING - Being taken away. Next: gone. */
+  /** NETWORK_PHASE_DELETING - Being deleted. */
   NETWORK_PHASE_DELETING: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -171,21 +168,24 @@ export function networkPhaseToJSON(object: NetworkPhase): string {
 
 /** A layer 2 network with the addresses on it. */
 export interface Network {
-  /** Identity. */
+  /** Resource metadata. */
   meta:
     | ObjectMeta
     | undefined;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | NetworkSpec
     | undefined;
-  /** What there is. */
+  /** Observed state. */
   status: NetworkStatus | undefined;
 }
 
-/** What is wanted of a network. Kind, segment and the families of subnets stay as created. */
+/**
+ * Desired state of a network. The kind, the segment and the IP families of the subnets are
+ * immutable.
+ */
 export interface NetworkSpec {
-  /** How it travels between hosts. */
+  /** Network type. */
   kind: NetworkKind;
   /** GENEVE: 1 to 16777215, unique in the cluster; 0 lets the coordinator choose. */
   vni: number;
@@ -194,50 +194,46 @@ export interface NetworkSpec {
   /** VLAN and FLAT: name of the physical network, such as "public"; empty for tunnels. */
   physicalNetwork: string;
   /**
-   * VLAN and FLAT: which bridge leads to the physical network, on which hosts; the first entry that
-   * matches a host counts, and a host that none matches does not reach the network. Empty leaves it
-   * to the hosts' hardware profiles.
+   * VLAN and FLAT: uplink bridges by node. The first matching entry applies, and a node without a
+   * match cannot reach the network. Empty uses the nodes' hardware profiles.
    */
   bridgeMappings: BridgeMapping[];
-  /** Subnets, at most one IPv4 and one IPv6; without any, addresses are the guests' own affair. */
+  /** At most one IPv4 and one IPv6 subnet. Without subnets, Keelson does no IPAM. */
   subnets: Subnet[];
   /**
-   * Largest packet in bytes, 1280 to 9216; 0 takes 1442 in tunnels and 1500 outside, which pass
-   * between hosts whose links take 1500.
+   * MTU in bytes, 1280 to 9216; 0 means 1442 for overlay and 1500 for external networks, which fits
+   * a link MTU of 1500.
    */
   mtuBytes: number;
   /** Whether ports may send from other MAC and IP addresses than their own. */
   allowSpoofing: boolean;
   /** Whether ports are kept from each other and reach only the gateway. */
   isolatePorts: boolean;
-  /** Whether tenants below the owner may plug machines in. */
+  /** Whether descendant tenants may attach VMs. */
   sharedWithChildren: boolean;
   /**
-   * Domain that its machines find each other in, such as "shop.internal": each host answers for
-   * "web.shop.internal" and for the address the other way round. Empty for none.
+   * DNS domain for VM names, such as "shop.internal". Each node answers forward and reverse
+   * queries. Empty for none.
    */
   domain?:
     | string
     | undefined;
-  /**
-   * Whether machines may ask their hosts at 169.254.169.254 who they are, and what they are told at
-   * their first boot.
-   */
+  /** Enables the metadata service at 169.254.169.254. */
   metadata?: boolean | undefined;
 }
 
-/** Which bridge of some hosts leads to the physical network. */
+/** Maps a physical network to a bridge on selected nodes. */
 export interface BridgeMapping {
-  /** Hosts whose labels match this Kubernetes selector; empty matches all. */
+  /** Nodes whose labels match this Kubernetes selector; empty matches all. */
   nodeSelector: string;
   /**
-   * Open vSwitch bridge on these hosts, such as "br-public". It must exist and is never changed,
+   * Open vSwitch bridge on these nodes, such as "br-public". It must exist and is never changed,
    * unless Keelson made it.
    */
   bridge: string;
 }
 
-/** Addresses of one family. */
+/** An IPv4 or IPv6 subnet. */
 export interface Subnet {
   /**
    * Network and prefix length, such as "10.20.0.0/24"; must not overlap another subnet of a network
@@ -247,18 +243,15 @@ export interface Subnet {
   /** Address of the gateway within cidr; empty for none. */
   gateway: string;
   /**
-   * Ranges that are not given out, such as "10.20.0.1-10.20.0.9" or a single address. The gateway
-   * never is.
+   * Ranges or addresses excluded from allocation, such as "10.20.0.1-10.20.0.9". The gateway is
+   * always excluded.
    */
   excludedRanges: string[];
-  /** How guests learn their addresses; absent for not at all. */
+  /** DHCP options; absent disables DHCP. */
   dhcp?: DhcpOptions | undefined;
 }
 
-/**
- * What the network tells guests. Each host answers its own guests, so that no server can fail for
- * all.
- */
+/** DHCP options. Each node serves its own VMs, so there is no central DHCP server. */
 export interface DhcpOptions {
   /** How long a lease lasts, in seconds; 0 means 3600. */
   leaseSeconds: number;
@@ -272,7 +265,7 @@ export interface DhcpOptions {
   routes: Route[];
 }
 
-/** A route guests learn. */
+/** A static route announced by DHCP. */
 export interface Route {
   /** Destination, such as "10.30.0.0/16". */
   destination: string;
@@ -280,9 +273,9 @@ export interface Route {
   nextHop: string;
 }
 
-/** What there is of a network. */
+/** Observed state of a network. */
 export interface NetworkStatus {
-  /** Life of the network. */
+  /** Lifecycle phase of the network. */
   phase: NetworkPhase;
   /** "Ready" and its reason. */
   conditions: Condition[];
@@ -290,27 +283,27 @@ export interface NetworkStatus {
   vni: number;
   /** VLAN in use; 0 if it has none. */
   vlanId: number;
-  /** Largest packet, in bytes. */
+  /** MTU in bytes. */
   mtuBytes: number;
-  /** Hosts that have it because a machine there is plugged in, in order of name. */
+  /** Nodes with an attached VM, sorted by name. */
   nodes: NetworkNode[];
-  /** How many hosts could have it. */
+  /** Number of nodes that can carry the network. */
   reachableNodeCount: number;
-  /** Ports of machines. */
+  /** Ports of VMs. */
   portCount: number;
   /** Addresses in each subnet, in the order of the spec. */
   subnets: SubnetUsage[];
 }
 
-/** A network on one host. */
+/** A network on one node. */
 export interface NetworkNode {
-  /** Host. */
+  /** Node. */
   node: string;
   /** Bridge it is on. */
   bridge: string;
   /** Whether it works. */
   ready: boolean;
-  /** What the host says, when it is not well. */
+  /** Problem reported by the node, if any. */
   message: string;
 }
 
@@ -318,32 +311,29 @@ export interface NetworkNode {
 export interface SubnetUsage {
   /** The subnet. */
   cidr: string;
-  /** Addresses that may be given out; 9007199254740991 (2^53-1) if there are more. */
+  /** Allocatable addresses, capped at 9007199254740991 (2^53-1). */
   totalAddresses: bigint;
-  /** Addresses given out. */
+  /** Allocated addresses. */
   usedAddresses: bigint;
 }
 
-/** A machine's interface, seen from the network. */
+/** A VM's interface, seen from the network. */
 export interface NetworkPort {
-  /** Machine. */
+  /** VM. */
   virtualMachine: string;
-  /** Name of the interface in the machine. */
+  /** Name of the interface in the VM. */
   interface: string;
-  /** Host it is on; empty while the machine has no place. */
+  /** Node it is on; empty while the VM is not placed. */
   node: string;
-  /** Hardware address, unique in the network. */
+  /** MAC address, unique in the network. */
   macAddress: string;
-  /** Addresses, unique in the network; kept while the interface exists, wherever the machine moves. */
+  /** Addresses, unique in the network; kept while the interface exists, wherever the VM moves. */
   ipAddresses: string[];
-  /**
-   * What whoever runs the machine writes into `external_ids:iface-id` of its device in Open vSwitch:
-   * that plugs it in.
-   */
+  /** Value for `external_ids:iface-id` that binds an Open vSwitch interface to this port. */
   id?:
     | string
     | undefined;
-  /** What went through it, as its host last said; absent if it has said nothing. */
+  /** Latest traffic counters; absent until the node reports them. */
   reading?: PortReading | undefined;
 }
 
@@ -351,15 +341,15 @@ export interface NetworkPort {
 export interface CreateNetworkRequest {
   /** Name. */
   name: string;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | NetworkSpec
     | undefined;
   /** Labels. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
-  /** Tenant that owns it; empty for the operator. */
+  /** Tenant that owns it; empty for no tenant. */
   tenant: string;
 }
 
@@ -378,27 +368,27 @@ export interface CreateNetworkResponse {
 export interface ListNetworksRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
   /** Only networks of this tenant; empty selects all. */
   tenant: string;
   /**
-   * Conditions on fields, such as "status.phase=Degraded|Failed"; common.proto says how they are
-   * written. All have to hold.
+   * Conditions on fields, such as "status.phase=Degraded|Failed"; see common.proto for the syntax.
+   * All must match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
@@ -410,13 +400,13 @@ export interface ListNetworksResponse {
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which network to return. */
 export interface GetNetworkRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
@@ -426,7 +416,7 @@ export interface GetNetworkResponse {
   network: Network | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchNetworksRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -434,23 +424,23 @@ export interface WatchNetworksRequest {
   resourceVersion: bigint;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchNetworksResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The network; absent in a bookmark. */
   network:
     | Network
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
 /** A change of a network. */
 export interface UpdateNetworkRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** The whole new spec; absent leaves the spec. */
+  /** The whole new spec; unchanged if absent. */
   spec:
     | NetworkSpec
     | undefined;
@@ -463,7 +453,7 @@ export interface UpdateNetworkRequest {
    * not check, and is refused together with spec.
    */
   expectedResourceVersion: bigint;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -480,13 +470,13 @@ export interface UpdateNetworkResponse {
 
 /** Which network to delete. */
 export interface DeleteNetworkRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** The network on its way out. */
+/** The network being deleted. */
 export interface DeleteNetworkResponse {
   /** The network, phase Deleting. */
   network: Network | undefined;
@@ -496,17 +486,17 @@ export interface DeleteNetworkResponse {
 export interface ListNetworkPortsRequest {
   /** Name of the network. */
   network: string;
-  /** Only ports on this host; empty selects all. */
+  /** Only ports on this node; empty selects all. */
   node: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
 }
 
 /** A page of ports. */
 export interface ListNetworkPortsResponse {
-  /** Ports in order of machine and interface. */
+  /** Ports in order of VM and interface. */
   ports: NetworkPort[];
   /** Token of the next page; empty at the end. */
   nextPageToken: string;
@@ -514,33 +504,33 @@ export interface ListNetworkPortsResponse {
   resourceVersion: bigint;
 }
 
-/** Packets to think about. */
+/** Traffic to trace. */
 export interface TracePacketsRequest {
-  /** Machine that sends them. */
+  /** Source VM. */
   from: string;
-  /** Machine that they are for, or an IP address. */
+  /** Destination VM or IP address. */
   to: string;
-  /** What they carry. */
+  /** IP protocol. */
   protocol: TrafficProtocol;
-  /** TCP and UDP: the port they are sent to; 0 for one that no rule names. */
+  /** TCP or UDP destination port; 0 for a port that no rule names. */
   port: number;
 }
 
-/** How far packets get. */
+/** Result of a trace. */
 export interface TracePacketsResponse {
-  /** Whether they arrive. */
+  /** Whether the destination is reachable. */
   arrives: boolean;
-  /** The way, up to what stops them. */
+  /** Steps of the path, up to the one that blocks the traffic. */
   steps: TraceStep[];
 }
 
-/** Something that packets meet. */
+/** One step of a trace. */
 export interface TraceStep {
-  /** What it is, such as "security-group/web" or "node/n1". */
+  /** Resource, such as "security-group/web" or "node/n1". */
   subject: string;
-  /** Whether they pass. */
+  /** Whether the traffic passes this step. */
   passes: boolean;
-  /** Why. */
+  /** Human-readable reason. */
   message: string;
 }
 
@@ -4213,7 +4203,7 @@ export const NetworkServiceService = {
       Buffer.from(UpdateNetworkResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UpdateNetworkResponse => UpdateNetworkResponse.decode(value),
   },
-  /** Deletes a network; FAILED_PRECONDITION while machines are plugged in. */
+  /** Deletes a network; FAILED_PRECONDITION while VMs are attached. */
   deleteNetwork: {
     path: "/keelson.v1.NetworkService/DeleteNetwork" as const,
     requestStream: false as const,
@@ -4224,7 +4214,7 @@ export const NetworkServiceService = {
       Buffer.from(DeleteNetworkResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteNetworkResponse => DeleteNetworkResponse.decode(value),
   },
-  /** Lists the ports of a network in order of machine and interface. */
+  /** Lists the ports of a network in order of VM and interface. */
   listNetworkPorts: {
     path: "/keelson.v1.NetworkService/ListNetworkPorts" as const,
     requestStream: false as const,
@@ -4237,8 +4227,8 @@ export const NetworkServiceService = {
     responseDeserialize: (value: Buffer): ListNetworkPortsResponse => ListNetworkPortsResponse.decode(value),
   },
   /**
-   * Says whether packets of a machine reach another one, or an address, and what decides that. It
-   * looks at what is wanted and what hosts say of it, and sends nothing.
+   * Checks whether a VM can reach another VM or an address, and which rule decides. Evaluates the
+   * configuration and reported status; no packet is sent.
    */
   tracePackets: {
     path: "/keelson.v1.NetworkService/TracePackets" as const,
@@ -4266,13 +4256,13 @@ export interface NetworkServiceServer extends UntypedServiceImplementation {
   watchNetworks: handleServerStreamingCall<WatchNetworksRequest, WatchNetworksResponse>;
   /** Changes labels and spec; FAILED_PRECONDITION when a change would strand a port or an address. */
   updateNetwork: handleUnaryCall<UpdateNetworkRequest, UpdateNetworkResponse>;
-  /** Deletes a network; FAILED_PRECONDITION while machines are plugged in. */
+  /** Deletes a network; FAILED_PRECONDITION while VMs are attached. */
   deleteNetwork: handleUnaryCall<DeleteNetworkRequest, DeleteNetworkResponse>;
-  /** Lists the ports of a network in order of machine and interface. */
+  /** Lists the ports of a network in order of VM and interface. */
   listNetworkPorts: handleUnaryCall<ListNetworkPortsRequest, ListNetworkPortsResponse>;
   /**
-   * Says whether packets of a machine reach another one, or an address, and what decides that. It
-   * looks at what is wanted and what hosts say of it, and sends nothing.
+   * Checks whether a VM can reach another VM or an address, and which rule decides. Evaluates the
+   * configuration and reported status; no packet is sent.
    */
   tracePackets: handleUnaryCall<TracePacketsRequest, TracePacketsResponse>;
 }
@@ -4355,7 +4345,7 @@ export interface NetworkServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UpdateNetworkResponse) => void,
   ): ClientUnaryCall;
-  /** Deletes a network; FAILED_PRECONDITION while machines are plugged in. */
+  /** Deletes a network; FAILED_PRECONDITION while VMs are attached. */
   deleteNetwork(
     request: DeleteNetworkRequest,
     callback: (error: ServiceError | null, response: DeleteNetworkResponse) => void,
@@ -4371,7 +4361,7 @@ export interface NetworkServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteNetworkResponse) => void,
   ): ClientUnaryCall;
-  /** Lists the ports of a network in order of machine and interface. */
+  /** Lists the ports of a network in order of VM and interface. */
   listNetworkPorts(
     request: ListNetworkPortsRequest,
     callback: (error: ServiceError | null, response: ListNetworkPortsResponse) => void,
@@ -4388,8 +4378,8 @@ export interface NetworkServiceClient extends Client {
     callback: (error: ServiceError | null, response: ListNetworkPortsResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Says whether packets of a machine reach another one, or an address, and what decides that. It
-   * looks at what is wanted and what hosts say of it, and sends nothing.
+   * Checks whether a VM can reach another VM or an address, and which rule decides. Evaluates the
+   * configuration and reported status; no packet is sent.
    */
   tracePackets(
     request: TracePacketsRequest,

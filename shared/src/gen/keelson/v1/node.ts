@@ -30,9 +30,9 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/node.proto";
 
-/** Hosts, their liveness and what they can carry. */
+/** Nodes, their liveness and their capacity. */
 
-/** Liveness of a host's agent, from its session with the coordinator. */
+/** Liveness of a node's agent, from its session with the coordinator. */
 export const NodePhase = {
   /** NODE_PHASE_UNSPECIFIED - Not set. */
   NODE_PHASE_UNSPECIFIED: 0,
@@ -92,7 +92,7 @@ export function nodePhaseToJSON(object: NodePhase): string {
   }
 }
 
-/** A host that runs a Keelson agent. */
+/** A node that runs a Keelson agent. */
 export interface Node {
   /**
    * Identity; labels such as topology.kubernetes.io/zone and topology.kubernetes.io/rack are
@@ -101,51 +101,51 @@ export interface Node {
   meta:
     | ObjectMeta
     | undefined;
-  /** What the operator wants. */
+  /** Desired state. */
   spec:
     | NodeSpec
     | undefined;
-  /** What was seen. */
+  /** Observed state. */
   status: NodeStatus | undefined;
 }
 
-/** What the operator wants of a host. */
+/** Desired state of a node. */
 export interface NodeSpec {
   /** Whether new replicas and virtual machines may be placed here. */
   schedulable: boolean;
   /**
-   * Name of the hardware profile the host should match; empty if none. Whether it does is the
+   * Name of the hardware profile the node should match; empty if none. Whether it does is the
    * condition "Conformant".
    */
   profile: string;
-  /** What keeps work away that does not put up with it. */
+  /** Taints, which repel VMs and replicas that do not tolerate them. */
   taints: Taint[];
 }
 
-/** A taint of a host, as in Kubernetes. */
+/** A taint of a node, as in Kubernetes. */
 export interface Taint {
-  /** Key, with the syntax of a label key; unique among the taints of a host with the same effect. */
+  /** Key, with the syntax of a label key; unique among the taints of a node with the same effect. */
   key: string;
   /** Value; may be empty. */
   value: string;
   /**
-   * "NoSchedule" keeps new work away, "PreferNoSchedule" does if there is room elsewhere,
-   * "NoExecute" keeps new work away too; what is there already stays until it is moved.
+   * "NoSchedule" and "NoExecute" block new placements; "PreferNoSchedule" avoids the node if
+   * another has capacity. Nothing is evicted.
    */
   effect: string;
 }
 
-/** What was seen of a host. */
+/** Observed state of a node. */
 export interface NodeStatus {
   /** Liveness. */
   phase: NodePhase;
-  /** Further observed facts, "Ready" above all. */
+  /** Current conditions, including "Ready". */
   conditions: Condition[];
-  /** Everything the host has. */
+  /** Total resources of the node. */
   capacity?:
     | NodeResources
     | undefined;
-  /** What is left for tenants after the reserve of the host itself. */
+  /** Resources available to tenants after the host reservation. */
   allocatable?:
     | NodeResources
     | undefined;
@@ -157,11 +157,11 @@ export interface NodeStatus {
   lastSeenAt?:
     | Date
     | undefined;
-  /** Generation of the desired state the coordinator has for the host. */
+  /** Generation of the desired state the coordinator has for the node. */
   desiredGeneration: bigint;
   /** Generation of the desired state the agent has stored and carried out. */
   appliedGeneration: bigint;
-  /** What the host can do, one word each: "file", "drbd", "kvm", "openvswitch", "zfs", "lvm-thin". */
+  /** What the node can do, one word each: "file", "drbd", "kvm", "openvswitch", "zfs", "lvm-thin". */
   capabilities: string[];
   /** Operating system's name and kernel release, such as "Debian GNU/Linux 12, Linux 6.1.0-25". */
   os: string;
@@ -169,7 +169,7 @@ export interface NodeStatus {
   simulated: boolean;
   /** Boot id of the running kernel; changes with each reboot. */
   bootId: string;
-  /** What replication can do here; absent where the agent drives none. */
+  /** DRBD capabilities; absent if the node has no DRBD support. */
   replication?:
     | NodeReplication
     | undefined;
@@ -177,11 +177,11 @@ export interface NodeStatus {
   offlineSince?:
     | Date
     | undefined;
-  /** Somebody's word that it is off; absent as soon as its agent is heard again. */
+  /** Manual fencing confirmation; cleared when the agent reconnects. */
   confirmedOff?:
     | OffConfirmation
     | undefined;
-  /** What pods of Kubernetes have there; machines get the rest. Absent where nobody reports it. */
+  /** Resources requested by Kubernetes pods, which are unavailable to VMs; absent if not reported. */
   podUse?:
     | PodUse
     | undefined;
@@ -189,7 +189,7 @@ export interface NodeStatus {
   transferAddress?: string | undefined;
 }
 
-/** What the pods of a host ask for together. */
+/** Total resource requests of a node's pods. */
 export interface PodUse {
   /** CPU time, in thousandths of a logical CPU. */
   cpuMillis: bigint;
@@ -197,21 +197,21 @@ export interface PodUse {
   memoryBytes: bigint;
 }
 
-/** Somebody's word that a host which does not answer is off: nothing on it runs or writes. */
+/** Manual fencing: a confirmation that an unreachable node is powered off. */
 export interface OffConfirmation {
-  /** When it was given. */
+  /** Time of the request. */
   confirmedAt:
     | Date
     | undefined;
-  /** Who gave it, such as "user/ada". */
+  /** Who confirmed it, such as "user/ada". */
   actor: string;
-  /** Why they know; may be empty. */
+  /** How it was verified; may be empty. */
   reason: string;
-  /** Since when the host was silent: the word is about that absence only. */
+  /** Start of the outage to which the confirmation applies. */
   offlineSince: Date | undefined;
 }
 
-/** Countable resources of a host. */
+/** Countable resources of a node. */
 export interface NodeResources {
   /** Logical CPUs, in thousandths. */
   cpuMillis: bigint;
@@ -221,96 +221,96 @@ export interface NodeResources {
   storageBytes: bigint;
 }
 
-/** Which hosts to sum up. */
+/** Which nodes to sum up. */
 export interface SummarizeNodesRequest {
   /**
-   * Label whose values are the domains; empty means "topology.kubernetes.io/rack", or "rack" where no
-   * host has that.
+   * Label whose values are the domains; empty means "topology.kubernetes.io/rack", or "rack" where
+   * no node has that.
    */
   failureDomain: string;
-  /** Kubernetes label selector of hosts; empty selects all. */
+  /** Kubernetes label selector of nodes; empty selects all. */
   labelSelector: string;
   /** Only these domains; empty takes all. */
   domains: string[];
-  /** Whether each domain has its hosts one by one, too. */
+  /** Whether to include a summary of each node. */
   withNodes: boolean;
 }
 
 /** All domains. */
 export interface SummarizeNodesResponse {
-  /** In order of name; the last one, without a name, has the hosts without the label. */
+  /** In order of name; the last one, without a name, has the nodes without the label. */
   domains: DomainSummary[];
 }
 
-/** The hosts of a failure domain together. */
+/** The nodes of a failure domain together. */
 export interface DomainSummary {
   /** Value of the label. */
   domain: string;
-  /** How many hosts there are. */
+  /** How many nodes there are. */
   nodeCount: number;
-  /** How many of them are not online. */
+  /** Number of nodes that are not online. */
   offlineCount: number;
-  /** How many need a person, those that are not online included. */
+  /** Number of nodes that need attention, including offline ones. */
   troubledCount: number;
-  /** Parts that are taken. */
+  /** Resource utilization. */
   use:
     | NodeUse
     | undefined;
-  /** Power they take in watts, as far as they tell; absent if none does. */
+  /** Total reported power draw in watts; absent if no node reports it. */
   powerWatts?:
     | number
     | undefined;
-  /** The hosts in order of name, if they were asked for. */
+  /** The nodes in order of name, if they were requested. */
   nodes: NodeSummary[];
 }
 
-/** What is taken, as parts of what there is; more than 1 where more is promised than there is. */
+/** Utilization as fractions of capacity; above 1 when overcommitted. */
 export interface NodeUse {
-  /** Memory that machines and pods have. */
+  /** Share of memory allocated to VMs and pods. */
   memory: number;
-  /** CPU time that they have. */
+  /** Share of CPU allocated to VMs and pods. */
   cpu: number;
-  /** Written in the pools. */
+  /** Share of pool space that is written. */
   poolWritten: number;
-  /** Promised by the pools, of what they may promise. */
+  /** Provisioned share of pool capacity, including overcommit. */
   poolPromised: number;
-  /** Memory there is for machines, in bytes. */
+  /** Memory available for VMs, in bytes. */
   memoryBytes: bigint;
   /** Size of the pools in bytes. */
   poolBytes: bigint;
-  /** What the pools may promise in all, in bytes. */
+  /** Total provisionable pool capacity, in bytes. */
   promisableBytes: bigint;
 }
 
-/** A host in a few numbers. */
+/** Summary of one node. */
 export interface NodeSummary {
-  /** Its name. */
+  /** Resource name. */
   name: string;
   /** Liveness. */
   phase: NodePhase;
-  /** Whether new work may be placed there. */
+  /** Whether the node is schedulable. */
   schedulable: boolean;
   /** What is wrong with it in one word, such as "DiskFailing"; empty if nothing is. */
   trouble: string;
-  /** Why, as a sentence. */
+  /** Human-readable explanation. */
   message: string;
-  /** Parts that are taken. */
+  /** Resource utilization. */
   use:
     | NodeUse
     | undefined;
-  /** Machines that run or have their place there. */
+  /** Number of VMs placed on the node. */
   machineCount: number;
-  /** Copies of volumes there. */
+  /** Number of replicas on the node. */
   replicaCount: number;
-  /** Wear of its most worn disk in percent; absent if no disk tells. */
+  /** Wear of its most worn disk in percent; absent if no disk reports it. */
   wearPercent?:
     | number
     | undefined;
-  /** Temperature of the air that it takes in, in degrees Celsius; absent if it does not tell. */
+  /** Inlet temperature in degrees Celsius; absent if not reported. */
   inletCelsius?:
     | number
     | undefined;
-  /** Power it takes in watts; absent if it does not tell. */
+  /** Power draw in watts; absent if not reported. */
   powerWatts?:
     | number
     | undefined;
@@ -318,83 +318,80 @@ export interface NodeSummary {
   bays: BaySummary[];
 }
 
-/** A disk as it is seen from outside. */
+/** Summary of one drive bay. */
 export interface BaySummary {
-  /** Bay; empty for a disk inside. */
+  /** Bay; empty for an internal disk. */
   slot: string;
   /** Whether it is failing. */
   failing: boolean;
 }
 
-/** A host to empty. */
+/** A node to drain. */
 export interface DrainNodeRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Most moves under way at once; 0 means 2. */
+  /** Maximum concurrent moves; 0 means 2. */
   concurrency: number;
-  /** Only plan. */
+  /** Return the plan without running it. */
   dryRun: boolean;
   /**
-   * Carry out what a dry run has shown under this id, to the very hosts, or nothing:
-   * FAILED_PRECONDITION when the cluster has changed in what matters, NOT_FOUND when it has expired.
-   * Absent plans anew, and what cannot go where it was planned goes elsewhere.
+   * Run exactly the plan with this ID from a dry run: FAILED_PRECONDITION if the cluster has
+   * changed in a relevant way, NOT_FOUND if the plan has expired. If absent, a new plan is made and
+   * targets may change while it runs.
    */
   planId?:
     | string
     | undefined;
-  /** Most bytes copied per second; absent or 0 for no limit. */
+  /** Maximum bytes copied per second; absent or 0 for no limit. */
   bandwidthBytesPerSecond?: bigint | undefined;
 }
 
-/** How far the pods of a host have left. */
+/** Pod eviction progress of a node. */
 export interface ReportEvictionRequest {
-  /** Name of the host. */
+  /** Name of the node. */
   name: string;
-  /**
-   * Pods that are to leave and are there, or whose volumes are still attached there; 0 lets the drain
-   * go on.
-   */
+  /** Pods that are not yet evicted or still have volumes attached; 0 lets the drain continue. */
   podsLeft: number;
   /**
-   * What keeps them, such as "budget shop/db allows no eviction"; may be empty, and is cut after 200
-   * characters.
+   * What blocks the eviction, such as "budget shop/db allows no eviction"; optional, truncated to
+   * 200 characters.
    */
   message: string;
 }
 
-/** Whether that was of interest. */
+/** State of the drain. */
 export interface ReportEvictionResponse {
-  /** Whether a drain of the host still waits for its pods. */
+  /** Whether a drain of the node still waits for its pods. */
   waiting: boolean;
 }
 
-/** What pods ask for. */
+/** Resource requests of a node's pods. */
 export interface ReportPodUseRequest {
-  /** Name of the host. */
+  /** Name of the node. */
   name: string;
-  /** All of them together; absent if nobody will report it any more. */
+  /** Total requests; absent clears them. */
   podUse?: PodUse | undefined;
 }
 
-/** It counts from now on. */
+/** No fields. */
 export interface ReportPodUseResponse {
 }
 
-/** What a drain does. */
+/** The drain plan. */
 export interface DrainNodeResponse {
   /** Name of the operation to watch; empty after a dry run, or when there is nothing to move. */
   operation: string;
   /** Moves, in order. */
   steps: DrainStep[];
-  /** What cannot leave, and why. */
+  /** Resources that cannot be moved, with reasons. */
   blockers: DrainBlocker[];
-  /** Bytes to copy in all. */
+  /** Bytes to copy in total. */
   copyBytes: bigint;
-  /** Of a dry run: what DrainNode takes to carry out exactly this. */
+  /** After a dry run: ID to pass to DrainNode to run exactly this plan. */
   planId?:
     | string
     | undefined;
-  /** Of a dry run: when the coordinator forgets the plan. */
+  /** After a dry run: expiry time of the plan. */
   expiresAt?:
     | Date
     | undefined;
@@ -402,101 +399,101 @@ export interface DrainNodeResponse {
   durationMs?:
     | bigint
     | undefined;
-  /** Whether that rests on assumed speeds, because nothing of a sort has moved lately. */
+  /** Whether the estimate uses assumed speeds, for lack of recent moves. */
   durationAssumed?: boolean | undefined;
 }
 
-/** One thing that leaves a host. */
+/** One move of a drain. */
 export interface DrainStep {
-  /** What, such as "volume/data" or "vm/web". */
+  /** Resource, such as "volume/data" or "vm/web". */
   subject: string;
-  /** Host it goes to. */
+  /** Target node. */
   toNode: string;
   /** Bytes to copy. */
   copyBytes: bigint;
 }
 
-/** One thing that cannot leave a host. */
+/** A resource that cannot be moved off a node. */
 export interface DrainBlocker {
-  /** What, such as "volume/data". */
+  /** Resource, such as "volume/data". */
   subject: string;
-  /** Why, with what would help. */
+  /** Reason and suggested fix. */
   reason: string;
 }
 
-/** A host to use again. */
+/** A node to return to service. */
 export interface RestoreNodeRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** The host. */
+/** The node. */
 export interface RestoreNodeResponse {
-  /** The host after the change. */
+  /** The node after the change. */
   node: Node | undefined;
 }
 
-/** A host that is off for certain. */
+/** A node that is confirmed powered off. */
 export interface ConfirmNodeOffRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** How that is known, at most 200 characters, such as "power cut by the rack's switch". */
+  /** How it was verified, at most 200 characters, such as "powered off at the PDU". */
   reason: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** What was on the host. */
+/** Resources affected by the confirmation. */
 export interface ConfirmNodeOffResponse {
-  /** The host after the change. */
+  /** The node after the change. */
   node:
     | Node
     | undefined;
   /** Volumes that were used there, and can be used elsewhere from now on. */
   releasedVolumes: string[];
-  /** Volumes whose newest data is there only, as far as is known: they wait for the host. */
+  /** Volumes that must wait for the node, because only it has their newest data. */
   waitingVolumes: string[];
   /** Virtual machines that were there, and can be moved. */
   virtualMachines: string[];
 }
 
-/** A host to reboot. */
+/** A node to reboot. */
 export interface CheckRebootRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
-/** Hosts whose maintenance is planned. */
+/** Nodes whose maintenance is planned. */
 export interface PlanMaintenanceRequest {
-  /** Their names, in the order wanted. */
+  /** Node names, in the desired order. */
   names: string[];
-  /** Every host that this Kubernetes label selector selects besides, such as "rack=a". */
+  /** Also include nodes that match this label selector, such as "rack=a". */
   labelSelector: string;
-  /** Hosts are emptied; else they are away for a while, as for a reboot. */
+  /** Whether nodes are drained; otherwise they are briefly unavailable, as in a reboot. */
   drain: boolean;
-  /** Most hosts away at once; 0 means 1. */
+  /** Maximum number of unavailable nodes; 0 means 1. */
   maxUnavailable: number;
 }
 
-/** The steps in their order, each judged as things are after the ones before it. */
+/** Maintenance steps, each evaluated after the preceding ones. */
 export interface PlanMaintenanceResponse {
   /** In order. */
   steps: MaintenanceStep[];
 }
 
-/** Hosts that have their turn together. */
+/** Nodes that are maintained at the same time. */
 export interface MaintenanceStep {
-  /** Their names. */
+  /** Node names. */
   nodes: string[];
-  /** What keeps them from it, one sentence each; empty if nothing does. */
+  /** Blockers; empty if there are none. */
   reasons: string[];
-  /** Volumes that have several copies, and only one that is up to date meanwhile. */
+  /** Replicated volumes left with one up-to-date replica during this step. */
   exposedVolumes: string[];
   /** Bytes to copy before. */
   copyBytes: bigint;
-  /** As long as such things took lately, in milliseconds; absent when there were none. */
+  /** Estimated duration in milliseconds, based on recent runs; absent if there were none. */
   durationMs?: bigint | undefined;
 }
 
@@ -504,7 +501,7 @@ export interface MaintenanceStep {
 export interface CheckRebootResponse {
   /** Whether a reboot now leaves every volume usable and every copy safe. */
   safe: boolean;
-  /** Why not, one sentence each; empty if it is safe. */
+  /** Reasons why a reboot is unsafe; empty if it is safe. */
   reasons: string[];
 }
 
@@ -512,53 +509,53 @@ export interface CheckRebootResponse {
 export interface ListNodesRequest {
   /** Kubernetes label selector, such as "rack=a,!spare"; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
   /**
-   * Conditions on fields, such as "status.phase=Degraded|Failed"; common.proto says how they are
-   * written. All have to hold.
+   * Conditions on fields, such as "status.phase=Degraded|Failed"; see common.proto for the syntax.
+   * All must match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
-/** A page of hosts. */
+/** A page of nodes. */
 export interface ListNodesResponse {
-  /** Hosts in order of name. */
+  /** Nodes in order of name. */
   nodes: Node[];
   /** Token of the next page; empty at the end. */
   nextPageToken: string;
   /** Store revision the page shows; a watch from here misses nothing. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
-/** Which host to return. */
+/** Which node to return. */
 export interface GetNodeRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
-/** One host. */
+/** One node. */
 export interface GetNodeResponse {
-  /** The host. */
+  /** The node. */
   node: Node | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchNodesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -566,38 +563,38 @@ export interface WatchNodesRequest {
   resourceVersion: bigint;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchNodesResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
-  /** The host; absent in a bookmark. */
+  /** The node; absent in a bookmark. */
   node:
     | Node
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
-/** A change of a host. */
+/** A change of a node. */
 export interface UpdateNodeRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
   /** Labels to set. */
   setLabels: { [key: string]: string };
   /** Keys of labels to remove. */
   removeLabels: string[];
-  /** Whether new work may be placed here; absent leaves it. */
+  /** Whether the node is schedulable; unchanged if absent. */
   schedulable?:
     | boolean
     | undefined;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
   /** Taints to set; one of the same key and effect is replaced. */
   setTaints: Taint[];
   /** Keys of taints to remove, whatever their effect. */
   removeTaints: string[];
   /**
-   * Hardware profile it should match; empty for none, absent leaves it. NOT_FOUND if neither the
+   * Hardware profile it should match; empty for none, unchanged if absent. NOT_FOUND if neither the
    * cluster nor the coordinator's library has it.
    */
   profile?: string | undefined;
@@ -608,57 +605,57 @@ export interface UpdateNodeRequest_SetLabelsEntry {
   value: string;
 }
 
-/** The changed host. */
+/** The changed node. */
 export interface UpdateNodeResponse {
-  /** The host after the change. */
+  /** The node after the change. */
   node: Node | undefined;
 }
 
-/** Which host to forget. */
+/** Which node to delete. */
 export interface DeleteNodeRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
   /**
-   * Forgets a host that is gone for good, with its pools and replicas; what they held is replaced
-   * elsewhere. FAILED_PRECONDITION while it is online, and for the last copy of a volume unless
-   * accept_data_loss says so.
+   * Deletes a permanently lost node with its pools and replicas, which are rebuilt elsewhere.
+   * FAILED_PRECONDITION while it is online, or if it has a volume's last replica and
+   * accept_data_loss is not set.
    */
   lost: boolean;
-  /** Volumes whose only copy was there may be lost. */
+  /** Volumes whose only replica was there may be lost. */
   acceptDataLoss: boolean;
 }
 
-/** What was forgotten. */
+/** Volumes affected by the deletion. */
 export interface DeleteNodeResponse {
-  /** Volumes whose only copy was there. */
+  /** Volumes whose only replica was there. */
   lostVolumes: string[];
-  /** Volumes that have one copy less. */
+  /** Volumes that lost one replica. */
   degradedVolumes: string[];
 }
 
 /** Which report to return. */
 export interface GetNodeHardwareRequest {
-  /** Name of the host. */
+  /** Name of the node. */
   node: string;
   /** Sections to return, such as "disks"; empty returns all. */
   sections: string[];
 }
 
-/** A host's hardware. */
+/** A node's hardware. */
 export interface GetNodeHardwareResponse {
   /** The report as last received, with the time of each section. */
   hardware:
     | HardwareInventory
     | undefined;
-  /** Volatile readings as last received; absent while the host is offline. */
+  /** Volatile metrics as last received; absent while the node is offline. */
   readings: HardwareReadings | undefined;
 }
 
 /** Which changes to return. */
 export interface GetHardwareHistoryRequest {
-  /** Name of the host. */
+  /** Name of the node. */
   node: string;
   /** Sections to return, such as "disks"; empty returns all. */
   sections: string[];
@@ -666,28 +663,28 @@ export interface GetHardwareHistoryRequest {
   since: Date | undefined;
 }
 
-/** What has become of a host's hardware. */
+/** A node's hardware change history. */
 export interface GetHardwareHistoryResponse {
   /** One entry per section that was ever reported. */
   sections: SectionTimeline[];
 }
 
-/** Which readings to return. */
+/** Which metrics to return. */
 export interface GetReadingsRequest {
-  /** Name of the host. */
+  /** Name of the node. */
   node: string;
-  /** Only readings with this in their name, such as "links"; empty returns all. */
+  /** Only metrics with this in their name, such as "links"; empty returns all. */
   nameFilter: string;
   /**
-   * How far back, in seconds, at most 35 days; 0 means an hour. Up to an hour has a value for each
-   * minute, up to a week for each quarter of an hour, more for every two hours.
+   * Time range in seconds, at most 35 days; 0 means an hour. The resolution is one minute up to an
+   * hour, 15 minutes up to a week, and two hours beyond.
    */
   periodSeconds: number;
 }
 
-/** Readings over time. */
+/** Metrics over time. */
 export interface GetReadingsResponse {
-  /** In order of name; a time of which nothing is known has no points. */
+  /** Time series sorted by name; periods without data have no points. */
   series: ReadingSeries[];
   /** Time between two points, in seconds. */
   intervalSeconds: number;
@@ -6357,10 +6354,10 @@ export const GetReadingsResponse: MessageFns<GetReadingsResponse> = {
   },
 };
 
-/** Hosts: list, watch, label, take out of scheduling, forget. */
+/** Nodes: list, watch, label, cordon, drain, delete. */
 export type NodeServiceService = typeof NodeServiceService;
 export const NodeServiceService = {
-  /** Lists hosts in order of name. */
+  /** Lists nodes in order of name. */
   listNodes: {
     path: "/keelson.v1.NodeService/ListNodes" as const,
     requestStream: false as const,
@@ -6370,7 +6367,7 @@ export const NodeServiceService = {
     responseSerialize: (value: ListNodesResponse): Buffer => Buffer.from(ListNodesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListNodesResponse => ListNodesResponse.decode(value),
   },
-  /** Sums hosts up by failure domain: what they have, what is taken, and what is wrong. */
+  /** Summarizes node capacity, usage and problems by failure domain. */
   summarizeNodes: {
     path: "/keelson.v1.NodeService/SummarizeNodes" as const,
     requestStream: false as const,
@@ -6382,7 +6379,7 @@ export const NodeServiceService = {
       Buffer.from(SummarizeNodesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SummarizeNodesResponse => SummarizeNodesResponse.decode(value),
   },
-  /** Returns one host; NOT_FOUND if there is none of that name. */
+  /** Returns one node; NOT_FOUND if there is none of that name. */
   getNode: {
     path: "/keelson.v1.NodeService/GetNode" as const,
     requestStream: false as const,
@@ -6392,7 +6389,7 @@ export const NodeServiceService = {
     responseSerialize: (value: GetNodeResponse): Buffer => Buffer.from(GetNodeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetNodeResponse => GetNodeResponse.decode(value),
   },
-  /** Streams hosts and their changes. */
+  /** Streams nodes and their changes. */
   watchNodes: {
     path: "/keelson.v1.NodeService/WatchNodes" as const,
     requestStream: false as const,
@@ -6412,7 +6409,7 @@ export const NodeServiceService = {
     responseSerialize: (value: UpdateNodeResponse): Buffer => Buffer.from(UpdateNodeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UpdateNodeResponse => UpdateNodeResponse.decode(value),
   },
-  /** Forgets a host; FAILED_PRECONDITION while it carries pools or is online. */
+  /** Deletes a node; FAILED_PRECONDITION while it has pools or is online. */
   deleteNode: {
     path: "/keelson.v1.NodeService/DeleteNode" as const,
     requestStream: false as const,
@@ -6422,7 +6419,7 @@ export const NodeServiceService = {
     responseSerialize: (value: DeleteNodeResponse): Buffer => Buffer.from(DeleteNodeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteNodeResponse => DeleteNodeResponse.decode(value),
   },
-  /** Returns the hardware report of a host. */
+  /** Returns the hardware report of a node. */
   getNodeHardware: {
     path: "/keelson.v1.NodeService/GetNodeHardware" as const,
     requestStream: false as const,
@@ -6434,7 +6431,7 @@ export const NodeServiceService = {
       Buffer.from(GetNodeHardwareResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetNodeHardwareResponse => GetNodeHardwareResponse.decode(value),
   },
-  /** Returns what changed in a host's hardware; NOT_FOUND if there is none of that name. */
+  /** Returns what changed in a node's hardware; NOT_FOUND if there is none of that name. */
   getHardwareHistory: {
     path: "/keelson.v1.NodeService/GetHardwareHistory" as const,
     requestStream: false as const,
@@ -6447,8 +6444,9 @@ export const NodeServiceService = {
     responseDeserialize: (value: Buffer): GetHardwareHistoryResponse => GetHardwareHistoryResponse.decode(value),
   },
   /**
-   * Returns a host's readings over time; NOT_FOUND if there is none of that name. Of the last day there
-   * are all since this coordinator began to lead, and of five weeks those that GetResourceReadings has.
+   * Returns a node's metrics over time; NOT_FOUND for an unknown node. All metrics are available
+   * for the last day, since this coordinator became leader; those of GetResourceReadings for five
+   * weeks.
    */
   getReadings: {
     path: "/keelson.v1.NodeService/GetReadings" as const,
@@ -6459,7 +6457,7 @@ export const NodeServiceService = {
     responseSerialize: (value: GetReadingsResponse): Buffer => Buffer.from(GetReadingsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetReadingsResponse => GetReadingsResponse.decode(value),
   },
-  /** Takes a host out of scheduling and moves what is on it away, as far as redundancy allows. */
+  /** Cordons a node and moves its VMs and replicas away, as far as redundancy allows. */
   drainNode: {
     path: "/keelson.v1.NodeService/DrainNode" as const,
     requestStream: false as const,
@@ -6470,8 +6468,8 @@ export const NodeServiceService = {
     responseDeserialize: (value: Buffer): DrainNodeResponse => DrainNodeResponse.decode(value),
   },
   /**
-   * Says how far the pods of a host have left that is being drained. A drain of a host with the label
-   * csi.keelson.io/evicts moves nothing before there are none. Without such a drain it does nothing.
+   * Reports pod eviction progress for a draining node. A node with the label csi.keelson.io/evicts
+   * moves nothing until its pods are evicted. No effect without such a drain.
    */
   reportEviction: {
     path: "/keelson.v1.NodeService/ReportEviction" as const,
@@ -6484,7 +6482,10 @@ export const NodeServiceService = {
       Buffer.from(ReportEvictionResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReportEvictionResponse => ReportEvictionResponse.decode(value),
   },
-  /** Says what the pods of a host ask for, so that no machine is placed on it. Raises NOT_FOUND. */
+  /**
+   * Reports the resource requests of a node's pods, so that they are not given to VMs. NOT_FOUND
+   * for an unknown node.
+   */
   reportPodUse: {
     path: "/keelson.v1.NodeService/ReportPodUse" as const,
     requestStream: false as const,
@@ -6495,7 +6496,7 @@ export const NodeServiceService = {
       Buffer.from(ReportPodUseResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReportPodUseResponse => ReportPodUseResponse.decode(value),
   },
-  /** Takes a host back into scheduling and ends its drain. */
+  /** Uncordons a node and ends its drain. */
   restoreNode: {
     path: "/keelson.v1.NodeService/RestoreNode" as const,
     requestStream: false as const,
@@ -6506,8 +6507,9 @@ export const NodeServiceService = {
     responseDeserialize: (value: Buffer): RestoreNodeResponse => RestoreNodeResponse.decode(value),
   },
   /**
-   * Says that a host which does not answer is off: others may use its volumes from then on, until
-   * its agent is heard again. FAILED_PRECONDITION while the host is online, or others still see it.
+   * Confirms that an unreachable node is powered off (manual fencing), which releases its volumes
+   * until its agent reconnects. FAILED_PRECONDITION while the node is online or other nodes can
+   * reach it.
    */
   confirmNodeOff: {
     path: "/keelson.v1.NodeService/ConfirmNodeOff" as const,
@@ -6520,7 +6522,7 @@ export const NodeServiceService = {
       Buffer.from(ConfirmNodeOffResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ConfirmNodeOffResponse => ConfirmNodeOffResponse.decode(value),
   },
-  /** Whether a host can be rebooted now without harm, and why not. */
+  /** Checks whether a node is safe to reboot. */
   checkReboot: {
     path: "/keelson.v1.NodeService/CheckReboot" as const,
     requestStream: false as const,
@@ -6531,8 +6533,8 @@ export const NodeServiceService = {
     responseDeserialize: (value: Buffer): CheckRebootResponse => CheckRebootResponse.decode(value),
   },
   /**
-   * What emptying or rebooting several hosts would be: in which order, how long, and what is at risk
-   * meanwhile. Changes nothing. Raises NOT_FOUND for a host that is not there.
+   * Plans the drain or reboot of several nodes: order, duration and risks. Changes nothing.
+   * NOT_FOUND for an unknown node.
    */
   planMaintenance: {
     path: "/keelson.v1.NodeService/PlanMaintenance" as const,
@@ -6548,54 +6550,59 @@ export const NodeServiceService = {
 } as const;
 
 export interface NodeServiceServer extends UntypedServiceImplementation {
-  /** Lists hosts in order of name. */
+  /** Lists nodes in order of name. */
   listNodes: handleUnaryCall<ListNodesRequest, ListNodesResponse>;
-  /** Sums hosts up by failure domain: what they have, what is taken, and what is wrong. */
+  /** Summarizes node capacity, usage and problems by failure domain. */
   summarizeNodes: handleUnaryCall<SummarizeNodesRequest, SummarizeNodesResponse>;
-  /** Returns one host; NOT_FOUND if there is none of that name. */
+  /** Returns one node; NOT_FOUND if there is none of that name. */
   getNode: handleUnaryCall<GetNodeRequest, GetNodeResponse>;
-  /** Streams hosts and their changes. */
+  /** Streams nodes and their changes. */
   watchNodes: handleServerStreamingCall<WatchNodesRequest, WatchNodesResponse>;
   /** Changes labels and spec; fields left out stay. */
   updateNode: handleUnaryCall<UpdateNodeRequest, UpdateNodeResponse>;
-  /** Forgets a host; FAILED_PRECONDITION while it carries pools or is online. */
+  /** Deletes a node; FAILED_PRECONDITION while it has pools or is online. */
   deleteNode: handleUnaryCall<DeleteNodeRequest, DeleteNodeResponse>;
-  /** Returns the hardware report of a host. */
+  /** Returns the hardware report of a node. */
   getNodeHardware: handleUnaryCall<GetNodeHardwareRequest, GetNodeHardwareResponse>;
-  /** Returns what changed in a host's hardware; NOT_FOUND if there is none of that name. */
+  /** Returns what changed in a node's hardware; NOT_FOUND if there is none of that name. */
   getHardwareHistory: handleUnaryCall<GetHardwareHistoryRequest, GetHardwareHistoryResponse>;
   /**
-   * Returns a host's readings over time; NOT_FOUND if there is none of that name. Of the last day there
-   * are all since this coordinator began to lead, and of five weeks those that GetResourceReadings has.
+   * Returns a node's metrics over time; NOT_FOUND for an unknown node. All metrics are available
+   * for the last day, since this coordinator became leader; those of GetResourceReadings for five
+   * weeks.
    */
   getReadings: handleUnaryCall<GetReadingsRequest, GetReadingsResponse>;
-  /** Takes a host out of scheduling and moves what is on it away, as far as redundancy allows. */
+  /** Cordons a node and moves its VMs and replicas away, as far as redundancy allows. */
   drainNode: handleUnaryCall<DrainNodeRequest, DrainNodeResponse>;
   /**
-   * Says how far the pods of a host have left that is being drained. A drain of a host with the label
-   * csi.keelson.io/evicts moves nothing before there are none. Without such a drain it does nothing.
+   * Reports pod eviction progress for a draining node. A node with the label csi.keelson.io/evicts
+   * moves nothing until its pods are evicted. No effect without such a drain.
    */
   reportEviction: handleUnaryCall<ReportEvictionRequest, ReportEvictionResponse>;
-  /** Says what the pods of a host ask for, so that no machine is placed on it. Raises NOT_FOUND. */
+  /**
+   * Reports the resource requests of a node's pods, so that they are not given to VMs. NOT_FOUND
+   * for an unknown node.
+   */
   reportPodUse: handleUnaryCall<ReportPodUseRequest, ReportPodUseResponse>;
-  /** Takes a host back into scheduling and ends its drain. */
+  /** Uncordons a node and ends its drain. */
   restoreNode: handleUnaryCall<RestoreNodeRequest, RestoreNodeResponse>;
   /**
-   * Says that a host which does not answer is off: others may use its volumes from then on, until
-   * its agent is heard again. FAILED_PRECONDITION while the host is online, or others still see it.
+   * Confirms that an unreachable node is powered off (manual fencing), which releases its volumes
+   * until its agent reconnects. FAILED_PRECONDITION while the node is online or other nodes can
+   * reach it.
    */
   confirmNodeOff: handleUnaryCall<ConfirmNodeOffRequest, ConfirmNodeOffResponse>;
-  /** Whether a host can be rebooted now without harm, and why not. */
+  /** Checks whether a node is safe to reboot. */
   checkReboot: handleUnaryCall<CheckRebootRequest, CheckRebootResponse>;
   /**
-   * What emptying or rebooting several hosts would be: in which order, how long, and what is at risk
-   * meanwhile. Changes nothing. Raises NOT_FOUND for a host that is not there.
+   * Plans the drain or reboot of several nodes: order, duration and risks. Changes nothing.
+   * NOT_FOUND for an unknown node.
    */
   planMaintenance: handleUnaryCall<PlanMaintenanceRequest, PlanMaintenanceResponse>;
 }
 
 export interface NodeServiceClient extends Client {
-  /** Lists hosts in order of name. */
+  /** Lists nodes in order of name. */
   listNodes(
     request: ListNodesRequest,
     callback: (error: ServiceError | null, response: ListNodesResponse) => void,
@@ -6611,7 +6618,7 @@ export interface NodeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListNodesResponse) => void,
   ): ClientUnaryCall;
-  /** Sums hosts up by failure domain: what they have, what is taken, and what is wrong. */
+  /** Summarizes node capacity, usage and problems by failure domain. */
   summarizeNodes(
     request: SummarizeNodesRequest,
     callback: (error: ServiceError | null, response: SummarizeNodesResponse) => void,
@@ -6627,7 +6634,7 @@ export interface NodeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SummarizeNodesResponse) => void,
   ): ClientUnaryCall;
-  /** Returns one host; NOT_FOUND if there is none of that name. */
+  /** Returns one node; NOT_FOUND if there is none of that name. */
   getNode(
     request: GetNodeRequest,
     callback: (error: ServiceError | null, response: GetNodeResponse) => void,
@@ -6643,7 +6650,7 @@ export interface NodeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetNodeResponse) => void,
   ): ClientUnaryCall;
-  /** Streams hosts and their changes. */
+  /** Streams nodes and their changes. */
   watchNodes(request: WatchNodesRequest, options?: Partial<CallOptions>): ClientReadableStream<WatchNodesResponse>;
   watchNodes(
     request: WatchNodesRequest,
@@ -6666,7 +6673,7 @@ export interface NodeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UpdateNodeResponse) => void,
   ): ClientUnaryCall;
-  /** Forgets a host; FAILED_PRECONDITION while it carries pools or is online. */
+  /** Deletes a node; FAILED_PRECONDITION while it has pools or is online. */
   deleteNode(
     request: DeleteNodeRequest,
     callback: (error: ServiceError | null, response: DeleteNodeResponse) => void,
@@ -6682,7 +6689,7 @@ export interface NodeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteNodeResponse) => void,
   ): ClientUnaryCall;
-  /** Returns the hardware report of a host. */
+  /** Returns the hardware report of a node. */
   getNodeHardware(
     request: GetNodeHardwareRequest,
     callback: (error: ServiceError | null, response: GetNodeHardwareResponse) => void,
@@ -6698,7 +6705,7 @@ export interface NodeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetNodeHardwareResponse) => void,
   ): ClientUnaryCall;
-  /** Returns what changed in a host's hardware; NOT_FOUND if there is none of that name. */
+  /** Returns what changed in a node's hardware; NOT_FOUND if there is none of that name. */
   getHardwareHistory(
     request: GetHardwareHistoryRequest,
     callback: (error: ServiceError | null, response: GetHardwareHistoryResponse) => void,
@@ -6715,8 +6722,9 @@ export interface NodeServiceClient extends Client {
     callback: (error: ServiceError | null, response: GetHardwareHistoryResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Returns a host's readings over time; NOT_FOUND if there is none of that name. Of the last day there
-   * are all since this coordinator began to lead, and of five weeks those that GetResourceReadings has.
+   * Returns a node's metrics over time; NOT_FOUND for an unknown node. All metrics are available
+   * for the last day, since this coordinator became leader; those of GetResourceReadings for five
+   * weeks.
    */
   getReadings(
     request: GetReadingsRequest,
@@ -6733,7 +6741,7 @@ export interface NodeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetReadingsResponse) => void,
   ): ClientUnaryCall;
-  /** Takes a host out of scheduling and moves what is on it away, as far as redundancy allows. */
+  /** Cordons a node and moves its VMs and replicas away, as far as redundancy allows. */
   drainNode(
     request: DrainNodeRequest,
     callback: (error: ServiceError | null, response: DrainNodeResponse) => void,
@@ -6750,8 +6758,8 @@ export interface NodeServiceClient extends Client {
     callback: (error: ServiceError | null, response: DrainNodeResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Says how far the pods of a host have left that is being drained. A drain of a host with the label
-   * csi.keelson.io/evicts moves nothing before there are none. Without such a drain it does nothing.
+   * Reports pod eviction progress for a draining node. A node with the label csi.keelson.io/evicts
+   * moves nothing until its pods are evicted. No effect without such a drain.
    */
   reportEviction(
     request: ReportEvictionRequest,
@@ -6768,7 +6776,10 @@ export interface NodeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReportEvictionResponse) => void,
   ): ClientUnaryCall;
-  /** Says what the pods of a host ask for, so that no machine is placed on it. Raises NOT_FOUND. */
+  /**
+   * Reports the resource requests of a node's pods, so that they are not given to VMs. NOT_FOUND
+   * for an unknown node.
+   */
   reportPodUse(
     request: ReportPodUseRequest,
     callback: (error: ServiceError | null, response: ReportPodUseResponse) => void,
@@ -6784,7 +6795,7 @@ export interface NodeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReportPodUseResponse) => void,
   ): ClientUnaryCall;
-  /** Takes a host back into scheduling and ends its drain. */
+  /** Uncordons a node and ends its drain. */
   restoreNode(
     request: RestoreNodeRequest,
     callback: (error: ServiceError | null, response: RestoreNodeResponse) => void,
@@ -6801,8 +6812,9 @@ export interface NodeServiceClient extends Client {
     callback: (error: ServiceError | null, response: RestoreNodeResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Says that a host which does not answer is off: others may use its volumes from then on, until
-   * its agent is heard again. FAILED_PRECONDITION while the host is online, or others still see it.
+   * Confirms that an unreachable node is powered off (manual fencing), which releases its volumes
+   * until its agent reconnects. FAILED_PRECONDITION while the node is online or other nodes can
+   * reach it.
    */
   confirmNodeOff(
     request: ConfirmNodeOffRequest,
@@ -6819,7 +6831,7 @@ export interface NodeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ConfirmNodeOffResponse) => void,
   ): ClientUnaryCall;
-  /** Whether a host can be rebooted now without harm, and why not. */
+  /** Checks whether a node is safe to reboot. */
   checkReboot(
     request: CheckRebootRequest,
     callback: (error: ServiceError | null, response: CheckRebootResponse) => void,
@@ -6836,8 +6848,8 @@ export interface NodeServiceClient extends Client {
     callback: (error: ServiceError | null, response: CheckRebootResponse) => void,
   ): ClientUnaryCall;
   /**
-   * What emptying or rebooting several hosts would be: in which order, how long, and what is at risk
-   * meanwhile. Changes nothing. Raises NOT_FOUND for a host that is not there.
+   * Plans the drain or reboot of several nodes: order, duration and risks. Changes nothing.
+   * NOT_FOUND for an unknown node.
    */
   planMaintenance(
     request: PlanMaintenanceRequest,

@@ -27,7 +27,7 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/operation.proto";
 
-/** Operations: durable work that takes time and can be watched and cancelled. */
+/** Long-running operations, which can be watched and cancelled. */
 
 /** What an operation does. */
 export const OperationKind = {
@@ -35,30 +35,27 @@ export const OperationKind = {
   OPERATION_KIND_UNSPECIFIED: 0,
   /** OPERATION_KIND_SNAPSHOT_CREATE - Takes a snapshot. Cancelling removes the snapshot. */
   OPERATION_KIND_SNAPSHOT_CREATE: 1,
-  /** OPERATION_KIND_SNAPSHOT_RESTORE - Makes a volume of a snapshot. Cancelling removes the volume. */
+  /** OPERATION_KIND_SNAPSHOT_RESTORE - Restores a snapshot to a new volume. Cancelling removes the volume. */
   OPERATION_KIND_SNAPSHOT_RESTORE: 2,
   /** OPERATION_KIND_VOLUME_RESIZE - Grows a volume. Can be cancelled until a replica has grown. */
   OPERATION_KIND_VOLUME_RESIZE: 3,
-  /** OPERATION_KIND_VOLUME_MOVE - Moves a replica to another host. Can be cancelled until the old one is being dropped. */
+  /** OPERATION_KIND_VOLUME_MOVE - Moves a replica to another node. Can be cancelled until the old one is being dropped. */
   OPERATION_KIND_VOLUME_MOVE: 4,
-  /** OPERATION_KIND_REBALANCE - Carries out a rebalance plan. Cancelling lets moves under way end and starts no other. */
+  /** OPERATION_KIND_REBALANCE - Carries out a rebalance plan. Cancelling lets running moves finish and starts no more. */
   OPERATION_KIND_REBALANCE: 5,
   /** OPERATION_KIND_REPLICA_ADD - Adds a replica to a volume. Cancelling takes it away again. */
   OPERATION_KIND_REPLICA_ADD: 6,
   /** OPERATION_KIND_VOLUME_VERIFY - Compares the replicas of a volume. Cannot be cancelled. */
   OPERATION_KIND_VOLUME_VERIFY: 7,
-  /** OPERATION_KIND_VOLUME_ROLLBACK - Returns a volume to a snapshot. Cannot be cancelled. */
+  /** OPERATION_KIND_VOLUME_ROLLBACK - Rolls a volume back to a snapshot. Cannot be cancelled. */
   OPERATION_KIND_VOLUME_ROLLBACK: 8,
-  /** OPERATION_KIND_VOLUME_CLONE - Makes a copy of a volume. Cancelling removes the copy. */
+  /** OPERATION_KIND_VOLUME_CLONE - Creates a copy of a volume. Cancelling removes the copy. */
   OPERATION_KIND_VOLUME_CLONE: 9,
-  /** OPERATION_KIND_NODE_DRAIN - Moves everything away from a host. Cancelling lets moves under way end and starts no other. */
+  /** OPERATION_KIND_NODE_DRAIN - Moves everything away from a node. Cancelling lets running moves finish and starts no more. */
   OPERATION_KIND_NODE_DRAIN: 10,
-  /** OPERATION_KIND_POOL_DRAIN - Moves everything out of a pool. Cancelling lets moves under way end and starts no other. */
+  /** OPERATION_KIND_POOL_DRAIN - Moves everything out of a pool. Cancelling lets running moves finish and starts no more. */
   OPERATION_KIND_POOL_DRAIN: 11,
-  /**
-   * OPERATION_KIND_VIRTUAL_MACHINE_MOVE - Takes a machine that runs to another host. Cancelling leaves it where it is, unless it has
-   * arrived.
-   */
+  /** OPERATION_KIND_VIRTUAL_MACHINE_MOVE - Migrates a running VM. Can be cancelled until the migration completes. */
   OPERATION_KIND_VIRTUAL_MACHINE_MOVE: 12,
   UNRECOGNIZED: -1,
 } as const;
@@ -164,17 +161,17 @@ export function operationKindToJSON(object: OperationKind): string {
   }
 }
 
-/** Life of an operation. */
+/** Lifecycle phase of an operation. */
 export const OperationPhase = {
   /** OPERATION_PHASE_UNSPECIFIED - Not set. */
   OPERATION_PHASE_UNSPECIFIED: 0,
-  /** OPERATION_PHASE_RUNNING - Under way. Next: Succeeded, Failed, Cancelled. */
+  /** OPERATION_PHASE_RUNNING - In progress. Next: Succeeded, Failed, Cancelled. */
   OPERATION_PHASE_RUNNING: 1,
   /** OPERATION_PHASE_SUCCEEDED - Done. Final. */
   OPERATION_PHASE_SUCCEEDED: 2,
-  /** OPERATION_PHASE_FAILED - Given up, see message. Final. */
+  /** OPERATION_PHASE_FAILED - Failed; see message. Final. */
   OPERATION_PHASE_FAILED: 3,
-  /** OPERATION_PHASE_CANCELLED - Undone on request. Final. */
+  /** OPERATION_PHASE_CANCELLED - Cancelled and rolled back. Final. */
   OPERATION_PHASE_CANCELLED: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -232,21 +229,21 @@ export function operationPhaseToJSON(object: OperationPhase): string {
   }
 }
 
-/** A piece of work on one subject. The last 1000 finished ones are kept. */
+/** A long-running operation on one resource. The last 1000 finished ones are kept. */
 export interface Operation {
   /** Identity; names are made by the coordinator. */
   meta:
     | ObjectMeta
     | undefined;
-  /** What it does. */
+  /** Operation type. */
   kind: OperationKind;
-  /** What it works on, such as "volume/data". */
+  /** Affected resource, such as "volume/data". */
   subject: string;
-  /** Life of the operation. */
+  /** Lifecycle phase of the operation. */
   phase: OperationPhase;
-  /** Done so far, in hundredths of the whole; 100 when succeeded. */
+  /** Progress in percent; 100 on success. */
   progressPercent: number;
-  /** Where it is, or why it ended. */
+  /** Progress or result message. */
   message: string;
   /** When it ended; absent while running. */
   finishedAt?: Date | undefined;
@@ -256,27 +253,27 @@ export interface Operation {
 export interface ListOperationsRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
   /** Only operations on this subject, such as "volume/data"; empty selects all. */
   subject: string;
   /**
-   * Conditions on fields, such as "status.phase=Degraded|Failed"; common.proto says how they are
-   * written. All have to hold.
+   * Conditions on fields, such as "status.phase=Degraded|Failed"; see common.proto for the syntax.
+   * All must match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
@@ -288,13 +285,13 @@ export interface ListOperationsResponse {
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which operation to return. */
 export interface GetOperationRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
@@ -304,7 +301,7 @@ export interface GetOperationResponse {
   operation: Operation | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchOperationsRequest {
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
@@ -312,23 +309,23 @@ export interface WatchOperationsRequest {
   name: string;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchOperationsResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The operation; absent in a bookmark. */
   operation:
     | Operation
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
 /** Which operation to cancel. */
 export interface CancelOperationRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -1420,7 +1417,7 @@ export const OperationServiceService = {
       Buffer.from(WatchOperationsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchOperationsResponse => WatchOperationsResponse.decode(value),
   },
-  /** Cancels a running operation; FAILED_PRECONDITION when it is past undoing. */
+  /** Cancels a running operation; FAILED_PRECONDITION if it can no longer be rolled back. */
   cancelOperation: {
     path: "/keelson.v1.OperationService/CancelOperation" as const,
     requestStream: false as const,
@@ -1441,7 +1438,7 @@ export interface OperationServiceServer extends UntypedServiceImplementation {
   getOperation: handleUnaryCall<GetOperationRequest, GetOperationResponse>;
   /** Streams operations and their changes. */
   watchOperations: handleServerStreamingCall<WatchOperationsRequest, WatchOperationsResponse>;
-  /** Cancels a running operation; FAILED_PRECONDITION when it is past undoing. */
+  /** Cancels a running operation; FAILED_PRECONDITION if it can no longer be rolled back. */
   cancelOperation: handleUnaryCall<CancelOperationRequest, CancelOperationResponse>;
 }
 
@@ -1488,7 +1485,7 @@ export interface OperationServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchOperationsResponse>;
-  /** Cancels a running operation; FAILED_PRECONDITION when it is past undoing. */
+  /** Cancels a running operation; FAILED_PRECONDITION if it can no longer be rolled back. */
   cancelOperation(
     request: CancelOperationRequest,
     callback: (error: ServiceError | null, response: CancelOperationResponse) => void,

@@ -28,21 +28,21 @@ export const protobufFileName = "keelson/v1/placement.proto";
 
 /** Placement as a service: explain, count, simulate, prove, rebalance. */
 
-/** What happens to a volume or machine. The higher, the worse. */
+/** What happens to a volume or VM. The higher, the worse. */
 export const ImpactKind = {
   /** IMPACT_KIND_UNSPECIFIED - Not set. */
   IMPACT_KIND_UNSPECIFIED: 0,
-  /** IMPACT_KIND_RESTARTS - A machine starts again on another host. */
+  /** IMPACT_KIND_RESTARTS - A VM starts again on another node. */
   IMPACT_KIND_RESTARTS: 1,
   /** IMPACT_KIND_REDUNDANCY_REDUCED - A volume has fewer up-to-date replicas than it should, until moves are done. */
   IMPACT_KIND_REDUNDANCY_REDUCED: 2,
-  /** IMPACT_KIND_REDUNDANCY_LOST - A volume keeps too few replicas: there is no room for another. */
+  /** IMPACT_KIND_REDUNDANCY_LOST - A volume stays degraded: there is no capacity for a new replica. */
   IMPACT_KIND_REDUNDANCY_LOST: 3,
-  /** IMPACT_KIND_STOPS - A machine stops: no host has room for it. */
+  /** IMPACT_KIND_STOPS - A VM stops: no node has capacity for it. */
   IMPACT_KIND_STOPS: 4,
-  /** IMPACT_KIND_UNAVAILABLE - A volume cannot be used until a failed host returns. */
+  /** IMPACT_KIND_UNAVAILABLE - A volume cannot be used until a failed node returns. */
   IMPACT_KIND_UNAVAILABLE: 5,
-  /** IMPACT_KIND_DATA_LOST - A volume's last up-to-date replica is gone for good. */
+  /** IMPACT_KIND_DATA_LOST - A volume's last up-to-date replica is permanently lost. */
   IMPACT_KIND_DATA_LOST: 6,
   UNRECOGNIZED: -1,
 } as const;
@@ -114,13 +114,13 @@ export function impactKindToJSON(object: ImpactKind): string {
 
 /** What happens when admission would break a guarantee. */
 export const GuaranteeMode = {
-  /** GUARANTEE_MODE_UNSPECIFIED - Means OFF. */
+  /** GUARANTEE_MODE_UNSPECIFIED - Defaults to OFF. */
   GUARANTEE_MODE_UNSPECIFIED: 0,
-  /** GUARANTEE_MODE_OFF - It is not checked. */
+  /** GUARANTEE_MODE_OFF - The guarantee is not checked. */
   GUARANTEE_MODE_OFF: 1,
-  /** GUARANTEE_MODE_WARN - It is let through with a warning. */
+  /** GUARANTEE_MODE_WARN - The request is admitted with a warning. */
   GUARANTEE_MODE_WARN: 2,
-  /** GUARANTEE_MODE_ENFORCE - It is refused. */
+  /** GUARANTEE_MODE_ENFORCE - The request is rejected. */
   GUARANTEE_MODE_ENFORCE: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -172,13 +172,13 @@ export function guaranteeModeToJSON(object: GuaranteeMode): string {
   }
 }
 
-/** How something gets from one place to another. */
+/** Method of a move. */
 export const MoveKind = {
   /** MOVE_KIND_UNSPECIFIED - Not set. */
   MOVE_KIND_UNSPECIFIED: 0,
-  /** MOVE_KIND_MIGRATE - A running machine is migrated live. */
+  /** MOVE_KIND_MIGRATE - A running VM is migrated live. */
   MOVE_KIND_MIGRATE: 1,
-  /** MOVE_KIND_RESTART - A machine starts on another host. */
+  /** MOVE_KIND_RESTART - A VM starts on another node. */
   MOVE_KIND_RESTART: 2,
   /** MOVE_KIND_REPLICA - A replica is added, synchronised, and the old one dropped. */
   MOVE_KIND_REPLICA: 3,
@@ -240,15 +240,15 @@ export function moveKindToJSON(object: MoveKind): string {
   }
 }
 
-/** What a rebalance is for. */
+/** Goal of a rebalance. */
 export const RebalanceObjective = {
-  /** REBALANCE_OBJECTIVE_UNSPECIFIED - Means SPREAD. */
+  /** REBALANCE_OBJECTIVE_UNSPECIFIED - Defaults to SPREAD. */
   REBALANCE_OBJECTIVE_UNSPECIFIED: 0,
-  /** REBALANCE_OBJECTIVE_SPREAD - All hosts equally full. */
+  /** REBALANCE_OBJECTIVE_SPREAD - All nodes equally full. */
   REBALANCE_OBJECTIVE_SPREAD: 1,
-  /** REBALANCE_OBJECTIVE_CAPACITY - Room for as much more as possible. */
+  /** REBALANCE_OBJECTIVE_CAPACITY - Maximize capacity for new workloads. */
   REBALANCE_OBJECTIVE_CAPACITY: 2,
-  /** REBALANCE_OBJECTIVE_LOAD - All hosts equally busy, by measured load. */
+  /** REBALANCE_OBJECTIVE_LOAD - All nodes equally busy, by measured load. */
   REBALANCE_OBJECTIVE_LOAD: 3,
   /** REBALANCE_OBJECTIVE_WEAR - All disks of a kind equally worn. */
   REBALANCE_OBJECTIVE_WEAR: 4,
@@ -308,17 +308,17 @@ export function rebalanceObjectiveToJSON(object: RebalanceObjective): string {
   }
 }
 
-/** Life of a rebalance. */
+/** Lifecycle phase of a rebalance. */
 export const RebalancePhase = {
   /** REBALANCE_PHASE_UNSPECIFIED - Not set. */
   REBALANCE_PHASE_UNSPECIFIED: 0,
-  /** REBALANCE_PHASE_RUNNING - Moves are under way or wait for a limit. Next: Pausing, Done. */
+  /** REBALANCE_PHASE_RUNNING - Moves are in progress or wait for a limit. Next: Pausing, Done. */
   REBALANCE_PHASE_RUNNING: 1,
-  /** REBALANCE_PHASE_PAUSING - No further move starts, some are still under way. Next: Paused, Running, Done. */
+  /** REBALANCE_PHASE_PAUSING - No further move starts, some are still in progress. Next: Paused, Running, Done. */
   REBALANCE_PHASE_PAUSING: 2,
   /** REBALANCE_PHASE_PAUSED - Nothing moves. Next: Running, Done. */
   REBALANCE_PHASE_PAUSED: 3,
-  /** REBALANCE_PHASE_DONE - Over: see its operation. Final. */
+  /** REBALANCE_PHASE_DONE - Finished; see its operation for the result. Final. */
   REBALANCE_PHASE_DONE: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -376,19 +376,19 @@ export function rebalancePhaseToJSON(object: RebalancePhase): string {
   }
 }
 
-/** Life of a move. */
+/** Lifecycle phase of a move. */
 export const MovePhase = {
   /** MOVE_PHASE_UNSPECIFIED - Not set. */
   MOVE_PHASE_UNSPECIFIED: 0,
   /** MOVE_PHASE_WAITING - Not begun. Next: Running, Skipped. */
   MOVE_PHASE_WAITING: 1,
-  /** MOVE_PHASE_RUNNING - Under way. Next: Done, Failed. */
+  /** MOVE_PHASE_RUNNING - In progress. Next: Done, Failed. */
   MOVE_PHASE_RUNNING: 2,
   /** MOVE_PHASE_DONE - Done. Final. */
   MOVE_PHASE_DONE: 3,
   /** MOVE_PHASE_SKIPPED - Not begun, because by now it would break a rule or gain nothing. Final. */
   MOVE_PHASE_SKIPPED: 4,
-  /** MOVE_PHASE_FAILED - Given up and undone. Final. */
+  /** MOVE_PHASE_FAILED - Failed and rolled back. Final. */
   MOVE_PHASE_FAILED: 5,
   UNRECOGNIZED: -1,
 } as const;
@@ -454,13 +454,13 @@ export function movePhaseToJSON(object: MovePhase): string {
 
 /** What a policy applies to. The narrower wins: tenant, its ancestors, class, cluster. */
 export const PolicyScope = {
-  /** POLICY_SCOPE_UNSPECIFIED - Means CLUSTER. */
+  /** POLICY_SCOPE_UNSPECIFIED - Defaults to CLUSTER. */
   POLICY_SCOPE_UNSPECIFIED: 0,
   /** POLICY_SCOPE_CLUSTER - Everything. */
   POLICY_SCOPE_CLUSTER: 1,
   /** POLICY_SCOPE_STORAGE_CLASS - Volumes of one storage class. */
   POLICY_SCOPE_STORAGE_CLASS: 2,
-  /** POLICY_SCOPE_TENANT - What one tenant and those below it own. */
+  /** POLICY_SCOPE_TENANT - What one tenant and its descendants own. */
   POLICY_SCOPE_TENANT: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -512,13 +512,13 @@ export function policyScopeToJSON(object: PolicyScope): string {
   }
 }
 
-/** What becomes of a host without the label a rule about failure domains needs. */
+/** How to treat a node that lacks a failure domain label. */
 export const MissingLabelAction = {
   /** MISSING_LABEL_ACTION_UNSPECIFIED - Left to the wider scope; REFUSE if none says otherwise. */
   MISSING_LABEL_ACTION_UNSPECIFIED: 0,
   /** MISSING_LABEL_ACTION_REFUSE - It is refused. */
   MISSING_LABEL_ACTION_REFUSE: 1,
-  /** MISSING_LABEL_ACTION_WARN - It is allowed with a warning, but never counts as another domain: all such hosts share one. */
+  /** MISSING_LABEL_ACTION_WARN - It is allowed with a warning, but never counts as another domain: all such nodes share one. */
   MISSING_LABEL_ACTION_WARN: 2,
   UNRECOGNIZED: -1,
 } as const;
@@ -564,9 +564,9 @@ export function missingLabelActionToJSON(object: MissingLabelAction): string {
   }
 }
 
-/** Why a host was not chosen, filter by filter. */
+/** Why a node was not chosen, filter by filter. */
 export interface WhyNot {
-  /** The host's verdict. */
+  /** The node's verdict. */
   verdict:
     | NodeVerdict
     | undefined;
@@ -576,32 +576,32 @@ export interface WhyNot {
   summary: string;
 }
 
-/** What one filter says of one host. */
+/** Result of one filter for one node. */
 export interface FilterResult {
   /** Name of the filter. */
   filter: string;
-  /** Whether the host passes it. */
+  /** Whether the node passes it. */
   passed: boolean;
-  /** Why, with numbers. */
+  /** Human-readable reason. */
   reason: string;
 }
 
 /** Which volume to explain. */
 export interface ExplainVolumeRequest {
-  /** An existing volume or a supposed one. */
+  /** An existing or hypothetical volume. */
   subject:
     | //
-    /** Name of a volume: its places are judged as if the rest of the cluster came first. */
+    /** Name of a volume, which is evaluated as if it had been placed last. */
     { $case: "name"; value: string }
     | //
     /** A volume that does not exist. */
     { $case: "demand"; value: VolumeDemand }
     | undefined;
-  /** Host to explain in detail; empty for none. */
+  /** Node to explain in detail; empty for none. */
   whyNotNode: string;
   /** Store revision to explain at; 0 for the newest. OUT_OF_RANGE if it is no longer kept. */
   resourceVersion: bigint;
-  /** Whether to return the verdict of every host. */
+  /** Whether to return the verdict of every node. */
   full: boolean;
 }
 
@@ -611,26 +611,26 @@ export interface ExplainVolumeResponse {
   report:
     | PlacementReport
     | undefined;
-  /** About why_not_node; absent if none was asked for. */
+  /** About why_not_node; absent if none was requested. */
   whyNot: WhyNot | undefined;
 }
 
 /** Which virtual machine to explain. */
 export interface ExplainVirtualMachineRequest {
-  /** An existing machine or a supposed one. */
+  /** An existing or hypothetical VM. */
   subject:
     | //
-    /** Name of a machine: its place is judged as if the rest of the cluster came first. */
+    /** Name of a VM, which is evaluated as if it had been placed last. */
     { $case: "name"; value: string }
     | //
-    /** A machine that does not exist. */
+    /** A VM that does not exist. */
     { $case: "demand"; value: VirtualMachineDemand }
     | undefined;
-  /** Host to explain in detail; empty for none. */
+  /** Node to explain in detail; empty for none. */
   whyNotNode: string;
   /** Store revision to explain at; 0 for the newest. OUT_OF_RANGE if it is no longer kept. */
   resourceVersion: bigint;
-  /** Whether to return the verdict of every host. */
+  /** Whether to return the verdict of every node. */
   full: boolean;
 }
 
@@ -640,15 +640,15 @@ export interface ExplainVirtualMachineResponse {
   report:
     | PlacementReport
     | undefined;
-  /** About why_not_node; absent if none was asked for. */
+  /** About why_not_node; absent if none was requested. */
   whyNot: WhyNot | undefined;
 }
 
-/** Something to count. */
+/** A VM or volume size to count. */
 export interface Flavor {
   /** Name in the answer, such as "4cpu,16GiB,100GiB,r2". */
   name: string;
-  /** What one of it needs. */
+  /** Requirements of one instance. */
   demand:
     | //
     /** A virtual machine with its volumes. */
@@ -668,13 +668,13 @@ export interface GetCapacityRequest {
    * topology.kubernetes.io/rack.
    */
   failureDomain: string;
-  /** Only hosts whose labels match this Kubernetes selector; empty counts all. */
+  /** Only nodes whose labels match this Kubernetes selector; empty counts all. */
   labelSelector: string;
 }
 
 /** How many fit. */
 export interface GetCapacityResponse {
-  /** One per flavor, in the order asked for. */
+  /** One per flavor, in the request order. */
   flavors: FlavorCapacity[];
   /** Store revision the counts are based on. */
   resourceVersion: bigint;
@@ -684,40 +684,40 @@ export interface GetCapacityResponse {
 export interface FlavorCapacity {
   /** Name of the flavor. */
   flavor: string;
-  /** As far as rules and space allow. */
+  /** Count without failover reserve. */
   now:
     | CapacityCount
     | undefined;
-  /** While any one host can still be lost. */
+  /** Count with reserve for the loss of any one node (N+1). */
   withNodeLoss:
     | CapacityCount
     | undefined;
-  /** While any one failure domain can still be lost. */
+  /** Count with reserve for the loss of any one failure domain. */
   withDomainLoss:
     | CapacityCount
     | undefined;
-  /** now, split by the failure domain of the machine (of the first replica for a volume), by name. */
+  /** now, split by the failure domain of the VM (of the first replica for a volume), by name. */
   domains: DomainCapacity[];
 }
 
 /** A count and what limits it. */
 export interface CapacityCount {
-  /** How many were placed in the trial. */
+  /** Number placed in the simulation. */
   count: bigint;
-  /** Proven upper bound: more than this cannot be placed by anybody. */
+  /** Proven upper bound for any placement. */
   upperBound: bigint;
   /**
    * What runs out first: "vcpus", "memory", "hugepages", "storage", "devices", "links",
    * "domains" or "quota".
    */
   bindingResource: string;
-  /** The same as a sentence with numbers. */
+  /** Human-readable summary. */
   summary: string;
 }
 
 /** How many fit into one failure domain. */
 export interface DomainCapacity {
-  /** Value of the label; empty for hosts without it. */
+  /** Value of the label; empty for nodes without it. */
   domain: string;
   /** How many, and what limits it. */
   capacity: CapacityCount | undefined;
@@ -731,30 +731,30 @@ export interface FailureDomain {
   value: string;
 }
 
-/** One thing that happens. Each step starts from the state the one before left. */
+/** One simulated event. Each step starts from the result of the previous one. */
 export interface WhatIfStep {
   /** What happens. */
   action:
     | //
-    /** The host of this name fails. */
+    /** The node of this name fails. */
     { $case: "failNode"; value: string }
     | //
-    /** All hosts of a failure domain fail. */
+    /** All nodes of a failure domain fail. */
     { $case: "failDomain"; value: FailureDomain }
     | //
-    /** The failed host of this name comes back. */
+    /** The failed node of this name comes back. */
     { $case: "returnNode"; value: string }
     | //
-    /** The host of this name is emptied and stays. */
+    /** The named node is drained. */
     { $case: "drainNode"; value: string }
     | //
-    /** The host of this name is emptied and taken away. */
+    /** The named node is drained and removed. */
     { $case: "removeNode"; value: string }
     | //
-    /** Hosts are added. */
+    /** Nodes are added. */
     { $case: "addNodes"; value: AddNodes }
     | //
-    /** More is placed. */
+    /** VMs or volumes are added. */
     { $case: "place"; value: PlaceFlavor }
     | //
     /** A policy is replaced. */
@@ -762,7 +762,7 @@ export interface WhatIfStep {
     | undefined;
 }
 
-/** Hosts to add. */
+/** Nodes to add. */
 export interface AddNodes {
   /** Name of the hardware profile they match. */
   profile: string;
@@ -777,9 +777,9 @@ export interface AddNodes_LabelsEntry {
   value: string;
 }
 
-/** Things to place. */
+/** VMs or volumes to place. */
 export interface PlaceFlavor {
-  /** What one of them needs. */
+  /** Requirements of one instance. */
   flavor:
     | Flavor
     | undefined;
@@ -787,7 +787,7 @@ export interface PlaceFlavor {
   count: number;
 }
 
-/** What to play. */
+/** Scenario to simulate. */
 export interface WhatIfRequest {
   /** Steps in order, 1 to 32. */
   steps: WhatIfStep[];
@@ -799,21 +799,21 @@ export interface WhatIfRequest {
 export interface WhatIfResponse {
   /** One per step. */
   results: WhatIfResult[];
-  /** Store revision the play began at. */
+  /** Store revision that the simulation starts from. */
   resourceVersion: bigint;
 }
 
 /** What one step would do. */
 export interface WhatIfResult {
-  /** The outcome in one sentence with numbers. */
+  /** The outcome as a human-readable sentence. */
   summary: string;
-  /** What it does to volumes and machines, the worst first; at most 100 unless full was asked for. */
+  /** What it does to volumes and VMs, the worst first; at most 100 unless full was requested. */
   impacts: Impact[];
   /** How many there are of each kind, those left out above included. */
   impactCounts: ImpactCount[];
-  /** What is short, if anything finds no place. */
+  /** Missing resources, if anything cannot be placed. */
   shortages: Shortage[];
-  /** What would be moved or copied, in order; at most 100 unless full was asked for. */
+  /** What would be moved or copied, in order; at most 100 unless full was requested. */
   moves: Move[];
   /** How many moves there are. */
   moveCount: number;
@@ -821,29 +821,29 @@ export interface WhatIfResult {
   copiedBytes: bigint;
   /** Guarantees that no longer hold once all moves are done. */
   brokenGuarantees: GuaranteeCheck[];
-  /** For a step that places something: why its last one went where it did, or found no place. */
+  /** For a placement step: the report for its last instance. */
   report?: PlacementReport | undefined;
 }
 
-/** What happens to one volume or machine. */
+/** What happens to one volume or VM. */
 export interface Impact {
-  /** What it happens to, such as "vm/web". */
+  /** Affected resource, such as "vm/web". */
   subject: string;
   /** What happens. */
   kind: ImpactKind;
-  /** Why, with numbers. */
+  /** Human-readable reason. */
   reason: string;
 }
 
-/** How often something happens. */
+/** Number of impacts of one kind. */
 export interface ImpactCount {
   /** What happens. */
   kind: ImpactKind;
-  /** To how many volumes or machines. */
+  /** Number of affected volumes or VMs. */
   count: number;
 }
 
-/** Something there is too little of. */
+/** A resource shortage. */
 export interface Shortage {
   /**
    * What: "memory_bytes", "storage_bytes", "cpu_millis", "hugepage_bytes", "link_bits_per_second", or a
@@ -857,11 +857,11 @@ export interface Shortage {
 }
 
 /**
- * The promise that losing failure domains stops nothing for good: every machine finds room on the
- * hosts left, and every volume with more than one replica keeps an up-to-date one and its quorum.
+ * A failover guarantee: after the loss of failure domains, every VM fits on the remaining nodes,
+ * and every replicated volume keeps an up-to-date replica and quorum.
  */
 export interface Guarantee {
-  /** Node label that names the failure domains; empty means single hosts (N+1). */
+  /** Node label that names the failure domains; empty means single nodes (N+1). */
   failureDomain: string;
   /** How many domains may be lost at once; 0 means 1. */
   losses: number;
@@ -875,17 +875,17 @@ export interface GuaranteeCheck {
   guarantee:
     | Guarantee
     | undefined;
-  /** The domains lost together, by their values (names of hosts without a label). */
+  /** The domains lost together, by their values (names of nodes without a label). */
   domains: string[];
   /** Whether it holds. */
   holds: boolean;
-  /** The proof in one sentence with numbers, such as "the largest of 31 machines still fits in n9". */
+  /** The proof as a human-readable sentence, such as "the largest of 31 VMs still fits in n9". */
   summary: string;
-  /** What would break; at most 20 unless full was asked for. */
+  /** What would break; at most 20 unless full was requested. */
   breaks: Impact[];
-  /** How much would break. */
+  /** Number of resources that would break. */
   breakCount: number;
-  /** What is short. */
+  /** Missing resources. */
   shortages: Shortage[];
 }
 
@@ -893,7 +893,7 @@ export interface GuaranteeCheck {
 export interface VerifyGuaranteesRequest {
   /** Guarantees to check; empty checks those of the policies that are not OFF. */
   guarantees: Guarantee[];
-  /** Only what this tenant and those below it own; empty for everything. */
+  /** Only what this tenant and its descendants own; empty for everything. */
   tenant: string;
   /** Whether to list everything that would break. */
   full: boolean;
@@ -913,23 +913,23 @@ export interface VerifyGuaranteesResponse {
 export interface Move {
   /** Number within its list, from 1. */
   number: number;
-  /** How it is done. */
+  /** Method of the move. */
   kind: MoveKind;
   /** What moves, such as "volume/data". */
   subject: string;
-  /** Host it leaves; empty for ADD_REPLICA. */
+  /** Source node; empty for ADD_REPLICA. */
   fromNode: string;
-  /** Pool it leaves; empty for a machine. */
+  /** Source pool; empty for a VM. */
   fromPool: string;
-  /** Host it goes to. */
+  /** Target node. */
   toNode: string;
-  /** Pool it goes to; empty for a machine. */
+  /** Target pool; empty for a VM. */
   toPool: string;
-  /** Bytes it copies: of the replica, or of the memory of a live machine. */
+  /** Bytes it copies: of the replica, or of the memory of a live VM. */
   copiedBytes: bigint;
   /** By how much it lowers the imbalance. */
   gain: number;
-  /** Why, in one sentence with numbers. */
+  /** Why, as a human-readable sentence. */
   reason: string;
   /** Numbers of moves that must end before it begins, so that no rule is broken on the way. */
   after: number[];
@@ -937,13 +937,13 @@ export interface Move {
 
 /** What to plan. */
 export interface PlanRebalanceRequest {
-  /** What it is for. */
+  /** Goal of the rebalance. */
   objective: RebalanceObjective;
-  /** Most bytes to copy; 0 for no limit. */
+  /** Maximum bytes to copy; 0 for no limit. */
   budgetBytes: bigint;
-  /** Most moves; 0 for no limit. */
+  /** Maximum number of moves; 0 for no limit. */
   maxMoves: number;
-  /** Only from and to hosts whose labels match this Kubernetes selector; empty allows all. */
+  /** Only from and to nodes whose labels match this Kubernetes selector; empty allows all. */
   labelSelector: string;
 }
 
@@ -953,11 +953,11 @@ export interface PlanRebalanceResponse {
   plan: RebalancePlan | undefined;
 }
 
-/** Moves that make the cluster better. */
+/** A planned sequence of rebalance moves. */
 export interface RebalancePlan {
-  /** Name to apply it by. */
+  /** Plan ID for ApplyRebalance. */
   id: string;
-  /** What it is for. */
+  /** Goal of the rebalance. */
   objective: RebalanceObjective;
   /** Moves in an order in which every intermediate state keeps every rule. */
   moves: Move[];
@@ -967,23 +967,23 @@ export interface RebalancePlan {
   imbalanceBefore: number;
   /** Imbalance after all moves. */
   imbalanceAfter: number;
-  /** The plan in one sentence with numbers. */
+  /** The plan as a human-readable sentence. */
   summary: string;
   /** Store revision it is based on. */
   resourceVersion: bigint;
-  /** When the coordinator forgets it unless it is applied. */
+  /** When the plan expires unless it is applied. */
   expiresAt?: Date | undefined;
 }
 
-/** How hard a rebalance may press. 0 leaves a limit to the policy. */
+/** Concurrency and bandwidth limits of a rebalance. 0 uses the policy's limit. */
 export interface RebalanceLimits {
-  /** Most moves at once from or to one host. */
+  /** Maximum concurrent moves from or to one node. */
   movesPerNode: number;
-  /** Most moves at once from or to one failure domain. */
+  /** Maximum concurrent moves from or to one failure domain. */
   movesPerDomain: number;
   /** Node label of those domains; empty means topology.kubernetes.io/rack. */
   failureDomain: string;
-  /** Most bytes copied per second over the whole cluster outside the windows. */
+  /** Maximum bytes copied per second over the whole cluster outside the windows. */
   bandwidthBytesPerSecond: bigint;
   /** Times of day with another bandwidth; the first that matches counts. */
   windows: BandwidthWindow[];
@@ -995,15 +995,15 @@ export interface BandwidthWindow {
   startMinute: number;
   /** Minute of the day it ends before, UTC; not above start_minute means on the next day. */
   endMinute: number;
-  /** Most bytes copied per second; 0 starts no move in the window. */
+  /** Maximum bytes copied per second; 0 starts no move in the window. */
   bandwidthBytesPerSecond: bigint;
 }
 
-/** How far a move is. */
+/** Progress of a move. */
 export interface MoveStatus {
   /** Number of the move in the plan. */
   number: number;
-  /** Life of the move. */
+  /** Lifecycle phase of the move. */
   phase: MovePhase;
   /** Bytes copied so far. */
   copiedBytes: bigint;
@@ -1019,7 +1019,7 @@ export interface Rebalance {
   plan:
     | RebalancePlan
     | undefined;
-  /** Life of the rebalance. */
+  /** Lifecycle phase of the rebalance. */
   phase: RebalancePhase;
   /** Limits in force. */
   limits:
@@ -1033,7 +1033,7 @@ export interface Rebalance {
 export interface ApplyRebalanceRequest {
   /** Its id. */
   planId: string;
-  /** How hard it may press. */
+  /** Concurrency and bandwidth limits. */
   limits:
     | RebalanceLimits
     | undefined;
@@ -1061,9 +1061,9 @@ export interface GetRebalanceResponse {
 
 /** Which rebalance to pause. */
 export interface PauseRebalanceRequest {
-  /** Name of its operation; empty for the one under way. */
+  /** Name of its operation; empty for the one in progress. */
   operation: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -1073,11 +1073,11 @@ export interface PauseRebalanceResponse {
   rebalance: Rebalance | undefined;
 }
 
-/** Which rebalance to go on with. */
+/** Which rebalance to resume. */
 export interface ResumeRebalanceRequest {
   /** Name of its operation; empty for the paused one. */
   operation: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -1088,8 +1088,8 @@ export interface ResumeRebalanceResponse {
 }
 
 /**
- * Limits and preferences of placement, as data. What is absent is left to the wider scope, except
- * that of guarantees about one failure domain the strictest applies.
+ * Placement limits and preferences. Absent fields are inherited from the wider scope. Of several
+ * guarantees for one failure domain, the strictest applies.
  */
 export interface PlacementPolicy {
   /** What it applies to. */
@@ -1104,27 +1104,27 @@ export interface PlacementPolicy {
     | undefined;
   /** Weight of each score part by name; finite and not negative, 0 switches the part off. */
   weights: { [key: string]: number };
-  /** What must survive. */
+  /** Failover guarantees. */
   guarantees: Guarantee[];
-  /** Shared virtual CPUs per logical CPU, in hundredths (400 = four to one), at least 100. */
+  /** CPU overcommit in percent (400 = four vCPUs per logical CPU), at least 100. */
   cpuOvercommitPercent?:
     | number
     | undefined;
-  /** Share of a pool's data space that stays free, in hundredths, whatever is promised: 0 to 99. */
+  /** Percentage of a pool's data space to keep physically free, 0 to 99. */
   minFreeDataPercent?:
     | number
     | undefined;
-  /** Share of a thin pool's metadata space that stays free, in hundredths: 0 to 99. */
+  /** Percentage of a thin pool's metadata space to keep free, 0 to 99. */
   minFreeMetadataPercent?:
     | number
     | undefined;
-  /** Wear of a disk in hundredths from which its pools take nothing new; 0 means never. */
+  /** Disk wear in percent at which its pools stop taking new replicas; 0 means never. */
   maxWearPercent?:
     | number
     | undefined;
-  /** Hosts without a domain label. */
+  /** Nodes without a domain label. */
   missingLabelAction: MissingLabelAction;
-  /** How hard rebalancing may press; only in the cluster's policy. */
+  /** Rebalance limits; allowed only in the cluster policy. */
   rebalanceLimits?: RebalanceLimits | undefined;
 }
 
@@ -1159,7 +1159,7 @@ export interface SetPolicyRequest {
     | undefined;
   /** Version it replaces; 0 if the scope has none yet. ABORTED if that is no longer so. */
   expectedVersion: bigint;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -1169,7 +1169,7 @@ export interface SetPolicyResponse {
   policy:
     | PlacementPolicy
     | undefined;
-  /** Guarantees that do not hold under it for what is placed already. */
+  /** Guarantees that existing placements violate under the new policy. */
   brokenGuarantees: GuaranteeCheck[];
 }
 
@@ -7135,7 +7135,7 @@ export const PlacementServiceService = {
       Buffer.from(ExplainVirtualMachineResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ExplainVirtualMachineResponse => ExplainVirtualMachineResponse.decode(value),
   },
-  /** Counts how many more of something fit, and what runs out first. */
+  /** Counts how many more VMs or volumes fit, and which resource runs out first. */
   getCapacity: {
     path: "/keelson.v1.PlacementService/GetCapacity" as const,
     requestStream: false as const,
@@ -7145,7 +7145,7 @@ export const PlacementServiceService = {
     responseSerialize: (value: GetCapacityResponse): Buffer => Buffer.from(GetCapacityResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetCapacityResponse => GetCapacityResponse.decode(value),
   },
-  /** Plays failures and changes one after the other on a copy of the state. */
+  /** Simulates a sequence of failures and changes. */
   whatIf: {
     path: "/keelson.v1.PlacementService/WhatIf" as const,
     requestStream: false as const,
@@ -7155,7 +7155,7 @@ export const PlacementServiceService = {
     responseSerialize: (value: WhatIfResponse): Buffer => Buffer.from(WhatIfResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WhatIfResponse => WhatIfResponse.decode(value),
   },
-  /** Proves for every failure domain that its loss is survived, or shows what would break. */
+  /** Verifies that workloads survive the loss of each failure domain, or shows what would break. */
   verifyGuarantees: {
     path: "/keelson.v1.PlacementService/VerifyGuarantees" as const,
     requestStream: false as const,
@@ -7179,8 +7179,8 @@ export const PlacementServiceService = {
     responseDeserialize: (value: Buffer): PlanRebalanceResponse => PlanRebalanceResponse.decode(value),
   },
   /**
-   * Starts to carry out a plan; NOT_FOUND once the plan has expired, FAILED_PRECONDITION while
-   * another is under way.
+   * Starts a rebalance plan; NOT_FOUND once the plan has expired, FAILED_PRECONDITION while another
+   * is in progress.
    */
   applyRebalance: {
     path: "/keelson.v1.PlacementService/ApplyRebalance" as const,
@@ -7204,7 +7204,7 @@ export const PlacementServiceService = {
       Buffer.from(GetRebalanceResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetRebalanceResponse => GetRebalanceResponse.decode(value),
   },
-  /** Lets moves under way end and starts no further one. OperationService cancels for good. */
+  /** Pauses a rebalance after its running moves finish. Use OperationService to cancel it. */
   pauseRebalance: {
     path: "/keelson.v1.PlacementService/PauseRebalance" as const,
     requestStream: false as const,
@@ -7216,7 +7216,7 @@ export const PlacementServiceService = {
       Buffer.from(PauseRebalanceResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): PauseRebalanceResponse => PauseRebalanceResponse.decode(value),
   },
-  /** Goes on with a paused rebalance. */
+  /** Resumes a paused rebalance. */
   resumeRebalance: {
     path: "/keelson.v1.PlacementService/ResumeRebalance" as const,
     requestStream: false as const,
@@ -7238,7 +7238,7 @@ export const PlacementServiceService = {
     responseSerialize: (value: GetPolicyResponse): Buffer => Buffer.from(GetPolicyResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetPolicyResponse => GetPolicyResponse.decode(value),
   },
-  /** Replaces a policy as its next version; ABORTED if another version came between. */
+  /** Stores a new version of a policy; ABORTED if it was modified concurrently. */
   setPolicy: {
     path: "/keelson.v1.PlacementService/SetPolicy" as const,
     requestStream: false as const,
@@ -7255,28 +7255,28 @@ export interface PlacementServiceServer extends UntypedServiceImplementation {
   explainVolume: handleUnaryCall<ExplainVolumeRequest, ExplainVolumeResponse>;
   /** Explains where a virtual machine and its volumes are, or would go. */
   explainVirtualMachine: handleUnaryCall<ExplainVirtualMachineRequest, ExplainVirtualMachineResponse>;
-  /** Counts how many more of something fit, and what runs out first. */
+  /** Counts how many more VMs or volumes fit, and which resource runs out first. */
   getCapacity: handleUnaryCall<GetCapacityRequest, GetCapacityResponse>;
-  /** Plays failures and changes one after the other on a copy of the state. */
+  /** Simulates a sequence of failures and changes. */
   whatIf: handleUnaryCall<WhatIfRequest, WhatIfResponse>;
-  /** Proves for every failure domain that its loss is survived, or shows what would break. */
+  /** Verifies that workloads survive the loss of each failure domain, or shows what would break. */
   verifyGuarantees: handleUnaryCall<VerifyGuaranteesRequest, VerifyGuaranteesResponse>;
   /** Finds the shortest useful list of moves. */
   planRebalance: handleUnaryCall<PlanRebalanceRequest, PlanRebalanceResponse>;
   /**
-   * Starts to carry out a plan; NOT_FOUND once the plan has expired, FAILED_PRECONDITION while
-   * another is under way.
+   * Starts a rebalance plan; NOT_FOUND once the plan has expired, FAILED_PRECONDITION while another
+   * is in progress.
    */
   applyRebalance: handleUnaryCall<ApplyRebalanceRequest, ApplyRebalanceResponse>;
   /** Returns a rebalance and how far it is; NOT_FOUND if there is none of that operation. */
   getRebalance: handleUnaryCall<GetRebalanceRequest, GetRebalanceResponse>;
-  /** Lets moves under way end and starts no further one. OperationService cancels for good. */
+  /** Pauses a rebalance after its running moves finish. Use OperationService to cancel it. */
   pauseRebalance: handleUnaryCall<PauseRebalanceRequest, PauseRebalanceResponse>;
-  /** Goes on with a paused rebalance. */
+  /** Resumes a paused rebalance. */
   resumeRebalance: handleUnaryCall<ResumeRebalanceRequest, ResumeRebalanceResponse>;
   /** Returns a policy; NOT_FOUND if the scope has none of its own and effective is not set. */
   getPolicy: handleUnaryCall<GetPolicyRequest, GetPolicyResponse>;
-  /** Replaces a policy as its next version; ABORTED if another version came between. */
+  /** Stores a new version of a policy; ABORTED if it was modified concurrently. */
   setPolicy: handleUnaryCall<SetPolicyRequest, SetPolicyResponse>;
 }
 
@@ -7313,7 +7313,7 @@ export interface PlacementServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ExplainVirtualMachineResponse) => void,
   ): ClientUnaryCall;
-  /** Counts how many more of something fit, and what runs out first. */
+  /** Counts how many more VMs or volumes fit, and which resource runs out first. */
   getCapacity(
     request: GetCapacityRequest,
     callback: (error: ServiceError | null, response: GetCapacityResponse) => void,
@@ -7329,7 +7329,7 @@ export interface PlacementServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetCapacityResponse) => void,
   ): ClientUnaryCall;
-  /** Plays failures and changes one after the other on a copy of the state. */
+  /** Simulates a sequence of failures and changes. */
   whatIf(
     request: WhatIfRequest,
     callback: (error: ServiceError | null, response: WhatIfResponse) => void,
@@ -7345,7 +7345,7 @@ export interface PlacementServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: WhatIfResponse) => void,
   ): ClientUnaryCall;
-  /** Proves for every failure domain that its loss is survived, or shows what would break. */
+  /** Verifies that workloads survive the loss of each failure domain, or shows what would break. */
   verifyGuarantees(
     request: VerifyGuaranteesRequest,
     callback: (error: ServiceError | null, response: VerifyGuaranteesResponse) => void,
@@ -7378,8 +7378,8 @@ export interface PlacementServiceClient extends Client {
     callback: (error: ServiceError | null, response: PlanRebalanceResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Starts to carry out a plan; NOT_FOUND once the plan has expired, FAILED_PRECONDITION while
-   * another is under way.
+   * Starts a rebalance plan; NOT_FOUND once the plan has expired, FAILED_PRECONDITION while another
+   * is in progress.
    */
   applyRebalance(
     request: ApplyRebalanceRequest,
@@ -7412,7 +7412,7 @@ export interface PlacementServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetRebalanceResponse) => void,
   ): ClientUnaryCall;
-  /** Lets moves under way end and starts no further one. OperationService cancels for good. */
+  /** Pauses a rebalance after its running moves finish. Use OperationService to cancel it. */
   pauseRebalance(
     request: PauseRebalanceRequest,
     callback: (error: ServiceError | null, response: PauseRebalanceResponse) => void,
@@ -7428,7 +7428,7 @@ export interface PlacementServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: PauseRebalanceResponse) => void,
   ): ClientUnaryCall;
-  /** Goes on with a paused rebalance. */
+  /** Resumes a paused rebalance. */
   resumeRebalance(
     request: ResumeRebalanceRequest,
     callback: (error: ServiceError | null, response: ResumeRebalanceResponse) => void,
@@ -7460,7 +7460,7 @@ export interface PlacementServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetPolicyResponse) => void,
   ): ClientUnaryCall;
-  /** Replaces a policy as its next version; ABORTED if another version came between. */
+  /** Stores a new version of a policy; ABORTED if it was modified concurrently. */
   setPolicy(
     request: SetPolicyRequest,
     callback: (error: ServiceError | null, response: SetPolicyResponse) => void,

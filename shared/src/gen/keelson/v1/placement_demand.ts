@@ -14,18 +14,15 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/placement_demand.proto";
 
-/**
- * Demands on placement: the part of a specification that decides where something can live. Volumes
- * and virtual machines refer to this file, so it names no resource of theirs.
- */
+/** Placement requirements, shared by volumes and virtual machines. */
 
 /** Whether CPUs are shared. */
 export const CpuPolicy = {
-  /** CPU_POLICY_UNSPECIFIED - Means SHARED. */
+  /** CPU_POLICY_UNSPECIFIED - Defaults to SHARED. */
   CPU_POLICY_UNSPECIFIED: 0,
-  /** CPU_POLICY_SHARED - Virtual CPUs share the host's within the over-commit ratio of the policy. */
+  /** CPU_POLICY_SHARED - Virtual CPUs share the node's within the over-commit ratio of the policy. */
   CPU_POLICY_SHARED: 1,
-  /** CPU_POLICY_DEDICATED - Every virtual CPU has a logical CPU to itself. */
+  /** CPU_POLICY_DEDICATED - Each vCPU is pinned to a dedicated logical CPU. */
   CPU_POLICY_DEDICATED: 2,
   UNRECOGNIZED: -1,
 } as const;
@@ -71,11 +68,11 @@ export function cpuPolicyToJSON(object: CpuPolicy): string {
   }
 }
 
-/** How a machine lies on a host's NUMA nodes. */
+/** NUMA placement of a VM. */
 export const NumaPolicy = {
-  /** NUMA_POLICY_UNSPECIFIED - Means ANY. */
+  /** NUMA_POLICY_UNSPECIFIED - Defaults to ANY. */
   NUMA_POLICY_UNSPECIFIED: 0,
-  /** NUMA_POLICY_ANY - Wherever there is room on the host. */
+  /** NUMA_POLICY_ANY - No NUMA constraint. */
   NUMA_POLICY_ANY: 1,
   /** NUMA_POLICY_SINGLE - CPUs, memory and devices all on one NUMA node. */
   NUMA_POLICY_SINGLE: 2,
@@ -131,7 +128,7 @@ export function numaPolicyToJSON(object: NumaPolicy): string {
   }
 }
 
-/** Encryption of a machine's memory against its host. */
+/** Memory encryption that protects a VM from its host. */
 export const ConfidentialMode = {
   /** CONFIDENTIAL_MODE_UNSPECIFIED - None. */
   CONFIDENTIAL_MODE_UNSPECIFIED: 0,
@@ -199,16 +196,16 @@ export function confidentialModeToJSON(object: ConfidentialMode): string {
   }
 }
 
-/** What a guest starts from. */
+/** Boot firmware. */
 export const Firmware = {
   /** FIRMWARE_UNSPECIFIED - BIOS. */
   FIRMWARE_UNSPECIFIED: 0,
   /**
-   * FIRMWARE_UEFI - UEFI. Its variables stay on the host: a machine that starts on another one begins with new ones,
-   * and finds its system where removable disks have it.
+   * FIRMWARE_UEFI - UEFI. Its variables are local to the node: on another node the VM starts with new ones and
+   * boots from the removable-media path.
    */
   FIRMWARE_UEFI: 1,
-  /** FIRMWARE_UEFI_SECURE_BOOT - The same, and only systems with a signature that it knows. */
+  /** FIRMWARE_UEFI_SECURE_BOOT - UEFI with Secure Boot. */
   FIRMWARE_UEFI_SECURE_BOOT: 2,
   UNRECOGNIZED: -1,
 } as const;
@@ -254,13 +251,13 @@ export function firmwareToJSON(object: Firmware): string {
   }
 }
 
-/** Whether a rule binds. */
+/** Whether a rule is required or preferred. */
 export const RuleStrength = {
-  /** RULE_STRENGTH_UNSPECIFIED - Means REQUIRED. */
+  /** RULE_STRENGTH_UNSPECIFIED - Defaults to REQUIRED. */
   RULE_STRENGTH_UNSPECIFIED: 0,
-  /** RULE_STRENGTH_REQUIRED - A place that breaks it is refused. */
+  /** RULE_STRENGTH_REQUIRED - Candidates that violate the rule are rejected. */
   RULE_STRENGTH_REQUIRED: 1,
-  /** RULE_STRENGTH_PREFERRED - A place that breaks it scores less, and the less the more of the others are there. */
+  /** RULE_STRENGTH_PREFERRED - Candidates score lower for each violation. */
   RULE_STRENGTH_PREFERRED: 2,
   UNRECOGNIZED: -1,
 } as const;
@@ -306,7 +303,7 @@ export function ruleStrengthToJSON(object: RuleStrength): string {
   }
 }
 
-/** How things stand to each other. */
+/** Affinity or anti-affinity. */
 export const RuleRelation = {
   /** RULE_RELATION_UNSPECIFIED - Not set; refused. */
   RULE_RELATION_UNSPECIFIED: 0,
@@ -362,11 +359,11 @@ export function ruleRelationToJSON(object: RuleRelation): string {
 export const AffinityTarget = {
   /** AFFINITY_TARGET_UNSPECIFIED - Not set; refused. */
   AFFINITY_TARGET_UNSPECIFIED: 0,
-  /** AFFINITY_TARGET_VOLUME - Volumes: the hosts of their diskful replicas. */
+  /** AFFINITY_TARGET_VOLUME - Volumes: the nodes of their diskful replicas. */
   AFFINITY_TARGET_VOLUME: 1,
-  /** AFFINITY_TARGET_VIRTUAL_MACHINE - Virtual machines: the hosts they run on. */
+  /** AFFINITY_TARGET_VIRTUAL_MACHINE - Virtual machines: the nodes they run on. */
   AFFINITY_TARGET_VIRTUAL_MACHINE: 2,
-  /** AFFINITY_TARGET_TENANT - Tenants: the hosts of all their machines and diskful replicas. */
+  /** AFFINITY_TARGET_TENANT - Tenants: the nodes of all their VMs and diskful replicas. */
   AFFINITY_TARGET_TENANT: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -418,15 +415,15 @@ export function affinityTargetToJSON(object: AffinityTarget): string {
   }
 }
 
-/** How close a machine is to the data of its volumes. */
+/** Data locality of a VM. */
 export const VolumeLocality = {
-  /** VOLUME_LOCALITY_UNSPECIFIED - Means PREFERRED. */
+  /** VOLUME_LOCALITY_UNSPECIFIED - Defaults to PREFERRED. */
   VOLUME_LOCALITY_UNSPECIFIED: 0,
-  /** VOLUME_LOCALITY_PREFERRED - On a host with an up-to-date diskful replica of each volume if there is room. */
+  /** VOLUME_LOCALITY_PREFERRED - Prefer a node with an up-to-date diskful replica of each volume. */
   VOLUME_LOCALITY_PREFERRED: 1,
-  /** VOLUME_LOCALITY_REQUIRED - Only on a host with an up-to-date diskful replica of each volume. */
+  /** VOLUME_LOCALITY_REQUIRED - Only on a node with an up-to-date diskful replica of each volume. */
   VOLUME_LOCALITY_REQUIRED: 2,
-  /** VOLUME_LOCALITY_IGNORED - On any host that reaches the volumes. */
+  /** VOLUME_LOCALITY_IGNORED - On any node that reaches the volumes. */
   VOLUME_LOCALITY_IGNORED: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -478,14 +475,11 @@ export function volumeLocalityToJSON(object: VolumeLocality): string {
   }
 }
 
-/**
- * CPU, memory and devices the guest of a machine gets. The host sets aside more: see
- * VirtualMachineStatus.
- */
+/** CPU, memory and devices of a guest. The node also reserves overhead: see VirtualMachineStatus. */
 export interface ComputeDemand {
   /** Virtual CPUs, 1 to 1024. */
   vcpus: number;
-  /** Whether they are shared. */
+  /** Whether vCPUs are shared or pinned. */
   cpuPolicy: CpuPolicy;
   /** Whether the emulator gets a dedicated CPU of its own besides; needs cpu_policy DEDICATED. */
   isolateEmulatorThread: boolean;
@@ -493,17 +487,16 @@ export interface ComputeDemand {
   memoryBytes: bigint;
   /** Size of the pages that back it: 2097152 or 1073741824; 0 for ordinary memory. */
   hugepageSizeBytes: bigint;
-  /** How it lies on NUMA nodes. */
+  /** NUMA placement. */
   numaPolicy: NumaPolicy;
-  /** Host devices given to the guest. */
+  /** Devices for PCI passthrough. */
   devices: DeviceDemand[];
   /**
-   * CPU model: "host-model", "host-passthrough" or a name such as "EPYC-Milan"; empty means
-   * "host-model". A machine that is created with "baseline" gets the name of the newest model that all
-   * hosts can be on which it may live.
+   * CPU model: "host-model" (the default), "host-passthrough" or a name such as "EPYC-Milan". At
+   * creation, "baseline" is replaced by the newest model that all eligible nodes support.
    */
   cpuModel: string;
-  /** CPU features the host must have, such as "avx512f". */
+  /** CPU features the node must have, such as "avx512f". */
   cpuFeatures: string[];
   /** Architecture as in kubernetes.io/arch; empty means amd64. */
   architecture: string;
@@ -513,37 +506,34 @@ export interface ComputeDemand {
   confidentialMode: ConfidentialMode;
   /** Whether it has no graphics device. */
   headless: boolean;
-  /** What the guest starts from. */
+  /** Boot firmware. */
   firmware: Firmware;
 }
 
-/** Host devices of one sort, given to the guest as a whole. */
+/** A request for passthrough devices of one type. */
 export interface DeviceDemand {
-  /**
-   * Name of the sort as the operator publishes it, such as "nvidia.com/TU104GL_Tesla_T4"; empty if
-   * pci_id tells it.
-   */
+  /** Device resource name, such as "nvidia.com/TU104GL_Tesla_T4"; empty if pci_id is set. */
   resource: string;
   /**
-   * PCI vendor and product id in lower-case hexadecimal, such as "10de:1eb8"; empty if resource
-   * tells it.
+   * PCI vendor and product ID in lower-case hexadecimal, such as "10de:1eb8"; empty if resource is
+   * set.
    */
   pciId: string;
   /** How many; 0 means 1. */
   count: number;
 }
 
-/** Where something may live and beside what, whatever its size. */
+/** Node selection, tolerations and affinity rules. */
 export interface PlacementRules {
-  /** Only hosts whose labels match this Kubernetes selector; empty allows all. */
+  /** Only nodes whose labels match this Kubernetes selector; empty allows all. */
   nodeSelector: string;
-  /** Only these hosts; empty allows all. */
+  /** Only these nodes; empty allows all. */
   nodes: string[];
-  /** None of these hosts. */
+  /** None of these nodes. */
   excludedNodes: string[];
-  /** Taints of hosts it puts up with. */
+  /** Tolerated node taints. */
   tolerations: Toleration[];
-  /** How it stands to other volumes, machines and tenants. */
+  /** Affinity and anti-affinity with other volumes, VMs and tenants. */
   affinities: AffinityRule[];
   /** Groups it is a member of. */
   groups: GroupRule[];
@@ -551,7 +541,7 @@ export interface PlacementRules {
   pinned: boolean;
 }
 
-/** A taint that is put up with, as in Kubernetes. */
+/** Toleration of a taint, as in Kubernetes. */
 export interface Toleration {
   /** Key of the taint; empty means every key. */
   key: string;
@@ -563,19 +553,19 @@ export interface Toleration {
   effect: string;
 }
 
-/** How something stands to others. Without names and label_selector it is refused. */
+/** An affinity or anti-affinity rule. Requires names or label_selector. */
 export interface AffinityRule {
-  /** What kind of things the others are. */
+  /** Kind of the target resources. */
   target: AffinityTarget;
-  /** Their names; one that does not exist yet binds from its creation on. */
+  /** Target names. The rule applies to a missing target once it is created. */
   names: string[];
-  /** Or a Kubernetes selector over their labels; with names, both must match. */
+  /** Label selector for the targets; with names, both must match. */
   labelSelector: string;
-  /** Together or apart. */
+  /** Affinity or anti-affinity. */
   relation: RuleRelation;
-  /** Node label that names the failure domains; empty means single hosts. */
+  /** Node label that names the failure domains; empty means single nodes. */
   failureDomain: string;
-  /** Whether it binds. */
+  /** Whether the rule is required or preferred. */
   strength: RuleStrength;
   /** How much a PREFERRED rule counts, above 0; 0 means 1. */
   weight: number;
@@ -590,28 +580,25 @@ export interface GroupRule {
   name: string;
   /** APART spreads the members, TOGETHER packs them. */
   relation: RuleRelation;
-  /** Node label that names the failure domains; empty means single hosts. */
+  /** Node label that names the failure domains; empty means single nodes. */
   failureDomain: string;
-  /** Whether it binds. */
+  /** Whether the rule is required or preferred. */
   strength: RuleStrength;
   /** With APART, most members in one domain; 0 means 1. */
   maxPerDomain: number;
 }
 
-/** How the replicas of one volume stand to one sort of failure domain. */
+/** How a volume's replicas are spread over one type of failure domain. */
 export interface ReplicaRule {
   /** Node label that names the failure domains. */
   failureDomain: string;
-  /** How they stand to them. */
+  /** How replicas are spread over the domains. */
   mode: FailureDomainMode;
   /** With DIFFERENT and PREFER_DIFFERENT, most replicas in one domain; 0 means 1. */
   maxPerDomain: number;
 }
 
-/**
- * What of a volume decides where it can live. What VolumeSpec has under the same name means the
- * same there.
- */
+/** Placement requirements of a volume. Fields mean the same as in VolumeSpec. */
 export interface VolumeDemand {
   /** Usable size in bytes, a multiple of 4096. */
   sizeBytes: bigint;
@@ -623,50 +610,47 @@ export interface VolumeDemand {
   poolKinds: StoragePoolKind[];
   /** Diskful replicas, 1 to 8; 0 takes the class's number, or 1 without a class. */
   replicas: number;
-  /** Where it may live. */
+  /** Placement rules. */
   rules:
     | PlacementRules
     | undefined;
-  /** How its replicas stand to failure domains, besides the rule of the class. */
+  /** Rules for spreading replicas over failure domains, in addition to the class's rule. */
   replicaRules: ReplicaRule[];
   /** Whether it gets a tie-breaker. */
   tieBreakerMode: TieBreakerMode;
-  /** Tenant that pays for it; empty for the operator. */
+  /** Tenant that pays for it; empty for no tenant. */
   tenant: string;
 }
 
-/**
- * What of a virtual machine decides where it can live, its new volumes included: all of it is one
- * decision.
- */
+/** Placement requirements of a VM and its new volumes, which are placed together. */
 export interface VirtualMachineDemand {
   /** CPU, memory and devices. */
   compute:
     | ComputeDemand
     | undefined;
-  /** Where it may live. */
+  /** Placement rules. */
   rules:
     | PlacementRules
     | undefined;
-  /** Networks the host must reach. */
+  /** Networks the node must reach. */
   networks: string[];
   /** Existing volumes it uses. */
   volumes: string[];
   /** Volumes to be made with it. */
   newVolumes: VolumeDemand[];
-  /** How close it is to their data. */
+  /** Data locality. */
   volumeLocality: VolumeLocality;
-  /** Tenant that pays for it; empty for the operator. */
+  /** Tenant that pays for it; empty for no tenant. */
   tenant: string;
-  /** Parts of links that its host has to keep for it. */
+  /** Bandwidth to reserve on the node. */
   networkReservations: NetworkReservation[];
 }
 
-/** Part of the links by which a network leaves a host, kept for one machine. */
+/** Bandwidth reserved for one VM on a network's uplink. */
 export interface NetworkReservation {
   /** Name of the network. */
   network: string;
-  /** Bits per second. Several parts of one link add up. */
+  /** Bits per second. Reservations on the same link add up. */
   bitsPerSecond: bigint;
 }
 

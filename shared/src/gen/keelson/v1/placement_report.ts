@@ -11,33 +11,33 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/placement_report.proto";
 
-/** Reports of placement: why something is where it is, or nowhere. */
+/** Reports that explain placement decisions. */
 
-/** Why something is placed where it is, or cannot be placed. Comes with every refusal too. */
+/** Explanation of a placement decision. Also attached to every placement failure. */
 export interface PlacementReport {
   /** What is placed, such as "volume/data" or "vm/web". */
   subject: string;
-  /** Whether all of it has a place. */
+  /** Whether the whole request can be placed. */
   placeable: boolean;
-  /** The outcome in one sentence with numbers. */
+  /** The outcome as a human-readable sentence. */
   summary: string;
   /** Diskful replicas asked for; 0 for a virtual machine. */
   replicasRequested: number;
   /**
-   * Verdicts: of every pool when an explanation was asked for; in a refusal of the 50 that came
-   * furthest; else of the chosen ones only.
+   * Verdicts for every candidate in an explanation, for the 50 closest in a failure, and otherwise
+   * for the chosen ones.
    */
   nodes: NodeVerdict[];
   /** How many candidates each filter left, in the order the filters ran. */
   funnel: FunnelStep[];
   /**
-   * What the best rejected host lacks, such as "n4 lacks 10.6 GiB in pool nvme"; empty if none was
+   * What the best rejected node lacks, such as "n4 lacks 10.6 GiB in pool nvme"; empty if none was
    * rejected.
    */
   closestMiss: string;
   /**
-   * What would make room, such as "moving vm/x away from n4 frees 12.0 GiB"; empty if nothing
-   * simple would, or if nothing is needed.
+   * Suggested fix, such as "moving vm/x away from n4 frees 12.0 GiB"; empty if there is no simple
+   * fix or none is needed.
    */
   suggestedFix: string;
   /** Store revision the decision is based on. */
@@ -54,23 +54,23 @@ export interface VerdictGroup {
   filter: string;
   /** How many candidates. */
   count: number;
-  /** The reason of the one that came nearest. */
+  /** Rejection reason of the closest candidate. */
   example: string;
-  /** Names of some of their hosts, at most 10. */
+  /** Names of some of their nodes, at most 10. */
   nodes: string[];
 }
 
-/** What placement found about one candidate: a host, or a pool of a host. */
+/** What placement found about one candidate: a node, or a pool of a node. */
 export interface NodeVerdict {
-  /** Host. */
+  /** Node. */
   node: string;
-  /** Pool on that host; empty where the host itself is the candidate. */
+  /** Pool on that node; empty where the node itself is the candidate. */
   pool: string;
   /** Whether it was chosen. */
   chosen: boolean;
   /** Name of the first filter that rejected it, such as "free-space"; empty if none did. */
   rejectedBy: string;
-  /** Why, with numbers, such as "needs 32.0 GiB, 21.4 GiB free". */
+  /** Human-readable reason, such as "needs 32.0 GiB, 21.4 GiB free". */
   reason: string;
   /** Parts of its score; empty if it was rejected. */
   scores: ScorePart[];
@@ -88,7 +88,7 @@ export interface ScorePart {
   weight: number;
 }
 
-/** What one filter left over. */
+/** Candidates remaining after one filter. */
 export interface FunnelStep {
   /** Name of the filter. */
   filter: string;

@@ -24,17 +24,17 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/replication.proto";
 
-/** Replication: how copies of a volume are kept equal, and how the cluster cares for them. */
+/** DRBD replication, resyncs and automatic replica replacement. */
 
-/** When a write counts as done. */
+/** DRBD protocol, which defines when a write completes. */
 export const ReplicationProtocol = {
   /** REPLICATION_PROTOCOL_UNSPECIFIED - Not set: C. */
   REPLICATION_PROTOCOL_UNSPECIFIED: 0,
-  /** REPLICATION_PROTOCOL_A - When it is on the local disk and on its way. */
+  /** REPLICATION_PROTOCOL_A - Asynchronous: once it is on the local disk and sent. */
   REPLICATION_PROTOCOL_A: 1,
-  /** REPLICATION_PROTOCOL_B - When it has reached the memory of the other hosts. */
+  /** REPLICATION_PROTOCOL_B - Memory-synchronous: once the peers have received it. */
   REPLICATION_PROTOCOL_B: 2,
-  /** REPLICATION_PROTOCOL_C - When it is on every connected disk. */
+  /** REPLICATION_PROTOCOL_C - Synchronous: once it is on every connected disk. */
   REPLICATION_PROTOCOL_C: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -86,15 +86,15 @@ export function replicationProtocolToJSON(object: ReplicationProtocol): string {
   }
 }
 
-/** Whether a majority of replicas is needed to write. */
+/** Whether writes require quorum. */
 export const QuorumMode = {
   /** QUORUM_MODE_UNSPECIFIED - Not set: AUTO. */
   QUORUM_MODE_UNSPECIFIED: 0,
-  /** QUORUM_MODE_AUTO - Needed where there are three or more voters. */
+  /** QUORUM_MODE_AUTO - Required with three or more voting replicas. */
   QUORUM_MODE_AUTO: 1,
-  /** QUORUM_MODE_MAJORITY - Always needed; hosts whose DRBD knows no quorum are refused. */
+  /** QUORUM_MODE_MAJORITY - Always required; nodes whose DRBD lacks quorum support are rejected. */
   QUORUM_MODE_MAJORITY: 2,
-  /** QUORUM_MODE_OFF - Never needed: after a cut both sides may be written. */
+  /** QUORUM_MODE_OFF - Never required; a network partition can cause split brain. */
   QUORUM_MODE_OFF: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -150,9 +150,9 @@ export function quorumModeToJSON(object: QuorumMode): string {
 export const NoQuorumPolicy = {
   /** NO_QUORUM_POLICY_UNSPECIFIED - Not set: SUSPEND_IO. */
   NO_QUORUM_POLICY_UNSPECIFIED: 0,
-  /** NO_QUORUM_POLICY_SUSPEND_IO - They wait until there is a quorum again. */
+  /** NO_QUORUM_POLICY_SUSPEND_IO - I/O is suspended until quorum returns. */
   NO_QUORUM_POLICY_SUSPEND_IO: 1,
-  /** NO_QUORUM_POLICY_IO_ERROR - They fail. */
+  /** NO_QUORUM_POLICY_IO_ERROR - Writes fail with I/O errors. */
   NO_QUORUM_POLICY_IO_ERROR: 2,
   UNRECOGNIZED: -1,
 } as const;
@@ -198,9 +198,9 @@ export function noQuorumPolicyToJSON(object: NoQuorumPolicy): string {
   }
 }
 
-/** Whether a replicated volume gets a witness without data, so that a majority can be told. */
+/** Whether a replicated volume gets a diskless tie-breaker for quorum. */
 export const TieBreakerMode = {
-  /** TIE_BREAKER_MODE_UNSPECIFIED - Means AUTO. */
+  /** TIE_BREAKER_MODE_UNSPECIFIED - Defaults to AUTO. */
   TIE_BREAKER_MODE_UNSPECIFIED: 0,
   /** TIE_BREAKER_MODE_AUTO - One, where the number of diskful replicas is even. */
   TIE_BREAKER_MODE_AUTO: 1,
@@ -250,15 +250,15 @@ export function tieBreakerModeToJSON(object: TieBreakerMode): string {
   }
 }
 
-/** Where a copy stands in the queue. */
+/** State of a resync. */
 export const ResyncState = {
   /** RESYNC_STATE_UNSPECIFIED - Not set. */
   RESYNC_STATE_UNSPECIFIED: 0,
   /** RESYNC_STATE_RUNNING - Data is being copied. */
   RESYNC_STATE_RUNNING: 1,
-  /** RESYNC_STATE_WAITING - Waits for its turn. */
+  /** RESYNC_STATE_WAITING - Queued. */
   RESYNC_STATE_WAITING: 2,
-  /** RESYNC_STATE_PAUSED - Held by an operator. */
+  /** RESYNC_STATE_PAUSED - Paused by an administrator. */
   RESYNC_STATE_PAUSED: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -312,18 +312,15 @@ export function resyncStateToJSON(object: ResyncState): string {
 
 /** How the volumes of a class are replicated. */
 export interface ReplicationPolicy {
-  /**
-   * Whether volumes with a single replica are replicated devices too, so that they can move and get
-   * further replicas.
-   */
+  /** Whether single-replica volumes also use DRBD, so that they can move online and gain replicas. */
   always: boolean;
-  /** When a write counts as done. */
+  /** DRBD protocol, which defines when a write completes. */
   protocol: ReplicationProtocol;
-  /** Whether a majority is needed to write. */
+  /** Whether writes require quorum. */
   quorum: QuorumMode;
   /** What happens to writes without quorum. */
   onNoQuorum: NoQuorumPolicy;
-  /** Options of DRBD by section and name, such as "net.ping-int"; checked by the hosts' own tools. */
+  /** Options of DRBD by section and name, such as "net.ping-int"; checked by the nodes' own tools. */
   options: { [key: string]: string };
   /** Whether volumes get a tie-breaker unless they say otherwise. */
   tieBreakerMode: TieBreakerMode;
@@ -334,25 +331,25 @@ export interface ReplicationPolicy_OptionsEntry {
   value: string;
 }
 
-/** How one host sees its replicated device, in DRBD's words. */
+/** DRBD state of a volume on one node. */
 export interface ReplicationState {
   /** "Primary" or "Secondary". */
   role: string;
   /** State of the local disk: "UpToDate", "Inconsistent", "Outdated", "Diskless", and others. */
   disk: string;
-  /** Why writes are held back: "user", "quorum", "no-data", "fencing"; empty if they are not. */
+  /** Why I/O is suspended: "user", "quorum", "no-data", "fencing"; empty if it is not. */
   suspended: string[];
-  /** Whether enough hosts are connected; absent where DRBD knows no quorum. */
+  /** Whether the node has quorum; absent if its DRBD lacks quorum support. */
   quorum?:
     | boolean
     | undefined;
-  /** The other hosts. */
+  /** DRBD peers. */
   peers: PeerState[];
 }
 
-/** How one host sees the replica of another. */
+/** DRBD state of a peer, as seen from one node. */
 export interface PeerState {
-  /** The other host. */
+  /** The other node. */
   node: string;
   /** State of the connection, such as "Connected". */
   connection: string;
@@ -361,15 +358,15 @@ export interface PeerState {
   /** State of its disk, such as "UpToDate". */
   disk: string;
   /**
-   * What goes on between the two: "Established", "SyncSource", "SyncTarget", "PausedSyncS",
-   * "VerifyS", "Off", and others.
+   * Replication state: "Established", "SyncSource", "SyncTarget", "PausedSyncS", "VerifyS", "Off",
+   * and others.
    */
   replication: string;
   /** Bytes that differ, as far as is known. */
   outOfSyncBytes: bigint;
 }
 
-/** What replication on a host can do. */
+/** DRBD capabilities of a node. */
 export interface NodeReplication {
   /** IP address for replication. */
   address: string;
@@ -377,39 +374,39 @@ export interface NodeReplication {
   moduleVersion: string;
   /** Version of the tools, such as "9.22.0". */
   toolsVersion: string;
-  /** Most hosts that can have the data of one volume. */
+  /** Maximum number of diskful replicas per volume. */
   maximumReplicas: number;
-  /** Whether there are quorum, tie-breakers and replicas without data. */
+  /** Whether quorum, tie-breakers and diskless clients are supported. */
   quorum: boolean;
-  /** What is limited on this host, and why. */
+  /** What is limited on this node, and why. */
   limits: string[];
 }
 
-/** How the cluster cares for replicas by itself. */
+/** Settings for automatic replica replacement and resyncs. */
 export interface ReplicationSettings {
   /** Whether lost replicas are replaced. */
   heal: boolean;
-  /** How long a host has to be gone before its replicas are replaced, in milliseconds. */
+  /** How long a node must be offline before its replicas are replaced, in milliseconds. */
   healAfterMs: bigint;
-  /** Nothing is replaced while more than this part of all hosts is gone, in hundredths. */
+  /** Replacement pauses while more than this percentage of nodes is offline. */
   healMaximumOfflinePercent: number;
-  /** Most copies under way at once on one host; 0 means 2. */
+  /** Maximum concurrent resyncs per node; 0 means 2. */
   resyncsPerNode: number;
-  /** Whether no copy goes on. */
+  /** Whether all resyncs are paused. */
   resyncPaused: boolean;
-  /** Whether pools whose disks are about to fail are emptied. */
+  /** Whether pools on failing disks are evacuated automatically. */
   evacuateFailingDisks: boolean;
 }
 
-/** A replica that is being made equal, or waits for that. */
+/** A running or queued resync. */
 export interface Resync {
   /** Volume. */
   volume: string;
-  /** Host that gets the data. */
+  /** Resync target. */
   toNode: string;
-  /** Host that has it. */
+  /** Resync source. */
   fromNode: string;
-  /** Where it stands. */
+  /** State of the resync. */
   state: ResyncState;
   /** Bytes still to copy. */
   remainingBytes: bigint;
@@ -419,17 +416,17 @@ export interface Resync {
   expectedAt?:
     | Date
     | undefined;
-  /** Larger ones go first; 0 unless set. */
+  /** Priority; higher values go first. Defaults to 0. */
   priority: number;
 }
 
-/** Nothing further. */
+/** No fields. */
 export interface GetReplicationSettingsRequest {
 }
 
 /** The settings. */
 export interface GetReplicationSettingsResponse {
-  /** As they are. */
+  /** Current settings. */
   settings: ReplicationSettings | undefined;
 }
 
@@ -439,63 +436,66 @@ export interface UpdateReplicationSettingsRequest {
   heal?:
     | boolean
     | undefined;
-  /** How long a host has to be gone, in milliseconds; at least 60000. */
+  /**
+   * How long a node must be offline before its replicas are replaced, in milliseconds; at least
+   * 60000.
+   */
   healAfterMs?:
     | bigint
     | undefined;
-  /** Part of the hosts that may be gone, in hundredths. */
+  /** Replacement pauses while more than this percentage of nodes is offline. */
   healMaximumOfflinePercent?:
     | number
     | undefined;
-  /** Most copies at once on one host, 1 to 64. */
+  /** Maximum concurrent resyncs per node, 1 to 64. */
   resyncsPerNode?:
     | number
     | undefined;
-  /** Whether no copy goes on. */
+  /** Whether all resyncs are paused. */
   resyncPaused?:
     | boolean
     | undefined;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
-  /** Whether pools whose disks are about to fail are emptied. */
+  /** Whether pools on failing disks are evacuated automatically. */
   evacuateFailingDisks?: boolean | undefined;
 }
 
 /** The settings after the change. */
 export interface UpdateReplicationSettingsResponse {
-  /** As they are now. */
+  /** Updated settings. */
   settings: ReplicationSettings | undefined;
 }
 
-/** Nothing further. */
+/** No fields. */
 export interface ListResyncsRequest {
 }
 
 /** The queue. */
 export interface ListResyncsResponse {
-  /** In the order in which they go. */
+  /** Resyncs in queue order. */
   resyncs: Resync[];
-  /** Bytes still to copy in all. */
+  /** Bytes still to copy in total. */
   remainingBytes: bigint;
 }
 
 /** A change of the queue. */
 export interface UpdateResyncRequest {
-  /** Volume whose copies are meant. */
+  /** Name of the volume. */
   volume: string;
-  /** Whether they are held; absent leaves it. */
+  /** Whether its resyncs are paused; unchanged if absent. */
   paused?:
     | boolean
     | undefined;
-  /** Place in the queue, larger ones first; absent leaves it. */
+  /** Place in the queue, larger ones first; unchanged if absent. */
   priority?:
     | number
     | undefined;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** Nothing further. */
+/** No fields. */
 export interface UpdateResyncResponse {
 }
 
@@ -2347,10 +2347,10 @@ export const UpdateResyncResponse: MessageFns<UpdateResyncResponse> = {
   },
 };
 
-/** The queue of copies, and how the cluster cares for replicas. */
+/** The resync queue and the replica replacement settings. */
 export type ReplicationServiceService = typeof ReplicationServiceService;
 export const ReplicationServiceService = {
-  /** Returns how the cluster cares for replicas. */
+  /** Returns the replication settings. */
   getReplicationSettings: {
     path: "/keelson.v1.ReplicationService/GetReplicationSettings" as const,
     requestStream: false as const,
@@ -2363,7 +2363,7 @@ export const ReplicationServiceService = {
     responseDeserialize: (value: Buffer): GetReplicationSettingsResponse =>
       GetReplicationSettingsResponse.decode(value),
   },
-  /** Changes it; fields left out stay. */
+  /** Updates the replication settings; omitted fields are unchanged. */
   updateReplicationSettings: {
     path: "/keelson.v1.ReplicationService/UpdateReplicationSettings" as const,
     requestStream: false as const,
@@ -2377,7 +2377,7 @@ export const ReplicationServiceService = {
     responseDeserialize: (value: Buffer): UpdateReplicationSettingsResponse =>
       UpdateReplicationSettingsResponse.decode(value),
   },
-  /** Lists what is being copied or waits for that, in the order of the queue. */
+  /** Lists running and queued resyncs in queue order. */
   listResyncs: {
     path: "/keelson.v1.ReplicationService/ListResyncs" as const,
     requestStream: false as const,
@@ -2387,7 +2387,7 @@ export const ReplicationServiceService = {
     responseSerialize: (value: ListResyncsResponse): Buffer => Buffer.from(ListResyncsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListResyncsResponse => ListResyncsResponse.decode(value),
   },
-  /** Holds the copies of a volume, lets them go on, or changes their place in the queue. */
+  /** Pauses, resumes or prioritizes a volume's resyncs. */
   updateResync: {
     path: "/keelson.v1.ReplicationService/UpdateResync" as const,
     requestStream: false as const,
@@ -2401,18 +2401,18 @@ export const ReplicationServiceService = {
 } as const;
 
 export interface ReplicationServiceServer extends UntypedServiceImplementation {
-  /** Returns how the cluster cares for replicas. */
+  /** Returns the replication settings. */
   getReplicationSettings: handleUnaryCall<GetReplicationSettingsRequest, GetReplicationSettingsResponse>;
-  /** Changes it; fields left out stay. */
+  /** Updates the replication settings; omitted fields are unchanged. */
   updateReplicationSettings: handleUnaryCall<UpdateReplicationSettingsRequest, UpdateReplicationSettingsResponse>;
-  /** Lists what is being copied or waits for that, in the order of the queue. */
+  /** Lists running and queued resyncs in queue order. */
   listResyncs: handleUnaryCall<ListResyncsRequest, ListResyncsResponse>;
-  /** Holds the copies of a volume, lets them go on, or changes their place in the queue. */
+  /** Pauses, resumes or prioritizes a volume's resyncs. */
   updateResync: handleUnaryCall<UpdateResyncRequest, UpdateResyncResponse>;
 }
 
 export interface ReplicationServiceClient extends Client {
-  /** Returns how the cluster cares for replicas. */
+  /** Returns the replication settings. */
   getReplicationSettings(
     request: GetReplicationSettingsRequest,
     callback: (error: ServiceError | null, response: GetReplicationSettingsResponse) => void,
@@ -2428,7 +2428,7 @@ export interface ReplicationServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetReplicationSettingsResponse) => void,
   ): ClientUnaryCall;
-  /** Changes it; fields left out stay. */
+  /** Updates the replication settings; omitted fields are unchanged. */
   updateReplicationSettings(
     request: UpdateReplicationSettingsRequest,
     callback: (error: ServiceError | null, response: UpdateReplicationSettingsResponse) => void,
@@ -2444,7 +2444,7 @@ export interface ReplicationServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UpdateReplicationSettingsResponse) => void,
   ): ClientUnaryCall;
-  /** Lists what is being copied or waits for that, in the order of the queue. */
+  /** Lists running and queued resyncs in queue order. */
   listResyncs(
     request: ListResyncsRequest,
     callback: (error: ServiceError | null, response: ListResyncsResponse) => void,
@@ -2460,7 +2460,7 @@ export interface ReplicationServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListResyncsResponse) => void,
   ): ClientUnaryCall;
-  /** Holds the copies of a volume, lets them go on, or changes their place in the queue. */
+  /** Pauses, resumes or prioritizes a volume's resyncs. */
   updateResync(
     request: UpdateResyncRequest,
     callback: (error: ServiceError | null, response: UpdateResyncResponse) => void,

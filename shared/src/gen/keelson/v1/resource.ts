@@ -26,24 +26,21 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/resource.proto";
 
-/** What can be done to resources of every kind in one way. */
+/** Methods shared by all resource kinds. */
 
 /** Labels to change. */
 export interface UpdateLabelsRequest {
-  /**
-   * What it is, as on the command line: "node", "pool", "class", "profile", "volume", "snapshot" or
-   * "vm".
-   */
+  /** Resource kind as in the CLI: "node", "pool", "class", "profile", "volume", "snapshot" or "vm". */
   kind: string;
-  /** Its name; of a pool "host/name", or the name alone if one host has such a pool. */
+  /** Resource name. For a pool, "node/name" unless the name is unique. */
   name: string;
   /** Labels to set, whether they exist or not. */
   setLabels: { [key: string]: string };
-  /** Keys of labels to remove; one that is not there is no mistake. */
+  /** Label keys to remove; missing keys are ignored. */
   removeLabels: string[];
-  /** The version it was read at; 0 does not check. */
+  /** Resource version that the change is based on; 0 skips the check. */
   expectedResourceVersion: bigint;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -65,24 +62,24 @@ export interface UpdateLabelsResponse_LabelsEntry {
   value: string;
 }
 
-/** Which readings to return. */
+/** Which metrics to return. */
 export interface GetResourceReadingsRequest {
-  /** What it is, as on the command line: "node", "pool", "volume" or "vm". */
+  /** Resource kind as in the CLI: "node", "pool", "volume" or "vm". */
   kind: string;
-  /** Its name; of a pool "host/name", or the name alone if one host has such a pool. */
+  /** Resource name. For a pool, "node/name" unless the name is unique. */
   name: string;
-  /** Only readings with this in their name, such as "disks"; empty returns all. */
+  /** Only metrics with this in their name, such as "disks"; empty returns all. */
   nameFilter: string;
   /**
-   * How far back, in seconds, at most 35 days; 0 means an hour. Up to an hour has a value for each
-   * minute, up to a week for each quarter of an hour, more for every two hours.
+   * Time range in seconds, at most 35 days; 0 means an hour. The resolution is one minute up to an
+   * hour, 15 minutes up to a week, and two hours beyond.
    */
   periodSeconds: number;
 }
 
-/** Readings over time. */
+/** Metrics over time. */
 export interface GetResourceReadingsResponse {
-  /** In order of name; a time of which nothing is known has no points. */
+  /** Time series sorted by name; periods without data have no points. */
   series: ReadingSeries[];
   /** Time between two points, in seconds. */
   intervalSeconds: number;
@@ -1437,13 +1434,13 @@ export const RefusedCall: MessageFns<RefusedCall> = {
   },
 };
 
-/** What is the same for every kind of resource. */
+/** Methods shared by all resource kinds. */
 export type ResourceServiceService = typeof ResourceServiceService;
 export const ResourceServiceService = {
   /**
-   * Changes the labels of a resource. What rules of placement read in them holds for all that is
-   * placed from then on, and the condition Compliant tells of what is not as it should be any more.
-   * NOT_FOUND if there is none of that name, ABORTED if somebody else changed it since it was read.
+   * Changes a resource's labels. New placements use them; the Compliant condition reports existing
+   * placements that now violate a rule. NOT_FOUND for an unknown name, ABORTED if the resource was
+   * modified since it was read.
    */
   updateLabels: {
     path: "/keelson.v1.ResourceService/UpdateLabels" as const,
@@ -1456,8 +1453,8 @@ export const ResourceServiceService = {
     responseDeserialize: (value: Buffer): UpdateLabelsResponse => UpdateLabelsResponse.decode(value),
   },
   /**
-   * Returns what was measured of a host, a pool, a volume or a machine over the last weeks. NOT_FOUND if
-   * there is none of that name; one that had the name before has no part in it.
+   * Returns the metrics history of a node, pool, volume or VM, excluding earlier resources of the
+   * same name. NOT_FOUND for an unknown name.
    */
   getResourceReadings: {
     path: "/keelson.v1.ResourceService/GetResourceReadings" as const,
@@ -1502,14 +1499,14 @@ export const ResourceServiceService = {
 
 export interface ResourceServiceServer extends UntypedServiceImplementation {
   /**
-   * Changes the labels of a resource. What rules of placement read in them holds for all that is
-   * placed from then on, and the condition Compliant tells of what is not as it should be any more.
-   * NOT_FOUND if there is none of that name, ABORTED if somebody else changed it since it was read.
+   * Changes a resource's labels. New placements use them; the Compliant condition reports existing
+   * placements that now violate a rule. NOT_FOUND for an unknown name, ABORTED if the resource was
+   * modified since it was read.
    */
   updateLabels: handleUnaryCall<UpdateLabelsRequest, UpdateLabelsResponse>;
   /**
-   * Returns what was measured of a host, a pool, a volume or a machine over the last weeks. NOT_FOUND if
-   * there is none of that name; one that had the name before has no part in it.
+   * Returns the metrics history of a node, pool, volume or VM, excluding earlier resources of the
+   * same name. NOT_FOUND for an unknown name.
    */
   getResourceReadings: handleUnaryCall<GetResourceReadingsRequest, GetResourceReadingsResponse>;
   /**
@@ -1527,9 +1524,9 @@ export interface ResourceServiceServer extends UntypedServiceImplementation {
 
 export interface ResourceServiceClient extends Client {
   /**
-   * Changes the labels of a resource. What rules of placement read in them holds for all that is
-   * placed from then on, and the condition Compliant tells of what is not as it should be any more.
-   * NOT_FOUND if there is none of that name, ABORTED if somebody else changed it since it was read.
+   * Changes a resource's labels. New placements use them; the Compliant condition reports existing
+   * placements that now violate a rule. NOT_FOUND for an unknown name, ABORTED if the resource was
+   * modified since it was read.
    */
   updateLabels(
     request: UpdateLabelsRequest,
@@ -1547,8 +1544,8 @@ export interface ResourceServiceClient extends Client {
     callback: (error: ServiceError | null, response: UpdateLabelsResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Returns what was measured of a host, a pool, a volume or a machine over the last weeks. NOT_FOUND if
-   * there is none of that name; one that had the name before has no part in it.
+   * Returns the metrics history of a node, pool, volume or VM, excluding earlier resources of the
+   * same name. NOT_FOUND for an unknown name.
    */
   getResourceReadings(
     request: GetResourceReadingsRequest,

@@ -27,77 +27,74 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/router.proto";
 
-/** Routers: between networks, and out of the cluster. */
+/** Routers, NAT gateways and floating IPs. */
 
 /**
- * Lets the machines of some networks reach each other and, by one host, what is outside. Each host
- * routes for its own machines.
+ * A distributed router between networks, with an optional NAT gateway on one node. Each node routes
+ * for its own VMs.
  */
 export interface Router {
-  /** Identity. */
+  /** Resource metadata. */
   meta:
     | ObjectMeta
     | undefined;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | RouterSpec
     | undefined;
-  /** What there is. */
+  /** Observed state. */
   status: RouterStatus | undefined;
 }
 
-/** What is wanted of a router. */
+/** Desired state of a router. */
 export interface RouterSpec {
   /**
-   * Networks in tunnels, at most 64. It answers at the gateways of their subnets; a network is in one
-   * router at most.
+   * Attached overlay networks, at most 64. The router uses their subnets' gateway addresses. A
+   * network can have only one router.
    */
   networks: string[];
-  /** The way out; absent for none. */
+  /** NAT gateway; absent for none. */
   exit?:
     | RouterExit
     | undefined;
   /**
-   * Other routers, at most 16, also those of other tenants. The networks of both reach each other as
-   * soon as each router names the other.
+   * Up to 16 routers to peer with, including those of other tenants. Peering takes effect once both
+   * routers name each other.
    */
   peers: string[];
 }
 
-/** A way out of the cluster, for IPv4. */
+/** An IPv4 NAT gateway to an external network. */
 export interface RouterExit {
-  /** VLAN or flat network that leads there. The gateway of its subnet is the next hop. */
+  /** External VLAN or flat network. Its subnet's gateway is the next hop. */
   network: string;
-  /**
-   * Whether packets keep the addresses of their machines; otherwise they leave with that of the
-   * router, unless their machine has one outside.
-   */
+  /** Disables SNAT. Otherwise outbound traffic uses the VM's floating IP or the router's address. */
   keepSources: boolean;
-  /** Addresses outside that belong to single machines, at most 1000. */
+  /** Floating IPs, at most 1000. */
   floatingAddresses: FloatingAddress[];
 }
 
-/** An address outside that leads to a machine. */
+/** A floating IP: an external address mapped to a VM. */
 export interface FloatingAddress {
-  /** Machine with an interface in one of the networks. */
+  /** VM with an interface in one of the networks. */
   virtualMachine: string;
-  /** Address in the subnet of the exit's network; empty lets the coordinator choose. */
+  /** Address in the external network's subnet; empty allocates one. */
   address: string;
 }
 
-/** What there is of a router. */
+/** Observed state of a router. */
 export interface RouterStatus {
-  /** Whether the hosts have it. */
+  /** Whether the router is set up on its nodes. */
   phase: NetworkPhase;
-  /** Why it is not as wanted, or what it lacks. */
+  /** Description of the current problem, if any. */
   message: string;
-  /** The host that packets leave by; empty without an exit, or without a host for it. */
+  /** Gateway node; empty if there is no NAT gateway or no eligible node. */
   exitNode: string;
-  /** Its address outside; empty without an exit. */
+  /** External address; empty without a NAT gateway. */
   exitAddress: string;
-  /** Addresses outside with the machines that they lead to. */
+  /** Assigned floating IPs. */
   floatingAddresses: FloatingAddress[];
-  /** Routers that it names as peers and that name it, in order of name. */
+  /** Routers with which peering is established, sorted by name. */
   connectedPeers: string[];
 }
 
@@ -105,15 +102,15 @@ export interface RouterStatus {
 export interface CreateRouterRequest {
   /** Name. */
   name: string;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | RouterSpec
     | undefined;
   /** Labels. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
-  /** Tenant that owns it; empty for the operator. */
+  /** Tenant that owns it; empty for no tenant. */
   tenant: string;
 }
 
@@ -130,15 +127,15 @@ export interface CreateRouterResponse {
 
 /** A router to change. */
 export interface UpdateRouterRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
   /** The whole new spec. */
   spec:
     | RouterSpec
     | undefined;
-  /** The version it was read at; 0 does not check. */
+  /** Resource version that the change is based on; 0 skips the check. */
   expectedResourceVersion: bigint;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -152,27 +149,27 @@ export interface UpdateRouterResponse {
 export interface ListRoutersRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
   /** Only routers of this tenant; empty selects all. */
   tenant: string;
   /**
-   * Conditions on fields, such as "meta.tenant=shop"; common.proto says how they are written. All
-   * have to hold.
+   * Conditions on fields, such as "meta.tenant=shop"; see common.proto for the syntax. All must
+   * match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
@@ -184,13 +181,13 @@ export interface ListRoutersResponse {
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which router to return. */
 export interface GetRouterRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
@@ -200,7 +197,7 @@ export interface GetRouterResponse {
   router: Router | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchRoutersRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -208,29 +205,29 @@ export interface WatchRoutersRequest {
   resourceVersion: bigint;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchRoutersResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The router; absent in a bookmark. */
   router:
     | Router
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
 /** Which router to delete. */
 export interface DeleteRouterRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** What is deleted. */
+/** The deleted resource. */
 export interface DeleteRouterResponse {
-  /** The router as long as hosts have to let go of it. */
+  /** The router, until all nodes have removed it. */
   router: Router | undefined;
 }
 
@@ -2219,7 +2216,7 @@ export const RouterServiceService = {
       Buffer.from(CreateRouterResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateRouterResponse => CreateRouterResponse.decode(value),
   },
-  /** Replaces the spec. ABORTED if somebody else changed the router since it was read. */
+  /** Replaces the spec. ABORTED if the router was modified since it was read. */
   updateRouter: {
     path: "/keelson.v1.RouterService/UpdateRouter" as const,
     requestStream: false as const,
@@ -2277,7 +2274,7 @@ export const RouterServiceService = {
 export interface RouterServiceServer extends UntypedServiceImplementation {
   /** Creates a router; idempotent by name for the same parameters, ALREADY_EXISTS for others. */
   createRouter: handleUnaryCall<CreateRouterRequest, CreateRouterResponse>;
-  /** Replaces the spec. ABORTED if somebody else changed the router since it was read. */
+  /** Replaces the spec. ABORTED if the router was modified since it was read. */
   updateRouter: handleUnaryCall<UpdateRouterRequest, UpdateRouterResponse>;
   /** Lists routers in order of name. */
   listRouters: handleUnaryCall<ListRoutersRequest, ListRoutersResponse>;
@@ -2306,7 +2303,7 @@ export interface RouterServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateRouterResponse) => void,
   ): ClientUnaryCall;
-  /** Replaces the spec. ABORTED if somebody else changed the router since it was read. */
+  /** Replaces the spec. ABORTED if the router was modified since it was read. */
   updateRouter(
     request: UpdateRouterRequest,
     callback: (error: ServiceError | null, response: UpdateRouterResponse) => void,

@@ -26,15 +26,15 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/security_group.proto";
 
-/** Security groups: what may reach machines, and what they may reach. */
+/** Security groups: stateful firewall rules for VMs. */
 
-/** Which way, seen from the machine. Answers to what was let through always pass. */
+/** Traffic direction, from the VM's point of view. Replies to allowed traffic always pass. */
 export const TrafficDirection = {
-  /** TRAFFIC_DIRECTION_UNSPECIFIED - Means INGRESS. */
+  /** TRAFFIC_DIRECTION_UNSPECIFIED - Defaults to INGRESS. */
   TRAFFIC_DIRECTION_UNSPECIFIED: 0,
-  /** TRAFFIC_DIRECTION_INGRESS - To the machine. */
+  /** TRAFFIC_DIRECTION_INGRESS - To the VM. */
   TRAFFIC_DIRECTION_INGRESS: 1,
-  /** TRAFFIC_DIRECTION_EGRESS - From the machine. */
+  /** TRAFFIC_DIRECTION_EGRESS - From the VM. */
   TRAFFIC_DIRECTION_EGRESS: 2,
   UNRECOGNIZED: -1,
 } as const;
@@ -80,9 +80,9 @@ export function trafficDirectionToJSON(object: TrafficDirection): string {
   }
 }
 
-/** What packets carry. */
+/** IP protocol. */
 export const TrafficProtocol = {
-  /** TRAFFIC_PROTOCOL_UNSPECIFIED - Means ANY. */
+  /** TRAFFIC_PROTOCOL_UNSPECIFIED - Defaults to ANY. */
   TRAFFIC_PROTOCOL_UNSPECIFIED: 0,
   /** TRAFFIC_PROTOCOL_ANY - Anything. */
   TRAFFIC_PROTOCOL_ANY: 1,
@@ -149,50 +149,50 @@ export function trafficProtocolToJSON(object: TrafficProtocol): string {
 }
 
 /**
- * A firewall for machines of one tenant, in networks of Keelson's. A machine that is in a group
- * receives only what a rule of one of its groups lets in. It may send anything, until one of its
- * groups has a rule for EGRESS: then only what such a rule lets out.
+ * A firewall for one tenant's VMs on Keelson networks. Ingress to a member is denied unless a rule
+ * in one of its groups allows it. Egress is unrestricted until one of its groups has an EGRESS
+ * rule.
  */
 export interface SecurityGroup {
-  /** Identity. */
+  /** Resource metadata. */
   meta:
     | ObjectMeta
     | undefined;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | SecurityGroupSpec
     | undefined;
-  /** What there is. */
+  /** Observed state. */
   status: SecurityGroupStatus | undefined;
 }
 
-/** What is wanted of a security group. */
+/** Desired state of a security group. */
 export interface SecurityGroupSpec {
-  /** Its machines: those of its tenant whose labels match this Kubernetes selector; empty matches all. */
+  /** Label selector for the members among the tenant's VMs; empty matches all. */
   machineSelector: string;
-  /** What is let through, at most 64. */
+  /** Allow rules, at most 64. */
   rules: SecurityRule[];
 }
 
-/** Something that is let through. */
+/** A rule that allows traffic. */
 export interface SecurityRule {
-  /** Which way. */
+  /** Ingress or egress. */
   direction: TrafficDirection;
-  /** What. */
+  /** IP protocol. */
   protocol: TrafficProtocol;
-  /** TCP and UDP: the first port it is sent to; 0 for all. */
+  /** First TCP or UDP destination port; 0 for all ports. */
   fromPort: number;
-  /** The last of these ports; 0 for only that one. */
+  /** Last port of the range; 0 for a single port. */
   toPort: number;
-  /** Addresses at the other end, such as "10.0.0.0/8"; with `groups` empty, too, anybody. */
+  /** Remote CIDRs, such as "10.0.0.0/8". If `groups` is empty too, any address matches. */
   cidrs: string[];
-  /** Security groups of the same tenant whose machines may be at the other end. */
+  /** Remote security groups, of the same tenant. */
   groups: string[];
 }
 
-/** What there is of a security group. */
+/** Observed state of a security group. */
 export interface SecurityGroupStatus {
-  /** Machines that it holds for. */
+  /** Number of member VMs. */
   machineCount: number;
 }
 
@@ -200,15 +200,15 @@ export interface SecurityGroupStatus {
 export interface CreateSecurityGroupRequest {
   /** Name. */
   name: string;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | SecurityGroupSpec
     | undefined;
   /** Labels. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
-  /** Tenant that owns it; empty for the operator. */
+  /** Tenant that owns it; empty for no tenant. */
   tenant: string;
 }
 
@@ -225,15 +225,15 @@ export interface CreateSecurityGroupResponse {
 
 /** A security group to change. */
 export interface UpdateSecurityGroupRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
   /** The whole new spec. */
   spec:
     | SecurityGroupSpec
     | undefined;
-  /** The version it was read at; 0 does not check. */
+  /** Resource version that the change is based on; 0 skips the check. */
   expectedResourceVersion: bigint;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -247,27 +247,27 @@ export interface UpdateSecurityGroupResponse {
 export interface ListSecurityGroupsRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
   /** Only security groups of this tenant; empty selects all. */
   tenant: string;
   /**
-   * Conditions on fields, such as "meta.tenant=shop"; common.proto says how they are written. All
-   * have to hold.
+   * Conditions on fields, such as "meta.tenant=shop"; see common.proto for the syntax. All must
+   * match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
@@ -279,13 +279,13 @@ export interface ListSecurityGroupsResponse {
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which security group to return. */
 export interface GetSecurityGroupRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
@@ -295,7 +295,7 @@ export interface GetSecurityGroupResponse {
   securityGroup: SecurityGroup | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchSecurityGroupsRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -303,29 +303,29 @@ export interface WatchSecurityGroupsRequest {
   resourceVersion: bigint;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchSecurityGroupsResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The security group; absent in a bookmark. */
   securityGroup:
     | SecurityGroup
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
 /** Which security group to delete. */
 export interface DeleteSecurityGroupRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** What is deleted. */
+/** The deleted resource. */
 export interface DeleteSecurityGroupResponse {
-  /** The security group as long as hosts have to let go of it. */
+  /** The security group, until all nodes have removed it. */
   securityGroup: SecurityGroup | undefined;
 }
 
@@ -2202,7 +2202,7 @@ export const SecurityGroupServiceService = {
       Buffer.from(CreateSecurityGroupResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateSecurityGroupResponse => CreateSecurityGroupResponse.decode(value),
   },
-  /** Replaces the spec. ABORTED if somebody else changed the security group since it was read. */
+  /** Replaces the spec. ABORTED if the security group was modified since it was read. */
   updateSecurityGroup: {
     path: "/keelson.v1.SecurityGroupService/UpdateSecurityGroup" as const,
     requestStream: false as const,
@@ -2267,7 +2267,7 @@ export const SecurityGroupServiceService = {
 export interface SecurityGroupServiceServer extends UntypedServiceImplementation {
   /** Creates a security group; idempotent by name for the same parameters, ALREADY_EXISTS for others. */
   createSecurityGroup: handleUnaryCall<CreateSecurityGroupRequest, CreateSecurityGroupResponse>;
-  /** Replaces the spec. ABORTED if somebody else changed the security group since it was read. */
+  /** Replaces the spec. ABORTED if the security group was modified since it was read. */
   updateSecurityGroup: handleUnaryCall<UpdateSecurityGroupRequest, UpdateSecurityGroupResponse>;
   /** Lists security groups in order of name. */
   listSecurityGroups: handleUnaryCall<ListSecurityGroupsRequest, ListSecurityGroupsResponse>;
@@ -2296,7 +2296,7 @@ export interface SecurityGroupServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateSecurityGroupResponse) => void,
   ): ClientUnaryCall;
-  /** Replaces the spec. ABORTED if somebody else changed the security group since it was read. */
+  /** Replaces the spec. ABORTED if the security group was modified since it was read. */
   updateSecurityGroup(
     request: UpdateSecurityGroupRequest,
     callback: (error: ServiceError | null, response: UpdateSecurityGroupResponse) => void,

@@ -29,7 +29,7 @@ export const protobufFileName = "keelson/v1/snapshot.proto";
 
 /** Snapshots of volumes. */
 
-/** Life of a snapshot. */
+/** Lifecycle phase of a snapshot. */
 export const SnapshotPhase = {
   /** SNAPSHOT_PHASE_UNSPECIFIED - Not set. */
   SNAPSHOT_PHASE_UNSPECIFIED: 0,
@@ -39,7 +39,7 @@ export const SnapshotPhase = {
   SNAPSHOT_PHASE_READY: 2,
   /** SNAPSHOT_PHASE_FAILED - Could not be taken, see status. Next: Pending (tried again), Deleting. */
   SNAPSHOT_PHASE_FAILED: 3,
-  /** SNAPSHOT_PHASE_DELETING - Being taken away. Next: gone. */
+  /** SNAPSHOT_PHASE_DELETING - Being deleted. */
   SNAPSHOT_PHASE_DELETING: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -152,17 +152,17 @@ export function snapshotMethodToJSON(object: SnapshotMethod): string {
   }
 }
 
-/** Where the taking of a moment stands. */
+/** Stage of a coordinated snapshot. */
 export const SnapshotStage = {
   /** SNAPSHOT_STAGE_UNSPECIFIED - Not set. */
   SNAPSHOT_STAGE_UNSPECIFIED: 0,
-  /** SNAPSHOT_STAGE_HOLDING - Writes are being held back. Next: Taking. */
+  /** SNAPSHOT_STAGE_HOLDING - Writes are being suspended. Next: Taking. */
   SNAPSHOT_STAGE_HOLDING: 1,
-  /** SNAPSHOT_STAGE_TAKING - Every host takes its snapshot. Next: Releasing. */
+  /** SNAPSHOT_STAGE_TAKING - Every node takes its snapshot. Next: Releasing. */
   SNAPSHOT_STAGE_TAKING: 2,
-  /** SNAPSHOT_STAGE_RELEASING - Writes go on again. Next: Taken, or the snapshots are given up if they did before. */
+  /** SNAPSHOT_STAGE_RELEASING - Writes are resuming. Next: Taken; the snapshots are discarded if writes resumed too early. */
   SNAPSHOT_STAGE_RELEASING: 3,
-  /** SNAPSHOT_STAGE_TAKEN - All are of one moment. Final. */
+  /** SNAPSHOT_STAGE_TAKEN - All snapshots are from the same point in time. Final. */
   SNAPSHOT_STAGE_TAKEN: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -220,29 +220,29 @@ export function snapshotStageToJSON(object: SnapshotStage): string {
   }
 }
 
-/** A point in time of a volume. */
+/** A point-in-time snapshot of a volume. */
 export interface Snapshot {
-  /** Identity. */
+  /** Resource metadata. */
   meta:
     | ObjectMeta
     | undefined;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | SnapshotSpec
     | undefined;
-  /** What was made. */
+  /** Observed state. */
   status: SnapshotStatus | undefined;
 }
 
-/** What is wanted of a snapshot. */
+/** Desired state of a snapshot. */
 export interface SnapshotSpec {
   /** Name of the volume. */
   volume: string;
 }
 
-/** What was made. */
+/** Observed state. */
 export interface SnapshotStatus {
-  /** Life of the snapshot. */
+  /** Lifecycle phase of the snapshot. */
   phase: SnapshotPhase;
   /** "Ready" and its reason. */
   conditions: Condition[];
@@ -250,7 +250,7 @@ export interface SnapshotStatus {
   replicas: SnapshotReplica[];
   /** Size of the volume when it was taken, in bytes. */
   sizeBytes: bigint;
-  /** The moment it shares with others; absent where one host takes it by itself. */
+  /** Consistency group; absent if one node takes the snapshot alone. */
   moment?:
     | SnapshotMoment
     | undefined;
@@ -258,15 +258,15 @@ export interface SnapshotStatus {
   contentUid: string;
 }
 
-/** One moment, the same for several replicas and volumes: writes are held back while it is taken. */
+/** A consistency group: snapshots of several replicas or volumes, taken while writes are suspended. */
 export interface SnapshotMoment {
   /** UUID. */
   uid: string;
-  /** Where it stands. */
+  /** Current stage. */
   stage: SnapshotStage;
-  /** Names of all snapshots of the moment. */
+  /** Names of all snapshots in the group. */
   snapshots: string[];
-  /** Hosts that hold writes back, by name, with how long they did in milliseconds; 0 while they do. */
+  /** How long each node suspended writes, in milliseconds; 0 while they are still suspended. */
   heldMs: { [key: string]: bigint };
   /** Primary nodes whose kernel confirmed that I/O stayed suspended while the snapshots were taken. */
   confirmedNodes: string[];
@@ -282,13 +282,13 @@ export interface SnapshotMoment_HeldMsEntry {
   value: bigint;
 }
 
-/** A snapshot on one host. */
+/** A snapshot on one node. */
 export interface SnapshotReplica {
-  /** Host. */
+  /** Node. */
   node: string;
-  /** Pool on that host. */
+  /** Pool on that node. */
   pool: string;
-  /** Life on that host. */
+  /** Lifecycle phase on that node. */
   phase: SnapshotPhase;
   /** How the data was kept; not set until it was taken, and kept when the data is lost. */
   method: SnapshotMethod;
@@ -296,7 +296,7 @@ export interface SnapshotReplica {
   allocatedBytes: bigint;
   /** Bytes copied so far while Pending; 0 for reflinks. */
   copiedBytes: bigint;
-  /** What the host says, when it is not well. */
+  /** Problem reported by the node, if any. */
   message: string;
   /** Operation that is transferring this copy. The copy cannot be restored while this is set. */
   transferOperation?: string | undefined;
@@ -304,13 +304,13 @@ export interface SnapshotReplica {
 
 /** Volumes to take snapshots of. */
 export interface CreateSnapshotGroupRequest {
-  /** Begin of the names: each snapshot is called "<name>-<volume>". */
+  /** Name prefix: each snapshot is named "<name>-<volume>". */
   name: string;
   /** Volumes, 2 to 16. */
   volumes: string[];
   /** Labels of each. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -327,15 +327,15 @@ export interface CreateSnapshotGroupResponse {
   operation: string;
 }
 
-/** The snapshot to return to. */
+/** The snapshot to roll back to. */
 export interface RollbackSnapshotRequest {
-  /** Its name. */
+  /** Resource name. */
   snapshot: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** The volume on its way back. */
+/** The volume being rolled back. */
 export interface RollbackSnapshotResponse {
   /** The volume. */
   volume:
@@ -353,7 +353,7 @@ export interface CreateSnapshotRequest {
   volume: string;
   /** Labels. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -376,27 +376,27 @@ export interface CreateSnapshotResponse {
 export interface ListSnapshotsRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
   /** Only snapshots of this volume; empty selects all. */
   volume: string;
   /**
-   * Conditions on fields, such as "status.phase=Degraded|Failed"; common.proto says how they are
-   * written. All have to hold.
+   * Conditions on fields, such as "status.phase=Degraded|Failed"; see common.proto for the syntax.
+   * All must match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
@@ -408,13 +408,13 @@ export interface ListSnapshotsResponse {
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which snapshot to return. */
 export interface GetSnapshotRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
@@ -424,7 +424,7 @@ export interface GetSnapshotResponse {
   snapshot: Snapshot | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchSnapshotsRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -432,19 +432,19 @@ export interface WatchSnapshotsRequest {
   resourceVersion: bigint;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchSnapshotsResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The snapshot; absent in a bookmark. */
   snapshot:
     | Snapshot
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
-/** A snapshot to make a volume of. */
+/** A snapshot to restore to a new volume. */
 export interface RestoreSnapshotRequest {
   /** Name of the snapshot. */
   snapshot: string;
@@ -454,15 +454,15 @@ export interface RestoreSnapshotRequest {
   sizeBytes: bigint;
   /** Labels of the new volume. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
   /** Class of the new volume; empty takes that of the volume. */
   storageClass: string;
-  /** Copies of the new volume; 0 takes as many as the class says, without one the snapshot's. */
+  /** Number of replicas; 0 uses the class's number, or else the snapshot's. */
   replicas: number;
   /** Tenant that owns the new volume; empty takes the snapshot's. */
   tenant: string;
-  /** Claim of Kubernetes that it is made for, as in CreateVolumeRequest. */
+  /** PersistentVolumeClaim of the new volume, as in CreateVolumeRequest. */
   kubernetes?: KubernetesObject | undefined;
 }
 
@@ -483,13 +483,13 @@ export interface RestoreSnapshotResponse {
 
 /** Which snapshot to delete. */
 export interface DeleteSnapshotRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** The snapshot on its way out. */
+/** The snapshot being deleted. */
 export interface DeleteSnapshotResponse {
   /** The snapshot, phase Deleting. */
   snapshot: Snapshot | undefined;
@@ -3518,7 +3518,7 @@ export const SnapshotServiceService = {
       Buffer.from(WatchSnapshotsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchSnapshotsResponse => WatchSnapshotsResponse.decode(value),
   },
-  /** Makes a new volume with the snapshot's data, on the snapshot's hosts. */
+  /** Creates a new volume with the snapshot's data, on the snapshot's nodes. */
   restoreSnapshot: {
     path: "/keelson.v1.SnapshotService/RestoreSnapshot" as const,
     requestStream: false as const,
@@ -3542,7 +3542,7 @@ export const SnapshotServiceService = {
       Buffer.from(DeleteSnapshotResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteSnapshotResponse => DeleteSnapshotResponse.decode(value),
   },
-  /** Takes snapshots of several volumes at one moment. */
+  /** Takes consistent point-in-time snapshots of several volumes. */
   createSnapshotGroup: {
     path: "/keelson.v1.SnapshotService/CreateSnapshotGroup" as const,
     requestStream: false as const,
@@ -3554,7 +3554,7 @@ export const SnapshotServiceService = {
       Buffer.from(CreateSnapshotGroupResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateSnapshotGroupResponse => CreateSnapshotGroupResponse.decode(value),
   },
-  /** Returns a volume to a snapshot of it. FAILED_PRECONDITION while it is attached. */
+  /** Rolls a volume back to one of its snapshots. FAILED_PRECONDITION while it is attached. */
   rollbackSnapshot: {
     path: "/keelson.v1.SnapshotService/RollbackSnapshot" as const,
     requestStream: false as const,
@@ -3577,13 +3577,13 @@ export interface SnapshotServiceServer extends UntypedServiceImplementation {
   getSnapshot: handleUnaryCall<GetSnapshotRequest, GetSnapshotResponse>;
   /** Streams snapshots and their changes. */
   watchSnapshots: handleServerStreamingCall<WatchSnapshotsRequest, WatchSnapshotsResponse>;
-  /** Makes a new volume with the snapshot's data, on the snapshot's hosts. */
+  /** Creates a new volume with the snapshot's data, on the snapshot's nodes. */
   restoreSnapshot: handleUnaryCall<RestoreSnapshotRequest, RestoreSnapshotResponse>;
   /** Deletes a snapshot; FAILED_PRECONDITION while a restore reads it. */
   deleteSnapshot: handleUnaryCall<DeleteSnapshotRequest, DeleteSnapshotResponse>;
-  /** Takes snapshots of several volumes at one moment. */
+  /** Takes consistent point-in-time snapshots of several volumes. */
   createSnapshotGroup: handleUnaryCall<CreateSnapshotGroupRequest, CreateSnapshotGroupResponse>;
-  /** Returns a volume to a snapshot of it. FAILED_PRECONDITION while it is attached. */
+  /** Rolls a volume back to one of its snapshots. FAILED_PRECONDITION while it is attached. */
   rollbackSnapshot: handleUnaryCall<RollbackSnapshotRequest, RollbackSnapshotResponse>;
 }
 
@@ -3646,7 +3646,7 @@ export interface SnapshotServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchSnapshotsResponse>;
-  /** Makes a new volume with the snapshot's data, on the snapshot's hosts. */
+  /** Creates a new volume with the snapshot's data, on the snapshot's nodes. */
   restoreSnapshot(
     request: RestoreSnapshotRequest,
     callback: (error: ServiceError | null, response: RestoreSnapshotResponse) => void,
@@ -3678,7 +3678,7 @@ export interface SnapshotServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteSnapshotResponse) => void,
   ): ClientUnaryCall;
-  /** Takes snapshots of several volumes at one moment. */
+  /** Takes consistent point-in-time snapshots of several volumes. */
   createSnapshotGroup(
     request: CreateSnapshotGroupRequest,
     callback: (error: ServiceError | null, response: CreateSnapshotGroupResponse) => void,
@@ -3694,7 +3694,7 @@ export interface SnapshotServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateSnapshotGroupResponse) => void,
   ): ClientUnaryCall;
-  /** Returns a volume to a snapshot of it. FAILED_PRECONDITION while it is attached. */
+  /** Rolls a volume back to one of its snapshots. FAILED_PRECONDITION while it is attached. */
   rollbackSnapshot(
     request: RollbackSnapshotRequest,
     callback: (error: ServiceError | null, response: RollbackSnapshotResponse) => void,

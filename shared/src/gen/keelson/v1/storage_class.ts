@@ -30,15 +30,15 @@ export const protobufFileName = "keelson/v1/storage_class.proto";
 
 /** Storage classes: named sets of rules for volumes. */
 
-/** Rules for where replicas stand to each other. */
+/** How replicas are spread over failure domains. */
 export const FailureDomainMode = {
   /** FAILURE_DOMAIN_MODE_UNSPECIFIED - Not set. */
   FAILURE_DOMAIN_MODE_UNSPECIFIED: 0,
-  /** FAILURE_DOMAIN_MODE_DIFFERENT - Every replica in another domain; a host without the label is refused. */
+  /** FAILURE_DOMAIN_MODE_DIFFERENT - Every replica in another domain; a node without the label is refused. */
   FAILURE_DOMAIN_MODE_DIFFERENT: 1,
-  /** FAILURE_DOMAIN_MODE_PREFER_DIFFERENT - Different domains as far as there are any. */
+  /** FAILURE_DOMAIN_MODE_PREFER_DIFFERENT - Different domains where possible. */
   FAILURE_DOMAIN_MODE_PREFER_DIFFERENT: 2,
-  /** FAILURE_DOMAIN_MODE_SAME - All replicas in one domain; a host without the label is refused. */
+  /** FAILURE_DOMAIN_MODE_SAME - All replicas in one domain; a node without the label is refused. */
   FAILURE_DOMAIN_MODE_SAME: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -92,7 +92,7 @@ export function failureDomainModeToJSON(object: FailureDomainMode): string {
 
 /** A named set of rules, chosen by volumes. */
 export interface StorageClass {
-  /** Identity. */
+  /** Resource metadata. */
   meta:
     | ObjectMeta
     | undefined;
@@ -112,7 +112,7 @@ export interface StorageClassSpec {
   poolSelector: string;
   /** Node label that names failure domains; empty means topology.kubernetes.io/rack. */
   failureDomain: string;
-  /** How replicas stand to the domains; unset means PREFER_DIFFERENT. */
+  /** How replicas are spread over the domains; defaults to PREFER_DIFFERENT. */
   failureDomainMode: FailureDomainMode;
   /** How the volumes are replicated; absent leaves everything to the defaults. */
   replication?:
@@ -132,7 +132,7 @@ export interface CreateStorageClassRequest {
     | undefined;
   /** Labels. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -149,15 +149,15 @@ export interface CreateStorageClassResponse {
 
 /** A class to change. */
 export interface UpdateStorageClassRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
   /** The whole new rules. */
   spec:
     | StorageClassSpec
     | undefined;
-  /** The version it was read at; 0 does not check. */
+  /** Resource version that the change is based on; 0 skips the check. */
   expectedResourceVersion: bigint;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -171,25 +171,25 @@ export interface UpdateStorageClassResponse {
 export interface ListStorageClassesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
   /**
-   * Conditions on fields, such as "status.phase=Degraded|Failed"; common.proto says how they are
-   * written. All have to hold.
+   * Conditions on fields, such as "status.phase=Degraded|Failed"; see common.proto for the syntax.
+   * All must match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
@@ -201,13 +201,13 @@ export interface ListStorageClassesResponse {
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which class to return. */
 export interface GetStorageClassRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
@@ -217,7 +217,7 @@ export interface GetStorageClassResponse {
   storageClass: StorageClass | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchStorageClassesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -225,27 +225,27 @@ export interface WatchStorageClassesRequest {
   resourceVersion: bigint;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchStorageClassesResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The class; absent in a bookmark. */
   storageClass:
     | StorageClass
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
 /** Which class to delete. */
 export interface DeleteStorageClassRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** Nothing further. */
+/** No fields. */
 export interface DeleteStorageClassResponse {
 }
 
@@ -1952,10 +1952,10 @@ export const StorageClassServiceService = {
     responseDeserialize: (value: Buffer): CreateStorageClassResponse => CreateStorageClassResponse.decode(value),
   },
   /**
-   * Replaces the rules of a class for all that is decided from then on. Volumes stay where they are;
-   * their condition Compliant tells of those that do not follow the rules any more. ABORTED if
-   * somebody else changed the class since it was read, FAILED_PRECONDITION for another replication or
-   * file system while a volume uses it: those are the volumes' own.
+   * Replaces a class's rules for future placements. Existing volumes do not move; their Compliant
+   * condition reports violations. ABORTED if the class was modified since it was read,
+   * FAILED_PRECONDITION if replication or the file system would change while a volume uses the
+   * class.
    */
   updateStorageClass: {
     path: "/keelson.v1.StorageClassService/UpdateStorageClass" as const,
@@ -2022,10 +2022,10 @@ export interface StorageClassServiceServer extends UntypedServiceImplementation 
   /** Creates a class; idempotent for the same name and spec. */
   createStorageClass: handleUnaryCall<CreateStorageClassRequest, CreateStorageClassResponse>;
   /**
-   * Replaces the rules of a class for all that is decided from then on. Volumes stay where they are;
-   * their condition Compliant tells of those that do not follow the rules any more. ABORTED if
-   * somebody else changed the class since it was read, FAILED_PRECONDITION for another replication or
-   * file system while a volume uses it: those are the volumes' own.
+   * Replaces a class's rules for future placements. Existing volumes do not move; their Compliant
+   * condition reports violations. ABORTED if the class was modified since it was read,
+   * FAILED_PRECONDITION if replication or the file system would change while a volume uses the
+   * class.
    */
   updateStorageClass: handleUnaryCall<UpdateStorageClassRequest, UpdateStorageClassResponse>;
   /** Lists classes in order of name. */
@@ -2056,10 +2056,10 @@ export interface StorageClassServiceClient extends Client {
     callback: (error: ServiceError | null, response: CreateStorageClassResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Replaces the rules of a class for all that is decided from then on. Volumes stay where they are;
-   * their condition Compliant tells of those that do not follow the rules any more. ABORTED if
-   * somebody else changed the class since it was read, FAILED_PRECONDITION for another replication or
-   * file system while a volume uses it: those are the volumes' own.
+   * Replaces a class's rules for future placements. Existing volumes do not move; their Compliant
+   * condition reports violations. ABORTED if the class was modified since it was read,
+   * FAILED_PRECONDITION if replication or the file system would change while a volume uses the
+   * class.
    */
   updateStorageClass(
     request: UpdateStorageClassRequest,

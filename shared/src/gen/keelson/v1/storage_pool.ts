@@ -27,7 +27,7 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/storage_pool.proto";
 
-/** Storage pools: where replicas live on a host. */
+/** Storage pools: where replicas live on a node. */
 
 /** How a pool stores its volumes. */
 export const StoragePoolKind = {
@@ -113,17 +113,17 @@ export function storagePoolKindToJSON(object: StoragePoolKind): string {
   }
 }
 
-/** Life of a pool. */
+/** Lifecycle phase of a pool. */
 export const StoragePoolPhase = {
   /** STORAGE_POOL_PHASE_UNSPECIFIED - Not set. */
   STORAGE_POOL_PHASE_UNSPECIFIED: 0,
-  /** STORAGE_POOL_PHASE_PENDING - The host has not prepared it yet. Next: Ready, Failed, Deleting. */
+  /** STORAGE_POOL_PHASE_PENDING - The node has not prepared it yet. Next: Ready, Failed, Deleting. */
   STORAGE_POOL_PHASE_PENDING: 1,
   /** STORAGE_POOL_PHASE_READY - In use. Next: Failed, Deleting. */
   STORAGE_POOL_PHASE_READY: 2,
-  /** STORAGE_POOL_PHASE_FAILED - The host reports an error, see conditions. Next: Ready, Deleting. */
+  /** STORAGE_POOL_PHASE_FAILED - The node reports an error, see conditions. Next: Ready, Deleting. */
   STORAGE_POOL_PHASE_FAILED: 3,
-  /** STORAGE_POOL_PHASE_DELETING - Being taken away. Next: gone. */
+  /** STORAGE_POOL_PHASE_DELETING - Being deleted. */
   STORAGE_POOL_PHASE_DELETING: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -181,62 +181,59 @@ export function storagePoolPhaseToJSON(object: StoragePoolPhase): string {
   }
 }
 
-/**
- * A pool of one host. Its name is unique on its host; pools of the same name on many hosts form
- * one choice for a volume.
- */
+/** A storage pool on one node. Names are unique per node; a volume can select all pools of one name. */
 export interface StoragePool {
   /** Identity; labels take part in the pool selectors of classes. */
   meta:
     | ObjectMeta
     | undefined;
-  /** What the operator wants. */
+  /** Desired state. */
   spec:
     | StoragePoolSpec
     | undefined;
-  /** What was seen. */
+  /** Observed state. */
   status: StoragePoolStatus | undefined;
 }
 
-/** What the operator wants of a pool. */
+/** Desired state of a pool. */
 export interface StoragePoolSpec {
-  /** Host that has the pool. */
+  /** Node that has the pool. */
   node: string;
   /** How it stores volumes. */
   kind: StoragePoolKind;
   /**
-   * Where it lives on the host: an absolute directory for FILE and FILE_THIN, "group" for LVM,
+   * Where it lives on the node: an absolute directory for FILE and FILE_THIN, "group" for LVM,
    * "group/pool" for LVM_THIN, "pool" or "pool/dataset" for ZFS and ZFS_THIN. Empty with disks: a
    * name is made of the pool's.
    */
   path: string;
   /**
-   * Thin kinds: how many times the pool's size may be promised, in hundredths (200 = twice).
-   * 0 means 200. Thick kinds always have 100.
+   * Overcommit limit of a thin pool in percent (200 = twice its size). 0 means 200. Always 100 for
+   * thick pools.
    */
   overcommitPercent: number;
-  /** Disks to make it of, such as "/dev/nvme1n1"; empty takes what is there by the name of path. */
+  /** Disks to create the pool on, such as "/dev/nvme1n1"; empty adopts the existing storage at path. */
   disks: string[];
   /**
-   * Whether what is on these disks may be destroyed. Disks in use are refused all the same. Disks
-   * that are added later are never wiped for it.
+   * Whether the disks may be wiped. Disks in use are still rejected, and disks added later are
+   * never wiped.
    */
   wipe: boolean;
-  /** Whether nothing new is placed here. */
+  /** Whether the pool is closed to new replicas. */
   cordoned: boolean;
 }
 
-/** What was seen of a pool. */
+/** Observed state of a pool. */
 export interface StoragePoolStatus {
-  /** Life of the pool. */
+  /** Lifecycle phase of the pool. */
   phase: StoragePoolPhase;
-  /** "Ready" and its reason; "Sound" says whether its disks are, False keeps new work away. */
+  /** "Ready", and "Sound" for disk health. A pool that is not Sound takes no new replicas. */
   conditions: Condition[];
-  /** Bytes the pool has in all; 0 until the host reported it. */
+  /** Bytes the pool has in total; 0 until the node reported it. */
   totalBytes: bigint;
-  /** Bytes free, as last reported; reported anew when it moves by 1 % of total_bytes. */
+  /** Bytes free, as last reported; reported again when it moves by 1 % of total_bytes. */
   freeBytes: bigint;
-  /** Bytes promised: the sizes of all replicas and snapshots placed here, summed up when it is read. */
+  /** Provisioned size of all replicas and snapshots in the pool, in bytes. */
   promisedBytes: bigint;
   /** Replicas placed here. */
   replicaCount: number;
@@ -244,9 +241,9 @@ export interface StoragePoolStatus {
   reflink: boolean;
   /** Files found in the pool's directory that are not Keelson's; never touched. */
   foreignFiles: string[];
-  /** Bytes for the pool's own records where they have a room of their own; 0 if they have none. */
+  /** Size of the pool's metadata area in bytes; 0 if it has none. */
   metadataTotalBytes: bigint;
-  /** Bytes free of them. */
+  /** Free metadata space in bytes. */
   metadataFreeBytes: bigint;
   /**
    * Why nothing new is placed here, and the command that opens the pool again; empty for one that is
@@ -254,19 +251,22 @@ export interface StoragePoolStatus {
    */
   closed: string;
   /**
-   * Whether space that volumes get may read as what was written there before; replicas there are
-   * copied when a volume is made.
+   * Whether newly allocated space may contain old data. Replicas in such a pool need a full initial
+   * sync.
    */
   unzeroed: boolean;
-  /** Free space of half an hour to an hour ago, the oldest first: how fast a thin pool fills. */
+  /**
+   * Free space samples from 30 to 60 minutes ago, oldest first, for estimating how fast a thin pool
+   * fills.
+   */
   earlierSpace: SpaceSample[];
-  /** Bytes that a new replica may have here at most, summed up when it is read. */
+  /** Maximum size of a new replica, in bytes. */
   availableBytes?: bigint | undefined;
 }
 
 /** Free space of a pool at one time. */
 export interface SpaceSample {
-  /** When. */
+  /** Sample time. */
   time:
     | Date
     | undefined;
@@ -274,9 +274,9 @@ export interface SpaceSample {
   freeBytes: bigint;
 }
 
-/** What making a pool does to one disk. */
+/** Planned action for one disk of a new pool. */
 export interface DiskPlan {
-  /** As asked for. */
+  /** The disk as named in the request. */
   disk: string;
   /** What it is, such as "Samsung PM9A3, 3.5 TiB, serial S64…". */
   description: string;
@@ -290,15 +290,15 @@ export interface DiskPlan {
 
 /** A pool to create. */
 export interface CreateStoragePoolRequest {
-  /** Name, unique on the host. */
+  /** Name, unique on the node. */
   name: string;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | StoragePoolSpec
     | undefined;
   /** Labels. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -313,7 +313,7 @@ export interface CreateStoragePoolResponse {
   storagePool:
     | StoragePool
     | undefined;
-  /** What is done to each disk, from the last hardware report; the host checks again. */
+  /** What is done to each disk, from the last hardware report; the node checks again. */
   diskPlans: DiskPlan[];
 }
 
@@ -321,47 +321,47 @@ export interface CreateStoragePoolResponse {
 export interface ListStoragePoolsRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
-  /** Only pools of this host; empty selects all. */
+  /** Only pools of this node; empty selects all. */
   node: string;
   /**
-   * Conditions on fields, such as "status.phase=Degraded|Failed"; common.proto says how they are
-   * written. All have to hold.
+   * Conditions on fields, such as "status.phase=Degraded|Failed"; see common.proto for the syntax.
+   * All must match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
 /** A page of pools. */
 export interface ListStoragePoolsResponse {
-  /** Pools in order of host and name. */
+  /** Pools in order of node and name. */
   storagePools: StoragePool[];
   /** Token of the next page; empty at the end. */
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which pool to return. */
 export interface GetStoragePoolRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Its host; may be empty while only one host has a pool of the name. */
+  /** Its node; may be empty while only one node has a pool of the name. */
   node: string;
 }
 
@@ -371,7 +371,7 @@ export interface GetStoragePoolResponse {
   storagePool: StoragePool | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchStoragePoolsRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -379,36 +379,36 @@ export interface WatchStoragePoolsRequest {
   resourceVersion: bigint;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchStoragePoolsResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The pool; absent in a bookmark. */
   storagePool:
     | StoragePool
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
 /** Which pool to delete. */
 export interface DeleteStoragePoolRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Its host; may be empty while only one host has a pool of the name. */
+  /** Its node; may be empty while only one node has a pool of the name. */
   node: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
   /**
-   * Forgets a pool that is gone for good, with the replicas and snapshots in it. Refused while the
-   * host sees the pool, and for the last copy of a volume unless accept_data_loss says so.
+   * Deletes a permanently lost pool with its replicas and snapshots. Rejected while the node still
+   * reports the pool, or if it has a volume's last replica and accept_data_loss is not set.
    */
   lost: boolean;
-  /** Volumes whose only copy was there may be lost. */
+  /** Volumes whose only replica was there may be lost. */
   acceptDataLoss: boolean;
 }
 
-/** The pool on its way out. */
+/** The pool being deleted. */
 export interface DeleteStoragePoolResponse {
   /** The pool, phase Deleting. */
   storagePool: StoragePool | undefined;
@@ -416,17 +416,17 @@ export interface DeleteStoragePoolResponse {
 
 /** A pool to use again. */
 export interface RestoreStoragePoolRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Its host; may be empty while only one host has a pool of the name. */
+  /** Its node; may be empty while only one node has a pool of the name. */
   node: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
 /** The pool. */
 export interface RestoreStoragePoolResponse {
-  /** As it is now. */
+  /** The updated pool. */
   storagePool: StoragePool | undefined;
 }
 
@@ -2777,7 +2777,7 @@ export const RestoreStoragePoolResponse: MessageFns<RestoreStoragePoolResponse> 
 /** Pools: create, list, watch, open again, delete. */
 export type StoragePoolServiceService = typeof StoragePoolServiceService;
 export const StoragePoolServiceService = {
-  /** Creates a pool on a host; idempotent for the same name, host and spec. */
+  /** Creates a pool on a node; idempotent for the same name, node and spec. */
   createStoragePool: {
     path: "/keelson.v1.StoragePoolService/CreateStoragePool" as const,
     requestStream: false as const,
@@ -2789,7 +2789,7 @@ export const StoragePoolServiceService = {
       Buffer.from(CreateStoragePoolResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateStoragePoolResponse => CreateStoragePoolResponse.decode(value),
   },
-  /** Lists pools in order of host and name. */
+  /** Lists pools in order of node and name. */
   listStoragePools: {
     path: "/keelson.v1.StoragePoolService/ListStoragePools" as const,
     requestStream: false as const,
@@ -2852,9 +2852,9 @@ export const StoragePoolServiceService = {
 } as const;
 
 export interface StoragePoolServiceServer extends UntypedServiceImplementation {
-  /** Creates a pool on a host; idempotent for the same name, host and spec. */
+  /** Creates a pool on a node; idempotent for the same name, node and spec. */
   createStoragePool: handleUnaryCall<CreateStoragePoolRequest, CreateStoragePoolResponse>;
-  /** Lists pools in order of host and name. */
+  /** Lists pools in order of node and name. */
   listStoragePools: handleUnaryCall<ListStoragePoolsRequest, ListStoragePoolsResponse>;
   /** Returns one pool; NOT_FOUND if there is none, INVALID_ARGUMENT if the name alone is ambiguous. */
   getStoragePool: handleUnaryCall<GetStoragePoolRequest, GetStoragePoolResponse>;
@@ -2867,7 +2867,7 @@ export interface StoragePoolServiceServer extends UntypedServiceImplementation {
 }
 
 export interface StoragePoolServiceClient extends Client {
-  /** Creates a pool on a host; idempotent for the same name, host and spec. */
+  /** Creates a pool on a node; idempotent for the same name, node and spec. */
   createStoragePool(
     request: CreateStoragePoolRequest,
     callback: (error: ServiceError | null, response: CreateStoragePoolResponse) => void,
@@ -2883,7 +2883,7 @@ export interface StoragePoolServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateStoragePoolResponse) => void,
   ): ClientUnaryCall;
-  /** Lists pools in order of host and name. */
+  /** Lists pools in order of node and name. */
   listStoragePools(
     request: ListStoragePoolsRequest,
     callback: (error: ServiceError | null, response: ListStoragePoolsResponse) => void,

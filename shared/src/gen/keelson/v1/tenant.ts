@@ -27,22 +27,22 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/tenant.proto";
 
-/** Tenants: a tree of owners, and what each may use. */
+/** The tenant hierarchy and quotas. */
 
 /**
- * What a tenant shares with tenants outside its own tree (itself and those below it). Each level
+ * What a tenant shares with tenants outside its own tree (itself and its descendants). Each level
  * includes the ones before. A child's boundary may be stricter than its parent's, never looser.
  */
 export const IsolationLevel = {
   /** ISOLATION_LEVEL_UNSPECIFIED - Takes the parent's; means NETWORK at the root. */
   ISOLATION_LEVEL_UNSPECIFIED: 0,
-  /** ISOLATION_LEVEL_NONE - Nothing is kept apart but names, quota and rights. */
+  /** ISOLATION_LEVEL_NONE - Only names, quotas and permissions are separate. */
   ISOLATION_LEVEL_NONE: 1,
-  /** ISOLATION_LEVEL_NETWORK - Its networks are out of reach for siblings; ancestors reach in, as in Cozystack. */
+  /** ISOLATION_LEVEL_NETWORK - Sibling tenants cannot reach its networks; ancestors can, as in Cozystack. */
   ISOLATION_LEVEL_NETWORK: 2,
-  /** ISOLATION_LEVEL_HOST - Its machines share no host with machines from outside its tree. */
+  /** ISOLATION_LEVEL_HOST - Its VMs share no node with VMs from outside its tree. */
   ISOLATION_LEVEL_HOST: 3,
-  /** ISOLATION_LEVEL_STORAGE - Nor do its volumes share a storage pool with volumes from outside its tree. */
+  /** ISOLATION_LEVEL_STORAGE - In addition, its volumes share no storage pool with volumes from outside its tree. */
   ISOLATION_LEVEL_STORAGE: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -100,13 +100,13 @@ export function isolationLevelToJSON(object: IsolationLevel): string {
   }
 }
 
-/** Life of a tenant. */
+/** Lifecycle phase of a tenant. */
 export const TenantPhase = {
   /** TENANT_PHASE_UNSPECIFIED - Not set. */
   TENANT_PHASE_UNSPECIFIED: 0,
   /** TENANT_PHASE_ACTIVE - In use. Next: Deleting. */
   TENANT_PHASE_ACTIVE: 1,
-  /** TENANT_PHASE_DELETING - Being taken away. Next: gone. */
+  /** TENANT_PHASE_DELETING - Being deleted. */
   TENANT_PHASE_DELETING: 2,
   UNRECOGNIZED: -1,
 } as const;
@@ -162,31 +162,31 @@ export interface Tenant {
   meta:
     | ObjectMeta
     | undefined;
-  /** What the operator, or the parent's owner, wants. */
+  /** Desired state. */
   spec:
     | TenantSpec
     | undefined;
-  /** What is used. */
+  /** Observed state and usage. */
   status: TenantStatus | undefined;
 }
 
-/** What is wanted of a tenant. */
+/** Desired state of a tenant. */
 export interface TenantSpec {
-  /** Name of the parent; empty only for the root. Stays as created. */
+  /** Name of the parent; empty only for the root. Immutable. */
   parent: string;
-  /** Most it and those below it may use together. Must fit into what the parent has left. */
+  /** Quota for the tenant and its descendants. Must fit within the parent's remaining quota. */
   quota:
     | TenantResources
     | undefined;
-  /** What it shares with others. */
+  /** Isolation from other tenants. */
   isolationLevel: IsolationLevel;
   /**
-   * Only hosts whose labels match this Kubernetes selector, and the selectors of all ancestors;
+   * Only nodes whose labels match this Kubernetes selector, and the selectors of all ancestors;
    * empty adds nothing. Cozystack's scheduling class becomes one.
    */
   nodeSelector: string;
   /**
-   * Storage classes it and those below it may use, from those of the parent; empty allows all of
+   * Storage classes it and its descendants may use, from those of the parent; empty allows all of
    * them.
    */
   allowedStorageClasses: string[];
@@ -198,20 +198,17 @@ export interface TenantSpec {
 }
 
 /**
- * Amounts of what tenants use. In a quota, what is absent has no bound of its own and is bounded by
- * the nearest ancestor that has one, whose amount it shares; 0 allows none. In a status, an amount
- * is absent where it has no meaning, or no bound.
+ * Resource amounts for quotas and usage. In a quota, an absent amount shares the limit of the
+ * nearest ancestor that sets one, and 0 allows none. In a status, an absent amount is unlimited or
+ * does not apply.
  */
 export interface TenantResources {
-  /**
-   * Virtual CPUs of machines that are to run, in thousandths, before over-commit. Cozystack's
-   * "cpu".
-   */
+  /** Virtual CPUs of VMs that are to run, in thousandths, before over-commit. Cozystack's "cpu". */
   cpuMillis?:
     | bigint
     | undefined;
   /**
-   * Memory of machines that are to run, in bytes, without the hypervisor's overhead. Cozystack's
+   * Memory of VMs that are to run, in bytes, without the hypervisor's overhead. Cozystack's
    * "memory".
    */
   memoryBytes?:
@@ -224,7 +221,7 @@ export interface TenantResources {
   storageBytes?:
     | bigint
     | undefined;
-  /** The same by storage class; a class that is left out is absent. */
+  /** Volume sizes in bytes by storage class. */
   classStorageBytes: { [key: string]: bigint };
   /** Sizes of snapshots, in bytes. */
   snapshotBytes?:
@@ -246,14 +243,15 @@ export interface TenantResources {
   networks?:
     | number
     | undefined;
-  /** Host devices by resource, such as "nvidia.com/TU104GL_Tesla_T4"; one left out is absent. */
+  /** Node devices by resource, such as "nvidia.com/TU104GL_Tesla_T4"; one left out is absent. */
   devices: { [key: string]: bigint };
   /**
-   * Whatever else Kubernetes counts, by its name, such as "pods" or "services.loadbalancers", in
-   * units of one or bytes. The tree's sums are checked here, the use by the Kubernetes layer.
+   * Other Kubernetes quota resources, such as "pods" or "services.loadbalancers", as counts or
+   * bytes. The coordinator checks the totals in the hierarchy, and the Kubernetes layer enforces
+   * usage.
    */
   extended: { [key: string]: bigint };
-  /** Addresses in networks that lead outside: of machines, routers and load balancers. */
+  /** Addresses of VMs, routers and load balancers on external networks. */
   outsideAddresses?: number | undefined;
 }
 
@@ -272,19 +270,19 @@ export interface TenantResources_ExtendedEntry {
   value: bigint;
 }
 
-/** What a tenant uses. */
+/** Observed state and usage of a tenant. */
 export interface TenantStatus {
-  /** Life of the tenant. */
+  /** Lifecycle phase of the tenant. */
   phase: TenantPhase;
   /** "Ready", and "WithinQuota": false when a quota was lowered below the use. */
   conditions: Condition[];
   /** Names of its ancestors, the root first; empty for the root. */
   ancestors: string[];
-  /** What it uses itself. */
+  /** Usage excluding descendants. */
   used:
     | TenantResources
     | undefined;
-  /** What it and all tenants below it use. */
+  /** Usage including descendants. */
   usedInTree:
     | TenantResources
     | undefined;
@@ -292,7 +290,7 @@ export interface TenantStatus {
   reservedForChildren:
     | TenantResources
     | undefined;
-  /** What it may still use, or give to children, under its own quota and every ancestor's. */
+  /** Remaining quota, considering the limits of all ancestors. */
   available:
     | TenantResources
     | undefined;
@@ -300,11 +298,11 @@ export interface TenantStatus {
   isolationLevel: IsolationLevel;
   /** How many children it has. */
   childCount: number;
-  /** What its namespace in Kubernetes may use by itself; absent before the first grant. */
+  /** Quota granted to the tenant's Kubernetes namespace; absent before the first grant. */
   kubernetesGrant?:
     | KubernetesGrant
     | undefined;
-  /** What is waited for under its own quota; absent if nothing is. */
+  /** Quota being reclaimed for pending requests; absent if there is none. */
   heldBack?: HeldBack | undefined;
 }
 
@@ -313,24 +311,21 @@ export interface TenantStatus {
  * much, so that pods and claims beyond it are refused at their creation.
  */
 export interface KubernetesGrant {
-  /** Set aside for the namespace, used or not. What is absent has no bound there. */
+  /** Amounts reserved for the namespace, used or not. Absent amounts are unlimited. */
   granted:
     | TenantResources
     | undefined;
-  /** What the namespace used of it when last told. */
+  /** Last reported usage of the namespace. */
   used: TenantResources | undefined;
 }
 
-/**
- * Amounts that somebody waits for while namespaces of Kubernetes have them and do not use them:
- * grants leave them out.
- */
+/** Unused quota that is withheld from Kubernetes namespaces because a pending request needs it. */
 export interface HeldBack {
-  /** How much. */
+  /** Withheld amounts. */
   amounts:
     | TenantResources
     | undefined;
-  /** When nobody waits any more. */
+  /** When the hold expires. */
   until: Date | undefined;
 }
 
@@ -338,15 +333,15 @@ export interface HeldBack {
 export interface CreateTenantRequest {
   /** Name. */
   name: string;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | TenantSpec
     | undefined;
   /** Labels. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
-  /** Object of Kubernetes that it is made for, and where it is changed from then on. */
+  /** Kubernetes object that manages the new resource. */
   kubernetes?: KubernetesObject | undefined;
 }
 
@@ -365,27 +360,27 @@ export interface CreateTenantResponse {
 export interface ListTenantsRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
   /** Only tenants below this one, at any depth; empty selects all. */
   ancestor: string;
   /**
-   * Conditions on fields, such as "status.phase=Degraded|Failed"; common.proto says how they are
-   * written. All have to hold.
+   * Conditions on fields, such as "status.phase=Degraded|Failed"; see common.proto for the syntax.
+   * All must match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
@@ -397,13 +392,13 @@ export interface ListTenantsResponse {
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which tenant to return. */
 export interface GetTenantRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
@@ -413,7 +408,7 @@ export interface GetTenantResponse {
   tenant: Tenant | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchTenantsRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -421,23 +416,23 @@ export interface WatchTenantsRequest {
   resourceVersion: bigint;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchTenantsResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The tenant; absent in a bookmark. */
   tenant:
     | Tenant
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
 /** A change of a tenant. */
 export interface UpdateTenantRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** The whole new spec; absent leaves the spec. */
+  /** The whole new spec; unchanged if absent. */
   spec:
     | TenantSpec
     | undefined;
@@ -450,9 +445,9 @@ export interface UpdateTenantRequest {
    * not check, and is refused together with spec.
    */
   expectedResourceVersion: bigint;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
-  /** Object of Kubernetes where it is changed from now on; absent leaves that. */
+  /** Kubernetes object that manages the tenant from now on; unchanged if absent. */
   kubernetes?: KubernetesObject | undefined;
 }
 
@@ -469,55 +464,52 @@ export interface UpdateTenantResponse {
 
 /** Which tenant to delete. */
 export interface DeleteTenantRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
-  /** Also if Kubernetes manages it: for objects that are gone with their cluster. */
+  /** Delete even if managed by Kubernetes, for when that cluster no longer exists. */
   force: boolean;
 }
 
-/** The tenant on its way out. */
+/** The tenant being deleted. */
 export interface DeleteTenantResponse {
   /** The tenant, phase Deleting. */
   tenant: Tenant | undefined;
 }
 
-/** What a namespace allows and uses at present. */
+/** Current limits and usage of a namespace. */
 export interface GrantQuotaRequest {
   /** Tenant that the namespace belongs to. */
   tenant: string;
-  /**
-   * What its ResourceQuota allows: the amounts of its status, not of its spec. What is absent has no
-   * bound there.
-   */
+  /** Limits in the status (not the spec) of its ResourceQuota. Absent amounts are unlimited. */
   enforced:
     | TenantResources
     | undefined;
-  /** What is used of it. */
+  /** Current usage. */
   used: TenantResources | undefined;
 }
 
-/** What it may allow from now on. */
+/** New limits for the namespace. */
 export interface GrantQuotaResponse {
   /**
-   * Amounts for the spec of its ResourceQuota. What is absent needs no bound. An amount that is
-   * below the one in force is given back when the next call says that it is in force.
+   * Limits for the spec of the ResourceQuota; absent amounts are unlimited. A reduction is returned
+   * to the tenant once a later call reports it as enforced.
    */
   limits: TenantResources | undefined;
 }
 
-/** Which days to tell of. */
+/** Tenants and days to report. */
 export interface ListTenantUsageRequest {
-  /** Tenant, with all below it; empty selects all. */
+  /** Tenant, and its descendants; empty selects all. */
   tenant: string;
   /** First day, such as "2026-12-01"; empty begins with the oldest that is kept. */
   fromDay: string;
   /** Last day; empty ends today. */
   toDay: string;
-  /** Most rows to return, at most 1000; 0 means 500. */
+  /** Maximum number of rows to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
 }
 
@@ -529,7 +521,7 @@ export interface ListTenantUsageResponse {
   nextPageToken: string;
 }
 
-/** What one tenant used on one day, without those below it: amounts times hours. */
+/** Resource-hours of one tenant on one day, excluding its descendants. */
 export interface TenantUsage {
   /** Name of the tenant. */
   tenant: string;
@@ -4483,10 +4475,7 @@ export const TenantServiceService = {
       Buffer.from(WatchTenantsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchTenantsResponse => WatchTenantsResponse.decode(value),
   },
-  /**
-   * Changes labels and spec. A quota may be lowered below the use: nothing is taken away, and
-   * nothing more is allowed.
-   */
+  /** Changes labels and spec. A quota below current usage removes nothing, but blocks new resources. */
   updateTenant: {
     path: "/keelson.v1.TenantService/UpdateTenant" as const,
     requestStream: false as const,
@@ -4509,8 +4498,8 @@ export const TenantServiceService = {
     responseDeserialize: (value: Buffer): DeleteTenantResponse => DeleteTenantResponse.decode(value),
   },
   /**
-   * Takes room for a namespace of Kubernetes out of its tenant's quota, or gives back what it no
-   * longer allows. The Kubernetes layer calls it whenever a ResourceQuota has changed.
+   * Grants part of a tenant's quota to its Kubernetes namespace, or returns it. The Kubernetes
+   * layer calls this whenever a ResourceQuota changes.
    */
   grantQuota: {
     path: "/keelson.v1.TenantService/GrantQuota" as const,
@@ -4521,7 +4510,7 @@ export const TenantServiceService = {
     responseSerialize: (value: GrantQuotaResponse): Buffer => Buffer.from(GrantQuotaResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GrantQuotaResponse => GrantQuotaResponse.decode(value),
   },
-  /** What tenants used over time, a row for each tenant and day, in order of name and day. */
+  /** Lists daily resource usage per tenant, sorted by name and day. */
   listTenantUsage: {
     path: "/keelson.v1.TenantService/ListTenantUsage" as const,
     requestStream: false as const,
@@ -4547,19 +4536,16 @@ export interface TenantServiceServer extends UntypedServiceImplementation {
   getTenant: handleUnaryCall<GetTenantRequest, GetTenantResponse>;
   /** Streams tenants and their changes; those of status at most once every 10 seconds per tenant. */
   watchTenants: handleServerStreamingCall<WatchTenantsRequest, WatchTenantsResponse>;
-  /**
-   * Changes labels and spec. A quota may be lowered below the use: nothing is taken away, and
-   * nothing more is allowed.
-   */
+  /** Changes labels and spec. A quota below current usage removes nothing, but blocks new resources. */
   updateTenant: handleUnaryCall<UpdateTenantRequest, UpdateTenantResponse>;
   /** Deletes a tenant; FAILED_PRECONDITION for the root, and while it has children or owns anything. */
   deleteTenant: handleUnaryCall<DeleteTenantRequest, DeleteTenantResponse>;
   /**
-   * Takes room for a namespace of Kubernetes out of its tenant's quota, or gives back what it no
-   * longer allows. The Kubernetes layer calls it whenever a ResourceQuota has changed.
+   * Grants part of a tenant's quota to its Kubernetes namespace, or returns it. The Kubernetes
+   * layer calls this whenever a ResourceQuota changes.
    */
   grantQuota: handleUnaryCall<GrantQuotaRequest, GrantQuotaResponse>;
-  /** What tenants used over time, a row for each tenant and day, in order of name and day. */
+  /** Lists daily resource usage per tenant, sorted by name and day. */
   listTenantUsage: handleUnaryCall<ListTenantUsageRequest, ListTenantUsageResponse>;
 }
 
@@ -4625,10 +4611,7 @@ export interface TenantServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchTenantsResponse>;
-  /**
-   * Changes labels and spec. A quota may be lowered below the use: nothing is taken away, and
-   * nothing more is allowed.
-   */
+  /** Changes labels and spec. A quota below current usage removes nothing, but blocks new resources. */
   updateTenant(
     request: UpdateTenantRequest,
     callback: (error: ServiceError | null, response: UpdateTenantResponse) => void,
@@ -4661,8 +4644,8 @@ export interface TenantServiceClient extends Client {
     callback: (error: ServiceError | null, response: DeleteTenantResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Takes room for a namespace of Kubernetes out of its tenant's quota, or gives back what it no
-   * longer allows. The Kubernetes layer calls it whenever a ResourceQuota has changed.
+   * Grants part of a tenant's quota to its Kubernetes namespace, or returns it. The Kubernetes
+   * layer calls this whenever a ResourceQuota changes.
    */
   grantQuota(
     request: GrantQuotaRequest,
@@ -4679,7 +4662,7 @@ export interface TenantServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GrantQuotaResponse) => void,
   ): ClientUnaryCall;
-  /** What tenants used over time, a row for each tenant and day, in order of name and day. */
+  /** Lists daily resource usage per tenant, sorted by name and day. */
   listTenantUsage(
     request: ListTenantUsageRequest,
     callback: (error: ServiceError | null, response: ListTenantUsageResponse) => void,

@@ -36,17 +36,17 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/virtual_machine.proto";
 
-/** Virtual machines: what they need, where they are, what their hosts set aside for them. */
+/** Virtual machines, their placement and their reservations. */
 
-/** When a machine runs. The words are KubeVirt's run strategies. */
+/** When a VM runs. The words are KubeVirt's run strategies. */
 export const RunPolicy = {
-  /** RUN_POLICY_UNSPECIFIED - Means ALWAYS. */
+  /** RUN_POLICY_UNSPECIFIED - Defaults to ALWAYS. */
   RUN_POLICY_UNSPECIFIED: 0,
   /** RUN_POLICY_ALWAYS - Runs, and is started again whenever it ends. */
   RUN_POLICY_ALWAYS: 1,
   /** RUN_POLICY_HALTED - Does not run. It keeps its volumes, and holds no CPU, memory or device. */
   RUN_POLICY_HALTED: 2,
-  /** RUN_POLICY_MANUAL - Started and stopped by hand; keeps its place while it is stopped. */
+  /** RUN_POLICY_MANUAL - Started and stopped manually; keeps its reservation while stopped. */
   RUN_POLICY_MANUAL: 3,
   /** RUN_POLICY_RERUN_ON_FAILURE - Runs, and is started again only when it failed. */
   RUN_POLICY_RERUN_ON_FAILURE: 4,
@@ -114,9 +114,9 @@ export function runPolicyToJSON(object: RunPolicy): string {
   }
 }
 
-/** What becomes of a machine when its host is emptied. */
+/** What happens to a VM when its node is drained. */
 export const EvictionPolicy = {
-  /** EVICTION_POLICY_UNSPECIFIED - Means MIGRATE. */
+  /** EVICTION_POLICY_UNSPECIFIED - Defaults to MIGRATE. */
   EVICTION_POLICY_UNSPECIFIED: 0,
   /** EVICTION_POLICY_MIGRATE - Migrated live; it blocks the drain if it cannot be. */
   EVICTION_POLICY_MIGRATE: 1,
@@ -182,33 +182,33 @@ export function evictionPolicyToJSON(object: EvictionPolicy): string {
   }
 }
 
-/** Life of a machine. */
+/** Lifecycle phase of a VM. */
 export const VirtualMachinePhase = {
   /** VIRTUAL_MACHINE_PHASE_UNSPECIFIED - Not set. */
   VIRTUAL_MACHINE_PHASE_UNSPECIFIED: 0,
-  /** VIRTUAL_MACHINE_PHASE_PENDING - Should run and has no place, see the condition "Placed". Next: Starting, Stopped, Deleting. */
+  /** VIRTUAL_MACHINE_PHASE_PENDING - Should run and is not placed, see the condition "Placed". Next: Starting, Stopped, Deleting. */
   VIRTUAL_MACHINE_PHASE_PENDING: 1,
   /**
-   * VIRTUAL_MACHINE_PHASE_STARTING - Has a place; its volumes, ports and guest are being made ready. Next: Running, Failed,
-   * Stopping, Unknown, Deleting.
+   * VIRTUAL_MACHINE_PHASE_STARTING - Placed; its volumes, ports and guest are being prepared. Next: Running, Failed, Stopping,
+   * Unknown, Deleting.
    */
   VIRTUAL_MACHINE_PHASE_STARTING: 2,
   /** VIRTUAL_MACHINE_PHASE_RUNNING - The guest runs. Next: Migrating, Stopping, Failed, Unknown, Deleting. */
   VIRTUAL_MACHINE_PHASE_RUNNING: 3,
-  /** VIRTUAL_MACHINE_PHASE_MIGRATING - The guest runs and is on its way to target_node. Next: Running, Failed, Unknown, Deleting. */
+  /** VIRTUAL_MACHINE_PHASE_MIGRATING - The guest is migrating to target_node. Next: Running, Failed, Unknown, Deleting. */
   VIRTUAL_MACHINE_PHASE_MIGRATING: 4,
   /** VIRTUAL_MACHINE_PHASE_STOPPING - The guest is shutting down. Next: Stopped, Unknown, Deleting. */
   VIRTUAL_MACHINE_PHASE_STOPPING: 5,
-  /** VIRTUAL_MACHINE_PHASE_STOPPED - Does not run, as it should be. Next: Pending, Starting, Deleting. */
+  /** VIRTUAL_MACHINE_PHASE_STOPPED - Stopped as requested. Next: Pending, Starting, Deleting. */
   VIRTUAL_MACHINE_PHASE_STOPPED: 6,
-  /** VIRTUAL_MACHINE_PHASE_FAILED - Should run and ended, see conditions. Next: Pending, Starting, Stopped, Deleting. */
+  /** VIRTUAL_MACHINE_PHASE_FAILED - Stopped unexpectedly; see conditions. Next: Pending, Starting, Stopped, Deleting. */
   VIRTUAL_MACHINE_PHASE_FAILED: 7,
   /**
-   * VIRTUAL_MACHINE_PHASE_UNKNOWN - Its host is offline; it may still run there, so it runs nowhere else until the host is known to
+   * VIRTUAL_MACHINE_PHASE_UNKNOWN - Its node is offline; it may still run there, so it runs nowhere else until the node is known to
    * be down. Next: Running, Pending, Failed, Stopped, Deleting.
    */
   VIRTUAL_MACHINE_PHASE_UNKNOWN: 8,
-  /** VIRTUAL_MACHINE_PHASE_DELETING - Being taken away. Next: gone. */
+  /** VIRTUAL_MACHINE_PHASE_DELETING - Being deleted. */
   VIRTUAL_MACHINE_PHASE_DELETING: 9,
   UNRECOGNIZED: -1,
 } as const;
@@ -296,9 +296,9 @@ export function virtualMachinePhaseToJSON(object: VirtualMachinePhase): string {
   }
 }
 
-/** How a guest reaches a disk. */
+/** Disk bus. */
 export const DiskBus = {
-  /** DISK_BUS_UNSPECIFIED - Means VIRTIO. */
+  /** DISK_BUS_UNSPECIFIED - Defaults to VIRTIO. */
   DISK_BUS_UNSPECIFIED: 0,
   /** DISK_BUS_VIRTIO - virtio-blk. */
   DISK_BUS_VIRTIO: 1,
@@ -307,8 +307,8 @@ export const DiskBus = {
   /** DISK_BUS_SATA - SATA. */
   DISK_BUS_SATA: 3,
   /**
-   * DISK_BUS_FIRMWARE - None that the guest sees: hosts keep there what its TPM and UEFI remember. A machine with a TPM
-   * that libvirt runs gets one by itself.
+   * DISK_BUS_FIRMWARE - Hidden from the guest; stores TPM and UEFI state. A libvirt VM with a TPM gets one
+   * automatically.
    */
   DISK_BUS_FIRMWARE: 4,
   UNRECOGNIZED: -1,
@@ -367,15 +367,15 @@ export function diskBusToJSON(object: DiskBus): string {
   }
 }
 
-/** What is done to the guest of a machine. */
+/** Power action for a VM. */
 export const PowerAction = {
   /** POWER_ACTION_UNSPECIFIED - Not set. */
   POWER_ACTION_UNSPECIFIED: 0,
-  /** POWER_ACTION_START - It starts, unless it runs. */
+  /** POWER_ACTION_START - Start the VM unless it is running. */
   POWER_ACTION_START: 1,
-  /** POWER_ACTION_STOP - It is asked to shut down, and switched off if it does not. */
+  /** POWER_ACTION_STOP - Shut down gracefully, and power off if the guest does not respond. */
   POWER_ACTION_STOP: 2,
-  /** POWER_ACTION_RESTART - It stops if it runs, and starts as its spec is by now. */
+  /** POWER_ACTION_RESTART - Stop the VM if it is running, and start it with its current spec. */
   POWER_ACTION_RESTART: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -428,55 +428,52 @@ export function powerActionToJSON(object: PowerAction): string {
 }
 
 /**
- * A virtual machine. An engine such as KubeVirt runs it; Keelson decides where, and keeps the room
- * for it.
+ * A virtual machine. An engine (libvirt or KubeVirt) runs it; Keelson places it and reserves its
+ * resources.
  */
 export interface VirtualMachine {
-  /** Identity. */
+  /** Resource metadata. */
   meta:
     | ObjectMeta
     | undefined;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | VirtualMachineSpec
     | undefined;
-  /** Where it is and how it fares. */
+  /** Placement and observed state. */
   status: VirtualMachineStatus | undefined;
 }
 
-/** What is wanted of a machine. */
+/** Desired state of a VM. */
 export interface VirtualMachineSpec {
-  /** When it runs. */
+  /** Run policy. */
   runPolicy: RunPolicy;
   /**
-   * CPU, memory and devices of the guest. A change takes effect at the next start; with libvirt
-   * more CPUs and memory come at once where the guest has room for them.
+   * CPU, memory and devices of the guest. Changes take effect at the next start; libvirt hotplugs
+   * added CPUs and memory where possible.
    */
   compute:
     | ComputeDemand
     | undefined;
-  /** Where it may live, and beside what. A change moves nothing by itself; "Compliant" tells. */
+  /** Placement rules. Changing them does not move the VM; see the "Compliant" condition. */
   rules:
     | PlacementRules
     | undefined;
-  /** Disks, in boot order; their names are unique within the machine. */
+  /** Disks, in boot order; their names are unique within the VM. */
   disks: VirtualMachineDisk[];
-  /** Network interfaces in the order the guest sees them; their names are unique within the machine. */
+  /** Network interfaces in the order the guest sees them; their names are unique within the VM. */
   interfaces: VirtualMachineInterface[];
-  /** How close it is to the data of its disks. */
+  /** Data locality. */
   volumeLocality: VolumeLocality;
-  /** What becomes of it when its host is emptied. */
+  /** What happens to the VM when its node is drained. */
   evictionPolicy: EvictionPolicy;
-  /** Who gets room first when not all can have it, as after the loss of a rack; higher goes first. */
+  /** Priority when capacity is short, such as after the loss of a rack; higher goes first. */
   priority: number;
-  /**
-   * What the guest is told when it boots for the first time; absent for nothing. Who may see the
-   * machine sees it.
-   */
+  /** cloud-init data for the first boot; optional. Readable by everyone who can read the VM. */
   cloudInit?: CloudInit | undefined;
 }
 
-/** What cloud-init in the guest is told, besides name and addresses of the machine. */
+/** cloud-init data, in addition to the VM's name and addresses. */
 export interface CloudInit {
   /** Public keys that may log in as the user of the image, each as a line of authorized_keys. */
   sshKeys: string[];
@@ -484,7 +481,7 @@ export interface CloudInit {
   userData: string;
 }
 
-/** A disk of a machine. */
+/** A disk of a VM. */
 export interface VirtualMachineDisk {
   /** DNS label; the guest sees it as the disk's serial, cut to 20 characters. */
   name: string;
@@ -494,62 +491,65 @@ export interface VirtualMachineDisk {
     /** Name of a volume that exists; NOT_FOUND if there is none. */
     { $case: "volume"; value: string }
     | //
-    /** A volume made with the machine, in the same placement decision and the same transaction. */
+    /** A volume made with the VM, in the same placement decision and the same transaction. */
     { $case: "newVolume"; value: NewVolume }
     | undefined;
-  /** How the guest reaches it. */
+  /** Disk bus. */
   bus: DiskBus;
   /** Whether the guest may only read it. */
   readOnly: boolean;
 }
 
-/** A volume made together with a machine. */
+/** A volume made together with a VM. */
 export interface NewVolume {
-  /** Its name; empty means the machine's name, '-', and the disk's. */
+  /** Its name; empty means the VM's name, '-', and the disk's. */
   name: string;
-  /** What is wanted of it. */
+  /** Desired state. */
   spec:
     | VolumeSpec
     | undefined;
-  /** Whether it stays when the machine is deleted. */
+  /** Whether it stays when the VM is deleted. */
   keep: boolean;
 }
 
-/** A network interface of a machine. */
+/** A network interface of a VM. */
 export interface VirtualMachineInterface {
   /** DNS label. */
   name: string;
-  /** Network it is plugged into. */
+  /** Network to attach to. */
   network: string;
   /** Six octets in lower-case hexadecimal with colons; empty lets the coordinator choose. */
   macAddress: string;
   /** Addresses it gets, at most one of each family; of a family left out, the coordinator chooses. */
   ipAddresses: string[];
   /**
-   * Part of the links of its host that is kept for it, in bits per second; 0 for none. Only hosts with
-   * so much left take the machine.
+   * Bandwidth to reserve on the node, in bits per second; 0 for none. Only nodes with enough
+   * unreserved bandwidth are eligible.
    */
   reservedBitsPerSecond?: bigint | undefined;
 }
 
-/** Where a machine is and how it fares. */
+/** Placement and observed state of a VM. */
 export interface VirtualMachineStatus {
-  /** Life of the machine. */
+  /** Lifecycle phase of the VM. */
   phase: VirtualMachinePhase;
-  /** "Ready", "Placed", "LiveMigratable", and "Compliant": whether its place still keeps its rules. */
+  /**
+   * "Ready", "Placed", "LiveMigratable", and "Compliant" (whether the placement still satisfies the
+   * rules).
+   */
   conditions: Condition[];
-  /** Host it is placed on; empty if it has no place. */
+  /** Node it is placed on; empty if it is not placed. */
   node: string;
   /**
-   * Host it is on its way to; empty unless it migrates. Its engine takes it there: live, or by
-   * stopping it if the condition "LiveMigratable" is false. Once it has stopped, node is that host.
+   * Migration target; empty unless the VM is migrating. The engine migrates it live, or restarts it
+   * if "LiveMigratable" is false. Once it has stopped, node becomes the target.
    */
   targetNode: string;
-  /** What its host sets aside for it; absent if it has no place. */
+  /** Resources reserved on its node; absent if the VM is not placed. */
   reserved?:
     | HostReservation
     | undefined;
-  /** The same on target_node; absent unless it migrates. */
+  /** Resources reserved on target_node during a migration. */
   targetReserved?:
     | HostReservation
     | undefined;
@@ -561,15 +561,15 @@ export interface VirtualMachineStatus {
   startedAt?:
     | Date
     | undefined;
-  /** Host that keeps room for it for the day its own is lost; empty if no guarantee asks for one. */
+  /** Failover node with an N+1 reservation for the VM; empty if no guarantee requires one. */
   standbyNode: string;
-  /** Host it had before it was halted, where it goes again if it can; empty if it never had one. */
+  /** Node on which the VM last ran, preferred at the next start; empty if there is none. */
   lastNode: string;
-  /** What the engine that runs it last said; absent if none does. */
+  /** Latest report from the VM's engine; absent if no engine runs it. */
   engine?:
     | EngineReport
     | undefined;
-  /** How often a start was asked for after the first one; a guest of an earlier start makes way. */
+  /** Number of start requests after the first. A guest from an earlier start is replaced. */
   starts?:
     | number
     | undefined;
@@ -577,26 +577,26 @@ export interface VirtualMachineStatus {
   poweredOn?: boolean | undefined;
 }
 
-/** What an engine says about a machine that it runs. */
+/** An engine's status report for a VM. */
 export interface EngineReport {
   /** Name of the engine, such as "KubeVirt". */
   name: string;
   /** STARTING, RUNNING, MIGRATING, STOPPING, STOPPED or FAILED. */
   phase: VirtualMachinePhase;
-  /** Host that runs it; empty if none does. */
+  /** Node that runs it; empty if none does. */
   node: string;
   /**
-   * What hinders it; empty if nothing does. A new one of a machine that migrates and runs on its old
-   * host says that the migration has failed.
+   * Current problem, if any. A new message for a migrating VM that still runs on its source node
+   * means that the migration failed.
    */
   message: string;
   /** When the guest last started; absent if it never did. */
   startedAt?:
     | Date
     | undefined;
-  /** Addresses the guest says it has. */
+  /** Addresses reported by the guest. */
   addresses: GuestAddresses[];
-  /** meta.generation of which it has done all that can be done now; absent if it does not tell. */
+  /** Latest meta.generation that the engine has applied as far as possible; absent if not reported. */
   observedGeneration?: bigint | undefined;
 }
 
@@ -608,25 +608,25 @@ export interface GuestAddresses {
   ipAddresses: string[];
 }
 
-/** What a host sets aside for a machine. */
+/** Resources that a node reserves for a VM. */
 export interface HostReservation {
   /**
-   * CPU of the host, in thousandths of a logical CPU: virtual CPUs over the over-commit ratio, or
+   * CPU of the node, in thousandths of a logical CPU: virtual CPUs over the over-commit ratio, or
    * the dedicated ones.
    */
   cpuMillis: bigint;
   /**
-   * Ordinary memory of the host in bytes, overhead_bytes included; the guest's own memory is in
+   * Ordinary memory of the node in bytes, overhead_bytes included; the guest's own memory is in
    * hugepage_bytes instead if hugepages back it.
    */
   memoryBytes: bigint;
   /** Part of memory_bytes the hypervisor needs for itself, by KubeVirt's formula. */
   overheadBytes: bigint;
-  /** Hugepages of the host, in bytes. */
+  /** Hugepages of the node, in bytes. */
   hugepageBytes: bigint;
   /** Size of each, in bytes; 0 if there are none. */
   hugepageSizeBytes: bigint;
-  /** Parts by NUMA node; empty if the machine lies anywhere. */
+  /** Reservations by NUMA node; empty without a NUMA policy. */
   numaNodes: NumaReservation[];
   /** Devices. */
   devices: DeviceReservation[];
@@ -637,63 +637,63 @@ export interface HostReservation {
   heldCompute?: ComputeDemand | undefined;
 }
 
-/** What one NUMA node of a host sets aside for a machine. */
+/** Resources reserved for a VM on one NUMA node. */
 export interface NumaReservation {
-  /** Number of the NUMA node on the host. */
+  /** NUMA node number. */
   numaNode: number;
-  /** Dedicated logical CPUs by the host's numbers; empty for shared ones. KubeVirt pins them. */
+  /** Dedicated logical CPUs by the node's numbers; empty for shared ones. KubeVirt pins them. */
   cpuIds: number[];
   /** Memory or hugepages, in bytes. */
   memoryBytes: bigint;
 }
 
-/** A device a host gives to a machine. */
+/** A passthrough device assigned to a VM. */
 export interface DeviceReservation {
   /** Which demand of the spec it serves, by position from 0. */
   demandIndex: number;
-  /** PCI address on the host, such as "0000:3b:00.0"; empty while KubeVirt has not chosen it. */
+  /** PCI address on the node, such as "0000:3b:00.0"; empty while KubeVirt has not chosen it. */
   pciAddress: string;
 }
 
-/** How a disk fares. */
+/** Status of a disk. */
 export interface VirtualMachineDiskStatus {
   /** Name of the disk. */
   name: string;
   /** Name of its volume. */
   volume: string;
-  /** Whether the host has an up-to-date diskful replica, rather than reading over the network. */
+  /** Whether the node has an up-to-date diskful replica, rather than reading over the network. */
   local: boolean;
   /** What is wrong with it; empty if nothing is. */
   message: string;
 }
 
-/** How an interface fares. */
+/** Status of an interface. */
 export interface VirtualMachineInterfaceStatus {
   /** Name of the interface. */
   name: string;
-  /** Network it is plugged into. */
+  /** Network to attach to. */
   network: string;
-  /** Its hardware address. */
+  /** MAC address. */
   macAddress: string;
   /** Addresses reserved for it. */
   ipAddresses: string[];
-  /** Addresses the guest says it has; empty without a guest agent. */
+  /** Addresses reported by the guest agent, if there is one. */
   observedIpAddresses: string[];
   /** What is wrong with it; empty if nothing is. */
   message: string;
-  /** Number of its port in a network of Keelson's; absent for one that only the hosts know. */
+  /** Port number in a Keelson network; absent for a node-level network. */
   portKey?:
     | number
     | undefined;
-  /** Whether the network leads outside of the cluster, so that its addresses count as such. */
+  /** Whether the network is external, so that its addresses count against that quota. */
   outside?: boolean | undefined;
 }
 
-/** A machine to create. */
+/** A VM to create. */
 export interface CreateVirtualMachineRequest {
   /** Name. */
   name: string;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | VirtualMachineSpec
     | undefined;
@@ -701,9 +701,9 @@ export interface CreateVirtualMachineRequest {
   labels: { [key: string]: string };
   /** Only check and place; nothing is created, the report is returned. */
   dryRun: boolean;
-  /** Tenant that owns it and its new volumes; empty for the operator. */
+  /** Tenant that owns it and its new volumes; empty for no tenant. */
   tenant: string;
-  /** Object of Kubernetes that it is made for, and where it is changed from then on. */
+  /** Kubernetes object that manages the new resource. */
   kubernetes?: KubernetesObject | undefined;
 }
 
@@ -712,31 +712,31 @@ export interface CreateVirtualMachineRequest_LabelsEntry {
   value: string;
 }
 
-/** The machine. */
+/** The VM. */
 export interface CreateVirtualMachineResponse {
-  /** The machine as created, or as it was if it existed with the same parameters. */
+  /** The VM as created, or as it was if it existed with the same parameters. */
   virtualMachine:
     | VirtualMachine
     | undefined;
-  /** Why it is where it is, its volumes as parts; absent if the machine existed. */
+  /** Explanation of the placement, its volumes as parts; absent if the VM existed. */
   placementReport: PlacementReport | undefined;
 }
 
-/** Machines to create. */
+/** VMs to create. */
 export interface BatchCreateVirtualMachinesRequest {
-  /** At most 256. dry_run must be the same in all. */
+  /** At most 256. dry_run must be the same in total. */
   requests: CreateVirtualMachineRequest[];
 }
 
-/** Outcome of each, in the order asked for. */
+/** Outcome of each, in the request order. */
 export interface BatchCreateVirtualMachinesResponse {
-  /** As many as were asked for. */
+  /** One result per request. */
   results: BatchCreateVirtualMachineResult[];
 }
 
 /** Outcome of one creation in a batch. */
 export interface BatchCreateVirtualMachineResult {
-  /** The machine; absent if it failed. */
+  /** The VM; absent if it failed. */
   virtualMachine:
     | VirtualMachine
     | undefined;
@@ -744,7 +744,7 @@ export interface BatchCreateVirtualMachineResult {
   code: number;
   /** Why it failed; empty if it succeeded. */
   message: string;
-  /** Why it is where it is, or fits nowhere; absent if the machine existed or was not valid. */
+  /** Explanation of the placement or its failure; absent if the VM existed or was invalid. */
   placementReport: PlacementReport | undefined;
 }
 
@@ -752,83 +752,83 @@ export interface BatchCreateVirtualMachineResult {
 export interface ListVirtualMachinesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
-  /** Only machines of this tenant; empty selects all. */
+  /** Only VMs of this tenant; empty selects all. */
   tenant: string;
-  /** Only machines placed on this host; empty selects all. */
+  /** Only VMs placed on this node; empty selects all. */
   node: string;
   /**
-   * Conditions on fields, such as "status.phase=Degraded|Failed"; common.proto says how they are
-   * written. All have to hold.
+   * Conditions on fields, such as "status.phase=Degraded|Failed"; see common.proto for the syntax.
+   * All must match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
-/** A page of machines. */
+/** A page of VMs. */
 export interface ListVirtualMachinesResponse {
-  /** Machines in order of name. */
+  /** VMs in order of name. */
   virtualMachines: VirtualMachine[];
   /** Token of the next page; empty at the end. */
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
-/** Which machine to return. */
+/** Which VM to return. */
 export interface GetVirtualMachineRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
-/** One machine. */
+/** One VM. */
 export interface GetVirtualMachineResponse {
-  /** The machine. */
+  /** The VM. */
   virtualMachine: VirtualMachine | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchVirtualMachinesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
   /** Send changes after this revision; 0 lists what exists first. OUT_OF_RANGE if too old. */
   resourceVersion: bigint;
-  /** Only this machine; empty selects all. */
+  /** Only this VM; empty selects all. */
   name: string;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchVirtualMachinesResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
-  /** The machine; absent in a bookmark. */
+  /** The VM; absent in a bookmark. */
   virtualMachine:
     | VirtualMachine
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
-/** A change of a machine. */
+/** A change of a VM. */
 export interface UpdateVirtualMachineRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** The whole new spec; absent leaves the spec. */
+  /** The whole new spec; unchanged if absent. */
   spec:
     | VirtualMachineSpec
     | undefined;
@@ -837,19 +837,19 @@ export interface UpdateVirtualMachineRequest {
   /** Keys of labels to remove. */
   removeLabels: string[];
   /**
-   * meta.resource_version the change is based on; ABORTED if the machine has changed since. 0 does
-   * not check, and is refused together with spec.
+   * meta.resource_version the change is based on; ABORTED if the VM has changed since. 0 does not
+   * check, and is refused together with spec.
    */
   expectedResourceVersion: bigint;
-  /** When it runs; absent leaves it. Refused together with spec. */
+  /** Run policy; unchanged if absent. Cannot be combined with spec. */
   runPolicy?:
     | RunPolicy
     | undefined;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
   /**
-   * Object of Kubernetes where it is changed from now on; an empty one lets it be changed here
-   * again, absent leaves that.
+   * Kubernetes object that manages the VM from now on. An empty one returns control to this API;
+   * unchanged if absent.
    */
   kubernetes?: KubernetesObject | undefined;
 }
@@ -859,44 +859,44 @@ export interface UpdateVirtualMachineRequest_SetLabelsEntry {
   value: string;
 }
 
-/** The changed machine. */
+/** The changed VM. */
 export interface UpdateVirtualMachineResponse {
-  /** The machine after the change. */
+  /** The VM after the change. */
   virtualMachine:
     | VirtualMachine
     | undefined;
-  /** Why it is where it is; absent if nothing was placed. */
+  /** Explanation of the placement; absent if nothing was placed. */
   placementReport: PlacementReport | undefined;
 }
 
 /** A guest to start or to stop. */
 export interface PowerVirtualMachineRequest {
-  /** Name of the machine. */
+  /** Name of the VM. */
   name: string;
-  /** What is done. */
+  /** Power action. */
   action: PowerAction;
   /**
-   * status.starts as it was read: if it is higher by now nothing is started, so that the request can
-   * be repeated. Absent does not check.
+   * Value of status.starts that the caller read. If it has increased, nothing is started, which
+   * makes retries safe. Absent skips the check.
    */
   seenStarts?:
     | number
     | undefined;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** The machine, whose engine follows. */
+/** The VM; its engine performs the action asynchronously. */
 export interface PowerVirtualMachineResponse {
-  /** The machine. */
+  /** The VM. */
   virtualMachine: VirtualMachine | undefined;
 }
 
-/** A machine to move. */
+/** A VM to move. */
 export interface MoveVirtualMachineRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Host to move it to; empty lets placement choose. */
+  /** Node to move it to; empty lets placement choose. */
   toNode: string;
   /** Whether it may be shut down and started again if it cannot migrate live. */
   allowRestart: boolean;
@@ -904,56 +904,56 @@ export interface MoveVirtualMachineRequest {
   dryRun: boolean;
 }
 
-/** The machine on its way. */
+/** The migrating VM. */
 export interface MoveVirtualMachineResponse {
-  /** The machine. */
+  /** The VM. */
   virtualMachine:
     | VirtualMachine
     | undefined;
   /** Name of the operation to watch; empty if it is there already, or after a dry run. */
   operation: string;
-  /** Why it goes where it goes. */
+  /** Explanation of the chosen target. */
   placementReport: PlacementReport | undefined;
 }
 
-/** Which machine to delete. */
+/** Which VM to delete. */
 export interface DeleteVirtualMachineRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
   /** Whether to keep all its volumes. */
   keepVolumes: boolean;
   /**
-   * Also if Kubernetes manages it, and without waiting for its engine: for objects that are gone
-   * with their cluster.
+   * Delete even if managed by Kubernetes, without waiting for the engine, for when that cluster no
+   * longer exists.
    */
   force: boolean;
 }
 
-/** The machine on its way out. */
+/** The VM being deleted. */
 export interface DeleteVirtualMachineResponse {
-  /** The machine, phase Deleting. */
+  /** The VM, phase Deleting. */
   virtualMachine:
     | VirtualMachine
     | undefined;
-  /** Names of the volumes that go with it. */
+  /** Names of the volumes deleted with the VM. */
   deletedVolumes: string[];
 }
 
-/** News of a machine. */
+/** A status report for a VM. */
 export interface ReportVirtualMachineRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** What the engine says. */
+  /** The engine's report. */
   report:
     | EngineReport
     | undefined;
-  /** Whether the engine has nothing of it any more: a machine that is being deleted goes then. */
+  /** Whether the engine has removed the VM, which completes a pending deletion. */
   gone: boolean;
 }
 
-/** Nothing further. */
+/** No fields. */
 export interface ReportVirtualMachineResponse {
 }
 
@@ -6449,9 +6449,9 @@ export const ReportKubeVirtResponse: MessageFns<ReportKubeVirtResponse> = {
 export type VirtualMachineServiceService = typeof VirtualMachineServiceService;
 export const VirtualMachineServiceService = {
   /**
-   * Places and creates a machine with its new volumes, all or nothing; idempotent by name for the
-   * same parameters, ALREADY_EXISTS for others, RESOURCE_EXHAUSTED with a PlacementReport when it
-   * fits nowhere or its tenant's quota is spent.
+   * Places and creates a VM with its new volumes, all or nothing; idempotent by name for the same
+   * parameters, ALREADY_EXISTS for others, RESOURCE_EXHAUSTED with a PlacementReport when it fits
+   * nowhere or its tenant's quota is spent.
    */
   createVirtualMachine: {
     path: "/keelson.v1.VirtualMachineService/CreateVirtualMachine" as const,
@@ -6464,10 +6464,7 @@ export const VirtualMachineServiceService = {
       Buffer.from(CreateVirtualMachineResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateVirtualMachineResponse => CreateVirtualMachineResponse.decode(value),
   },
-  /**
-   * Places many machines as one problem; each is created or refused by itself, so one that is
-   * impossible does not fail the others.
-   */
+  /** Places many VMs together. Each is created or rejected independently. */
   batchCreateVirtualMachines: {
     path: "/keelson.v1.VirtualMachineService/BatchCreateVirtualMachines" as const,
     requestStream: false as const,
@@ -6481,7 +6478,7 @@ export const VirtualMachineServiceService = {
     responseDeserialize: (value: Buffer): BatchCreateVirtualMachinesResponse =>
       BatchCreateVirtualMachinesResponse.decode(value),
   },
-  /** Lists machines in order of name. */
+  /** Lists VMs in order of name. */
   listVirtualMachines: {
     path: "/keelson.v1.VirtualMachineService/ListVirtualMachines" as const,
     requestStream: false as const,
@@ -6493,7 +6490,7 @@ export const VirtualMachineServiceService = {
       Buffer.from(ListVirtualMachinesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListVirtualMachinesResponse => ListVirtualMachinesResponse.decode(value),
   },
-  /** Returns one machine; NOT_FOUND if there is none of that name. */
+  /** Returns one VM; NOT_FOUND if there is none of that name. */
   getVirtualMachine: {
     path: "/keelson.v1.VirtualMachineService/GetVirtualMachine" as const,
     requestStream: false as const,
@@ -6505,7 +6502,7 @@ export const VirtualMachineServiceService = {
       Buffer.from(GetVirtualMachineResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetVirtualMachineResponse => GetVirtualMachineResponse.decode(value),
   },
-  /** Streams machines and their changes. */
+  /** Streams VMs and their changes. */
   watchVirtualMachines: {
     path: "/keelson.v1.VirtualMachineService/WatchVirtualMachines" as const,
     requestStream: false as const,
@@ -6533,8 +6530,9 @@ export const VirtualMachineServiceService = {
     responseDeserialize: (value: Buffer): UpdateVirtualMachineResponse => UpdateVirtualMachineResponse.decode(value),
   },
   /**
-   * Restarts a machine, or starts or stops one whose run policy is MANUAL; it keeps its place and its
-   * policy. FAILED_PRECONDITION if it has no place, is on its way, or its engine does not do that.
+   * Restarts a VM, or starts or stops one whose run policy is MANUAL, keeping its node and policy.
+   * FAILED_PRECONDITION if it is not placed, is migrating, or its engine does not support the
+   * action.
    */
   powerVirtualMachine: {
     path: "/keelson.v1.VirtualMachineService/PowerVirtualMachine" as const,
@@ -6547,7 +6545,7 @@ export const VirtualMachineServiceService = {
       Buffer.from(PowerVirtualMachineResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): PowerVirtualMachineResponse => PowerVirtualMachineResponse.decode(value),
   },
-  /** Moves a machine to another host: live if it runs. FAILED_PRECONDITION when it cannot migrate. */
+  /** Migrates a VM to another node, live if it is running. FAILED_PRECONDITION if it cannot migrate. */
   moveVirtualMachine: {
     path: "/keelson.v1.VirtualMachineService/MoveVirtualMachine" as const,
     requestStream: false as const,
@@ -6560,8 +6558,8 @@ export const VirtualMachineServiceService = {
     responseDeserialize: (value: Buffer): MoveVirtualMachineResponse => MoveVirtualMachineResponse.decode(value),
   },
   /**
-   * Deletes a machine and the volumes made with it that are not to be kept. One that an engine runs
-   * is stopped first.
+   * Deletes a VM and the volumes created with it, except those marked keep. A running VM is stopped
+   * first.
    */
   deleteVirtualMachine: {
     path: "/keelson.v1.VirtualMachineService/DeleteVirtualMachine" as const,
@@ -6574,7 +6572,7 @@ export const VirtualMachineServiceService = {
       Buffer.from(DeleteVirtualMachineResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteVirtualMachineResponse => DeleteVirtualMachineResponse.decode(value),
   },
-  /** Says how a machine fares; called by the engine that runs it. */
+  /** Reports a VM's status; called by its engine. */
   reportVirtualMachine: {
     path: "/keelson.v1.VirtualMachineService/ReportVirtualMachine" as const,
     requestStream: false as const,
@@ -6622,21 +6620,18 @@ export const VirtualMachineServiceService = {
 
 export interface VirtualMachineServiceServer extends UntypedServiceImplementation {
   /**
-   * Places and creates a machine with its new volumes, all or nothing; idempotent by name for the
-   * same parameters, ALREADY_EXISTS for others, RESOURCE_EXHAUSTED with a PlacementReport when it
-   * fits nowhere or its tenant's quota is spent.
+   * Places and creates a VM with its new volumes, all or nothing; idempotent by name for the same
+   * parameters, ALREADY_EXISTS for others, RESOURCE_EXHAUSTED with a PlacementReport when it fits
+   * nowhere or its tenant's quota is spent.
    */
   createVirtualMachine: handleUnaryCall<CreateVirtualMachineRequest, CreateVirtualMachineResponse>;
-  /**
-   * Places many machines as one problem; each is created or refused by itself, so one that is
-   * impossible does not fail the others.
-   */
+  /** Places many VMs together. Each is created or rejected independently. */
   batchCreateVirtualMachines: handleUnaryCall<BatchCreateVirtualMachinesRequest, BatchCreateVirtualMachinesResponse>;
-  /** Lists machines in order of name. */
+  /** Lists VMs in order of name. */
   listVirtualMachines: handleUnaryCall<ListVirtualMachinesRequest, ListVirtualMachinesResponse>;
-  /** Returns one machine; NOT_FOUND if there is none of that name. */
+  /** Returns one VM; NOT_FOUND if there is none of that name. */
   getVirtualMachine: handleUnaryCall<GetVirtualMachineRequest, GetVirtualMachineResponse>;
-  /** Streams machines and their changes. */
+  /** Streams VMs and their changes. */
   watchVirtualMachines: handleServerStreamingCall<WatchVirtualMachinesRequest, WatchVirtualMachinesResponse>;
   /**
    * Changes labels and spec; starts and stops through run_policy. RESOURCE_EXHAUSTED with a
@@ -6644,18 +6639,19 @@ export interface VirtualMachineServiceServer extends UntypedServiceImplementatio
    */
   updateVirtualMachine: handleUnaryCall<UpdateVirtualMachineRequest, UpdateVirtualMachineResponse>;
   /**
-   * Restarts a machine, or starts or stops one whose run policy is MANUAL; it keeps its place and its
-   * policy. FAILED_PRECONDITION if it has no place, is on its way, or its engine does not do that.
+   * Restarts a VM, or starts or stops one whose run policy is MANUAL, keeping its node and policy.
+   * FAILED_PRECONDITION if it is not placed, is migrating, or its engine does not support the
+   * action.
    */
   powerVirtualMachine: handleUnaryCall<PowerVirtualMachineRequest, PowerVirtualMachineResponse>;
-  /** Moves a machine to another host: live if it runs. FAILED_PRECONDITION when it cannot migrate. */
+  /** Migrates a VM to another node, live if it is running. FAILED_PRECONDITION if it cannot migrate. */
   moveVirtualMachine: handleUnaryCall<MoveVirtualMachineRequest, MoveVirtualMachineResponse>;
   /**
-   * Deletes a machine and the volumes made with it that are not to be kept. One that an engine runs
-   * is stopped first.
+   * Deletes a VM and the volumes created with it, except those marked keep. A running VM is stopped
+   * first.
    */
   deleteVirtualMachine: handleUnaryCall<DeleteVirtualMachineRequest, DeleteVirtualMachineResponse>;
-  /** Says how a machine fares; called by the engine that runs it. */
+  /** Reports a VM's status; called by its engine. */
   reportVirtualMachine: handleUnaryCall<ReportVirtualMachineRequest, ReportVirtualMachineResponse>;
   /** Returns the engine that runs new VMs, or one VM; NOT_FOUND if that VM does not exist. */
   getVmEngine: handleUnaryCall<GetVmEngineRequest, GetVmEngineResponse>;
@@ -6667,9 +6663,9 @@ export interface VirtualMachineServiceServer extends UntypedServiceImplementatio
 
 export interface VirtualMachineServiceClient extends Client {
   /**
-   * Places and creates a machine with its new volumes, all or nothing; idempotent by name for the
-   * same parameters, ALREADY_EXISTS for others, RESOURCE_EXHAUSTED with a PlacementReport when it
-   * fits nowhere or its tenant's quota is spent.
+   * Places and creates a VM with its new volumes, all or nothing; idempotent by name for the same
+   * parameters, ALREADY_EXISTS for others, RESOURCE_EXHAUSTED with a PlacementReport when it fits
+   * nowhere or its tenant's quota is spent.
    */
   createVirtualMachine(
     request: CreateVirtualMachineRequest,
@@ -6686,10 +6682,7 @@ export interface VirtualMachineServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateVirtualMachineResponse) => void,
   ): ClientUnaryCall;
-  /**
-   * Places many machines as one problem; each is created or refused by itself, so one that is
-   * impossible does not fail the others.
-   */
+  /** Places many VMs together. Each is created or rejected independently. */
   batchCreateVirtualMachines(
     request: BatchCreateVirtualMachinesRequest,
     callback: (error: ServiceError | null, response: BatchCreateVirtualMachinesResponse) => void,
@@ -6705,7 +6698,7 @@ export interface VirtualMachineServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: BatchCreateVirtualMachinesResponse) => void,
   ): ClientUnaryCall;
-  /** Lists machines in order of name. */
+  /** Lists VMs in order of name. */
   listVirtualMachines(
     request: ListVirtualMachinesRequest,
     callback: (error: ServiceError | null, response: ListVirtualMachinesResponse) => void,
@@ -6721,7 +6714,7 @@ export interface VirtualMachineServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListVirtualMachinesResponse) => void,
   ): ClientUnaryCall;
-  /** Returns one machine; NOT_FOUND if there is none of that name. */
+  /** Returns one VM; NOT_FOUND if there is none of that name. */
   getVirtualMachine(
     request: GetVirtualMachineRequest,
     callback: (error: ServiceError | null, response: GetVirtualMachineResponse) => void,
@@ -6737,7 +6730,7 @@ export interface VirtualMachineServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetVirtualMachineResponse) => void,
   ): ClientUnaryCall;
-  /** Streams machines and their changes. */
+  /** Streams VMs and their changes. */
   watchVirtualMachines(
     request: WatchVirtualMachinesRequest,
     options?: Partial<CallOptions>,
@@ -6767,8 +6760,9 @@ export interface VirtualMachineServiceClient extends Client {
     callback: (error: ServiceError | null, response: UpdateVirtualMachineResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Restarts a machine, or starts or stops one whose run policy is MANUAL; it keeps its place and its
-   * policy. FAILED_PRECONDITION if it has no place, is on its way, or its engine does not do that.
+   * Restarts a VM, or starts or stops one whose run policy is MANUAL, keeping its node and policy.
+   * FAILED_PRECONDITION if it is not placed, is migrating, or its engine does not support the
+   * action.
    */
   powerVirtualMachine(
     request: PowerVirtualMachineRequest,
@@ -6785,7 +6779,7 @@ export interface VirtualMachineServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: PowerVirtualMachineResponse) => void,
   ): ClientUnaryCall;
-  /** Moves a machine to another host: live if it runs. FAILED_PRECONDITION when it cannot migrate. */
+  /** Migrates a VM to another node, live if it is running. FAILED_PRECONDITION if it cannot migrate. */
   moveVirtualMachine(
     request: MoveVirtualMachineRequest,
     callback: (error: ServiceError | null, response: MoveVirtualMachineResponse) => void,
@@ -6802,8 +6796,8 @@ export interface VirtualMachineServiceClient extends Client {
     callback: (error: ServiceError | null, response: MoveVirtualMachineResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Deletes a machine and the volumes made with it that are not to be kept. One that an engine runs
-   * is stopped first.
+   * Deletes a VM and the volumes created with it, except those marked keep. A running VM is stopped
+   * first.
    */
   deleteVirtualMachine(
     request: DeleteVirtualMachineRequest,
@@ -6820,7 +6814,7 @@ export interface VirtualMachineServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteVirtualMachineResponse) => void,
   ): ClientUnaryCall;
-  /** Says how a machine fares; called by the engine that runs it. */
+  /** Reports a VM's status; called by its engine. */
   reportVirtualMachine(
     request: ReportVirtualMachineRequest,
     callback: (error: ServiceError | null, response: ReportVirtualMachineResponse) => void,

@@ -32,11 +32,11 @@ export const protobufFileName = "keelson/v1/volume.proto";
 
 /** Volumes and their replicas. */
 
-/** Life of a volume, derived from its replicas. */
+/** Lifecycle phase of a volume, derived from its replicas. */
 export const VolumePhase = {
   /** VOLUME_PHASE_UNSPECIFIED - Not set. */
   VOLUME_PHASE_UNSPECIFIED: 0,
-  /** VOLUME_PHASE_PENDING - Placed, no host has made all of it yet. Next: Ready, Degraded, Failed, Deleting. */
+  /** VOLUME_PHASE_PENDING - Placed, but not fully created on any node yet. Next: Ready, Degraded, Failed, Deleting. */
   VOLUME_PHASE_PENDING: 1,
   /** VOLUME_PHASE_READY - Every replica is usable. Next: Degraded, Failed, Deleting. */
   VOLUME_PHASE_READY: 2,
@@ -44,7 +44,7 @@ export const VolumePhase = {
   VOLUME_PHASE_DEGRADED: 3,
   /** VOLUME_PHASE_FAILED - No replica is usable. Next: Ready, Degraded, Deleting. */
   VOLUME_PHASE_FAILED: 4,
-  /** VOLUME_PHASE_DELETING - Being taken away. Next: gone. */
+  /** VOLUME_PHASE_DELETING - Being deleted. */
   VOLUME_PHASE_DELETING: 5,
   UNRECOGNIZED: -1,
 } as const;
@@ -108,7 +108,7 @@ export function volumePhaseToJSON(object: VolumePhase): string {
   }
 }
 
-/** What a replica is for. */
+/** Role of a replica. */
 export const ReplicaRole = {
   /** REPLICA_ROLE_UNSPECIFIED - Not set. */
   REPLICA_ROLE_UNSPECIFIED: 0,
@@ -168,19 +168,19 @@ export function replicaRoleToJSON(object: ReplicaRole): string {
   }
 }
 
-/** Life of a replica on its host. */
+/** Lifecycle phase of a replica on its node. */
 export const ReplicaPhase = {
   /** REPLICA_PHASE_UNSPECIFIED - Not set. */
   REPLICA_PHASE_UNSPECIFIED: 0,
-  /** REPLICA_PHASE_PENDING - The host has not made it yet. Next: Ready, Failed, Deleting. */
+  /** REPLICA_PHASE_PENDING - The node has not made it yet. Next: Ready, Failed, Deleting. */
   REPLICA_PHASE_PENDING: 1,
   /** REPLICA_PHASE_READY - Usable. Next: Failed, Unknown, Deleting. */
   REPLICA_PHASE_READY: 2,
-  /** REPLICA_PHASE_FAILED - The host reports an error. Next: Ready, Deleting. */
+  /** REPLICA_PHASE_FAILED - The node reports an error. Next: Ready, Deleting. */
   REPLICA_PHASE_FAILED: 3,
-  /** REPLICA_PHASE_UNKNOWN - The host is offline. Next: Ready, Failed, Deleting. */
+  /** REPLICA_PHASE_UNKNOWN - The node is offline. Next: Ready, Failed, Deleting. */
   REPLICA_PHASE_UNKNOWN: 4,
-  /** REPLICA_PHASE_DELETING - To be removed; kept until the host confirms. Next: gone. */
+  /** REPLICA_PHASE_DELETING - To be removed; kept until the node confirms. Next: gone. */
   REPLICA_PHASE_DELETING: 5,
   UNRECOGNIZED: -1,
 } as const;
@@ -244,21 +244,21 @@ export function replicaPhaseToJSON(object: ReplicaPhase): string {
   }
 }
 
-/** A block device with one or more copies of its data. */
+/** A block device with one or more replicas. */
 export interface Volume {
-  /** Identity. */
+  /** Resource metadata. */
   meta:
     | ObjectMeta
     | undefined;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | VolumeSpec
     | undefined;
-  /** Where it is and how it fares. */
+  /** Placement and observed state. */
   status: VolumeStatus | undefined;
 }
 
-/** What is wanted of a volume. */
+/** Desired state of a volume. */
 export interface VolumeSpec {
   /** Usable size in bytes, a multiple of 4096. */
   sizeBytes: bigint;
@@ -268,71 +268,71 @@ export interface VolumeSpec {
   pool: string;
   /** Diskful replicas, 1 to 8; 0 in a request takes the class's number, or 1 without a class. */
   replicas: number;
-  /** Only these hosts; empty allows all. */
+  /** Only these nodes; empty allows all. */
   nodes: string[];
   /** Snapshot the volume starts as a copy of; empty starts with zeros. */
   sourceSnapshot: string;
-  /** Where it may live, and beside what; absent binds it to nothing. */
+  /** Placement rules; optional. */
   rules?:
     | PlacementRules
     | undefined;
-  /** How its replicas stand to failure domains, besides the rule of the class. */
+  /** Rules for spreading replicas over failure domains, in addition to the class's rule. */
   replicaRules: ReplicaRule[];
   /** Whether it gets a tie-breaker. */
   tieBreakerMode: TieBreakerMode;
-  /** Image that it begins with; absent for none. */
+  /** Image to create the volume from; optional. */
   image?: string | undefined;
 }
 
-/** Where a volume is and how it fares. */
+/** Placement and observed state of a volume. */
 export interface VolumeStatus {
-  /** Life of the volume. */
+  /** Lifecycle phase of the volume. */
   phase: VolumePhase;
   /** "Ready" and its reason. */
   conditions: Condition[];
-  /** Copies and witnesses, in order of creation. */
+  /** Replicas and tie-breakers, in order of creation. */
   replicas: Replica[];
   /** Size every replica has reached, in bytes; below spec.size_bytes while growing. */
   actualSizeBytes: bigint;
-  /** The replica on its way to another host; absent unless one is. */
+  /** Replica move in progress, if any. */
   move?:
     | ReplicaMove
     | undefined;
-  /** Hosts on which the volume may be used. Without replication it may be used where it is. */
+  /** Nodes to which the volume is attached. Unreplicated volumes need no attachment. */
   attachments: Attachment[];
-  /** Whether its replicas were equal once: from then on data is only copied from equal ones. */
+  /** Whether the initial sync has finished. Afterwards only up-to-date replicas are resync sources. */
   initialized: boolean;
   /** Uid of its present content; empty for the first. A rollback gives another. */
   contentUid: string;
-  /** The return to a snapshot; absent unless one is under way. */
+  /** Rollback in progress, if any. */
   rollback?:
     | VolumeRollback
     | undefined;
-  /** The last comparison of all replicas; absent if there was none. */
+  /** Latest online verify, if any. */
   verification?:
     | VolumeVerification
     | undefined;
-  /** Host whose changes are being given up after the replicas went apart; empty if none. */
+  /** Split-brain victim whose changes are being discarded; empty if none. */
   discardingNode: string;
-  /** Whether its copies are held by an operator. */
+  /** Whether an administrator has paused the volume's resyncs. */
   resyncPaused: boolean;
-  /** Place of its copies in the queue, larger ones first. */
+  /** Resync priority; higher values go first. */
   resyncPriority: number;
   /** File system it was given; empty for none. */
   filesystem: string;
-  /** Hosts whose copies wait for their turn. */
+  /** Nodes with a queued resync. */
   resyncWaitingNodes: string[];
 }
 
-/** Leave to use a volume on a host. */
+/** Attachment of a volume to a node. */
 export interface Attachment {
-  /** Host. */
+  /** Node. */
   node: string;
-  /** When it was given. */
+  /** Time of the request. */
   attachedAt:
     | Date
     | undefined;
-  /** When it ends by itself; absent for the first. The second one is for moving a running machine. */
+  /** Expiry time of a second (dual-primary) attachment for live migration; absent for the first. */
   expiresAt?:
     | Date
     | undefined;
@@ -340,13 +340,16 @@ export interface Attachment {
   overridesQuorum?: boolean | undefined;
 }
 
-/** A volume on its way back to a snapshot. */
+/** A rollback to a snapshot. */
 export interface VolumeRollback {
   /** Name of the snapshot. */
   snapshot: string;
   /** Name of the operation. */
   operation: string;
-  /** UUID of the content that goes; once the volume has another one, that is being made. */
+  /**
+   * UUID of the content being discarded. Once content_uid differs, the new content is being
+   * created.
+   */
   leavingUid: string;
 }
 
@@ -358,21 +361,21 @@ export interface VolumeVerification {
   startedAt:
     | Date
     | undefined;
-  /** When it ended; absent while it goes on. */
+  /** Completion time; absent while in progress. */
   finishedAt?:
     | Date
     | undefined;
   /** Bytes that differ. */
   outOfSyncBytes: bigint;
-  /** Hosts that are done. */
+  /** Nodes that are done. */
   comparedNodes: string[];
 }
 
-/** A replica on its way: it is added and made equal in the new place before it leaves the old one. */
+/** A replica move. The new replica is synchronized before the old one is removed. */
 export interface ReplicaMove {
-  /** Host it leaves. */
+  /** Source node. */
   fromNode: string;
-  /** Node it goes to; empty if only snapshots leave from_node. */
+  /** Target node; empty if only snapshots leave from_node. */
   toNode: string;
   /** Name of the operation. */
   operation: string;
@@ -380,17 +383,17 @@ export interface ReplicaMove {
   offline?: boolean | undefined;
 }
 
-/** One copy (or witness) of a volume on one host. */
+/** A replica or tie-breaker of a volume on one node. */
 export interface Replica {
-  /** Host. */
+  /** Node. */
   node: string;
-  /** Pool on that host; empty for diskless roles. */
+  /** Pool on that node; empty for diskless roles. */
   pool: string;
-  /** What it is for. */
+  /** Role of the replica. */
   role: ReplicaRole;
-  /** Life on its host. */
+  /** Lifecycle phase on its node. */
   phase: ReplicaPhase;
-  /** Stable path of the block device on the host; empty until it exists. */
+  /** Stable path of the block device on the node; empty until it exists. */
   devicePath: string;
   /** The kernel's name of the device at present, such as /dev/loop3; changes with reboots. */
   kernelDevice: string;
@@ -398,46 +401,45 @@ export interface Replica {
   allocatedBytes: bigint;
   /** Size it has reached, in bytes. */
   sizeBytes: bigint;
-  /** What the host says, when it is not well. */
+  /** Problem reported by the node, if any. */
   message: string;
   /** DRBD node id, unique within the volume; absent for a volume without replication. */
   drbdNodeId?:
     | number
     | undefined;
-  /** DRBD minor, unique on the host; absent without replication. */
+  /** DRBD minor, unique on the node; absent without replication. */
   drbdMinor?:
     | number
     | undefined;
-  /** TCP port of DRBD, unique on the host; absent without replication. */
+  /** TCP port of DRBD, unique on the node; absent without replication. */
   drbdPort?:
     | number
     | undefined;
-  /** When the host last changed its report of it. */
+  /** When the node last changed its report of it. */
   reportedAt?:
     | Date
     | undefined;
-  /** How the host sees its replicated device; absent without replication or before the first report. */
+  /** DRBD state on the node; absent without replication or before the first report. */
   replication?: ReplicationState | undefined;
 }
 
-/** Where to use a volume. */
+/** A volume to attach. */
 export interface AttachVolumeRequest {
   /** Name of the volume. */
   volume: string;
-  /** Host. */
+  /** Node. */
   node: string;
   /**
-   * For how long the volume may be used on two hosts, in milliseconds, so that a running machine
-   * can move; 0 allows one host only. At most 3600000.
+   * Duration of dual-primary access for live migration, in milliseconds; 0 allows only one node. At
+   * most 3600000.
    */
   sharedMs: bigint;
   /**
-   * The data here may be old and is taken all the same; also the host that used it is off for
-   * certain, although nobody can ask it and nobody has said so by ConfirmNodeOff. What was written
-   * elsewhere since is given up.
+   * Attach even if this replica may be outdated, or the previous node is unreachable and not fenced
+   * with ConfirmNodeOff. That node must be powered off. Newer writes on other nodes are discarded.
    */
   force: boolean;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -447,13 +449,13 @@ export interface AttachVolumeResponse {
   volume: Volume | undefined;
 }
 
-/** Where a volume is not used any more. */
+/** A volume to detach. */
 export interface DetachVolumeRequest {
   /** Name of the volume. */
   volume: string;
-  /** Host; empty for all. */
+  /** Node; empty for all. */
   node: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -467,7 +469,7 @@ export interface DetachVolumeResponse {
 export interface AddReplicaRequest {
   /** Name of the volume. */
   volume: string;
-  /** Host; empty lets placement choose. */
+  /** Node; empty lets placement choose. */
   node: string;
   /** Pool; empty lets placement choose. */
   pool: string;
@@ -483,17 +485,17 @@ export interface AddReplicaResponse {
     | undefined;
   /** Name of the operation to watch; empty after a dry run. */
   operation: string;
-  /** Why it goes where it goes. */
+  /** Explanation of the chosen target. */
   placementReport: PlacementReport | undefined;
 }
 
-/** A replica to take away. */
+/** A replica to remove. */
 export interface RemoveReplicaRequest {
   /** Name of the volume. */
   volume: string;
-  /** Host. */
+  /** Node. */
   node: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -505,9 +507,9 @@ export interface RemoveReplicaResponse {
 
 /** A volume to compare. */
 export interface VerifyVolumeRequest {
-  /** Its name. */
+  /** Resource name. */
   volume: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -517,17 +519,17 @@ export interface VerifyVolumeResponse {
   operation: string;
 }
 
-/** Whose changes to give up. */
+/** A split brain to resolve. */
 export interface ResolveSplitBrainRequest {
   /** Name of the volume. */
   volume: string;
-  /** Host whose changes since the cut are lost. */
+  /** Split-brain victim, whose changes are discarded. */
   discardNode: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** The volume, about to be equal again. */
+/** The volume, about to resync. */
 export interface ResolveSplitBrainResponse {
   /** The volume. */
   volume: Volume | undefined;
@@ -537,21 +539,21 @@ export interface ResolveSplitBrainResponse {
 export interface CloneVolumeRequest {
   /** Name of the volume. */
   volume: string;
-  /** Name of the new one. */
+  /** Name of the clone. */
   name: string;
-  /** Size of the new one in bytes; 0 takes the volume's. */
+  /** Size of the clone in bytes; 0 uses the source's size. */
   sizeBytes: bigint;
-  /** Labels of the new one. */
+  /** Labels of the clone. */
   labels: { [key: string]: string };
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
   /** Class of the new volume; empty takes that of the volume. */
   storageClass: string;
-  /** Copies of the new volume; 0 takes as many as the class says, without one the volume's. */
+  /** Number of replicas; 0 uses the class's number, or else the source volume's. */
   replicas: number;
   /** Tenant that owns the new volume; empty takes the volume's. */
   tenant: string;
-  /** Claim of Kubernetes that it is made for, as in CreateVolumeRequest. */
+  /** PersistentVolumeClaim of the new volume, as in CreateVolumeRequest. */
   kubernetes?: KubernetesObject | undefined;
 }
 
@@ -570,7 +572,7 @@ export interface CloneVolumeResponse {
 export interface CreateVolumeRequest {
   /** Name. */
   name: string;
-  /** What is wanted. */
+  /** Desired state. */
   spec:
     | VolumeSpec
     | undefined;
@@ -578,18 +580,18 @@ export interface CreateVolumeRequest {
   labels: { [key: string]: string };
   /** Only check and place; nothing is created, the report is returned. */
   dryRun: boolean;
-  /** Tenant that owns it; empty for the operator. */
+  /** Tenant that owns it; empty for no tenant. */
   tenant: string;
   /**
-   * Claim of Kubernetes that it is made for. Its size is taken out of what the namespace was granted
-   * of the tenant's quota.
+   * PersistentVolumeClaim of the volume. Its size counts against the quota granted to the
+   * namespace.
    */
   kubernetes?:
     | KubernetesObject
     | undefined;
   /**
-   * Leaves the report out of the answer unless it has warnings; it is a tenth of the work. A refusal
-   * has its report all the same.
+   * Omits the placement report unless it has warnings, which saves about a tenth of the work.
+   * Failures always include it.
    */
   omitReport?: boolean | undefined;
 }
@@ -605,7 +607,7 @@ export interface CreateVolumeResponse {
   volume:
     | Volume
     | undefined;
-  /** Why it is where it is; absent if the volume existed, or with `omit_report`. */
+  /** Explanation of the placement; absent if the volume existed, or with `omit_report`. */
   placementReport: PlacementReport | undefined;
 }
 
@@ -615,9 +617,9 @@ export interface BatchCreateVolumesRequest {
   requests: CreateVolumeRequest[];
 }
 
-/** Outcome of each, in the order asked for. */
+/** Outcome of each, in the request order. */
 export interface BatchCreateVolumesResponse {
-  /** As many as were asked for. */
+  /** One result per request. */
   results: BatchCreateVolumeResult[];
 }
 
@@ -637,27 +639,27 @@ export interface BatchCreateVolumeResult {
 export interface ListVolumesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
-  /** Part of the name; empty selects all. */
+  /** Substring of the name; empty selects all. */
   nameFilter: string;
-  /** Most items to return, at most 1000; 0 means 500. */
+  /** Maximum number of items to return, at most 1000; 0 means 500. */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
-  /** Only volumes with a replica on this host; empty selects all. */
+  /** Only volumes with a replica on this node; empty selects all. */
   node: string;
   /**
-   * Conditions on fields, such as "status.phase=Degraded|Failed"; common.proto says how they are
-   * written. All have to hold.
+   * Conditions on fields, such as "status.phase=Degraded|Failed"; see common.proto for the syntax.
+   * All must match.
    */
   where: string[];
   /**
-   * Field to order by, such as "meta.createdAt"; with "-" in front the greatest comes first. What
-   * has no value comes last, equal ones stay in the order of the list.
+   * Field to sort by, such as "meta.createdAt"; prefix "-" for descending order. Items without a
+   * value come last, and the sort is stable.
    */
   orderBy: string;
-  /** Leave out as many at the beginning; not together with page_token. */
+  /** Number of items to skip; cannot be combined with page_token. */
   skip: number;
-  /** Count total_size. */
+  /** Whether to return total_size. */
   countTotal: boolean;
 }
 
@@ -669,13 +671,13 @@ export interface ListVolumesResponse {
   nextPageToken: string;
   /** Store revision the page shows. */
   resourceVersion: bigint;
-  /** How many there are on all pages together; absent unless count_total is set. */
+  /** Number of items on all pages; absent unless count_total is set. */
   totalSize?: number | undefined;
 }
 
 /** Which volume to return. */
 export interface GetVolumeRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
 }
 
@@ -685,7 +687,7 @@ export interface GetVolumeResponse {
   volume: Volume | undefined;
 }
 
-/** Where a watch begins. */
+/** Starting point of a watch. */
 export interface WatchVolumesRequest {
   /** Kubernetes label selector; empty selects all. */
   labelSelector: string;
@@ -695,25 +697,25 @@ export interface WatchVolumesRequest {
   name: string;
 }
 
-/** One step of a watch. */
+/** One watch event. */
 export interface WatchVolumesResponse {
-  /** What happened. */
+  /** Event type. */
   type: WatchType;
   /** The volume; absent in a bookmark. */
   volume:
     | Volume
     | undefined;
-  /** Store revision of the step. */
+  /** Store revision of the event. */
   resourceVersion: bigint;
 }
 
 /** A volume to grow. */
 export interface ResizeVolumeRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
   /** New size in bytes, at least the present one; rounded up to 4096. */
   sizeBytes: bigint;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
@@ -731,11 +733,11 @@ export interface ResizeVolumeResponse {
 export interface MoveReplicaRequest {
   /** Name of the volume. */
   volume: string;
-  /** Host it leaves. */
+  /** Source node. */
   fromNode: string;
-  /** Host it goes to; empty lets placement choose. */
+  /** Target node; empty lets placement choose. */
   toNode: string;
-  /** Pool it goes to; empty lets placement choose. */
+  /** Target pool; empty lets placement choose. */
   toPool: string;
   /** Only check and place. */
   dryRun: boolean;
@@ -743,7 +745,7 @@ export interface MoveReplicaRequest {
   requireDetached?: boolean | undefined;
 }
 
-/** The volume with its replica on the way. */
+/** The volume with the move in progress. */
 export interface MoveReplicaResponse {
   /** The volume. */
   volume:
@@ -751,19 +753,19 @@ export interface MoveReplicaResponse {
     | undefined;
   /** Name of the operation to watch; empty after a dry run. */
   operation: string;
-  /** Why it goes where it goes. */
+  /** Explanation of the chosen target. */
   placementReport: PlacementReport | undefined;
 }
 
 /** Which volume to delete. */
 export interface DeleteVolumeRequest {
-  /** Its name. */
+  /** Resource name. */
   name: string;
-  /** Only check what would happen. */
+  /** Validate the request without changing anything. */
   dryRun: boolean;
 }
 
-/** The volume on its way out. */
+/** The volume being deleted. */
 export interface DeleteVolumeResponse {
   /** The volume, phase Deleting. */
   volume: Volume | undefined;
@@ -5929,8 +5931,8 @@ export const VolumeServiceService = {
     responseDeserialize: (value: Buffer): ResizeVolumeResponse => ResizeVolumeResponse.decode(value),
   },
   /**
-   * Moves one replica to another host: added there first, dropped here once it is equal.
-   * Snapshots that no other replica has are transferred. An unreplicated volume moves offline.
+   * Moves one replica to another node: added there first, dropped here once it is equal. Snapshots
+   * that no other replica has are transferred. An unreplicated volume moves offline.
    * FAILED_PRECONDITION while the volume grows, moves, has no healthy copy, or is unreplicated and
    * in use.
    */
@@ -5955,8 +5957,8 @@ export const VolumeServiceService = {
     responseDeserialize: (value: Buffer): DeleteVolumeResponse => DeleteVolumeResponse.decode(value),
   },
   /**
-   * Lets a volume be used on a host: beside its data if there is a replica, over the network
-   * otherwise. FAILED_PRECONDITION while another host uses it, or when the data there may be old.
+   * Attaches a volume to a node, as a diskless client if the node has no replica.
+   * FAILED_PRECONDITION while another node uses it, or if the data there may be outdated.
    */
   attachVolume: {
     path: "/keelson.v1.VolumeService/AttachVolume" as const,
@@ -5968,7 +5970,7 @@ export const VolumeServiceService = {
       Buffer.from(AttachVolumeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AttachVolumeResponse => AttachVolumeResponse.decode(value),
   },
-  /** Ends the use of a volume on a host. */
+  /** Detaches a volume from a node. */
   detachVolume: {
     path: "/keelson.v1.VolumeService/DetachVolume" as const,
     requestStream: false as const,
@@ -5979,7 +5981,7 @@ export const VolumeServiceService = {
       Buffer.from(DetachVolumeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DetachVolumeResponse => DetachVolumeResponse.decode(value),
   },
-  /** Adds a replica and makes it equal. */
+  /** Adds a replica and synchronizes it. */
   addReplica: {
     path: "/keelson.v1.VolumeService/AddReplica" as const,
     requestStream: false as const,
@@ -5989,7 +5991,7 @@ export const VolumeServiceService = {
     responseSerialize: (value: AddReplicaResponse): Buffer => Buffer.from(AddReplicaResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AddReplicaResponse => AddReplicaResponse.decode(value),
   },
-  /** Takes a replica away; FAILED_PRECONDITION for the last healthy copy. */
+  /** Removes a replica; FAILED_PRECONDITION for the last healthy one. */
   removeReplica: {
     path: "/keelson.v1.VolumeService/RemoveReplica" as const,
     requestStream: false as const,
@@ -6011,7 +6013,7 @@ export const VolumeServiceService = {
       Buffer.from(VerifyVolumeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): VerifyVolumeResponse => VerifyVolumeResponse.decode(value),
   },
-  /** Gives up the changes of one replica after both sides of a cut were written. */
+  /** Resolves a split brain by discarding the changes of one replica. */
   resolveSplitBrain: {
     path: "/keelson.v1.VolumeService/ResolveSplitBrain" as const,
     requestStream: false as const,
@@ -6023,7 +6025,7 @@ export const VolumeServiceService = {
       Buffer.from(ResolveSplitBrainResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ResolveSplitBrainResponse => ResolveSplitBrainResponse.decode(value),
   },
-  /** Makes a new volume with the present data of another. */
+  /** Creates a point-in-time clone of a volume. */
   cloneVolume: {
     path: "/keelson.v1.VolumeService/CloneVolume" as const,
     requestStream: false as const,
@@ -6052,8 +6054,8 @@ export interface VolumeServiceServer extends UntypedServiceImplementation {
   /** Grows a volume; INVALID_ARGUMENT when it would shrink. */
   resizeVolume: handleUnaryCall<ResizeVolumeRequest, ResizeVolumeResponse>;
   /**
-   * Moves one replica to another host: added there first, dropped here once it is equal.
-   * Snapshots that no other replica has are transferred. An unreplicated volume moves offline.
+   * Moves one replica to another node: added there first, dropped here once it is equal. Snapshots
+   * that no other replica has are transferred. An unreplicated volume moves offline.
    * FAILED_PRECONDITION while the volume grows, moves, has no healthy copy, or is unreplicated and
    * in use.
    */
@@ -6061,21 +6063,21 @@ export interface VolumeServiceServer extends UntypedServiceImplementation {
   /** Deletes a volume and its data; FAILED_PRECONDITION while it has snapshots. */
   deleteVolume: handleUnaryCall<DeleteVolumeRequest, DeleteVolumeResponse>;
   /**
-   * Lets a volume be used on a host: beside its data if there is a replica, over the network
-   * otherwise. FAILED_PRECONDITION while another host uses it, or when the data there may be old.
+   * Attaches a volume to a node, as a diskless client if the node has no replica.
+   * FAILED_PRECONDITION while another node uses it, or if the data there may be outdated.
    */
   attachVolume: handleUnaryCall<AttachVolumeRequest, AttachVolumeResponse>;
-  /** Ends the use of a volume on a host. */
+  /** Detaches a volume from a node. */
   detachVolume: handleUnaryCall<DetachVolumeRequest, DetachVolumeResponse>;
-  /** Adds a replica and makes it equal. */
+  /** Adds a replica and synchronizes it. */
   addReplica: handleUnaryCall<AddReplicaRequest, AddReplicaResponse>;
-  /** Takes a replica away; FAILED_PRECONDITION for the last healthy copy. */
+  /** Removes a replica; FAILED_PRECONDITION for the last healthy one. */
   removeReplica: handleUnaryCall<RemoveReplicaRequest, RemoveReplicaResponse>;
   /** Compares all replicas block by block; differences are reported, nothing is changed. */
   verifyVolume: handleUnaryCall<VerifyVolumeRequest, VerifyVolumeResponse>;
-  /** Gives up the changes of one replica after both sides of a cut were written. */
+  /** Resolves a split brain by discarding the changes of one replica. */
   resolveSplitBrain: handleUnaryCall<ResolveSplitBrainRequest, ResolveSplitBrainResponse>;
-  /** Makes a new volume with the present data of another. */
+  /** Creates a point-in-time clone of a volume. */
   cloneVolume: handleUnaryCall<CloneVolumeRequest, CloneVolumeResponse>;
 }
 
@@ -6174,8 +6176,8 @@ export interface VolumeServiceClient extends Client {
     callback: (error: ServiceError | null, response: ResizeVolumeResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Moves one replica to another host: added there first, dropped here once it is equal.
-   * Snapshots that no other replica has are transferred. An unreplicated volume moves offline.
+   * Moves one replica to another node: added there first, dropped here once it is equal. Snapshots
+   * that no other replica has are transferred. An unreplicated volume moves offline.
    * FAILED_PRECONDITION while the volume grows, moves, has no healthy copy, or is unreplicated and
    * in use.
    */
@@ -6211,8 +6213,8 @@ export interface VolumeServiceClient extends Client {
     callback: (error: ServiceError | null, response: DeleteVolumeResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Lets a volume be used on a host: beside its data if there is a replica, over the network
-   * otherwise. FAILED_PRECONDITION while another host uses it, or when the data there may be old.
+   * Attaches a volume to a node, as a diskless client if the node has no replica.
+   * FAILED_PRECONDITION while another node uses it, or if the data there may be outdated.
    */
   attachVolume(
     request: AttachVolumeRequest,
@@ -6229,7 +6231,7 @@ export interface VolumeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AttachVolumeResponse) => void,
   ): ClientUnaryCall;
-  /** Ends the use of a volume on a host. */
+  /** Detaches a volume from a node. */
   detachVolume(
     request: DetachVolumeRequest,
     callback: (error: ServiceError | null, response: DetachVolumeResponse) => void,
@@ -6245,7 +6247,7 @@ export interface VolumeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DetachVolumeResponse) => void,
   ): ClientUnaryCall;
-  /** Adds a replica and makes it equal. */
+  /** Adds a replica and synchronizes it. */
   addReplica(
     request: AddReplicaRequest,
     callback: (error: ServiceError | null, response: AddReplicaResponse) => void,
@@ -6261,7 +6263,7 @@ export interface VolumeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AddReplicaResponse) => void,
   ): ClientUnaryCall;
-  /** Takes a replica away; FAILED_PRECONDITION for the last healthy copy. */
+  /** Removes a replica; FAILED_PRECONDITION for the last healthy one. */
   removeReplica(
     request: RemoveReplicaRequest,
     callback: (error: ServiceError | null, response: RemoveReplicaResponse) => void,
@@ -6293,7 +6295,7 @@ export interface VolumeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: VerifyVolumeResponse) => void,
   ): ClientUnaryCall;
-  /** Gives up the changes of one replica after both sides of a cut were written. */
+  /** Resolves a split brain by discarding the changes of one replica. */
   resolveSplitBrain(
     request: ResolveSplitBrainRequest,
     callback: (error: ServiceError | null, response: ResolveSplitBrainResponse) => void,
@@ -6309,7 +6311,7 @@ export interface VolumeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ResolveSplitBrainResponse) => void,
   ): ClientUnaryCall;
-  /** Makes a new volume with the present data of another. */
+  /** Creates a point-in-time clone of a volume. */
   cloneVolume(
     request: CloneVolumeRequest,
     callback: (error: ServiceError | null, response: CloneVolumeResponse) => void,
