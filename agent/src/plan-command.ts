@@ -106,6 +106,7 @@ const VERBS: Readonly<Record<Step['type'], string>> = {
   EnsureReplica: 'create, grow or attach volume',
   RemoveReplica: 'remove volume',
   CreateSnapshot: 'take snapshot',
+  Receive: 'receive',
   RemoveSnapshot: 'remove snapshot',
   Reclaim: 'empty the trash of pool',
   EnsureResource: 'bring in line the replicated device of volume',

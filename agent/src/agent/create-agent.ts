@@ -109,6 +109,7 @@ export function createAgent(parts: AgentParts): Agent {
     driver,
     replication,
     makeFilesystem,
+    transfers: parts.transfers,
     abilities: parts.abilities,
     disks: parts.disks,
     makers: parts.makers,

@@ -35,11 +35,12 @@ import { openFileLedger, readLedgerFile } from '../ledger/index.ts'
 import { makingOf } from '../makers/index.ts'
 import { ensureFilesystem, findHolders } from '../storage/index.ts'
 import { installUdevRules } from '../storage/udev-rules.ts'
+import { createTlsTransport } from '../transfer/index.ts'
 import { createGrpcTransport } from '../transport/index.ts'
 import { type Agent, createAgent } from './create-agent.ts'
 import { createDyingRunner } from './dying-runner.ts'
 import { AGENT_VERSION, readHostFacts } from './facts.ts'
-import { openHostReplication } from './host-replication.ts'
+import { addressTowards, openHostReplication } from './host-replication.ts'
 import { openHostStorage } from './host-storage.ts'
 import { createLoggedRunner } from './logged-runner.ts'
 import { prepareRuntimeDirectory } from './runtime-directory.ts'
@@ -123,9 +124,22 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
   })
   const transport = createGrpcTransport({ node, servers, credentials })
   let watch: InventoryWatch | undefined
+  const transferAddress = options.replicationAddress ?? (await addressTowards(servers))
+  const transfers = createTlsTransport({
+    address: transferAddress,
+    async proof() {
+      const current = await store.load()
+      if (current) return current
+      throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has not joined a cluster`)
+    },
+    runner,
+    clock,
+    warn: (error) => log.warn({ err: error }, 'cannot serve transfers'),
+  })
   const agent = createAgent({
     node,
-    facts: readHostFacts(sysroot, replication?.facts),
+    facts: { ...readHostFacts(sysroot, replication?.facts), transferAddress },
+    transfers,
     ledger,
     driver,
     replication: replication?.driver,

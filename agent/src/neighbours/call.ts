@@ -16,6 +16,8 @@ export interface Neighbour {
   /** Of its record: another host may have had its name before. */
   readonly uid: string
   readonly address: string
+  /** Default: NEIGHBOUR_PORT. */
+  readonly port?: number
 }
 
 /** What a call is made with. */
@@ -62,8 +64,7 @@ async function send(
   { clock, proof }: CallOptions,
   first?: () => Promise<void>,
 ): Promise<IncomingMessage | Duplex> {
-  const { address: host, node, uid } = to
-  const port = NEIGHBOUR_PORT
+  const { address: host, node, port = NEIGHBOUR_PORT, uid } = to
   const call = dial({
     ...{ host, port, agent: false, ...tlsOptionsOf(proof), ...request },
     // Who it is, is looked at below, before anything is sent.

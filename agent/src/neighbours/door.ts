@@ -17,6 +17,8 @@ const SILENT_MS = 5_000
 /** What a host lets others do. */
 export interface DoorOptions {
   readonly address: string
+  /** Default: NEIGHBOUR_PORT. */
+  readonly port?: number
   readonly proof: Proof
   readonly clock: Clock
   /** Uid of the record of a host that is expected; undefined for all others. */
@@ -41,8 +43,7 @@ export interface Door {
 
 /** Opens it. Raises UNAVAILABLE if the port cannot be had. */
 export async function openDoor(options: DoorOptions): Promise<Door> {
-  const { address, clock, proof, uidOf } = options
-  const port = NEIGHBOUR_PORT
+  const { address, clock, port = NEIGHBOUR_PORT, proof, uidOf } = options
   const visitors = new Set<Duplex>()
   /** Raises for whoever is not expected. */
   const visitorOf = (socket: Duplex) => {

@@ -75,7 +75,7 @@ export interface Executor {
   stop(): Promise<void>
 }
 
-const STEPS_AT_ONCE: Readonly<Record<Lane, number>> = { Copy: 4, Return: 128, Work: 8 }
+const STEPS_AT_ONCE: Readonly<Record<Lane, number>> = { Copy: 4, Return: 128, Transfer: 4, Work: 8 }
 /** How long a stop waits for what is under way. */
 export const STOP_GRACE_MS = 5_000
 /** Waits after failures. */

@@ -1,6 +1,7 @@
 /** A step as a call of a driver. No choices are made here. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Filesystem } from '@keelson/shared/model'
+import { type Clock, systemClock } from '@keelson/shared/runtime'
 import type { ReplicationDriver } from '../drbd/index.ts'
 import type {
   CallOptions,
@@ -9,6 +10,7 @@ import type {
   StorageDriver,
   VolumeState,
 } from '../storage/driver.ts'
+import { receive, type TransferTransport } from '../transfer/index.ts'
 import { isStorageStep, type ResourceStep, type Step, type StorageStep } from './step.ts'
 
 /** What a step brought about, as far as the driver says. */
@@ -22,6 +24,9 @@ export interface StepResult {
 /** What steps are carried out with. */
 export interface StepTools {
   readonly driver: StorageDriver
+  /** Absent where the agent does not support transfers. */
+  readonly transfers?: TransferTransport | undefined
+  readonly clock?: Clock
   /** Absent where the agent drives no DRBD. */
   readonly replication?: ReplicationDriver | undefined
   /**
@@ -40,12 +45,12 @@ export function performStep(
   options: CallOptions,
 ): Promise<StepResult> {
   return isStorageStep(step)
-    ? performStorageStep(tools.driver, step, options)
+    ? performStorageStep(tools, step, options)
     : performResourceStep(tools, step, options)
 }
 
 async function performStorageStep(
-  driver: StorageDriver,
+  { clock = systemClock, driver, transfers }: StepTools,
   step: StorageStep,
   options: CallOptions,
 ): Promise<StepResult> {
@@ -63,6 +68,10 @@ async function performStorageStep(
       return {}
     case 'CreateSnapshot':
       return { snapshot: await driver.createSnapshot(pool, step.snapshot, options) }
+    case 'Receive':
+      if (!transfers)
+        throw new KeelsonError('FAILED_PRECONDITION', 'this agent does not support transfers')
+      return receive({ clock, driver, transport: transfers }, step, options)
     case 'RemoveSnapshot':
       await driver.removeSnapshot(pool, step.snapshotUid, options)
       return {}

@@ -44,6 +44,8 @@ export interface PlanContext {
   readonly replication: ReplicationView | undefined
   /** File systems made or found on volumes that were to get one, by uid of the volume. */
   readonly filesystems: ReadonlyMap<string, string>
+  /** Ids of the transfers whose volume this agent has received and verified. */
+  readonly received: ReadonlySet<string>
   /** The pool of an item as the driver wants it; undefined if no document names it. */
   pool(uid: string): PlanPool | undefined
 }

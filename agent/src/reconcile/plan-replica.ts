@@ -20,6 +20,7 @@ import {
   type Replicated,
   withoutBacking,
 } from './plan-resource.ts'
+import { planMovingReplica } from './plan-transfer.ts'
 import type { EnsureReplica } from './step.ts'
 import type { PoolListing } from './view.ts'
 
@@ -45,6 +46,8 @@ export function planReplica(
   }
   const { pool, listing } = place
   if (removing) return planRemoval(wanted, pool.config, listing)
+  const moving = planMovingReplica(context, wanted, pool.config, listing)
+  if (moving) return moving
   const planned = planPresence(context, wanted, pool, listing)
   return withFilesystem(context, wanted, planned, planned.observed.devicePath)
 }

@@ -3,6 +3,7 @@ import type { DesiredReplica, ObservedReplica } from '@keelson/shared/model'
 import type { VolumeState } from '../storage/driver.ts'
 import type { PlanContext, Planned } from './plan-context.ts'
 import { planReplica } from './plan-replica.ts'
+import { volumeTransfer } from './plan-transfer.ts'
 
 /** Plans of replicas at rest, with all that they were made of besides the replica. */
 export type AtRest = WeakMap<
@@ -27,6 +28,7 @@ export function planUnlessAtRest(
     intent === 'Present' &&
     drbdNodeId === undefined &&
     !replication &&
+    !volumeTransfer(context.desired, volumeUid) &&
     context.pool(poolUid) !== undefined
   const isSeen = isPlain && view?.kind === 'Listed' && view.listing.uncertain.size === 0
   const volume = isSeen ? view.listing.volumes.get(volumeUid) : undefined

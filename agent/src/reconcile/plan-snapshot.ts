@@ -2,6 +2,7 @@
 import type { DesiredSnapshot, ObservedSnapshot } from '@keelson/shared/model'
 import type { PoolConfig, SnapshotState } from '../storage/driver.ts'
 import { type PlanContext, type Planned, type PlanPool, placeOf } from './plan-context.ts'
+import { planIncomingSnapshot } from './plan-transfer.ts'
 import type { ItemKey } from './step.ts'
 import type { PoolListing } from './view.ts'
 
@@ -21,7 +22,11 @@ export function planSnapshot(
   const { pool, listing } = place
   const snapshot = listing.snapshots.get(wanted.uid)
   if (wanted.intent === 'Absent') return planRemoval(wanted, pool.config, snapshot)
-  if (snapshot === undefined) return planCreation(context, wanted, pool, listing)
+  if (snapshot === undefined) {
+    const incoming = planIncomingSnapshot(context, wanted, pool.config, listing)
+    if (incoming) return { ...only(wanted, 'Pending', ''), ...incoming }
+    return planCreation(context, wanted, pool, listing)
+  }
   if (wanted.provisioned) return { item: keyOf(wanted), observed: observedOf(snapshot) }
   const { uid, poolUid } = wanted
   return { ...only(wanted, 'Pending', MAKING), made: { kind: 'Snapshot', uid, poolUid } }

@@ -3,7 +3,7 @@
  * about data can be read and tested here. The rules:
  *
  * - Absence means nothing. Only an item whose intent is Absent is removed; what no document names
- *   is reported as an orphan and left alone.
+ *   is reported as an orphan and left alone. The agent's own scratch volumes are the exception.
  * - An item is Absent only when the host was looked at and it was not there.
  * - What was there once is never made anew: a volume whose data is missing is Failed, not empty.
  * - Nothing is Ready before the document on this host's disk says that it was made.
@@ -17,12 +17,13 @@ import type {
   ObservedSnapshot,
 } from '@keelson/shared/model'
 import type { MadeItem } from '../ledger/index.ts'
-import type { PoolConfig } from '../storage/driver.ts'
+import { type PoolConfig, SCRATCH_PREFIX } from '../storage/driver.ts'
 import type { Abilities, PlanContext, Planned, PlanPool, ReplicationView } from './plan-context.ts'
 import { type AtRest, planUnlessAtRest } from './plan-rest.ts'
 import { planSnapshot } from './plan-snapshot.ts'
+import { planScratchRemoval } from './plan-transfer.ts'
 import { NO_ROOM, roomOf } from './pool-room.ts'
-import type { ItemKey, Reclaim, Step } from './step.ts'
+import type { ItemKey, Reclaim, RemoveReplica, Step } from './step.ts'
 import type { HostView, PoolListing, PoolView } from './view.ts'
 
 /** A plan for the whole host. */
@@ -31,7 +32,7 @@ export interface Plan {
   readonly pools: readonly Planned<ObservedPool>[]
   readonly replicas: readonly Planned<ObservedReplica>[]
   readonly snapshots: readonly Planned<ObservedSnapshot>[]
-  readonly reclaims: readonly Reclaim[]
+  readonly reclaims: readonly (Reclaim | RemoveReplica)[]
 }
 
 /** What a plan may take into account besides documents and pools. */
@@ -41,6 +42,8 @@ export interface PlanInputs {
   readonly replication?: ReplicationView | undefined
   /** File systems known to be on volumes that were to get one, by uid. */
   readonly filesystems?: ReadonlyMap<string, string>
+  /** Ids of the transfers whose volume was received. */
+  readonly received?: ReadonlySet<string>
   /** Kept from plan to plan, it saves time and changes nothing. */
   readonly atRest?: AtRest
 }
@@ -57,6 +60,7 @@ export function plan(
     reclaimDue = new Set(),
     replication,
     filesystems = new Map(),
+    received = new Set(),
   } = inputs
   const pools = new Map(
     desired.pools.map((pool): [string, PlanPool] => {
@@ -71,6 +75,7 @@ export function plan(
     abilities,
     replication: replication && listedOnce(replication),
     filesystems,
+    received,
     pool: (uid) => pools.get(uid),
   }
   return {
@@ -78,7 +83,10 @@ export function plan(
     pools: desired.pools.map((pool) => planPool(context, pool)),
     replicas: desired.replicas.map((replica) => planUnlessAtRest(context, replica, atRest)),
     snapshots: desired.snapshots.map((snapshot) => planSnapshot(context, snapshot)),
-    reclaims: desired.pools.flatMap((pool) => planReclaim(context, pool, reclaimDue)),
+    reclaims: desired.pools.flatMap((pool) => [
+      ...planScratchRemoval(context, pool.uid),
+      ...planReclaim(context, pool, reclaimDue),
+    ]),
   }
 }
 
@@ -131,6 +139,7 @@ function rankOf(step: Step): number {
     case 'MakeFilesystem':
       return 4
     case 'CreateSnapshot':
+    case 'Receive':
       return 6
     case 'Reclaim':
       return 7
@@ -233,7 +242,7 @@ function orphansOf(desired: DesiredState, pool: DesiredPool, listing: PoolListin
     known: Set<string>,
   ) =>
     [...items]
-      .filter(({ uid }) => !known.has(uid))
+      .filter(({ uid }) => !known.has(uid) && !uid.startsWith(SCRATCH_PREFIX))
       .map(({ uid, name }) => `${kind} ${name} (${uid})`)
   return [
     ...(isAllNamed ? [] : unknown('volume', listing.volumes.values(), replicas)),

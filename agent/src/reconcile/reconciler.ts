@@ -34,6 +34,7 @@ import { createRecorder } from './recorder.ts'
 import { findApart, standingsOf } from './standing.ts'
 import { type ItemKey, isMaking, isStorageStep, type Step } from './step.ts'
 import { createSurvey, describeError, LOW_AGE_MS } from './survey.ts'
+import { createTransferSource } from './transfer-source.ts'
 
 /** What a reconciler needs. */
 export interface ReconcilerOptions extends StepTools {
@@ -91,9 +92,11 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   const clock = createSteadyClock(options.clock)
   const book = createItemBook()
   const filesystems = new Map<string, string>()
+  const received = new Set<string>()
   const atRest: AtRest = new WeakMap()
   const reclaimedAt = new Map<string, number>()
   let lookedOnce = false
+  let isStopped = false
   let isSurveying = false
   let isOfferCurrent = false
   let retry: Timer | undefined
@@ -118,9 +121,16 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   const executor = createExecutor({
     clock,
     rng,
-    perform: (step, call) => performQuietly(step, () => performStep(options, step, call), quiet),
+    perform: (step, call) =>
+      performQuietly(step, () => performStep({ ...options, clock }, step, call), quiet),
     onSettled,
     onProgress: replan,
+  })
+  const transferSource = createTransferSource({
+    desired: options.desired,
+    driver,
+    executor,
+    survey,
   })
   const recorder = createRecorder({
     clock,
@@ -147,6 +157,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     if (step.type === 'Reclaim') reclaimedAt.set(step.pool.uid, clock.now())
     logOutcome(step, outcome)
     if (step.type === 'MakeFilesystem' && outcome.ok) filesystems.set(step.uid, step.filesystem)
+    if (step.type === 'Receive' && !step.snapshot && outcome.ok) received.add(step.transfer.id)
     if (isStorageStep(step)) {
       survey.settled(step, outcome)
       if (survey.isDoubtful(step.pool.uid)) loop.trigger()
@@ -182,9 +193,14 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     }
     holder.offer(desired.holds ?? [])
     diskTasks.offer(desired.diskTasks ?? [])
+    const outgoing = desired.transfers?.filter(({ source }) => source.node === desired.node)
+    if (!isStopped) options.transfers?.serve(outgoing ?? [], transferSource)
     const planned = plan(desired, survey.view(), abilities, {
       reclaimDue: reclaimDue(desired),
-      ...{ atRest, filesystems, replication },
+      atRest,
+      filesystems,
+      received,
+      replication,
     })
     cancelUnwanted(desired, executor)
     const uncertain = [...planned.pools, ...planned.replicas, ...planned.snapshots]
@@ -203,7 +219,11 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       appliedGeneration,
       pools: (planned?.pools ?? []).map((item) => show(item, seen, book.pools)),
       replicas: (planned?.replicas ?? []).map((item) =>
-        whileConnecting(show(item, seen, book.replicas), item, executor),
+        withProgress(
+          whileConnecting(show(item, seen, book.replicas), item, executor),
+          item,
+          executor,
+        ),
       ),
       snapshots: (planned?.snapshots ?? []).map((item) =>
         withProgress(show(item, seen, book.snapshots), item, executor),
@@ -272,11 +292,12 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       }
     },
     async stop() {
+      isStopped = true
       retry?.cancel()
       soon?.cancel()
       again?.cancel()
-      const parts = [loop, executor, recorder, holder, diskTasks, making]
-      await Promise.all(parts.map((part) => part.stop()))
+      const parts = [loop, executor, recorder, holder, diskTasks, making, options.transfers]
+      await Promise.all(parts.map((part) => part?.stop()))
     },
   }
 }
@@ -346,14 +367,14 @@ function whileConnecting(
   return { ...shown, replication: { ...replication, peers } }
 }
 
-function withProgress(
-  shown: ObservedSnapshot,
-  { item }: Planned<ObservedSnapshot>,
+function withProgress<T extends ObservedReplica | ObservedSnapshot>(
+  shown: T,
+  { item }: Planned<T>,
   executor: Executor,
-): ObservedSnapshot {
+): T {
   const progress = executor.running(item)?.progress
   if (progress === undefined || shown.phase !== 'Pending') return shown
-  const { copiedBytes, totalBytes } = progress
-  const message = `copied ${formatSize(copiedBytes)} of ${formatSize(totalBytes)}`
+  const { copiedBytes, note, totalBytes } = progress
+  const message = note ?? `copied ${formatSize(copiedBytes)} of ${formatSize(totalBytes)}`
   return { ...shown, message, copiedBytes }
 }

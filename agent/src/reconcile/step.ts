@@ -5,6 +5,7 @@
 import type { Filesystem } from '@keelson/shared/model'
 import type { ResourceConfig } from '../drbd/index.ts'
 import type { PoolConfig, SnapshotConfig, VolumeConfig } from '../storage/driver.ts'
+import type { ReceiveRequest } from '../transfer/index.ts'
 
 /** Names an item of the host: "pool/<uid>", "replica/<uid>", "snapshot/<uid>", "reclaim/<uid>". */
 export type ItemKey = `${'pool' | 'replica' | 'snapshot' | 'reclaim'}/${string}`
@@ -53,6 +54,11 @@ export interface CreateSnapshot extends StepHead {
   readonly snapshot: SnapshotConfig
 }
 
+/** Copies a snapshot or a volume from another node. */
+export interface Receive extends StepHead, ReceiveRequest {
+  readonly type: 'Receive'
+}
+
 /** Removes a snapshot. */
 export interface RemoveSnapshot extends StepHead {
   readonly type: 'RemoveSnapshot'
@@ -99,6 +105,7 @@ export type StorageStep =
   | EnsureReplica
   | RemoveReplica
   | CreateSnapshot
+  | Receive
   | RemoveSnapshot
   | Reclaim
 
@@ -142,6 +149,8 @@ function keysOf(step: Step): readonly string[] {
       const { uid, volumeUid } = step.snapshot
       return [`volume/${volumeUid}`, `snapshot/${uid}`]
     }
+    case 'Receive':
+      return [`volume/${step.volume.uid}`]
     case 'RemoveSnapshot':
       return [`volume/${step.volumeUid}`, `snapshot/${step.snapshotUid}`]
     case 'Reclaim':
@@ -157,13 +166,14 @@ function keysOf(step: Step): readonly string[] {
 /**
  * Steps of one lane do not hold up those of another. `Copy` may copy the data of a whole volume,
  * and hence take hours. `Return` brings back what is there already, which the drivers do for many
- * at once. `Work` is everything else.
+ * at once. `Transfer` copies from other nodes. `Work` is everything else.
  */
-export type Lane = 'Copy' | 'Return' | 'Work'
+export type Lane = 'Copy' | 'Return' | 'Transfer' | 'Work'
 
 /** The lane of a step. */
 export function laneOf(step: Step): Lane {
   if (step.type === 'CreateSnapshot') return 'Copy'
+  if (step.type === 'Receive') return 'Transfer'
   if (step.type === 'EnsureResource') return step.resource.provisioned ? 'Return' : 'Work'
   if (step.type !== 'EnsureReplica') return 'Work'
   if (!step.creates) return 'Return'

@@ -21,6 +21,7 @@ import {
   type FakeDisk,
   rebootFakeDisk,
 } from '../storage/index.ts'
+import type { FakeTransferNetwork } from '../transfer/index.ts'
 import { createGrpcTransport } from '../transport/index.ts'
 import { inventConsoles } from './consoles.ts'
 import { changesDisk, type KeptDisk, openKeptDisk } from './disk-file.ts'
@@ -47,6 +48,8 @@ export interface SimulatedHostOptions extends HostName {
   readonly log: Logger
   /** What connects the volumes of all simulated hosts. */
   readonly replication: FakeReplicationNetwork
+  /** Carries snapshots and offline moves; absent for a node that does not support them. */
+  readonly transfers?: FakeTransferNetwork
   /** IP address for replication. */
   readonly address: string
   /** Lets only so many hosts connect at once. */
@@ -194,7 +197,9 @@ async function switchOn(
       cpuCount,
       memoryBytes,
       replication: { address: options.address, ...replication.abilities },
+      ...(options.transfers && { transferAddress: options.address }),
     },
+    transfers: options.transfers?.transport(name, disk),
     ledger,
     replication,
     driver: withWrites(storage, {

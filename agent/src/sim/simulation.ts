@@ -6,6 +6,7 @@ import type { Logger } from '@keelson/shared/logging'
 import { type Clock, createKeyedQueue, type Rng } from '@keelson/shared/runtime'
 import { createFakeReplicationNetwork } from '../drbd/index.ts'
 import { readJoinToken } from '../identity/index.ts'
+import { createFakeTransferNetwork } from '../transfer/index.ts'
 import { type ControlServer, openControl } from './control.ts'
 import { createSimulatedHost, type SimulatedHost } from './host.ts'
 import { hostNames, type SimOptions } from './options.ts'
@@ -42,6 +43,7 @@ export async function startSimulation(
     rng,
     syncBytesPerSecond: options.copyBytesPerSecond,
   })
+  const transfers = createFakeTransferNetwork(clock, options.copyBytesPerSecond)
   const hosts = hostNames(options).map((host, index) =>
     createSimulatedHost({
       ...host,
@@ -55,6 +57,7 @@ export async function startSimulation(
       rng,
       log,
       replication,
+      transfers,
       address: addressOf(index),
       doors,
     }),

@@ -40,6 +40,7 @@ export function createStorageByKind(
     removeVolume: async (pool, uid, options) => of(pool).removeVolume(pool, uid, options),
     createSnapshot: async (pool, snapshot, options) =>
       of(pool).createSnapshot(pool, snapshot, options),
+    readSnapshot: async (pool, uid, read) => of(pool).readSnapshot(pool, uid, read),
     removeSnapshot: async (pool, uid, options) => of(pool).removeSnapshot(pool, uid, options),
     reclaim: async (pool, options) => of(pool).reclaim(pool, options),
   }

@@ -93,6 +93,11 @@ export function lostVolume(
   )
 }
 
+/** The error for a snapshot that is not in its pool. */
+export function missingSnapshot(pool: PoolConfig, uid: string): KeelsonError {
+  return new KeelsonError('NOT_FOUND', `snapshot ${uid} is not in pool ${pool.name}`)
+}
+
 /** What the path of a pool names, for messages: `<word> <path> has vanished`. */
 export function placeOf(kind: PoolKind): string {
   return PLACES[kind]

@@ -72,6 +72,8 @@ export function driverOf<Context>(context: Context, parts: DriverParts<Context>)
       attempt(`create snapshot ${snapshot.name}`, () =>
         parts.createSnapshot(context, pool, snapshot, call),
       ),
+    readSnapshot: (pool, uid, read) =>
+      attempt(`read snapshot ${uid}`, () => parts.readSnapshot(context, pool, uid, read)),
     removeSnapshot: (pool, uid, call = {}) =>
       attempt(`remove snapshot ${uid}`, () => parts.removeSnapshot(context, pool, uid, call)),
     reclaim: (pool, call = {}) =>

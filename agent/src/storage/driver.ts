@@ -86,7 +86,12 @@ export interface VolumeConfig {
    * itself. Default false.
    */
   readonly backing?: boolean
+  /** It is being transferred: it has a kernel device but no stable path. Default false. */
+  readonly unlinked?: boolean
 }
+
+/** Uid prefix of temporary volumes, which the agent removes when no transfer needs them. */
+export const SCRATCH_PREFIX = 'scratch-'
 
 /** A volume as it is. */
 export interface VolumeState {
@@ -142,6 +147,8 @@ export interface PoolInventory {
 export interface CopyProgress {
   readonly copiedBytes: number
   readonly totalBytes: number
+  /** What happens instead of copying, such as verification. */
+  readonly note?: string
 }
 
 /** What any call accepts. */
@@ -206,6 +213,12 @@ export interface StorageDriver {
     snapshot: SnapshotConfig,
     options?: CallOptions,
   ): Promise<SnapshotState>
+
+  /**
+   * Calls `read` with a file or device that holds the snapshot's data and must not be written.
+   * Needs no free space. Raises NOT_FOUND when there is no such snapshot.
+   */
+  readSnapshot(pool: PoolConfig, uid: string, read: (path: string) => Promise<void>): Promise<void>
 
   /** Puts the snapshot in the trash. One that is not there counts as removed. */
   removeSnapshot(pool: PoolConfig, uid: string, options?: CallOptions): Promise<void>

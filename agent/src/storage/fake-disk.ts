@@ -21,6 +21,8 @@ export interface FakeVolume {
   beingWritten: boolean
   /** It lies below a replicated device. */
   backing?: boolean
+  /** It has no stable path, because it is being transferred. */
+  unlinked?: boolean
   /** What simulated replication keeps at the end of the device; only it knows what that means. */
   replication?: object
 }

@@ -67,7 +67,7 @@ export function volumeState(pool: FakePool, volume: FakeVolume): VolumeState {
     allocatedBytes: allocatedBytes(pool, volume),
     devicePath: volume.backing ? kernelDevice : `/dev/fake/${name}`,
     kernelDevice: volume.attached ? kernelDevice : undefined,
-    ready: volume.attached,
+    ready: volume.attached && !volume.unlinked,
     warnings: [],
   }
 }

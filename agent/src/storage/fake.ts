@@ -13,6 +13,7 @@ import {
   checkUid,
   checkVolume,
   lostVolume,
+  missingSnapshot,
   sameSnapshot,
   vanishedPool,
 } from './checks.ts'
@@ -102,6 +103,10 @@ export function createFakeStorage(options: FakeStorageOptions): StorageDriver {
     ensureVolume: ofItem('ensureVolume', ensureVolume),
     removeVolume: ofItem('removeVolume', removeVolume),
     createSnapshot: ofItem('createSnapshot', createSnapshot),
+    async readSnapshot(pool, uid, read) {
+      if (!openPool(context, pool).snapshots.has(uid)) throw missingSnapshot(pool, uid)
+      await read(`/dev/fake-${uid}`)
+    },
     removeSnapshot: ofItem('removeSnapshot', removeSnapshot),
   }
 }
@@ -172,6 +177,7 @@ function ensureVolume(
     volume.sizeBytes = volumeConfig.sizeBytes
   }
   volume.attached = true
+  volume.unlinked = volumeConfig.unlinked ?? false
   volume.backing = volumeConfig.backing ?? false
   return volumeState(pool, volume)
 }

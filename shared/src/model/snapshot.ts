@@ -5,6 +5,23 @@ export function wasTaken(replica: SnapshotReplica): boolean {
   return replica.method !== undefined
 }
 
+/** The copies of a snapshot, without those that are being transferred or deleted. */
+export function snapshotCopies({ status }: Snapshot): readonly SnapshotReplica[] {
+  return status.replicas.filter(
+    ({ phase, transferOperation }) => phase !== 'Deleting' && transferOperation === undefined,
+  )
+}
+
+/** Whether a replica in that pool can be created from a local copy of the snapshot. */
+export function hasSnapshotCopy(
+  snapshot: Snapshot,
+  place: Pick<SnapshotReplica, 'node' | 'pool'>,
+): boolean {
+  return snapshotCopies(snapshot).some(
+    ({ node, pool }) => node === place.node && pool === place.pool,
+  )
+}
+
 /** Names of snapshots that are only there for a copy that is being made; users cannot give them. */
 const HIDDEN = /^clone-[0-9a-f]{8}-[0-9a-f]{8}$/
 
@@ -28,9 +45,10 @@ export function isMomentOpen({ meta, status }: Snapshot): boolean {
  * The phase a snapshot has because of its replicas; one that shares a moment is usable only when
  * that is known to be one.
  */
-export function snapshotPhase({ meta, status }: Snapshot): SnapshotPhase {
-  if (meta.deletionRequestedAt !== undefined) return 'Deleting'
-  const { moment, replicas } = status
+export function snapshotPhase(snapshot: Snapshot): SnapshotPhase {
+  if (snapshot.meta.deletionRequestedAt !== undefined) return 'Deleting'
+  const { moment } = snapshot.status
+  const replicas = snapshotCopies(snapshot)
   if (replicas.some((replica) => replica.phase === 'Failed')) return 'Failed'
   const taken = replicas.every((replica) => replica.phase === 'Ready')
   return taken && (moment?.stage ?? 'Taken') === 'Taken' ? 'Ready' : 'Pending'

@@ -1,3 +1,4 @@
+import type { DesiredTransfer } from '../gen/model/agent.ts'
 import type * as contract from '../gen/model/volume.ts'
 
 /** One copy or witness of a volume on one host. */
@@ -9,8 +10,24 @@ export interface Replica extends contract.Replica {
   readonly lastWords?: Pick<Replica, 'replication' | 'reportedAt'>
 }
 
+/** A transfer fails when one of its nodes has been unreachable for this long. */
+export const TRANSFER_TIMEOUT_MS = 120_000
+
+/** A move with the coordinator's bookkeeping, which the API does not show. */
+export interface ReplicaMove extends contract.ReplicaMove {
+  /** Data that the agents copy without DRBD. Absent once all of it is verified. */
+  readonly transfer?: DesiredTransfer
+  /** Pool that receives the transfer. */
+  readonly transferPool?: string
+  /** Bytes of an offline volume that have been copied. */
+  readonly copiedBytes?: number
+  /** The move was requested while the volume was attached on its source node. */
+  readonly awaitsDetach?: boolean
+}
+
 /** Where a volume is and how it fares. */
 export interface VolumeStatus extends contract.VolumeStatus {
+  readonly move?: ReplicaMove
   readonly replicas: readonly Replica[]
 }
 
@@ -55,6 +72,20 @@ export function isJoining({ status }: Volume, replica: Replica): boolean {
   const { move, replicas } = status
   if (move?.toNode !== replica.node) return false
   return replicas.some(({ node, phase }) => node === move.fromNode && phase !== 'Deleting')
+}
+
+/** Whether an unreplicated volume is being copied to another node, and is unusable on both. */
+export function isMovingOffline({ status: { move } }: Volume): boolean {
+  return move?.offline === true && move.transfer !== undefined
+}
+
+/** Label of a volume that the CSI driver made, with the name of its PersistentVolumeClaim. */
+const CLAIM_LABEL = 'csi.keelson.io/claim-name'
+
+/** Whether a volume backs a Kubernetes PersistentVolume. */
+export function isPersistentVolume({ meta }: Volume): boolean {
+  const isNamedByProvisioner = /^pvc-[0-9a-f-]{36}$/.test(meta.name)
+  return isNamedByProvisioner || CLAIM_LABEL in meta.labels || meta.kubernetes !== undefined
 }
 
 /** The replicas that make the volume what it is: all but one that a move has added. */

@@ -27,6 +27,16 @@ export function describeSnapshots(current: Current): void {
       const second = await driver.ensureVolume(pool, { ...wanted, uid: 'volume-c', name: 'third' })
       expect(await h.read(second, 4096, TEXT.length)).toBe(TEXT)
     })
+    it('can be taken of an unlinked volume, which has a device but is not ready', async () => {
+      const { driver, pool } = current()
+      await driver.preparePool(pool)
+      await driver.ensureVolume(pool, DATA)
+      const unlinked = { ready: false, kernelDevice: expect.any(String) }
+      expect(await driver.ensureVolume(pool, { ...DATA, unlinked: true })).toMatchObject(unlinked)
+      await driver.createSnapshot(pool, SNAP)
+      expect((await driver.listPool(pool)).volumes).toMatchObject([unlinked])
+      expect(await driver.ensureVolume(pool, DATA)).toMatchObject({ ready: true })
+    })
     it('cannot be taken of nothing, nor become nothing', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)

@@ -8,7 +8,7 @@ import { type DriverOptions, driverContext, driverOf } from '../driver-of.ts'
 import type { FileContext } from './context.ts'
 import { openPoolDirectory } from './pool-directory.ts'
 import { listPool, preparePool, removePool } from './pools.ts'
-import { createSnapshot, removeSnapshot } from './snapshots.ts'
+import { createSnapshot, readSnapshot, removeSnapshot } from './snapshots.ts'
 import { emptyTrash } from './trash.ts'
 import { ensureVolume, removeVolume } from './volumes.ts'
 
@@ -26,6 +26,7 @@ export function createFileDriver(options: DriverOptions): StorageDriver {
     ensureVolume,
     removeVolume,
     createSnapshot,
+    readSnapshot,
     removeSnapshot,
     reclaim,
   })

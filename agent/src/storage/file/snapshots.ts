@@ -6,7 +6,7 @@
  */
 import { chmod } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
-import { checkSnapshot, checkUid, sameSnapshot } from '../checks.ts'
+import { checkSnapshot, checkUid, missingSnapshot, sameSnapshot } from '../checks.ts'
 import type { CallOptions, PoolConfig, SnapshotConfig, SnapshotState } from '../driver.ts'
 import { createStillRunner, writeOut } from '../stand-still.ts'
 import type { FileContext } from './context.ts'
@@ -124,6 +124,18 @@ async function copyUnwritten(
       ],
     },
   )
+}
+
+/** See StorageDriver.readSnapshot. */
+export async function readSnapshot(
+  _: FileContext,
+  pool: PoolConfig,
+  uid: string,
+  read: (path: string) => Promise<void>,
+): Promise<void> {
+  const snapshot = await findSnapshot(pool, await openPoolDirectory(pool), uid)
+  if (snapshot === undefined) throw missingSnapshot(pool, uid)
+  await read(snapshot.path)
 }
 
 /** See StorageDriver.removeSnapshot. */

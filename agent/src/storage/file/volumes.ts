@@ -58,7 +58,8 @@ export async function ensureVolume(
   await recordVolume(directory, wanted.uid)
   context.step('volume recorded')
   const loop = await attachVolume(context, directory, image, links, options)
-  await ensureDeviceLink(links, image, loop.path)
+  if (wanted.unlinked) await removeDeviceLink(links, image)
+  else await ensureDeviceLink(links, image, loop.path)
   context.step('volume linked')
   return describeVolume(context, pool, image, [loop])
 }

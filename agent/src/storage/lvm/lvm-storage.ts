@@ -12,7 +12,7 @@ import { createFilterReader, readGroup } from './group.ts'
 import { createGroupReadings } from './group-readings.ts'
 import { listPool, preparePool, removePool } from './pools.ts'
 import type { LogicalVolume } from './report.ts'
-import { createSnapshot, removeSnapshot } from './snapshots.ts'
+import { createSnapshot, readSnapshot, removeSnapshot } from './snapshots.ts'
 import { reclaim } from './trash.ts'
 import { ensureVolume, removeVolume } from './volumes.ts'
 
@@ -25,6 +25,7 @@ export function createLvmStorage(options: DriverOptions): StorageDriver {
     ensureVolume,
     removeVolume,
     createSnapshot,
+    readSnapshot,
     removeSnapshot,
     reclaim,
   })

@@ -5,9 +5,9 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp, formatSize } from '@keelson/shared/model'
-import { checkSnapshot, checkUid, sameSnapshot } from '../checks.ts'
+import { checkSnapshot, checkUid, missingSnapshot, sameSnapshot } from '../checks.ts'
 import type { CallOptions, PoolConfig, SnapshotConfig, SnapshotState } from '../driver.ts'
-import { activate } from './activation.ts'
+import { activate, whileReadable } from './activation.ts'
 import type { Contents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { copyDevice, devicePath } from './device.ts'
@@ -133,6 +133,19 @@ async function checkFrozen(
   if (view?.dataShare !== undefined && view.dataShare < 1 && view.isActive) return
   const problem = `more than ${formatSize(frozenBytes)} were written while the volume was copied`
   throw new KeelsonError('RESOURCE_EXHAUSTED', problem)
+}
+
+/** See StorageDriver.readSnapshot. */
+export async function readSnapshot(
+  context: LvmContext,
+  pool: PoolConfig,
+  uid: string,
+  read: (path: string) => Promise<void>,
+): Promise<void> {
+  const { group, snapshots } = await openPool(context, pool)
+  const snapshot = snapshots.find((one) => one.uid === uid)
+  if (snapshot === undefined) throw missingSnapshot(pool, uid)
+  await whileReadable(context, group.name, snapshot.volume.name, read)
 }
 
 /** See StorageDriver.removeSnapshot. */

@@ -42,7 +42,7 @@ export async function ensureVolume(
     await thaw(context, pool, contents, item)
     item = await growVolume(context, pool, contents, item, wanted.sizeBytes, options)
   }
-  item = await attachVolume(context, contents, item, wanted.backing ?? false)
+  item = await attachVolume(context, contents, item, wanted)
   return describeVolume(context, contents.group, item)
 }
 
@@ -51,7 +51,7 @@ async function attachVolume(
   context: LvmContext,
   contents: Contents,
   item: StoredItem,
-  isBacking: boolean,
+  { backing: isBacking, unlinked }: VolumeConfig,
 ): Promise<StoredItem> {
   const group = contents.group.name
   const { uid, marks, volume } = item
@@ -61,9 +61,9 @@ async function attachVolume(
     context.step('volume activated')
   }
   const backing = isBacking ? 'yes' : undefined
-  if (isBacking) await removeDeviceLink(context.deviceDirectory, named)
+  if (isBacking || unlinked) await removeDeviceLink(context.deviceDirectory, named)
   await changeMark(context, contents, item, 'backing', backing)
-  if (!isBacking)
+  if (!isBacking && !unlinked)
     await ensureDeviceLink(context.deviceDirectory, named, devicePath(group, volume.name))
   context.step('volume linked')
   return { uid, marks: { ...marks, backing }, volume: { ...volume, isActive: true } }

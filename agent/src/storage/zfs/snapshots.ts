@@ -1,17 +1,25 @@
 /** Snapshots: ZFS keeps the blocks of a moment, so one costs only what is rewritten later. */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { isThin } from '@keelson/shared/model'
-import { checkSnapshot, checkUid, sameSnapshot } from '../checks.ts'
-import type { CallOptions, PoolConfig, SnapshotConfig, SnapshotState } from '../driver.ts'
+import { checkSnapshot, checkUid, missingSnapshot, sameSnapshot } from '../checks.ts'
+import {
+  type CallOptions,
+  type PoolConfig,
+  SCRATCH_PREFIX,
+  type SnapshotConfig,
+  type SnapshotState,
+} from '../driver.ts'
 import { createStillRunner } from '../stand-still.ts'
 import { runZfsTool } from './command.ts'
 import type { Contents, StoredSnapshot } from './contents.ts'
 import type { ZfsContext } from './context.ts'
-import { readKernelDevice } from './device.ts'
+import { createVolume } from './create.ts'
+import { readKernelDevice, waitForDevice } from './device.ts'
 import { PROPERTIES, trashSnapshotName } from './names.ts'
 import { openPool } from './open-pool.ts'
 import { withSpace } from './trash.ts'
 import { describeSnapshot, sizeOf } from './volume-state.ts'
+import { removeVolume } from './volumes.ts'
 
 const RENAME_TRIES = 3
 
@@ -60,6 +68,33 @@ export async function createSnapshot(
 
 function findSnapshot(contents: Contents, uid: string): StoredSnapshot | undefined {
   return contents.snapshots.find((snapshot) => snapshot.uid === uid)
+}
+
+/** See StorageDriver.readSnapshot. A ZFS snapshot has no device, so a temporary clone is read. */
+export async function readSnapshot(
+  context: ZfsContext,
+  pool: PoolConfig,
+  uid: string,
+  read: (path: string) => Promise<void>,
+): Promise<void> {
+  const contents = await openPool(context, pool)
+  const snapshot = findSnapshot(contents, uid)
+  if (snapshot === undefined) throw missingSnapshot(pool, uid)
+  const cloneUid = `${SCRATCH_PREFIX}${uid}`
+  const findClone = ({ volumes }: Contents) => volumes.find((one) => one.uid === cloneUid)
+  if (!findClone(contents)) {
+    const { sizeBytes } = describeSnapshot(snapshot)
+    const clone = { uid: cloneUid, name: cloneUid, sizeBytes, sourceSnapshotUid: uid }
+    // The clone is never written, so it needs no reservation in a thick pool either.
+    await createVolume(context, { ...pool, kind: 'ZFS_THIN' }, contents, clone, {})
+  }
+  try {
+    const clone = findClone(await openPool(context, pool))
+    if (clone === undefined) throw missingSnapshot(pool, uid)
+    await read(await waitForDevice(context, clone.dataset, undefined))
+  } finally {
+    await removeVolume(context, pool, cloneUid, {})
+  }
 }
 
 /** See StorageDriver.removeSnapshot. */

@@ -48,7 +48,7 @@ export async function describeVolume(
   const isBacking = dataset.marks.backing === 'yes'
   const devicePath = isBacking ? device : devicePathOf(context.deviceDirectory, name)
   const isLinked = isBacking || (await readDeviceLink(devicePath)) === device
-  const kernelDevice = isLinked ? await readKernelDevice(dataset.name) : undefined
+  const kernelDevice = await readKernelDevice(dataset.name)
   const lackBytes = dataset.volumeBytes - dataset.reservedBytes
   return {
     uid,
@@ -57,7 +57,7 @@ export async function describeVolume(
     allocatedBytes: Math.max(dataset.referencedBytes, dataset.reservedBytes),
     devicePath,
     kernelDevice,
-    ready: kernelDevice !== undefined,
+    ready: isLinked && kernelDevice !== undefined,
     ...(lacksSpace(pool, dataset) && {
       repair: `${formatSize(lackBytes)} of its space are not reserved`,
     }),

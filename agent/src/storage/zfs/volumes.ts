@@ -48,7 +48,7 @@ export async function ensureVolume(
   context.step('volume recorded')
   await waitForDevice(context, stored.dataset, options.signal)
   const device = zvolPath(stored.dataset.name)
-  if (wanted.backing) await removeDeviceLink(context.deviceDirectory, wanted)
+  if (wanted.backing || wanted.unlinked) await removeDeviceLink(context.deviceDirectory, wanted)
   else await ensureDeviceLink(context.deviceDirectory, wanted, device)
   context.step('volume linked')
   return describeVolume(context, pool, stored)

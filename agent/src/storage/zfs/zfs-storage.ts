@@ -10,7 +10,7 @@ import { shareCalls } from '../share-calls.ts'
 import type { ZfsContext } from './context.ts'
 import { listTree } from './listing.ts'
 import { listPool, preparePool, removePool } from './pools.ts'
-import { createSnapshot, removeSnapshot } from './snapshots.ts'
+import { createSnapshot, readSnapshot, removeSnapshot } from './snapshots.ts'
 import { emptyTrash } from './trash.ts'
 import { ensureVolume, removeVolume } from './volumes.ts'
 
@@ -30,6 +30,7 @@ export function createZfsStorage(options: DriverOptions): StorageDriver {
     ensureVolume,
     removeVolume,
     createSnapshot,
+    readSnapshot,
     removeSnapshot,
     reclaim,
   })

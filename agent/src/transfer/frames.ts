@@ -1,0 +1,68 @@
+/** Messages on a byte stream: a 32-bit length, a type byte and the payload. */
+import type { Duplex } from 'node:stream'
+import { type Code, errorChain, KeelsonError } from '@keelson/shared/errors'
+
+const HEADER_BYTES = 5
+const MAXIMUM_PAYLOAD_BYTES = 8 * 2 ** 20
+const DATA = 0
+const ERROR = 1
+
+/** One end of a connection. */
+export interface Frames {
+  /** Sends a copy of the parts as one message. */
+  send(parts: readonly Buffer[]): void
+  /** Makes the peer's `receive` raise this error. */
+  sendError(error: unknown): void
+  /** The next message. Raises UNAVAILABLE when the connection ends. */
+  receive(): Promise<Buffer>
+}
+
+/** Wraps a stream. `peer` names the other node in errors. */
+export function framesOn(stream: Duplex, peer: string): Frames {
+  // `receive` reports stream errors.
+  stream.on('error', () => undefined)
+  const chunks: AsyncIterator<Buffer> = stream[Symbol.asyncIterator]()
+  let rest: Buffer = Buffer.alloc(0)
+
+  function connectionLost(cause?: unknown): never {
+    throw new KeelsonError('UNAVAILABLE', `the connection to node ${peer} was lost`, { cause })
+  }
+
+  async function take(length: number): Promise<Buffer> {
+    const parts = [rest]
+    for (let bytes = rest.length; bytes < length; ) {
+      const { done, value } = await chunks.next().catch(connectionLost)
+      if (done) connectionLost()
+      parts.push(value)
+      bytes += value.length
+    }
+    const all = parts.length === 1 ? rest : Buffer.concat(parts)
+    rest = all.subarray(length)
+    return all.subarray(0, length)
+  }
+
+  function send(type: number, parts: readonly Buffer[]): void {
+    const frame = Buffer.concat([Buffer.alloc(HEADER_BYTES), ...parts])
+    frame.writeUInt32BE(frame.length - HEADER_BYTES)
+    frame.writeUInt8(type, 4)
+    if (stream.writable) stream.write(frame)
+  }
+
+  return {
+    send: (parts) => send(DATA, parts),
+    sendError(error) {
+      const { code } = KeelsonError.from(error)
+      send(ERROR, [Buffer.from(JSON.stringify({ code, message: errorChain(error) }))])
+    },
+    async receive() {
+      const header = await take(HEADER_BYTES)
+      const length = header.readUInt32BE()
+      if (length > MAXIMUM_PAYLOAD_BYTES)
+        throw new KeelsonError('INTERNAL', `node ${peer} sent a message of ${length} bytes`)
+      const payload = await take(length)
+      if (header.readUInt8(4) === DATA) return payload
+      const { code, message } = JSON.parse(payload.toString()) as { code: Code; message: string }
+      throw new KeelsonError(code, message)
+    },
+  }
+}
