@@ -1,4 +1,5 @@
 /** A simulated host: a real agent over a fake disk that outlives it. */
+
 import { simulateBridges } from '@keelson/agent/bridges'
 import type { FakeReplicationHost, FakeReplicationNetwork } from '@keelson/agent/drbd'
 import { createMemoryLedger, type Ledger } from '@keelson/agent/ledger'
@@ -11,15 +12,25 @@ import {
   type FakeCall,
   type FakeContent,
   type FakeDisk,
+  type FakeVolume,
   rebootFakeDisk,
   writeFakeVolume,
 } from '@keelson/agent/storage'
+import type { FakeTransferNetwork } from '@keelson/agent/transfer'
 import type { Command } from '@keelson/coordinator/kinds'
 import { type Admission, enrollNodeCommand } from '@keelson/coordinator/kinds'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createLogger } from '@keelson/shared/logging'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { Network } from './network.ts'
+
+/** The data that a transfer must preserve, by uid, across all hosts. */
+export interface Originals {
+  /** The latest content of each unreplicated volume. */
+  readonly volumes: Map<string, FakeContent>
+  /** Each snapshot as its hosts took it. */
+  readonly snapshots: Map<string, readonly FakeContent[]>
+}
 
 /** What a host is made of. */
 export interface HostOptions {
@@ -30,6 +41,8 @@ export interface HostOptions {
   readonly network: Network
   /** What connects the hosts' replicas. */
   readonly replication: FakeReplicationNetwork
+  readonly transfers: FakeTransferNetwork
+  readonly originals: Originals
   readonly note: (what: string) => void
 }
 
@@ -73,7 +86,7 @@ const MARK = 'marked'
 
 /** A host without a running agent. */
 export function createHost(options: HostOptions): SimulatedHost {
-  const { name, clock, rng, network, note } = options
+  const { name, clock, rng, network, note, originals } = options
   const log = createLogger({ process: 'agent', level: 'silent' })
   const disk = createFakeDisk({ totalBytes: DISK_BYTES, supportsReflink: rng.next() < 0.5 })
   const replicated = options.replication.host(name, disk)
@@ -106,8 +119,17 @@ export function createHost(options: HostOptions): SimulatedHost {
       const driver = createFakeStorage({ disk, clock, beforeCall: fault, afterCall })
       function afterCall({ method, uid }: FakeCall): Promise<void> {
         if (method === 'createSnapshot' && !taken.has(uid))
-          for (const { snapshots } of disk.pools.values())
-            if (snapshots.has(uid)) taken.set(uid, snapshots.get(uid)!.content)
+          for (const pool of disk.pools.values()) {
+            const snapshot = pool.snapshots.get(uid)
+            if (!snapshot) continue
+            taken.set(uid, snapshot.content)
+            if (pool.volumes.get(snapshot.state.volumeUid)?.unlinked) continue
+            originals.snapshots.set(uid, [
+              ...(originals.snapshots.get(uid) ?? []),
+              snapshot.content,
+            ])
+          }
+        if (method === 'removeSnapshot') taken.delete(uid)
         // What was let go of may come back empty: a replica that moved away and joins again.
         if (method === 'removeVolume') marked.delete(uid)
         return fault()
@@ -126,6 +148,7 @@ export function createHost(options: HostOptions): SimulatedHost {
       const reconciler = startReconciler({
         driver,
         replication,
+        transfers: options.transfers.transport(name, disk),
         makers: [oneByOne(() => bridges), networks.simulate({ node: name })],
         abilities: { replication: true, poolKinds: new Set(['FILE', 'FILE_THIN']) },
         desired: () => ledger.current(),
@@ -157,6 +180,7 @@ export function createHost(options: HostOptions): SimulatedHost {
             cpuCount: 8,
             memoryBytes: 2 ** 36,
             replication: { address: `198.18.0.${name.slice(1)}`, ...replication.abilities },
+            transferAddress: `198.18.0.${name.slice(1)}`,
             itemKinds: reconciler.itemKinds(),
           }),
           ledgerGeneration: () => ledger.current()?.generation ?? 0,
@@ -211,11 +235,18 @@ export function createHost(options: HostOptions): SimulatedHost {
     },
     lostData: () => [
       ...volumes()
+        .filter(isStale)
+        .map((volume) => `${name}: ${volume.name} lacks its last write`),
+      ...volumes()
         .filter(({ uid, content }) => marked.has(uid) && content.get(0) !== MARK)
         .map((volume) => `${name}: ${volume.name} has lost its data`),
       ...[...disk.pools.values()]
         .flatMap((pool) => [...pool.snapshots.values()])
-        .filter(({ state, content }) => content !== taken.get(state.uid))
+        .filter(
+          ({ state, content }) =>
+            content !== taken.get(state.uid) ||
+            !originals.snapshots.get(state.uid)?.includes(content),
+        )
         .map(({ state }) => `${name}: snapshot ${state.name} is not what was taken`),
     ],
   }
@@ -224,12 +255,18 @@ export function createHost(options: HostOptions): SimulatedHost {
     return [...disk.pools.values()].flatMap((pool) => [...pool.volumes.values()])
   }
 
+  function isStale({ content, uid, unlinked }: FakeVolume): boolean {
+    return !unlinked && content !== (originals.volumes.get(uid) ?? content)
+  }
+
   /** Somebody writes to every device that is not replicated: something that stays, and news. */
   function mark(): void {
     for (const volume of volumes().filter(({ attached, backing }) => attached && !backing)) {
+      if (volume.unlinked || isStale(volume)) continue
       if (!marked.has(volume.uid)) writeFakeVolume(volume, 0, MARK)
       marked.add(volume.uid)
       writeFakeVolume(volume, MARK.length, `write ${++writes}`)
+      originals.volumes.set(volume.uid, volume.content)
     }
   }
   return host

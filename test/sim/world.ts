@@ -5,13 +5,14 @@
  */
 
 import { createFakeReplicationNetwork, type FakeReplicationNetwork } from '@keelson/agent/drbd'
+import { createFakeTransferNetwork } from '@keelson/agent/transfer'
 import type { CurrentTerm } from '@keelson/coordinator/api'
 import { createMemoryDisk, type MemoryDisk, openMemoryStore } from '@keelson/coordinator/store'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createLogger } from '@keelson/shared/logging'
 import { type Rng, seededRng } from '@keelson/shared/runtime'
 import { DEFAULT_LIMITS, startTerms, type Terms } from '../../coordinator/src/terms.ts'
-import { createHost, type SimulatedHost } from './host.ts'
+import { createHost, type Originals, type SimulatedHost } from './host.ts'
 import { createNetwork, type Network } from './network.ts'
 import { createVirtualClock, type VirtualClock } from './virtual-clock.ts'
 
@@ -114,6 +115,8 @@ export function createWorld(seed: number): World {
       terms = undefined
     },
   }
+  const transfers = createFakeTransferNetwork(clock, 2 ** 32)
+  const originals: Originals = { volumes: new Map(), snapshots: new Map() }
   const count = 3 + Math.floor(rng.next() * 4)
   const hosts = Array.from({ length: count }, (_, index) =>
     createHost({
@@ -122,6 +125,8 @@ export function createWorld(seed: number): World {
       clock,
       rng,
       network,
+      transfers,
+      originals,
       replication,
       note: world.note,
     }),

@@ -76,7 +76,13 @@ const move: Action<Volume> = {
   ...{ title: 'Move', done: 'moves', method: 'MoveReplica' },
   fieldsOf: (volumes) => [sharedHost('from', 'Replica on')(volumes), toHost],
   async run({ meta }, { from = '', to = '' }, dryRun) {
-    const question = { volume: meta.name, fromNode: from, toNode: to, dryRun }
+    const question = {
+      volume: meta.name,
+      fromNode: from,
+      toNode: to,
+      dryRun,
+      requireDetached: true,
+    }
     const { placementReport } = await ask(moveReplica, question)
     return place(placementReport, `away from ${from}`)
   },

@@ -16,6 +16,7 @@ import {
 } from '../kinds/index.ts'
 import { reader } from './access.ts'
 import { changing } from './changing.ts'
+import { busyVolumes } from './in-use.ts'
 import { decodeToken, encodeToken, pageSize } from './listing/index.ts'
 import { drainAnswer } from './present.ts'
 import type { CurrentTerm, Term } from './term.ts'
@@ -77,7 +78,8 @@ export function diskHandlers(
     async drainDisk({ concurrency, disk, dryRun, node }, context) {
       const { submit } = changing(current, context)
       const pool = poolOf(current(), node, disk)
-      const { outcome } = await submit('DrainPool', { node, pool, concurrency, dryRun })
+      const busy = await busyVolumes(current(), node)
+      const { outcome } = await submit('DrainPool', { node, pool, busy, concurrency, dryRun })
       return { pool, ...drainAnswer(outcome, dryRun) }
     },
 

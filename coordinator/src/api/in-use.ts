@@ -3,9 +3,11 @@
  * where, and in a dry run too. Hosts refuse it as well when they get to it, as somebody may begin
  * to use it after this question; but then a person has been waiting for long.
  */
+
 import { KeelsonError } from '@keelson/shared/errors'
-import { contentUidOf, type Volume } from '@keelson/shared/model'
+import { contentUidOf, isPersistentVolume, type Volume } from '@keelson/shared/model'
 import { found } from '../kinds/index.ts'
+import type { StateView } from '../state/index.ts'
 import type { Term } from './term.ts'
 
 /**
@@ -27,4 +29,42 @@ export async function refuseInUse({ dispatcher, pipeline }: Term, volume: Volume
       )
   const now = pipeline.state.volumes.get(name)
   found(now?.meta.uid === volume.meta.uid || undefined, 'volume', name)
+}
+
+/** Volumes that a drain asks about. Any others are checked when their move starts. */
+const MAXIMUM_ASKED = 64
+
+/** Why an unreplicated volume cannot go offline for a move; undefined if nothing has it open. */
+export async function whyBusy(
+  { dispatcher, pipeline }: Term,
+  name: string,
+): Promise<string | undefined> {
+  const volume = pipeline.state.volumes.get(name)
+  if (!volume || !isOpenedDirectly(pipeline.state, volume)) return undefined
+  const { node } = volume.status.replicas[0]!
+  const [holder] = (await dispatcher.holdersOf(node, [contentUidOf(volume)])) ?? []
+  return (
+    holder &&
+    `volume "${name}" is not replicated, so it moves offline, but it is in use on ${node}: ${holder}; unmount or close it first`
+  )
+}
+
+/** The same for the volumes of a node that is to be drained, by "volume/NAME". */
+export async function busyVolumes(term: Term, node: string): Promise<Record<string, string>> {
+  const { state } = term.pipeline
+  const asked = [...state.hosts.volumesOn(node)]
+    .map((name) => state.volumes.get(name)!)
+    .filter((volume) => isOpenedDirectly(state, volume) && !isPersistentVolume(volume))
+    .slice(0, MAXIMUM_ASKED)
+  const answers = await Promise.all(
+    asked.map(async ({ meta }) => [`volume/${meta.name}`, await whyBusy(term, meta.name)]),
+  )
+  return Object.fromEntries(answers.filter(([, why]) => why))
+}
+
+/** Whether the volume may have users of which the coordinator has no record. */
+function isOpenedDirectly(state: StateView, { meta, status }: Volume): boolean {
+  const isPlaced = (name: string) => state.virtualMachines.get(name)?.status.node !== ''
+  const isPlain = status.replicas.length === 1 && status.replicas[0]?.drbdNodeId === undefined
+  return isPlain && ![...state.hosts.machinesOf(meta.name)].some(isPlaced)
 }

@@ -15,6 +15,7 @@ import {
 import { reader } from './access.ts'
 import { changing } from './changing.ts'
 import { hardwareHandlers } from './hardware.ts'
+import { busyVolumes } from './in-use.ts'
 import { maintenanceHandlers } from './maintenance.ts'
 import { createPlanBook, type Kept, type PlanBook } from './plan-book.ts'
 import { drainAnswer } from './present.ts'
@@ -87,11 +88,9 @@ export function nodeHandlers(
       const { now, uid } = term.admission.stamp('reader')
       const approved = planId === undefined ? undefined : findDrain(drains, name, planId, now)
       const bandwidth = int64.read(bandwidthBytesPerSecond ?? 0n, 'bandwidth_bytes_per_second')
-      const { outcome } = await submit('DrainNode', {
-        ...{ node: name, concurrency, dryRun, bandwidthBytesPerSecond: bandwidth },
-        ...(approved && { approved }),
-      })
       const pace = { concurrency, bandwidthBytesPerSecond: bandwidth }
+      const drain = { node: name, dryRun, busy: await busyVolumes(term, name), ...pace }
+      const { outcome } = await submit('DrainNode', approved ? { ...drain, approved } : drain)
       const answer = { ...drainAnswer(outcome, dryRun), ...timeOf(term, outcome.drain, pace) }
       if (!dryRun || !outcome.drain) return answer
       const plan = { ...outcome.drain, id: `drain-${uid.slice(0, 8)}`, node: name }

@@ -8,11 +8,12 @@ import {
   cloneVolumeCommand,
   createVolumeCommand,
   findVolume,
+  isImageCopy,
   resizeVolumeCommand,
   volumes,
 } from '../kinds/index.ts'
 import { type Changing, changing } from './changing.ts'
-import { refuseInUse } from './in-use.ts'
+import { refuseInUse, whyBusy } from './in-use.ts'
 import { left, resourceHandlers, shown } from './resource.ts'
 import type { CurrentTerm } from './term.ts'
 
@@ -90,6 +91,13 @@ function replicaHandlers(current: CurrentTerm): ServiceHandlers<typeof VolumeSer
   return {
     async moveReplica(request, context) {
       const { submit, term } = changing(current, context)
+      if (isImageCopy(request.volume))
+        throw new KeelsonError(
+          'FAILED_PRECONDITION',
+          `volume "${request.volume}" is a cached image: it is deleted when its node is drained`,
+        )
+      const busy = await whyBusy(term, request.volume)
+      if (busy) throw new KeelsonError('FAILED_PRECONDITION', busy, { reason: 'in-use' })
       const committed = await submit('MoveReplica', request)
       return {
         volume: left(term, volumes, request.volume, committed),

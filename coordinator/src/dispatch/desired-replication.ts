@@ -4,6 +4,7 @@ import {
   contentUidOf,
   type DesiredPeer,
   type DesiredReplication,
+  hasSnapshotCopy,
   isBeingEmptied,
   isDiskful,
   type Replica,
@@ -139,9 +140,8 @@ function beginsEqual(state: StateView, volume: Volume): boolean {
   })
   const from = sourceOf(volume)
   if (from === '') return zeroed
-  const source = state.snapshots.get(from)?.status
-  if (!source?.moment?.replicasEqual) return false
-  const hasPart = ({ node }: Replica) => source.replicas.some((part) => part.node === node)
-  if (!copies.every(hasPart)) return false
-  return zeroed || spec.sizeBytes === source.sizeBytes
+  const source = state.snapshots.get(from)
+  if (!source?.status.moment?.replicasEqual) return false
+  if (!copies.every((copy) => hasSnapshotCopy(source, copy))) return false
+  return zeroed || spec.sizeBytes === source.status.sizeBytes
 }

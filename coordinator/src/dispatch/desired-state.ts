@@ -5,6 +5,7 @@ import {
   type DesiredPool,
   type DesiredReplica,
   type DesiredState,
+  hasSnapshotCopy,
   type Intent,
   isBeingEmptied,
   isDiskful,
@@ -14,7 +15,7 @@ import {
   wasMade,
   wasTaken,
 } from '@keelson/shared/model'
-import { desiredItems, type OnFault, tasksOf } from '../kinds/index.ts'
+import { desiredItems, isUnwantedCopy, type OnFault, tasksOf, transfersOn } from '../kinds/index.ts'
 import { firstReplica, poolId, type StateView } from '../state/index.ts'
 import { desiredHolds } from './desired-holds.ts'
 import { desiredReplication } from './desired-replication.ts'
@@ -41,6 +42,7 @@ export function desiredBesideReplicas(
   assert(cluster, 'the cluster has an id before any host')
   const holds = desiredHolds(state, node)
   const diskTasks = desiredDiskTasks(state, node)
+  const transfers = transfersOn(state, node)
   const items = desiredItems(state, node, onFault)
   return {
     clusterId: cluster.clusterId,
@@ -52,6 +54,7 @@ export function desiredBesideReplicas(
     ...(holds.length > 0 && { holds }),
     ...(diskTasks.length > 0 && { diskTasks }),
     ...(items.length > 0 && { items }),
+    ...(transfers.length > 0 && { transfers }),
   }
 }
 
@@ -106,9 +109,7 @@ function desiredReplica(state: StateView, volume: Volume, replica: Replica): Des
   const begins = isDiskful(replica) && !provisioned && !joinsOthers(volume, replica)
   const snapshot = begins ? state.snapshots.get(sourceOf(volume)) : undefined
   // Where there is no part of the snapshot, the data comes from the others.
-  const source = snapshot?.status.replicas.some(({ node }) => node === replica.node)
-    ? snapshot
-    : undefined
+  const source = snapshot && hasSnapshotCopy(snapshot, replica) ? snapshot : undefined
   const replication = desiredReplication(state, volume, replica)
   const filesystem = filesystemOf(state, volume, replica)
   return {
@@ -152,13 +153,15 @@ function desiredSnapshots(state: StateView, node: string): DesiredState['snapsho
     if (!replica || !volume) return []
     // Nobody takes a part of a moment before writes are held back everywhere.
     const { moment } = snapshot.status
-    const isGoing = replica.phase === 'Deleting'
+    const isGoing = isUnwantedCopy(volume, replica)
     if (!isGoing && moment?.stage === 'Holding') return []
-    const isShared = moment !== undefined && !isGoing && !wasTaken(replica)
+    const { transferOperation } = replica
+    const isShared = moment !== undefined && !transferOperation && !isGoing && !wasTaken(replica)
     return {
       uid: snapshot.meta.uid,
       name,
-      volumeUid: snapshot.status.contentUid ?? volume.meta.uid,
+      // An incoming copy names no real volume, so that no agent can take it from today's data.
+      volumeUid: transferOperation ?? snapshot.status.contentUid ?? volume.meta.uid,
       poolUid: state.pools.get(poolId(node, replica.pool))?.meta.uid ?? '',
       intent: (isGoing ? 'Absent' : 'Present') satisfies Intent,
       provisioned: wasTaken(replica),

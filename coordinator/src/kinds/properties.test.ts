@@ -23,7 +23,14 @@ import {
   walks,
 } from '../testing/index.ts'
 import { MAXIMUM_WRITES } from './common/draft.ts'
-import { type Command, type Decision, decide, MAXIMUM_ITEMS, steppedOperations } from './index.ts'
+import {
+  type Command,
+  type Decision,
+  decide,
+  isUnwantedCopy,
+  MAXIMUM_ITEMS,
+  steppedOperations,
+} from './index.ts'
 
 /** One step of a walk, seen from a property. */
 interface Step {
@@ -64,16 +71,20 @@ function places(state: StateView): Map<string, string> {
     for (const { node, phase } of volume.status.replicas)
       if (phase === 'Deleting' || !isBeingEmptied(volume))
         found.set(`${contentUidOf(volume)} ${node}`, phase)
-  for (const { meta, status } of state.snapshots.values())
-    for (const { node, phase } of status.replicas) found.set(`${meta.uid} ${node}`, phase)
+  for (const { meta, spec, status } of state.snapshots.values())
+    for (const copy of status.replicas) {
+      const isUnwanted = isUnwantedCopy(state.volumes.get(spec.volume), copy)
+      found.set(`${meta.uid} ${copy.node}`, isUnwanted ? 'Deleting' : copy.phase)
+    }
   for (const { meta, spec, status } of state.pools.values())
     found.set(`${meta.uid} ${spec.node}`, status.phase)
   return found
 }
 
-/** Whether the host has a copy of the volume, not only a vote. */
+/** Whether the host has a copy of the volume, not only a vote or an unverified transfer. */
 function holdsData(state: StateView, uid: string, node: string): boolean {
   const volume = state.volumes.get(state.hosts.volumeByUid(uid) ?? '')
+  if (volume?.status.move?.offline && volume.status.move.toNode === node) return false
   return volume?.status.replicas.some((one) => one.node === node && isDiskful(one)) ?? true
 }
 
@@ -241,7 +252,10 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
         // A vote that moves takes no copy with it.
         const leaving = status.replicas.find((one) => one.node === status.move?.fromNode)
         if (!leaving || !isDiskful(leaving)) continue
-        expect(new Set(kept.map(({ phase }) => phase)), meta.name).toEqual(new Set(['Ready']))
+        // An offline copy has a size once it is verified, and becomes Ready after the switch.
+        if (status.move?.offline)
+          expect(kept.map(({ sizeBytes }) => sizeBytes >= spec.sizeBytes)).toEqual([true])
+        else expect(new Set(kept.map(({ phase }) => phase)), meta.name).toEqual(new Set(['Ready']))
       }
     }
   },

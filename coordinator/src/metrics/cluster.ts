@@ -1,4 +1,5 @@
 /** The cluster as its leader knows it. */
+
 import {
   type Condition,
   type HardwareReadings,
@@ -9,6 +10,7 @@ import {
 } from '@keelson/shared/model'
 import type { Term } from '../api/index.ts'
 import { findingsOf } from '../findings/index.ts'
+import { runningTransfers } from '../kinds/index.ts'
 import {
   type Amounts,
   addTo,
@@ -246,7 +248,8 @@ function storageMetrics(state: StateView): readonly Metric[] {
   ]
 }
 
-function resyncMetrics({ controllers }: Term): readonly Metric[] {
+function resyncMetrics({ controllers, pipeline }: Term): readonly Metric[] {
+  const transfers = runningTransfers(pipeline.state).length
   const resyncs = controllers.resyncs()
   const remaining = resyncs.reduce((sum, { remainingBytes }) => sum + remainingBytes, 0)
   return [
@@ -255,6 +258,7 @@ function resyncMetrics({ controllers }: Term): readonly Metric[] {
       'Copies between replicas by state.',
       counted(resyncs, ({ state }) => ({ state })),
     ),
+    gauge('transfers', 'Running snapshot transfers and offline moves.', [{ value: transfers }]),
     gauge('resync_remaining_bytes', 'What is still to be copied.', [{ value: remaining }]),
   ]
 }

@@ -4,7 +4,12 @@
  * product, whatever the input was.
  */
 import type { Operation, Replica, Violation, Volume } from '@keelson/shared/model'
-import { countedReplicas, phaseOfVolume, snapshotPhase } from '@keelson/shared/model'
+import {
+  countedReplicas,
+  phaseOfVolume,
+  snapshotCopies,
+  snapshotPhase,
+} from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { MACHINE_RULES } from './machine-invariants.ts'
 import { NETWORK_RULES } from './network-invariants.ts'
@@ -65,6 +70,8 @@ function snapshotsReferToVolumes(state: StateView, report: Report): void {
     for (const replica of status.replicas)
       if (!state.pools.has(poolId(replica.node, replica.pool)))
         report('snapshot-pool-exists', name, `pool ${replica.pool} of ${replica.node}`)
+    if (meta.deletionRequestedAt === undefined && snapshotCopies(snapshot).length === 0)
+      report('snapshot-has-copy', name, 'all copies are being transferred or deleted')
     const phase = snapshotPhase(snapshot)
     if (phase !== status.phase)
       report('snapshot-phase-derived', name, `is ${status.phase}, not ${phase}`)
@@ -107,7 +114,9 @@ function movesAreOperations(state: StateView, report: Report): void {
     const { move, replicas } = volume.status
     if (!move) continue
     const { fromNode, operation, toNode } = move
-    for (const node of [fromNode, toNode])
+    // Snapshots may leave a node without a replica, or later than the replica.
+    const isCopying = move.transfer !== undefined
+    for (const node of toNode === '' ? [] : isCopying ? [fromNode, toNode] : [toNode])
       if (!replicas.some((replica) => replica.node === node))
         report('move-replicas-exist', subject(volume), `has none on ${node}`)
     if (state.runningOperation('VolumeMove', subject(volume))?.meta.name !== operation)

@@ -11,10 +11,12 @@ import type {
   NetworkSpec,
   Operation,
   RouterSpec,
+  Snapshot,
   TenantSpec,
   UserToken,
   VirtualMachine,
   VirtualMachineSpec,
+  Volume,
   VolumeSpec,
 } from '@keelson/shared/model'
 import {
@@ -246,6 +248,20 @@ const CHANGES: readonly FormChange[] = [
       const { spec, status } = value as VirtualMachine
       if (status.poweredOn) throw notYet('machine that is started by hand')
       if (spec.disks.some(({ bus }) => bus === 'Firmware')) throw notYet('machine with a TPM')
+      return value
+    },
+  },
+  {
+    kinds: ['volume', 'snapshot'],
+    upgrade: (value) => value,
+    // An older coordinator would take a partial copy for a complete one, and delete its source.
+    downgrade(value, kind) {
+      if (kind === 'volume') {
+        const { move } = (value as Volume).status
+        if (move?.transferPool !== undefined || move?.toNode === '')
+          throw notYet('move of snapshots or of an unreplicated volume')
+      } else if ((value as Snapshot).status.replicas.some((copy) => copy.transferOperation))
+        throw notYet('snapshot transfer')
       return value
     },
   },

@@ -1,6 +1,6 @@
 /** What must hold of replicated volumes: who may write, and who is connected with whom. */
 import type { Volume } from '@keelson/shared/model'
-import { contentUidOf } from '@keelson/shared/model'
+import { contentUidOf, countedReplicas } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { connectedReplicas, isPair, parkedNode } from './replicating.ts'
 
@@ -46,9 +46,11 @@ function pairsAreTwo(state: StateView, volume: Volume, report: Report): void {
 }
 
 /** All replicas of a volume have DRBD's numbers, or its only one has none. */
-function replicasAreAlike({ meta, status }: Volume, report: Report): void {
+function replicasAreAlike(volume: Volume, report: Report): void {
+  const { meta, status } = volume
+  const kept = countedReplicas(volume).filter(({ phase }) => phase !== 'Deleting')
   const plain = status.replicas.filter(({ drbdNodeId }) => drbdNodeId === undefined)
-  if (plain.length > 0 && status.replicas.length > 1)
+  if (plain.length > 0 && (kept.length > 1 || plain.length < status.replicas.length))
     report('replicas-replicate', `volume/${meta.name}`, `not on ${plain[0]!.node}`)
 }
 

@@ -1,6 +1,7 @@
 /** What agents report, for tests that have no agent. */
 import type {
   DesiredItem,
+  DesiredState,
   Hello,
   ItemPhase,
   ObservedPool,
@@ -102,6 +103,7 @@ export function faithfulReport(state: StateView, node: string): ObservedState {
             kernelDevice: '/dev/loop0',
           }),
         ...(replica.intent === 'Present' && replicationItem(replicationState(replica))),
+        ...receivedBy(desired, replica.volumeUid),
         ...(replica.replication?.verifyToken && {
           verifiedToken: replica.replication.verifyToken,
         }),
@@ -129,6 +131,11 @@ export function faithfulReport(state: StateView, node: string): ObservedState {
       })),
     }),
   })
+}
+
+function receivedBy({ node, transfers }: DesiredState, uid: string) {
+  const transfer = transfers?.find((one) => one.volumeUid === uid && one.target.node === node)
+  return transfer && { receivedTransfer: transfer.id }
 }
 
 function fareOfMachine({ intent, spec }: DesiredItem): object {

@@ -56,10 +56,16 @@ function diskOf(text: string): PhysicalDisk {
 export const REPLICATION_VERBS: Readonly<Record<string, Verb>> = {
   drbd(world, _command, [node = '', major = '']) {
     const { state } = world
-    const { bootId, capabilities } = state.nodes.get(node)!.status
+    const { bootId, capabilities, transferAddress } = state.nodes.get(node)!.status
     const ledgerGeneration = state.generations.get(node)?.generation ?? 0
     const replication = drbdOf(node, major === '8' ? 8 : 9)
-    const hello = helloOf(node, { bootId, capabilities, ledgerGeneration, replication })
+    const hello = helloOf(node, {
+      bootId,
+      capabilities,
+      ledgerGeneration,
+      replication,
+      ...(transferAddress && { transferAddress }),
+    })
     world.run('RecordHello', node, { hello, address: '' })
     world.run('RefreshDocuments', node, { nodes: peersOf(state, node) })
     return ''

@@ -35,8 +35,7 @@ import { showDesired, showRefusal, showState } from './show.ts'
 import { createWorld, type World } from './world.ts'
 
 /** A handler on a fresh world. */
-export function createDecideScript(): ScriptHandler {
-  const world = createWorld()
+export function createDecideScript(world: World = createWorld()): ScriptHandler {
   return (command) => {
     const [first = '', second = ''] = command.words
     const two = VERBS[`${first} ${second}`]
@@ -66,10 +65,12 @@ const VERBS: Readonly<Record<string, Verb>> = {
   state: ({ state }, _command, [what = '']) => showState(state, what),
   desired: ({ state }, _command, [node = '']) => showDesired(state, node),
 
-  node(world, { flag }, [name = '', ...labels]) {
+  node(world, { flag, has }, [name = '', ...labels]) {
     const capabilities = list(flag('capabilities') ?? 'file,drbd')
     enroll(world, name, { labels: pairs(labels) })
-    world.run('RecordHello', name, { hello: helloOf(name, { capabilities }), address: '' })
+    const transfers = has('transfers') && { transferAddress: '198.18.0.1' }
+    const hello = helloOf(name, { capabilities, ...transfers })
+    world.run('RecordHello', name, { hello, address: '' })
     return ''
   },
   'node label': (world, _command, [node = '', ...labels]) =>
@@ -105,7 +106,9 @@ const VERBS: Readonly<Record<string, Verb>> = {
       clusterId: flag('cluster') ?? '',
       bootId: flag('boot') ?? 'boot-1',
     }
-    return submit(world, 'RecordHello', node, { hello: helloOf(node, changes), address: '' })
+    const { transferAddress } = world.state.nodes.get(node)?.status ?? {}
+    const hello = helloOf(node, { ...changes, ...(transferAddress && { transferAddress }) })
+    return submit(world, 'RecordHello', node, { hello, address: '' })
   },
   inventory(world, _command, [node = '', ...sections]) {
     const meta = { collectMs: 1, status: 'OK' as const, gaps: [], collectedAt: world.now() }
@@ -192,6 +195,7 @@ const VERBS: Readonly<Record<string, Verb>> = {
       fromNode: flag('from') ?? '',
       toNode: flag('to') ?? '',
       toPool: flag('pool') ?? '',
+      requireDetached: has('require-detached'),
       dryRun: has('dry-run'),
     }),
   'volume delete': (world, _command, [name = '']) => submit(world, 'DeleteVolume', name, { name }),

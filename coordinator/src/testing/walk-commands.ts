@@ -169,12 +169,7 @@ function userCommand(scene: Scene, step: Rest): Command | undefined {
         sizeBytes: sizeOf(scene.state.volumes.get(step.volume)) + step.growthGib * GIB,
       })
     case 'moveReplica': {
-      const { hosts, volumes } = scene.state
-      const some = namesOf(
-        volumes,
-        ({ meta, spec, status }) =>
-          spec.replicas > 1 && status.phase === 'Ready' && hosts.snapshotsOf(meta.name).size === 0,
-      )
+      const some = namesOf(scene.state.volumes, ({ status }) => status.phase === 'Ready')
       const volume = oneOf(some, step.volume)
       const replicas = scene.state.volumes.get(volume)?.status.replicas ?? []
       const fromNode = replicas[step.position % Math.max(1, replicas.length)]?.node ?? 'n0'
@@ -306,7 +301,11 @@ function hostCommand(scene: Scene, step: Rest): Command {
 
 /** The hello of a host of a walk: all have the same DRBD. */
 export function replicatingHello(node: string, ledgerGeneration: number): Hello {
-  return helloOf(node, { ledgerGeneration, replication: drbdOf(node, 9) })
+  return helloOf(node, {
+    ledgerGeneration,
+    replication: drbdOf(node, 9),
+    transferAddress: '198.18.0.1',
+  })
 }
 
 function updated(scene: Scene, name: string, fields: Partial<Fields<'UpdateNode'>>): Command {

@@ -1,4 +1,5 @@
 /** All there is to say about a volume: fields, replicas, and how they are connected. */
+import type { ReplicaMove } from '@keelson/shared/api'
 import {
   ConditionStatus,
   type Replica,
@@ -131,7 +132,7 @@ function replicationFields({ status }: Volume, nowMs: number): Field[] {
         .join(', '),
       'bad',
     ],
-    ['Moving', move ? `${move.fromNode} → ${move.toNode} (${move.operation})` : '', 'warning'],
+    ['Moving', move ? moveText(move) : '', 'warning'],
     [
       'Rolling back to',
       rollback ? `snapshot/${rollback.snapshot} (${rollback.operation})` : '',
@@ -215,4 +216,9 @@ function deviceOf({ devicePath, kernelDevice }: Replica): string {
 /** A replica that does not exist yet has no size, rather than a size of 0. */
 function sizeOnceKnown(sizeBytes: bigint): string {
   return sizeBytes === 0n ? '' : size(sizeBytes)
+}
+
+function moveText({ fromNode, offline, operation, toNode }: ReplicaMove): string {
+  if (toNode === '') return `snapshots off ${fromNode} (${operation})`
+  return `${fromNode} → ${toNode}${offline ? ', offline' : ''} (${operation})`
 }

@@ -57,7 +57,14 @@ describe('volume move', () => {
     expect(code).toBe(0)
     expect(stdout).toContain('n2,n4')
     expect(asked).toEqual([
-      { volume: 'data', fromNode: 'n1', toNode: 'n4', toPool: '', dryRun: false },
+      {
+        volume: 'data',
+        fromNode: 'n1',
+        toNode: 'n4',
+        toPool: '',
+        dryRun: false,
+        requireDetached: true,
+      },
     ])
   })
 

@@ -8,10 +8,12 @@ import { placementView } from './placement.ts'
 /** `volume move`. */
 export const move = defineVerb({
   name: 'move',
-  summary: 'move a replica to another node while the volume is in use',
+  summary: 'move a replica and its snapshots to another node',
   description:
     'The new replica is synchronized before the old one is removed; until then the operation ' +
-    'can be cancelled. Only replicated volumes without snapshots can move.',
+    'can be cancelled. Snapshots that no other replica has are transferred too. A replicated ' +
+    'volume stays usable, but must not be attached on the source node (with --no-wait, the move ' +
+    'ends after the detach). An unreplicated volume moves offline and must be unused.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
     from: required(text('node', 'source node of the replica', { complete: 'node' })),
@@ -29,6 +31,7 @@ export const move = defineVerb({
       toNode: flags.to ?? '',
       toPool: flags.pool ?? '',
       dryRun: flags.dryRun,
+      requireDetached: flags.wait,
     })
     const json = MoveReplicaResponse.toJSON(response)
     if (flags.dryRun)

@@ -7,6 +7,17 @@ import { readyCopies, useResync } from './state.tsx'
 /** What is being copied, and when it ends. */
 export function Copied({ of: volume }: { readonly of: Volume }) {
   const resync = useResync(volume)
+  const { move, replicas } = volume.status
+  if (move?.offline) {
+    const progress = replicas.find(({ node }) => node === move.toNode)?.message
+    return (
+      <p class="note">
+        Moving from {move.fromNode} to {move.toNode}
+        {progress && `: ${progress}`}. The volume is not replicated, so it is offline until the copy
+        is verified.
+      </p>
+    )
+  }
   if (!resync) return null
   const { expectedAt, fromNode, rateBytes, remainingBytes, state, toNode } = resync
   const rate = rateBytes > 0 ? ` at ${bytes(rateBytes)}/s` : ''

@@ -34,6 +34,7 @@ export function volumeSaid(volume: Volume): Said {
   const { spec, status } = volume
   if (status.phase === 'Degraded' && readyCopies(volume).length >= spec.replicas)
     return ['warn', 'No tie-breaker']
+  if (status.phase === 'Pending' && status.move?.offline) return ['work', 'Moving offline']
   if (status.phase === 'Ready' && status.move) return ['work', 'Moving']
   return VOLUME_PHASES[status.phase]
 }

@@ -26,8 +26,10 @@ export interface Life<T, Stage extends string = string> {
   stageOf(record: T): Stage
   /** The first step that is due is taken; one to `Cancelled` when somebody asks for it. */
   readonly stages: Readonly<Record<Stage, { readonly [Next in Stage | OperationEnd]?: Step<T> }>>
+  /** Work that is too large for the transaction of a report. Runs after each periodic step. */
+  advance?(draft: Draft, record: T, operation: Operation): void
   /** How much of the work is done. */
-  percentOf?(record: T): number
+  percentOf?(record: T, state: Draft['state']): number
   /** Whether it fails when that host is lost. */
   needs?(record: T, node: string): boolean
   /** Why it cannot be cancelled at a stage that `Cancelled` does not follow. */
@@ -53,7 +55,7 @@ export function takeStep<T>(draft: Draft, life: Life<T>, operation: Operation, r
   // Progress never goes back. A step that was not due may have said what it waits for.
   const { name } = operation.meta
   const told = draft.get('operation', name) ?? operation
-  const progressPercent = life.percentOf?.(record) ?? 0
+  const progressPercent = life.percentOf?.(record, draft.state) ?? 0
   if (progressPercent > told.progressPercent)
     draft.put('operation', name, { ...told, progressPercent })
   return record

@@ -2,6 +2,7 @@
  * What a drain would move and where to. Everything is tried in a trial of the state, by the
  * decisions that carry a drain out.
  */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, isDiskful, type Move } from '@keelson/shared/model'
 import { fleetView, playSteps, worldOfView } from '../../placement/index.ts'
@@ -20,8 +21,12 @@ import { nameOf } from '../rebalance/next-moves.ts'
 import { MAXIMUM_MOVES } from '../rebalance/rebalance.ts'
 import { beginMove } from '../rebalance/step.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
+import { snapshotsOn } from '../replica/snapshot-copies.ts'
 import { withoutAttachment, withStatus } from '../replica/volume.ts'
 import { asArrived } from '../vm/move.ts'
+
+/** Why unreplicated volumes cannot go offline, by "volume/NAME", as their node reports. */
+export type BusyVolumes = Readonly<Record<string, string>>
 
 /**
  * Where everything there would go, and what cannot leave as things are. Each move is decided as it
@@ -33,8 +38,9 @@ export function planDrain(
   stamp: Stamp,
   emptied: Emptied,
   isEvicted = false,
+  busy: BusyVolumes = {},
 ): DrainPlan {
-  return emptyTrial(emptyingTrial(state, emptied, isEvicted), stamp, emptied)
+  return emptyTrial(emptyingTrial(state, emptied, isEvicted), stamp, emptied, busy)
 }
 
 /** A trial in which nothing new comes; FAILED_PRECONDITION if the host is not there. */
@@ -97,7 +103,12 @@ function unusedOn(state: StateView, node: string): (name: string) => Write {
 }
 
 /** The same in a trial where nothing new comes to it; afterwards everything is where it goes. */
-export function emptyTrial(trial: ClusterState, stamp: Stamp, emptied: Emptied): DrainPlan {
+export function emptyTrial(
+  trial: ClusterState,
+  stamp: Stamp,
+  emptied: Emptied,
+  busy: BusyVolumes = {},
+): DrainPlan {
   const { node, pool } = emptied
   // A whole host is planned as one; out of a pool each volume finds its own way.
   const steps = pool === undefined ? [{ type: 'DrainNode', node } as const] : []
@@ -114,7 +125,8 @@ export function emptyTrial(trial: ClusterState, stamp: Stamp, emptied: Emptied):
     }
     const move = planned.get(subject) ?? anywhere(subject, node, dataOn(trial, subject, node))
     const after = users.get(subject)
-    const tried = tryMove(trial, stamp, { ...move, after: after === undefined ? [] : [after] })
+    const tried =
+      busy[subject] ?? tryMove(trial, stamp, { ...move, after: after === undefined ? [] : [after] })
     if (typeof tried === 'string') {
       blockers.push({ subject, reason: tried })
       continue
@@ -197,7 +209,27 @@ function endsOf(draft: Draft, move: Move): readonly Write[] {
   const replicas = status.replicas
     .filter(({ node }) => node !== made?.fromNode)
     .map((one) => (one.node === made?.toNode ? { ...one, phase: 'Ready' as const } : one))
-  return [{ kind: 'volume', id: name, value: { ...volume, status: { ...status, replicas } } }]
+  const moved: Write = {
+    kind: 'volume',
+    id: name,
+    value: { ...volume, status: { ...status, replicas } },
+  }
+  const { transfer, transferPool: pool = '' } = made ?? {}
+  const snapshots = snapshotsOn(draft.state, volume, move.fromNode).map((snapshot): Write => {
+    const { meta, status } = snapshot
+    const copies = status.replicas.flatMap((copy) => {
+      if (copy.node !== move.fromNode) return copy
+      return transfer?.snapshotUids.includes(meta.uid)
+        ? { ...copy, node: transfer.target.node, pool }
+        : []
+    })
+    return {
+      kind: 'snapshot',
+      id: meta.name,
+      value: { ...snapshot, status: { ...status, replicas: copies } },
+    }
+  })
+  return [moved, ...snapshots]
 }
 
 /** Where a move that has begun in the draft goes. */

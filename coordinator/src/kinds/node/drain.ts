@@ -64,14 +64,17 @@ export function decideDrainPool(state: StateView, command: CommandOf<'DrainPool'
 }
 
 /** How something is emptied. */
-type Wishes = Pick<CommandOf<'DrainNode'>, 'approved' | 'bandwidthBytesPerSecond' | 'concurrency'>
+type Wishes = Pick<
+  CommandOf<'DrainNode'>,
+  'approved' | 'bandwidthBytesPerSecond' | 'busy' | 'concurrency'
+>
 
 /** Begins the moves that empty something, unless they are under way or there are none. */
 function empty(
   draft: Draft,
   emptied: Emptied,
   subject: string,
-  { approved, bandwidthBytesPerSecond = 0, concurrency }: Wishes,
+  { approved, bandwidthBytesPerSecond = 0, busy, concurrency }: Wishes,
 ): { readonly drain: DrainPlan; readonly operation?: string } {
   const { stamp, state } = draft
   const kind = emptied.pool === undefined ? 'NodeDrain' : 'PoolDrain'
@@ -85,7 +88,7 @@ function empty(
   const changed = approved && whatChanged(state, stamp, emptied, approved, hasPods)
   if (changed !== undefined)
     forbid(`${subject} has changed since this was planned: ${changed}`, 'plan anew')
-  const drain = approved ?? planDrain(state, stamp, emptied, hasPods)
+  const drain = approved ?? planDrain(state, stamp, emptied, hasPods, busy)
   if (running) return { operation: running.meta.name, drain }
   if (drain.moves.length === 0 && !hasPods) return { drain }
   const { copiedBytes, moves } = drain

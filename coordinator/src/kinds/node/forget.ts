@@ -3,12 +3,21 @@
  * transaction: the first one marks the host, so that it is let in no more, and says what is lost;
  * each further one takes some of what stands there away, and the last one the host itself.
  */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import {
+  countedReplicas,
+  hasSnapshotCopy,
   isBeingEmptied,
   isDiskful,
+  isHidden,
+  isJoining,
   isMomentOpen,
+  isMovingOffline,
+  type Replica,
   type Snapshot,
+  snapshotCopies,
+  sourceOf,
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
@@ -16,15 +25,17 @@ import type { StateView } from '../../state/index.ts'
 import type { CommandOf, Losses } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { findNode } from '../common/lookup.ts'
-import { failOperations } from '../common/operation.ts'
+import { failOperations, runningOperation } from '../common/operation.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { failWithHost } from '../operation/advance.ts'
 import { endDrain } from '../rebalance/life.ts'
+import { giveUp } from '../replica/move.ts'
 import { hasNewest } from '../replica/newer-data.ts'
+import { restoreInProgress, withAdoptedCopies } from '../replica/snapshot-copies.ts'
 import { copiesOf } from '../replica/stable.ts'
-import { putVolume, withStatus } from '../replica/volume.ts'
+import { putVolume, touchHosts, withStatus } from '../replica/volume.ts'
 import { dropSnapshots } from '../snapshot/moment.ts'
-import { putSnapshot } from '../snapshot/records.ts'
+import { markSnapshotDeleting, putSnapshot } from '../snapshot/records.ts'
 import { beginAnew } from '../snapshot/rollback.ts'
 import { endMove } from '../vm/move.ts'
 import { wantsPlace } from '../vm/phase.ts'
@@ -43,10 +54,32 @@ export function lossesWith(state: StateView, node: string): Losses {
     const volume = state.volumes.get(name)!
     const own = volume.status.replicas.find((replica) => replica.node === node)!
     if (!isDiskful(own) || own.phase === 'Deleting') continue
-    const isLast = own.sizeBytes > 0 && !hasNewest(state, volume, own)
-    ;(isLast ? lost : degraded).push(name)
+    ;(isLastCopy(state, volume, own) ? lost : degraded).push(name)
   }
-  return { lost, degraded }
+  return { lost: [...lost, ...snapshotsLostWith(state, lost, node)], degraded }
+}
+
+/** Whether no other replica has the newest data. */
+export function isLastCopy(state: StateView, volume: Volume, replica: Replica): boolean {
+  if (isMovingOffline(volume)) return !isJoining(volume, replica)
+  return replica.sizeBytes > 0 && !hasNewest(state, volume, replica)
+}
+
+/** "snapshot/NAME" for each one whose last copy is on a node or pool, unless its volume is lost. */
+export function snapshotsLostWith(
+  state: StateView,
+  lostVolumes: readonly string[],
+  node: string,
+  pool?: string,
+): readonly string[] {
+  return [...state.hosts.snapshotsOn(node)].sort().flatMap((name) => {
+    const snapshot = state.snapshots.get(name)!
+    if (isHidden(name) || lostVolumes.includes(snapshot.spec.volume)) return []
+    const copies = snapshotCopies(snapshot)
+    const own = copies.find((copy) => copy.node === node && (pool ?? copy.pool) === copy.pool)
+    const hasOther = copies.some((copy) => copy !== own && copy.phase === 'Ready')
+    return own?.method !== undefined && !hasOther ? `snapshot/${name}` : []
+  })
 }
 
 /** Begins to forget a host; FAILED_PRECONDITION if data is lost with it and nobody accepts that. */
@@ -86,7 +119,7 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
 /** A machine cannot do without its disks, so somebody has to decide what becomes of it. */
 function refuseMachines(state: StateView, node: string): void {
   for (const name of [...state.hosts.volumesOn(node)].sort()) {
-    const isAlone = copiesOf(state.volumes.get(name)!).every((copy) => copy.node === node)
+    const isAlone = !keepsCopy(state, name, node)
     const [machine] = isAlone ? [...state.hosts.machinesOf(name)].sort() : []
     if (machine === undefined) continue
     throw new KeelsonError(
@@ -147,8 +180,10 @@ function forgetSome(draft: Draft, name: string): boolean {
   return volumesOn(name).size === 0
 }
 
-function keepsCopy(state: StateView, volume: string, node: string): boolean {
-  return copiesOf(state.volumes.get(volume)!).some((copy) => copy.node !== node)
+function keepsCopy(state: StateView, name: string, node: string): boolean {
+  const volume = state.volumes.get(name)!
+  const copies = isMovingOffline(volume) ? countedReplicas(volume) : copiesOf(volume)
+  return copies.some((copy) => copy.node !== node)
 }
 
 /** The machine gets another place, and has none if there is no room. It is on its way no more. */
@@ -178,12 +213,18 @@ function displace(draft: Draft, before: VirtualMachine, lost: string): void {
 export function forgetSnapshot(draft: Draft, before: Snapshot, node: string): void {
   if (isMomentOpen(before)) dropSnapshots(draft, before)
   const { name } = before.meta
-  const snapshot = draft.get('snapshot', name)!
-  const replicas = snapshot.status.replicas.filter((replica) => replica.node !== node)
-  if (replicas.length > 0)
-    return putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas } })
+  const current = draft.get('snapshot', name)!
+  const { meta, spec, status } = restoreInProgress(draft.state, current)
+    ? current
+    : withAdoptedCopies(current, draft.get('volume', current.spec.volume))
+  const replicas = status.replicas.filter((replica) => replica.node !== node)
+  const next = { meta, spec, status: { ...status, replicas } }
+  for (const copy of current.status.replicas) if (copy.transferOperation) draft.touchNode(copy.node)
+  const left = meta.deletionRequestedAt === undefined ? snapshotCopies(next) : replicas
+  if (left.length > 0) return putSnapshot(draft, next)
   failOperations(draft, `snapshot/${name}`, `${node} is lost`)
-  draft.remove('snapshot', name)
+  if (replicas.length > 0) markSnapshotDeleting(draft, next)
+  else draft.remove('snapshot', name)
   draft.event('Warning', 'SnapshotLost', `snapshot/${name}`, `it was on ${node} only`)
 }
 
@@ -192,8 +233,9 @@ export function forgetSnapshot(draft: Draft, before: Snapshot, node: string): vo
  * snapshots first.
  */
 function forgetReplica(draft: Draft, volume: Volume, node: string): void {
+  if (abortOfflineMove(draft, volume, `${node} is lost`)) return
   const next = withoutHost(draft, volume, node)
-  if (!hasCopyLeft(volume, next)) {
+  if (!hasCopyLeft(draft.state, volume, next)) {
     if (!dropAllSnapshots(draft, volume)) loseVolume(draft, next, node)
     return
   }
@@ -204,23 +246,50 @@ function forgetReplica(draft: Draft, volume: Volume, node: string): void {
   putReported(draft, next, next.status.replicas)
 }
 
+/** Undoes an offline move, so that its partial copy never counts. Returns false without one. */
+export function abortOfflineMove(draft: Draft, volume: Volume, why: string): boolean {
+  if (!isMovingOffline(volume)) return false
+  putVolume(draft, giveUp(draft, volume, why))
+  return true
+}
+
 /**
  * Whether the volume has a copy without what was lost. While it returns to a snapshot, or is
  * deleted, every copy is on its way out: that is not the loss of the last one.
  */
-export function hasCopyLeft(volume: Volume, next: Volume): boolean {
+export function hasCopyLeft(state: StateView, volume: Volume, next: Volume): boolean {
   const isGoing = isBeingEmptied(volume) || volume.meta.deletionRequestedAt !== undefined
-  return (isGoing ? next.status.replicas.filter(isDiskful) : copiesOf(next)).length > 0
+  const left = isGoing ? next.status.replicas.filter(isDiskful) : copiesOf(next)
+  if (!awaitsFirstSync(state, volume)) return left.length > 0
+  // Replicas without the snapshot start empty, and must not become the volume.
+  const snapshot = state.snapshots.get(sourceOf(volume))
+  return left.some((replica) => snapshot !== undefined && hasSnapshotCopy(snapshot, replica))
+}
+
+/** Whether a rollback or restore has yet to copy the snapshot's data between the replicas. */
+function awaitsFirstSync(state: StateView, volume: Volume): boolean {
+  const { meta, status } = volume
+  if (meta.deletionRequestedAt !== undefined) return false
+  const restore = state.runningOperation('SnapshotRestore', `volume/${meta.name}`)
+  return isBeingEmptied(volume) || (!status.initialized && !!(status.rollback ?? restore))
 }
 
 /** Asks every host to drop what it has of the volume's snapshots; whether there are any. */
-export function dropAllSnapshots(draft: Draft, { meta }: Volume): boolean {
+export function dropAllSnapshots(draft: Draft, volume: Volume): boolean {
   const { state } = draft
+  const { meta, status } = volume
   const names = [...state.hosts.snapshotsOf(meta.name)]
   for (const name of names) {
     const snapshot = state.snapshots.get(name)!
     if (snapshot.meta.deletionRequestedAt === undefined) dropSnapshots(draft, snapshot)
   }
+  // The volume waits for its snapshots to go, but a move has failed with the node already.
+  if (
+    names.length > 0 &&
+    status.move &&
+    !runningOperation(draft, 'VolumeMove', `volume/${meta.name}`)
+  )
+    putVolume(draft, withStatus(volume, { move: undefined }))
   return names.length > 0
 }
 
@@ -230,6 +299,7 @@ export function withoutHost(draft: Draft, volume: Volume, node: string): Volume 
   const left = attachments.filter((one) => one.node !== node)
   const isMoving = move?.fromNode === node || move?.toNode === node
   failWithHost(draft, volume, node)
+  if (isMoving) touchHosts(draft, volume)
   return withStatus(volume, {
     replicas: replicas.filter((replica) => replica.node !== node),
     move: isMoving ? undefined : move,

@@ -132,7 +132,7 @@ function keepAhead(draft: Draft, { node, ledgerGeneration }: Hello): void {
 function withHello(node: Node, hello: Hello, address: string): Node {
   const { agentVersion, capabilities, os, simulated, bootId, cpuCount, memoryBytes } = hello
   const capacity = { cpuMillis: cpuCount * 1000, memoryBytes, storageBytes: 0 }
-  const { replication: _, ...status } = node.status
+  const { replication: _, transferAddress: __, ...status } = node.status
   const makes = [...new Set([...capabilities, ...(hello.itemKinds ?? [])])]
   return {
     ...node,
@@ -146,6 +146,7 @@ function withHello(node: Node, hello: Hello, address: string): Node {
       address,
       capacity,
       ...(hello.replication && { replication: hello.replication }),
+      ...(hello.transferAddress && { transferAddress: hello.transferAddress }),
     },
   }
 }

@@ -2,6 +2,7 @@
  * Whether a host can be rebooted now without harm: every volume stays usable, nothing that goes on
  * breaks off, and nobody loses the only data that is up to date.
  */
+
 import {
   formatSize,
   isDiskful,
@@ -12,7 +13,9 @@ import {
 } from '@keelson/shared/model'
 import { needsQuorum, type StateView, votersOf } from '../../state/index.ts'
 import { findNode } from '../common/lookup.ts'
+import { isImageCopy } from '../image-copy/index.ts'
 import { isConnected, newerThan } from '../replica/newer-data.ts'
+import { transfersOn } from '../replica/transfer.ts'
 
 /** What a reboot would do to a volume: words before and after its name. */
 type Harm = readonly [problem: string, help: string]
@@ -35,6 +38,11 @@ export function whyNotReboot(state: StateView, name: string): readonly string[] 
     ...sentence([`${name} runs`, 'move it away or stop it'], 'virtual machine', machines),
     ...harmToVolumes(state, name),
     ...sentence(
+      [`${name} transfers data for`, 'wait for it, or cancel it'],
+      'operation',
+      transfersOn(state, name).map(({ id }) => id),
+    ),
+    ...sentence(
       [`${name} takes part in`, 'wait until it is taken'],
       'snapshot',
       [...state.hosts.snapshotsOn(name)].filter((id) => isMomentOpen(state.snapshots.get(id)!)),
@@ -46,6 +54,8 @@ export function whyNotReboot(state: StateView, name: string): readonly string[] 
 function harmToVolumes(state: StateView, node: string): string[] {
   const harms = new Map<string, { readonly harm: Harm; readonly volumes: string[] }>()
   for (const name of [...state.hosts.volumesOn(node)].sort()) {
+    // A cached image is downloaded again when it is needed.
+    if (isImageCopy(name)) continue
     const harm = harmTo(state, state.volumes.get(name)!, node)
     if (!harm) continue
     const key = harm.join()

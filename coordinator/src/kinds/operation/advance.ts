@@ -51,6 +51,8 @@ export function decideAdvanceOperation(
   if (!record) return draft.decision({ name })
   const next = takeStep(draft, life, operation, record)
   if (next !== record) life.put(draft, next)
+  const current = draft.get('operation', name)
+  if (current?.phase === 'Running') life.advance?.(draft, next, current)
   return draft.decision({ name })
 }
 

@@ -9,9 +9,17 @@ import { poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { inUse } from '../common/refuse.ts'
-import { dropAllSnapshots, forgetSnapshot, hasCopyLeft, withoutHost } from '../node/forget.ts'
+import { isImageCopy } from '../image-copy/index.ts'
+import {
+  abortOfflineMove,
+  dropAllSnapshots,
+  forgetSnapshot,
+  hasCopyLeft,
+  isLastCopy,
+  snapshotsLostWith,
+  withoutHost,
+} from '../node/forget.ts'
 import { machineBesideIt } from '../replica/busy.ts'
-import { hasNewest } from '../replica/newer-data.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'
 import { markDeleting } from '../volume/volume.ts'
 
@@ -45,8 +53,11 @@ export function requireLost(
     if (machine !== undefined && alone) inUse(volume, `is used by machine "${machine}"`)
   }
   const lost = volumes
-    .filter(([volume, replica]) => replica.sizeBytes > 0 && !hasNewest(state, volume, replica))
+    .filter(
+      ([volume, replica]) => !isImageCopy(volume.meta.name) && isLastCopy(state, volume, replica),
+    )
     .map(([volume]) => volume.meta.name)
+  lost.push(...snapshotsLostWith(state, lost, node, pool.meta.name))
   if (lost.length === 0 || acceptDataLoss || dryRun) return
   const some = `${lost.slice(0, 10).join(', ')}${lost.length > 10 ? ` and ${lost.length - 10} more` : ''}`
   refuse(
@@ -105,6 +116,7 @@ export function decideForgetPool(
  */
 function emptyReplica(draft: Draft, volume: Volume, replica: Replica): void {
   const { node, pool } = replica
+  if (abortOfflineMove(draft, volume, `pool ${node}/${pool} is lost`)) return
   const left: Replica = {
     ...replica,
     ...({ role: 'Diskless', pool: '', phase: 'Deleting' } as const),
@@ -112,7 +124,7 @@ function emptyReplica(draft: Draft, volume: Volume, replica: Replica): void {
   }
   const others = withoutHost(draft, volume, node)
   const next = withStatus(others, { replicas: [...others.status.replicas, left] })
-  if (!hasCopyLeft(volume, next)) {
+  if (!hasCopyLeft(draft.state, volume, next)) {
     if (dropAllSnapshots(draft, volume)) return
     markDeleting(draft, next)
   } else putVolume(draft, next)

@@ -1,6 +1,9 @@
 /** What is left of a host or a pool that is emptied, and how its drain ends. */
-import { isDiskful } from '@keelson/shared/model'
+
+import { isDiskful, isHidden } from '@keelson/shared/model'
 import { poolId, type RebalanceRecord, type StateView } from '../../state/index.ts'
+import { isImageCopy } from '../image-copy/index.ts'
+import { copyOn } from '../replica/snapshot-copies.ts'
 
 /** What is emptied: a whole host, or one of its pools. */
 export interface Emptied {
@@ -30,7 +33,8 @@ export function nameOfEmptied({ node, pool }: Emptied): string {
 
 /**
  * Machines and volumes on a host, or on their way there, machines first: volumes may have to stay
- * beside them. Of a pool the volumes with data there.
+ * beside them. Of a pool the volumes with data there. A volume also counts if only snapshots of it
+ * are there. Cached images do not: they are deleted when their node or pool is cordoned.
  */
 export function thingsOn(state: StateView, { node, pool }: Emptied): readonly string[] {
   const machines = [...(pool === undefined ? state.hosts.machinesOn(node) : [])]
@@ -39,13 +43,19 @@ export function thingsOn(state: StateView, { node, pool }: Emptied): readonly st
       return status?.node === node || status?.targetNode === node
     })
     .map((name) => `vm/${name}`)
-  const volumes = [...state.hosts.volumesOn(node)]
-    .filter((name) =>
-      state.volumes.get(name)?.status.replicas.some((replica) => {
-        if (replica.node !== node || replica.phase === 'Deleting') return false
-        return pool === undefined || (isDiskful(replica) && replica.pool === pool)
-      }),
-    )
+  const withReplica = [...state.hosts.volumesOn(node)].filter((name) =>
+    state.volumes.get(name)?.status.replicas.some((replica) => {
+      if (replica.node !== node || replica.phase === 'Deleting') return false
+      return pool === undefined || (isDiskful(replica) && replica.pool === pool)
+    }),
+  )
+  const withSnapshot = [...state.hosts.snapshotsOn(node)].flatMap((name) => {
+    const snapshot = state.snapshots.get(name)!
+    const copy = isHidden(name) ? undefined : copyOn(snapshot, node)
+    return copy && (pool === undefined || copy.pool === pool) ? snapshot.spec.volume : []
+  })
+  const volumes = [...new Set([...withReplica, ...withSnapshot])]
+    .filter((name) => !isImageCopy(name))
     .map((name) => `volume/${name}`)
   return [...machines.sort(), ...volumes.sort()]
 }

@@ -2,9 +2,12 @@
  * Which moves of a rebalance may begin by now. Pure, and about order, limits and sense only:
  * whether a move still keeps every rule is asked of the decision that makes it, when it is made.
  */
+
 import { formatSize, type Move, type MoveStatus, RACK_LABEL } from '@keelson/shared/model'
 import { fleetView } from '../../placement/index.ts'
 import type { RebalanceRecord, StateView } from '../../state/index.ts'
+import { openSnapshot } from '../replica/busy.ts'
+import { hasOnlySnapshotsOn } from '../replica/move-start.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
 import { bandwidthAt, payOff } from './bandwidth.ts'
 
@@ -70,7 +73,10 @@ function whyUnderWay(state: StateView, move: Move): string | undefined {
   // The machine that used it has left, and its host is about to say so.
   if (volume && move.after.length > 0 && isUsedOn(volume, move.fromNode))
     return `waits until ${move.fromNode} has let go of it`
+  const snapshot = openSnapshot(state, nameOf(move))
+  if (snapshot !== undefined) return `waits until snapshot ${snapshot} is taken`
   const other = volume?.status.move
+  if (other?.toNode === '') return `its snapshots are moving off ${other.fromNode}`
   return other && `its replica on ${other.fromNode} is on its way to ${other.toNode}`
 }
 
@@ -82,6 +88,7 @@ function whyPointless(state: StateView, { plan }: RebalanceRecord, move: Move): 
   if (kind === 'Replica') {
     const volume = state.volumes.get(name)
     if (!volume || volume.meta.deletionRequestedAt !== undefined) return `${subject} is gone`
+    if (hasOnlySnapshotsOn(state, volume, fromNode)) return undefined
     const on = (node: string) => volume.status.replicas.some((replica) => replica.node === node)
     if (!on(fromNode)) return `${subject} has no replica on ${fromNode} any more`
     // On the host of a tie-breaker the copy takes its place.

@@ -5,7 +5,8 @@ import type { RebalanceRecord, StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { takeStep } from '../common/life.ts'
-import { moveReplica } from '../replica/move.ts'
+import { moveReplica } from '../replica/move-start.ts'
+import { snapshotsOn } from '../replica/snapshot-copies.ts'
 import { moveMachine } from '../vm/move.ts'
 import { payOff } from './bandwidth.ts'
 import { emptiedBy } from './emptied.ts'
@@ -66,8 +67,13 @@ function endOf(state: StateView, move: Move): End | undefined {
   if (underWay?.fromNode === fromNode && underWay.toNode === toNode) return undefined
   const on = (node: string) =>
     replicas.some((replica) => replica.node === node && replica.phase !== 'Deleting')
-  if (on(toNode) && !on(fromNode)) return { phase: 'Done', copiedBytes, message: '' }
-  return { phase: 'Failed', copiedBytes: 0, message: lastWord(state, 'VolumeMove', subject) }
+  const hasMoved =
+    toNode === '' ? snapshotsOn(state, volume, fromNode).length === 0 : on(toNode) && !on(fromNode)
+  if (hasMoved) return { phase: 'Done', copiedBytes, message: '' }
+  const message = lastWord(state, 'VolumeMove', subject)
+  // Only its node knows that an unreplicated volume is mounted, so a plan cannot avoid it.
+  const phase = message.includes(`the volume is in use on ${fromNode}`) ? 'Skipped' : 'Failed'
+  return { phase, copiedBytes: 0, message }
 }
 
 /** The same of a machine that its engine takes elsewhere. */
@@ -168,7 +174,8 @@ export function beginMove(
   const name = nameOf(move)
   const asked = { stamp, toNode, dryRun: explain }
   try {
-    if (kind === 'Replica') moveReplica(draft, { ...asked, volume: name, fromNode, toPool })
+    if (kind === 'Replica')
+      moveReplica(draft, { ...asked, volume: name, fromNode, toPool, requireDetached: true })
     else moveMachine(draft, { ...asked, name, allowRestart: empties && isRestarted(draft, name) })
     return undefined
   } catch (error) {

@@ -4,6 +4,7 @@
  * cancelling takes it away again. One is taken away only while another one is healthy and knows
  * everything.
  */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   isDiskful,
@@ -18,16 +19,18 @@ import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import type { Life, Taken } from '../common/life.ts'
-import { findVolume, stillDeleting } from '../common/lookup.ts'
+import { findVolume, isOnline, stillDeleting } from '../common/lookup.ts'
 import { startOperation } from '../common/operation.ts'
 import { inUse, refuse } from '../common/refuse.ts'
 import { tellWarnings } from '../common/warn.ts'
-import { machineBesideIt, refuseWithSnapshots } from './busy.ts'
+import { machineBesideIt } from './busy.ts'
 import { placeAdded } from './move-place.ts'
+import { moveSnapshots } from './move-start.ts'
 import { whereAre, withNewCopy } from './numbers.ts'
 import { withParity } from './parity.ts'
 import { copiedPercent } from './report.ts'
 import { isUsedOn } from './silent-host.ts'
+import { snapshotsOn } from './snapshot-copies.ts'
 import { copiesOf, phasesOf, requireIdle, requireKeeper, requireStable } from './stable.ts'
 import { ON_VOLUME, putVolume, touchHosts, withLeaving, withStatus } from './volume.ts'
 
@@ -151,6 +154,8 @@ export function decideRemoveReplica(
     : { ...fewer, spec: { ...fewer.spec, tieBreakerMode: 'Never' as const } }
   putWanted(draft, next, Math.min(volume.spec.replicas, copiesOf(next).length))
   draft.event('Normal', 'ReplicaRemoved', `volume/${name}`, `from ${whereAre([leaving])}`)
+  if (isDiskful(leaving) && isOnline(state, node) && snapshotsOn(state, volume, node).length > 0)
+    moveSnapshots(draft, draft.get('volume', name)!, { fromNode: node, toNode: '' })
   return draft.decision({ name })
 }
 
@@ -161,7 +166,6 @@ function refuseRemoval(state: StateView, volume: Volume, leaving: Replica): void
   requireIdle(state, volume, `cannot lose its replica on ${node}`)
   if (isUsedOn(volume, node)) inUse(volume, `is used on ${node}`, 'detach it first')
   if (!isDiskful(leaving)) return
-  refuseWithSnapshots(state, volume.meta.name)
   const machine = machineBesideIt(state, volume, node)
   if (machine !== undefined)
     refuse(volume, `is used by machine "${machine}" on ${node}, which must run beside its data`)

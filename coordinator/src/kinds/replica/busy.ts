@@ -38,7 +38,9 @@ export function refuseDuringMove({ meta, status }: Volume, problem: string): voi
   const { fromNode, operation, toNode } = move
   inUse(
     { meta },
-    `${problem}: a replica is on its way from ${fromNode} to ${toNode}`,
+    toNode === ''
+      ? `${problem}: its snapshots are moving off ${fromNode}`
+      : `${problem}: a replica is on its way from ${fromNode} to ${toNode}`,
     `wait for operation ${operation}, or cancel it`,
   )
 }
@@ -88,4 +90,27 @@ export function machineBesideIt(
     const there = status.node === node || status.targetNode === node
     return spec.volumeLocality === 'Required' && there
   })
+}
+
+/** What has the volume attached on a node, and how to end that. A migrating VM does not count. */
+export function attachedUser(
+  state: StateView,
+  { meta, status }: Volume,
+  node: string,
+): { readonly problem: string; readonly remedy: string } | undefined {
+  if (!status.attachments?.some((one) => one.node === node)) return undefined
+  const machines = [...state.hosts.machinesOf(meta.name)]
+    .sort()
+    .map((name) => state.virtualMachines.get(name)!)
+  const machine = machines.find((one) => one.status.node === node)
+  if (machine?.status.targetNode || (!machine && status.attachments.length > 1)) return undefined
+  if (machine)
+    return {
+      problem: `is in use by VM "${machine.meta.name}" on ${node}`,
+      remedy: `keelson vm move ${machine.meta.name}, then move the volume again`,
+    }
+  return {
+    problem: `is attached on ${node}`,
+    remedy: `keelson volume detach ${meta.name} --node ${node}, then move it again`,
+  }
 }

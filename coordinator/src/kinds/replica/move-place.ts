@@ -24,7 +24,18 @@ import type { Place } from './numbers.ts'
 import { withStatus } from './volume.ts'
 
 /** What is asked for. */
-export type MoveRequest = Omit<CommandOf<'MoveReplica'>, 'type'>
+export type MoveRequest = Omit<CommandOf<'MoveReplica'>, 'type'> & {
+  /** Whether a user chose `toNode`, and not a drain or rebalance. */
+  readonly isTargetNamed?: boolean
+  readonly needs?: TargetNeeds | undefined
+}
+
+/** What a transfer needs from the new place, in addition to the volume's rules. */
+export interface TargetNeeds {
+  readonly extraBytes: number
+  /** Why a node is unsuitable; undefined if it is suitable. */
+  problemOn(node: string): string | undefined
+}
 
 /** Where a replica goes, and the report about it. */
 export interface NewPlace {
@@ -79,12 +90,23 @@ function placeVote(
   const node = allowed ? placeTieBreaker(state, stamp, { ...demand, rules }, copies) : ''
   const who = toNode === '' ? 'no other node can' : `node "${toNode}" cannot`
   if (node === '') throw nowhere(`${who} hold the tie-breaker of volume "${name}"`)
-  const report = {
-    ...{ subject: `volume/${name}`, placeable: true, summary: `tie-breaker on ${node}` },
-    ...{ replicasRequested: 0, nodes: [], funnel: [], closestMiss: '', suggestedFix: '' },
+  const report = summaryReport(state, `volume/${name}`, `tie-breaker on ${node}`)
+  return { place: { node, pool: '' }, report }
+}
+
+/** The report of a decision that chose no pool. */
+export function summaryReport(state: StateView, subject: string, summary: string): PlacementReport {
+  return {
+    subject,
+    placeable: true,
+    summary,
+    replicasRequested: 0,
+    nodes: [],
+    funnel: [],
+    closestMiss: '',
+    suggestedFix: '',
     resourceVersion: state.revision,
   }
-  return { place: { node, pool: '' }, report }
 }
 
 function nowhere(message: string): KeelsonError {
@@ -112,18 +134,29 @@ function findPlace(
   leaving: Replica | undefined,
   command: Target,
 ): VolumePlacement {
-  const { toNode } = command
+  const { needs, toNode } = command
   const stays = volume.status.replicas.filter(
     (replica) => replica !== leaving && replica.phase !== 'Deleting',
   )
   const copies = stays.filter(isDiskful)
+  const isOffline = leaving !== undefined && leaving.drbdNodeId === undefined
+  const problemOn = (node: string) =>
+    (isOffline ? undefined : joinProblem(state, stays, node)) ?? needs?.problemOn(node)
+  if (isOffline) {
+    const hosts = state.nodes.sortedIds().filter((node) => problemOn(node) === undefined)
+    const placed = placeAmong(state, volume, command, hosts)
+    if (placed) return placed
+    throw nowhere(whyNowhere(state, volume, stays, toNode, problemOn))
+  }
   const rules = domainRules(state, volume)
   const binding = rules.filter(({ mode }) => mode !== 'PreferDifferent')
   // Beside two copies a tie-breaker is the third vote; beside more it takes no majority with one.
   const voting = copies.length === 1 ? stays : copies
   const guaranteed = new Set(hostsBeside(state, voting, guaranteesOf(state, volume)))
   const beside = (others: readonly Replica[], kept: readonly ReplicaRule[]) =>
-    hostsBeside(state, others, kept).filter((host) => guaranteed.has(host))
+    hostsBeside(state, others, kept).filter(
+      (host) => guaranteed.has(host) && !needs?.problemOn(host),
+    )
   const preferred = toNode === '' ? [beside(stays, rules), beside(copies, rules)] : []
   const allowed = beside(copies, binding)
   let placed: VolumePlacement | undefined
@@ -137,7 +170,7 @@ function findPlace(
   const instead = placeAmong(state, withStatus(volume, { replicas: copies }), command, voters)
   if (instead?.places[0]) return instead
   if (placed) return placed
-  throw nowhere(whyNowhere(state, volume, stays, toNode))
+  throw nowhere(whyNowhere(state, volume, stays, toNode, problemOn))
 }
 
 /** Why no host, or not the one asked for, can have a replica beside these. */
@@ -146,6 +179,7 @@ function whyNowhere(
   volume: Volume,
   stays: readonly Replica[],
   toNode: string,
+  problemOn: TargetNeeds['problemOn'],
 ): string {
   const { meta, status } = volume
   const { nodes } = demandOfVolume(volume).rules
@@ -158,7 +192,7 @@ function whyNowhere(
     if (!possible.includes(node)) return `only ${nodes.join(', ')} may be used`
     if (holders.includes(node)) return []
     const isLeaving = status.replicas.some((replica) => replica.node === node)
-    return isLeaving ? `${node} still lets go of one` : joinProblem(state, stays, node)
+    return isLeaving ? `${node} still lets go of one` : problemOn(node)
   })
   const beside = stays.filter(isDiskful).map(({ node }) => node)
   const rule = `it would break a rule beside ${beside.join(', ')}`
@@ -178,7 +212,7 @@ function whyNowhere(
 function placeAmong(
   state: StateView,
   volume: Volume,
-  { dryRun = false, stamp, toNode, toPool }: Target,
+  { dryRun = false, needs, stamp, toNode, toPool }: Target,
   hosts: readonly string[],
 ): VolumePlacement | undefined {
   if (toNode !== '') findNode(state, toNode)
@@ -197,6 +231,7 @@ function placeAmong(
     { ...volume.meta, uid: stamp.uid },
     {
       ...demand,
+      sizeBytes: demand.sizeBytes + (needs?.extraBytes ?? 0),
       pool: toPool || pool,
       replicas: 1,
       replicaRules: [],

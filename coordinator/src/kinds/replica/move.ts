@@ -3,110 +3,106 @@
  * one. Until the drop everything can be taken back; at no time is there one copy less. Where the
  * old host is gone, its replica stays as a note for it: it is to drop it when it comes back.
  *
+ * Snapshots and unreplicated volumes are copied by a transfer (`transfer.ts`) before the drop. A
+ * move without `toNode` takes only snapshots off a node.
+ *
  * `status.move` is there as long as the operation runs.
  */
 import {
   isDiskful,
   type Operation,
-  type PlacementReport,
   type Replica,
+  TRANSFER_TIMEOUT_MS,
   type Volume,
   volumePhase,
   wasMade,
 } from '@keelson/shared/model'
-import { demandOfVolume, volumeWarnings } from '../../placement/index.ts'
 import { parkedNode, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import type { Draft } from '../common/draft.ts'
 import type { Life, Taken } from '../common/life.ts'
-import { findVolume } from '../common/lookup.ts'
-import { endOperation, runningOperation, startOperation } from '../common/operation.ts'
+import { isOnline } from '../common/lookup.ts'
+import { endOperation, runningOperation } from '../common/operation.ts'
 import { forbid, inUse } from '../common/refuse.ts'
-import { tellWarnings } from '../common/warn.ts'
-import { machineBesideIt } from './busy.ts'
-import { type MoveRequest, placeMoved } from './move-place.ts'
-import { freeNodeId, newTieBreaker, type Place, whereAre, withNewCopy } from './numbers.ts'
+import { attachedUser, machineBesideIt } from './busy.ts'
 import { copiedPercent } from './report.ts'
 import { isGoneForLong, isHostLost, isUsedOn, mayStillWrite } from './silent-host.ts'
-import { isSuperseded, movable } from './stable.ts'
 import {
-  ON_VOLUME,
-  putVolume,
-  touchHosts,
-  withLeaving,
-  withoutAttachment,
-  withStatus,
-} from './volume.ts'
-
-/** Starts to move one replica; the operation ends when the old place has let go of it. */
-export function decideMoveReplica(state: StateView, command: CommandOf<'MoveReplica'>): Decision {
-  const draft = createDraft(state, command.stamp)
-  return draft.decision({ name: command.volume, ...moveReplica(draft, command) })
-}
-
-/** The same within a greater decision; a refusal comes before the first write. */
-export function moveReplica(
-  draft: Draft,
-  command: MoveRequest,
-): { readonly operation: string; readonly report: PlacementReport } {
-  const volume = findVolume(draft.state, command.volume)
-  return beginMove(draft, volume, movable(draft.state, volume, command.fromNode), command)
-}
-
-/** Begins to move a replica that may leave: a refusal is about the place only. */
-export function beginMove(
-  draft: Draft,
-  volume: Volume,
-  leaving: Replica,
-  command: MoveRequest,
-): { readonly operation: string; readonly report: PlacementReport } {
-  const { state } = draft
-  const { fromNode } = command
-  const { name } = volume.meta
-  const { place, report } = placeMoved(state, volume, leaving, command)
-  const { replicas } = volume.status
-  const copy = isDiskful(leaving)
-  const joined = copy ? withNewCopy(state, replicas, place) : withNewVote(state, replicas, place)
-  const { copy: joining } = joined
-  const message = copy
-    ? `moving the replica on ${whereAre([leaving])} to ${whereAre([joining])}`
-    : `moving the tie-breaker on ${fromNode} to ${place.node}`
-  const operation = startOperation(draft, 'VolumeMove', `volume/${name}`, message)
-  const move = { fromNode, toNode: place.node, operation }
-  const moving = withStatus(volume, { replicas: joined.replicas, move })
-  putVolume(draft, moving)
-  touchHosts(draft, moving)
-  const after = joined.replicas.filter((one) => isDiskful(one) && one !== leaving)
-  const hosts = after.map(({ node }) => node)
-  const warnings = copy ? volumeWarnings(state, name, demandOfVolume(volume), hosts) : []
-  return { operation, report: tellWarnings(draft, `volume/${name}`, report, warnings) }
-}
-
-function withNewVote(state: StateView, replicas: readonly Replica[], { node }: Place) {
-  const copy = newTieBreaker(state, node, freeNodeId(replicas))
-  return { copy, replicas: [...replicas, copy] }
-}
+  adoptCopies,
+  areCopiesSettled,
+  dropRedundantCopies,
+  offlineMs,
+  reserveCopies,
+} from './snapshot-copies.ts'
+import { isSuperseded } from './stable.ts'
+import { isTransferred, transferFailure, transferProgress } from './transfer.ts'
+import { ON_VOLUME, touchHosts, withLeaving, withoutAttachment, withStatus } from './volume.ts'
 
 /** The new replica is made equal, and the volume counts without it; then the old one is dropped. */
 export const volumeMove: Life<Volume, 'Copying' | 'Dropping'> = {
   ...ON_VOLUME,
   kind: 'VolumeMove',
   stageOf({ status: { move, replicas } }) {
+    if (move?.toNode === '') return move.transfer ? 'Copying' : 'Dropping'
     const isKept = replicas.some(
       ({ node, phase }) => node === move?.fromNode && phase !== 'Deleting',
     )
     return isKept ? 'Copying' : 'Dropping'
   },
   stages: {
-    Copying: { Failed: isPointless, Succeeded: isReplaced, Dropping: isEqual, Cancelled: takeBack },
+    Copying: { Failed: hasFailed, Succeeded: isReplaced, Dropping: isEqual, Cancelled: takeBack },
     Dropping: { Succeeded: hasLetGo },
   },
-  percentOf({ status: { move, replicas } }) {
-    return copiedPercent(replicas.find(({ node }) => node === move?.toNode))
+  advance,
+  percentOf(volume, state) {
+    const { move, replicas } = volume.status
+    const joined = replicas.find(({ node }) => node === move?.toNode)
+    const transferred = transferProgress(state, volume)?.percent
+    if (transferred === undefined) return copiedPercent(joined)
+    const isSyncing = joined?.replication !== undefined && joined.phase !== 'Ready'
+    return isSyncing ? Math.min(transferred, copiedPercent(joined)) : transferred
   },
   needs: ({ status: { move } }, node) => move?.fromNode === node || move?.toNode === node,
   past: ({ meta, status }) =>
     `the replica of volume "${meta.name}" on ${status.move?.fromNode} is being dropped already`,
+}
+
+/** Updates the next batch of snapshots, and says what the move is waiting for. */
+function advance(draft: Draft, volume: Volume, operation: Operation): void {
+  const { state } = draft
+  const { move } = volume.status
+  if (!move) return
+  if (volumeMove.stageOf(volume) === 'Dropping') {
+    adoptCopies(draft, volume, move)
+    return dropRedundantCopies(draft, volume, move.fromNode)
+  }
+  if (transferFailure(draft, volume) === undefined) reserveCopies(draft, volume)
+  // The source may never return, so what has arrived must survive the failure of the move.
+  if (offlineMs(draft, move.fromNode) >= TRANSFER_TIMEOUT_MS / 2) adoptCopies(draft, volume, move)
+  const user = move.awaitsDetach ? blockingUser(state, volume) : undefined
+  const message =
+    transferProgress(state, volume)?.message ??
+    (user && `copied; waiting for a detach, because the volume ${user.problem}`)
+  if (message !== undefined && message !== operation.message)
+    draft.put('operation', operation.meta.name, { ...operation, message })
+}
+
+/** Whether DRBD has a part in the move. */
+function movesByReplication({ status: { move } }: Volume): boolean {
+  return move?.toNode !== '' && !move?.offline
+}
+
+/** The user of the old replica, once the new one is complete. */
+function blockingUser(state: StateView, volume: Volume) {
+  const { joined, leaving } = endsOf(volume)
+  if (!isMade(volume, joined) || !isOnline(state, leaving.node)) return undefined
+  return attachedUser(state, volume, leaving.node)
+}
+
+function hasFailed(draft: Draft, volume: Volume): Taken<Volume> {
+  const why = transferFailure(draft, volume)
+  if (why === undefined) return movesByReplication(volume) ? isPointless(draft, volume) : undefined
+  const { toNode = '' } = volume.status.move ?? {}
+  return isUsedOn(volume, toNode) ? undefined : [withoutJoined(draft, volume), why]
 }
 
 /** While there are both. */
@@ -115,12 +111,15 @@ function endsOf({ status: { move, replicas } }: Volume) {
   return { joined: on(move?.toNode), leaving: on(move?.fromNode) }
 }
 
-/** It cannot be made, or a machine that must run beside the old one is there by now. */
+/** The new replica cannot be made, or the old one has been put to use meanwhile. */
 function isPointless(draft: Draft, volume: Volume): Taken<Volume> {
   const { joined, leaving } = endsOf(volume)
   if (isUsedOn(volume, joined.node)) return undefined
   if (joined.phase === 'Failed' && !wasMade(joined))
     return [withoutJoined(draft, volume), `${joined.node}: ${joined.message}`]
+  const user = !volume.status.move?.awaitsDetach && blockingUser(draft.state, volume)
+  if (user && machineBesideIt(draft.state, volume, joined.node) === undefined)
+    return [withoutJoined(draft, volume), `the volume ${user.problem} now; ${user.remedy}`]
   const needing = isDispensable(draft, volume) && machineNeeding(draft.state, volume)
   if (!needing || machineBesideIt(draft.state, volume, joined.node) !== undefined) return undefined
   const why = `machine "${needing}" runs on ${leaving.node} beside it by now`
@@ -129,10 +128,35 @@ function isPointless(draft: Draft, volume: Volume): Taken<Volume> {
 
 /** So that a copy is never dropped while another is missing, all that stay are Ready as well. */
 function isEqual(draft: Draft, volume: Volume): Taken<Volume> {
-  if (!isDispensable(draft, volume) || machineNeeding(draft.state, volume)) return undefined
-  const { leaving } = endsOf(volume)
+  const { state } = draft
+  if (!isTransferOver(draft, volume)) return undefined
+  if (
+    movesByReplication(volume) &&
+    (!isDispensable(draft, volume) || machineNeeding(state, volume))
+  )
+    return undefined
   touchHosts(draft, volume)
-  return [withLeaving(volume, (one) => one === leaving)]
+  const { transfer: _, ...move } = volume.status.move!
+  return [withStatus(move.toNode === '' ? volume : withoutSource(volume), { move })]
+}
+
+/**
+ * A failed transfer undoes the move, unless the new replica is in use already. In that case the
+ * replica moves alone, and the remaining snapshots stay on the source node.
+ */
+function isTransferOver(draft: Draft, volume: Volume): boolean {
+  if (isTransferred(draft.state, volume)) return true
+  return movesByReplication(volume) && transferFailure(draft, volume) !== undefined
+}
+
+/** Drops the old replica. A target outside the volume's list of nodes replaces the source there. */
+function withoutSource(volume: Volume): Volume {
+  const { joined, leaving } = endsOf(volume)
+  const { meta, spec } = volume
+  const next = withLeaving(volume, (one) => one === leaving)
+  if (!spec.nodes.includes(leaving.node) || spec.nodes.includes(joined.node)) return next
+  const nodes = spec.nodes.map((node) => (node === leaving.node ? joined.node : node)).sort()
+  return { ...next, meta: { ...meta, generation: meta.generation + 1 }, spec: { ...spec, nodes } }
 }
 
 /** Whether the volume can do without the old replica, whose host is there to drop it. */
@@ -162,6 +186,7 @@ function machineNeeding(state: StateView, volume: Volume): string | undefined {
  */
 function isReplaced(draft: Draft, volume: Volume, operation: Operation): Taken<Volume> {
   const { state } = draft
+  if (!movesByReplication(volume) || !isTransferOver(draft, volume)) return undefined
   const { joined, leaving } = endsOf(volume)
   const { node: from } = leaving
   if (!isHostLost(state, volume, from) || !isMade(volume, joined)) return undefined
@@ -173,10 +198,7 @@ function isReplaced(draft: Draft, volume: Volume, operation: Operation): Taken<V
     node === from || phase === 'Ready' || phase === 'Deleting' || isHostLost(state, volume, node)
   if (!volume.status.replicas.every(isSettled)) return undefined
   touchHosts(draft, volume)
-  const next = withoutAttachment(
-    withLeaving(volume, (one) => one === leaving),
-    from,
-  )
+  const next = withoutAttachment(withoutSource(volume), from)
   return [
     withStatus(next, { move: undefined }),
     `made anew on ${joined.node}; ${from} drops its own when it is back`,
@@ -207,17 +229,23 @@ function tellWaiting({ put, state }: Draft, operation: Operation, volume: Volume
     put('operation', operation.meta.name, { ...operation, message })
 }
 
-function hasLetGo(_: Draft, volume: Volume): Taken<Volume> {
-  const { move, replicas } = volume.status
-  if (replicas.some(({ node }) => node === move?.fromNode)) return undefined
-  return [
-    withStatus(volume, { move: undefined }),
-    `moved from ${move?.fromNode} to ${move?.toNode}`,
-  ]
+function hasLetGo(draft: Draft, volume: Volume): Taken<Volume> {
+  const move = volume.status.move!
+  const { fromNode, offline, toNode } = move
+  const { joined, leaving } = endsOf(volume)
+  if (toNode !== '' && leaving) return undefined
+  if (offline && joined.phase === 'Pending') return undefined
+  if (!areCopiesSettled(draft, volume, move)) return undefined
+  // Copies that a failed transfer left unfinished are deleted when the move ends.
+  if (move.transferPool !== undefined) touchHosts(draft, volume)
+  const message =
+    toNode === '' ? `moved the snapshots off ${fromNode}` : `moved from ${fromNode} to ${toNode}`
+  return [withStatus(volume, { move: undefined }), message]
 }
 
 /** FAILED_PRECONDITION once the new replica, or what runs beside it, is in use. */
 function takeBack(draft: Draft, volume: Volume): Taken<Volume> {
+  if (!movesByReplication(volume)) return [withoutJoined(draft, volume)]
   const { node } = endsOf(volume).joined
   if (isUsedOn(volume, node)) inUse(volume, `is used on ${node} already`)
   const needing = machineBesideIt(draft.state, volume, node)

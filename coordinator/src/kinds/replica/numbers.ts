@@ -1,7 +1,7 @@
 /** Replicas of a volume as they begin, and room for what grows or is copied in a pool. */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Replica, VolumeSpec } from '@keelson/shared/model'
-import { formatSize, isDiskful } from '@keelson/shared/model'
+import type { Replica, Snapshot, VolumeSpec } from '@keelson/shared/model'
+import { formatSize, hasSnapshotCopy, isDiskful } from '@keelson/shared/model'
 import { promisableBytes } from '../../placement/index.ts'
 import { type HostIndex, poolId, type StateView } from '../../state/index.ts'
 
@@ -112,6 +112,26 @@ export function withNewCopy(
     ...(vote?.drbdPort !== undefined && { drbdPort: vote.drbdPort }),
   }
   return { copy, replicas: [...replicas.filter((one) => one !== vote), copy] }
+}
+
+/**
+ * Renumbers replicas that do not exist yet, so that those with a copy of the snapshot have the
+ * lowest node ids. The replica with the lowest id is the source of the first sync.
+ */
+export function withSnapshotHoldersFirst(
+  replicas: readonly Replica[],
+  snapshot: Snapshot | undefined,
+): readonly Replica[] {
+  if (!snapshot) return replicas
+  const byId = replicas
+    .filter((one) => isDiskful(one) && one.drbdNodeId !== undefined)
+    .sort((a, b) => a.drbdNodeId! - b.drbdNodeId!)
+  const lacksCopy = (one: Replica) => Number(!hasSnapshotCopy(snapshot, one))
+  const wanted = byId.toSorted((a, b) => lacksCopy(a) - lacksCopy(b))
+  return replicas.map((one) => {
+    const drbdNodeId = byId[wanted.indexOf(one)]?.drbdNodeId
+    return drbdNodeId === undefined ? one : { ...one, drbdNodeId }
+  })
 }
 
 /** The number that DRBD may know one more replica by. */

@@ -101,21 +101,15 @@ export function movable(state: StateView, volume: Volume, fromNode: string): Rep
   if (leaving.role === 'Diskless')
     refuse(volume, `is only used on ${fromNode}, without data: there is nothing to move`)
   if (!isDiskful(leaving)) return leaving
-  if (leaving.drbdNodeId === undefined)
-    refuse(
-      volume,
-      'has one replica and is not replicated: there is nothing to make another equal with',
-      `a copy of it can be: keelson volume clone ${name} --to NAME --replicas 2`,
-    )
+  if (actualSizeBytes === 0) refuse(volume, 'is still being created; try again when it is Ready')
   if (actualSizeBytes !== volume.spec.sizeBytes)
     refuse(volume, 'is growing; wait until it has grown')
   if (isBeforeFirstSync(volume)) refuse(volume, 'has replicas that have not been equal yet')
-  requireSource(state, volume, leaving)
+  if (leaving.drbdNodeId !== undefined) requireSource(state, volume, leaving)
   if (state.runningOperation('SnapshotRestore', `volume/${name}`))
     refuse(volume, `is still being restored from ${volume.spec.sourceSnapshot}`)
-  const snapshots = [...state.hosts.snapshotsOf(name)].sort()
-  if (snapshots.length > 0)
-    refuse(volume, `has snapshots, and they cannot move: ${snapshots.slice(0, 5).join(', ')}`)
+  refuseDuringSnapshot(state, name)
+  if (leaving.drbdNodeId === undefined) return leaving
   const needing = machineBesideIt(state, volume, fromNode)
   if (needing !== undefined)
     refuse(volume, `is used by machine "${needing}" on ${fromNode}, which must run beside its data`)

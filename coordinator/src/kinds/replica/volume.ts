@@ -69,6 +69,9 @@ export function withActualSize(volume: Volume): Volume {
 /** The documents of all hosts that know of the volume change. */
 export function touchHosts(draft: Draft, { status }: Volume): void {
   for (const { node } of status.replicas) draft.touchNode(node)
+  // The source of a transfer may have snapshots only.
+  const source = status.move?.transfer?.source.node
+  if (source !== undefined && draft.state.nodes.has(source)) draft.touchNode(source)
 }
 
 /** Condition of a volume that lacks a copy and cannot get one. */

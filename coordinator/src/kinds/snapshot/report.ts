@@ -1,9 +1,11 @@
 /** What a host says of its parts of snapshots. */
+
 import type { ObservedSnapshot, Snapshot, SnapshotReplica } from '@keelson/shared/model'
 import { sameData, wasTaken } from '@keelson/shared/model'
 import type { Draft } from '../common/draft.ts'
 import { takeStep } from '../common/life.ts'
 import { runningOperation } from '../common/operation.ts'
+import { isUnwantedCopy } from '../replica/snapshot-copies.ts'
 import { snapshotCreate, touchHolders } from './moment.ts'
 import { putSnapshot } from './records.ts'
 
@@ -14,7 +16,8 @@ export function recordSnapshot(draft: Draft, node: string, item: ObservedSnapsho
   const replica = snapshot?.status.replicas.find((candidate) => candidate.node === node)
   if (name === undefined || !snapshot || !replica) return
   const others = snapshot.status.replicas.filter((other) => other !== replica)
-  if (replica.phase === 'Deleting') {
+  const volume = draft.get('volume', snapshot.spec.volume)
+  if (isUnwantedCopy(volume, replica)) {
     if (item.phase !== 'Absent') return
     draft.touchNode(node)
     if (others.length > 0)
@@ -27,10 +30,13 @@ export function recordSnapshot(draft: Draft, node: string, item: ObservedSnapsho
   const next = snapshotWithReport(replica, item)
   if (sameData(next, replica)) return
   const replicas = snapshot.status.replicas.map((other) => (other === replica ? next : other))
-  putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas } })
+  // LVM and ZFS round devices up, and a transfer to another kind of pool keeps that tail.
+  const receivedBytes = replica.transferOperation === undefined ? 0 : item.sizeBytes
+  const sizeBytes = Math.max(snapshot.status.sizeBytes, receivedBytes)
+  putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas, sizeBytes } })
   if (wasTaken(next) && !wasTaken(replica)) draft.touchNode(node)
   followSnapshot(draft, draft.get('snapshot', name)!)
-  if (next.phase === 'Failed' && replica.phase !== 'Failed')
+  if (next.phase === 'Failed' && replica.phase !== 'Failed' && !replica.transferOperation)
     draft.event('Warning', 'SnapshotFailed', `snapshot/${name}`, `on ${node}: ${item.message}`)
 }
 

@@ -4,13 +4,16 @@
  * names on disk and their secret, so that one that comes back late can neither be taken for the new
  * one nor join it.
  */
+
 import {
   contentUidOf,
   formatSize,
+  hasSnapshotCopy,
   isBeingEmptied,
   isDiskful,
   type Replica,
   type Snapshot,
+  snapshotCopies,
   type Volume,
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
@@ -21,6 +24,7 @@ import { findSnapshot, findVolume, found, stillDeleting } from '../common/lookup
 import { startOperation, uidToMake } from '../common/operation.ts'
 import { forbid } from '../common/refuse.ts'
 import { refuseDuringMove, refuseDuringSnapshot } from '../replica/busy.ts'
+import { withSnapshotHoldersFirst } from '../replica/numbers.ts'
 import { copiesOf } from '../replica/stable.ts'
 import {
   ON_VOLUME,
@@ -92,9 +96,15 @@ function refuseRollback(state: StateView, volume: Volume, snapshot: Snapshot): v
     ({ node }) => state.nodes.get(node)?.status.phase !== 'Online',
   )
   if (offline) refuse(`${offline.node} is offline, and would keep what is there now`)
-  const there = snapshot.status.replicas.map(({ node }) => node)
-  const without = status.replicas.filter(isDiskful).find(({ node }) => !there.includes(node))
-  if (without) refuse(`${without.node} has no copy of the snapshot`, 'restore it to a new volume')
+  const leaving = status.replicas.find((one) => isDiskful(one) && one.phase === 'Deleting')
+  if (leaving) refuse(`its replica on ${leaving.node} is still being deleted`, 'try again then')
+  if (copiesOf(volume).some((replica) => hasSnapshotCopy(snapshot, replica))) return
+  const holder = snapshotCopies(snapshot)[0]?.node
+  refuse(
+    `the snapshot is on ${holder}, but not in the pool of any replica`,
+    `transfer it first: keelson volume move ${meta.name} --from ${holder}`,
+    'or restore it to a new volume',
+  )
 }
 
 /** A host where the volume is used, or was and has not let go of it yet. */
@@ -120,10 +130,11 @@ export function emptyReplica(draft: Draft, volume: Volume, node: string): void {
 
 /** Every host has let go: all replicas are made of the snapshot. */
 export function beginAnew(draft: Draft, volume: Volume): void {
-  const { operation: name = '' } = volume.status.rollback ?? {}
+  const { operation: name = '', snapshot = '' } = volume.status.rollback ?? {}
   const contentUid = uidToMake(found(draft.get('operation', name), 'operation', name))
   const past = { initialized: undefined, verification: undefined, discardingNode: undefined }
-  putVolume(draft, withStatus(volume, { ...past, contentUid }))
+  const replicas = withSnapshotHoldersFirst(volume.status.replicas, draft.get('snapshot', snapshot))
+  putVolume(draft, withStatus(volume, { ...past, contentUid, replicas }))
   touchHosts(draft, volume)
 }
 

@@ -1,6 +1,7 @@
 /** Snapshots are taken, alone or several at one moment, and deleted. */
+
 import type { Replica, Snapshot, SnapshotMoment, Volume } from '@keelson/shared/model'
-import { formatSize, isDiskful, isMomentOpen, sourceOf, wasMade } from '@keelson/shared/model'
+import { formatSize, isMomentOpen } from '@keelson/shared/model'
 import { poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft, MAXIMUM_WRITES } from '../common/draft.ts'
@@ -17,6 +18,7 @@ import { invalid, occupied, refuse } from '../common/refuse.ts'
 import { refuseDuringMove, refuseDuringSnapshot } from '../replica/busy.ts'
 import { partedCopies } from '../replica/newer-data.ts'
 import { requireRoom } from '../replica/numbers.ts'
+import { restoreInProgress } from '../replica/snapshot-copies.ts'
 import { copiesOf } from '../replica/stable.ts'
 import { giveUpSnapshot, hostsOfWriters } from './moment.ts'
 
@@ -183,6 +185,12 @@ export function decideDeleteSnapshot(
   const draft = createDraft(state, stamp)
   if (snapshot.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
   refuseShared(snapshot)
+  const transfer = state.volumes.get(snapshot.spec.volume)?.status.move?.transfer
+  if (transfer?.snapshotUids.includes(snapshot.meta.uid))
+    occupied(
+      `snapshot "${name}" is being transferred to ${transfer.target.node}`,
+      `wait for operation ${transfer.id}, or cancel it`,
+    )
   const reader = restoreInProgress(state, snapshot)
   if (reader)
     occupied(
@@ -202,17 +210,4 @@ function refuseShared(snapshot: Snapshot): void {
     `snapshot "${snapshot.meta.name}" is being taken together with ${snapshots.length - 1} more`,
     'wait for the snapshots, or cancel their operation',
   )
-}
-
-/** A volume that is still being made of the snapshot, or is about to be. */
-function restoreInProgress(state: StateView, snapshot: Snapshot): string | undefined {
-  const own = state.volumes.get(snapshot.spec.volume)
-  if (own?.status.rollback?.snapshot === snapshot.meta.name) return own.meta.name
-  for (const { node } of snapshot.status.replicas)
-    for (const name of state.hosts.volumesOn(node)) {
-      const volume = state.volumes.get(name)
-      if (!volume || sourceOf(volume) !== snapshot.meta.name) continue
-      if (volume.status.replicas.some((one) => isDiskful(one) && !wasMade(one))) return name
-    }
-  return undefined
 }

@@ -11,7 +11,7 @@ import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { findNode, findVolume, isOnline, stillDeleting } from '../common/lookup.ts'
 import { inUse, refuse } from '../common/refuse.ts'
-import { openSnapshot, refuseDuringSnapshot } from '../replica/busy.ts'
+import { openSnapshot, refuseDuringMove, refuseDuringSnapshot } from '../replica/busy.ts'
 import { putVolume, withLeaving, withStatus } from '../replica/volume.ts'
 import { refuseSharing, usableReplica } from './attach-place.ts'
 import { lacksQuorumOn, requireQuorumOverride } from './attach-quorum.ts'
@@ -70,6 +70,7 @@ export function isReplicated({ status }: Volume): boolean {
 }
 
 function requireLocal(volume: Volume, node: string): void {
+  if (volume.status.move?.offline) refuseDuringMove(volume, 'cannot be attached')
   const places = volume.status.replicas.map((replica) => replica.node)
   if (places.includes(node)) return
   refuse(

@@ -6,13 +6,15 @@
  * nothing but records is needed to go on; hosts hear of the new volume when there is something to
  * copy. A volume that begins with an image is a copy of the volume that has it in the same pool.
  */
-import { KeelsonError } from '@keelson/shared/errors'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
   formatSize,
   hiddenName,
   isDiskful,
   type Operation,
   type Replica,
+  type Snapshot,
+  snapshotCopies,
   type Volume,
 } from '@keelson/shared/model'
 import { demandOfVolume, placeTieBreaker } from '../../placement/index.ts'
@@ -20,7 +22,14 @@ import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import type { Life, Taken } from '../common/life.ts'
-import { findSnapshot, findVolume, isThere, newMeta, type Origin } from '../common/lookup.ts'
+import {
+  findSnapshot,
+  findVolume,
+  isOnline,
+  isThere,
+  newMeta,
+  type Origin,
+} from '../common/lookup.ts'
 import { startOperation } from '../common/operation.ts'
 import { forbid } from '../common/refuse.ts'
 import { refuseAttached, refuseInUse } from '../replica/busy.ts'
@@ -33,6 +42,7 @@ import {
   type Place,
   requireRoom,
   withNewCopy,
+  withSnapshotHoldersFirst,
 } from '../replica/numbers.ts'
 import { completeVolumeSpec, ON_VOLUME, putVolume } from '../replica/volume.ts'
 import { dropSnapshots } from '../snapshot/moment.ts'
@@ -47,10 +57,10 @@ export function decideRestoreSnapshot(
 ): Decision {
   const { stamp, volume: name } = command
   const snapshot = findSnapshot(state, command.snapshot)
-  const { replicas, sizeBytes: least } = snapshot.status
+  const { sizeBytes: least } = snapshot.status
   const source = findVolume(state, snapshot.spec.volume)
   const sizeBytes = atLeast(least, command.sizeBytes, `snapshot "${command.snapshot}"`, 'a volume')
-  const base = copiedSpec(state, { ...source.spec, replicas: replicas.length }, command)
+  const base = copiedSpec(state, source.spec, command)
   const spec = { ...base, sizeBytes, sourceSnapshot: command.snapshot }
   const draft = createDraft(state, stamp)
   const { tenant = '' } = originOf(command, source)
@@ -60,10 +70,26 @@ export function decideRestoreSnapshot(
       `snapshot "${command.snapshot}" is ${snapshot.status.phase}, only a Ready one can be restored`,
     )
   const meta = newMeta(name, command.labels, stamp, originOf(command, source))
-  makeOf(draft, replicas, { meta, spec }, sizeBytes)
+  const { preferred, spare } = restoreSources(state, snapshot)
+  const isCountImplied = !command.replicas && !command.storageClass
+  makeOf(draft, preferred, { meta, spec }, sizeBytes, { spare, isCountImplied })
   const message = `restoring ${command.snapshot} (${formatSize(sizeBytes)})`
   const operation = startOperation(draft, 'SnapshotRestore', `volume/${name}`, message)
   return draft.decision({ name, operation })
+}
+
+/** The copies to restore from. Those on offline or cordoned nodes are used only if necessary. */
+function restoreSources(state: StateView, snapshot: Snapshot) {
+  const copies = snapshotCopies(snapshot)
+  const online = copies.filter(({ node }) => isOnline(state, node))
+  if (online.length === 0)
+    forbid(
+      `snapshot "${snapshot.meta.name}" is only on offline nodes: ${copies.map(({ node }) => node).join(', ')}`,
+      'bring one of them back, then restore it again',
+    )
+  const open = online.filter(({ node }) => state.nodes.get(node)?.spec.schedulable)
+  const preferred = open.length > 0 ? open : online.slice(0, 1)
+  return { preferred, spare: copies.filter((copy) => !preferred.includes(copy)) }
 }
 
 /** Makes a new volume with the present data of another. */
@@ -145,6 +171,14 @@ function deleteAgain(draft: Draft, volume: Volume): Taken<Volume> {
   return [volume]
 }
 
+/** What a restore does when placement finds no node for another replica. */
+interface Fallbacks {
+  /** More pools that have the snapshot. */
+  readonly spare?: readonly Place[]
+  /** The request named no replica count, so healing may add the missing replicas later. */
+  readonly isCountImplied?: boolean
+}
+
 /**
  * Puts a new volume in the places where its snapshot is, if each has room for so much. Copies that
  * are wanted besides go where the rules let them, and get their data from the first.
@@ -154,6 +188,7 @@ function makeOf(
   sources: readonly Place[],
   { meta, spec }: Pick<Volume, 'meta' | 'spec'>,
   neededBytes: number,
+  { isCountImplied = false, spare = [] }: Fallbacks = {},
 ): void {
   const { state } = draft
   const used = sources.slice(0, spec.replicas)
@@ -164,11 +199,19 @@ function makeOf(
   let replicas: readonly Replica[] = newReplicas(state, used, '', isReplicated)
   while (replicas.length < spec.replicas) {
     const volume = { meta, spec, status: { ...status, replicas } }
-    const { place } = placeAdded(state, volume, {
-      ...{ node: '', pool: '', stamp: draft.stamp, volume: meta.name },
-    })
-    replicas = withNewCopy(state, replicas, place).replicas
+    try {
+      const request = { node: '', pool: '', stamp: draft.stamp, volume: meta.name }
+      replicas = withNewCopy(state, replicas, placeAdded(state, volume, request).place).replicas
+    } catch (error) {
+      if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+      const place = spare.find(({ node }) => replicas.every((one) => one.node !== node))
+      if (!place && isCountImplied) break
+      if (!place) throw error
+      requireRoom(state, place, neededBytes)
+      replicas = withNewCopy(state, replicas, place).replicas
+    }
   }
+  replicas = withSnapshotHoldersFirst(replicas, state.snapshots.get(spec.sourceSnapshot))
   const nodes = replicas.map(({ node }) => node)
   const tieBreaker = placeTieBreaker(state, meta, demandOfVolume({ meta, spec }), nodes)
   if (tieBreaker !== '')

@@ -4,15 +4,24 @@
  * failed, and nothing is copied around.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import { isDiskful, type Node, plural, setCondition, type Volume } from '@keelson/shared/model'
+import {
+  isDiskful,
+  isJoining,
+  type Node,
+  plural,
+  setCondition,
+  type Volume,
+} from '@keelson/shared/model'
 import { countByPhase, createSelection, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { found } from '../common/lookup.ts'
 import { refuse } from '../common/refuse.ts'
+import { isImageCopy } from '../image-copy/index.ts'
 import { addReplica } from '../replica/add.ts'
 import { openSnapshot } from '../replica/busy.ts'
-import { beginMove, giveUp } from '../replica/move.ts'
+import { giveUp } from '../replica/move.ts'
+import { beginMove } from '../replica/move-start.ts'
 import { whereAre } from '../replica/numbers.ts'
 import { withParity } from '../replica/parity.ts'
 import { isGoneForLong, isHostLost, isOff, mayStillWrite } from '../replica/silent-host.ts'
@@ -72,7 +81,7 @@ function countsOf(state: StateView, node: string): string {
   const replaced = lostReplicas(state, node).length
   const alone = [...state.hosts.volumesOn(node)].sort().filter((name) => {
     const copies = copiesOf(state.volumes.get(name)!)
-    return copies.length === 1 && copies[0]!.node === node
+    return copies.length === 1 && copies[0]!.node === node && !isImageCopy(name)
   })
   const some = `${alone.slice(0, 10).join(', ')}${alone.length > 10 ? ', …' : ''}`
   return [
@@ -90,15 +99,11 @@ export function lostReplicas(state: StateView, node: string): readonly string[] 
     const volume = state.volumes.get(name)!
     const { move, replicas, rollback } = volume.status
     if (volume.meta.deletionRequestedAt !== undefined || rollback) return false
-    if (move) return move.toNode === node && !isLeaving(volume, move.fromNode)
+    if (move) return replicas.some((one) => one.node === node && isJoining(volume, one))
     const own = replicas.find((replica) => replica.node === node)
     if (!own || own.phase === 'Deleting' || own.role === 'Diskless') return false
     return copiesOf(volume).some((copy) => copy.node !== node)
   })
-}
-
-function isLeaving({ status }: Volume, node: string): boolean {
-  return status.replicas.some((own) => own.node === node && own.phase === 'Deleting')
 }
 
 /**

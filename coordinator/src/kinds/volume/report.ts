@@ -1,4 +1,5 @@
 /** What a host says of its replicas, and the operations that a report completes. */
+
 import type { ObservedReplica, Replica, Volume } from '@keelson/shared/model'
 import { isBeingEmptied, sameData, wasMade } from '@keelson/shared/model'
 import type { Draft } from '../common/draft.ts'
@@ -10,6 +11,7 @@ import { volumeMove } from '../replica/move.ts'
 import { firstFree } from '../replica/numbers.ts'
 import { learnFrom, replicaWithReport } from '../replica/report.ts'
 import { followSplitBrain } from '../replica/split-brain.ts'
+import { withTransferReport } from '../replica/transfer.ts'
 import { noteCompared, volumeVerify } from '../replica/verify.ts'
 import { follow, putVolume, touchHosts, withActualSize, withStatus } from '../replica/volume.ts'
 import { emptyReplica } from '../snapshot/rollback.ts'
@@ -17,11 +19,12 @@ import { snapshotRestore } from './copy.ts'
 import { volumeResize } from './resize.ts'
 
 /** Records how a replica on the host fares. */
-export function recordReplica(draft: Draft, node: string, item: ObservedReplica): void {
-  const name = draft.state.hosts.volumeByUid(item.volumeUid)
+export function recordReplica(draft: Draft, node: string, report: ObservedReplica): void {
+  const name = draft.state.hosts.volumeByUid(report.volumeUid)
   const volume = name === undefined ? undefined : draft.get('volume', name)
   const replica = volume?.status.replicas.find((candidate) => candidate.node === node)
   if (!volume || !replica) return
+  const [progressed, item] = withTransferReport(volume, node, report)
   if (replica.phase === 'Deleting') {
     if (item.phase !== 'Absent') return tellDelay(draft, volume, replica, item)
     const letGo = isBeingEmptied(volume) ? emptyReplica : dropReplica
@@ -31,7 +34,7 @@ export function recordReplica(draft: Draft, node: string, item: ObservedReplica)
   if (item.takenPort !== undefined && item.takenPort === replica.drbdPort)
     return changePort(draft, volume, replica)
   const next = replicaWithReport(replica, item, draft.stamp.now)
-  const told = followSplitBrain(draft, learnFrom(draft, volume, next, item), next)
+  const told = followSplitBrain(draft, learnFrom(draft, progressed, next, item), next)
   const known = follow(draft, volumeVerify, noteCompared(told, node, item))
   if (known === volume && sameReport(next, replica)) return
   const replicas = volume.status.replicas.map((other) => (other === replica ? next : other))

@@ -1,5 +1,5 @@
 /** What the search for moves asks about each machine and volume, read from their records. */
-import type { VirtualMachine, Volume } from '@keelson/shared/model'
+import { isPersistentVolume, type VirtualMachine, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { Fleet } from '../fleet/index.ts'
 import type { MoveRules } from '../rebalance/index.ts'
@@ -63,16 +63,26 @@ export function pinned({ fleet, state }: FleetView): Fleet {
   return clone
 }
 
-/** Whether the replicas of a volume may move at all: there are several, and all are well. */
-function canMoveVolume(state: StateView, { meta, spec, status }: Volume): boolean {
+/** Whether the replicas of a volume may move at all: all are healthy, and none is moving. */
+function canMoveVolume(state: StateView, volume: Volume): boolean {
+  const { spec, status } = volume
+  const isBeingTaken = (name: string) => state.snapshots.get(name)?.status.phase === 'Pending'
   const diskful = status.replicas.filter(({ role }) => role === 'Diskful')
   return (
-    diskful.length > 1 &&
     status.move === undefined &&
+    ![...state.hosts.snapshotsOf(volume.meta.name)].some(isBeingTaken) &&
     status.actualSizeBytes === spec.sizeBytes &&
-    diskful.every(({ drbdNodeId, phase }) => drbdNodeId !== undefined && phase === 'Ready') &&
-    state.hosts.snapshotsOf(meta.name).size === 0
+    diskful.every(
+      ({ drbdNodeId, node, phase }) =>
+        phase === 'Ready' && (drbdNodeId !== undefined || canMoveOffline(state, volume, node)),
+    )
   )
+}
+
+/** A rebalance takes an unreplicated volume offline only if no VM or pod could want to start. */
+function canMoveOffline(state: StateView, volume: Volume, node: string): boolean {
+  const isClaimed = state.hosts.machinesOf(volume.meta.name).size > 0 || isPersistentVolume(volume)
+  return !isClaimed && state.nodes.get(node)?.status.transferAddress !== undefined
 }
 
 /** Whether a machine may go elsewhere without being stopped for it. */

@@ -122,11 +122,16 @@ export function movingMachineRules(
  * without data; others are wherever DRBD is.
  */
 function reachRule({ fleet, nodes, state }: FleetView, name: string): Rule | undefined {
-  const replicas = state.volumes.get(name)?.status.replicas
+  const { move, replicas } = state.volumes.get(name)?.status ?? {}
   if (!replicas) return undefined
+  if (move?.offline && move.transfer) {
+    const why = `volume "${name}" is offline while it moves; wait for ${move.operation}, or cancel it`
+    return { name: 'volume-reach', check: () => why }
+  }
   const replicated = replicas.some(({ drbdMinor }) => drbdMinor !== undefined)
   const near = replicas.some(({ node }) => replicationOf(state.nodes.get(node))?.quorum === false)
-  const with_ = new Set(replicas.flatMap(({ node, role }) => (role === 'Diskful' ? [node] : [])))
+  const kept = replicas.filter(({ phase }) => replicated || phase !== 'Deleting')
+  const with_ = new Set(kept.flatMap(({ node, role }) => (role === 'Diskful' ? [node] : [])))
   return {
     name: 'volume-reach',
     check(host) {

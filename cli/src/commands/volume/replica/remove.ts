@@ -1,6 +1,7 @@
 import { RemoveReplicaResponse, VolumeServiceService } from '@keelson/shared/api'
 import { outcomeView, present, rowView } from '../../../resource/index.ts'
 import { argument, defineVerb, mutating, required, text, waiting } from '../../../verb/index.ts'
+import { waitForOperation } from '../../operation/index.ts'
 import { volumeKind } from '../kind.ts'
 import { replicasOf } from '../replicas.ts'
 import { type VolumeGoal, waitForVolume } from '../wait.ts'
@@ -9,7 +10,9 @@ import { type VolumeGoal, waitForVolume } from '../wait.ts'
 export const remove = defineVerb({
   name: 'remove',
   summary: 'remove a replica from a volume',
-  description: 'Fails for the last healthy replica, and on a node where the volume is in use.',
+  description:
+    'Fails for the last healthy replica, and on a node where the volume is in use. ' +
+    'Snapshots that only this node has are transferred to another replica.',
   args: { name: argument('name of the volume', 'volume') },
   flags: {
     node: required(text('name', 'node of the replica', { complete: 'node' })),
@@ -34,6 +37,8 @@ export const remove = defineVerb({
       what: `rid of its replica on ${node}`,
       isReached: (now) => replicasOf(now).every((replica) => replica.node !== node),
     }
+    const move = asked.status?.move
+    if (wait && move?.fromNode === node) await waitForOperation(session, move.operation)
     const volume = wait ? await waitForVolume(session, asked, without) : asked
     await session.print(rowView(volumeKind, volume, RemoveReplicaResponse.toJSON({ volume })))
   },
