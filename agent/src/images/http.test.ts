@@ -54,9 +54,11 @@ it.each([
 
 it('uses http_proxy unless no_proxy names the host', async () => {
   await using proxy = createServer(({ url }, response) => response.end(`proxied ${url}`))
-  const env = Object.fromEntries([['http_proxy', `http://${await listen(proxy)}`]])
+  const via = await listen(proxy)
+  const env = Object.fromEntries([['http_proxy', `http://${via}`]])
   const url = `http://${address}/disk`
   expect(await read(url, env)).toBe(`proxied ${url}`)
+  expect(await read(url, { ALL_PROXY: via })).toBe(`proxied ${url}`)
   expect(await read(url, { ...env, NO_PROXY: '127.0.0.1' })).toBe('disk')
 })
 

@@ -35,7 +35,7 @@ export async function openUrl(
 ): Promise<IncomingMessage> {
   let url = first
   for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-    const response = await get(url, signal, env)
+    const response = await get(url, signal, proxyVariables(env))
     const { headers, statusCode = 0 } = response
     if (statusCode === 200 || statusCode === 203) return response
     response.destroy()
@@ -83,6 +83,20 @@ async function get(
     const isDenied = statusCode !== undefined && !TRANSIENT_STATUSES.includes(statusCode)
     if (isDenied || PERMANENT_ERRORS.test(code)) throw permanent(url, `cannot be read: ${cause}`)
     throw new KeelsonError('UNAVAILABLE', `${displayUrl(url)} cannot be read: ${cause}`)
+  }
+}
+
+/** Node ignores `all_proxy` and proxies without a scheme, both of which curl uses. */
+function proxyVariables(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const read = (name: string): string | undefined => env[name] || env[name.toUpperCase()]
+  function proxy(name: string): string | undefined {
+    const value = read(name) || read('all_proxy')
+    return !value || value.includes('://') ? value : `http://${value}`
+  }
+  return {
+    HTTP_PROXY: proxy('http_proxy'),
+    HTTPS_PROXY: proxy('https_proxy'),
+    NO_PROXY: read('no_proxy'),
   }
 }
 
