@@ -8,7 +8,7 @@ export const cloudInitFlags = {
   sshKey: texts('file', 'SSH public key files to authorize, such as ~/.ssh/id_ed25519.pub', {
     complete: 'file',
   }),
-  userData: text('file', 'cloud-init user data: #cloud-config, a script or MIME, at most 32 KiB', {
+  userData: text('file', 'user data in any cloud-init format, plain or gzipped, at most 32 KiB', {
     complete: 'file',
   }),
 } as const
