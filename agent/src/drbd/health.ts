@@ -100,15 +100,28 @@ function suspicionOf(
     const tebibytes = Math.floor((device?.sizeBytes ?? 0) / 2 ** 40)
     return { resource, text, ...toHelp, patienceMs: (1 + tebibytes) * MINUTE_MS }
   }
-  // Differences that a verify found are left alone: a resync could copy the damaged block.
-  const isIdle = replication === 'Established' && peer.disk === 'UpToDate'
-  if (isIdle && device?.disk === 'UpToDate' && outOfSyncBytes > 0 && peer.isUnverified) {
+  if (device?.disk === 'UpToDate' && hasStaleMarks(peer)) {
     const text = `has blocks marked out of sync with ${name}, but no resync is running`
     return { resource, text, ...toHelp, patienceMs: MINUTE_MS, progress: outOfSyncBytes }
   }
   if (!isCopying(peer)) return undefined
   const text = `has a stalled resync with ${name}`
   return { resource, text, ...toHelp, patienceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
+}
+
+/**
+ * Whether an idle connection has blocks marked out of sync, as DRBD 9 leaves them after a resync
+ * from a third node. Blocks that a verify marked do not count: a resync could copy the damaged one.
+ */
+export function hasStaleMarks({
+  disk,
+  isUnverified,
+  outOfSyncBytes,
+  replication,
+}: KernelPeer): boolean {
+  return (
+    replication === 'Established' && disk === 'UpToDate' && outOfSyncBytes > 0 && !!isUnverified
+  )
 }
 
 function isCopying({ replication }: KernelPeer): boolean {

@@ -247,3 +247,21 @@ describe('a node without quorum', () => {
     expect(stepOf({}, change)).toBe('demote')
   })
 })
+
+describe('an online verify', () => {
+  const ordered = { verifyToken: 'one' }
+
+  it('starts again after it lost its connection', () => {
+    const record = { ...RECORD, ...ordered }
+    const cut = situation('Secondary UpToDate; Connecting', ordered, { record })
+    expect(findNews(cut)).toMatchObject({ verifyToken: '' })
+  })
+
+  it('waits while stale out-of-sync marks would falsify its result', () => {
+    const peers = [{ ...kernel(HEALTHY).peers[0]!, outOfSyncBytes: 4096, isUnverified: true }]
+    expect(findLack(situation(HEALTHY, ordered))?.step).toBe('verify')
+    expect(findLack(situation(HEALTHY, ordered, { kernel: kernel(HEALTHY, { peers }) }))).toBe(
+      undefined,
+    )
+  })
+})

@@ -4,6 +4,7 @@
  */
 import { isLinked } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
+import { hasStaleMarks } from './health.ts'
 import { type KernelPeer, type KernelResource, ONLY_PEER } from './kernel-state.ts'
 import { isTakenAsIs, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
@@ -98,14 +99,13 @@ function findMissing({ config, configHash, record, kernel, isDue }: Situation): 
 export function findNews(situation: Situation): Partial<ResourceRecord> | undefined {
   const { config, record, kernel } = situation
   if (record === undefined || kernel === undefined) return undefined
-  const { discardChanges, quorumOverride, twoPrimariesUntil, verifyToken } = config.replication
+  const { discardChanges, quorumOverride, twoPrimariesUntil } = config.replication
   const { twoPrimariesUntil: sharedUntil } = record
   const discarded = discardChanges && (record.discarded || isInTouch(situation))
-  const isCompared = situation.profile.kind !== 'Full' && kernel.peers.some(isVerifying)
   const news = {
     wasUpToDate: record.wasUpToDate || kernel.device?.disk === 'UpToDate',
     discarded,
-    verifyToken: verifyToken === '' || isCompared ? verifyToken : record.verifyToken,
+    verifyToken: startedVerify(situation, record),
     // Another end of the time is no other configuration; that there is none any more is one.
     twoPrimariesUntil: sharedUntil > 0 ? (twoPrimariesUntil ?? sharedUntil) : 0,
     wasShared: sharedUntil > 0 || (record.wasShared === true && !isInTouch(situation)),
@@ -114,6 +114,15 @@ export function findNews(situation: Situation): Partial<ResourceRecord> | undefi
   const known = { wasShared: false, ...record }
   const isNew = (Object.keys(news) as (keyof typeof news)[]).some((key) => news[key] !== known[key])
   return isNew ? news : undefined
+}
+
+/** The token of the verify that counts as started. One that lost its connection starts again. */
+function startedVerify({ config, kernel, profile }: Situation, record: ResourceRecord): string {
+  const { verifyToken } = config.replication
+  const peers = peersToVerify(config, profile, kernel)
+  if (verifyToken === '' || !peers.every((peer) => peer && isLinked(peer))) return ''
+  const isStartedByPeer = profile.kind !== 'Full' && kernel?.peers.some(isVerifying)
+  return isStartedByPeer ? verifyToken : record.verifyToken
 }
 
 function findUnremembered(situation: Situation): Lack | undefined {
@@ -221,6 +230,8 @@ function findCopying({ config, profile, record, kernel, isDue }: Situation): Lac
   const isReady = (peer: KernelPeer | undefined) =>
     peer?.disk === 'UpToDate' && (peer.replication === 'Established' || isVerifying(peer))
   if (kernel?.device?.disk !== 'UpToDate') return undefined
+  // Stale marks would count as differences, so wait until a reconnect has cleared them.
+  if (known.some(hasStaleMarks)) return undefined
   if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined
   return { step: 'verify', text: 'has an online verify pending' }
 }
