@@ -7,6 +7,7 @@ import {
   type Volume,
   type VolumeVerification,
 } from '@keelson/shared/api'
+import { isLinked } from '@keelson/shared/model'
 import {
   type Column,
   count,
@@ -103,13 +104,17 @@ function drawLinks(links: readonly Link[], to: Description): void {
     to.line(`${from.padEnd(width)} ${line} ${peer.padEnd(width)}  ${text}`, tone)
 }
 
-/** The one that is not in use, or both if that does not tell them apart. */
+/**
+ * The side that no client uses, or both if neither is in use. A replica that is attached, or
+ * connected to the node where the volume is attached, has the current data and is never suggested.
+ */
 function discardable(volume: Volume, nodes: readonly string[]): readonly string[] {
-  const unused = nodes.filter(
-    (node) =>
-      replicasOf(volume).find((each) => each.node === node)?.replication?.role !== 'Primary',
-  )
-  return unused.length === 1 ? unused : nodes
+  const attached = volume.status?.attachments.map(({ node }) => node) ?? []
+  const isCurrent = ({ node, replication }: Replica): boolean =>
+    attached.includes(node) ||
+    !!replication?.peers.some((peer) => isLinked(peer) && attached.includes(peer.node))
+  const current = replicasOf(volume).filter(isCurrent)
+  return nodes.filter((node) => !current.some((replica) => replica.node === node))
 }
 
 /** What is under way or out of the ordinary, and where the volume is used. */
@@ -194,7 +199,8 @@ const replicatedColumns: readonly Column<Replica>[] = [
 
 /** "Diskful/Primary": what it is for, and what it does at present. */
 function roles(replica: Replica): string {
-  const present = isHeard(replica) && !isTieBreaker(replica) && replica.replication?.role
+  const role = replica.replication?.role
+  const present = isHeard(replica) && (!isTieBreaker(replica) || role === 'Primary') && role
   return [replicaRole(replica), present].filter(Boolean).join('/')
 }
 
