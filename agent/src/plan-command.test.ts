@@ -75,10 +75,10 @@ describe('keelson-agent plan', () => {
 pool local       Ready
 pool new         Pending  being prepared
 volume data      Pending  being created
-volume lost      Failed   the data of volume lost is gone from pool local; it is not created anew
+volume lost      Failed   the data of volume lost is gone from pool local; it is not created again
 snapshot before  Pending  waiting for volume data
 
-named by no document, and left alone:
+not in the desired state, and left alone:
   in pool local: notes.txt
 
 2 step(s) to do, in this order:

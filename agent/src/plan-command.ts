@@ -29,7 +29,7 @@ export async function runPlanCommand(
   const { dataDirectory, deviceDirectory } = options
   const reading = await readLedgerFile(join(dataDirectory, 'ledger.json'))
   if (reading.kind === 'Missing')
-    return print(`${dataDirectory} has no desired document: nothing would be touched\n`)
+    return print(`${dataDirectory} has no desired state: nothing would be touched\n`)
   if (reading.kind === 'Damaged')
     return print(`the ledger is damaged (${reading.problem}): nothing would be touched\n`)
   const { desired } = reading
@@ -92,7 +92,7 @@ export function formatPlan(
     `node ${node || hostname()}, cluster ${clusterId}, generation ${generation}`,
     '',
     ...table(rows),
-    ...(orphans.length > 0 ? ['', 'named by no document, and left alone:', ...orphans] : []),
+    ...(orphans.length > 0 ? ['', 'not in the desired state, and left alone:', ...orphans] : []),
     '',
     steps.length === 0 ? 'nothing to do' : `${steps.length} step(s) to do, in this order:`,
     ...steps.map((step, index) => `  ${index + 1}. ${step}`),
@@ -109,7 +109,7 @@ const VERBS: Readonly<Record<Step['type'], string>> = {
   Receive: 'receive',
   RemoveSnapshot: 'remove snapshot',
   Reclaim: 'empty the trash of pool',
-  EnsureResource: 'bring in line the replicated device of volume',
+  EnsureResource: 'reconcile the DRBD device of volume',
   RemoveResource: 'take down the replicated device of volume',
   MakeFilesystem: 'make a file system on volume',
 }

@@ -103,7 +103,7 @@ it('the token of a tenant sees what the tenant owns, and is told of nothing else
   const request = { name: 'cart', spec: { sizeBytes: 1024 ** 3, replicas: 1 } }
   const refused = await ask(path, request, answer.token)
   expect(refused.answer.message).toBe(
-    '1 × 1 GiB cannot be placed: there is no room at present that keeps its rules',
+    '1 × 1 GiB cannot be placed: no available capacity satisfies its placement rules',
   )
   expect(refused.answer.details[0].report).toBeUndefined()
   expect(await ask('/keelson.v1.NodeService/ListNodes', {}, answer.token)).toMatchObject({

@@ -287,7 +287,7 @@ describe('faults', () => {
       const { phase, replicas } = shown.json().snapshot.status
       return phase === 'SNAPSHOT_PHASE_FAILED' ? replicas[0].message : undefined
     })
-    expect(failed).toBe('its data is gone from pool local; it is not taken anew')
+    expect(failed).toBe('its data is gone from pool local; it is not taken again')
     expect(await readdir(snapshots)).toEqual([])
     expect((await cluster.keelson('snapshot', 'delete', 'lost')).code).toBe(0)
     expect((await cluster.keelson('volume', 'delete', 'loser')).code).toBe(0)

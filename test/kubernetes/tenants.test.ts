@@ -192,7 +192,7 @@ it('never gives more than the quota, whoever asks at once', async () => {
   await says('tenant-full', 'big', /^can be used$/)
   const tooMuch = { ingress: true, resourceQuotas: { storage: '1Gi' } }
   await apply(tenantOf('tenant-full', 'big', tooMuch))
-  await says('tenant-full', 'big', /^tenant "full" may use 320 MiB of storage: /)
+  await says('tenant-full', 'big', /^tenant "full" has a quota of 320 MiB for storage: /)
   // What else was changed holds.
   await shows(/ingress=tenant-full-big/, 'get', 'namespace', 'tenant-full-big', '--show-labels')
   await kubectl('delete', 'tenant', 'big', '-n', 'tenant-full')

@@ -112,7 +112,7 @@ it('tells on a claim what is wrong with it, and makes nothing twice', async () =
   await apply({ ...second, spec: { ...second.spec, volumeName } })
   await hears('second', /already bound to a different claim/)
   await resize(longest, '100Ti')
-  await hears(longest, /needs 100\.0 TiB more, [\d.]+ .iB can be promised/)
+  await hears(longest, /needs 100\.0 TiB more, [\d.]+ .iB can be provisioned/)
   await resize(longest, '64Mi')
   await kubectl(
     'wait',

@@ -86,7 +86,7 @@ export function checkLosses(world: World, losses: readonly Loss[]): string[] {
     const name = state.hosts.snapshotByUid(uid)
     const replicas = state.snapshots.get(name ?? '')?.status.replicas ?? []
     const replica = replicas.find(({ node }) => node === host.name)
-    if (replica?.phase !== 'Failed' || !replica.message.includes('not taken anew'))
+    if (replica?.phase !== 'Failed' || !replica.message.includes('not taken again'))
       problems.push(`${host.name} lost snapshot ${name}: ${blame(replica ? [replica] : [])}`)
     if ([...host.disk.pools.values()].some(({ snapshots }) => snapshots.has(uid)))
       problems.push(`${host.name} lost snapshot ${name} and took it again`)

@@ -90,7 +90,7 @@ export function createUsers(world: World): Users {
  */
 function namesGivenUp({ events }: StateView): ReadonlySet<string> {
   const told = [...events.values()].filter(
-    ({ message, reason }) => reason === 'VolumeAttached' && message.endsWith('is given up'),
+    ({ message, reason }) => reason === 'VolumeAttached' && message.endsWith('are discarded'),
   )
   return new Set(told.map(({ subject }) => subject.slice('volume/'.length)))
 }

@@ -42,7 +42,7 @@ export async function ask(
   const signal = AbortSignal.any([options.signal, AbortSignal.timeout(ANSWER_MS)])
   const response = await send(to, { path, method: 'POST', signal }, options, first)
   if (!(response instanceof IncomingMessage))
-    throw new KeelsonError('INTERNAL', 'an answer is no stream')
+    throw new KeelsonError('INTERNAL', 'the peer node sent a response instead of a stream')
   return JSON.parse(await text(response))
 }
 
@@ -54,7 +54,8 @@ export async function connectTo(
 ): Promise<Duplex> {
   const headers = { connection: 'upgrade', upgrade: 'raw' }
   const stream = await send(to, { path, headers, signal: options.signal }, options)
-  if (stream instanceof IncomingMessage) throw new KeelsonError('INTERNAL', 'a stream is no answer')
+  if (stream instanceof IncomingMessage)
+    throw new KeelsonError('INTERNAL', 'the peer node sent a stream instead of a response')
   return stream
 }
 

@@ -49,7 +49,7 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
   const visitorOf = (socket: Duplex) => {
     const node = hostBehind(socket as TLSSocket, proof, clock, uidOf)
     if (uidOf(node) === undefined)
-      throw new KeelsonError('PERMISSION_DENIED', `nothing is expected from ${node}`)
+      throw new KeelsonError('PERMISSION_DENIED', `no connection is expected from node ${node}`)
     return node
   }
   const server = createServer({

@@ -207,7 +207,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
     }),
     async stop() {
       stopped = true
-      const reason = new KeelsonError('CANCELLED', 'the agent stops')
+      const reason = new KeelsonError('CANCELLED', 'the agent is stopping')
       const ends = [...running.values()].map(({ abort, ended }) => {
         abort.abort(reason)
         return ended

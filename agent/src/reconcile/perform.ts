@@ -92,7 +92,7 @@ async function performResourceStep(
     return { filesystem: step.filesystem }
   }
   if (replication === undefined)
-    throw new KeelsonError('FAILED_PRECONDITION', 'this agent does not drive DRBD')
+    throw new KeelsonError('FAILED_PRECONDITION', 'this agent has no DRBD support')
   if (step.type === 'EnsureResource') await replication.ensureResource(step.resource, options)
   else await replication.removeResource(step.uid, options)
   return {}

@@ -72,7 +72,7 @@ export function placeOf(
   const pool = context.pool(poolUid)
   const removing = intent === 'Absent'
   if (pool === undefined)
-    return { phase: 'Failed', message: `its pool ${poolUid} is not in the document` }
+    return { phase: 'Failed', message: `its pool ${poolUid} is not in the desired state` }
   const waiting = `waiting for pool ${pool.config.name}`
   const seen = pool.view
   if (seen === undefined) return { phase: 'Pending', message: waiting }
@@ -83,7 +83,7 @@ export function placeOf(
     return { phase, message: `${waiting}: ${problem}` }
   }
   if (seen.listing.uncertain.has(item))
-    return { phase: 'Pending', message: 'being looked at again', uncertain: true }
+    return { phase: 'Pending', message: 'being checked again', uncertain: true }
   return { pool, listing: seen.listing }
 }
 

@@ -84,9 +84,9 @@ function refusalOf(
 ): string | undefined {
   const needed = wanted.role === 'Diskless' ? replication !== undefined : abilities.replication
   if (wanted.role !== 'Diskful' && !needed)
-    return `this agent cannot serve ${wanted.role} replicas: it does not drive DRBD`
+    return `this agent cannot serve ${wanted.role} replicas: it has no DRBD support`
   if (wanted.drbdNodeId !== undefined && !abilities.replication)
-    return 'this agent cannot replicate: it does not drive DRBD'
+    return 'this agent cannot replicate: it has no DRBD support'
   return undefined
 }
 
@@ -98,7 +98,7 @@ function planRemoval(
   const uid = wanted.volumeUid
   if (!listing.volumes.has(uid) && !listing.missing.has(uid)) return only(wanted, 'Absent', '')
   const item = keyOf(wanted)
-  const reason = 'its removal was asked for'
+  const reason = 'its removal was requested'
   return {
     ...only(wanted, 'Pending', 'being removed'),
     step: { type: 'RemoveReplica', item, pool, volumeUid: uid, reason },
@@ -129,7 +129,7 @@ function planPresence(
     )
     return expected
       ? only(wanted, 'Pending', `waiting for snapshot ${source}`)
-      : only(wanted, 'Failed', `snapshot ${source} is not on this host`)
+      : only(wanted, 'Failed', `snapshot ${source} is not on this node`)
   }
   return {
     ...only(wanted, 'Pending', makingOf(wanted)),
@@ -159,7 +159,7 @@ function planExisting(
   const wantedBytes = alignUp(wanted.sizeBytes, VOLUME_ALIGNMENT_BYTES)
   if (sizeBytes < wantedBytes) {
     // It can be used as it is, so it stays Ready; its size says how far growing is.
-    const reason = `it has ${formatSize(sizeBytes)}, wanted are ${formatSize(wantedBytes)}`
+    const reason = `it has ${formatSize(sizeBytes)}, but ${formatSize(wantedBytes)} is requested`
     return {
       ...base,
       observed: { ...seen, message: `growing to ${formatSize(wantedBytes)}` },
@@ -189,6 +189,6 @@ function ensure(
 /** The data is gone: says so, and where the driver still sees a trace of it. */
 function lossOf(wanted: DesiredReplica, pool: PoolConfig, listing: PoolListing): string {
   const traces = listing.orphans.filter((orphan) => orphan.includes(wanted.volumeUid))
-  const loss = `the data of volume ${wanted.volume} is gone from pool ${pool.name}; it is not created anew`
+  const loss = `the data of volume ${wanted.volume} is gone from pool ${pool.name}; it is not created again`
   return [loss, ...traces.map((trace) => `found: ${trace}`)].join('; ')
 }

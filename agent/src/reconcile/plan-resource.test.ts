@@ -276,7 +276,7 @@ describe('a part of a moment in which nobody may write', () => {
     ['this host', resource({ role: 'Primary' }), 'n1'],
   ])('is not taken while %s still has the volume open', (_, state, writer) => {
     expect(taking(state)).toMatchObject({
-      observed: { phase: 'Pending', message: `waiting until ${writer} lets go of volume v1` },
+      observed: { phase: 'Pending', message: `waiting for ${writer} to release volume v1` },
     })
     expect(taking(state).step).toBeUndefined()
   })

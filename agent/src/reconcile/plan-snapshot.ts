@@ -40,7 +40,7 @@ function planRemoval(
   if (snapshot === undefined) return only(wanted, 'Absent', '')
   const { uid: snapshotUid, volumeUid } = snapshot
   const item = keyOf(wanted)
-  const reason = 'its removal was asked for'
+  const reason = 'its removal was requested'
   return {
     ...only(wanted, 'Pending', 'being removed'),
     step: { type: 'RemoveSnapshot', item, pool, snapshotUid, volumeUid, reason },
@@ -55,11 +55,11 @@ function planCreation(
 ): Planned<ObservedSnapshot> {
   // Taking it again would pass today's data off as that of back then.
   if (wanted.provisioned || listing.everSeen.has(wanted.uid))
-    return only(wanted, 'Failed', `its data is gone from pool ${pool.name}; it is not taken anew`)
+    return only(wanted, 'Failed', `its data is gone from pool ${pool.name}; it is not taken again`)
   if (leaving) return only(wanted, 'Failed', `its pool ${pool.name} is being removed`)
   const volume = desired.replicas.find(({ volumeUid }) => volumeUid === wanted.volumeUid)
   if (volume === undefined || volume.intent === 'Absent')
-    return only(wanted, 'Failed', `its volume ${wanted.volumeUid} is not on this host`)
+    return only(wanted, 'Failed', `its volume ${wanted.volumeUid} is not on this node`)
   if (!listing.volumes.get(wanted.volumeUid)?.ready)
     return only(wanted, 'Pending', `waiting for volume ${volume.volume}`)
   const { uid, name, volumeUid } = wanted
@@ -69,7 +69,7 @@ function planCreation(
       ? desired.node
       : resource?.peers.find(({ role }) => role === 'Primary')?.node
   if (wanted.quiet && writer !== undefined)
-    return only(wanted, 'Pending', `waiting until ${writer} lets go of volume ${volume.volume}`)
+    return only(wanted, 'Pending', `waiting for ${writer} to release volume ${volume.volume}`)
   const item = keyOf(wanted)
   const reason = 'it does not exist yet'
   return {

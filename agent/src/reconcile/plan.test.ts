@@ -19,7 +19,7 @@ import type { HostView } from './view.ts'
 const vanished = { kind: 'Unlisted', problem: 'gone', state: 'Lost' } as const
 const fresh = { kind: 'Unlisted', problem: 'not there', state: 'New' } as const
 const silent = { kind: 'Unlisted', problem: 'stuck', state: 'Silent' } as const
-const asked = 'its removal was asked for'
+const asked = 'its removal was requested'
 
 interface Case {
   readonly title: string
@@ -51,7 +51,7 @@ const pools: readonly Case[] = [
     title: 'does nothing about a pool before it was looked at',
     desired: document({ replicas: [desiredReplica('v1')] }),
     view: host({}),
-    expected: ['pool/p1 Pending not looked at yet', 'replica/v1 Pending waiting for pool p1'],
+    expected: ['pool/p1 Pending not checked yet', 'replica/v1 Pending waiting for pool p1'],
   },
   {
     title: 'adds to a pool what it lacks, while it works',
@@ -63,7 +63,7 @@ const pools: readonly Case[] = [
     title: 'says which kinds of pool it cannot do',
     desired: document({ pools: [desiredPool('p1', { kind: 'ZFS' })] }),
     view: host({ p1: fresh }),
-    expected: ['pool/p1 Failed this host cannot keep ZFS pools'],
+    expected: ['pool/p1 Failed this node does not support ZFS pools'],
   },
   {
     title: 'removes an empty pool, which may be lost as nothing is known to be in it',
@@ -135,7 +135,7 @@ const replicas: readonly Case[] = [
     }),
     view: host({ p1: listed({ volumes: [volume('v1')] }) }),
     expected: [
-      'EnsureReplica replica/v1: it has 1 MiB, wanted are 2 MiB',
+      'EnsureReplica replica/v1: it has 1 MiB, but 2 MiB is requested',
       'pool/p1 Ready',
       'replica/v1 Ready growing to 2 MiB',
     ],
@@ -169,8 +169,8 @@ const replicas: readonly Case[] = [
     view: host({ p1: listed({ missing: ['v2'], orphans: ['/dev/loop7 over v2.img (deleted)'] }) }),
     expected: [
       'pool/p1 Ready',
-      'replica/v1 Failed the data of volume v1 is gone from pool p1; it is not created anew',
-      'replica/v2 Failed the data of volume v2 is gone from pool p1; it is not created anew; found: /dev/loop7 over v2.img (deleted)',
+      'replica/v1 Failed the data of volume v1 is gone from pool p1; it is not created again',
+      'replica/v2 Failed the data of volume v2 is gone from pool p1; it is not created again; found: /dev/loop7 over v2.img (deleted)',
     ],
   },
   {
@@ -220,9 +220,9 @@ const replicas: readonly Case[] = [
     view: host({ p1: listed({ uncertain: ['replica/v1', 'replica/v2', 'snapshot/s1'] }) }),
     expected: [
       'pool/p1 Ready',
-      'replica/v1 ? Pending being looked at again',
-      'replica/v2 ? Pending being looked at again',
-      'snapshot/s1 ? Pending being looked at again',
+      'replica/v1 ? Pending being checked again',
+      'replica/v2 ? Pending being checked again',
+      'snapshot/s1 ? Pending being checked again',
     ],
   },
   {
@@ -249,11 +249,11 @@ const replicas: readonly Case[] = [
       'replica/v1 Ready',
       'replica/v2 Pending being restored',
       'replica/v3 Pending waiting for snapshot s2',
-      'replica/v4 Failed snapshot s3 is not on this host',
-      'replica/v5 Failed snapshot s4 is not on this host',
+      'replica/v4 Failed snapshot s3 is not on this node',
+      'replica/v5 Failed snapshot s4 is not on this node',
       'snapshot/s1 Ready',
       'snapshot/s2 Pending being taken',
-      'snapshot/s4 Failed its data is gone from pool p1; it is not taken anew',
+      'snapshot/s4 Failed its data is gone from pool p1; it is not taken again',
     ],
   },
   {
@@ -286,8 +286,8 @@ const replicas: readonly Case[] = [
     expected: [
       `RemoveReplica replica/v4: ${asked}`,
       'pool/p1 Ready',
-      'replica/v1 Failed this agent cannot replicate: it does not drive DRBD',
-      'replica/v2 Failed this agent cannot serve TieBreaker replicas: it does not drive DRBD',
+      'replica/v1 Failed this agent cannot replicate: it has no DRBD support',
+      'replica/v2 Failed this agent cannot serve TieBreaker replicas: it has no DRBD support',
       'replica/v3 Absent',
       'replica/v4 Pending being removed',
     ],
@@ -296,7 +296,7 @@ const replicas: readonly Case[] = [
     title: 'reports a replica of a pool that no document names',
     desired: document({ replicas: [desiredReplica('v1', { poolUid: 'p9' })] }),
     view: host({ p1: listed() }),
-    expected: ['pool/p1 Ready', 'replica/v1 Failed its pool p9 is not in the document'],
+    expected: ['pool/p1 Ready', 'replica/v1 Failed its pool p9 is not in the desired state'],
   },
 ]
 
@@ -322,8 +322,8 @@ const snapshots: readonly Case[] = [
     expected: [
       'pool/p1 Ready',
       'replica/v2 Absent',
-      'snapshot/s1 Failed its volume v1 is not on this host',
-      'snapshot/s2 Failed its volume v2 is not on this host',
+      'snapshot/s1 Failed its volume v1 is not on this node',
+      'snapshot/s2 Failed its volume v2 is not on this node',
     ],
   },
   {
@@ -336,8 +336,8 @@ const snapshots: readonly Case[] = [
     expected: [
       'pool/p1 Ready',
       'replica/v1 Ready',
-      'snapshot/s1 Failed its data is gone from pool p1; it is not taken anew',
-      'snapshot/s2 Failed its data is gone from pool p1; it is not taken anew',
+      'snapshot/s1 Failed its data is gone from pool p1; it is not taken again',
+      'snapshot/s2 Failed its data is gone from pool p1; it is not taken again',
     ],
   },
   {

@@ -167,7 +167,7 @@ function planPool(context: PlanContext, wanted: DesiredPool): Planned<ObservedPo
   // One that this host could never make can be removed all the same.
   if (!abilities.poolKinds.has(wanted.kind) && wanted.intent !== 'Absent')
     return { item, observed: report('Failed', whyNot(abilities, wanted.kind)) }
-  if (seen === undefined) return { item, observed: report('Pending', 'not looked at yet') }
+  if (seen === undefined) return { item, observed: report('Pending', 'not checked yet') }
   if (wanted.intent === 'Absent') return planPoolRemoval(context, wanted, seen, report)
   if (seen.kind === 'Listed') {
     const { repair, warnings } = seen.listing.state
@@ -188,7 +188,7 @@ function planPool(context: PlanContext, wanted: DesiredPool): Planned<ObservedPo
 
 function whyNot({ missing }: Abilities, kind: string): string {
   const lack = missing?.get(kind)
-  return `this host cannot keep ${kind} pools${lack ? `: ${lack}` : ''}`
+  return `this node does not support ${kind} pools${lack ? `: ${lack}` : ''}`
 }
 
 function planPoolRemoval(
@@ -219,7 +219,7 @@ function planPoolRemoval(
       item,
       pool: configOf(desired, wanted),
       lost: named === 0,
-      reason: 'its removal was asked for',
+      reason: 'its removal was requested',
     },
   }
 }
@@ -262,5 +262,5 @@ function planReclaim(
   if (!due.has(pool.uid) || pool.intent === 'Absent') return []
   if (view.get(pool.uid)?.kind !== 'Listed') return []
   const config = configOf(desired, pool)
-  return [{ type: 'Reclaim', item: `reclaim/${pool.uid}`, pool: config, reason: 'it is time' }]
+  return [{ type: 'Reclaim', item: `reclaim/${pool.uid}`, pool: config, reason: 'cleanup is due' }]
 }

@@ -7,7 +7,7 @@ import { writeFakeVolume } from '../storage/index.ts'
 import { desiredReplica, desiredSnapshot, document } from './fixture.ts'
 import { HOUR_MS, setup } from './reconciler-fixture.ts'
 
-const LOST_SNAPSHOT = 'its data is gone from pool p1; it is not taken anew'
+const LOST_SNAPSHOT = 'its data is gone from pool p1; it is not taken again'
 
 describe('data that is gone', () => {
   it('reports a pool that vanishes, makes nothing in its place, and takes it back', async () => {
@@ -39,7 +39,7 @@ describe('data that is gone', () => {
     host.disk.pools.get('/srv/p1')?.volumes.delete('v1')
     await host.clock.advance(20_000)
     expect(host.replica('v1')?.phase).toBe('Failed')
-    expect(host.replica('v1')?.message).toContain('is gone from pool p1; it is not created anew')
+    expect(host.replica('v1')?.message).toContain('is gone from pool p1; it is not created again')
     await host.clock.advance(HOUR_MS)
     expect(host.disk.pools.get('/srv/p1')?.volumes.size).toBe(0)
     await host.reconciler.stop()

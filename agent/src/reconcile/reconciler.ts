@@ -311,7 +311,7 @@ function cancelUnwanted(desired: DesiredState, executor: Executor): void {
   ]
   for (const item of leaving) {
     const running = executor.running(item)
-    if (running && isMaking(running.step)) executor.cancel(item, 'its removal was asked for')
+    if (running && isMaking(running.step)) executor.cancel(item, 'its removal was requested')
   }
 }
 

@@ -31,7 +31,7 @@ it('a pool that could not be made can be removed, whatever kept it from being ma
   await removePool({ ...pool, kind: 'ZFS' })
   await writePoolRecord(directory, pool, 'prepared')
   await expect(removePool(pool)).rejects.toThrow('no')
-  await expect(removePool({ ...pool, kind: 'ZFS' })).rejects.toThrow('cannot keep pool fast')
+  await expect(removePool({ ...pool, kind: 'ZFS' })).rejects.toThrow('cannot provide pool fast')
 })
 
 it.each([

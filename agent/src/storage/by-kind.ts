@@ -22,7 +22,10 @@ export function createStorageByKind(
   const of = ({ kind, name }: PoolConfig): StorageDriver => {
     const driver = drivers.get(kind)
     if (driver) return driver
-    throw new KeelsonError('FAILED_PRECONDITION', `this host cannot keep pool ${name}: no ${kind}`)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `this node cannot provide pool ${name}: ${kind} is not supported`,
+    )
   }
   return {
     preparePool: async (pool, options) => of(pool).preparePool(pool, options),

@@ -88,7 +88,7 @@ export function lostVolume(
 ): KeelsonError {
   return new KeelsonError(
     'DATA_LOSS',
-    `the data of volume ${uid} is gone from pool ${pool.name}; it is not created anew`,
+    `the data of volume ${uid} is gone from pool ${pool.name}; it is not created again`,
     { details },
   )
 }
@@ -118,7 +118,7 @@ export function vanishedPool(pool: PoolConfig): KeelsonError {
   return new KeelsonError('FAILED_PRECONDITION', problem, {
     details: [
       `pool ${pool.name} was prepared there, and its marker is gone`,
-      'bring it back as it was; nothing is created in its place',
+      'restore the storage; the pool is not recreated automatically',
     ],
   })
 }

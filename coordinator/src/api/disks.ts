@@ -111,7 +111,7 @@ function taskHandlers(
       if (periodSeconds > DAY_SECONDS)
         throw new KeelsonError(
           'INVALID_ARGUMENT',
-          `period_seconds is ${periodSeconds}: an LED is lit for a day at most, ${DAY_SECONDS} s`,
+          `period_seconds is ${periodSeconds}: the locate LED can stay on for at most a day (${DAY_SECONDS} s)`,
         )
       const task = { node, disk, task: 'Locate', periodMs: periodSeconds * 1_000 } as const
       const { diskTask = '' } = (await submit('StartDiskTask', task)).outcome
@@ -132,7 +132,7 @@ function taskHandlers(
       const { pipeline } = current(context)
       const { message, phase } = found(
         tasksOf(pipeline.state, node).find(({ id }) => id === task),
-        'task of a disk',
+        'disk task',
         task,
       )
       await pipeline.settled()
@@ -147,9 +147,9 @@ function poolOf({ pipeline: { state } }: Term, node: string, asked: string): str
   const pools = poolsOnDisk(state, node, disk)
   const [pool] = pools
   if (pool !== undefined && pools.length === 1) return pool.slice(node.length + 1)
-  const problem = pool === undefined ? 'is part of no pool' : `is part of ${pools.join(' and ')}`
+  const problem = pool === undefined ? 'is not part of a pool' : `is part of ${pools.join(' and ')}`
   throw new KeelsonError('FAILED_PRECONDITION', `disk ${disk.kernelName} of ${node} ${problem}`, {
-    details: pool === undefined ? [] : ['move what is in them one by one: keelson volume move'],
+    details: pool === undefined ? [] : ['move their volumes individually: keelson volume move'],
   })
 }
 

@@ -57,7 +57,7 @@ describe('a drain that was approved', () => {
     [
       'something has come',
       ({ cluster, host }) => create(cluster, 'late', [host]),
-      'it did not have volume/late then',
+      'the plan does not include volume/late',
     ],
     [
       'something is gone',
@@ -65,7 +65,7 @@ describe('a drain that was approved', () => {
         await cluster.ask('DeleteVolume', { name: 'a' })
         await cluster.report()
       },
-      'volume/a is not there any more',
+      'volume/a is no longer on the node',
     ],
     [
       'something has grown',
@@ -78,7 +78,7 @@ describe('a drain that was approved', () => {
     [
       'its place is closed',
       ({ cluster, toNode }) => cluster.ask('UpdateNode', { name: toNode, schedulable: false }),
-      'volume/a cannot go to n',
+      'volume/a cannot move to n',
     ],
   ]
   it.each(changes)('is refused when %s', async (_what, change, why) => {
@@ -87,7 +87,7 @@ describe('a drain that was approved', () => {
     await expect(scene.drain({ planId: scene.planId })).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',
       message: expect.stringContaining(`has changed since this was planned: ${why}`),
-      details: ['plan anew'],
+      details: ['plan again'],
     })
     expect(scene.cluster.state.nodes.get(scene.host)!.spec.schedulable).toBe(true)
     expect(scene.cluster.state.rebalances.size).toBe(0)
@@ -98,7 +98,7 @@ describe('a drain that was approved', () => {
     await expect(cluster.ask('DrainNode', { name: toNode, planId })).rejects.toThrow('is for n')
     await expect(drain({ planId: 'drain-0' })).rejects.toMatchObject({ code: 'NOT_FOUND' })
     await drain({})
-    await expect(drain({ planId })).rejects.toThrow('is being emptied already')
+    await expect(drain({ planId })).rejects.toThrow('is already being drained')
   })
 
   it('waits for pods, and then goes where it was to go', async () => {

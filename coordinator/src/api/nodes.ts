@@ -145,8 +145,10 @@ function findDrain(
 ): Kept<ShownDrain> {
   const plan = drains.find(id, now)
   if (plan?.node === node) return plan
-  const problem = plan ? `plan "${id}" is for ${plan.node}` : `plan "${id}" is not known any more`
+  const problem = plan
+    ? `plan "${id}" is for ${plan.node}`
+    : `plan "${id}" has expired or does not exist`
   throw new KeelsonError(plan ? 'INVALID_ARGUMENT' : 'NOT_FOUND', problem, {
-    details: [`plan anew: keelson node drain ${node} --dry-run`],
+    details: [`plan again: keelson node drain ${node} --dry-run`],
   })
 }

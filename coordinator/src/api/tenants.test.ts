@@ -79,7 +79,8 @@ it('holds whoever asks to one quota, and asks back what Kubernetes does not use'
   expect((await created).volume?.meta?.tenant).toBe('shop')
   await expect(volumes.createVolume(volume('more', 4n), ADMIN)).rejects.toMatchObject({
     ...{ code: 'RESOURCE_EXHAUSTED', reason: 'over-quota' },
-    message: 'tenant "shop" may use 10 GiB of storage: nothing is left, 4 GiB more are needed',
+    message:
+      'tenant "shop" has a quota of 10 GiB for storage: nothing is left, 4 GiB more are needed',
     details: ['shop uses 7 GiB', '3 GiB are granted to Kubernetes for shop'],
   })
   const { tenant: seen } = await tenants.getTenant({ name: 'shop' }, ADMIN)

@@ -88,7 +88,7 @@ describe('a session', () => {
         'n0',
         { type: 'hello', hello: helloOf('n0', { clusterId: 'c2' }) },
         'FAILED_PRECONDITION',
-        'node "n0" holds data of cluster c2, this is c1',
+        'node "n0" holds data of cluster c2, but this is cluster c1',
       ],
     ]
   it.each(refused)('%s is refused', async (_name, node, message, code, text) => {
@@ -177,7 +177,7 @@ describe('a clone of a host', () => {
       ({ reason }) => reason === 'NodeCloned',
     )
     expect(events).toHaveLength(1)
-    expect(events[0]?.message).toMatch(/^two agents speak for it: 10\.0\.0\.1:1 stays/)
+    expect(events[0]?.message).toMatch(/^two agents use this node's identity: 10\.0\.0\.1:1 stays/)
   })
 
   it('is nobody when the host was silent: it was started anew', async () => {

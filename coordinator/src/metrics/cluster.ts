@@ -47,22 +47,26 @@ export async function clusterMetrics(
     ...useMetrics(pipeline.state, readings),
     gauge(
       'findings',
-      'How many things have a trouble that needs a person.',
+      'Number of resources with a problem that needs attention.',
       findings.map(({ count, reason, urgency }) => ({
         labels: { reason, urgency: urgency.toLowerCase() },
         value: count,
       })),
     ),
-    gauge('store_size_bytes', 'Space that the store takes.', [{ value: status.sizeBytes }]),
+    gauge('store_size_bytes', 'Size of the cluster state store in bytes.', [
+      { value: status.sizeBytes },
+    ]),
     gauge(
       'store_free_bytes',
-      'Space left where the store is.',
+      'Free space available to the store in bytes.',
       status.freeBytes === undefined ? [] : [{ value: status.freeBytes }],
     ),
-    gauge('store_revision', 'Newest durable transaction.', [{ value: status.revision }]),
+    gauge('store_revision', 'Revision of the latest committed transaction.', [
+      { value: status.revision },
+    ]),
     gauge(
       'store_member_healthy',
-      'Whether a server of the shared store is well.',
+      'Whether the etcd member is healthy.',
       (status.members ?? []).map(({ endpoint, problem }) => ({
         labels: { endpoint },
         value: Number(problem === ''),
@@ -89,17 +93,17 @@ function tenantMetrics(state: StateView): readonly Metric[] {
   return [
     gauge(
       'tenant_used',
-      'What a tenant uses itself: bytes, thousandths of CPUs, or how many.',
+      'Resource usage of the tenant without descendants, in bytes, millicores or as a count.',
       each((tenant) => used.get(tenant)!),
     ),
     gauge(
       'tenant_used_in_tree',
-      'The same with all tenants below it.',
+      'Resource usage of the tenant and its descendants.',
       each((tenant) => inTree.get(tenant)!),
     ),
     gauge(
       'tenant_quota',
-      'The most it and those below it may use.',
+      'Quota of the tenant and its descendants.',
       each((tenant) => state.tenancy.standing(tenant).quota),
     ),
   ]
@@ -160,20 +164,20 @@ function nodeMetrics(
       return value === undefined ? [] : [{ labels: { node: node.meta.name }, value }]
     })
   return [
-    gauge('nodes', 'Hosts by phase.', byPhase(pipeline.state.nodes)),
+    gauge('nodes', 'Nodes by phase.', byPhase(pipeline.state.nodes)),
     gauge(
       'node_online',
-      'Whether the host has a session and sends heartbeats.',
+      "Whether the node's agent is connected and sending heartbeats.",
       each(({ status }) => Number(status.phase === 'Online')),
     ),
     gauge(
       'node_schedulable',
-      'Whether new work may be placed on the host.',
+      'Whether the node is schedulable.',
       each(({ spec }) => Number(spec.schedulable)),
     ),
     gauge(
       'node_last_seen_timestamp_seconds',
-      'When the host was last heard of, since the epoch.',
+      'Unix time at which the node was last seen.',
       each(({ meta }) => {
         const lastSeenAt = dispatcher.presence(meta.name)?.lastSeenAt
         return lastSeenAt === undefined ? undefined : lastSeenAt / 1_000
@@ -181,18 +185,18 @@ function nodeMetrics(
     ),
     gauge(
       'node_condition',
-      'Conditions of hosts, with their present status.',
+      'Node conditions and their current status.',
       nodes.flatMap(({ meta, status }) => conditionSamples({ node: meta.name }, status.conditions)),
     ),
     gauge(
       'node_info',
-      'The rack of the host, for other metrics to be joined with.',
+      'Rack of the node, for joining with other metrics.',
       nodes.map(({ meta }) => {
         return { labels: { node: meta.name, rack: meta.labels[RACK_LABEL] ?? '' }, value: 1 }
       }),
     ),
-    gauge('node_parts', 'Parts of hosts by the verdict on them.', partSamples(pipeline.state)),
-    gauge('agent_sessions', 'Hosts that are connected.', [
+    gauge('node_parts', 'Hardware components by health status.', partSamples(pipeline.state)),
+    gauge('agent_sessions', 'Number of connected agents.', [
       { value: seen.filter(({ connected }) => connected).length },
     ]),
     ...readingMetrics(readings),
@@ -220,19 +224,19 @@ function storageMetrics(state: StateView): readonly Metric[] {
     ),
     gauge(
       'pool_free_bytes',
-      'Space in the pool that holds nothing.',
+      'Free space in the pool.',
       each(({ status }) => status.freeBytes),
     ),
     gauge(
       'pool_promised_bytes',
-      'Full sizes of all that is in the pool.',
+      'Provisioned size of all volumes and snapshots in the pool.',
       each(
         ({ meta, spec }) => state.hosts.candidate(poolId(spec.node, meta.name))?.promisedBytes ?? 0,
       ),
     ),
     gauge(
       'pool_condition',
-      'Conditions of pools, with their present status.',
+      'Pool conditions and their current status.',
       pools.flatMap(({ meta, spec, status }) =>
         conditionSamples({ node: spec.node, pool: meta.name }, status.conditions),
       ),
@@ -240,11 +244,11 @@ function storageMetrics(state: StateView): readonly Metric[] {
     gauge('volumes', 'Volumes by phase.', byPhase(state.volumes)),
     gauge(
       'replicas',
-      'Replicas by phase, and by the state of their data where DRBD keeps them equal.',
+      'Replicas by phase and DRBD disk state.',
       counted(replicas, ({ phase, replication }) => ({ phase, disk: replication?.disk ?? '' })),
     ),
     gauge('snapshots', 'Snapshots by phase.', byPhase(state.snapshots)),
-    gauge('virtual_machines', 'Machines by phase.', byPhase(state.virtualMachines)),
+    gauge('virtual_machines', 'VMs by phase.', byPhase(state.virtualMachines)),
   ]
 }
 
@@ -255,11 +259,11 @@ function resyncMetrics({ controllers, pipeline }: Term): readonly Metric[] {
   return [
     gauge(
       'resyncs',
-      'Copies between replicas by state.',
+      'DRBD resyncs by state.',
       counted(resyncs, ({ state }) => ({ state })),
     ),
     gauge('transfers', 'Running snapshot transfers and offline moves.', [{ value: transfers }]),
-    gauge('resync_remaining_bytes', 'What is still to be copied.', [{ value: remaining }]),
+    gauge('resync_remaining_bytes', 'Bytes left to resync.', [{ value: remaining }]),
   ]
 }
 
@@ -270,13 +274,13 @@ function controllerMetrics({ controllers }: Term): readonly Metric[] {
   return [
     {
       name: 'keelson_controller_passes_total',
-      help: 'Rounds of each controller.',
+      help: 'Reconcile passes of each controller.',
       type: 'counter',
       samples: each(({ passes }) => passes),
     },
     gauge(
       'controller_failing',
-      'Whether the last round of the controller failed.',
+      "Whether the controller's last reconcile pass failed.",
       each(({ lastError }) => Number(lastError !== '')),
     ),
   ]

@@ -48,7 +48,7 @@ export async function createSnapshot(
   await makeSnapshot(context, pool, directory, snapshot, volume, options)
   const made = await findSnapshot(pool, directory, snapshot.uid)
   if (made !== undefined) return made.state
-  throw new KeelsonError('DATA_LOSS', `snapshot ${snapshot.name} was removed by somebody else`)
+  throw new KeelsonError('DATA_LOSS', `snapshot ${snapshot.name} was removed outside Keelson`)
 }
 
 async function makeSnapshot(

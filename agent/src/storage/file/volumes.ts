@@ -145,7 +145,7 @@ async function imageInPlace(
 ): Promise<VolumeImage> {
   const image = await readVolumeImage(directory, { name: volume.name, uid: volume.uid })
   if (image !== undefined) return image
-  throw new KeelsonError('DATA_LOSS', `volume ${volume.name} was removed by somebody else`)
+  throw new KeelsonError('DATA_LOSS', `volume ${volume.name} was removed outside Keelson`)
 }
 
 async function attachVolume(

@@ -63,7 +63,7 @@ export async function createSnapshot(
   context.step('snapshot created')
   const made = findSnapshot(await openPool(context, pool), snapshot.uid)
   if (made !== undefined) return describeSnapshot(made)
-  throw new KeelsonError('DATA_LOSS', `snapshot ${snapshot.name} was removed by somebody else`)
+  throw new KeelsonError('DATA_LOSS', `snapshot ${snapshot.name} was removed outside Keelson`)
 }
 
 function findSnapshot(contents: Contents, uid: string): StoredSnapshot | undefined {

@@ -65,7 +65,7 @@ async function readVolume(
 ): Promise<StoredVolume> {
   const stored = findVolume(await openPool(context, pool), volume.uid)
   if (stored !== undefined) return stored
-  throw new KeelsonError('DATA_LOSS', `volume ${volume.name} was removed by somebody else`)
+  throw new KeelsonError('DATA_LOSS', `volume ${volume.name} was removed outside Keelson`)
 }
 
 /** Grows a volume, gives it its space, changes its place in the stack; false when all is well. */

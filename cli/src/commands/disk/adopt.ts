@@ -9,7 +9,7 @@ export const adopt = defineVerb({
   summary: 'add an unused disk to an existing pool',
   description:
     'The pool grows when its node next reconciles. To create a new pool, use pool create.',
-  args: { disk: argument('host/disk', 'disk') },
+  args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   flags: {
     pool: required(text('name', 'pool to extend, on the same node', { complete: 'pool' })),
     ...mutating,

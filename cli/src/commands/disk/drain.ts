@@ -13,7 +13,7 @@ export const drain = defineVerb({
     'other pools are not affected. Failing disks are drained automatically, unless disabled ' +
     'with cluster replication set --evacuate-failing-disks off. Use disk restore to end the ' +
     'drain.',
-  args: { disk: argument('host/disk', 'disk') },
+  args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   flags: {
     concurrency: wholeNumber('count', 'maximum concurrent moves (default: 2)', [1, 64]),
     ...mutating,
@@ -36,7 +36,7 @@ export const drain = defineVerb({
 export const restore = defineVerb({
   name: 'restore',
   summary: 'end a disk drain and allow new volumes in its pool',
-  args: { disk: argument('host/disk', 'disk') },
+  args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   flags: mutating,
   examples: ['disk restore n1/sdb'],
   async run({ args, flags: { dryRun }, session }) {

@@ -13,7 +13,7 @@ export const locate = defineVerb({
   name: 'locate',
   summary: "turn on the locate LED of a disk's bay",
   description: 'The node turns the LED off when the duration ends.',
-  args: { disk: argument('host/disk', 'disk') },
+  args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   flags: {
     for: durationMs('how long the LED stays on (default: 10m, at most 1d)'),
     off: toggle('turn the LED off'),

@@ -39,7 +39,7 @@ export const replace = defineVerb({
     "Drains and deletes the disk's pool, turns on the locate LED, waits for the swap, and " +
     'recreates the pool with the new disk. If a volume cannot be moved, exits with 4 before ' +
     'deleting anything. The default --timeout is one day.',
-  args: { disk: argument('host/disk', 'disk') },
+  args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   flags: { ...mutating, yes: toggle('skip the confirmation prompt') },
   examples: ['disk replace n1/sdb --dry-run', 'disk replace n1/sdb'],
   async run({ args, flags: { dryRun, yes }, session: given }) {

@@ -9,7 +9,7 @@ export const show = defineVerb({
   name: 'show',
   aliases: ['describe'],
   summary: 'show a disk and whether it is safe to remove',
-  args: { disk: argument('host/disk', 'disk') },
+  args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   examples: ['disk show n1/sdb', 'disk show n1/S64HNE0R500123 -o json'],
   async run({ args, session }) {
     const disk = await findDisk(await session.client(), parseDisk(args.disk))

@@ -13,7 +13,7 @@ export const wipe = defineVerb({
   description:
     'Prepares the disk for use in a pool. Fails if the disk is mounted, in use, part of a pool ' +
     'or a system disk. This is not a secure erase: the data is not overwritten.',
-  args: { disk: argument('host/disk', 'disk') },
+  args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   flags: { ...mutating, yes: toggle('skip the confirmation prompt') },
   examples: ['disk wipe n1/sdc --dry-run', 'disk wipe n1/sdc', 'disk wipe n1/sdc --yes'],
   async run({ args, flags: { dryRun, yes }, session }) {

@@ -15,7 +15,7 @@ import { describeNode } from './show.ts'
 export const nodeDefinition: Resource<'Node'> = {
   resource: 'Node',
   kind: nodeKind,
-  title: 'hosts',
+  title: 'nodes',
   example: 'n1',
   list: {
     examples: [
@@ -43,7 +43,7 @@ export const nodeDefinition: Resource<'Node'> = {
       'Fails while the node is online. A node that has pools requires --lost, which also ' +
       'removes its pools and replicas from the cluster state. Those replicas are rebuilt ' +
       'elsewhere from the remaining ones.',
-    flags: losing('host'),
+    flags: losing('node'),
     examples: ['node delete n7', 'node delete n7 --lost --dry-run', 'node delete n7 --lost'],
     check: (values) => void checkLosing(values as { lost: boolean; acceptDataLoss: boolean }),
     view: withLosses,

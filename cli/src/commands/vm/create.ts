@@ -190,7 +190,7 @@ function withHardware(
 
 /** INVALID_ARGUMENT if the last of many, which is the longest, cannot be made: then none is. */
 function checkNames(last: string, { disks }: VirtualMachineSpec): void {
-  checkName('machine', last)
+  checkName('VM', last)
   for (const { name, source } of disks)
     if (source?.$case === 'newVolume' && source.value.name === '')
       checkName('volume', `${last}-${name}`)

@@ -151,7 +151,7 @@ describe('carrying out', () => {
     const { rebalance } = await api.getRebalance({ operation: '' }, VIEWER)
     expect(rebalance!.moves[0]).toMatchObject({
       phase: MovePhase.MOVE_PHASE_WAITING,
-      message: 'no bandwidth at this time of day',
+      message: 'the policy allows no rebalance bandwidth at this time of day',
     })
   })
 

@@ -186,7 +186,7 @@ describe('the token of a tenant', () => {
     await expect(ask('CreateVolume', { name: 'a', spec: SPEC }, SHOP)).rejects.toMatchObject({
       reason: 'over-quota',
       message:
-        'tenant "root" may use 2 of volumes, which "shop" shares: nothing is left, 1 more are needed',
+        'tenant "root" has a quota of 2 for volumes, which "shop" shares: nothing is left, 1 more are needed',
       details: ['shop uses 1'],
     })
   })

@@ -37,7 +37,7 @@ it.each([
   const { ask } = await startCluster()
   await expect(ask('ListVolumes', request, SHOP)).rejects.toMatchObject({
     code: 'PERMISSION_DENIED',
-    message: expect.stringMatching(/^a tenant cannot choose by status\..*message$/),
+    message: expect.stringMatching(/^a tenant cannot filter or sort by status\..*message$/),
   })
   expect(await ask('ListVolumes', { where: ['meta.labels.message=a'] }, SHOP)).toBeTruthy()
   expect(await ask('ListVolumes', request)).toBeTruthy()

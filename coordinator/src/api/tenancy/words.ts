@@ -95,8 +95,10 @@ export function refusalTold(
     (reason === 'not-placeable' ? 'it cannot be placed' : undefined)
   if (unplaced !== undefined)
     return {
-      message: `${unplaced}: there is no room at present that keeps its rules`,
-      details: ['ask for less, or for fewer rules; the operator can tell where room is short'],
+      message: `${unplaced}: no available capacity satisfies its placement rules`,
+      details: [
+        'request fewer resources or relax the rules; an administrator can see which capacity is short',
+      ],
     }
   const telling = { hosts: false, said: saidIn(request, code) }
   return {
@@ -147,7 +149,7 @@ export function checkChoosing({ orderBy = '', where = [] }: Choosing): void {
   ]) {
     const field = path.split('.').find((name) => Object.hasOwn(FIELDS, name))
     if (field !== undefined && field !== 'labels')
-      throw new KeelsonError('PERMISSION_DENIED', `a tenant cannot choose by ${path}`)
+      throw new KeelsonError('PERMISSION_DENIED', `a tenant cannot filter or sort by ${path}`)
   }
 }
 

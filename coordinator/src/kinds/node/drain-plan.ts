@@ -49,9 +49,9 @@ function emptyingTrial(state: StateView, emptied: Emptied, isEvicted: boolean): 
   if (state.nodes.get(node)?.status.phase !== 'Online')
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `node "${node}" is not online: it cannot be asked`,
+      `node "${node}" is not online, so it cannot be drained`,
       {
-        details: [`if it is gone for good: keelson node delete ${node} --lost`],
+        details: [`if it is permanently lost: keelson node delete ${node} --lost`],
       },
     )
   const trial = createTrial(state)
@@ -75,15 +75,15 @@ export function whatChanged(
   const things = thingsOn(trial, emptied)
   const shown = new Set([...moves, ...blockers].map(({ subject }) => subject))
   const others = things.filter((subject) => !shown.has(subject))
-  if (others.length > 0) return `it did not have ${toldOf(others, () => undefined)} then`
+  if (others.length > 0) return `the plan does not include ${toldOf(others, () => undefined)}`
   for (const move of moves) {
     const { copiedBytes, subject, toNode } = move
-    if (!things.includes(subject)) return `${subject} is not there any more`
+    if (!things.includes(subject)) return `${subject} is no longer on the node`
     const bytes = dataOn(trial, subject, emptied.node)
     if (move.kind === 'Replica' && bytes !== copiedBytes)
       return `${subject} has ${formatSize(bytes)} to copy, not ${formatSize(copiedBytes)}`
     const tried = tryMove(trial, stamp, move, true)
-    if (typeof tried === 'string') return `${subject} cannot go to ${toNode}: ${tried}`
+    if (typeof tried === 'string') return `${subject} cannot move to ${toNode}: ${tried}`
     if (tried.kind !== 'Replica') letGo(trial, tried)
   }
   return undefined
@@ -120,7 +120,10 @@ export function emptyTrial(
   const users = new Map<string, number>()
   for (const subject of thingsOn(trial, emptied)) {
     if (moves.length === MAXIMUM_MOVES) {
-      blockers.push({ subject, reason: `only ${MAXIMUM_MOVES} moves go at once; drain it again` })
+      blockers.push({
+        subject,
+        reason: `a drain is limited to ${MAXIMUM_MOVES} moves; drain again for the rest`,
+      })
       continue
     }
     const move = planned.get(subject) ?? anywhere(subject, node, dataOn(trial, subject, node))

@@ -35,7 +35,7 @@ export function decideDrainNode(state: StateView, command: CommandOf<'DrainNode'
   if (node.spec.schedulable) {
     const spec = { ...node.spec, schedulable: false }
     draft.put('node', name, { ...node, spec })
-    draft.event('Normal', 'NodeCordoned', `node/${name}`, 'no new work is placed here')
+    draft.event('Normal', 'NodeCordoned', `node/${name}`, 'marked unschedulable')
   }
   const subject = `node/${name}`
   return draft.decision({ name, ...empty(draft, { node: name }, subject, command) })
@@ -58,7 +58,7 @@ export function decideDrainPool(state: StateView, command: CommandOf<'DrainPool'
   if (moves.length === 0 && blockers.length > 0) {
     const why = new Map(blockers.map(({ reason, subject }) => [subject, reason]))
     const told = toldOf([...why.keys()], (one) => why.get(one))
-    draft.event('Warning', 'PoolNotEmptied', `pool/${id}`, `nothing can leave: ${told}`)
+    draft.event('Warning', 'PoolNotEmptied', `pool/${id}`, `nothing can be moved: ${told}`)
   }
   return draft.decision({ name: id, ...outcome })
 }
@@ -84,16 +84,19 @@ function empty(
   if (running && approved && state.rebalances.get(running.meta.name)?.approved === approved.id)
     return { operation: running.meta.name, drain: approved }
   if (running && approved)
-    occupied(`${subject} is being emptied already: ${running.message}`, 'wait, or cancel that')
+    occupied(
+      `${subject} is already being drained: ${running.message}`,
+      'wait for the drain, or cancel its operation',
+    )
   const changed = approved && whatChanged(state, stamp, emptied, approved, hasPods)
   if (changed !== undefined)
-    forbid(`${subject} has changed since this was planned: ${changed}`, 'plan anew')
+    forbid(`${subject} has changed since this was planned: ${changed}`, 'plan again')
   const drain = approved ?? planDrain(state, stamp, emptied, hasPods, busy)
   if (running) return { operation: running.meta.name, drain }
   if (drain.moves.length === 0 && !hasPods) return { drain }
   const { copiedBytes, moves } = drain
   const name = nameOfEmptied(emptied)
-  const summary = `emptying ${name}: ${moves.length} moves, ${formatSize(copiedBytes)} to copy`
+  const summary = `draining ${name}: ${moves.length} moves, ${formatSize(copiedBytes)} to copy`
   const operation = startOperation(draft, kind, subject, summary)
   draft.put('rebalance', operation, {
     operation,
@@ -138,7 +141,12 @@ export function decideReportEviction(
   const emptied = { node: name }
   const planned = record.approved ? {} : movesOf(planDrain(state, stamp, emptied), emptied)
   putRebalance(draft, { ...record, ...planned })
-  draft.event('Normal', 'NodeEvicted', `node/${name}`, 'its pods have left, the rest follows')
+  draft.event(
+    'Normal',
+    'NodeEvicted',
+    `node/${name}`,
+    'pods are evicted; VMs and replicas move next',
+  )
   return draft.decision({ name })
 }
 
@@ -174,10 +182,10 @@ export function decideRestoreNode(
 ): Decision {
   const node = findNode(state, name)
   const draft = createDraft(state, stamp)
-  endDrain(draft, `node/${name}`, 'Cancelled', `${name} is used again`)
+  endDrain(draft, `node/${name}`, 'Cancelled', `${name} is back in service`)
   if (!node.spec.schedulable) {
     draft.put('node', name, { ...node, spec: { ...node.spec, schedulable: true } })
-    draft.event('Normal', 'NodeUncordoned', `node/${name}`, 'new work may be placed here')
+    draft.event('Normal', 'NodeUncordoned', `node/${name}`, 'marked schedulable')
   }
   return draft.decision({ name })
 }
@@ -190,7 +198,7 @@ export function decideRestorePool(
   const pool = findPool(state, name, node)
   const id = poolId(pool.spec.node, name)
   const draft = createDraft(state, stamp)
-  endDrain(draft, `pool/${id}`, 'Cancelled', `${id} is used again`)
+  endDrain(draft, `pool/${id}`, 'Cancelled', `${id} is back in service`)
   if (pool.spec.cordoned) {
     const { cordoned: _, ...spec } = pool.spec
     draft.put('pool', id, { ...pool, spec })

@@ -90,26 +90,30 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
   const losses = lossesWith(state, name)
   if (node.meta.deletionRequestedAt !== undefined) return draft.decision({ name, losses })
   if (node.status.phase === 'Online')
-    throw new KeelsonError('FAILED_PRECONDITION', `node "${name}" is Online, it is not lost`, {
-      reason: 'in-use',
-      details: [`to empty it: keelson node drain ${name}`],
-    })
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `node "${name}" is Online and cannot be deleted as lost`,
+      {
+        reason: 'in-use',
+        details: [`to drain it: keelson node drain ${name}`],
+      },
+    )
   const { degraded, lost } = losses
   if (lost.length > 0 && !acceptDataLoss && command.dryRun !== true)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `nobody but node "${name}" has the newest data of ${someOf(lost)}`,
+      `only node "${name}" has the newest data of ${someOf(lost)}`,
       {
         reason: 'breaks-redundancy',
-        details: ['bring the host back', 'or give that data up: --accept-data-loss'],
+        details: ['bring the node back', 'or discard that data with --accept-data-loss'],
       },
     )
   refuseMachines(state, name)
   endDrain(draft, `node/${name}`, 'Failed', `${name} is lost`)
   draft.put('node', name, { ...node, meta: { ...node.meta, deletionRequestedAt: stamp.now } })
   const message = [
-    'lost for good',
-    ...(degraded.length > 0 ? [`one copy less: ${someOf(degraded)}`] : []),
+    'permanently lost',
+    ...(degraded.length > 0 ? [`lost one replica: ${someOf(degraded)}`] : []),
     ...(lost.length > 0 ? [`data lost: ${someOf(lost)}`] : []),
   ].join('; ')
   draft.event(lost.length > 0 ? 'Warning' : 'Normal', 'NodeLost', `node/${name}`, message)
@@ -124,8 +128,8 @@ function refuseMachines(state: StateView, node: string): void {
     if (machine === undefined) continue
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `machine "${machine}" uses volume "${name}", which is on node "${node}" only`,
-      { reason: 'in-use', details: ['delete the machine first, or take the disk away from it'] },
+      `VM "${machine}" uses volume "${name}", which is on node "${node}" only`,
+      { reason: 'in-use', details: ['delete the VM or detach the disk first'] },
     )
   }
 }
@@ -151,7 +155,12 @@ export function decideForgetNode(
     forgetHardware(draft, name)
     draft.remove('node', name)
     draft.remove('machine', name)
-    draft.event('Normal', 'NodeDeleted', `node/${name}`, 'forgotten with all that was on it')
+    draft.event(
+      'Normal',
+      'NodeDeleted',
+      `node/${name}`,
+      'removed from the cluster state with its contents',
+    )
   } else if (draft.decision({ name }).writes.length > 0) {
     // Nobody reads its document any more, but a number stands for one document only.
     draft.touchNode(name)

@@ -21,9 +21,13 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
   const again = known && same
   const token = usableToken(state, command, again)
   if (known && !same)
-    throw new KeelsonError('ALREADY_EXISTS', `another host has joined as node "${name}"`, {
-      details: [`if it is gone for good: keelson node delete ${name}`],
-    })
+    throw new KeelsonError(
+      'ALREADY_EXISTS',
+      `another server has already joined as node "${name}"`,
+      {
+        details: [`if that server is permanently gone: keelson node delete ${name}`],
+      },
+    )
   if (again) return draft.decision({ name })
   draft.put('node', name, newNode(command))
   draft.event('Normal', 'NodeEnrolled', `node/${name}`, `joined with token ${token.id}`)
@@ -85,7 +89,7 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
   if (hello.clusterId !== '' && hello.clusterId !== cluster?.clusterId)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `node "${hello.node}" holds data of cluster ${hello.clusterId}, this is ${cluster?.clusterId}`,
+      `node "${hello.node}" holds data of cluster ${hello.clusterId}, but this is cluster ${cluster?.clusterId}`,
     )
   const draft = createDraft(state, stamp)
   if (node.status.bootId !== '' && node.status.bootId !== hello.bootId)
@@ -93,7 +97,7 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
   keepAhead(draft, hello)
   if (replicatesOtherwise(node, hello) && state.hosts.volumesOn(hello.node).size > 0)
     draft.touchNode(hello.node)
-  putPhase(draft, withHello(node, hello, address), 'Online', 'the agent has a session')
+  putPhase(draft, withHello(node, hello, address), 'Online', 'the agent is connected')
   return draft.decision({ name: hello.node })
 }
 
@@ -107,8 +111,8 @@ export function decideReportClone(
     'Warning',
     'NodeCloned',
     `node/${node}`,
-    `two agents speak for it: ${stays} stays, ${refused} is kept out; stop the agent of the clone, ` +
-      'remove its data and join it under a name of its own',
+    `two agents use this node's identity: ${stays} stays connected and ${refused} is rejected; ` +
+      'stop the cloned agent, remove its data directory and join it under a new name',
   )
   return draft.decision({ name: node })
 }
@@ -125,7 +129,8 @@ function keepAhead(draft: Draft, { node, ledgerGeneration }: Hello): void {
     'Warning',
     'NodeAhead',
     `node/${node}`,
-    `its document has generation ${ledgerGeneration}, this state knew ${known}: restored from a backup?`,
+    `the node has desired-state generation ${ledgerGeneration}, but the coordinator has ` +
+      `${known}: restored from a backup?`,
   )
 }
 
@@ -230,14 +235,14 @@ export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNod
       'Normal',
       schedulable ? 'NodeUncordoned' : 'NodeCordoned',
       `node/${name}`,
-      schedulable ? 'new work may be placed here' : 'no new work is placed here',
+      schedulable ? 'marked schedulable' : 'marked unschedulable',
     )
   if (tainted)
     draft.event(
       'Normal',
       'NodeTainted',
       `node/${name}`,
-      taints.map(formatTaint).join(', ') || 'it has no taint',
+      taints.map(formatTaint).join(', ') || 'all taints removed',
     )
   if (labelled) draft.event('Normal', 'NodeLabelled', `node/${name}`, JSON.stringify(labels))
   if (profiled) draft.event('Normal', 'NodeProfileSet', `node/${name}`, profile || 'none')
@@ -282,13 +287,13 @@ export function decideDeleteNode(state: StateView, command: CommandOf<'DeleteNod
   if (pools + replicas + machines > 0)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `node "${name}" carries ${pools} pools, ${replicas} replicas and ${machines} machines`,
+      `node "${name}" still has ${pools} pools, ${replicas} replicas and ${machines} VMs`,
       { reason: 'in-use', details: ['delete or move them first'] },
     )
   if (node.status.phase === 'Online')
     throw new KeelsonError('FAILED_PRECONDITION', `node "${name}" is Online`, {
       reason: 'in-use',
-      details: ['stop its agent first, or it would be refused and retry'],
+      details: ['stop its agent before deleting the node'],
     })
   const draft = createDraft(state, stamp)
   endDrain(draft, `node/${name}`, 'Succeeded', `${name} is empty`)

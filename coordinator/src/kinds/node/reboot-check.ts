@@ -29,7 +29,7 @@ const NAMES = 10
 export function whyNotReboot(state: StateView, name: string): readonly string[] {
   const { phase } = findNode(state, name).status
   if (phase === 'Offline')
-    return [`${name} is offline, so nobody knows what goes on there; bring its agent back first`]
+    return [`${name} is offline, so its state is unknown; bring its agent back first`]
   const machines = [...state.hosts.machinesOn(name)].filter((machine) => {
     const { status } = state.virtualMachines.get(machine)!
     return RUNNING.has(status.phase) && [status.node, status.targetNode].includes(name)
@@ -91,11 +91,14 @@ function harmToData(state: StateView, volume: Volume, own: Replica): Harm | unde
     (other) => other !== own && isDiskful(other) && other.phase !== 'Deleting',
   )
   if (others.length === 0)
-    return ['no other host has a copy of', 'add a replica elsewhere, or move it away']
+    return ['no other node has a replica of', 'add a replica elsewhere, or move it away']
   const isBehind = (other: Replica) =>
     newerThan(state, volume, other).some((newer) => newer.node === own.node)
   if (others.some((other) => isUp(state, other) && !isBehind(other))) return undefined
-  return [`${stateWords(state, others)}: no other has the newest data of`, remedy(state, others)]
+  return [
+    `${stateWords(state, others)}: no other node has the newest data of`,
+    remedy(state, others),
+  ]
 }
 
 function isUp(state: StateView, replica: Replica): boolean {
@@ -111,7 +114,7 @@ function stateWords(state: StateView, replicas: readonly Replica[]): string {
   const words = replicas.map((replica) => {
     const { node, phase } = replica
     if (isOffline(state, replica)) return `${node} is offline`
-    return phase === 'Ready' ? `${node} lacks changes` : `${node} is ${phase}`
+    return phase === 'Ready' ? `${node} is outdated` : `${node} is ${phase}`
   })
   return words.join(', ')
 }
@@ -125,7 +128,7 @@ function remedy(state: StateView, replicas: readonly Replica[]): string {
 function harmToUser({ status }: Volume, { node, replication }: Replica): Harm | undefined {
   const isAttached = status.attachments?.some((attachment) => attachment.node === node)
   if (!isAttached && replication?.role !== 'Primary') return undefined
-  return [`${node} uses`, 'stop what uses it and detach it']
+  return [`${node} uses`, 'stop its workload and detach it']
 }
 
 function harmToQuorum(state: StateView, volume: Volume, own: Replica): Harm | undefined {
@@ -138,7 +141,7 @@ function harmToQuorum(state: StateView, volume: Volume, own: Replica): Harm | un
   )
   const left = others.length - missing.length
   if (left * 2 > voters.length) return undefined
-  const votes = `${left} of ${voters.length} votes would be left, no majority, for`
+  const votes = `only ${left} of ${voters.length} votes would be left, losing quorum for`
   if (missing.length === 0) return [votes, 'add a replica or a tie-breaker']
   return [`${stateWords(state, missing)}: ${votes}`, remedy(state, missing)]
 }
@@ -147,7 +150,7 @@ function harmToCopies({ node, replication }: Replica): Harm | undefined {
   const filled = replication?.peers.filter(isFilled) ?? []
   if (filled.length === 0) return undefined
   const told = filled.map((peer) => `${peer.node} (${formatSize(peer.outOfSyncBytes)} left)`)
-  return [`${node} gives ${told.join(', ')} the data of`, 'wait until they are equal']
+  return [`${node} is the resync source of ${told.join(', ')} for`, 'wait for the resync to finish']
 }
 
 function isFilled({ replication }: PeerState): boolean {

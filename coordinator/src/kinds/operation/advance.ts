@@ -68,7 +68,11 @@ export function decideCancelOperation(
   const record = life.find(draft, operation)
   if (record) {
     const undone = life.stages[life.stageOf(record)]?.Cancelled?.(draft, record, operation)
-    if (!undone) forbid(life.past?.(record, operation) ?? `${operation.subject} is past cancelling`)
+    if (!undone)
+      forbid(
+        life.past?.(record, operation) ??
+          `the operation on ${operation.subject} can no longer be cancelled`,
+      )
     if (undone[0] !== record) life.put(draft, undone[0])
   }
   endOperation(draft, operation, 'Cancelled', `cancelled by ${stamp.actor}`)

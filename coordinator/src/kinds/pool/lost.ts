@@ -40,17 +40,21 @@ export function requireLost(
   }
   if (state.nodes.get(node)?.status.phase !== 'Online')
     refuse(
-      'is on a host that is offline',
+      'is on a node that is offline',
       'in-use',
       `if it is gone: keelson node delete ${node} --lost`,
     )
   if (pool.status.phase !== 'Failed')
-    refuse(`is ${pool.status.phase}: ${node} sees it`, 'in-use', 'delete it without --lost')
+    refuse(
+      `is ${pool.status.phase}, not lost: node ${node} still reports it`,
+      'in-use',
+      'delete it without --lost',
+    )
   const volumes = volumesIn(state, pool)
   for (const [volume, replica] of volumes) {
     const machine = machineBesideIt(state, volume, replica.node)
     const alone = volume.status.replicas.filter(isDiskful).length === 1
-    if (machine !== undefined && alone) inUse(volume, `is used by machine "${machine}"`)
+    if (machine !== undefined && alone) inUse(volume, `is used by VM "${machine}"`)
   }
   const lost = volumes
     .filter(
@@ -61,9 +65,9 @@ export function requireLost(
   if (lost.length === 0 || acceptDataLoss || dryRun) return
   const some = `${lost.slice(0, 10).join(', ')}${lost.length > 10 ? ` and ${lost.length - 10} more` : ''}`
   refuse(
-    `has the only newest data of ${some}`,
+    `has the only up-to-date replica of ${some}`,
     'breaks-redundancy',
-    'to give it up: --accept-data-loss',
+    'to discard that data: --accept-data-loss',
   )
 }
 

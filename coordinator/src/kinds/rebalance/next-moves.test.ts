@@ -112,14 +112,16 @@ describe('limits', () => {
       { bandwidthBytesPerSecond: GIB },
       [
         '1 starts',
-        '2 waits: 1 GiB of earlier moves are not paid off yet at 1 GiB/s',
-        '3 waits: 1 GiB of earlier moves are not paid off yet at 1 GiB/s',
+        '2 waits: throttled: 1 GiB from earlier moves still counts against the limit of 1 GiB/s',
+        '3 waits: throttled: 1 GiB from earlier moves still counts against the limit of 1 GiB/s',
       ],
     ],
     [
       'a time of day without any',
       { windows: [{ startMinute: 8 * 60, endMinute: 10 * 60, bandwidthBytesPerSecond: 0 }] },
-      [1, 2, 3].map((number) => `${number} waits: no bandwidth at this time of day`),
+      [1, 2, 3].map(
+        (number) => `${number} waits: the policy allows no rebalance bandwidth at this time of day`,
+      ),
     ],
   ]
   it.each(cases)('%s', (_name, limits, expected) => {
@@ -141,7 +143,7 @@ describe('limits', () => {
     const record = rebalance(both, { limits: { ...FREE, movesPerNode: 1 } })
     expect(fates(made, record)).toEqual([
       '1 waits: n0 has 1 of at most 1 moves',
-      '2 is skipped: volume/b has a replica on n2 by now',
+      '2 is skipped: volume/b already has a replica on n2',
       '3 waits: n2 has 1 of at most 1 moves',
     ])
   })
@@ -150,7 +152,7 @@ describe('limits', () => {
     const made = world(TWO)
     made.run('MoveReplica', 'b', { volume: 'b', fromNode: 'n0', toNode: 'n2', toPool: '' })
     const record = rebalance([move(1, 'b', { fromNode: 'n1', toNode: 'n3' })])
-    expect(fates(made, record)).toEqual(['1 waits: its replica on n0 is on its way to n2'])
+    expect(fates(made, record)).toEqual(['1 waits: its replica on n0 is moving to n2'])
   })
 })
 
@@ -158,12 +160,12 @@ describe('what has become pointless is skipped', () => {
   const cases: [name: string, move: Move, why: string][] = [
     ['its volume is gone', move(1, 'gone'), 'volume/gone is gone'],
     ['it left by itself', move(1, 'c'), 'volume/c has no replica on n0 any more'],
-    ['it is there already', move(1, 'a', { toNode: 'n1' }), 'volume/a has a replica on n1 by now'],
+    ['it is there already', move(1, 'a', { toNode: 'n1' }), 'volume/a already has a replica on n1'],
     ['its machine is gone', move(1, 'a', { kind: 'Migrate', subject: 'vm/web' }), 'vm/web is gone'],
     [
       'it would go from an emptier host to a fuller one',
       move(1, 'c', { fromNode: 'n3', toNode: 'n0', gain: 0.1 }),
-      'n0 has 16.7 % of its storage taken, n3 8.3 % by now',
+      'n0 now has 16.7 % of its storage allocated, n3 8.3 %',
     ],
     ['nobody makes it', move(1, 'a', { kind: 'AddReplica' }), 'a rebalance adds no replicas'],
   ]

@@ -67,17 +67,17 @@ function whyBefore({ after }: Move, statuses: ReadonlyMap<number, MoveStatus>): 
 function whyUnderWay(state: StateView, move: Move): string | undefined {
   if (move.kind !== 'Replica') {
     const { targetNode } = state.virtualMachines.get(nameOf(move))?.status ?? {}
-    return targetNode ? `it is on its way to ${targetNode}` : undefined
+    return targetNode ? `it is migrating to ${targetNode}` : undefined
   }
   const volume = state.volumes.get(nameOf(move))
   // The machine that used it has left, and its host is about to say so.
   if (volume && move.after.length > 0 && isUsedOn(volume, move.fromNode))
-    return `waits until ${move.fromNode} has let go of it`
+    return `waiting for ${move.fromNode} to release it`
   const snapshot = openSnapshot(state, nameOf(move))
   if (snapshot !== undefined) return `waits until snapshot ${snapshot} is taken`
   const other = volume?.status.move
   if (other?.toNode === '') return `its snapshots are moving off ${other.fromNode}`
-  return other && `its replica on ${other.fromNode} is on its way to ${other.toNode}`
+  return other && `its replica on ${other.fromNode} is moving to ${other.toNode}`
 }
 
 /** Why a move gains nothing any more, if it does not. */
@@ -93,13 +93,13 @@ function whyPointless(state: StateView, { plan }: RebalanceRecord, move: Move): 
     if (!on(fromNode)) return `${subject} has no replica on ${fromNode} any more`
     // On the host of a tie-breaker the copy takes its place.
     const there = volume.status.replicas.find((replica) => replica.node === toNode)
-    if (there && there.role !== 'TieBreaker') return `${subject} has a replica on ${toNode} by now`
-    if (volume.spec.rules?.pinned) return `${subject} is pinned by now`
+    if (there && there.role !== 'TieBreaker') return `${subject} already has a replica on ${toNode}`
+    if (volume.spec.rules?.pinned) return `${subject} is now pinned`
   } else {
     const machine = state.virtualMachines.get(name)
     if (!machine) return `${subject} is gone`
     if (machine.status.node !== fromNode) return `${subject} is not on ${fromNode} any more`
-    if (machine.spec.rules.pinned) return `${subject} is pinned by now`
+    if (machine.spec.rules.pinned) return `${subject} is now pinned`
   }
   return plan.objective === 'Spread' && move.gain > 0 ? whyNoGain(state, move) : undefined
 }
@@ -129,9 +129,9 @@ function whyNoGain(state: StateView, { fromNode, kind, toNode }: Move): string |
   const percent = (part: number) => `${(part * 100).toFixed(1)} %`
   const told = fuller.map(
     ([what, share]) =>
-      `${percent(share(to))} of its ${what} taken, ${fromNode} ${percent(share(from))}`,
+      `${percent(share(to))} of its ${what} allocated, ${fromNode} ${percent(share(from))}`,
   )
-  return `${toNode} has ${told.join(' and ')} by now`
+  return `${toNode} now has ${told.join(' and ')}`
 }
 
 /** Name of what moves: "volume/data" is data. */
@@ -176,9 +176,9 @@ function createLimits(state: StateView, { limits, owed }: RebalanceRecord, now: 
       if (full) return `${full.name} has ${counts.get(full.key)} of at most ${full.most} moves`
       if (!copies(move)) return undefined
       const rate = bandwidthAt(limits, now)
-      if (rate === 0) return 'no bandwidth at this time of day'
+      if (rate === 0) return 'the policy allows no rebalance bandwidth at this time of day'
       if (owing === 0 || rate === Number.POSITIVE_INFINITY) return undefined
-      return `${formatSize(owing)} of earlier moves are not paid off yet at ${formatSize(rate)}/s`
+      return `throttled: ${formatSize(owing)} from earlier moves still counts against the limit of ${formatSize(rate)}/s`
     },
     take(move: Move): void {
       take(move.fromNode, move.toNode)

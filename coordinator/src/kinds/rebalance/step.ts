@@ -93,7 +93,7 @@ function lastWord(state: StateView, kind: OperationKind, subject: string): strin
     .filter((one) => one.kind === kind && one.subject === subject)
     .sort((a, b) => (a.finishedAt ?? 0) - (b.finishedAt ?? 0))
     .at(-1)
-  return last?.message ?? 'it was undone'
+  return last?.message ?? 'the move was rolled back'
 }
 
 /** Begins the first move that still keeps every rule; those before it that do not are skipped. */

@@ -56,10 +56,11 @@ export function addReplica(
   if (copies.some(({ drbdNodeId }) => drbdNodeId === undefined))
     refuse(
       volume,
-      'is not replicated: there is nothing to make another replica equal with',
-      `a copy of it can be: keelson volume clone ${name} --to NAME --replicas 2`,
+      'is not replicated, so a replica cannot be added',
+      `create a replicated clone: keelson volume clone ${name} --to NAME --replicas 2`,
     )
-  if (copies.length >= MAXIMUM_COPIES) refuse(volume, `has ${copies.length} replicas, the most`)
+  if (copies.length >= MAXIMUM_COPIES)
+    refuse(volume, `already has the maximum of ${copies.length} replicas`)
   if (!copies.some(({ phase }) => phase === 'Ready'))
     refuse(volume, `has no replica that is Ready: ${phasesOf(copies)}`)
   const { place, report } = placeAdded(state, volume, command)
@@ -168,6 +169,6 @@ function refuseRemoval(state: StateView, volume: Volume, leaving: Replica): void
   if (!isDiskful(leaving)) return
   const machine = machineBesideIt(state, volume, node)
   if (machine !== undefined)
-    refuse(volume, `is used by machine "${machine}" on ${node}, which must run beside its data`)
+    refuse(volume, `is used by VM "${machine}" on ${node}, which requires a local replica`)
   requireKeeper(state, volume, leaving)
 }

@@ -13,7 +13,7 @@ import { inUse } from '../common/refuse.ts'
 export function refuseDuringSnapshot(state: StateView, name: string): void {
   const id = openSnapshot(state, name)
   if (id === undefined) return
-  throw new KeelsonError('FAILED_PRECONDITION', `snapshot "${id}" of it is being taken`, {
+  throw new KeelsonError('FAILED_PRECONDITION', `snapshot "${id}" of the volume is being taken`, {
     reason: 'in-use',
     details: ['wait for the snapshot, or cancel its operation'],
   })
@@ -40,7 +40,7 @@ export function refuseDuringMove({ meta, status }: Volume, problem: string): voi
     { meta },
     toNode === ''
       ? `${problem}: its snapshots are moving off ${fromNode}`
-      : `${problem}: a replica is on its way from ${fromNode} to ${toNode}`,
+      : `${problem}: a replica is moving from ${fromNode} to ${toNode}`,
     `wait for operation ${operation}, or cancel it`,
   )
 }
@@ -63,13 +63,18 @@ export function refuseAttached(state: StateView, volume: Volume): void {
   const late = replicas.find(
     ({ node, replication }) => replication?.role === 'Primary' && isOnline(state, node),
   )
-  if (late) inUse(volume, `is still primary on ${late.node}, being detached`, 'try again then')
+  if (late)
+    inUse(
+      volume,
+      `is still primary on ${late.node}, being detached`,
+      'try again once it is detached',
+    )
 }
 
 /** FAILED_PRECONDITION while machines use a volume. */
 export function refuseInUse(state: StateView, name: string): void {
-  const told = toldOf(state.hosts.machinesOf(name), 'machine')
-  const remedy = 'delete the machines first, or take the disk away from them'
+  const told = toldOf(state.hosts.machinesOf(name), 'VM')
+  const remedy = 'delete the VMs or detach the disk from them first'
   if (told !== '') inUse({ meta: { name } }, `is used by ${told}`, remedy)
 }
 

@@ -75,7 +75,7 @@ function placeVote(
 ): NewPlace {
   const { name } = volume.meta
   const { replicas } = volume.status
-  if (toPool !== '') invalid('a tie-breaker holds nothing and is in no pool')
+  if (toPool !== '') invalid('a tie-breaker is diskless, so it cannot have a pool')
   if (toNode !== '') findNode(state, toNode)
   const demand = demandOfVolume(volume)
   const { excludedNodes, nodes } = demand.rules
@@ -192,10 +192,10 @@ function whyNowhere(
     if (!possible.includes(node)) return `only ${nodes.join(', ')} may be used`
     if (holders.includes(node)) return []
     const isLeaving = status.replicas.some((replica) => replica.node === node)
-    return isLeaving ? `${node} still lets go of one` : problemOn(node)
+    return isLeaving ? `${node} is still removing a replica` : problemOn(node)
   })
   const beside = stays.filter(isDiskful).map(({ node }) => node)
-  const rule = `it would break a rule beside ${beside.join(', ')}`
+  const rule = `it would violate a placement rule together with ${beside.join(', ')}`
   const only = toNode === '' && nodes.length > 0 ? `only ${nodes.join(', ')} may be used: ` : ''
   const taken = holders.length > 1 ? 'have one each already' : 'has one already'
   const reasons = [
@@ -298,5 +298,5 @@ export function joinProblem(
   const needs = { hosts, quorum: stays.length >= hosts }
   const problem = replicationProblem(state.nodes.get(name), needs)
   if (problem !== undefined || !other) return problem
-  return `DRBD on it does not go with ${other.moduleVersion} of the others`
+  return `its DRBD version is incompatible with ${other.moduleVersion} on the peers`
 }

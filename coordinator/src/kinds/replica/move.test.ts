@@ -56,7 +56,7 @@ function places(world: World): string[] {
 describe('a replica that a machine must run beside', () => {
   it('stays, while another one goes', () => {
     const world = createWorld('n0')
-    expect(() => move(world, 'n0')).toThrow('is used by machine "web" on n0')
+    expect(() => move(world, 'n0')).toThrow('is used by VM "web" on n0')
     move(world, 'n1')
     report(world, 'n2', 'n1')
     expect(places(world)).toEqual(['n0 Ready', 'n2 Ready'])
@@ -69,7 +69,7 @@ describe('a replica that a machine must run beside', () => {
     report(world, 'n2')
     expect(places(world)).toEqual(['n0 Ready', 'n1 Ready', 'n2 Deleting'])
     expect(world.state.operations.get(operation)).toMatchObject({
-      ...{ phase: 'Failed', message: 'machine "web" runs on n1 beside it by now' },
+      ...{ phase: 'Failed', message: 'VM "web" now runs on n1 and requires the local replica' },
     })
     report(world, 'n2')
     expect(places(world)).toEqual(['n0 Ready', 'n1 Ready'])
@@ -90,7 +90,7 @@ describe('a replica that a machine must run beside', () => {
     )
     const cancel = () => world.run('CancelOperation', operation, { name: operation })
     expect(cancel).toThrow(KeelsonError)
-    expect(cancel).toThrow('machine "web" runs on n2 beside the new replica')
+    expect(cancel).toThrow('VM "web" runs on n2 and requires the new local replica')
   })
 })
 

@@ -63,7 +63,7 @@ export const volumeMove: Life<Volume, 'Copying' | 'Dropping'> = {
   },
   needs: ({ status: { move } }, node) => move?.fromNode === node || move?.toNode === node,
   past: ({ meta, status }) =>
-    `the replica of volume "${meta.name}" on ${status.move?.fromNode} is being dropped already`,
+    `the replica of volume "${meta.name}" on ${status.move?.fromNode} is already being removed`,
 }
 
 /** Updates the next batch of snapshots, and says what the move is waiting for. */
@@ -122,7 +122,7 @@ function isPointless(draft: Draft, volume: Volume): Taken<Volume> {
     return [withoutJoined(draft, volume), `the volume ${user.problem} now; ${user.remedy}`]
   const needing = isDispensable(draft, volume) && machineNeeding(draft.state, volume)
   if (!needing || machineBesideIt(draft.state, volume, joined.node) !== undefined) return undefined
-  const why = `machine "${needing}" runs on ${leaving.node} beside it by now`
+  const why = `VM "${needing}" now runs on ${leaving.node} and requires the local replica`
   return [withoutJoined(draft, volume), why]
 }
 
@@ -201,7 +201,7 @@ function isReplaced(draft: Draft, volume: Volume, operation: Operation): Taken<V
   const next = withoutAttachment(withoutSource(volume), from)
   return [
     withStatus(next, { move: undefined }),
-    `made anew on ${joined.node}; ${from} drops its own when it is back`,
+    `rebuilt on ${joined.node}; ${from} removes its replica when it returns`,
   ]
 }
 
@@ -251,7 +251,7 @@ function takeBack(draft: Draft, volume: Volume): Taken<Volume> {
   const needing = machineBesideIt(draft.state, volume, node)
   if (needing === undefined) return [withoutJoined(draft, volume)]
   forbid(
-    `machine "${needing}" runs on ${node} beside the new replica of volume "${volume.meta.name}"`,
+    `VM "${needing}" runs on ${node} and requires the new local replica of volume "${volume.meta.name}"`,
   )
 }
 

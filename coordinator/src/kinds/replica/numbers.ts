@@ -148,7 +148,13 @@ export function firstFree(taken: ReadonlySet<number>, from: number): number {
 
 /** Room for a whole copy of `sizeBytes` in the pool; RESOURCE_EXHAUSTED with numbers if not. */
 export function requireRoom(state: StateView, place: Place, sizeBytes: number): void {
-  requirePromise(state, place, sizeBytes, 'has no room', `up to ${formatSize(sizeBytes)}`)
+  requirePromise(
+    state,
+    place,
+    sizeBytes,
+    'has insufficient capacity',
+    `up to ${formatSize(sizeBytes)}`,
+  )
 }
 
 /** Room for a replica in the pool to grow; RESOURCE_EXHAUSTED with numbers if not. */
@@ -170,7 +176,7 @@ function requirePromise(
   const left = formatSize(Math.max(0, available))
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',
-    `pool ${node}/${pool} ${problem}: needs ${needs}, ${left} can be promised`,
+    `pool ${node}/${pool} ${problem}: needs ${needs}, ${left} can be provisioned`,
     { reason: 'not-placeable' },
   )
 }

@@ -19,7 +19,7 @@ export function requireIdle(state: StateView, volume: Volume, problem: string): 
   const { meta, status } = volume
   if (meta.deletionRequestedAt !== undefined) stillDeleting('volume', meta.name)
   if (status.rollback)
-    refuse(volume, `${problem}: it is on its way back to "${status.rollback.snapshot}"`)
+    refuse(volume, `${problem}: it is rolling back to snapshot "${status.rollback.snapshot}"`)
   refuseDuringMove(volume, problem)
   refuseDuringSnapshot(state, meta.name)
   const adding = state.runningOperation('ReplicaAdd', `volume/${meta.name}`)
@@ -36,12 +36,12 @@ export function requireStable(state: StateView, volume: Volume, problem: string)
   const { meta, spec, status } = volume
   requireIdle(state, volume, problem)
   if (status.actualSizeBytes !== spec.sizeBytes)
-    refuse(volume, `${problem}: it is not made everywhere, or grows`)
+    refuse(volume, `${problem}: it is still being created or resized`)
   if (state.runningOperation('SnapshotRestore', `volume/${meta.name}`))
     refuse(volume, `${problem}: it is still being restored from ${spec.sourceSnapshot}`)
-  if (isBeforeFirstSync(volume)) refuse(volume, `${problem}: its replicas have not been equal yet`)
+  if (isBeforeFirstSync(volume)) refuse(volume, `${problem}: its initial sync has not finished`)
   if (status.discardingNode !== undefined)
-    refuse(volume, `${problem}: the changes made on ${status.discardingNode} are being given up`)
+    refuse(volume, `${problem}: the changes made on ${status.discardingNode} are being discarded`)
 }
 
 /** Whether hosts have begun the volume, and none has said that its data counts. */
@@ -89,22 +89,23 @@ export function movable(state: StateView, volume: Volume, fromNode: string): Rep
   const { actualSizeBytes, replicas } = volume.status
   refuseDuringMove(volume, `cannot move the replica on ${fromNode}`)
   const left = replicas.find(({ node, phase }) => phase === 'Deleting' && isOnline(state, node))
-  if (left) refuse(volume, `is still being let go of by ${left.node}`)
+  if (left) refuse(volume, `is still being removed from ${left.node}`)
   const { rollback } = volume.status
-  if (rollback) refuse(volume, `is on its way back to "${rollback.snapshot}"`)
+  if (rollback) refuse(volume, `is rolling back to snapshot "${rollback.snapshot}"`)
   const leaving = replicas.find(({ node }) => node === fromNode)
-  if (leaving?.phase === 'Deleting') refuse(volume, `drops its replica on ${fromNode} already`)
+  if (leaving?.phase === 'Deleting')
+    refuse(volume, `is already removing its replica on ${fromNode}`)
   if (!leaving)
     throw new KeelsonError('NOT_FOUND', `volume "${name}" has no replica on "${fromNode}"`, {
       details: [`its replicas are on ${replicas.map(({ node }) => node).join(', ')}`],
     })
   if (leaving.role === 'Diskless')
-    refuse(volume, `is only used on ${fromNode}, without data: there is nothing to move`)
+    refuse(volume, `is a diskless client on ${fromNode}: there is no replica to move`)
   if (!isDiskful(leaving)) return leaving
   if (actualSizeBytes === 0) refuse(volume, 'is still being created; try again when it is Ready')
   if (actualSizeBytes !== volume.spec.sizeBytes)
-    refuse(volume, 'is growing; wait until it has grown')
-  if (isBeforeFirstSync(volume)) refuse(volume, 'has replicas that have not been equal yet')
+    refuse(volume, 'is growing; wait for the resize to finish')
+  if (isBeforeFirstSync(volume)) refuse(volume, 'has not finished its initial sync')
   if (leaving.drbdNodeId !== undefined) requireSource(state, volume, leaving)
   if (state.runningOperation('SnapshotRestore', `volume/${name}`))
     refuse(volume, `is still being restored from ${volume.spec.sourceSnapshot}`)
@@ -112,7 +113,7 @@ export function movable(state: StateView, volume: Volume, fromNode: string): Rep
   if (leaving.drbdNodeId === undefined) return leaving
   const needing = machineBesideIt(state, volume, fromNode)
   if (needing !== undefined)
-    refuse(volume, `is used by machine "${needing}" on ${fromNode}, which must run beside its data`)
+    refuse(volume, `is used by VM "${needing}" on ${fromNode}, which requires a local replica`)
   return leaving
 }
 
@@ -129,7 +130,7 @@ function requireSource(state: StateView, volume: Volume, leaving: Replica): void
     if (isUsedOn(volume, node))
       inUse(
         volume,
-        `is used on ${node}, and DRBD there connects no third host while its replica moves`,
+        `is in use on ${node}, whose DRBD version cannot connect the third node that a move needs`,
         `detach it from ${node} first, or move the replica on ${others[0]!.node}`,
       )
     requireKeeper(state, volume, leaving)

@@ -24,7 +24,7 @@ export function recordSnapshot(draft: Draft, node: string, item: ObservedSnapsho
       return putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas: others } })
     draft.remove('snapshot', name)
     touchHolders(draft, snapshot)
-    draft.event('Normal', 'SnapshotDeleted', `snapshot/${name}`, 'every host has let go of it')
+    draft.event('Normal', 'SnapshotDeleted', `snapshot/${name}`, 'removed from all nodes')
     return
   }
   const next = snapshotWithReport(replica, item)

@@ -49,7 +49,7 @@ export function decideRollbackSnapshot(
     return draft.decision({ name: volume.meta.name, operation: rollback.operation })
   refuseRollback(state, volume, snapshot)
   const subject = `volume/${volume.meta.name}`
-  const message = `returning to ${name}, taken ${new Date(snapshot.meta.createdAt).toISOString()}`
+  const message = `rolling back to ${name}, taken ${new Date(snapshot.meta.createdAt).toISOString()}`
   const operation = startOperation(draft, 'VolumeRollback', subject, message)
   const leaving = { snapshot: name, operation, leavingUid: contentUidOf(volume) }
   putVolume(
@@ -70,32 +70,35 @@ export const volumeRollback: Life<Volume, 'Emptying' | 'Making'> = {
   kind: 'VolumeRollback',
   stageOf: (volume) => (isBeingEmptied(volume) ? 'Emptying' : 'Making'),
   stages: { Emptying: { Making: elsewhere }, Making: { Succeeded: isMade } },
-  past: (_, { message, subject }) => `${subject} is ${message}, and what it was is being let go of`,
+  past: (_, { message, subject }) => `${subject} is ${message}; this can no longer be cancelled`,
 }
 
 function refuseRollback(state: StateView, volume: Volume, snapshot: Snapshot): void {
   const { meta, spec, status } = volume
   const refuse = (problem: string, ...details: string[]) =>
-    forbid(`volume "${meta.name}" cannot return to "${snapshot.meta.name}": ${problem}`, ...details)
+    forbid(
+      `cannot roll back volume "${meta.name}" to snapshot "${snapshot.meta.name}": ${problem}`,
+      ...details,
+    )
   if (meta.deletionRequestedAt !== undefined) stillDeleting('volume', meta.name)
-  if (status.rollback) refuse(`it is on its way back to "${status.rollback.snapshot}"`)
+  if (status.rollback) refuse(`it is already rolling back to "${status.rollback.snapshot}"`)
   if (snapshot.status.phase !== 'Ready') refuse(`the snapshot is ${snapshot.status.phase}`)
-  refuseDuringMove(volume, 'cannot return to a snapshot')
+  refuseDuringMove(volume, 'cannot be rolled back')
   refuseDuringSnapshot(state, meta.name)
   const user = hostInUse(volume)
   if (user !== undefined) refuse(`it is in use on ${user}`, `detach it from ${user} first`)
   const machine = [...state.hosts.machinesOf(meta.name)]
     .sort()
     .find((name) => state.virtualMachines.get(name)?.spec.runPolicy !== 'Halted')
-  if (machine !== undefined) refuse(`machine "${machine}" uses it`, 'halt the machine first')
+  if (machine !== undefined) refuse(`VM "${machine}" uses it`, 'stop the VM first')
   if (status.verification && status.verification.finishedAt === undefined)
-    refuse('its replicas are being compared', 'wait for that, or cancel it')
+    refuse('its replicas are being verified', 'wait for the verification, or cancel it')
   if (status.actualSizeBytes !== spec.sizeBytes)
-    refuse(`it is growing to ${formatSize(spec.sizeBytes)}`, 'wait until it has grown')
+    refuse(`it is growing to ${formatSize(spec.sizeBytes)}`, 'wait for the resize to finish')
   const offline = status.replicas.find(
     ({ node }) => state.nodes.get(node)?.status.phase !== 'Online',
   )
-  if (offline) refuse(`${offline.node} is offline, and would keep what is there now`)
+  if (offline) refuse(`its replica on node ${offline.node} is offline`)
   const leaving = status.replicas.find((one) => isDiskful(one) && one.phase === 'Deleting')
   if (leaving) refuse(`its replica on ${leaving.node} is still being deleted`, 'try again then')
   if (copiesOf(volume).some((replica) => hasSnapshotCopy(snapshot, replica))) return
@@ -155,5 +158,5 @@ function isMade(draft: Draft, volume: Volume): Taken<Volume> {
   touchHosts(draft, volume)
   const { snapshot } = volume.status.rollback ?? {}
   const next = withStatus(withActualSize(volume), { rollback: undefined })
-  return [next, `returned to ${snapshot}`]
+  return [next, `rolled back to ${snapshot}`]
 }

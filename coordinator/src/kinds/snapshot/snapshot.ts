@@ -52,13 +52,13 @@ export function decideCreateSnapshotGroup(
   )
   const snapshots = wanted.map((one) => one.name)
   if (there.length === wanted.length) return draft.decision({ name, snapshots })
-  if (there[0]) conflicting('snapshot', there[0].name, ['it is not of this group'])
+  if (there[0]) conflicting('snapshot', there[0].name, ['it is not part of this snapshot group'])
   const items = wanted.map(({ volume, ...one }, index) => {
     if (volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId === undefined))
       refuse(
         volume,
-        'is not replicated: writes to it cannot be held back',
-        'take its snapshot by itself, or give it a class that always replicates',
+        'is not replicated, so its writes cannot be suspended for a group snapshot',
+        'snapshot it separately, or use a storage class that always replicates',
       )
     return { ...one, uid: uids[index]!, volume, sources: sourcesOf(state, volume) }
   })
@@ -71,12 +71,13 @@ export function sourcesOf(state: StateView, volume: Volume): readonly Replica[] 
   if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', name)
   refuseDuringMove(volume, 'cannot have a snapshot taken')
   const { rollback } = volume.status
-  if (rollback) refuse(volume, `is on its way back to snapshot "${rollback.snapshot}"`)
+  if (rollback) refuse(volume, `is rolling back to snapshot "${rollback.snapshot}"`)
   const sources = copiesOf(volume)
   if (sources.some(({ phase }) => phase !== 'Ready'))
     refuse(volume, `is ${volume.status.phase}, a snapshot needs every replica Ready`)
   const parted = partedCopies(volume)
-  if (parted) refuse(volume, `may differ: ${parted[0]} is not connected to ${parted[1]}`)
+  if (parted)
+    refuse(volume, `may have diverging replicas: ${parted[0]} is not connected to ${parted[1]}`)
   const leaving = volume.status.replicas.find(
     ({ node, replication }) =>
       replication?.role === 'Primary' && !hostsOfWriters(volume).includes(node),
@@ -120,7 +121,9 @@ export function takeSnapshots(
   const writers = shared ? items.flatMap(({ volume }) => hostsOfWriters(volume)) : []
   const hosts = new Set([...writers, ...items.flatMap(({ sources }) => sources.map((s) => s.node))])
   if (hosts.size > MAXIMUM_HOSTS)
-    invalid(`the volumes are on ${hosts.size} hosts, one moment can have at most ${MAXIMUM_HOSTS}`)
+    invalid(
+      `the volumes are on ${hosts.size} nodes, but a snapshot group can span at most ${MAXIMUM_HOSTS}`,
+    )
   if (writers.length > 0) requireHold(state, items)
   const first = items[0]!
   const moment: SnapshotMoment = {
@@ -159,13 +162,14 @@ function requireHold(state: StateView, items: readonly Wanted[]): void {
     if (writers.length > 0) refuseDuringSnapshot(state, name)
     const lost = writers.find((node) => state.nodes.get(node)?.status.phase !== 'Online')
     if (lost !== undefined)
-      refuse(volume, `is attached on ${lost}, which is offline: writes cannot be held back`)
+      refuse(volume, `is attached on ${lost}, which is offline: writes cannot be suspended`)
     const copying = sources.find(
       ({ node, pool }) => !state.pools.get(poolId(node, pool))?.status.reflink,
     )
     if (copying)
       occupied(
-        `pool ${copying.node}/${copying.pool} copies snapshots, and writes to volume "${name}" cannot wait that long`,
+        `pool ${copying.node}/${copying.pool} takes snapshots as full copies, and writes to ` +
+          `volume "${name}" cannot be suspended that long`,
         'detach the volume first',
       )
   }

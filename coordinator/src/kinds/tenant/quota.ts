@@ -91,7 +91,7 @@ export function refuseAbove(state: StateView, tenant: string, key: string, more:
   const whose = owner.tenant === tenant ? '' : `, which "${tenant}" shares`
   const error = new KeelsonError(
     'RESOURCE_EXHAUSTED',
-    `tenant "${owner.tenant}" may use ${say(key, quota)} of ${name}${whose}: ${rest}, ${say(key, more)} more are needed`,
+    `tenant "${owner.tenant}" has a quota of ${say(key, quota)} for ${name}${whose}: ${rest}, ${say(key, more)} more are needed`,
     { reason: 'over-quota', details: usersOf(state, owner.tenant, key) },
   )
   const idle = idleUnder(state, owner.tenant, key)
@@ -146,7 +146,7 @@ function usersOf(state: StateView, tenant: string, key: string): readonly string
       const quota = state.tenancy.standing(child).quota.get(key)
       if (quota === undefined) continue
       const charge = Math.max(quota, state.tenancy.load(child, key))
-      if (charge > 0) parts.push([charge, `${say(key, charge)} are set aside for ${child}`])
+      if (charge > 0) parts.push([charge, `${say(key, charge)} are reserved for ${child}`])
     }
   }
   parts.sort(([a], [b]) => b - a)
@@ -164,7 +164,7 @@ const NAMES: Readonly<Record<string, string>> = {
   storageBytes: 'storage',
   snapshotBytes: 'snapshots',
   virtualMachines: 'machines',
-  outsideAddresses: 'addresses outside',
+  outsideAddresses: 'external addresses',
 }
 
 /** What a key stands for, for people. */

@@ -60,5 +60,7 @@ it.each([
 
 it('says that there is no baseline', () => {
   const spec = machineSpec({ compute: { ...compute, cpuModel: 'baseline' } })
-  expect(() => begin(['kvm']).complete(spec)).toThrow('no CPU model is common to the 0 hosts')
+  expect(() => begin(['kvm']).complete(spec)).toThrow(
+    "no CPU model is common to the VM's 0 eligible",
+  )
 })

@@ -47,7 +47,7 @@ export function completeMachineSpec(
   const own = existing.spec.disks.find(isFirmware)
   if (!own && !existing.spec.compute.tpm && existing.status.engine?.name === LIBVIRT)
     forbid(
-      `machine "${name}" has no disk for what a TPM remembers`,
+      `VM "${name}" has no disk for its TPM state`,
       'create a volume of 4MiB, and add it to the spec as a disk with the bus FIRMWARE',
     )
   return own ? withDisk(completed, own) : completed
@@ -121,8 +121,8 @@ function baselineOf(state: StateView, { rules }: VirtualMachineSpec): string {
   if (model !== undefined) return model
   const vendors = [...new Set(hosts.flatMap(({ vendor }) => vendor ?? []))].sort().join(' and ')
   return forbid(
-    `no CPU model is common to the ${hosts.length} hosts that the machine may live on`,
+    `no CPU model is common to the VM's ${hosts.length} eligible nodes`,
     ...(vendors === '' ? [] : [`their CPUs are from ${vendors}`]),
-    'choose hosts of one maker with --node-selector',
+    'select nodes of one CPU vendor with --node-selector',
   )
 }

@@ -98,5 +98,5 @@ function tell(draft: Draft, before: VirtualMachine, after: VirtualMachine): void
   if (phase === 'Running' && before.status.phase !== 'Migrating')
     draft.event('Normal', 'VirtualMachineRunning', subject, `on ${node}`)
   if (phase === 'Failed')
-    draft.event('Warning', 'VirtualMachineFailed', subject, engine.message || 'it ended')
+    draft.event('Warning', 'VirtualMachineFailed', subject, engine.message || 'the guest shut down')
 }

@@ -41,8 +41,8 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   if (writer)
     inUse(
       volume,
-      `is written by machine "${writer.meta.name}" on ${writer.status.node}`,
-      `attach it there, or halt the machine: keelson vm stop ${writer.meta.name}`,
+      `is attached read-write to VM "${writer.meta.name}" on ${writer.status.node}`,
+      `attach it there, or stop the VM: keelson vm stop ${writer.meta.name}`,
     )
   const others = attachments.filter((one) => one.node !== node)
   const isShared = sharedMs > 0 && others.length > 0 && !overridesQuorum
@@ -57,7 +57,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   putAttachments(draft, usable, isShared ? [...others, granted] : [granted])
   const { discardingNode } = usable.status
   const isLoss = discardingNode !== undefined && discardingNode !== volume.status.discardingNode
-  const loss = isLoss ? `; what ${discardingNode} has written since is given up` : ''
+  const loss = isLoss ? `; newer writes on ${discardingNode} are discarded` : ''
   const forced = overridesQuorum ? ', forced without quorum' : ''
   const type = isLoss || overridesQuorum ? 'Warning' : 'Normal'
   draft.event(type, 'VolumeAttached', `volume/${name}`, `on ${node}${forced}${loss}`)
@@ -83,7 +83,7 @@ function requireLocal(volume: Volume, node: string): void {
 /** Nothing changes hands while its replicas or its content change. */
 function refuseChanging(state: StateView, volume: Volume): void {
   const { rollback } = volume.status
-  if (rollback) refuse(volume, `is on its way back to snapshot "${rollback.snapshot}"`)
+  if (rollback) refuse(volume, `is rolling back to snapshot "${rollback.snapshot}"`)
   refuseDuringSnapshot(state, volume.meta.name)
 }
 
@@ -164,7 +164,7 @@ export function decideExpireAttachments(
     const over = expiredAttachment(volume, stamp.now)
     if (!volume || !over || openSnapshot(state, name) || !isOnline(state, over.node)) continue
     detach(draft, volume, ({ node }) => node === over.node)
-    const message = `its time on ${over.node} is over; what has it open there has to close it`
+    const message = `the dual-primary period on ${over.node} has expired; close the device there`
     draft.event('Warning', 'VolumeSharingOver', `volume/${name}`, message)
   }
   return draft.decision({ name: '' })

@@ -142,7 +142,7 @@ function hasNoSource(draft: Draft, volume: Volume, operation: Operation): Taken<
     return undefined
   }
   markDeleting(draft, volume)
-  return [volume, 'the snapshot to copy could not be taken']
+  return [volume, 'the snapshot for the clone could not be taken']
 }
 
 /** Ends when every copy is there. */
@@ -224,7 +224,7 @@ function makeOf(
 function requireReplication(state: StateView, node: string, name: string): void {
   const problem = joinProblem(state, [], node)
   if (problem === undefined) return
-  forbid(`volume "${name}" cannot be replicated: its data begins on ${node}, and ${problem}`)
+  forbid(`volume "${name}" cannot be replicated: its source data is on ${node}, and ${problem}`)
 }
 
 /**

@@ -43,7 +43,7 @@ export function whyNotHealing(state: StateView): string | undefined {
   const counts = countByPhase(state.nodes)
   const [all, away] = [state.nodes.size - (counts.get('Pending') ?? 0), counts.get('Offline') ?? 0]
   if (away * 100 <= all * most) return undefined
-  return `${away} of ${all} hosts are offline, more than ${most} %`
+  return `${away} of ${all} nodes are offline, more than ${most} %`
 }
 
 /** Whether the host has not been told yet what is done about it. */
@@ -85,8 +85,8 @@ function countsOf(state: StateView, node: string): string {
   })
   const some = `${alone.slice(0, 10).join(', ')}${alone.length > 10 ? ', …' : ''}`
   return [
-    `to be made anew elsewhere: ${plural(replaced, 'replica')}`,
-    ...(alone.length > 0 ? [`without another copy: ${some}`] : []),
+    `to be rebuilt elsewhere: ${plural(replaced, 'replica')}`,
+    ...(alone.length > 0 ? [`without another replica: ${some}`] : []),
   ].join('; ')
 }
 
@@ -192,7 +192,10 @@ function takeBack(draft: Draft, volume: Volume, node: string): string {
 
 function requireLost(state: StateView, volume: Volume, node: string): void {
   if (isHostLost(state, volume, node)) return
-  refuse(volume, `keeps its replica on ${node}: other hosts still see it, only its agent is gone`)
+  refuse(
+    volume,
+    `keeps its replica on ${node}: the agent is unreachable, but DRBD peers are still connected`,
+  )
 }
 
 function replace(draft: Draft, volume: Volume, node: string): string {
@@ -206,7 +209,7 @@ function replace(draft: Draft, volume: Volume, node: string): string {
     if (mayStillWrite(state, volume, node))
       refuse(
         volume,
-        `keeps its replica on ${node}, where it was in use and may still be written; if ${node} is off for certain: keelson node confirm-off ${node}`,
+        `keeps its replica on ${node}, where it was in use and may still be written; if ${node} is powered off: keelson node confirm-off ${node}`,
       )
   }
   const request = { stamp, volume: volume.meta.name, fromNode: node, toNode: '', toPool: '' }

@@ -96,7 +96,7 @@ function dropReplica(draft: Draft, volume: Volume, node: string): void {
   if (replicas.length > 0)
     return putVolume(draft, follow(draft, volumeMove, withStatus(volume, { replicas })))
   draft.remove('volume', name)
-  draft.event('Normal', 'VolumeDeleted', `volume/${name}`, 'every host has let go of it')
+  draft.event('Normal', 'VolumeDeleted', `volume/${name}`, 'removed from all nodes')
   failOperations(draft, `volume/${name}`, 'the volume was deleted')
   forgetCopy(draft, name)
 }
@@ -113,6 +113,6 @@ function changePort(draft: Draft, volume: Volume, replica: Replica): void {
   )
   putVolume(draft, withStatus(volume, { replicas }))
   touchHosts(draft, volume)
-  const message = `port ${drbdPort} of ${node} is taken by another program; it uses ${port} now`
+  const message = `port ${drbdPort} on ${node} is used by another program; the volume now uses port ${port}`
   draft.event('Normal', 'PortChanged', `volume/${volume.meta.name}`, message)
 }

@@ -45,7 +45,7 @@ describe('a choice', () => {
       ['no node reserves failover capacity for the loss of rack=b'],
     ],
     [
-      'whose standby has no room for all of the rack',
+      'whose standby has insufficient capacity for all of the rack',
       3,
       'n2',
       'n3',

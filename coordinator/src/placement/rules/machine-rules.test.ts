@@ -74,7 +74,7 @@ const cases: readonly [
     'a host without KVM',
     (scene) => scene.host('n1', 'a', { status: { capabilities: ['drbd'] } }),
     {},
-    'hypervisor: node cannot run machines (no KVM)',
+    'hypervisor: node cannot run VMs (no KVM)',
   ],
   [
     'a host with libvirt and without KVM',
@@ -112,7 +112,7 @@ const cases: readonly [
       scene.host('n1', 'a', { status: { capacity } })
     },
     {},
-    'capacity-known: node has not said how much CPU and memory it has',
+    'capacity-known: node has not reported its CPU and memory capacity',
   ],
   [
     'another architecture',
@@ -150,17 +150,12 @@ const cases: readonly [
     { compute: { cpuFeatures: ['avx2'] } },
     'cpu-features: CPU features of the node are not known',
   ],
-  [
-    'a TPM',
-    () => undefined,
-    { compute: { tpm: true } },
-    'tpm: node does not say that it has a TPM',
-  ],
+  ['a TPM', () => undefined, { compute: { tpm: true } }, 'tpm: node does not report a TPM'],
   [
     'confidential memory',
     (scene) => scene.facts('n1', 'cpu', cpu({})),
     { compute: { confidentialMode: 'SEV' } },
-    'confidential: node does not say that it has SEV (CPU feature sev)',
+    'confidential: node does not report SEV support (CPU feature sev)',
   ],
   [
     'a network',
@@ -353,7 +348,7 @@ describe('a machine', () => {
       ['n2', 'memory'],
     ])
     expect(report.nodes[0]!.reason).toMatch(
-      /^a guarantee requires 30\.4 GiB of failover capacity in another failure domain; at most 20\.\d GiB is available$/,
+      /^a guarantee requires reserving 30\.4 GiB in another failure domain; at most 20\.\d GiB is available$/,
     )
   })
 

@@ -17,7 +17,7 @@ export function standingMachineRules(view: FleetView, demand: VirtualMachineDema
     {
       name: 'capacity-known',
       check: (host) =>
-        view.capacityKnown(host) ? null : 'node has not said how much CPU and memory it has',
+        view.capacityKnown(host) ? null : 'node has not reported its CPU and memory capacity',
     },
     { name: 'hypervisor', check: (host) => whyNoHypervisor(view, host) },
     ...processorRules(view, compute),
@@ -33,7 +33,7 @@ const EMULATION_LABEL = 'machine.keelson.io/emulation'
 function whyNoHypervisor({ facts, nodes }: FleetView, host: number): string | null {
   if (facts(host).kvm) return null
   const { meta, status } = nodes[host] ?? {}
-  if (!status?.capabilities.includes('machine')) return 'node cannot run machines (no KVM)'
+  if (!status?.capabilities.includes('machine')) return 'node cannot run VMs (no KVM)'
   if (meta?.labels[EMULATION_LABEL] === 'true') return null
   return `node has no KVM, and emulates guests only with the label ${EMULATION_LABEL}=true`
 }
@@ -81,7 +81,7 @@ function extraRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): 
   if (tpm)
     found.push({
       name: 'tpm',
-      check: (host) => (view.facts(host).tpm ? null : 'node does not say that it has a TPM'),
+      check: (host) => (view.facts(host).tpm ? null : 'node does not report a TPM'),
     })
   if (confidentialMode !== undefined) {
     const flag = CONFIDENTIAL_FLAGS[confidentialMode]
@@ -90,7 +90,7 @@ function extraRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): 
       check: (host) =>
         view.facts(host).cpuFlags?.has(flag)
           ? null
-          : `node does not say that it has ${confidentialMode} (CPU feature ${flag})`,
+          : `node does not report ${confidentialMode} support (CPU feature ${flag})`,
     })
   }
   return found
@@ -141,7 +141,10 @@ function reachRule({ fleet, nodes, state }: FleetView, name: string): Rule | und
       if (!profile) return `node cannot reach volume "${name}" (no DRBD)`
       if (profile.quorum && !near) return null
       const { moduleVersion } = near ? replicationOf(state.nodes.get(replicas[0]!.node))! : profile
-      return `volume "${name}" is only on ${[...with_].join(', ')}, and DRBD ${moduleVersion} reaches no others`
+      return (
+        `volume "${name}" is only on ${[...with_].join(', ')}, and DRBD ${moduleVersion} does ` +
+        'not support diskless clients'
+      )
     },
   }
 }
