@@ -1,6 +1,8 @@
 /** Lists of the console as people use them: filter, keys, and actions that are tried first. */
+import { execFile } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { promisify } from 'node:util'
 import type { Browser, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { linkFor, newVisitor, startBrowser } from './browser.ts'
@@ -144,4 +146,21 @@ describe('an action', () => {
     await dialog().getByRole('link', { name: 'Show it' }).click()
     await page.getByRole('heading', { name: 'fresh' }).waitFor()
   })
+})
+
+it('make demo-data adds its examples once, and cluster status counts them', async () => {
+  const addExamples = () =>
+    promisify(execFile)('make', ['demo-data', `DATA=${dirname(demo.config)}`])
+  const counts = async () => JSON.parse(await demo.keelson('cluster status -o json')).status.counts
+  expect(await counts()).toMatchObject({ vms: '7', networks: '2', tenants: '3' })
+  await addExamples()
+  expect((await addExamples()).stdout).not.toMatch(/ (created|changed|updated)/)
+  expect(await counts()).toMatchObject({
+    vms: '12',
+    'vms.running': '12',
+    networks: '4',
+    tenants: '5',
+  })
+  await open('volumes?q=shop')
+  await row('shop-db-root').waitFor()
 })

@@ -127,9 +127,14 @@ function counts(state: StateView): Record<string, number> {
     pools: state.pools.size,
     volumes: state.volumes.size,
     snapshots: state.snapshots.size,
+    vms: state.virtualMachines.size,
+    networks: state.table('network').size,
+    tenants: state.table('tenant').size,
   }
   for (const kind of ['nodes', 'pools', 'volumes', 'snapshots'] as const)
     for (const [phase, count] of countByPhase(state[kind]))
       result[`${kind}.${phase.toLowerCase()}`] = count
+  for (const [phase, count] of countByPhase(state.virtualMachines))
+    result[`vms.${phase.toLowerCase()}`] = count
   return result
 }
