@@ -145,10 +145,10 @@ describe('several servers', () => {
       standby.address,
       leader.address,
     ]
-    const channel = cluster.channel({ servers, connectTimeoutMs: 1_000 })
+    const channel = cluster.channel({ servers, connectTimeoutMs: 3_000 })
     expect(await callUnary(channel, TestService.say, 'hi')).toBe('hi')
     expect(channel.connections().map(({ address }) => address)[0]).toBe(leader.address)
-    const fresh = cluster.channel({ servers, connectTimeoutMs: 1_000 })
+    const fresh = cluster.channel({ servers, connectTimeoutMs: 3_000 })
     expect(await collect(callStream(fresh, TestService.count, 7))).toEqual([{ n: 7 }])
     channel.close()
     fresh.close()

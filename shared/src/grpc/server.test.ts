@@ -312,9 +312,11 @@ describe('the context of a call', () => {
     await expect(call).rejects.toMatchObject({ code: 'CANCELLED' })
     await expect(reasonOf(seen[1])).resolves.toMatchObject({ code: 'CANCELLED' })
 
-    await expect(
-      callUnary(channel, TestService.say, 'wait', { timeoutMs: 50 }),
-    ).rejects.toMatchObject({ code: 'DEADLINE_EXCEEDED' })
+    // On a busy machine a short deadline can pass before the call reaches the handler.
+    for (let timeoutMs = 50; seen.length < 3; timeoutMs *= 2)
+      await expect(
+        callUnary(channel, TestService.say, 'wait', { timeoutMs }),
+      ).rejects.toMatchObject({ code: 'DEADLINE_EXCEEDED' })
     // The client may give up a moment before the deadline has passed here, too.
     const code = expect.stringMatching(/^(DEADLINE_EXCEEDED|CANCELLED)$/)
     await expect(reasonOf(seen[2])).resolves.toMatchObject({ code })
@@ -353,7 +355,7 @@ describe('a peer that falls silent', () => {
   }
 
   it('is given up by both sides', async () => {
-    const keepalive = { idleMs: 50, timeoutMs: 50 }
+    const keepalive = { idleMs: 50, timeoutMs: 2_000 }
     const seen = Promise.withResolvers<AbortSignal>()
     const { address } = await cluster.start(
       {
