@@ -6,11 +6,20 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { acquireFileLock } from './file-lock.ts'
 import { createLocalRunner } from './local.ts'
 
-/** Resolves once some process sleeps in the kernel for the lock on `path`. */
+/**
+ * Resolves once a child of this process sleeps in flock with `path` open. In a container,
+ * /proc/locks would not tell: it hides a lock, and its waiters, after the locking process exits.
+ */
 async function waitForWaiter(path: string): Promise<void> {
   const { ino } = await stat(path)
-  const waiting = new RegExp(`-> FLOCK .*:${ino} `)
-  while (!waiting.test(await readFile('/proc/locks', 'utf8'))) await delay(10)
+  const isWaiting = async (pid: string) =>
+    (await readFile(`/proc/${pid}/stat`, 'utf8')).includes('(flock) S') &&
+    (await stat(`/proc/${pid}/fd/3`)).ino === ino
+  for (;;) {
+    const children = await readFile(`/proc/self/task/${process.pid}/children`, 'utf8')
+    for (const pid of children.split(' ')) if (await isWaiting(pid).catch(() => false)) return
+    await delay(10)
+  }
 }
 
 const room = new URL('./index.ts', import.meta.url).pathname
@@ -39,7 +48,7 @@ describe('acquireFileLock', () => {
   })
   it('waits for the holder to let go', async () => {
     const first = await acquireFileLock(path)
-    const second = acquireFileLock(path, { waitMs: 20_000 })
+    const second = acquireFileLock(path, { waitMs: 300_000 })
     await waitForWaiter(path)
     await first.release()
     await (await second).release()
@@ -47,7 +56,7 @@ describe('acquireFileLock', () => {
   it('stops waiting when aborted', async () => {
     const lock = await acquireFileLock(path)
     const abort = new AbortController()
-    const waiting = acquireFileLock(path, { waitMs: 20_000, signal: abort.signal })
+    const waiting = acquireFileLock(path, { waitMs: 300_000, signal: abort.signal })
     await waitForWaiter(path)
     abort.abort(new Error('enough'))
     await expect(waiting).rejects.toThrow('enough')
@@ -55,7 +64,7 @@ describe('acquireFileLock', () => {
   })
   it('does not count a lock on a file that was replaced meanwhile', async () => {
     const first = await acquireFileLock(path)
-    const waiting = acquireFileLock(path, { waitMs: 20_000 })
+    const waiting = acquireFileLock(path, { waitMs: 300_000 })
     await waitForWaiter(path)
     await rename(path, `${path}.moved`)
     await first.release()
