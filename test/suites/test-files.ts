@@ -18,7 +18,7 @@ const RULES = [
   { part: 'kubernetes', path: /^test\/kubernetes\//, fixture: /\bkubernetesProgram\(/ },
   {
     part: 'guests',
-    path: /^test\/machines\//,
+    path: /^test\/machines\/|^agent\/src\/machines\/virsh\./,
     fixture: /\b(createTestHost|createLibvirtHost|createTwoHosts|makeGuestImage)\(/,
   },
   {
