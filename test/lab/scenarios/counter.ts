@@ -7,6 +7,7 @@ import { askerOf } from '../../machines/life.ts'
 import { type LabCluster, startLabCluster } from '../cluster.ts'
 import { WAIT_MS } from '../guest-shell.ts'
 import type { Lab, LabHost, LabOptions } from '../index.ts'
+import { PATIENT } from './storage-cluster.ts'
 
 /** A node reserves 1 GiB and one processor for itself. */
 export const VM_NODES: LabOptions = {
@@ -35,12 +36,15 @@ export function startVmCluster(lab: Lab): Promise<LabCluster> {
 export async function createCounterVolume({ lab, run }: LabCluster): Promise<void> {
   const ask = askerOf(run)
   for (const { disk, name } of lab.hosts) {
-    await ask(`pool create main --node ${name} --kind LVM_THIN --disks ${disk('d1')} --timeout 5m`)
+    // A slow node may time out while it examines the disk, which then counts as not empty.
+    const disks = `--disks ${disk('d1')} --wipe --yes`
+    await ask(`pool create main --node ${name} --kind LVM_THIN ${disks} --timeout 5m`)
     const runsVms = async (): Promise<boolean> =>
       (await ask(`node show ${name}`)).node.status.capabilities.includes('machine')
     await vi.waitUntil(runsVms, { timeout: WAIT_MS, interval: 3_000 })
   }
-  await ask(`volume create root --size 16MiB --replicas ${lab.hosts.length} --timeout 5m`)
+  await ask(`class create patient --replicas ${lab.hosts.length} ${PATIENT}`)
+  await ask('volume create root --size 16MiB --class patient --timeout 5m')
   const isReplicated = lab.hosts.length > 1
   if (isReplicated) await ask('volume attach root --node n1 --timeout 5m')
   const write = `dd of=${DEVICE} bs=64K iflag=fullblock conv=sync,fsync`

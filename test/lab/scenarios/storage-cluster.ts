@@ -6,7 +6,7 @@ import { isolate, rejoin } from './partitions.ts'
 import { diskfulNodes, isEqual } from './replicas.ts'
 
 /** An emulated node on a busy machine can take more than DRBD's default 0.5 s to answer a ping. */
-const PATIENT = '--drbd-option net.ping-timeout=40'
+export const PATIENT = '--drbd-option net.ping-timeout=40'
 
 /** The cluster ends with its scope, and the lab with it. */
 export interface StorageCluster extends AsyncDisposable {
