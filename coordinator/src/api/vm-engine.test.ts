@@ -1,5 +1,6 @@
 import { beforeEach, expect, it } from 'vitest'
 import { untoldOf } from '../kinds/index.ts'
+import { RECORD_FORMS } from '../state/index.ts'
 import { replicatingHello } from '../testing/index.ts'
 import { type Cluster, startCluster } from './tenancy/fixture.ts'
 
@@ -76,4 +77,13 @@ it('a VMInstance is for KubeVirt whatever the setting, and gets no firmware disk
   expect(goesToAgent('web')).toBe(false)
   expect(cluster.state.volumes.size).toBe(0)
   await reportRunning('web', 'KubeVirt')
+})
+
+it('the setting cannot be stored while a coordinator of 0.2.0 may lead, but the report can', async () => {
+  const encode = () =>
+    RECORD_FORMS.encode({ kind: 'cluster', value: cluster.state.cluster.get('info') }, 13)
+  await cluster.ask('ReportKubeVirt', { installed: true })
+  expect(encode).not.toThrow()
+  await cluster.ask('SetVmEngine', { setting: 'libvirt' })
+  expect(encode).toThrow('VM engine setting')
 })

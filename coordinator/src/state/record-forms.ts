@@ -265,6 +265,17 @@ const CHANGES: readonly FormChange[] = [
       return value
     },
   },
+  {
+    kinds: ['cluster', 'tenant'],
+    upgrade: (value) => value,
+    // An older coordinator would choose the engine by tokens, and drop the ceiling in an update.
+    downgrade(value, kind) {
+      if (kind === 'cluster' && (value as ClusterInfo).vmEngine) throw notYet('VM engine setting')
+      if (kind === 'tenant' && (value as RecordTypes['tenant']).spec.maxPriority !== undefined)
+        throw notYet('tenant with a priority ceiling')
+      return value
+    },
+  },
 ]
 
 /** Every kind that this version knows. */
