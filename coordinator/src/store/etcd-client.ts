@@ -244,7 +244,9 @@ function explain(
   if (code === 'RESOURCE_EXHAUSTED' && FULL.test(message))
     return new KeelsonError(code, 'etcd has reached its space quota and rejects writes', {
       cause: error,
-      details: ['compact, defragment, disarm: docs/how-to/cluster/high-availability.md#no-space'],
+      details: [
+        'compact, defragment, disarm: docs/how-to/cluster/high-availability.md#free-space-in-etcd',
+      ],
     })
   // The end of a connection does not say whose certificate it was for.
   if (certificate !== undefined && (isPassing(error) || code === 'UNAUTHENTICATED'))
