@@ -61,7 +61,9 @@ it('do not stand for election when a newer version has written the records', asy
   const store = ['--store', `etcd://${etcd.endpoint}/newer`]
   const { code, stderr } = await execute('keelson-coordinator', [...args, ...store], {})
   expect(code).toBe(6)
-  expect(stderr).toMatch(/^error: record cluster\/info has form 99, this version reads up to \d+$/m)
+  expect(stderr).toMatch(
+    /^error: record cluster\/info has schema version 99, but this release reads up to \d+$/m,
+  )
 })
 
 it('show what they last knew when none of them can lead, to those who ask for it', async () => {

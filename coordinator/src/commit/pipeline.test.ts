@@ -344,7 +344,7 @@ describe('loading the state', () => {
   const damaged: [name: string, key: string, text: string, message: string][] = [
     ['a key without a kind', 'zebra', '{"v":1,"r":{}}', 'store key "zebra" is not <kind>/<id>'],
     ['text that is not JSON', 'class/a', '{"v":1', 'record class/a is not readable'],
-    ['a text without a form', 'class/a', '{"r":{}}', 'record class/a has no form'],
+    ['a text without a form', 'class/a', '{"r":{}}', 'record class/a lacks a schema'],
   ]
   it.each(damaged)('refuses %s', async (_name, key, value, message) => {
     const store = openMemoryStore(createMemoryDisk())

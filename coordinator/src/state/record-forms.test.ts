@@ -12,14 +12,14 @@ describe('texts', () => {
   const unreadable: [name: string, text: string, code: string, message: string][] = [
     ['half a text', '{"v":1,"r":{"gen', 'DATA_LOSS', 'record generation/n1 is not readable'],
     ['no text', '', 'DATA_LOSS', 'record generation/n1 is not readable'],
-    ['no record', '{"v":1}', 'DATA_LOSS', 'record generation/n1 has no form'],
-    ['no form', '{"r":{}}', 'DATA_LOSS', 'record generation/n1 has no form'],
-    ['a list', '[]', 'DATA_LOSS', 'record generation/n1 has no form'],
+    ['no record', '{"v":1}', 'DATA_LOSS', 'record generation/n1 lacks a schema'],
+    ['no form', '{"r":{}}', 'DATA_LOSS', 'record generation/n1 lacks a schema'],
+    ['a list', '[]', 'DATA_LOSS', 'record generation/n1 lacks a schema'],
     [
       'a newer form',
       `{"v":${RECORD_FORMS.newest + 1},"r":{}}`,
       'FAILED_PRECONDITION',
-      `has form ${RECORD_FORMS.newest + 1}, this version reads up to`,
+      `has schema version ${RECORD_FORMS.newest + 1}, but this release reads up to`,
     ],
   ]
   it.each(unreadable)('with %s are refused by name', (_name, text, code, message) => {
@@ -33,7 +33,7 @@ it('a token of a role that older versions do not know waits for all coordinators
   const token = (role: string, form: number) =>
     RECORD_FORMS.encode({ kind: 'userToken', value: { role } }, form)
   expect(() => token('kubernetes', 2)).toThrow(
-    'there is no token of the role kubernetes before every coordinator can read one',
+    'no token of the role kubernetes can be stored until all coordinators are upgraded',
   )
   expect(token('kubernetes', 3)).toBe('{"v":3,"r":{"role":"kubernetes"}}')
   expect(token('viewer', 2)).toBe('{"v":2,"r":{"role":"viewer"}}')
@@ -43,7 +43,7 @@ it('a token of one tenant waits for all coordinators: older ones take it for an 
   const token = (form: number, limit: object) =>
     RECORD_FORMS.encode({ kind: 'userToken', value: { role: 'admin', ...limit } }, form)
   expect(() => token(3, { tenant: 'shop' })).toThrow(
-    'there is no token of tenant "shop" before every coordinator can read one',
+    'no token of tenant "shop" can be stored until all coordinators are upgraded',
   )
   expect(token(4, { tenant: 'shop' })).toBe('{"v":4,"r":{"role":"admin","tenant":"shop"}}')
   expect(token(3, {})).toBe('{"v":3,"r":{"role":"admin"}}')
@@ -53,7 +53,7 @@ it('a machine is taken to another host once all coordinators know such operation
   const operation = (kind: string, form: number) =>
     RECORD_FORMS.encode({ kind: 'operation', value: { kind } }, form)
   expect(() => operation('VirtualMachineMove', 4)).toThrow(
-    'there is no operation of the kind VirtualMachineMove before every coordinator can read one',
+    'no operation of the kind VirtualMachineMove can be stored until all coordinators are upgraded',
   )
   expect(operation('VirtualMachineMove', 5)).toBe('{"v":5,"r":{"kind":"VirtualMachineMove"}}')
   expect(operation('VolumeMove', 3)).toBe('{"v":3,"r":{"kind":"VolumeMove"}}')
@@ -62,7 +62,7 @@ it('a machine is taken to another host once all coordinators know such operation
 it('a bridge with bonds waits for all coordinators: older ones would have them taken away', () => {
   const bridge = (form: number, more: object) =>
     RECORD_FORMS.encode({ kind: 'ovsBridge', value: { spec: { node: 'n1', ...more } } }, form)
-  expect(() => bridge(7, { bonds: [{ name: 'bond0' }] })).toThrow('there is no bridge with bonds')
+  expect(() => bridge(7, { bonds: [{ name: 'bond0' }] })).toThrow('no bridge with bonds')
   expect(bridge(8, { mtuBytes: 9_000 })).toBe('{"v":8,"r":{"spec":{"node":"n1","mtuBytes":9000}}}')
   expect(bridge(7, {})).toBe('{"v":7,"r":{"spec":{"node":"n1"}}}')
 })
@@ -114,7 +114,7 @@ describe('kinds that older versions do not know', () => {
 
   it('are not written before all coordinators do', () => {
     expect(() => forms.encode({ kind: 'settings', value }, 1)).toThrow(
-      'there is no settings before every coordinator can read one',
+      'no settings can be stored until all coordinators are upgraded',
     )
     expect(forms.encode({ kind: 'settings', value }, 2)).toBe('{"v":2,"r":{}}')
     expect(forms.encode({ kind: 'settings', value }, 3)).toBe('{"v":3,"r":{"in":{}}}')

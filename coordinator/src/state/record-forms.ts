@@ -106,11 +106,11 @@ export function createRecordForms(changes: readonly FormChange[]): RecordForms {
         kind === 'inventory' ? parseSection(id, text) : JSON.parse(text),
       )
       if (typeof v !== 'number' || typeof r !== 'object')
-        throw new KeelsonError('DATA_LOSS', `record ${key} has no form, or nothing else`)
+        throw new KeelsonError('DATA_LOSS', `record ${key} lacks a schema version or content`)
       if (v > newest)
         throw new KeelsonError(
           'FAILED_PRECONDITION',
-          `record ${key} has form ${v}, this version reads up to ${newest}`,
+          `record ${key} has schema version ${v}, but this release reads up to ${newest}`,
           NEWER_RECORDS,
         )
       return concerning(kind, v, newest).reduce<unknown>(
@@ -204,7 +204,7 @@ const CHANGES: readonly FormChange[] = [
     downgrade(value) {
       const { accessVlans, bonds, mtuBytes, trial } = (value as Bridge).spec
       if (accessVlans ?? bonds ?? mtuBytes ?? trial)
-        throw notYet('bridge with bonds, VLANs, packet size or trial')
+        throw notYet('bridge with bonds, VLANs, an MTU or trial mode')
       return value
     },
   },
@@ -215,11 +215,11 @@ const CHANGES: readonly FormChange[] = [
     // Who does not know them would take them away, and promise links twice.
     downgrade(value) {
       const { domain, interfaces, metadata, peers, quota } = (value as Networked).spec
-      if (quota?.outsideAddresses !== undefined) throw notYet('quota of addresses outside')
-      if (domain ?? metadata) throw notYet('network with names or metadata')
+      if (quota?.outsideAddresses !== undefined) throw notYet('quota for external addresses')
+      if (domain ?? metadata) throw notYet('network with DNS or the metadata service')
       if (peers !== undefined) throw notYet('router with peers')
       if (interfaces?.some((one) => one.reservedBitsPerSecond !== undefined))
-        throw notYet('machine with a part of the links of its host')
+        throw notYet('VM with a bandwidth reservation')
       return value
     },
   },
@@ -230,9 +230,9 @@ const CHANGES: readonly FormChange[] = [
     // Who does not know them would make empty volumes, and start guests that let nobody in.
     downgrade(value) {
       const { cloudInit, compute, image } = (value as Imaged).spec
-      if (compute?.firmware !== undefined) throw notYet('machine with UEFI')
-      if (cloudInit !== undefined) throw notYet('machine that cloud-init is told of')
-      if (image !== undefined) throw notYet('volume that begins with an image')
+      if (compute?.firmware !== undefined) throw notYet('VM with UEFI')
+      if (cloudInit !== undefined) throw notYet('VM with cloud-init data')
+      if (image !== undefined) throw notYet('volume created from an image')
       return value
     },
   },
@@ -246,8 +246,8 @@ const CHANGES: readonly FormChange[] = [
         return value
       }
       const { spec, status } = value as VirtualMachine
-      if (status.poweredOn) throw notYet('machine that is started by hand')
-      if (spec.disks.some(({ bus }) => bus === 'Firmware')) throw notYet('machine with a TPM')
+      if (status.poweredOn) throw notYet('VM that is started manually')
+      if (spec.disks.some(({ bus }) => bus === 'Firmware')) throw notYet('VM with a TPM')
       return value
     },
   },
@@ -306,11 +306,11 @@ export function parseRecordKey(key: string): { readonly kind: RecordKind; readon
 function notYet(what: string): KeelsonError {
   return new KeelsonError(
     'FAILED_PRECONDITION',
-    `there is no ${what} before every coordinator can read one`,
+    `no ${what} can be stored until all coordinators are upgraded`,
     {
       details: [
         'keelson cluster status shows their versions: upgrade those that are behind',
-        'a minute after the last one this works',
+        'try again a minute after the last upgrade',
       ],
     },
   )
