@@ -11,8 +11,9 @@ const written = [...readPages()].filter(([, text]) => !text.startsWith(GENERATED
 function commandsOf(text: string): string[][] {
   const lines = codeBlocks(text).flatMap((block) => block.replaceAll('\\\n', '').split('\n'))
   return [...lines, ...codeSpans(text)].flatMap((line) => {
-    const command = /^ *(?:\$ )?(?:\.+\/)?keelson ([a-z].*?)(?: [|>#&]|;|$)/.exec(line)?.[1]
-    const words = command?.replace(/\$\(.*?\)/g, 'x').match(/'[^']*'|"[^"]*"|\S+/g)
+    const expanded = line.replace(/\$\(.*?\)/g, 'x')
+    const command = /^ *(?:\$ )?(?:\.+\/)?keelson ([a-z].*?)(?: [|>#&]|;|$)/.exec(expanded)?.[1]
+    const words = command?.match(/'[^']*'|"[^"]*"|\S+/g)
     return words ? [words.map((word) => word.replace(/^['"]|['"]$/g, ''))] : []
   })
 }
@@ -31,7 +32,8 @@ async function usageErrorOf(words: readonly string[]): Promise<string | undefine
     })
     return undefined
   } catch (error) {
-    const isOnlyNamed = words.length <= 2 && /required/.test(String(error))
+    const isOnlyNamed =
+      !words.some((word) => word.startsWith('-')) && /required/.test(String(error))
     return error === accepted || isOnlyNamed ? undefined : String(error)
   }
 }

@@ -1,9 +1,9 @@
-/** Runs the commands of the README, the first tutorial and the Python example as they are written. */
+/** Runs the commands of the README, the first tutorial and the Python example verbatim. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { type LocalCluster, startLocalCluster } from './local-cluster.ts'
 import { codeBlocks, readText } from './markdown.ts'
 
-/** Words of sample output that are the same in every run: titles, phases, reasons, replica counts. */
+/** Words that are the same in every run: column titles, phases, reasons, replica counts. */
 const STABLE_WORD = /^([A-Z]+|Online|Ready|Degraded|Volume\w+|\d\/\d)$/
 
 /** Runs one "$ command" with its sample output, and compares the real output with the sample. */
