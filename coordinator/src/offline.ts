@@ -1,9 +1,11 @@
 /** What is done to a cluster's store while no coordinator runs: it is restored, or moved. */
+
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { type DataDirectory, openDataDirectory, type StoreOrder } from './config/index.ts'
+import { markRestored } from './kinds/recovery/index.ts'
 import { RECORD_FORMS, recordKey } from './state/index.ts'
 import {
   checkRestored,
@@ -11,6 +13,7 @@ import {
   type EtcdOptions,
   findLeader,
   openLmdbStore,
+  type RestoreOptions,
   restoreBackup,
   retire,
   type Store,
@@ -38,11 +41,19 @@ export async function restore(
   })
   const data = await openDataDirectory(dataDirectory)
   try {
-    if (etcd) await withEtcd(etcd, (store) => intoEtcd(file, store, data, tell))
-    else await intoDirectory(file, data, tell)
+    if (etcd) await withEtcd(etcd, (store) => intoEtcd(file, store, data, tell, asRestored))
+    else await intoDirectory(file, data, tell, asRestored)
   } finally {
     await data.close()
   }
+}
+
+/** The text of a record with the marks that begin a recovery, in the schema version that it has. */
+export function asRestored(key: string, text: string): string {
+  const [kind] = key.split('/')
+  if (kind !== 'node' && kind !== 'virtualMachine') return text
+  const stored = JSON.parse(text)
+  return JSON.stringify({ ...stored, r: markRestored(kind, stored.r) })
 }
 
 /**
@@ -93,13 +104,18 @@ const isUsable = (store: Store) =>
     },
   )
 
-async function intoDirectory(file: string, data: DataDirectory, tell: Tell): Promise<void> {
+async function intoDirectory(
+  file: string,
+  data: DataDirectory,
+  tell: Tell,
+  edit?: RestoreOptions['edit'],
+): Promise<void> {
   const aside = await data.setStoreAside(Date.now())
   // Told first: whoever sees the rest fail has to know where it is.
   if (aside) tell(`the previous store is kept at ${aside}`)
   const store = await openLmdbStore({ directory: data.storePath })
   try {
-    const info = await restoreBackup(file, store)
+    const info = await restoreBackup(file, store, { edit })
     tell(`restored ${info.records} records of revision ${info.clusterRevision}`)
   } finally {
     // The thread of an open store would keep the process alive.
@@ -107,7 +123,13 @@ async function intoDirectory(file: string, data: DataDirectory, tell: Tell): Pro
   }
 }
 
-async function intoEtcd(file: string, store: Store, data: DataDirectory, tell: Tell) {
+async function intoEtcd(
+  file: string,
+  store: Store,
+  data: DataDirectory,
+  tell: Tell,
+  edit?: RestoreOptions['edit'],
+) {
   const { keys } = await store.status()
   const time = new Date().toISOString().replaceAll(':', '')
   const aside = join(data.path, `before-restore-${time}.backup`)
@@ -115,7 +137,7 @@ async function intoEtcd(file: string, store: Store, data: DataDirectory, tell: T
     await writeBackup(store, aside, systemClock)
     tell(`the previous store is kept at ${aside}`)
   }
-  const info = await restoreBackup(file, store, { replace: true })
+  const info = await restoreBackup(file, store, { replace: true, edit })
   tell(`restored ${info.records} records of revision ${info.clusterRevision}`)
 }
 

@@ -12,7 +12,7 @@ import type {
   ObservedReplica,
 } from '@keelson/shared/model'
 import { type Clock, createSteadyClock, type LoopStatus, type Rng } from '@keelson/shared/runtime'
-import type { Ledger } from '../ledger/index.ts'
+import { type Ledger, summarizeStored } from '../ledger/index.ts'
 import {
   type Abilities,
   type DiskTools,
@@ -137,6 +137,7 @@ export function createAgent(parts: AgentParts): Agent {
       return { ...facts, ...own, ...(itemKinds.length > 0 && { itemKinds }) }
     },
     ledgerGeneration: () => ledger.current()?.generation ?? 0,
+    stored: () => ledger.current() && summarizeStored(ledger.current()!),
     async store(desired) {
       const teller = session?.status().sessions
       await ledger.store(desired)

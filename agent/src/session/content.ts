@@ -27,6 +27,8 @@ export interface SessionContent {
   hello(): Hello
   /** Generation of the document in the ledger; 0 for none. */
   ledgerGeneration(): number
+  /** Summary of that document for a restored coordinator; undefined if there is none. */
+  stored?(): DesiredState | undefined
   /**
    * Stores a document; it is on the disk when the promise resolves. Raises FAILED_PRECONDITION for
    * one that must not be stored; anything else means that the disk failed.

@@ -59,7 +59,19 @@ export function createOutbox(content: SessionContent, welcome: Welcome): Outbox 
     const isNews = Object.values(report).some((items) => items.length > 0)
     if (!full && !isNews && appliedGeneration === sentApplied) return []
     sentApplied = appliedGeneration
-    return [{ type: 'observed', observed: { appliedGeneration, full, ...report, observedAt: now } }]
+    const stored = full && welcome.wantsStored && content.stored?.()
+    return [
+      {
+        type: 'observed',
+        observed: {
+          appliedGeneration,
+          full,
+          ...report,
+          ...(stored && { stored }),
+          observedAt: now,
+        },
+      },
+    ]
   }
 
   return {

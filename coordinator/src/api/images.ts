@@ -1,11 +1,13 @@
 /** ImageService, and the files that it keeps for hosts. */
+
 import type { AgentServiceService, ImageServiceService } from '@keelson/shared/api'
 import { int64 } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Image } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import { desiredItems, images } from '../kinds/index.ts'
+import { imageHosts } from '../kinds/image/index.ts'
+import { images } from '../kinds/index.ts'
 import type { Uploads } from '../uploads/index.ts'
 import { admin, agent } from './access.ts'
 import { resourceHandlers } from './resource.ts'
@@ -72,9 +74,9 @@ export function imageFileHandlers({
   return {
     async readImageFile({ offsetBytes, sha256 }, context) {
       const node = agent(context)
-      const isNamed = desiredItems(current().pipeline.state, node).some(
-        ({ kind, spec }) => kind === 'image' && (spec as Image['spec']).sha256 === sha256,
-      )
+      const isNamed = imageHosts
+        .wanted(current().pipeline.state, node)
+        .some(({ kind, spec }) => kind === 'image' && (spec as Image['spec']).sha256 === sha256)
       if (!isNamed)
         throw new KeelsonError(
           'PERMISSION_DENIED',

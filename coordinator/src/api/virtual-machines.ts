@@ -30,6 +30,7 @@ import {
   updateVirtualMachineCommand,
   virtualMachines,
 } from '../kinds/index.ts'
+import { nodeOfUnmanaged } from '../state/index.ts'
 import { changing } from './changing.ts'
 import { left, resourceHandlers, shown } from './resource.ts'
 import type { CurrentTerm, Term } from './term.ts'
@@ -93,6 +94,12 @@ export function virtualMachineHandlers(
     async deleteVirtualMachine(request, context) {
       const { actor, term } = changing(current, context)
       const { name } = request
+      const { nodes, virtualMachines: managed } = term.pipeline.state
+      if (request.force && !managed.has(name) && nodeOfUnmanaged(nodes, name)) {
+        const fields = { uid: name, dryRun: request.dryRun }
+        await term.pipeline.submit(term.admission.plain('DeleteUnmanagedVm', actor, fields))
+        return { virtualMachine: undefined, deletedVolumes: [] }
+      }
       const { meta, ...before } = findMachine(term.pipeline.state, name)
       const command = term.admission.plain('DeleteVirtualMachine', actor, request)
       const { outcome, record } = await term.pipeline.submit(command)

@@ -8,7 +8,7 @@
  * transaction, what was decided after it stood on sand: the pipeline fails as a whole, answers
  * everybody, and takes nothing more. Whoever runs it loads the state anew and starts another.
  */
-import { assert, type ErrorOptions, KeelsonError } from '@keelson/shared/errors'
+import { AssertionError, assert, type ErrorOptions, KeelsonError } from '@keelson/shared/errors'
 import {
   type Command,
   type Decision,
@@ -158,6 +158,9 @@ export function createPipeline(options: PipelineOptions): Pipeline {
       } catch (error) {
         // What it was refused for may not be durable yet.
         await settled()
+        // A decision changes nothing, so its failed assertion need not end the process.
+        if (error instanceof AssertionError && !options.checked)
+          throw new Error(`${command.type} failed`, { cause: error })
         throw error
       }
       const { writes, outcome } = decision

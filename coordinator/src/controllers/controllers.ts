@@ -22,6 +22,7 @@
  *   history         events, operations removes the oldest
  *   record-forms    coordinators       the form of stored records, once all know a newer one
  *   readings        hosts, pools, volumes, machines   files of readings, nothing in the store
+ *   recovery        nodes, machines    machines (ends their hold after a restore)
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
@@ -40,6 +41,7 @@ import { operationKeeper } from './operations.ts'
 import { keepReadings, type ReadingKeeperParts } from './readings.ts'
 import { advanceRebalances } from './rebalance.ts'
 import { createFormKeeper, type RecordFormParts } from './record-forms.ts'
+import { releaseVms } from './recovery.ts'
 import { createResyncKeeper, type ResyncKeeper } from './resyncs.ts'
 import { type StandbyParts, standbyKeeper } from './standbys.ts'
 import { countUse, isNobodys, makeTenants } from './tenants.ts'
@@ -176,6 +178,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     start('history', 10_000, (parts) => (signal) => pruneHistory(parts, signal)),
     start('record-forms', RECORD_FORMS_PERIOD_MS, createFormKeeper),
     start('readings', READINGS_PERIOD_MS, (parts) => () => keepReadings(parts)),
+    start('recovery', 2_000, (parts) => () => releaseVms(parts)),
   ]
   const onHosts = createThrottle(clock, HOSTS_MS, () => {
     for (const loop of [carriers, standbys, hardware, volumePhase, healing, machineState])

@@ -5,7 +5,7 @@
  */
 
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import type { AgentMessage, CoordinatorMessage, Hello } from '@keelson/shared/model'
+import type { AgentMessage, CoordinatorMessage, Hello, ObservedState } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Presence } from '../kinds/index.ts'
 import { createReadingLog, type ReadingLog } from '../readings/index.ts'
@@ -16,6 +16,7 @@ import { createDoor, type DoorOptions } from './door.ts'
 import type { SyncFault } from './faults.ts'
 import { createQuestions } from './questions.ts'
 import { continueReadings } from './rates.ts'
+import { awaitsReport, recoverNode } from './recovery.ts'
 import { recordInventory, recordObserved } from './reports.ts'
 import { createScreens } from './screens.ts'
 import { type AgentLink, endSession, type Session, send } from './session.ts'
@@ -118,7 +119,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
         // What was carried out was stored.
         session.ledgerGeneration = Math.max(session.ledgerGeneration, session.appliedGeneration)
         documents.catchUp(session)
-        return recordObserved(pipeline, admission, session, message.observed)
+        return recordReport(options, session, message.observed)
     }
   }
 
@@ -155,6 +156,17 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
       endAll(sessions, error, options.onError)
     },
   }
+}
+
+async function recordReport(
+  options: DispatcherOptions,
+  session: Session,
+  observed: ObservedState,
+): Promise<void> {
+  const { admission, pipeline } = options
+  if (observed.full && awaitsReport(pipeline.state, session.link.node))
+    await recoverNode(options, session, observed)
+  await recordObserved(pipeline, admission, session, observed)
 }
 
 function noteHeartbeat(
@@ -214,7 +226,11 @@ function welcomeTo(
     inventoryHashes[meta.name] = meta.sha256
   }
   const clusterId = state.cluster.get('info')?.clusterId ?? ''
-  return { type: 'welcome', welcome: { clusterId, heartbeatIntervalMs, inventoryHashes } }
+  const recovery = awaitsReport(state, node) && { wantsStored: true }
+  return {
+    type: 'welcome',
+    welcome: { clusterId, heartbeatIntervalMs, inventoryHashes, ...recovery },
+  }
 }
 
 /** A session that begins with hello. */

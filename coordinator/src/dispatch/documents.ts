@@ -11,6 +11,7 @@ import type { Change, Pipeline } from '../commit/index.ts'
 import { createDocumentKeeper, type DocumentKeeper } from './document-keeper.ts'
 import { type SyncFault, syncFault } from './faults.ts'
 import { createPacer } from './pacer.ts'
+import { isWithheld } from './recovery.ts'
 import { endSession, type Session, send } from './session.ts'
 
 /** Documents out. */
@@ -84,6 +85,8 @@ export function createDocuments(
     session.timer = undefined
     // What is remembered is that of the newest session.
     if (session.over || sessions.get(session.link.node) !== session) return
+    // Each heartbeat tries again.
+    if (isWithheld(state, session, clock.now())) return
     const next = build(keeper, session, checked)
     if (!next) return
     const { message, sent } = next

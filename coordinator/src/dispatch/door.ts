@@ -1,10 +1,12 @@
 /** Who may speak for a host: its hello is recorded, and a clone with its identity is kept out. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Hello } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, replicatesOtherwise } from '../kinds/index.ts'
 import { peersOf } from '../state/index.ts'
+import { detectRollback } from './recovery.ts'
 import { chunks } from './reports.ts'
 import { type AgentLink, endSession, newSession, type Session } from './session.ts'
 
@@ -49,6 +51,8 @@ export function createDoor(options: DoorOptions, sessions: Map<string, Session>)
         `the certificate was issued to node "${node}" and is not valid for "${hello.node}"`,
       )
     const before = state.nodes.get(node)
+    const marks = detectRollback(options, hello, sessions)
+    if (marks.length > 0) await Promise.all(marks)
     await submit(admission.plain('RecordHello', `node/${node}`, { hello, address }))
     if (before && replicatesOtherwise(before, hello)) await tellPeers(options, node)
   }

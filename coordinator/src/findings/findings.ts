@@ -20,6 +20,7 @@ import { type Case, createFinder, type Found } from './cases.ts'
 import { casesInHardware } from './hardware.ts'
 import { invalidRecords } from './invalid-records.ts'
 import { networkTroubles } from './networks.ts'
+import { recoveryTroubles } from './recovery.ts'
 import { syncTrouble } from './sync.ts'
 import { type Trouble, withCases } from './trouble.ts'
 
@@ -72,6 +73,7 @@ export function findingsOf(state: StateView, around: Surroundings): readonly Fin
     ...networkTroubles(state),
     ...clusterTroubles(state, around),
     ...tenantTroubles(state),
+    ...recoveryTroubles(state),
     invalidRecords(state),
     syncTrouble(around.syncFaults ?? []),
   ]

@@ -1,4 +1,5 @@
 /** Stored records that this release would refuse. */
+import { isWithin, type ObjectMeta } from '@keelson/shared/model'
 import { KINDS, VALIDATED_KINDS, whyInvalid } from '../kinds/index.ts'
 import type { RecordKind, StateView } from '../state/index.ts'
 import type { Case } from './cases.ts'
@@ -25,12 +26,8 @@ function invalidOfKind(state: StateView, kind: RecordKind): readonly Case[] {
   const table = state.table(kind)
   // A tenant's view hides records that the rules need.
   if (!table.follow) return []
-  let ids = suspects.get(table)
-  if (!ids) {
-    ids = table.follow()
-    for (const id of table.sortedIds()) ids.add(id)
-    suspects.set(table, ids)
-  }
+  const ids = suspects.get(table) ?? watchSuspects(state, kind)
+  suspects.set(table, ids)
   const noun = KINDS.find(({ resource }) => resource?.kind === kind)?.resource?.noun ?? kind
   const cases: Case[] = []
   for (const id of [...ids].sort()) {
@@ -39,4 +36,17 @@ function invalidOfKind(state: StateView, kind: RecordKind): readonly Case[] {
     else cases.push({ subject: `${noun}/${id}`, message })
   }
   return cases
+}
+
+function watchSuspects(state: StateView, kind: RecordKind): Set<string> {
+  const table = state.table(kind)
+  const ids = table.follow!()
+  for (const id of table.sortedIds()) ids.add(id)
+  // New restrictions on a tenant can invalidate records that have not changed.
+  state.table('tenant').listen?.((name, before, now) => {
+    if (!before || before.meta.generation === now?.meta.generation) return
+    for (const [id, record] of table.entries())
+      if (isWithin((record as { meta?: ObjectMeta }).meta?.tenant ?? '', name)) ids.add(id)
+  })
+  return ids
 }

@@ -4,7 +4,9 @@ import type { Decision } from './common/draft.ts'
 import { decideDeleteHost, decideForgetHost } from './hosts.ts'
 import type { Decisions } from './kind.ts'
 import { decideUpdateLabels } from './labels.ts'
+import { enforceLimits } from './limits/index.ts'
 import { decideRecordObserved } from './observed.ts'
+import { refuseAllocations } from './recovery/allocations.ts'
 import { KINDS } from './registry.ts'
 import { enforceIsolation } from './tenant/isolation.ts'
 import { holdToQuotas } from './tenant/quota.ts'
@@ -42,6 +44,8 @@ export function decide(state: StateView, command: Command): Decision {
   if (command.stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine') {
     enforceIsolation(state, decision.writes)
     holdToQuotas(state, decision.writes)
+    enforceLimits(state, decision.writes)
+    refuseAllocations(state, decision.writes)
   }
   return withUsageCounted(state, command.stamp, decision)
 }

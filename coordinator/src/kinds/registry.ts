@@ -1,4 +1,5 @@
 /** Every room. A new kind is a line here. */
+
 import { app } from './app/index.ts'
 import { bridge } from './bridge/index.ts'
 import { carried } from './carried/index.ts'
@@ -14,6 +15,7 @@ import { policy } from './policy/index.ts'
 import { pool } from './pool/index.ts'
 import { profile } from './profile/index.ts'
 import { rebalance } from './rebalance/index.ts'
+import { recovery } from './recovery/index.ts'
 import { replica } from './replica/index.ts'
 import { replication } from './replication/index.ts'
 import { router } from './router/index.ts'
@@ -48,4 +50,5 @@ export const KINDS = [
   securityGroup,
   tenant,
   app,
+  recovery,
 ] as const

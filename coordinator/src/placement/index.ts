@@ -27,6 +27,7 @@ export {
   SWITCH_LABEL,
   type Thing,
   whyMtuTooLarge,
+  whyUnreachable,
 } from './rules/index.ts'
 export * from './standbys.ts'
 export { betterTieBreaker, placeTieBreaker } from './tie-breaker.ts'

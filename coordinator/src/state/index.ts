@@ -9,6 +9,7 @@ export { type NetworkIndex, type Plugged, type Port, tunnelAddressOf } from './n
 export * from './quorum.ts'
 export * from './record-forms.ts'
 export * from './records.ts'
+export * from './recovery.ts'
 export * from './replicating.ts'
 export * from './selections.ts'
 export { createTable, lowerBound, type ReadonlyTable } from './table.ts'

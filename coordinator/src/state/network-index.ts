@@ -2,6 +2,7 @@
  * What is taken in each network: numbers, addresses, and by whom. Kept step by step with machines
  * and routers, so that one more port looks at its own network only.
  */
+
 import type {
   LoadBalancer,
   Node,
@@ -10,6 +11,7 @@ import type {
   VirtualMachineInterfaceStatus,
 } from '@keelson/shared/model'
 import type { Write } from './records.ts'
+import type { NodeRecord } from './recovery.ts'
 import { type Rows, rowsOver } from './rows.ts'
 
 /** An interface of a machine in a network of ours. */
@@ -132,7 +134,12 @@ function seatsOfBalancer({ place, status }: BalancerSeat): readonly Seat[] {
   return [{ network: place, addresses: [status.address] }]
 }
 
+function seatsOfNode({ unmanagedVms = [] }: NodeRecord): readonly Seat[] {
+  return unmanagedVms.flatMap(({ ports }) => ports)
+}
+
 const SEATS = {
+  node: seatsOfNode,
   loadBalancer: seatsOfBalancer,
   router: seatsOfRouter,
   virtualMachine: seatsOfMachine,

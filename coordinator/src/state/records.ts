@@ -1,11 +1,11 @@
 /** What the store holds: a record per thing, under `<kind>/<id>`. Texts: `record-forms.ts`. */
+
 import type {
   DesiredDiskTask,
   Event,
   HardwareProfile,
   HardwareSection,
   JoinToken,
-  Node,
   Operation,
   PlacementPolicy,
   PolicyScope,
@@ -16,9 +16,9 @@ import type {
   StorageClass,
   StoragePool,
   UserToken,
-  VirtualMachine,
   Volume,
 } from '@keelson/shared/model'
+import type { NodeRecord, VmRecord } from './recovery.ts'
 
 /** The cluster's own record. */
 export interface ClusterInfo {
@@ -100,7 +100,7 @@ export interface RebalanceRecord extends Rebalance {
 export interface RecordTypes {
   readonly cluster: ClusterInfo
   readonly authority: AuthorityRecord
-  readonly node: Node
+  readonly node: NodeRecord
   readonly generation: Generation
   /** Under the name that the first release gave it. */
   readonly machine: HostKey
@@ -112,7 +112,7 @@ export interface RecordTypes {
   readonly class: StorageClass
   readonly volume: Volume
   readonly snapshot: Snapshot
-  readonly virtualMachine: VirtualMachine
+  readonly virtualMachine: VmRecord
   readonly policy: PolicyHistory
   readonly rebalance: RebalanceRecord
   readonly settings: ReplicationSettings

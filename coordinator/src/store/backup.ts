@@ -117,6 +117,13 @@ export async function verifyBackup(
   return info as BackupInfo
 }
 
+/** How a backup is restored. */
+export interface RestoreOptions {
+  readonly replace?: boolean
+  /** Returns the text to store for a record. */
+  readonly edit?: ((key: string, value: string) => string) | undefined
+}
+
 /**
  * Puts a backup's records into an empty store, after reading the whole file once to check it; with
  * `replace`, into one whose content goes. Revisions are the store's own. A store in which this was
@@ -126,7 +133,7 @@ export async function verifyBackup(
 export async function restoreBackup(
   path: string,
   store: Store,
-  { replace = false } = {},
+  { replace = false, edit }: RestoreOptions = {},
 ): Promise<BackupInfo> {
   const info = await verifyBackup(path)
   const present: string[] = []
@@ -143,14 +150,15 @@ export async function restoreBackup(
     store,
     old.map((key) => ({ type: 'delete', key })),
   )
-  await commitAll(store, recordsOf(path))
+  await commitAll(store, recordsOf(path, edit))
   await store.commit({ guards: [], operations: [{ type: 'delete', key: CLOSED_KEY }] })
   return info
 }
 
-async function* recordsOf(path: string): AsyncGenerator<Operation> {
+async function* recordsOf(path: string, edit: RestoreOptions['edit']): AsyncGenerator<Operation> {
   for await (const item of readBackup(path))
-    if (!('path' in item)) yield { type: 'put', key: item.key, value: item.value }
+    if (!('path' in item))
+      yield { type: 'put', key: item.key, value: edit?.(item.key, item.value) ?? item.value }
 }
 
 /** Commits in as few transactions as their limits allow. */

@@ -80,17 +80,20 @@ const NEW_POOL_BYTES = 8 * 2 ** 30
 const HELD_MS = 40
 
 /** What a host reports that has done all it was told: everything wanted is Ready, the rest gone. */
-export function faithfulReport(state: StateView, node: string): ObservedState {
-  const desired = deriveDesiredState(state, node)
+export function faithfulReport(
+  state: StateView,
+  node: string,
+  desired = deriveDesiredState(state, node),
+): ObservedState {
   const phase = (item: { readonly intent: 'Present' | 'Absent' }): ItemPhase =>
     item.intent === 'Present' ? 'Ready' : 'Absent'
   return reportOf({
     appliedGeneration: desired.generation,
     full: true,
     pools: desired.pools.map((pool) => {
-      const { status } = state.pools.get(`${node}/${pool.name}`)!
-      const totalBytes = status.totalBytes || NEW_POOL_BYTES
-      const freeBytes = status.freeBytes || NEW_POOL_BYTES
+      const status = state.pools.get(`${node}/${pool.name}`)?.status
+      const totalBytes = status?.totalBytes || NEW_POOL_BYTES
+      const freeBytes = status?.freeBytes || NEW_POOL_BYTES
       return observedPool(pool.uid, { phase: phase(pool), totalBytes, freeBytes })
     }),
     replicas: desired.replicas.map((replica) =>

@@ -35,7 +35,10 @@ export type CoordinatorMessage =
   | ({ readonly type: 'screen' } & ScreenQuestion)
 
 /** What a report tells of the host, list by list. */
-export type ObservedLists = Omit<ObservedState, 'appliedGeneration' | 'full' | 'observedAt'>
+export type ObservedLists = Omit<
+  ObservedState,
+  'appliedGeneration' | 'full' | 'observedAt' | 'stored'
+>
 
 /** The same with all that was observed, by uid. */
 export type ObservedItems = { readonly appliedGeneration: number } & {

@@ -1,5 +1,7 @@
 /** What a host is told of a bridge. */
+
 import type { Bridge, BridgeSpec } from '@keelson/shared/model'
+import { ownValue } from '../common/own-value.ts'
 
 /**
  * A port with nothing but a name is told as its name. All else is an object: agents that do not
@@ -8,7 +10,7 @@ import type { Bridge, BridgeSpec } from '@keelson/shared/model'
 export function toldBridge({ meta, spec }: Bridge): object {
   const { accessVlans = {}, bonds = [], datapath, mtuBytes, trial } = spec
   const settingsOf = (name: string) => ({
-    ...(accessVlans[name] !== undefined && { vlanId: accessVlans[name] }),
+    ...(ownValue(accessVlans, name) !== undefined && { vlanId: accessVlans[name] }),
     ...(mtuBytes !== undefined && { mtuBytes }),
   })
   const ports = spec.ports.map((name) => {

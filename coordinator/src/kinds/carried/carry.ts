@@ -2,6 +2,7 @@
  * Which hosts carry a thing, and how they are told. One more machine in a large network changes a
  * thousand documents, so a controller has them made, a few in each transaction.
  */
+
 import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
@@ -10,13 +11,14 @@ import { type Carried, type HostItem, hostItemId, subjectOf } from '../common/ho
 import type { HostSide, OnFault } from '../common/host-side.ts'
 import type { Sort } from '../common/sort.ts'
 import { networkSort, routerSort } from '../network/sorts.ts'
+import { withRecovery } from '../recovery/vms.ts'
 import { withLiveMoves } from '../vm/live-moves.ts'
 import { machineSort } from '../vm/on-host.ts'
 
 const SORTS: Readonly<Record<Carried['kind'], Sort>> = {
   network: networkSort,
   router: routerSort,
-  machine: withLiveMoves(machineSort),
+  machine: withRecovery(withLiveMoves(machineSort)),
 }
 
 /** A host whose document may have to say something else of a thing. */

@@ -10,12 +10,17 @@ import type { CloudInit } from '@keelson/shared/model'
 import { checkLength, refuseField } from '../common/rules.ts'
 
 const MOST_KEYS = 64
+/** Enough for 64 RSA keys of 4096 bits. */
+const MAX_KEYS_BYTES = 64 * 1024
 /** An RSA key of 16384 bits needs 2800 characters. */
 const MOST_KEY_CHARACTERS = 8_192
 
 /** INVALID_ARGUMENT with the path of the field if no guest can be told this. */
 export function checkCloudInit({ sshKeys, userData }: CloudInit, path: string): void {
   checkLength(`${path}.ssh_keys`, sshKeys, MOST_KEYS)
+  const keysBytes = Buffer.byteLength(sshKeys.join(''))
+  if (keysBytes > MAX_KEYS_BYTES)
+    refuseField(`${path}.ssh_keys`, `${keysBytes} bytes in total; the limit is ${MAX_KEYS_BYTES}`)
   // What was given instead may be a secret: it is not repeated.
   for (const [index, key] of sshKeys.entries())
     if (key.length > MOST_KEY_CHARACTERS || !isKeyLine(key))

@@ -1,26 +1,53 @@
-import { formatSize, type VirtualMachineSpec } from '@keelson/shared/model'
+/** The cloud-init data of all VMs on a node is part of its desired state, which is one message. */
+import { formatSize, type VirtualMachine, type VirtualMachineSpec } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { forbid } from '../common/refuse.ts'
 
-/** A host is told of all its machines in one message, which has twice as much room. */
-const MOST_BYTES = 2 * 2 ** 20
+const MAX_NODE_BYTES = 2 * 2 ** 20
 
-/** FAILED_PRECONDITION if a host could not be told of one more machine with so much user data. */
+const sizes = new WeakMap<object, number>()
+
+/** Bytes of user data and SSH keys, as they are sent to a node. */
+export function seedBytes({ cloudInit }: VirtualMachineSpec): number {
+  if (!cloudInit) return 0
+  const { sshKeys, userData } = cloudInit
+  if (!sizes.has(cloudInit))
+    sizes.set(
+      cloudInit,
+      Buffer.byteLength(userData) +
+        Buffer.byteLength(sshKeys.map((key) => JSON.stringify(key)).join()),
+    )
+  return sizes.get(cloudInit)!
+}
+
+/** VMs that run on the node or migrate to it. */
+export function vmsSentTo(state: StateView, node: string): readonly VirtualMachine[] {
+  return [...state.hosts.machinesOn(node)]
+    .map((name) => state.virtualMachines.get(name)!)
+    .filter(({ status }) => status.node === node || status.targetNode === node)
+}
+
+/** Whether the cloud-init data of the VM fits beside that of the node's other VMs. */
+export function hasSeedRoom(
+  state: StateView,
+  node: string,
+  name: string,
+  spec: VirtualMachineSpec,
+): boolean {
+  if (seedBytes(spec) === 0) return true
+  const others = vmsSentTo(state, node).filter(({ meta }) => meta.name !== name)
+  return others.reduce((sum, vm) => sum + seedBytes(vm.spec), seedBytes(spec)) <= MAX_NODE_BYTES
+}
+
+/** FAILED_PRECONDITION if it does not. */
 export function requireSeedRoom(
   state: StateView,
   node: string,
-  { cloudInit }: VirtualMachineSpec,
+  { meta, spec }: VirtualMachine,
 ): void {
-  const wantedBytes = cloudInit?.userData.length ?? 0
-  if (wantedBytes === 0) return
-  const hasBytes = [...state.hosts.machinesOn(node)].reduce(
-    (sum, name) => sum + (state.virtualMachines.get(name)?.spec.cloudInit?.userData.length ?? 0),
-    0,
-  )
-  if (hasBytes + wantedBytes <= MOST_BYTES) return
+  if (hasSeedRoom(state, node, meta.name, spec)) return
   forbid(
-    `the VMs on node ${node} have ${formatSize(hasBytes)} of user data; ` +
-      `${formatSize(wantedBytes)} more would exceed the limit of ${formatSize(MOST_BYTES)}`,
-    'have the guest download large content from a server, or use another node',
+    `VM "${meta.name}" has ${formatSize(seedBytes(spec))} of user data and SSH keys, which takes its node above the limit of ${formatSize(MAX_NODE_BYTES)}`,
+    'have the guest download most of it, or allow the VM on another node',
   )
 }

@@ -64,10 +64,9 @@ it('is refused where a host could not be told of it any more', () => {
     const spec = machineSpec({ compute, rules, cloudInit: { sshKeys: [], userData } })
     world.run('CreateVirtualMachine', name, { name, labels: {}, spec, volumeUids: [] })
   }
-  create('large', 'x'.repeat(2 * 2 ** 20 - 10))
-  create('small', 'x'.repeat(10))
+  for (const name of 'abcdefgh') create(name, 'x'.repeat(2 ** 18))
   expect(() => create('one', 'x')).toThrow(
-    'on node n0 have 2 MiB of user data; 1 B more would exceed',
+    '1 B of user data and SSH keys, which takes its node above',
   )
   create('none', '')
 })

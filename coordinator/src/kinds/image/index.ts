@@ -6,6 +6,8 @@ import { imageHosts } from './hosts.ts'
 import { decideCreateImage, decideDeleteImage } from './image.ts'
 import { images } from './resource.ts'
 
+export { imageHosts } from './hosts.ts'
+
 declare module '../../state/records.ts' {
   interface RecordTypes {
     readonly image: Image

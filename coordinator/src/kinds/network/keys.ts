@@ -3,7 +3,7 @@
  * again before every host that knew it has said that it is gone.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { StateView } from '../../state/index.ts'
+import { nodesWithUnmanaged, type StateView } from '../../state/index.ts'
 
 /** OVN's numbers end here. */
 const LAST_KEY = 2 ** 24 - 1
@@ -17,6 +17,8 @@ export function freeKeys(state: StateView, count: number, wish = 0): readonly nu
     taken.set(key, `network "${meta.name}"`)
   for (const { joinKey, key, meta } of state.table('router').values())
     for (const one of [key, joinKey]) taken.set(one, `router "${meta.name}"`)
+  for (const { unmanagedSegments = [] } of nodesWithUnmanaged(state.nodes))
+    for (const key of unmanagedSegments) taken.set(key, 'a network that is not in the backup')
   if (wish === 0) return lowestFree(taken, { last: LAST_KEY, count, what: 'segment' })
   const owner = taken.get(wish)
   if (owner === undefined) return [wish]

@@ -211,7 +211,7 @@ function checkChange(state: StateView, before: NetworkRecord, spec: NetworkSpec)
     refuse(
       `VM ${stranded.machine} uses ${stranded.ipAddresses.join(', ')}, which would be outside the allocation range`,
     )
-  const lost = [...addresses].find((one) => one !== '' && isLost(one))
+  const lost = [...addresses].find((one) => isLost(one))
   if (lost !== undefined)
     refuse(`a router or load balancer uses ${lost}, which would be outside the allocation range`)
   refuseOverlaps(state, name, spec, tenant)

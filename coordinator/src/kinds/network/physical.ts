@@ -79,6 +79,9 @@ export function checkNetworkLabels(state: StateView, node: Node, labels: Labels)
     const bridge = bridgeTo(spec, labels)
     if (bridge !== bridgeTo(spec, before) && !hasLink(state, name, bridge))
       refuseDisconnect(name, meta.name)
+    const why = whyMtuTooLarge(state, { ...node, meta: { ...node.meta, labels } }, spec)
+    if (why && !whyMtuTooLarge(state, node, spec))
+      forbid(`network "${meta.name}" is in use on node ${name}: ${why}`, 'lower its MTU first')
   }
   for (const network of unmanagedNetworksOn(state, name)) {
     const key = `${NETWORK_LABEL_PREFIX}${network}`

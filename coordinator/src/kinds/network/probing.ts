@@ -1,7 +1,9 @@
 /** Whether machines answer their load balancers: where they are asked from, and what hosts say. */
+
 import type { ObservedItem } from '@keelson/shared/model'
 import type { Draft } from '../common/draft.ts'
 import type { HostItem } from '../common/host-item.ts'
+import { ownValue } from '../common/own-value.ts'
 import { chooseAddress } from './plug.ts'
 import type { RouterRecord } from './records.ts'
 
@@ -14,7 +16,7 @@ export function takeProbes(draft: Draft, name: string, reserved = ''): void {
   const probes = Object.fromEntries(
     router.spec.networks.map((network) => [
       network,
-      takeAddresses(draft, network, router.probes?.[network] ?? [], reserved),
+      takeAddresses(draft, network, ownValue(router.probes, network) ?? [], reserved),
     ]),
   )
   draft.put('router', name, { ...router, probes })
@@ -43,7 +45,7 @@ export function recordSilence(draft: Draft, { name, node }: HostItem, seen?: Obs
   const router = draft.get('router', name)
   if (!router) return
   const { silent = [] } = (seen?.status ?? {}) as { readonly silent?: readonly string[] }
-  const before = router.silent?.[node] ?? []
+  const before = ownValue(router.silent, node) ?? []
   if (`${before}` === `${silent}`) return
   const { [node]: _, ...others } = router.silent ?? {}
   const next = silent.length > 0 ? { ...others, [node]: silent } : others

@@ -1,8 +1,10 @@
 /** Routers as hosts are told of them, and which hosts that concerns. */
+
 import type { DesiredItem } from '@keelson/shared/model'
 import { bridgeTo } from '../../placement/index.ts'
 import { type StateView, tunnelAddressOf } from '../../state/index.ts'
 import type { Carried } from '../common/host-item.ts'
+import { ownValue } from '../common/own-value.ts'
 import { balancersOf } from './balancing.ts'
 import type { NetworkRecord, RouterRecord } from './records.ts'
 import { addressOf, networkOf } from './subnets.ts'
@@ -35,10 +37,10 @@ export function routerItem(state: StateView, router: RouterRecord, node: string)
   const { key, meta, ports, probes, spec } = router
   const interfaces = spec.networks.flatMap((name) => {
     const network = state.table('network').get(name)
-    const port = ports[name]
+    const port = ownValue(ports, name)
     if (!network || port === undefined) return []
     const addresses = network.spec.subnets.flatMap(withLength)
-    const probeAddresses = probes?.[name]
+    const probeAddresses = ownValue(probes, name)
     return {
       ...{ network: network.meta.uid, key: port, macAddress: macOf(key, port), addresses },
       ...(probeAddresses && { probeAddresses }),

@@ -1,10 +1,12 @@
 /** Routers are created, changed and deleted. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import { plural, type RouterExit, type RouterSpec, sameData } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { checkVersion, found, isThere, newMeta, stillDeleting } from '../common/lookup.ts'
+import { ownValue } from '../common/own-value.ts'
 import { endDeletion } from '../network/deletion.ts'
 import { checkFloatingIps, checkRouterNetworks } from '../network/dependents.ts'
 import { freeKeys, nextPortKey } from '../network/keys.ts'
@@ -101,7 +103,7 @@ interface Owner {
 function layOut(draft: Draft, owner: Owner, spec: RouterSpec, before?: RouterRecord): Parts {
   for (const name of spec.networks) checkInside(draft.state, owner, usable(draft, owner, name))
   const ports = Object.fromEntries(
-    spec.networks.map((name) => [name, before?.ports[name] ?? takePort(draft, name)]),
+    spec.networks.map((name) => [name, ownValue(before?.ports, name) ?? takePort(draft, name)]),
   )
   const outside = spec.exit
     ? openExit(draft, owner, { ...spec, exit: spec.exit }, before)

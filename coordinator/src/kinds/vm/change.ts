@@ -19,6 +19,7 @@ import { keepFloatingIps } from '../network/floating-ips.ts'
 import { plugIn, withObserved } from '../network/plug.ts'
 import { volumeOf } from '../volume/writers.ts'
 import { canGo, endDeletion } from './delete.ts'
+import { checkHotplug } from './hotplug.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { tellCosts } from './move.ts'
 import { isOnHost, machinePhase, wantsPlace } from './phase.ts'
@@ -74,7 +75,10 @@ export function decideUpdateVirtualMachine(
       ? withTruth(state, machine, stamp.now)
       : withoutPlace(state, machine, stamp.now)
   draft.put('virtualMachine', name, next)
-  if (command.spec) keepFloatingIps(draft, before)
+  if (command.spec) {
+    keepFloatingIps(draft, before)
+    checkHotplug(state, before, next)
+  }
   sayChange(draft, before, next)
   return draft.decision({ name, ...(placement && { report: tellCosts(draft, next, placement) }) })
 }

@@ -3,7 +3,7 @@ import { sameData, type VirtualMachine, type VirtualMachineSpec } from '@keelson
 import type { MachinePlacement, MachineWanted } from '../../placement/index.ts'
 import { checkRules, machineWarnings, placeMachines } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { checkCloudInitContent, requireSeedRoom } from '../cloud-init/index.ts'
+import { checkCloudInitContent } from '../cloud-init/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { conflicting, differences, found, newMeta, stillDeleting } from '../common/lookup.ts'
@@ -58,10 +58,7 @@ export function decideCreateVirtualMachine(
   const { tieBreakers, volumes: places } = placement
   makeVolumes(draft, { spec, origin: command, uids: volumeUids, places, tieBreakers })
   const place = halted ? NOWHERE : placement
-  if (!halted) {
-    refuseAttachedElsewhere(state, placement.node, spec)
-    requireSeedRoom(state, placement.node, spec)
-  }
+  if (!halted) refuseAttachedElsewhere(state, placement.node, spec)
   const names = newVolumesOf(spec).map((volume) => volume.name)
   const demand = demandOf(spec, tenant)
   const placed = { ...placement, ...place }

@@ -1,4 +1,5 @@
 /** Where a machine goes, and what its record says about it. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   COMPLIANT,
@@ -20,6 +21,7 @@ import {
   placeMachineOn,
 } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
+import { hasSeedRoom } from '../cloud-init/index.ts'
 import type { CommandOf, MachinePlan } from '../common/command.ts'
 import { engineConditions, OF_ENGINES } from './engine.ts'
 import { machinePhase, wantsPlace } from './phase.ts'
@@ -55,9 +57,33 @@ export function placeNew(
     const narrowed = asPlanned(demand, plan)
     const again = { ...options, asked: demand }
     const planned = placeMachine(state, subject, narrowed, volumes, again)
-    if (planned.node !== '') return planned
+    if (planned.node !== '' && hasSeedRoom(state, planned.node, name, spec)) return planned
   }
-  return placeMachine(state, subject, demand, volumes, options)
+  return avoidFullNodes(
+    demand,
+    (node) => hasSeedRoom(state, node, name, spec),
+    (narrowed) => placeMachine(state, subject, narrowed, volumes, options),
+  )
+}
+
+/** Prefers a node with space for the VM's cloud-init data; the first choice if there is none. */
+function avoidFullNodes(
+  demand: VirtualMachineDemand,
+  hasRoom: (node: string) => boolean,
+  place: (demand: VirtualMachineDemand) => MachinePlacement,
+): MachinePlacement {
+  const first = place(demand)
+  if (first.node === '' || hasRoom(first.node)) return first
+  const { rules } = demand
+  const nodes = rules.nodes.filter((node) => node !== first.node)
+  if (nodes.length === 0 && rules.nodes.length > 0) return first
+  const excludedNodes = [...rules.excludedNodes, first.node]
+  const next = avoidFullNodes(
+    { ...demand, rules: { ...rules, nodes, excludedNodes } },
+    hasRoom,
+    place,
+  )
+  return next.node !== '' && hasRoom(next.node) ? next : first
 }
 
 /** Only the planned hosts; machine and standby may change places, which breaks no rule either. */
@@ -101,7 +127,11 @@ export function placeAgain(
   }
   // Its standby may be elsewhere, so one host alone is no rule of the machine.
   if (only !== undefined) return placeMachineOn(state, meta, demand, only, { explain })
-  return placeMachineAgain(state, meta, demand, { explain })
+  return avoidFullNodes(
+    demand,
+    (node) => hasSeedRoom(state, node, meta.name, spec),
+    (narrowed) => placeMachineAgain(state, meta, narrowed, { explain }),
+  )
 }
 
 /**

@@ -45,6 +45,12 @@ export function reachingHosts(state: StateView, name: string): readonly string[]
   return view.nodes.flatMap((node, host) => (node && check(host) === null ? node.meta.name : []))
 }
 
+/** Why a node does not reach the network; undefined if it does. */
+export function whyUnreachable(state: StateView, name: string, node: string): string | undefined {
+  const view = fleetView(state)
+  return networkRule(view, name).check(view.fleet.hostRow(node)) ?? undefined
+}
+
 function missingFor(
   { facts, fleet, nodes, state }: FleetView,
   { meta, spec }: RecordTypes['network'],

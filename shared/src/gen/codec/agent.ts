@@ -76,6 +76,7 @@ export const welcomeCodec = to.record<pb.Welcome, model.Welcome>({
   clusterId: to.text,
   heartbeatIntervalMs: to.number,
   inventoryHashes: to.textMap,
+  wantsStored: to.optional(to.bool),
 })
 
 export const heartbeatCodec = to.record<pb.Heartbeat, model.Heartbeat>({
@@ -274,4 +275,5 @@ export const observedStateCodec = to.record<pb.ObservedState, model.ObservedStat
   holds: to.unlessEmpty(to.list(observedHoldCodec)),
   diskTasks: to.unlessEmpty(to.list(observedDiskTaskCodec)),
   items: to.unlessEmpty(to.list(observedItemCodec)),
+  stored: to.optional(desiredStateCodec),
 })

@@ -128,6 +128,11 @@ export interface Welcome {
   readonly heartbeatIntervalMs: number
   /** Hardware sections the coordinator holds, by name, with their hash; the agent sends the others. */
   readonly inventoryHashes: Readonly<Record<string, string>>
+  /**
+   * The coordinator was restored from a backup. It sends no desired state before the first full
+   * report, which should include `stored`.
+   */
+  readonly wantsStored?: boolean
 }
 
 /** The agent lives. */
@@ -524,4 +529,9 @@ export interface ObservedState {
   readonly diskTasks?: readonly ObservedDiskTask[]
   /** Things of all other kinds that the agent can make. */
   readonly items?: readonly ObservedItem[]
+  /**
+   * Summary of the desired state that the agent has stored: VMs, their ports, networks and diskless
+   * replicas. Set only in the first report, and only if the Welcome asked for it.
+   */
+  readonly stored?: DesiredState
 }

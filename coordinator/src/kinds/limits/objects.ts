@@ -1,0 +1,64 @@
+/** Limits on the size of a spec, and on the number of objects that have no quota. */
+import { KeelsonError } from '@keelson/shared/errors'
+import { formatSize, lineOfTenant, type ObjectMeta } from '@keelson/shared/model'
+import {
+  createTally,
+  type ReadonlyTable,
+  type RecordKind,
+  type StateView,
+  type Write,
+} from '../../state/index.ts'
+import { invalid } from '../common/refuse.ts'
+
+/** Leaves space in a transaction for the status and for related records. */
+const MAX_SPEC_BYTES = 512 * 1024
+/** Of each kind, for a top-level tenant and its descendants together. */
+const MAX_OBJECTS = 500
+
+interface Stored {
+  readonly meta: ObjectMeta
+  readonly spec?: object
+}
+
+interface Counter {
+  readonly plural: string
+  ownerOf(record: Stored): string
+  count(table: ReadonlyTable<Stored>): ReadonlyMap<string, number>
+}
+
+function counter(plural: string, field: 'name' | 'tenant'): Counter {
+  const ownerOf = ({ meta }: Stored) => lineOfTenant(meta[field] ?? '').at(-2) ?? meta[field] ?? ''
+  return { plural, ownerOf, count: createTally(ownerOf) }
+}
+
+const COUNTERS: Partial<Record<RecordKind, Counter>> = {
+  loadBalancer: counter('load balancers', 'tenant'),
+  router: counter('routers', 'tenant'),
+  securityGroup: counter('security groups', 'tenant'),
+  tenant: counter('tenants', 'name'),
+}
+
+const specBytes = (record: Stored | undefined): number =>
+  Buffer.byteLength(JSON.stringify(record?.spec ?? {}))
+
+/** INVALID_ARGUMENT for an oversized spec, RESOURCE_EXHAUSTED for one object too many. */
+export function checkObjectLimits(state: StateView, { id, kind, value }: Write): void {
+  const record = value as Stored | undefined
+  if (!record?.spec) return
+  const table = state.table(kind) as unknown as ReadonlyTable<Stored>
+  const before = table.get(id)
+  if (record.spec === before?.spec) return
+  const bytes = specBytes(record)
+  if (bytes > MAX_SPEC_BYTES && bytes > specBytes(before))
+    invalid(
+      `the spec of "${id}" has ${formatSize(bytes)}; the limit is ${formatSize(MAX_SPEC_BYTES)}`,
+    )
+  const counted = COUNTERS[kind]
+  const owner = counted?.ownerOf(record)
+  if (before || !counted || !owner || (counted.count(table).get(owner) ?? 0) < MAX_OBJECTS) return
+  throw new KeelsonError(
+    'RESOURCE_EXHAUSTED',
+    `cannot create "${id}": a top-level tenant and its descendants are limited to ${MAX_OBJECTS} ${counted.plural}`,
+    { reason: 'over-quota', details: [`delete unused ${counted.plural} first`] },
+  )
+}

@@ -1,0 +1,38 @@
+/** A VM keeps its node when it gets another interface or disk, so the node has to reach them. */
+import type { VirtualMachine } from '@keelson/shared/model'
+import { whyUnreachable } from '../../placement/index.ts'
+import type { StateView } from '../../state/index.ts'
+import { forbid } from '../common/refuse.ts'
+import { isReplicated } from '../volume/attach.ts'
+
+/** FAILED_PRECONDITION if the VM's node or migration target cannot reach an added device. */
+export function checkHotplug(
+  state: StateView,
+  before: VirtualMachine,
+  after: VirtualMachine,
+): void {
+  const { disks, interfaces, node, targetNode } = after.status
+  const had = before.status
+  const networks = interfaces.filter(
+    ({ network }) => !had.interfaces.some((one) => one.network === network),
+  )
+  const volumes = disks.filter(({ volume }) => !had.disks.some((one) => one.volume === volume))
+  for (const host of [node, targetNode].filter((name) => name !== '')) {
+    const problem = [
+      ...networks.map(({ network }) => whyUnreachable(state, network, host)),
+      ...volumes.map(({ volume }) => whyNotAttachable(state, volume, host)),
+    ].find((why) => why !== undefined)
+    if (problem)
+      forbid(
+        `cannot update VM "${after.meta.name}" on node ${host}: ${problem}`,
+        'migrate the VM first, or stop it so that its next start chooses another node',
+      )
+  }
+}
+
+function whyNotAttachable(state: StateView, name: string, node: string): string | undefined {
+  const volume = state.volumes.get(name)
+  if (!volume || isReplicated(volume)) return undefined
+  const isLocal = volume.status.replicas.some((replica) => replica.node === node)
+  return isLocal ? undefined : `volume "${name}" is on another node and is not replicated`
+}

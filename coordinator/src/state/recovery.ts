@@ -1,0 +1,62 @@
+/** Marks on the records of nodes and VMs after a restore from a backup. They are not in the API. */
+import type { Node, VirtualMachine } from '@keelson/shared/model'
+import { createSelection, createTally } from './selections.ts'
+import type { ReadonlyTable } from './table.ts'
+
+/** A guest that the restored records do not account for. It is left running. */
+export interface UnmanagedVm {
+  readonly uid: string
+  /** Empty if its agent is too old to tell. */
+  readonly name: string
+  /** Reserved until the guest is deleted. */
+  readonly ports: readonly { readonly network: string; readonly addresses: readonly string[] }[]
+}
+
+/** A node as it is stored. */
+export interface NodeRecord extends Node {
+  /** It has not reported its VMs since the restore. */
+  readonly awaitsReport?: true
+  readonly unmanagedVms?: readonly UnmanagedVm[]
+  /** Segments of networks that were created after the backup, and still exist on the node. */
+  readonly unmanagedSegments?: readonly number[]
+}
+
+/** A VM as it is stored. */
+export interface VmRecord extends VirtualMachine {
+  /**
+   * Set while no node may start it. Unconfirmed: no node has reported it running since the restore.
+   * Missing: in addition, its own node no longer has it.
+   */
+  readonly recovery?: 'Unconfirmed' | 'Missing'
+}
+
+/** Nodes that may run VMs which the records do not show. */
+export const awaitedNodes = createSelection(
+  ({ awaitsReport, status }: NodeRecord) => awaitsReport === true && !status.confirmedOff,
+)
+
+const awaitedByPhase = createTally(({ awaitsReport, status }: NodeRecord) =>
+  awaitsReport ? status.phase : '',
+)
+
+/** Whether a node that counts as online has yet to report. */
+export function isReportImminent(nodes: ReadonlyTable<NodeRecord>): boolean {
+  return awaitedByPhase(nodes).has('Online')
+}
+
+/** VMs that no node may start. */
+export const heldVms = createSelection(({ recovery }: VmRecord) => recovery !== undefined)
+
+/** Nodes with guests or networks that have no record. */
+export const nodesWithUnmanaged = createSelection(
+  ({ unmanagedSegments = [], unmanagedVms = [] }: NodeRecord) =>
+    unmanagedSegments.length + unmanagedVms.length > 0,
+)
+
+/** The node that runs the unmanaged VM with this uid. */
+export function nodeOfUnmanaged(
+  nodes: ReadonlyTable<NodeRecord>,
+  uid: string,
+): NodeRecord | undefined {
+  return nodesWithUnmanaged(nodes).find((node) => node.unmanagedVms?.some((vm) => vm.uid === uid))
+}

@@ -1,0 +1,175 @@
+/** An agent for tests: it validates what it is sent as a real one does, and obeys at once. */
+
+import { SessionResponse } from '@keelson/shared/api'
+import { coordinatorMessageCodec } from '@keelson/shared/codec'
+import { errorChain } from '@keelson/shared/errors'
+import { MESSAGE_LIMIT_BYTES } from '@keelson/shared/grpc'
+import {
+  type CoordinatorMessage,
+  type DesiredItem,
+  type DesiredState,
+  type HardwareSection,
+  type ObservedItem,
+  type ObservedState,
+  withDelta,
+} from '@keelson/shared/model'
+import { readBridgeSpec } from '../../agent/src/bridges/spec.ts'
+import { readImageSpec } from '../../agent/src/images/spec.ts'
+import { summarizeStored } from '../../agent/src/ledger/index.ts'
+import { readWish } from '../../agent/src/machines/fates.ts'
+import { readDocument } from '../../agent/src/networks/document.ts'
+import type { Term } from '../../coordinator/src/api/index.ts'
+import type { AgentSession } from '../../coordinator/src/dispatch/index.ts'
+import { drbdOf, faithfulReport, helloOf } from '../../coordinator/src/testing/index.ts'
+
+/** One node. Its desired state and guests outlive a coordinator. */
+export interface TestAgent {
+  readonly node: string
+  /** Uids of the VMs that run here. */
+  readonly guests: ReadonlySet<string>
+  desired(): DesiredState | undefined
+  connect(term: Term): Promise<void>
+  disconnect(): void
+  /** Sends a report if there is news, or else a heartbeat; returns whether there was news. */
+  report(): Promise<boolean>
+}
+
+const CAPABILITIES = [
+  'file',
+  'drbd',
+  'kvm',
+  'tpm',
+  'network',
+  'bridge',
+  'image',
+  'machine',
+  'machine-move',
+]
+const LINKS = [
+  { name: 'eth0', kind: 'PHYSICAL', mtu: 1_500 },
+  { name: 'public', kind: 'BRIDGE', mtu: 1_500 },
+  { name: 'br-ex', kind: 'BRIDGE', mtu: 9_000 },
+]
+const NICS = {
+  name: 'nics',
+  meta: { name: 'nics', sha256: '1', collectedAt: 0, collectMs: 1, status: 'OK', gaps: [] },
+  facts: { links: LINKS },
+} as unknown as HardwareSection
+
+/** An agent that adds everything it would refuse to `problems`. */
+export function createTestAgent(
+  node: string,
+  problems: string[],
+  reportsStored: boolean,
+): TestAgent {
+  const guests = new Set<string>()
+  let desired: DesiredState | undefined
+  let items: readonly ObservedItem[] = []
+  let link: { readonly term: Term; readonly session: AgentSession } | undefined
+  let hasNews = false
+
+  function take(message: CoordinatorMessage): boolean {
+    if (message.type === 'desired') desired = message.desired
+    else if (message.type === 'delta') desired = withDelta(desired, message.delta)
+    else return true
+    try {
+      validate(desired)
+      items = (desired.items ?? []).map((item) => carryOut(item, guests))
+    } catch (error) {
+      problems.push(`${node}: ${errorChain(error)}`)
+    }
+    hasNews = true
+    return true
+  }
+
+  function observe({ pipeline }: Term): ObservedState {
+    const storage = faithfulReport(pipeline.state, node, { ...desired!, items: [] })
+    return { ...storage, items }
+  }
+
+  return {
+    node,
+    guests,
+    desired: () => desired,
+    async connect(term) {
+      const session = term.dispatcher.accept({
+        node,
+        address: '',
+        offer: take,
+        close: () => {
+          link = undefined
+        },
+      })
+      link = { term, session }
+      const hello = helloOf(node, {
+        clusterId: desired?.clusterId ?? '',
+        capabilities: CAPABILITIES,
+        ledgerGeneration: desired?.generation ?? 0,
+        replication: { ...drbdOf(node, 9), address: `198.51.100.1${node.slice(1)}` },
+        cpuCount: 64,
+        memoryBytes: 2 ** 37,
+        takesDeltas: true,
+      })
+      await session.receive({ type: 'hello', hello })
+      await session.receive({ type: 'inventory', sections: [NICS] })
+      if (!desired) return
+      const stored = reportsStored && { stored: summarizeStored(desired) }
+      await session.receive({ type: 'observed', observed: { ...observe(term), ...stored } })
+    },
+    disconnect() {
+      link?.session.ended()
+      link = undefined
+    },
+    async report() {
+      if (!link) return false
+      const isNews = hasNews
+      hasNews = false
+      await link.session.receive(
+        isNews
+          ? { type: 'observed', observed: observe(link.term) }
+          : { type: 'heartbeat', ledgerGeneration: desired?.generation ?? 0 },
+      )
+      return isNews
+    },
+  }
+}
+
+/** Size of the message that carries a whole desired state. */
+export function messageBytes(desired: DesiredState): number {
+  const message = coordinatorMessageCodec.write({ type: 'desired', desired })
+  return SessionResponse.encode(message).finish().length
+}
+
+function validate(desired: DesiredState): void {
+  // Encoding is slow, and no value is six times larger in protobuf than in JSON.
+  const mayBeTooLarge = JSON.stringify(desired).length * 6 > MESSAGE_LIMIT_BYTES
+  if (mayBeTooLarge && messageBytes(desired) > MESSAGE_LIMIT_BYTES)
+    throw new Error('the desired state does not fit in a message')
+  const { refusals, unreached } = readDocument(desired.items ?? [], desired.node)
+  const [problem] = [...refusals.values(), ...unreached.values()]
+  if (problem) throw new Error(problem)
+}
+
+function carryOut(item: DesiredItem, guests: Set<string>): ObservedItem {
+  const { intent, kind, spec, uid } = item
+  const phase = intent === 'Present' ? 'Ready' : 'Absent'
+  const observed: ObservedItem = { kind, uid, phase, message: '', status: {} }
+  if (kind === 'machine') return { ...observed, status: { state: runVm(item, guests) } }
+  if (kind === 'bridge') readBridgeSpec(spec)
+  if (kind !== 'image') return observed
+  const written = readImageSpec(spec).volumes.map((volume) => volume.uid)
+  return { ...observed, status: { format: 'raw', sizeBytes: 2 ** 20, written } }
+}
+
+function runVm(item: DesiredItem, guests: Set<string>): string {
+  const wish = readWish(item)
+  if (wish.refusal !== undefined) throw new Error(wish.refusal)
+  const { order, spec } = wish
+  if (!spec?.isRunning && order?.role !== 'Arrives') {
+    guests.delete(item.uid)
+    return 'Stopped'
+  }
+  if (order?.role === 'Waits' && !guests.has(item.uid)) return 'Starting'
+  guests.add(item.uid)
+  return order?.role === 'Leaves' ? 'Migrating' : 'Running'
+}

@@ -1,0 +1,146 @@
+/** A whole coordinator in one process, with its API, controllers and dispatch, on a fake clock. */
+import { messagesOf } from '@keelson/shared/contract'
+import type { CallContext } from '@keelson/shared/grpc'
+import { createLogger } from '@keelson/shared/logging'
+import type { Finding } from '@keelson/shared/model'
+import { seededRng } from '@keelson/shared/runtime'
+import { createFakeClock } from '@keelson/shared/testing'
+import { nameOf } from '../../coordinator/src/api/access.ts'
+import { servedMethods } from '../../coordinator/src/api/fixture.ts'
+import type { ApiOptions } from '../../coordinator/src/api/serve.ts'
+import { askHere } from '../../coordinator/src/aside/index.ts'
+import type { StateView } from '../../coordinator/src/state/index.ts'
+import { createMemoryDisk, openMemoryStore, readAll } from '../../coordinator/src/store/index.ts'
+import { DEFAULT_LIMITS, startTerms, type Terms } from '../../coordinator/src/terms.ts'
+import { createStamps, populate } from '../../coordinator/src/testing/index.ts'
+import { createTestAgent, type TestAgent } from './agent.ts'
+
+/** The texts of a store by key. */
+export type Records = Map<string, string>
+
+/** Calls a method with a request in proto3 JSON, as a tenant or else as the administrator. */
+export type Call = (method: string, request: object, tenant?: string) => Promise<object>
+
+/** Nodes n0 to n3, each with a pool. */
+export interface TestCluster extends AsyncDisposable {
+  readonly state: StateView
+  readonly agents: readonly TestAgent[]
+  /** Warnings of the coordinator, and refusals of agents. */
+  readonly problems: string[]
+  /** Resolves when the nodes have carried the request out. */
+  readonly call: Call
+  /** The two halves of `call`. */
+  readonly submit: Call
+  settle(): Promise<void>
+  wait(seconds: number): Promise<void>
+  /** As `cluster status` shows them. */
+  findings(): Promise<readonly Pick<Finding, 'reason' | 'summary' | 'effect' | 'command'>[]>
+  records(): Promise<Records>
+  /** Replaces the coordinator with one on these records. No agent is connected to it. */
+  restart(records: Records): Promise<void>
+  connect(agents?: readonly TestAgent[]): Promise<void>
+}
+
+/**
+ * Starts a cluster. `checked` verifies all invariants after every transaction. Without
+ * `reportsStored`, agents report as those of 0.2.0 do.
+ */
+export async function startCluster({
+  checked = true,
+  reportsStored = true,
+} = {}): Promise<TestCluster> {
+  const [clock, rng] = [createFakeClock(), seededRng(1)]
+  const problems: string[] = []
+  const log = createLogger({
+    process: 'coordinator',
+    level: 'warn',
+    write: (line) => problems.push(line),
+  })
+  async function start(records: Records): Promise<Terms> {
+    const store = openMemoryStore(createMemoryDisk())
+    for (const [key, value] of records)
+      await store.commit({ guards: [], operations: [{ type: 'put', key, value }] })
+    return startTerms({
+      clock,
+      rng,
+      log,
+      checked,
+      limits: { ...DEFAULT_LIMITS, keepEvents: 200, keepOperations: 20 },
+      openStore: async () => ({ store }),
+      createAuthority: async () => ({ certificatePem: 'certificate', privateKeyPem: 'key' }),
+    })
+  }
+  let terms = await start(new Map())
+  const { state, submit } = terms.current().pipeline
+  for (const command of populate({ state, ...createStamps() })) await submit(command)
+  const agents = state.nodes
+    .sortedIds()
+    .map((node) => createTestAgent(node, problems, reportsStored))
+  const call = serve({ clock, rng, current: () => terms.current() })
+
+  async function settle(): Promise<void> {
+    for (let round = 0; round < 100; round++) {
+      await clock.advance(25)
+      const news = await Promise.all(agents.map((agent) => agent.report()))
+      if (!news.includes(true)) return
+    }
+    throw new Error('the desired states keep changing')
+  }
+
+  const cluster: TestCluster = {
+    agents,
+    problems,
+    settle,
+    submit: call,
+    get state() {
+      return terms.current().pipeline.state
+    },
+    async call(method, request, tenant) {
+      const answer = await call(method, request, tenant)
+      await settle()
+      return answer
+    },
+    async wait(seconds) {
+      for (let second = 0; second < seconds; second++) await clock.advance(1_000).then(settle)
+    },
+    async findings() {
+      const answer = await call('GetClusterStatus', {})
+      return (answer as { status: { findings: Finding[] } }).status.findings
+    },
+    async records() {
+      const { records } = await readAll(terms.current().store, '')
+      return new Map(records.map(({ key, value }) => [key, value]))
+    },
+    async restart(records) {
+      await terms.stop()
+      terms = await start(records)
+    },
+    async connect(some = agents) {
+      for (const agent of some) await agent.connect(terms.current())
+      await cluster.wait(2)
+    },
+    [Symbol.asyncDispose]: () => terms.stop(),
+  }
+  await cluster.connect()
+  return cluster
+}
+
+function serve(parts: Pick<ApiOptions, 'clock' | 'rng' | 'current'>): Call {
+  const services = servedMethods({
+    ...parts,
+    address: () => 'c1:7443',
+    ask: askHere,
+    caExpiresAt: Date.UTC(2100, 0),
+    library: new Map(),
+    startMs: () => 1,
+    version: '1',
+  })
+  const methods = new Map([...services.values()].flat().map((one) => [nameOf(one[0].path), one]))
+  const { signal } = new AbortController()
+  return async (name, request, tenant) => {
+    const [method, handle] = methods.get(name)!
+    const identity = { kind: 'user', name: 'test', role: 'admin', ...(tenant && { tenant }) }
+    const context = { identity, method: method.path, signal } as CallContext
+    return (await handle(messagesOf(method).request.fromJSON(request), context)) as object
+  }
+}

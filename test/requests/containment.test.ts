@@ -1,0 +1,144 @@
+/** A bad or large record harms only itself. */
+import { expect, it } from 'vitest'
+import { itemsBytes } from '../../coordinator/src/kinds/index.ts'
+import { messageBytes } from './agent.ts'
+import { startCluster, type TestCluster } from './cluster.ts'
+import { createRoutedVm, network, nic, patchSpec, vm } from './examples.ts'
+
+const ON_N0 = { rules: { nodes: ['n0'] } }
+const cloudInit = { userData: `#!/bin/sh\n# ${'é'.repeat(16_000)}` }
+
+const phasesOf = ({ state }: TestCluster): ReadonlySet<string> =>
+  new Set([...state.virtualMachines.values()].map(({ status }) => status.phase))
+
+it('follows the loss of a node whose VMs exceed one transaction', async () => {
+  await using cluster = await startCluster({ checked: false })
+  const requests = Array.from({ length: 125 }, (_, index) =>
+    vm(`vm${index}`, { ...ON_N0, ...(index < 65 && { cloudInit }) }),
+  )
+  await cluster.call('BatchCreateVirtualMachines', { requests })
+  expect([cluster.state.virtualMachines.size, phasesOf(cluster)]).toEqual([
+    125,
+    new Set(['Running']),
+  ])
+  await expect(
+    cluster.call('CreateVirtualMachine', vm('more', { ...ON_N0, cloudInit })),
+  ).rejects.toThrow('above the limit of 2 MiB')
+  cluster.agents[0]!.disconnect()
+  await cluster.wait(17)
+  expect(phasesOf(cluster)).toEqual(new Set(['Unknown']))
+  await cluster.call('DeleteNode', { name: 'n0', lost: true, acceptDataLoss: true })
+  await cluster.wait(1)
+  expect([cluster.state.nodes.has('n0'), cluster.problems]).toEqual([false, []])
+})
+
+it('reports a VM that cannot be sent, and keeps its node working', async () => {
+  await using cluster = await startCluster({ checked: false })
+  await cluster.call('CreateVirtualMachine', vm('bad', { ...ON_N0, cloudInit }))
+  await cluster.restart(patchSpec(await cluster.records(), 'virtualMachine/bad', { disks: [null] }))
+  await cluster.connect()
+  await cluster.call('CreateVirtualMachine', vm('good', ON_N0))
+  expect(cluster.agents[0]!.guests.size).toBe(2)
+  const findings = await cluster.findings()
+  expect(findings[0]).toMatchObject({
+    reason: 'SyncFailed',
+    summary: expect.stringContaining('vm/bad'),
+  })
+  expect(findings[1]).toMatchObject({
+    reason: 'ControllerFails',
+    effect: expect.stringContaining('skipped vm/bad'),
+  })
+  expect(await cluster.call('GetClusterStatus', {}, 'shop')).toMatchObject({
+    status: { findings: [] },
+  })
+})
+
+it('keeps the last desired state of a node rather than drop its security groups', async () => {
+  await using cluster = await startCluster()
+  await cluster.call('CreateNetwork', network('lan', '10.1.0'))
+  await cluster.call('CreateVirtualMachine', vm('web', { ...ON_N0, ...nic('lan') }))
+  await cluster.call('CreateSecurityGroup', { name: 'bad', spec: {} })
+  const before = cluster.agents[0]!.desired()
+  await cluster.restart(patchSpec(await cluster.records(), 'securityGroup/bad', { rules: [null] }))
+  await cluster.connect()
+  expect(cluster.agents[0]!.desired()).toBe(before)
+  expect((await cluster.findings())[0]!.summary).toContain('node/n0, network/lan')
+  await cluster.call('CreateVirtualMachine', vm('other', { rules: { nodes: ['n1'] } }))
+  expect(cluster.agents[1]!.guests.size).toBe(1)
+  await cluster.call('UpdateSecurityGroup', { name: 'bad', spec: {} })
+  await cluster.wait(75)
+  expect(await cluster.findings()).toEqual([])
+})
+
+it('leaves the largest VM out of a stored desired state that exceeds a message', async () => {
+  await using cluster = await startCluster()
+  const names = ['a', 'b', 'c', 'd']
+  for (const name of names) await cluster.call('CreateVirtualMachine', vm(name, ON_N0))
+  const records = await cluster.records()
+  for (const [index, name] of names.entries())
+    patchSpec(records, `virtualMachine/${name}`, {
+      cloudInit: { userData: '', sshKeys: ['k'.repeat(1_100_000 + index)] },
+    })
+  await cluster.restart(records)
+  await cluster.connect()
+  await cluster.call('CreateVolume', {
+    name: 'data',
+    spec: { sizeBytes: 2 ** 20, nodes: ['n0'], replicas: 1 },
+  })
+  expect(cluster.state.volumes.get('data')!.status.phase).toBe('Ready')
+  expect([cluster.agents[0]!.guests.size, cluster.problems]).toEqual([4, []])
+  expect(await cluster.findings()).toMatchObject([
+    { summary: 'vm/d is out of sync' },
+    { reason: 'RecordInvalid', effect: expect.stringContaining('ssh_keys') },
+  ])
+})
+
+it('computes the size of items as protobuf encodes them', async () => {
+  await using cluster = await startCluster()
+  await createRoutedVm(cluster)
+  await cluster.call('CreateVirtualMachine', vm('seeded', { ...ON_N0, ...nic('lan'), cloudInit }))
+  const desired = cluster.agents[0]!.desired()!
+  const excess =
+    itemsBytes(desired.items!) + messageBytes({ ...desired, items: [] }) - messageBytes(desired)
+  expect(excess).toBeGreaterThanOrEqual(0)
+  expect(excess).toBeLessThan(50)
+})
+
+it('limits the rules that one tenant sends to a node, whichever is created last', async () => {
+  await using cluster = await startCluster()
+  await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
+  const call = (method: string, request: object) => cluster.call(method, request, 'shop')
+  const cidrs = Array.from(
+    { length: 64 },
+    (_, index) => `fd00:1111:2222:3333:4444:5555:6666:${1_000 + index}/128`,
+  )
+  const spec = { rules: Array(64).fill({ direction: 'TRAFFIC_DIRECTION_INGRESS', cidrs }) }
+  await call('CreateNetwork', network('lan', '10.1.0'))
+  for (const name of 'abcdef') await call('CreateSecurityGroup', { name, spec })
+  await expect(call('CreateVirtualMachine', vm('web', nic('lan')))).rejects.toThrow(
+    'limit is 1 MiB',
+  )
+  await call('DeleteSecurityGroup', { name: 'f' })
+  await call('CreateVirtualMachine', vm('web', nic('lan')))
+  await expect(call('CreateSecurityGroup', { name: 'f', spec })).rejects.toThrow('limit is 1 MiB')
+})
+
+it('limits the objects of a tenant together with those of its descendants', async () => {
+  await using cluster = await startCluster({ checked: false })
+  const create = (name: string, tenant: string) =>
+    cluster.call('CreateSecurityGroup', { name, tenant, spec: {} })
+  for (let index = 0; index < 500; index++) await create(`group${index}`, 'shop')
+  await expect(create('more', 'shop-web')).rejects.toThrow('limited to 500 security groups')
+  await create('more', 'bank')
+})
+
+it('stops a VM that was deleted by force before it starts the next of that name', async () => {
+  await using cluster = await startCluster()
+  const agent = cluster.agents[0]!
+  await cluster.call('CreateVirtualMachine', vm('web', ON_N0))
+  agent.disconnect()
+  await cluster.call('DeleteVirtualMachine', { name: 'web', force: true })
+  await cluster.call('CreateVirtualMachine', vm('web', ON_N0))
+  await cluster.connect([agent])
+  expect([...agent.guests]).toEqual([cluster.state.virtualMachines.get('web')!.meta.uid])
+})

@@ -1,0 +1,89 @@
+/** What has to hold after every accepted request, beside what the agents validate. */
+import { isWithin, type ObjectMeta } from '@keelson/shared/model'
+import { isImageCopy } from '../../coordinator/src/kinds/image-copy/index.ts'
+import { balancedMachines } from '../../coordinator/src/kinds/index.ts'
+import type { RecordTypes, StateView } from '../../coordinator/src/state/index.ts'
+import type { TestCluster } from './cluster.ts'
+import { RESOURCES } from './random-requests.ts'
+
+/** What others than `tenant` own, and how their VMs can be reached. */
+export function foreignView(state: StateView, tenant: string): ReadonlyMap<string, unknown> {
+  const isOwn = (meta: ObjectMeta | undefined) => isWithin(meta?.tenant ?? '', tenant)
+  const view = new Map<string, unknown>()
+  for (const { kind } of Object.values(RESOURCES))
+    for (const [id, record] of state.table(kind).entries()) {
+      const { meta, spec } = record as { readonly meta: ObjectMeta; readonly spec: object }
+      // Images are copied to a pool on first use, whoever uses them.
+      if (kind === 'tenant' ? isWithin(id, tenant) : isOwn(meta) || isImageCopy(id)) continue
+      // A router's floating IPs are compared below, with the VMs that they lead to.
+      const { exit, ...rest } = spec as RecordTypes['router']['spec']
+      const compared = kind === 'router' ? [rest, exit?.network, exit?.keepSources] : spec
+      view.set(`${kind}/${id}`, [meta.uid, meta.labels, meta.deletionRequestedAt, compared])
+    }
+  for (const { meta, status } of state.virtualMachines.values())
+    for (const nic of isOwn(meta) ? [] : status.interfaces) {
+      // An administrator who connects a VM to a tenant's network accepts the tenant's routing.
+      const isGuest = isOwn(state.table('network').get(nic.network)?.meta)
+      const router = isGuest ? '' : state.plugged.of(nic.network).router
+      view.set(`${meta.name}/${nic.name}`, [
+        nic.macAddress,
+        nic.ipAddresses,
+        router,
+        frontsOf(state, meta.name),
+      ])
+    }
+  return view
+}
+
+/** Floating IPs and load balancer addresses that lead to a VM. */
+function frontsOf(state: StateView, vm: string): readonly string[] {
+  const floating = [...state.table('router').values()]
+    .flatMap(({ status }) => status.floatingAddresses)
+    .filter(({ virtualMachine }) => virtualMachine === vm)
+  const balancers = [...state.table('loadBalancer').values()]
+    .filter((balancer) => balancedMachines(state, balancer).some(({ name }) => name === vm))
+    .map(({ status }) => status)
+  return [...floating, ...balancers].map(({ address }) => address)
+}
+
+/** Addresses that two objects have on one layer 2 segment. */
+export function duplicateAddresses(state: StateView): readonly string[] {
+  const all: string[] = []
+  function add(name: string, addresses: readonly string[]): void {
+    const network = state.table('network').get(name)
+    const segment = network?.spec.kind === 'Flat' ? network.spec.physicalNetwork : name
+    if (network) all.push(...addresses.map((address) => `${address} on ${segment}`))
+  }
+  for (const { status } of state.virtualMachines.values())
+    for (const { ipAddresses, network } of status.interfaces) add(network, ipAddresses)
+  for (const { place, status } of state.table('loadBalancer').values()) add(place, [status.address])
+  for (const { probes = {}, spec, status } of state.table('router').values()) {
+    if (status.phase === 'Deleting') continue
+    for (const [network, addresses] of Object.entries(probes)) add(network, addresses)
+    add(spec.exit?.network ?? '', [
+      status.exitAddress,
+      ...status.floatingAddresses.map(({ address }) => address),
+    ])
+  }
+  return all.filter((one, index) => all.indexOf(one) !== index)
+}
+
+/** External networks and NAT gateways that a node got without their bridge, and stray guests. */
+export function notCarriedOut({ agents, state }: TestCluster): readonly string[] {
+  const problems = agents.flatMap(({ desired, node }) =>
+    (desired()?.items ?? []).flatMap(({ kind, spec }) => {
+      const { name = '' } = spec as { readonly name?: string }
+      const lacksBridge =
+        kind === 'network' &&
+        state.table(kind).get(name)?.spec.physicalNetwork &&
+        !('physical' in spec)
+      const lacksExit =
+        kind === 'router' && state.table(kind).get(name)?.status.exitNode && !('exit' in spec)
+      return lacksBridge || lacksExit ? `${kind}/${name} is not connected on ${node}` : []
+    }),
+  )
+  const uids = new Set([...state.virtualMachines.values()].map(({ meta }) => meta.uid))
+  for (const { guests, node } of agents)
+    for (const uid of guests) if (!uids.delete(uid)) problems.push(`${node} runs a stray ${uid}`)
+  return problems
+}

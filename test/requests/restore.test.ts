@@ -1,0 +1,126 @@
+/** A coordinator that was restored from a backup learns where VMs run before it starts any. */
+import { expect, it } from 'vitest'
+import { asRestored } from '../../coordinator/src/offline.ts'
+import { type Records, startCluster, type TestCluster } from './cluster.ts'
+import { network, nic, vm } from './examples.ts'
+
+const DISK = {
+  name: 'root',
+  newVolume: { spec: { sizeBytes: 2 ** 20, replicas: 3, nodes: ['n0', 'n1', 'n2'] } },
+}
+
+/** Runs VM "web" on n0, and returns the records of that moment. */
+async function backUp(cluster: TestCluster): Promise<Records> {
+  await cluster.call('CreateNetwork', network('lan', '10.1.0'))
+  await cluster.call('CreateVirtualMachine', vm('web', { ...nic('lan'), disks: [DISK] }))
+  await move(cluster, 'n0')
+  return cluster.records()
+}
+
+async function move(cluster: TestCluster, toNode: string): Promise<void> {
+  await cluster.wait(11)
+  await cluster.call('MoveVirtualMachine', { name: 'web', toNode })
+  await cluster.wait(11)
+  expect(nodesWithGuests(cluster)).toEqual([toNode])
+}
+
+const restore = (cluster: TestCluster, backup: Records): Promise<void> =>
+  cluster.restart(new Map([...backup].map(([key, text]) => [key, asRestored(key, text)])))
+
+const nodesWithGuests = ({ agents }: TestCluster): readonly string[] =>
+  agents.filter(({ guests }) => guests.size > 0).map(({ node }) => node)
+
+it.each([
+  { when: 'its old node reports first', to: 'n1', order: [0, 2, 3, 1] },
+  { when: 'its new node reports first', to: 'n1', order: [1, 2, 3, 0] },
+  { when: 'it got a diskless replica', to: 'n3', order: [0, 1, 2, 3] },
+  { when: 'the agents are of 0.2.0', to: 'n1', order: [0, 1, 2, 3], isOld: true },
+  { when: 'the store was rolled back directly', to: 'n1', order: [0, 1, 2, 3], isRaw: true },
+])('finds a VM that has migrated when $when', async ({ isOld, isRaw, order, to }) => {
+  await using cluster = await startCluster({ reportsStored: !isOld })
+  const backup = await backUp(cluster)
+  await move(cluster, to)
+  await (isRaw ? cluster.restart(backup) : restore(cluster, backup))
+  for (const index of order) {
+    await cluster.connect([cluster.agents[index]!])
+    await cluster.wait(16)
+    expect(nodesWithGuests(cluster)).toEqual([to])
+  }
+  expect(cluster.state.virtualMachines.get('web')!.status).toMatchObject({
+    node: to,
+    phase: 'Running',
+  })
+  expect(cluster.state.volumes.get('web-root')!.status.attachments).toMatchObject([{ node: to }])
+  expect([await cluster.findings(), cluster.problems]).toEqual([[], []])
+  await move(cluster, 'n2')
+})
+
+it('waits for a silent node, also after a restart, and then leaves the start to the user', async () => {
+  await using cluster = await startCluster()
+  const backup = await backUp(cluster)
+  await move(cluster, 'n3')
+  await restore(cluster, backup)
+  const others = cluster.agents.slice(0, 3)
+  await cluster.connect(others)
+  await cluster.restart(await cluster.records())
+  await cluster.connect(others)
+  await cluster.wait(20)
+  expect(await cluster.findings()).toContainEqual(
+    expect.objectContaining({ reason: 'RestoreAwaitsNode' }),
+  )
+  await expect(cluster.call('CreateVirtualMachine', vm('db', nic('lan')))).rejects.toThrow(
+    'restored from a backup',
+  )
+  await cluster.call('ConfirmNodeOff', { name: 'n3' })
+  await cluster.wait(3)
+  expect(cluster.state.virtualMachines.get('web')!.status.phase).toBe('Stopped')
+  expect(nodesWithGuests(cluster)).toEqual(['n3'])
+  await cluster.call('UpdateVirtualMachine', { name: 'web', runPolicy: 'RUN_POLICY_ALWAYS' })
+  expect(cluster.state.virtualMachines.get('web')!.status.phase).toBe('Running')
+})
+
+it('keeps a VM running that was started and readdressed after the backup', async () => {
+  await using cluster = await startCluster()
+  await cluster.call('CreateNetwork', network('lan', '10.1.0'))
+  await cluster.call(
+    'CreateVirtualMachine',
+    vm('web', { ...nic('lan'), runPolicy: 'RUN_POLICY_HALTED' }),
+  )
+  const backup = await cluster.records()
+  const expectedResourceVersion = cluster.state.virtualMachines.get('web')!.meta.resourceVersion
+  await cluster.call('UpdateVirtualMachine', {
+    ...vm('web', nic('lan', '10.1.0.3')),
+    expectedResourceVersion,
+  })
+  await restore(cluster, backup)
+  await cluster.connect()
+  expect(cluster.state.virtualMachines.get('web')!.status).toMatchObject({
+    phase: 'Running',
+    interfaces: [{ ipAddresses: ['10.1.0.3'] }],
+  })
+})
+
+it('reserves the addresses and segments of what was created after the backup', async () => {
+  await using cluster = await startCluster()
+  const { call } = cluster
+  const backup = await backUp(cluster)
+  await call('CreateNetwork', network('late', '10.2.0'))
+  const interfaces = ['lan', 'late'].map((name) => ({ name, network: name }))
+  await call('CreateVirtualMachine', vm('late', { interfaces, rules: { nodes: ['n3'] } }))
+  const { uid } = cluster.state.virtualMachines.get('late')!.meta
+  await restore(cluster, backup)
+  await cluster.connect()
+  expect(await cluster.findings()).toMatchObject([
+    { summary: 'VM late is unmanaged', command: `keelson vm delete ${uid} --force` },
+  ])
+  expect(await call('CreateNetwork', network('next', '10.3.0'))).toMatchObject({
+    network: { status: { vni: 3 } },
+  })
+  const next = vm('next', nic('lan', '10.1.0.3'))
+  await expect(call('CreateVirtualMachine', next)).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+  await expect(call('DeleteVirtualMachine', { name: uid, force: true }, 'shop')).rejects.toThrow()
+  expect(nodesWithGuests(cluster)).toEqual(['n0', 'n3'])
+  await call('DeleteVirtualMachine', { name: uid, force: true })
+  expect([nodesWithGuests(cluster), await cluster.findings()]).toEqual([['n0'], []])
+  await call('CreateVirtualMachine', next)
+})
