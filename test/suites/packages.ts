@@ -7,7 +7,7 @@ import type { Tier } from './parts.ts'
 /** Runs the README, the first tutorial and the Python example. */
 const WALKTHROUGHS = 'test/docs/walkthroughs'
 
-/** A tool or the absolute path of a library, its package, and path prefixes of the tests that start it. */
+/** A tool or absolute file path, its package, and path prefixes of the tests that need it. */
 type Tool = readonly [tool: string, debianPackage: string, users: readonly string[]]
 
 /** Tests that run agents or inspect processes. */
