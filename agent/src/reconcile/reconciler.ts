@@ -360,11 +360,16 @@ function whileConnecting(
   executor: Executor,
 ): ObservedReplica {
   const { replication } = shown
-  if (!replication || executor.running(item)?.step.type !== 'EnsureResource') return shown
+  const step = executor.running(item)?.step
+  if (!replication || step?.type !== 'EnsureResource') return shown
   const peers = replication.peers.map((peer) =>
     peer.connection === 'StandAlone' ? { ...peer, connection: 'Connecting' } : peer,
   )
-  return { ...shown, replication: { ...replication, peers } }
+  // The first sync promotes the device briefly, which an attach must not mistake for its own work.
+  const { firstSync, primary } = step.resource.replication
+  const isSeeding = firstSync !== undefined && !primary && replication.role === 'Primary'
+  const phase = isSeeding && shown.phase === 'Ready' ? 'Pending' : shown.phase
+  return { ...shown, phase, replication: { ...replication, peers } }
 }
 
 function withProgress<T extends ObservedReplica | ObservedSnapshot>(

@@ -27,7 +27,9 @@ describe('moves between thin LVM on n1 and ZFS on n2', () => {
     lab = await startLab({ name: 'moves', hosts: 2 })
     cluster = await startLabCluster(lab)
     await createPool('n1', 'fast', 'LVM_THIN', 'd1')
-    await keelson('class create drbd --replicas 1 --always-replicated')
+    await keelson(
+      'class create drbd --replicas 1 --always-replicated --drbd-option net.ping-timeout=40',
+    )
     // LVM rounds this size up to whole extents, and ZFS does not.
     await keelson('volume create plain --size 30MiB')
     await keelson('volume create mirrored --size 30MiB --class drbd')
