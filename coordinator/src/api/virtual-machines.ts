@@ -165,10 +165,13 @@ function checkBatch(requests: readonly CreateVirtualMachineRequest[]): void {
   if (requests.length > LARGEST_BATCH)
     throw new KeelsonError(
       'INVALID_ARGUMENT',
-      `${requests.length} machines in one batch, at most ${LARGEST_BATCH} are possible`,
+      `${requests.length} VMs in one batch, at most ${LARGEST_BATCH} are possible`,
     )
   if (new Set(requests.map(({ dryRun }) => dryRun)).size > 1)
-    throw new KeelsonError('INVALID_ARGUMENT', 'requests: dry_run differs among them')
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      'requests: dry_run must be the same for all requests in a batch',
+    )
 }
 
 /**

@@ -94,8 +94,8 @@ function changedOrigin(
   { kubernetes, runPolicy, spec, stamp }: CommandOf<'UpdateVirtualMachine'>,
 ): KubernetesObject | undefined {
   if (!spec && !runPolicy && !kubernetes) return meta.kubernetes
-  refuseElsewhere('machine', meta, stamp, 'edit')
-  if (meta.deletionRequestedAt !== undefined) stillDeleting('machine', meta.name)
+  refuseElsewhere('VM', meta, stamp, 'edit')
+  if (meta.deletionRequestedAt !== undefined) stillDeleting('VM', meta.name)
   if (!kubernetes) return meta.kubernetes
   return kubernetes.name === '' ? undefined : kubernetes
 }
@@ -104,8 +104,8 @@ function refuseOutdated({ meta }: VirtualMachine, expected: number): void {
   if (expected === 0 || expected === meta.resourceVersion) return
   throw new KeelsonError(
     'ABORTED',
-    `machine "${meta.name}" has changed: it is at ${meta.resourceVersion}, not ${expected}`,
-    { details: ['read it again, and make the change anew'] },
+    `VM "${meta.name}" has changed: its resource version is ${meta.resourceVersion}, expected ${expected}`,
+    { details: ['read it again and retry the change'] },
   )
 }
 
@@ -148,7 +148,7 @@ function refuseMaking(machine: VirtualMachine, disk: VirtualMachineDisk): void {
   if (needsNoVolume(machine, disk)) return
   throw new KeelsonError(
     'INVALID_ARGUMENT',
-    `spec.disks: disk "${disk.name}" asks for another new volume than the machine was made with`,
+    `spec.disks: disk "${disk.name}" requests a new volume that the VM was not created with`,
     { details: ['create the volume first, then use it as an existing one'] },
   )
 }
@@ -166,8 +166,8 @@ function placementFor(
     if (sameData(machine.spec.compute, before.spec.compute)) return undefined
     if (targetNode !== '')
       refuseMachine(
-        ...([before.meta.name, `is on its way from ${node} to ${targetNode}`] as const),
-        'change what it needs when it has arrived',
+        ...([before.meta.name, `is migrating from ${node} to ${targetNode}`] as const),
+        'change its resources after the migration',
       )
     return placeAgain(state, machine, { nodes: [node] }, explain)
   }
@@ -186,13 +186,18 @@ function sayChange(draft: Draft, before: VirtualMachine, after: VirtualMachine):
     return draft.event('Normal', 'VirtualMachinePlaced', subject, `placed on ${node}`)
   if (before.status.node !== '' && node === '') return sayHalted(draft, subject, before.status.node)
   if (after.status.phase === 'Stopping' && before.status.phase !== 'Stopping')
-    return draft.event('Normal', 'VirtualMachineStopping', subject, `it keeps its room on ${node}`)
+    return draft.event(
+      'Normal',
+      'VirtualMachineStopping',
+      subject,
+      `its reservation on ${node} is kept`,
+    )
   draft.event('Normal', 'VirtualMachineUpdated', subject, `generation ${after.meta.generation}`)
 }
 
 /** Says that a host does not keep room for a machine any more. */
 export function sayHalted(draft: Draft, subject: string, node: string): void {
-  draft.event('Normal', 'VirtualMachineHalted', subject, `${node} is free`)
+  draft.event('Normal', 'VirtualMachineHalted', subject, `its reservation on ${node} is released`)
 }
 
 /**
