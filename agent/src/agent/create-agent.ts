@@ -5,12 +5,7 @@
  */
 import type { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
-import type {
-  HardwareInventory,
-  HardwareReadings,
-  Hello,
-  ObservedReplica,
-} from '@keelson/shared/model'
+import type { Hello, ObservedReplica } from '@keelson/shared/model'
 import { type Clock, createSteadyClock, type LoopStatus, type Rng } from '@keelson/shared/runtime'
 import { type Ledger, summarizeStored } from '../ledger/index.ts'
 import {
@@ -30,19 +25,10 @@ import {
   startSession,
 } from '../session/index.ts'
 import { deferInventory } from './deferred-inventory.ts'
+import type { InventorySource } from './inventory-source.ts'
 
 /** What a host says of itself in Hello, but for what the ledger knows. */
 export type HostFacts = Omit<Hello, 'node' | 'ledgerGeneration' | 'clusterId'>
-
-/** The hardware of a host, as it is watched. */
-export interface InventorySource {
-  /** The report as last read; undefined before the first reading. */
-  current(): HardwareInventory | undefined
-  /** Takes the volatile readings now; undefined if there are none. */
-  readings(): HardwareReadings | undefined
-  status?(): LoopStatus | undefined
-  stop(): Promise<void>
-}
 
 /** What an agent is made of. */
 export interface AgentParts extends StepTools {

@@ -1,7 +1,7 @@
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import type { InventorySource } from './create-agent.ts'
 import { deferInventory } from './deferred-inventory.ts'
+import type { InventorySource } from './inventory-source.ts'
 
 it.each([
   { idleAt: 0, stopAt: 60_000, expected: [0] },

@@ -1,6 +1,6 @@
 /** Delays the hardware scan, whose tools would compete with volumes that come up after a boot. */
 import type { Clock, Timer } from '@keelson/shared/runtime'
-import type { InventorySource } from './create-agent.ts'
+import type { InventorySource } from './inventory-source.ts'
 
 const POLL_MS = 100
 /** A pool that hangs must not hide the report that would explain it. */

@@ -75,7 +75,7 @@ const WITHOUT_ZEROS: Options = {
   'c-min-rate': '40M',
 }
 
-/** After a failover, the old primary steps down when it meets the newer data, even with no agent. */
+/** After a failover, the old primary steps down when it meets newer data, even with no agent. */
 const DEMOTE_STALE_PRIMARY: Options = { 'on-suspended-primary-outdated': 'force-secondary' }
 
 function optionsOf(config: ResourceConfig, context: RenderContext): Record<OptionSection, Options> {

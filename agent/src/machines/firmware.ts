@@ -8,7 +8,7 @@ import { type FileHandle, open, readFile, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
-import { makePublicDirectory } from '../storage/public-directory.ts'
+import { makePublicDirectory } from '../storage/index.ts'
 
 /** The memories of the machines of a host. */
 export interface Firmware {

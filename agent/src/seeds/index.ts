@@ -5,7 +5,7 @@
 import { chmod } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'
-import { makePublicDirectory } from '../storage/public-directory.ts'
+import { makePublicDirectory } from '../storage/index.ts'
 import { makeDisk } from './iso9660.ts'
 
 /** By this label cloud-init finds them. */
