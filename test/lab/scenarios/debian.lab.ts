@@ -1,7 +1,7 @@
 /** VMs under Debian's default libvirt settings: QEMU is unprivileged and confined by AppArmor. */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { askerOf, untilPhase } from '../../machines/life.ts'
 import type { LabCluster } from '../cluster.ts'
 import { type LabHost, startLab } from '../index.ts'
@@ -57,7 +57,11 @@ it('hot-plugs a disk and takes a screenshot', async () => {
   await ask('vm update web --volume extra')
   await n1.waitFor('virsh domblklist "$(virsh -q list --name)" | grep volumes/extra')
   const file = join(cluster.lab.directory, 'screen.png')
-  expect(await cluster.run('vm', 'screen', 'web', '--file', file)).toMatchObject({ code: 0 })
+  // An emulated node can exceed the agent's time limit for a screenshot.
+  await vi.waitFor(() => ask(`vm screen web --file ${file}`), {
+    timeout: 180_000,
+    interval: 20_000,
+  })
   expect((await readFile(file)).toString('latin1', 1, 4)).toBe('PNG')
 })
 

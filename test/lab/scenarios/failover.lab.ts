@@ -67,6 +67,9 @@ it('lets the old node rejoin without a reboot, and run the guest again', async (
     ! pgrep qemu-system && drbdadm role root | grep -x Secondary &&
       [ $(drbdsetup status root | grep -c disk:UpToDate) = 3 ]`)
   await cluster.untilVolume('root', isEqual)
+  // The old node must first report that it has removed its instance of the VM.
+  const dryRun = ['vm', 'move', 'web', '--to', partitioned.name, '--dry-run']
+  await expect.poll(() => cluster.run(...dryRun), { interval: 5_000 }).toMatchObject({ code: 0 })
   await expectLiveMigration(successor, partitioned)
   expect((await cluster.run('event', 'list')).stdout).not.toMatch(/SplitBrain|NodeRebooted/)
 })
