@@ -142,3 +142,18 @@ it('stops a VM that was deleted by force before it starts the next of that name'
   await cluster.connect([agent])
   expect([...agent.guests]).toEqual([cluster.state.virtualMachines.get('web')!.meta.uid])
 })
+
+it('keeps an image while a cached copy of it has a snapshot', async () => {
+  await using cluster = await startCluster()
+  const { call, state } = cluster
+  const spec = { url: 'https://images.invalid/disk.raw', sha256: 'a'.repeat(64) }
+  await call('CreateImage', { name: 'os', spec })
+  await call('CreateVolume', {
+    name: 'root',
+    spec: { sizeBytes: 2 ** 20, replicas: 1, image: 'os' },
+  })
+  await cluster.wait(10)
+  const { volume } = state.table('image').get('os')!.status.copies[0]!
+  await call('CreateSnapshot', { name: 'kept', volume })
+  await expect(call('DeleteImage', { name: 'os' })).rejects.toThrow('kept')
+})

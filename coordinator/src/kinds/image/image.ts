@@ -1,9 +1,10 @@
-import type { Image } from '@keelson/shared/model'
+import { type Image, isHidden } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision } from '../common/draft.ts'
 import { found, isOnline, isThere, newMeta } from '../common/lookup.ts'
 import { forbid, occupied } from '../common/refuse.ts'
+import { refuseWithSnapshots } from '../replica/busy.ts'
 import { markDeleting } from '../volume/volume.ts'
 
 /**
@@ -64,6 +65,9 @@ export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteIm
       'wait for the copy, or cancel its operation',
     )
   const copies = image.status.copies.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+  for (const { meta } of copies)
+    if (![...state.hosts.snapshotsOf(meta.name)].every(isHidden))
+      refuseWithSnapshots(state, meta.name)
   if (image.status.node !== '') draft.touchNode(image.status.node)
   if (copies.length === 0) draft.remove('image', name)
   else {
