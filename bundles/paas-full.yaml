@@ -1,4 +1,4 @@
-description: 'A full platform on your own servers: networking, VMs, databases, tenant clusters.'
+description: "A full platform on your own servers: networking, VMs, databases, tenant clusters."
 # Oldest versions that all of it works with.
 needs: { kubernetes: v1.31, talos: v1.10 }
 
@@ -8,14 +8,15 @@ settings:
   ipv4-pod-cidr: { description: Pod CIDR., default: 10.244.0.0/16 }
   ipv4-pod-gateway: { description: Gateway of pods., default: 10.244.0.1 }
   ipv4-svc-cidr: { description: Service CIDR., default: 10.96.0.0/16 }
-  ipv4-join-cidr: { description: CIDR of the subnet that joins nodes and pods., default: 100.64.0.0/16 }
+  ipv4-join-cidr:
+    { description: CIDR of the subnet that joins nodes and pods., default: 100.64.0.0/16 }
   api-server-endpoint:
     description: API server address as seen from each node. Talos provides it locally.
     default: https://localhost:7445
   expose-ingress:
     { description: Tenant whose ingress serves the platform itself., default: tenant-root }
   expose-services:
-    { description: 'Platform services to expose: vm-exportproxy, cdi-uploadproxy.', default: "" }
+    { description: "Platform services to expose: vm-exportproxy, cdi-uploadproxy.", default: "" }
 
 components:
   # Flux needs a network, so `first` are installed by helm. Flux takes them over.

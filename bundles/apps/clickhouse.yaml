@@ -7,7 +7,13 @@ description: A sharded and replicated ClickHouse database.
 spec:
   shards: { type: integer, minimum: 1, maximum: 64, default: 1, description: Number of shards. }
   replicas:
-    { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas per shard. }
+    {
+      type: integer,
+      minimum: 1,
+      maximum: 16,
+      default: 2,
+      description: Number of replicas per shard.,
+    }
   size: { is: size, default: 10Gi, description: Volume size per replica. }
   logStorageSize: { is: size, default: 2Gi, description: Log volume size per replica. }
   storageClass: { is: storageClass }
@@ -52,7 +58,12 @@ spec:
     properties:
       enabled: { type: boolean, default: false, description: Enable backups. }
       schedule:
-        { type: string, maxLength: 100, default: 0 2 * * *, description: Backup schedule in cron format. }
+        {
+          type: string,
+          maxLength: 100,
+          default: 0 2 * * *,
+          description: Backup schedule in cron format.,
+        }
       endpoint:
         {
           type: string,

@@ -21,8 +21,20 @@ spec:
   quorum:
     description: Synchronous replication settings.
     properties:
-      minSyncReplicas: { type: integer, minimum: 0, default: 0, description: Minimum number of synchronous replicas. }
-      maxSyncReplicas: { type: integer, minimum: 0, default: 0, description: Maximum number of synchronous replicas. }
+      minSyncReplicas:
+        {
+          type: integer,
+          minimum: 0,
+          default: 0,
+          description: Minimum number of synchronous replicas.,
+        }
+      maxSyncReplicas:
+        {
+          type: integer,
+          minimum: 0,
+          default: 0,
+          description: Maximum number of synchronous replicas.,
+        }
   users:
     is: byName
     description: Users by name. Omitted passwords are generated.
@@ -37,7 +49,12 @@ spec:
     properties:
       enabled: { type: boolean, default: false, description: Enable backups. }
       schedule:
-        { type: string, maxLength: 100, default: 0 2 * * *, description: Backup schedule in cron format. }
+        {
+          type: string,
+          maxLength: 100,
+          default: 0 2 * * *,
+          description: Backup schedule in cron format.,
+        }
       retentionPolicy:
         { type: string, maxLength: 20, default: 30d, description: Backup retention period. }
       destinationPath:

@@ -16,13 +16,27 @@ spec:
   haproxy:
     description: HAProxy load balancer in front of the caches.
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of HAProxy replicas. }
+      replicas:
+        {
+          type: integer,
+          minimum: 1,
+          maximum: 16,
+          default: 2,
+          description: Number of HAProxy replicas.,
+        }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: t1.nano }
   nginx:
     description: nginx cache settings.
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of nginx replicas. }
+      replicas:
+        {
+          type: integer,
+          minimum: 1,
+          maximum: 16,
+          default: 2,
+          description: Number of nginx replicas.,
+        }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: t1.nano }
 

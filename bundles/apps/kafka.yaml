@@ -13,7 +13,8 @@ spec:
   kafka:
     description: Kafka broker settings.
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 32, default: 3, description: Number of replicas. }
+      replicas:
+        { type: integer, minimum: 1, maximum: 32, default: 3, description: Number of replicas. }
       size: { is: size, default: 10Gi, description: Volume size per replica. }
       storageClass: { is: storageClass }
       resources: { is: resources }
@@ -54,8 +55,7 @@ spec:
             maximum: 10000,
             description: Number of partitions; can only increase.,
           }
-        replicas:
-          { type: integer, minimum: 1, maximum: 32, description: Replication factor. }
+        replicas: { type: integer, minimum: 1, maximum: 32, description: Replication factor. }
         config:
           {
             type: object,

@@ -21,7 +21,11 @@ spec:
     pattern: ^[a-z0-9.-]*$
     description: Host name of the API server; empty uses a subdomain of the tenant's host.
   storageClass:
-    { is: storageClass, default: replicated, description: StorageClass for the cluster's volumes and node disks. }
+    {
+      is: storageClass,
+      default: replicated,
+      description: StorageClass for the cluster's volumes and node disks.,
+    }
   nodeGroups:
     is: byName
     description: Groups of worker nodes by name. Each node is a VM.
@@ -44,9 +48,21 @@ spec:
           message: minReplicas is above maxReplicas
       properties:
         minReplicas:
-          { type: integer, minimum: 0, maximum: 500, default: 0, description: Minimum number of nodes. }
+          {
+            type: integer,
+            minimum: 0,
+            maximum: 500,
+            default: 0,
+            description: Minimum number of nodes.,
+          }
         maxReplicas:
-          { type: integer, minimum: 0, maximum: 500, default: 10, description: Maximum number of nodes. }
+          {
+            type: integer,
+            minimum: 0,
+            maximum: 500,
+            default: 10,
+            description: Maximum number of nodes.,
+          }
         instanceType:
           type: string
           default: u1.medium
@@ -62,7 +78,12 @@ spec:
               message: cpu and memory must be set together
             - rule: "!has(self.cpu) || string(self.cpu).matches('^([1-9][0-9]{0,2})?$')"
               message: cpu has to be a whole number of CPUs
-        diskSize: { is: quantity, default: 20Gi, description: Disk size for the operating system and container images. }
+        diskSize:
+          {
+            is: quantity,
+            default: 20Gi,
+            description: Disk size for the operating system and container images.,
+          }
         ephemeralStorage: { is: quantity, description: Deprecated name of diskSize. }
         storageClass:
           type: string
@@ -79,7 +100,12 @@ spec:
           items:
             required: [name]
             properties:
-              name: { type: string, maxLength: 253, description: GPU resource name such as nvidia.com/AD102GL. }
+              name:
+                {
+                  type: string,
+                  maxLength: 253,
+                  description: GPU resource name such as nvidia.com/AD102GL.,
+                }
         kubelet:
           description: Kubelet resource reservations and eviction thresholds.
           properties:
@@ -120,14 +146,30 @@ spec:
       maxUnhealthy: { <<: *unhealthy, default: 50% }
       nodeStartupTimeout: { <<: *time, default: 20m }
       readyUnknownTimeout:
-        { <<: *time, default: 5m, description: Replace a node whose Ready condition is Unknown for this long. }
-      readyFalseTimeout: { <<: *time, default: 10m, description: Replace a node whose Ready condition is False for this long. }
+        {
+          <<: *time,
+          default: 5m,
+          description: Replace a node whose Ready condition is Unknown for this long.,
+        }
+      readyFalseTimeout:
+        {
+          <<: *time,
+          default: 10m,
+          description: Replace a node whose Ready condition is False for this long.,
+        }
   maxNodeProvisionTime:
     { <<: *time, default: 30m, description: Timeout for a new node to join the cluster. }
   controlPlane:
     description: Control plane settings.
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 9, default: 2, description: Number of control plane replicas. }
+      replicas:
+        {
+          type: integer,
+          minimum: 1,
+          maximum: 9,
+          default: 2,
+          description: Number of control plane replicas.,
+        }
       apiServer:
         description: kube-apiserver settings.
         old: [extraVolumes, extraVolumeMounts]

@@ -56,7 +56,12 @@ spec:
     properties:
       enabled: { type: boolean, default: false, description: Enable backups. }
       schedule:
-        { type: string, maxLength: 100, default: 0 2 * * *, description: Backup schedule in cron format. }
+        {
+          type: string,
+          maxLength: 100,
+          default: 0 2 * * *,
+          description: Backup schedule in cron format.,
+        }
       s3Bucket:
         {
           type: string,

@@ -48,7 +48,8 @@ spec:
           maxLength: 16
           pattern: "^([0-9]+(ms|[smhd]))+$"
           description: Keep only the last sample in each interval of this length.
-        storage: &disk { is: size, default: 10Gi, description: Volume size for each of the two replicas. }
+        storage:
+          &disk { is: size, default: 10Gi, description: Volume size for each of the two replicas. }
         storageClassName: { is: storageClass }
         vminsert: &room
           description: Resources of vminsert, which ingests metrics.
@@ -122,8 +123,7 @@ spec:
           slack:
             description: Slack notifications.
             properties:
-              url:
-                { type: string, default: "", maxLength: 500, description: Slack webhook URL. }
+              url: { type: string, default: "", maxLength: 500, description: Slack webhook URL. }
               disabledSeverity: *quiet
   grafana:
     description: Grafana settings.

@@ -32,7 +32,8 @@ spec:
   nodeRoles:
     description: Roles of the OpenSearch nodes.
     properties:
-      master: { type: boolean, default: true, description: Make the nodes eligible as cluster manager. }
+      master:
+        { type: boolean, default: true, description: Make the nodes eligible as cluster manager. }
       data: { type: boolean, default: true, description: Enable the data role. }
       ingest: { type: boolean, default: true, description: Enable the ingest role. }
       ml: { type: boolean, default: false, description: Enable the machine learning role. }
@@ -55,7 +56,8 @@ spec:
     description: OpenSearch Dashboards settings.
     properties:
       enabled: { type: boolean, default: false, description: Enable this feature. }
-      replicas: { type: integer, minimum: 1, maximum: 16, default: 1, description: Number of replicas. }
+      replicas:
+        { type: integer, minimum: 1, maximum: 16, default: 1, description: Number of replicas. }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: c1.small }
 

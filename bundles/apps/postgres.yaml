@@ -42,8 +42,20 @@ spec:
   quorum:
     description: Synchronous replication settings.
     properties:
-      minSyncReplicas: { type: integer, minimum: 0, default: 0, description: Minimum number of synchronous replicas. }
-      maxSyncReplicas: { type: integer, minimum: 0, default: 0, description: Maximum number of synchronous replicas. }
+      minSyncReplicas:
+        {
+          type: integer,
+          minimum: 0,
+          default: 0,
+          description: Minimum number of synchronous replicas.,
+        }
+      maxSyncReplicas:
+        {
+          type: integer,
+          minimum: 0,
+          default: 0,
+          description: Maximum number of synchronous replicas.,
+        }
   users:
     description: Users by name. Omitted passwords are generated.
     maxProperties: 200
@@ -80,22 +92,35 @@ spec:
       retentionPolicy: { type: string, default: 30d, description: Backup retention period. }
       destinationPath:
         { type: string, default: "", description: Backup destination such as s3://bucket/path. }
-      endpointURL:
-        { type: string, default: "", description: S3 endpoint; empty uses Amazon S3. }
+      endpointURL: { type: string, default: "", description: S3 endpoint; empty uses Amazon S3. }
       s3AccessKey: { type: string, default: "", description: S3 access key. }
       s3SecretKey: { type: string, default: "", description: S3 secret key. }
       s3CredentialsSecret:
         description: Secret to use instead of s3AccessKey and s3SecretKey.
         properties:
           name: { type: string, default: "", maxLength: 253, description: Name. }
-          accessKeyIDKey: { type: string, default: "", description: Key in the Secret that holds the access key ID. }
+          accessKeyIDKey:
+            {
+              type: string,
+              default: "",
+              description: Key in the Secret that holds the access key ID.,
+            }
           secretAccessKeyKey:
-            { type: string, default: "", description: Key in the Secret that holds the secret access key. }
+            {
+              type: string,
+              default: "",
+              description: Key in the Secret that holds the secret access key.,
+            }
       endpointCA:
         description: Secret with the CA certificate of the S3 endpoint.
         properties:
           name: { type: string, default: "", maxLength: 253, description: Name. }
-          key: { type: string, default: "", description: Key in the Secret that holds the certificate. }
+          key:
+            {
+              type: string,
+              default: "",
+              description: Key in the Secret that holds the certificate.,
+            }
   bootstrap:
     description: Restore from the backups of another Postgres app in backup.destinationPath.
     properties:
@@ -108,7 +133,12 @@ spec:
           description: Full name of the source app such as postgres-shop.,
         }
       serverName:
-        { type: string, maxLength: 200, default: "", description: Backup directory of the source app if it differs from oldName. }
+        {
+          type: string,
+          maxLength: 200,
+          default: "",
+          description: Backup directory of the source app if it differs from oldName.,
+        }
       recoveryTime:
         {
           type: string,

@@ -27,7 +27,8 @@ spec:
   db:
     description: Database for object metadata.
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 9, default: 2, description: Number of replicas. }
+      replicas:
+        { type: integer, minimum: 1, maximum: 9, default: 2, description: Number of replicas. }
       size: { is: size, default: 10Gi, description: Volume size per replica. }
       storageClass: { is: storageClass }
       resources: { is: resources }
@@ -48,13 +49,15 @@ spec:
     description: SeaweedFS filer settings.
     old: [grpcHost, grpcPort, whitelist]
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas. }
+      replicas:
+        { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas. }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: t1.small }
   s3:
     description: S3 gateway settings.
     properties:
-      replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas. }
+      replicas:
+        { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas. }
       resources: { is: resources }
       resourcesPreset: { is: preset, default: t1.small }
   replicas:
@@ -72,7 +75,10 @@ spec:
         description: Additional disk pools by name, which buckets select with storagePool.
         maxProperties: 8
         x-kubernetes-validations:
-          - { rule: "!('lock' in self)", message: the name lock is reserved for buckets with object lock }
+          - {
+              rule: "!('lock' in self)",
+              message: the name lock is reserved for buckets with object lock,
+            }
         additionalProperties:
           required: [diskType]
           properties:

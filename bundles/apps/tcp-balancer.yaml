@@ -5,7 +5,8 @@ prefix: tcp-balancer-
 description: A TCP load balancer for HTTP and HTTPS with TLS passthrough.
 
 spec:
-  replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of HAProxy replicas. }
+  replicas:
+    { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of HAProxy replicas. }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
   external: { is: external }
@@ -22,16 +23,33 @@ spec:
       targetPorts:
         description: Backend ports.
         properties:
-          http: { type: integer, minimum: 1, maximum: 65535, default: 80, description: Backend HTTP port. }
+          http:
+            {
+              type: integer,
+              minimum: 1,
+              maximum: 65535,
+              default: 80,
+              description: Backend HTTP port.,
+            }
           https:
-            { type: integer, minimum: 1, maximum: 65535, default: 443, description: Backend HTTPS port. }
+            {
+              type: integer,
+              minimum: 1,
+              maximum: 65535,
+              default: 443,
+              description: Backend HTTPS port.,
+            }
       endpoints:
         description: Host names or IP addresses of the backends.
         maxItems: 100
         x-kubernetes-list-type: set
         items: { type: string, maxLength: 253, pattern: "^[A-Za-z0-9.:-]+$" }
   whitelistHTTP:
-    { type: boolean, default: false, description: Accept connections only from the networks in whitelist. }
+    {
+      type: boolean,
+      default: false,
+      description: Accept connections only from the networks in whitelist.,
+    }
   whitelist:
     description: Allowed client networks such as 192.0.2.0/24.
     maxItems: 100

@@ -14,7 +14,8 @@ spec:
     items:
       required: [name]
       properties:
-        name: { type: string, maxLength: 63, minLength: 1, description: Subnet name within the VPC. }
+        name:
+          { type: string, maxLength: 63, minLength: 1, description: Subnet name within the VPC. }
         cidr:
           type: string
           default: ""
@@ -36,7 +37,12 @@ spec:
       required: [cidr, nextHopIP]
       properties:
         cidr: { type: string, maxLength: 50, description: "Destination, such as 10.9.0.0/16." }
-        nextHopIP: { type: string, maxLength: 50, description: Next hop address in one of the VPC's subnets. }
+        nextHopIP:
+          {
+            type: string,
+            maxLength: 50,
+            description: Next hop address in one of the VPC's subnets.,
+          }
 rules:
   - rule: self.subnets.all(one, one.cidr != "")
     message: each subnet needs a cidr

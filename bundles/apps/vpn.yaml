@@ -8,8 +8,7 @@ spec:
   replicas: { type: integer, minimum: 1, maximum: 16, default: 2, description: Number of replicas. }
   resources: { is: resources }
   resourcesPreset: { is: preset, default: t1.nano }
-  external:
-    { is: external, description: Preserve the source addresses of clients. }
+  external: { is: external, description: Preserve the source addresses of clients. }
   host:
     type: string
     default: ""

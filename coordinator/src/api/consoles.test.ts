@@ -80,11 +80,15 @@ it('is typed into by who has opened it', async () => {
   const { console } = (await stream.next()).value
   const input = Buffer.from('ls')
   expect(await service.writeConsole!({ console, input }, as('ada'))).toEqual({})
-  await expect(service.writeConsole!({ console, input }, as('bob'))).rejects.toThrow('session is closed')
+  await expect(service.writeConsole!({ console, input }, as('bob'))).rejects.toThrow(
+    'session is closed',
+  )
   const much = Buffer.alloc(65_537)
   await expect(service.writeConsole!({ console, input: much }, as('ada'))).rejects.toThrow('65537')
   await stream.return(undefined)
-  await expect(service.writeConsole!({ console, input }, as('ada'))).rejects.toThrow('session is closed')
+  await expect(service.writeConsole!({ console, input }, as('ada'))).rejects.toThrow(
+    'session is closed',
+  )
 })
 
 it.each<[string, Status]>([

@@ -270,7 +270,9 @@ export function isForTenants(method: string): boolean {
 function statusForTenants({ status }: GetClusterStatusResponse): GetClusterStatusResponse {
   if (!status) return { status }
   const { clusterId, leader, revision, version } = status
-  const own = Object.entries(status.counts).filter(([name]) => /^(volumes|snapshots|vms|networks|tenants)\b/.test(name))
+  const own = Object.entries(status.counts).filter(([name]) =>
+    /^(volumes|snapshots|vms|networks|tenants)\b/.test(name),
+  )
   const counts = Object.fromEntries(own)
   return { status: ClusterStatus.fromPartial({ clusterId, counts, leader, revision, version }) }
 }
