@@ -288,10 +288,15 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
     command,
   ) => {
     const before = memoryTaken(state)
+    const reported = command.type === 'ReportVirtualMachine' ? command.name : ''
+    const placedOn = state.virtualMachines.get(reported)?.status.node
     return ({ world }) => {
       for (const [node, bytes] of memoryTaken(world.state)) {
         if (bytes <= (before.get(node) ?? 0)) continue
         expect(command.type).toMatch(/VirtualMachine/)
+        // A VM that its engine reports on another node is counted there, whether it fits or not.
+        if (placedOn !== node && world.state.virtualMachines.get(reported)?.status.node === node)
+          continue
         const { capacity } = world.state.nodes.get(node)!.status
         expect(bytes, node).toBeLessThanOrEqual(capacity?.memoryBytes ?? 0)
       }

@@ -55,7 +55,7 @@ function machine(key: number): Write {
   const port = { name: 'eth0', network: 'lan', portKey: key, macAddress: `mac-${key}` }
   const value = {
     meta: { name: `m${key}`, uid: `m${key}`, labels: {}, tenant: 'acme' },
-    spec: { runPolicy: 'Halted' },
+    spec: { runPolicy: 'Halted', compute: { vcpus: 1, memoryBytes: 2 ** 30, devices: [] } },
     status: {
       ...{ node: 'n1', targetNode: '', standbyNode: '', disks: [] },
       interfaces: [{ ...port, ipAddresses: [`10.0.0.${key}`] }],

@@ -138,7 +138,8 @@ export function faithfulReport(
 
 function receivedBy({ node, transfers }: DesiredState, uid: string) {
   const transfer = transfers?.find((one) => one.volumeUid === uid && one.target.node === node)
-  return transfer && { receivedTransfer: transfer.id }
+  // Like the agent: the target stays Pending until the move has switched over.
+  return transfer && { receivedTransfer: transfer.id, phase: 'Pending' as const }
 }
 
 function fareOfMachine({ intent, spec }: DesiredItem): object {

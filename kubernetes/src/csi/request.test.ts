@@ -38,7 +38,7 @@ describe('a class', () => {
 
   it.each([
     [{ replica: '2' }, 'parameter "replica" is not known'],
-    [{ replicas: 'two' }, 'replicas "two" is not between a number from 1 and 8'],
+    [{ replicas: 'two' }, 'replicas "two" is not a number from 1 to 8'],
     [{ replicas: '9' }, 'replicas "9"'],
   ])('is refused with %j', (parameters, problem) => {
     expect(() => wishOf(parameters)).toThrow(problem)

@@ -170,7 +170,8 @@ it('is what the disks of a machine begin with, and all their replicas', () => {
 it('is shown to tenants without its ways', () => {
   const world = createWorldWithImage()
   const image = imageOf(world)!
-  const shown = (state: StateView) => images.present!(image, { state, presence: () => undefined })
+  const shown = (state: StateView) =>
+    images.present!(image, { state, presence: () => undefined, isTenant: state !== world.state })
   expect(shown(world.state)).toEqual(image)
   const { spec, status } = shown(partOf(world.state, 'shop'))
   expect([spec, status.node]).toEqual([{ ...SPEC, url: '' }, ''])
