@@ -99,7 +99,7 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
   const arrivals = createArrivals({
     ...{ ...parts, libvirtUri: host.libvirtUri, deviceDirectory, consoleDirectory: runDirectory },
     run: queue.run,
-    warn: (error) => log.warn({ err: error }, 'a machine does not arrive'),
+    warn: (error) => log.warn({ err: error }, 'an incoming live migration failed'),
   })
   const firmware = openFirmware(host)
   const freezer = createFreezer({ ...parts, log, signal: abort.signal, run: queue.run })
@@ -202,7 +202,7 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
       virtualization = undefined
       askedAt = 0
       if (machines.size === 0) return
-      log.warn({ err: error }, 'machines cannot be looked at')
+      log.warn({ err: error }, 'cannot read the state of VMs from libvirt')
       for (const machine of machines.values()) {
         machine.hasNews = true
         if (machine.fate && machine.wish.refusal === undefined)
