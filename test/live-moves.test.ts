@@ -83,7 +83,11 @@ function play(seed: number) {
     const isKnown = trip && (trip.id === id || trip.is === 'UnderWay')
     const seen = domain && { power: domain.power, mark: {} }
     return planMove({
-      ...{ order, seen, notes, now: world.now(), isComing: isComing(host) },
+      order,
+      seen,
+      notes,
+      now: world.now(),
+      isComing: isComing(host),
       wanted: item?.intent === 'Present' ? {} : undefined,
       journey: isKnown ? { is: trip.is, message: 'a trip' } : undefined,
     } as unknown as Situation)
@@ -236,7 +240,9 @@ it('runs on one host at most, and on one in the end', () => {
     arrivals += end.arrivals
     const context = `seed ${seed}`
     expect({ context, where: end.where, phase: end.phase }).toEqual({
-      ...{ context, where: [end.node], phase: 'Running' },
+      context,
+      where: [end.node],
+      phase: 'Running',
     })
   }
   // Else nothing has been tried.

@@ -44,7 +44,11 @@ export async function runPlanCommand(
   const survey = createSurvey({ driver, clock: systemClock, onLateAnswer: () => undefined })
   await survey.refresh(desired.pools.map((pool) => configOf(desired, pool)))
   const makers = makersOf({
-    ...{ sysroot: '/', servers: [], runner, clock: systemClock, rng: systemRng },
+    sysroot: '/',
+    servers: [],
+    runner,
+    clock: systemClock,
+    rng: systemRng,
     clusterId: () => desired.clusterId,
   })
   const items = await planItems(makers, desired.items ?? [])

@@ -68,8 +68,13 @@ export function hrefOf(subject: string): string | undefined {
   // "app/tenant-shop/Postgres/db"
   if (kind === 'app') return to('apps', [name, ...rest].join('/'))
   const pages: Readonly<Record<string, string>> = {
-    ...{ node: 'hosts', pool: 'hosts', disk: 'hosts', volume: 'volumes', vm: 'machines' },
-    ...{ network: 'networks', tenant: 'tenants' },
+    node: 'hosts',
+    pool: 'hosts',
+    disk: 'hosts',
+    volume: 'volumes',
+    vm: 'machines',
+    network: 'networks',
+    tenant: 'tenants',
   }
   const page = pages[kind]
   return page && name ? to(page, name) : undefined

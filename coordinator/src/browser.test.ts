@@ -24,7 +24,10 @@ let admin: string
 beforeAll(async () => {
   const others = await loadAuthority(await createAuthority({ ...parts, name: 'Others' }), parts)
   const { certificatePem, privateKeyPem } = await issueServerCertificate(others, {
-    ...{ commonName: CONSOLE, dnsNames: [CONSOLE], ipAddresses: [], validForMs: 3_600_000 },
+    commonName: CONSOLE,
+    dnsNames: [CONSOLE],
+    ipAddresses: [],
+    validForMs: 3_600_000,
   })
   const [cert, key] = [join(site.path, 'cert.pem'), join(site.path, 'key.pem')]
   await writeFile(cert, certificatePem)

@@ -27,14 +27,18 @@ export function createSite(): Site {
   const directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-http-'))
   const contextFile = join(directory.path, 'config.yaml')
   return {
-    ...{ contextFile, path: directory.path },
+    contextFile,
+    path: directory.path,
     async start(name, ...flags) {
       const path = join(directory.path, name)
       const listen = ['--listen', '127.0.0.1:0']
       const invocation = parseInvocation(['run', '--data', path, ...listen, ...flags])
       if (invocation.command !== 'run') throw new Error('not a run')
       return startCoordinator({
-        ...{ clock: systemClock, rng: systemRng, version: '', startedAt: Date.now() },
+        clock: systemClock,
+        rng: systemRng,
+        version: '',
+        startedAt: Date.now(),
         options: invocation.options,
         data: await openDataDirectory(path),
         log: createLogger({ process: 'coordinator', level: 'error' }),

@@ -42,9 +42,13 @@ export async function startCoordinator(parts: CoordinatorParts): Promise<Coordin
   const aside = createAside()
   const { ask } = aside
   const starting = startTerms({
-    ...{ clock, rng, log, limits: DEFAULT_LIMITS },
+    clock,
+    rng,
+    log,
+    limits: DEFAULT_LIMITS,
     checked: options.checked,
-    ...{ ask, readings },
+    ask,
+    readings,
     signal: given.signal,
     openStore: async (signal) => commits.watch(await open(signal)),
     createAuthority: (clusterId) =>

@@ -71,7 +71,8 @@ export async function openFront(
   const identity = await serverIdentity(authority, options, parts)
   let among: Among | undefined
   const server = listenerOf(parts, identity.source, termFor, {
-    ...{ clusterId, pages: await readPages(fileURLToPath(CONSOLE)) },
+    clusterId,
+    pages: await readPages(fileURLToPath(CONSOLE)),
     certificateFor: await browserCertificate(options, parts),
     divert: (head, lane, here) =>
       among?.forwarding ? among.forwarding.divert(head, lane, here) : here(),
@@ -88,7 +89,13 @@ export async function openFront(
       if (term.isRecalled) context?.tell(REVISION_HEADER, String(term.store.revision))
       return term
     },
-    ...{ ask, authority, caExpiresAt, clock, readings, rng, version },
+    ask,
+    authority,
+    caExpiresAt,
+    clock,
+    readings,
+    rng,
+    version,
     uploads: openUploads(join(data.path, 'images')),
     userOf: (token) => authenticate(termFor(), clock, token),
     library: await readProfileLibrary(PROFILES),
@@ -107,11 +114,20 @@ export async function openFront(
     authenticate: (token) => authenticateForAll(termFor(takesRecalled), clock, token),
   })
   among = startAmongOthers(parts, {
-    ...{ address, authority, clusterId, leader, readings, recall, termFor },
-    ...{ behindMs: server.behindMs, isLeading: () => source.term() !== undefined },
+    address,
+    authority,
+    clusterId,
+    leader,
+    readings,
+    recall,
+    termFor,
+    behindMs: server.behindMs,
+    isLeading: () => source.term() !== undefined,
   })
   return {
-    ...{ authority, health, port },
+    authority,
+    health,
+    port,
     noteStart(tookMs) {
       startMs = tookMs
     },

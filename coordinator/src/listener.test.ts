@@ -107,7 +107,8 @@ it('the token of a tenant sees what the tenant owns, and is told of nothing else
   )
   expect(refused.answer.details[0].report).toBeUndefined()
   expect(await ask('/keelson.v1.NodeService/ListNodes', {}, answer.token)).toMatchObject({
-    ...{ status: 403, answer: { code: 7 } },
+    status: 403,
+    answer: { code: 7 },
   })
   // The next tenant of that name is somebody else.
   await ask('/keelson.v1.TenantService/DeleteTenant', { name: 'shop' }, admin)

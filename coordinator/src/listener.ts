@@ -85,7 +85,10 @@ export function listenerOf(
         return identityOf(der, web.clusterId, clock, (node) => nodes.get(node)?.meta)
       },
     },
-    ...{ log, port, reports, rng },
+    log,
+    port,
+    reports,
+    rng,
     certificateFor: web.certificateFor,
     divert: web.divert,
     web: createHttpApi({ ...web, checkReady: () => void termFor() }),

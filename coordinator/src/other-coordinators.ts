@@ -33,7 +33,11 @@ export function startAmongOthers(
   const { address, behindMs, isLeading, leader, readings, recall, termFor } = member
   const certificates = () => clientIdentity(member.authority, member.clusterId)
   const copies = startReadingCopies({
-    ...{ certificates, clock, log, readings, rng },
+    certificates,
+    clock,
+    log,
+    readings,
+    rng,
     async others() {
       const { coordinators = [] } = await termFor(takesRecalled).store.status()
       return coordinators.flatMap((one) => (one.address === address ? [] : [one.address]))
@@ -43,7 +47,11 @@ export function startAmongOthers(
   const forwarding =
     options.etcd &&
     startForwarding({
-      ...{ behindMs, certificates, clock, isLeading, log },
+      behindMs,
+      certificates,
+      clock,
+      isLeading,
+      log,
       // After a restart the lease of its own last life may still run.
       leader: () => (leader() === address ? undefined : leader()),
       isWanted() {

@@ -36,7 +36,10 @@ export function startReadingCopies(parts: ReadingCopiesParts): ReconcileLoop {
   /** What was last wrong, by address: it is told once. */
   const problems = new Map<string, string>()
   return startReconcileLoop({
-    ...{ name: 'reading-copies', clock, rng, periodMs: PERIOD_MS },
+    name: 'reading-copies',
+    clock,
+    rng,
+    periodMs: PERIOD_MS,
     async pass(signal) {
       const addresses = await others()
       if (addresses.length === 0) return

@@ -227,7 +227,10 @@ async function startTerm(
     const admission = createAdmission({ clock, rng })
     const { checked } = options
     const pipeline = createPipeline({
-      ...{ store, state, checked, forms },
+      store,
+      state,
+      checked,
+      forms,
       // Before that it is this function that fails, and its caller who tries again.
       onFailure: (error) => hasBegun && onFailure(error),
     })

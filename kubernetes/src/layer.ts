@@ -56,13 +56,17 @@ export async function startLayer(options: LayerOptions): Promise<void> {
     mirrors.get(pathOf(kind))?.expect(key),
   )
   const world: World = {
-    ...{ api, cluster, log, now: systemClock.now },
+    api,
+    cluster,
+    log,
+    now: systemClock.now,
     objects<T extends KubeObject>(kind: ObjectKind, pick?: (object: T) => T) {
       const name = pathOf(kind)
       const mirror =
         mirrors.get(name) ??
         createMirror<KubeObject>({
-          ...{ ...common, keyOf },
+          ...common,
+          keyOf,
           async *watch(from, until) {
             for await (const step of api.watch<T>(kind, from, until))
               yield { ...step, item: step.item && (pick?.(step.item) ?? step.item) }
@@ -79,7 +83,8 @@ export async function startLayer(options: LayerOptions): Promise<void> {
     run(controllers) {
       const end = new AbortController()
       runControllers(controllers, {
-        ...{ ...common, signal: AbortSignal.any([signal, end.signal]) },
+        ...common,
+        signal: AbortSignal.any([signal, end.signal]),
         onFailure(controller, key, error, failures) {
           const level = failures >= PATIENCE ? 'error' : 'info'
           log[level]({ controller, err: error, failures, item: key }, 'will try again')
@@ -95,7 +100,8 @@ export async function startLayer(options: LayerOptions): Promise<void> {
   const catalogue = new Map((await readApps(APPS)).map((app) => [app.plural, app]))
   world.run(controllersOf(world, version, catalogue))
   void answerQuestions(answersOf(world, catalogue), {
-    ...{ ...common, channel },
+    ...common,
+    channel,
     onInterruption: (err) => log.info({ err }, 'will call the coordinator again for questions'),
   })
   if (schedulerPort !== undefined) await serveScheduler(schedulerPort, pictureOf(world), signal)
@@ -105,7 +111,9 @@ function pictureOf(world: World): Picture {
   const { hostOf, listed } = nodesIn(world)
   const lists = [CLAIMS, PERSISTENT_VOLUMES].map((kind) => world.objects(kind).listed)
   return {
-    ...{ claimed: claimedIn(world), hostOf, hosts: world.cluster.nodes.all },
+    claimed: claimedIn(world),
+    hostOf,
+    hosts: world.cluster.nodes.all,
     listed: Promise.all([listed, ...lists]),
   }
 }

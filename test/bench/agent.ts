@@ -21,8 +21,14 @@ export async function benchAgent(note: Note): Promise<void> {
   const port = await freePort()
   const coordinator = start('keelson-coordinator', [
     'run',
-    ...['--data', join(directory, 'coordinator'), '--listen', `127.0.0.1:${port}`],
-    ...['--cli-context', contextFile, '--log-level', 'warn'],
+    '--data',
+    join(directory, 'coordinator'),
+    '--listen',
+    `127.0.0.1:${port}`,
+    '--cli-context',
+    contextFile,
+    '--log-level',
+    'warn',
   ])
   const { server, authority, token } = await access(contextFile)
   const client = connect(server, authority, token)
@@ -45,8 +51,16 @@ export async function benchAgent(note: Note): Promise<void> {
   const run = (node: string) =>
     start(packed, [
       'run',
-      ...['--data', join(directory, node), '--server', server, '--node', node],
-      ...['--join-token-file', join(directory, 'token'), '--log-level', 'warn'],
+      '--data',
+      join(directory, node),
+      '--server',
+      server,
+      '--node',
+      node,
+      '--join-token-file',
+      join(directory, 'token'),
+      '--log-level',
+      'warn',
     ])
   const hardwareOf = (node: string) => () =>
     client.call(NodeServiceService.getNodeHardware, { node, sections: [] }).then(

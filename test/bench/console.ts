@@ -109,7 +109,8 @@ async function startLargeCluster(hosts: number, volumesPerHost: number): Promise
   const authority = await createAuthority({ clock: systemClock, rng: systemRng, name: 'bench' })
   const { id, secretHash, text } = createUserToken(systemRng)
   const founders = {
-    ...{ authority, clusterId: systemRng.uuid() },
+    authority,
+    clusterId: systemRng.uuid(),
     token: { id, secretSha256: secretHash },
   }
   const path = join(directory.path, 'store')
@@ -123,14 +124,23 @@ async function startLargeCluster(hosts: number, volumesPerHost: number): Promise
   await store.close()
   const port = await freePort()
   const coordinator = start('keelson-coordinator', [
-    ...['run', '--data', directory.path, '--listen', `127.0.0.1:${port}`, '--log-level', 'warn'],
+    'run',
+    '--data',
+    directory.path,
+    '--listen',
+    `127.0.0.1:${port}`,
+    '--log-level',
+    'warn',
   ])
   const client = connect(`127.0.0.1:${port}`, authority.certificatePem, text)
   const status = () =>
     client.call(ClusterServiceService.getClusterStatus, {}).catch(() => undefined)
   await until('the coordinator', status, 300_000)
   return {
-    ...{ client, coordinator, port, token: text },
+    client,
+    coordinator,
+    port,
+    token: text,
     async [Symbol.asyncDispose]() {
       client.close()
       await coordinator.stop()
@@ -239,7 +249,9 @@ async function measureMemory(
         await cluster.client.call(
           ResourceServiceService.updateLabels,
           UpdateLabelsRequest.fromPartial({
-            ...{ kind: 'node', name: 'h00000', setLabels: { change: String(change++) } },
+            kind: 'node',
+            name: 'h00000',
+            setLabels: { change: String(change++) },
           }),
         )
     }

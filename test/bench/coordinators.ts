@@ -29,7 +29,9 @@ export async function benchCoordinators(note: Note): Promise<void> {
   const alone = await rateOfEtcd(cluster, 16, 1)
   const tokens = await measureCalls(cluster, 128, () =>
     callUnary(cluster.channel, ClusterServiceService.createJoinToken, {
-      ...{ validForSeconds: 1, uses: 1, node: '' },
+      validForSeconds: 1,
+      uses: 1,
+      node: '',
     }),
   )
   note({ name: 'etcd: join tokens, 128 at once', value: tokens.perSecond, ...MORE })
@@ -40,15 +42,25 @@ export async function benchCoordinators(note: Note): Promise<void> {
   const { coordinatorsUs, etcdUs, perSecond } = await measureCreates(cluster, 128)
   note({
     name: 'etcd: creates, 128 at once, beside etcd with the same bytes',
-    ...{ value: perSecond, peer: joined.perSecond * JOINED, goal: 0.6, ...MORE },
+    value: perSecond,
+    peer: joined.perSecond * JOINED,
+    goal: 0.6,
+    ...MORE,
   })
   note({
     name: 'etcd: processor time of a create in the coordinators, beside that in etcd',
-    ...{ value: coordinatorsUs, peer: etcdUs, unit: 'µs', better: 'lower', goal: 0.75 },
+    value: coordinatorsUs,
+    peer: etcdUs,
+    unit: 'µs',
+    better: 'lower',
+    goal: 0.75,
   })
   note({
     name: 'etcd: the same of a join token, the smallest durable call, beside a create in etcd',
-    ...{ value: tokens.coordinatorsUs, peer: etcdUs, unit: 'µs', better: 'lower' },
+    value: tokens.coordinatorsUs,
+    peer: etcdUs,
+    unit: 'µs',
+    better: 'lower',
   })
   const failoversMs = await measureFailovers(cluster)
   const killed = 'etcd: kill -9 of the leader to the next write'

@@ -44,15 +44,25 @@ export async function benchCreates(note: Note): Promise<void> {
   const of = (key: keyof Round) => median(found.map((round) => round[key]))
   note({
     name: 'a create until its host has made it, deciding thread, beside an empty call',
-    ...{ value: of('createUs'), peer: of('emptyUs'), unit: 'µs', better: 'lower', goal: 1 / 0.45 },
+    value: of('createUs'),
+    peer: of('emptyUs'),
+    unit: 'µs',
+    better: 'lower',
+    goal: 1 / 0.45,
   })
   note({
     name: 'volumes in batches of 64, beside single ones',
-    ...{ value: of('batched'), peer: of('single'), unit: '/s', better: 'higher', goal: 5 },
+    value: of('batched'),
+    peer: of('single'),
+    unit: '/s',
+    better: 'higher',
+    goal: 5,
   })
   note({
     name: 'bound of that ratio on shared cores: if a volume cost the coordinator nothing',
-    ...{ value: of('bound'), unit: '×', better: 'higher' },
+    value: of('bound'),
+    unit: '×',
+    better: 'higher',
   })
   note(await cluster.longestPause('creates', began))
 }
@@ -91,7 +101,11 @@ export async function benchManyVolumes(note: Note): Promise<void> {
   }
   note({
     name: `1,000 new volumes ready, beside ${BESIDE.toLocaleString('en-US')} and beside none`,
-    ...{ value: median(fullMs), peer: median(emptyMs), unit: 'ms', better: 'lower', goal: 1.3 },
+    value: median(fullMs),
+    peer: median(emptyMs),
+    unit: 'ms',
+    better: 'lower',
+    goal: 1.3,
   })
   note(await full.longestPause('many volumes', since))
 }

@@ -44,7 +44,8 @@ export async function withServers(
     for (const { port } of running) await until('the empty server', () => isOpen(port))
     await measure(
       running.map(({ call, program }) => ({
-        ...{ call, threadSeconds: program.threadSeconds },
+        call,
+        threadSeconds: program.threadSeconds,
         rate: (concurrency) => rate(concurrency, RUN_MS, call),
         async cpuMicroseconds(concurrency) {
           const before = await cpuMicrosecondsOf(program.pid)

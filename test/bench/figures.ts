@@ -36,8 +36,11 @@ export function figureOf({ better, goal, name, peer, unit, value }: Measured): F
   const held = ratio ?? value
   const sign = better === 'higher' ? '≥' : '≤'
   return {
-    ...{ name, value: rounded(value), unit },
-    ...{ peer: peer === undefined ? null : rounded(peer), ratio: ratio && rounded(ratio) },
+    name,
+    value: rounded(value),
+    unit,
+    peer: peer === undefined ? null : rounded(peer),
+    ratio: ratio && rounded(ratio),
     goal: goal === undefined ? null : `${sign} ${short(goal)}${ratio === null ? ` ${unit}` : ' ×'}`,
     met: goal === undefined ? null : better === 'higher' ? held >= goal : held <= goal,
   }
@@ -65,8 +68,11 @@ export function printFigures(figures: readonly Figure[]): void {
   row('', 'value', 'peer', 'ratio', 'goal', '')
   for (const { goal, met, name, peer, ratio, unit, value } of figures)
     row(
-      ...[name, `${short(value)} ${unit}`, peer === null ? '' : `${short(peer)} ${unit}`],
-      ...[ratio === null ? '' : short(ratio), goal ?? ''],
+      name,
+      `${short(value)} ${unit}`,
+      peer === null ? '' : `${short(peer)} ${unit}`,
+      ratio === null ? '' : short(ratio),
+      goal ?? '',
       goal === null ? '' : met === null ? 'unclear' : met ? 'met' : 'MISSED',
     )
 }

@@ -25,9 +25,19 @@ export async function startLayer(
   await writeFile(path('layer-token'), token, { mode: 0o600 })
   const run = () =>
     start('deploy/bin/keelson-kubernetes', [
-      ...['run', '--server', server, '--ca', path('ca.pem'), '--token-file', path('layer-token')],
-      ...['--csi-socket', path('csi.sock'), '--kubeconfig', kubernetes.kubeconfig],
-      ...['--scheduler-port', String(port)],
+      'run',
+      '--server',
+      server,
+      '--ca',
+      path('ca.pem'),
+      '--token-file',
+      path('layer-token'),
+      '--csi-socket',
+      path('csi.sock'),
+      '--kubeconfig',
+      kubernetes.kubeconfig,
+      '--scheduler-port',
+      String(port),
     ])
   const layer = { current: run(), run }
   await until('the layer', () => isServing(port))

@@ -40,7 +40,8 @@ export async function benchKubernetes(note: Note): Promise<void> {
   const port = await freePort()
   await using cluster = await startCluster(HOSTS)
   await using kubernetes = await startControlPlane({
-    ...{ kwok: true, schedulerExtender: `http://127.0.0.1:${port}` },
+    kwok: true,
+    schedulerExtender: `http://127.0.0.1:${port}`,
   })
   const bench: Bench = { ask: kubernetes.ask, cluster, kubernetes, note }
   const layer = await startLayer(cluster, kubernetes, port)
@@ -111,15 +112,21 @@ async function claims({ ask, kubernetes, note }: Bench): Promise<void> {
   await kubernetes.apply(
     { apiVersion: 'v1', kind: 'Node', metadata: { name, labels: { [NODE_SEGMENT]: name } } },
     {
-      ...{ apiVersion: 'storage.k8s.io/v1', kind: 'CSINode', metadata: { name } },
+      apiVersion: 'storage.k8s.io/v1',
+      kind: 'CSINode',
+      metadata: { name },
       spec: { drivers },
     },
   )
   const path = (name: string) => join(kubernetes.directory, name)
   const log = createLogger({ process: 'kubernetes', level: 'error' })
   const idle = await servePlugin({
-    ...{ log, path: path('idle.sock'), rng: systemRng, version: '0' },
-    ...{ service: ControllerService, handlers: IDLE },
+    log,
+    path: path('idle.sock'),
+    rng: systemRng,
+    version: '0',
+    service: ControllerService,
+    handlers: IDLE,
   })
   const seconds: [number[], number[]] = [[], []]
   for (let turn = 0; turn < 2 * TURNS; turn++) {
@@ -128,7 +135,8 @@ async function claims({ ask, kubernetes, note }: Bench): Promise<void> {
       program: await kubernetesProgram('csi-provisioner'),
       args: [
         `--csi-address=${path(isReal ? 'csi.sock' : 'idle.sock')}`,
-        ...[`--kubeconfig=${kubernetes.kubeconfig}`, '--extra-create-metadata'],
+        `--kubeconfig=${kubernetes.kubeconfig}`,
+        '--extra-create-metadata',
       ],
       environment: {},
       log: path('provisioner.log'),
@@ -156,8 +164,11 @@ async function claims({ ask, kubernetes, note }: Bench): Promise<void> {
 const IDLE = {
   createVolume: async ({ capacityRange, name }) => ({
     volume: {
-      ...{ volumeId: name, capacityBytes: capacityRange?.requiredBytes ?? 0n },
-      ...{ accessibleTopology: [], contentSource: undefined, volumeContext: {} },
+      volumeId: name,
+      capacityBytes: capacityRange?.requiredBytes ?? 0n,
+      accessibleTopology: [],
+      contentSource: undefined,
+      volumeContext: {},
     },
   }),
   controllerGetCapabilities: async () => ({

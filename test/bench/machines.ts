@@ -27,8 +27,16 @@ const UID = '00000000-0000-4000-8000-0000000000be'
 const BY_HAND = '00000000-0000-4000-8000-0000000000bf'
 const DISK = { bus: 'Virtio', isReadOnly: false } as const
 const SPEC = {
-  ...{ name: 'bench', isRunning: true, restarts: 'Always', vcpus: 1, memoryBytes: 2 ** 27 },
-  ...{ cpuModel: 'qemu64', hugepageSizeBytes: 0, cpuIds: [], devices: [], interfaces: [] },
+  name: 'bench',
+  isRunning: true,
+  restarts: 'Always',
+  vcpus: 1,
+  memoryBytes: 2 ** 27,
+  cpuModel: 'qemu64',
+  hugepageSizeBytes: 0,
+  cpuIds: [],
+  devices: [],
+  interfaces: [],
   stopSeconds: 1,
   disks: [
     { ...DISK, name: 'boot', volume: 'boot', isReadOnly: true },
@@ -37,7 +45,10 @@ const SPEC = {
 } as const
 const GONE: DesiredItem = { kind: 'machine', uid: UID, intent: 'Absent', spec: {} }
 const wanted = (change: object = {}): DesiredItem => ({
-  ...{ kind: 'machine', uid: UID, intent: 'Present', spec: { ...SPEC, ...change } },
+  kind: 'machine',
+  uid: UID,
+  intent: 'Present',
+  spec: { ...SPEC, ...change },
 })
 
 interface Found {
@@ -88,8 +99,12 @@ export async function benchMachines(note: Note): Promise<void> {
   ] as const
   for (const [name, { byHand, own }] of rows)
     note({
-      ...{ name: `machines: ${name}`, value: median(own), unit: 'ms', peer: median(byHand) },
-      ...{ better: 'lower', goal: 1.2 },
+      name: `machines: ${name}`,
+      value: median(own),
+      unit: 'ms',
+      peer: median(byHand),
+      better: 'lower',
+      goal: 1.2,
     })
   const name = 'machines: move, beside one that is not encrypted'
   note({ name, value: median(moves.own), unit: 'ms', peer: median(plainMs), better: 'lower' })

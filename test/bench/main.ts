@@ -20,8 +20,22 @@ import { addRound, checkOut, compare, isCommit, ROOT, type Rounds, runSuite } fr
 
 /** Guests take ten minutes more, Kubernetes fifteen: `make bench-machines`, `bench-kubernetes`. */
 const USUAL = [
-  ...['agent', 'calls', 'store', 'creates', 'many-volumes', 'volumes', 'coordinators', 'hosts'],
-  ...['decisions', 'joining', 'packing', 'storage', 'apps', 'lists', 'quotas', 'networks'],
+  'agent',
+  'calls',
+  'store',
+  'creates',
+  'many-volumes',
+  'volumes',
+  'coordinators',
+  'hosts',
+  'decisions',
+  'joining',
+  'packing',
+  'storage',
+  'apps',
+  'lists',
+  'quotas',
+  'networks',
   'console',
   'cli',
 ]
@@ -32,8 +46,12 @@ const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 3)
 const PATIENCE_MS = 180_000
 /** Two versions in several rounds take their time: each of them has less to do. */
 const LESS = {
-  ...{ BENCH_MS: '2000', BENCH_REST_MS: '20000' },
-  ...{ BENCH_APPS: '300', BENCH_HOSTS: '1000', BENCH_OBJECTS: '500', BENCH_VOLUMES: '5000' },
+  BENCH_MS: '2000',
+  BENCH_REST_MS: '20000',
+  BENCH_APPS: '300',
+  BENCH_HOSTS: '1000',
+  BENCH_OBJECTS: '500',
+  BENCH_VOLUMES: '5000',
 }
 
 const say = (line: string) => process.stderr.write(`${line}\n`)

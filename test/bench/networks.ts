@@ -45,8 +45,12 @@ async function benchThroughput(note: Note): Promise<void> {
     const ratio = median(own.map((speed, round) => speed / plain[round]!))
     const value = median(own)
     note({
-      ...{ name: `networks: TCP ${what}`, value, unit: 'Gbit/s' },
-      ...{ peer: value / ratio, better: 'higher', goal: 0.95 },
+      name: `networks: TCP ${what}`,
+      value,
+      unit: 'Gbit/s',
+      peer: value / ratio,
+      better: 'higher',
+      goal: 0.95,
     })
   }
 }
@@ -84,15 +88,33 @@ async function measureThroughput(found: readonly Found[], isFirst: boolean): Pro
 /** A bridge without rules, and a tunnel of its own to the other host. */
 function makePlainBridge({ vswitch }: TestHost, { tunnelAddress }: TestHost): void {
   vswitch.vsctl(
-    ...['add-br', 'br-plain', '--', 'set', 'Bridge', 'br-plain', 'datapath_type=netdev'],
-    ...['--', 'add-port', 'br-plain', 'plain0', '--', 'set', 'Interface', 'plain0', 'type=geneve'],
-    ...[`options:remote_ip=${tunnelAddress}`, 'options:key=9', 'options:dst_port=6099'],
+    'add-br',
+    'br-plain',
+    '--',
+    'set',
+    'Bridge',
+    'br-plain',
+    'datapath_type=netdev',
+    '--',
+    'add-port',
+    'br-plain',
+    'plain0',
+    '--',
+    'set',
+    'Interface',
+    'plain0',
+    'type=geneve',
+    `options:remote_ip=${tunnelAddress}`,
+    'options:key=9',
+    'options:dst_port=6099',
   )
 }
 
 function plugPlain(host: TestHost, number: number): Promise<Guest> {
   return host.plug({
-    ...{ name: `plain-${number}`, bridge: 'br-plain', macAddress: `02:00:00:00:99:${number}` },
+    name: `plain-${number}`,
+    bridge: 'br-plain',
+    macAddress: `02:00:00:00:99:${number}`,
     addresses: [`10.9.0.${number}/24`],
   })
 }
@@ -150,7 +172,8 @@ async function benchManyHosts(note: Note): Promise<void> {
     const digits = [high, low].map((part) => part.toString(16).padStart(2, '0')).join(':')
     const elsewhere = { node: `other-${index}`, tunnelAddress: `10.78.${high}.${low}` }
     return createTenant('large', 12).port(100 + index, elsewhere as TestHost, {
-      ...{ macAddress: `02:00:00:01:${digits}`, addresses: [`10.1.${high}.${low}`] },
+      macAddress: `02:00:00:01:${digits}`,
+      addresses: [`10.1.${high}.${low}`],
     })
   }
 }

@@ -33,8 +33,12 @@ export async function benchQuotas(note: Note): Promise<void> {
       costs[tenant]!.push(await costOfCreate(cluster, tenant, turn))
   const [peer, value] = ['', DEEPEST].map((tenant) => median(costs[tenant]!))
   note({
-    ...{ name: `CPU of a create under 3 quotas, ${TENANTS} tenants`, value: value!, peer: peer! },
-    ...{ goal: 1.1, unit: 'µs', better: 'lower' },
+    name: `CPU of a create under 3 quotas, ${TENANTS} tenants`,
+    value: value!,
+    peer: peer!,
+    goal: 1.1,
+    unit: 'µs',
+    better: 'lower',
   })
 }
 

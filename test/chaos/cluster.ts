@@ -84,11 +84,24 @@ export async function startChaosCluster(
     const url = `http://127.0.0.1:${clientPort(index)}`
     const data = join(disks[index]?.path ?? directory, `etcd-${index}`)
     return start(ETCD, [
-      ...['--name', `e${index}`, '--data-dir', data],
-      ...['--listen-client-urls', url, '--advertise-client-urls', url],
-      ...['--listen-peer-urls', peerUrl(index), '--initial-advertise-peer-urls', peerUrl(index)],
-      ...['--initial-cluster', COUNT.map((one) => `e${one}=${peerUrl(one)}`).join(',')],
-      ...['--logger', 'zap', '--log-level', 'error'],
+      '--name',
+      `e${index}`,
+      '--data-dir',
+      data,
+      '--listen-client-urls',
+      url,
+      '--advertise-client-urls',
+      url,
+      '--listen-peer-urls',
+      peerUrl(index),
+      '--initial-advertise-peer-urls',
+      peerUrl(index),
+      '--initial-cluster',
+      COUNT.map((one) => `e${one}=${peerUrl(one)}`).join(','),
+      '--logger',
+      'zap',
+      '--log-level',
+      'error',
     ])
   }
   const links: Link[][] = []
@@ -100,8 +113,15 @@ export async function startChaosCluster(
     return start('/usr/bin/env', [
       ...(clocks[index]?.environment ?? []),
       fileURLToPath(new URL('../../keelson-coordinator', import.meta.url)),
-      ...['run', '--data', join(directory, `coordinator-${index}`), '--store', `etcd://${store}`],
-      ...['--listen', `127.0.0.1:${serverPort(index)}`, '--log-level', 'warn'],
+      'run',
+      '--data',
+      join(directory, `coordinator-${index}`),
+      '--store',
+      `etcd://${store}`,
+      '--listen',
+      `127.0.0.1:${serverPort(index)}`,
+      '--log-level',
+      'warn',
       ...(spread ? ['--spread-from', '0'] : []),
       ...(index === 0 ? ['--cli-context', context] : []),
     ])
@@ -204,9 +224,18 @@ async function startHosts(
   const { token } = await callUnary(channel, ClusterServiceService.createJoinToken, request)
   await writeFile(tokenFile, token, { mode: 0o600 })
   const program = start('keelson-sim-agent', [
-    ...['run', '--data', join(directory, 'hosts'), '--server', servers.join(',')],
-    ...['--join-token-file', tokenFile, '--count', String(HOSTS), '--ephemeral'],
-    ...['--log-level', 'error'],
+    'run',
+    '--data',
+    join(directory, 'hosts'),
+    '--server',
+    servers.join(','),
+    '--join-token-file',
+    tokenFile,
+    '--count',
+    String(HOSTS),
+    '--ephemeral',
+    '--log-level',
+    'error',
   ])
   const page = ListStoragePoolsRequest.fromPartial({})
   const names = await until('the hosts to join', async () => {
@@ -215,7 +244,9 @@ async function startHosts(
   })
   for (const node of names)
     await callUnary(channel, StoragePoolServiceService.createStoragePool, {
-      ...{ name: 'p', labels: {}, dryRun: false },
+      name: 'p',
+      labels: {},
+      dryRun: false,
       spec: {
         node,
         kind: 6,

@@ -53,14 +53,12 @@ export function createHistory(): History {
   const violations: string[] = []
   const of = (name: string): Known => {
     const known = volumes.get(name) ?? {
-      ...{
-        acknowledgedBytes: 0n,
-        askedBytes: 0n,
-        removing: false,
-        removed: false,
-        gone: false,
-        seenVersion: 0n,
-      },
+      acknowledgedBytes: 0n,
+      askedBytes: 0n,
+      removing: false,
+      removed: false,
+      gone: false,
+      seenVersion: 0n,
     }
     volumes.set(name, known)
     return known

@@ -21,8 +21,10 @@ export async function createWallClock(file: string): Promise<WallClock | undefin
   }
   await set(0)
   const environment = [
-    ...[`LD_PRELOAD=${library}`, `FAKETIME_TIMESTAMP_FILE=${file}`],
-    ...['FAKETIME_NO_CACHE=1', 'FAKETIME_DONT_FAKE_MONOTONIC=1'],
+    `LD_PRELOAD=${library}`,
+    `FAKETIME_TIMESTAMP_FILE=${file}`,
+    'FAKETIME_NO_CACHE=1',
+    'FAKETIME_DONT_FAKE_MONOTONIC=1',
     // File times name the coordinator's bundle; shifted ones would rebuild it at every start.
     'NO_FAKE_STAT=1',
   ]

@@ -58,7 +58,9 @@ export async function startDemo(): Promise<Demo> {
   )
   await keelson('volume create events --size 200GiB --replicas 2')
   return {
-    ...{ config, keelson, metrics: `127.0.0.1:${port + METRICS_OFFSET}` },
+    config,
+    keelson,
+    metrics: `127.0.0.1:${port + METRICS_OFFSET}`,
     async simulate(line) {
       const [command = '', host = ''] = line.split(' ')
       await call('keelson-sim-agent', [command, host, '--data', join(directory.path, 'sim')])

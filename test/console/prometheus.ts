@@ -22,7 +22,8 @@ export async function startPrometheus(target: string): Promise<Prometheus> {
   await writeFile(config, stringify({ global, rule_files: [RULES], scrape_configs: [scrape] }))
   const address = `127.0.0.1:${await freePort()}`
   const program = start('/usr/bin/prometheus', [
-    ...[`--config.file=${config}`, `--storage.tsdb.path=${directory.path}/data`],
+    `--config.file=${config}`,
+    `--storage.tsdb.path=${directory.path}/data`,
     `--web.listen-address=${address}`,
   ])
   const ask = async () => {

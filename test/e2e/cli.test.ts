@@ -12,7 +12,15 @@ beforeAll(async () => {
   cluster = await startEndToEnd()
   const path = await poolDirectory(cluster, 'pool')
   const made = await cluster.keelson(
-    ...['pool', 'create', 'local', '--node', cluster.node, '--kind', 'FILE_THIN', '--path', path],
+    'pool',
+    'create',
+    'local',
+    '--node',
+    cluster.node,
+    '--kind',
+    'FILE_THIN',
+    '--path',
+    path,
   )
   expect(made.stderr).toBe('')
   expect(made.code).toBe(0)
@@ -203,7 +211,10 @@ describe('faults', () => {
   it('a second coordinator on the same data is refused, and the first goes on', async () => {
     const second = await cluster.run('keelson-coordinator', [
       'run',
-      ...['--data', join(cluster.directory, 'coordinator'), '--listen', '127.0.0.1:0'],
+      '--data',
+      join(cluster.directory, 'coordinator'),
+      '--listen',
+      '127.0.0.1:0',
     ])
     expect(second.code).toBe(1)
     expect(second.stderr).toContain('error: ')
@@ -241,7 +252,13 @@ describe('faults', () => {
     const flags = ['--node', cluster.node, '--kind', 'FILE_THIN', '--path', path]
     expect((await cluster.keelson('pool', 'create', 'fragile', ...flags)).code).toBe(0)
     const made = await cluster.keelson(
-      ...['volume', 'create', 'onfragile', '--size', '8MiB', '--pool', 'fragile'],
+      'volume',
+      'create',
+      'onfragile',
+      '--size',
+      '8MiB',
+      '--pool',
+      'fragile',
     )
     expect(made.code).toBe(0)
     await cluster.agent.stop('SIGKILL')
@@ -259,7 +276,13 @@ describe('faults', () => {
     })
     await expect(readFile(path)).rejects.toThrow('ENOENT')
     const refused = await cluster.keelson(
-      ...['volume', 'create', 'more', '--size', '8MiB', '--pool', 'fragile'],
+      'volume',
+      'create',
+      'more',
+      '--size',
+      '8MiB',
+      '--pool',
+      'fragile',
     )
     expect(refused.code).toBe(3)
     await rename(`${path}-gone`, path)
@@ -305,12 +328,19 @@ describe('faults', () => {
     )
     const damaged = await cluster.run('keelson-coordinator', [
       'run',
-      ...['--data', join(cluster.directory, 'coordinator'), '--listen', '127.0.0.1:0'],
+      '--data',
+      join(cluster.directory, 'coordinator'),
+      '--listen',
+      '127.0.0.1:0',
     ])
     expect(damaged.code).toBe(1)
     expect(damaged.stderr).toMatch(/error: .*damaged/)
     const restored = await cluster.run('keelson', [
-      ...['cluster', 'restore', '--data', join(cluster.directory, 'coordinator'), backup],
+      'cluster',
+      'restore',
+      '--data',
+      join(cluster.directory, 'coordinator'),
+      backup,
     ])
     expect(restored.stderr).toBe('')
     cluster.coordinator = cluster.startCoordinator()

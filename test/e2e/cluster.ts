@@ -51,15 +51,32 @@ export async function startEndToEnd(
   const startCoordinator = () =>
     start(join(programs, 'keelson-coordinator'), [
       'run',
-      ...['--data', join(directory, 'coordinator'), '--listen', `127.0.0.1:${port}`],
-      ...['--cli-context', config, '--log-level', 'warn', '--check'],
+      '--data',
+      join(directory, 'coordinator'),
+      '--listen',
+      `127.0.0.1:${port}`,
+      '--cli-context',
+      config,
+      '--log-level',
+      'warn',
+      '--check',
     ])
   const startAgent = () =>
     start(join(programs, 'keelson-agent'), [
       'run',
-      ...['--data', join(directory, 'agent'), '--server', `127.0.0.1:${port}`, '--node', node],
-      ...['--join-token-file', tokenFile, '--log-level', 'warn'],
-      ...['--label', 'topology.kubernetes.io/rack=r1', ...agentFlags],
+      '--data',
+      join(directory, 'agent'),
+      '--server',
+      `127.0.0.1:${port}`,
+      '--node',
+      node,
+      '--join-token-file',
+      tokenFile,
+      '--log-level',
+      'warn',
+      '--label',
+      'topology.kubernetes.io/rack=r1',
+      ...agentFlags,
     ])
   const run = (program: string, args: readonly string[], env: Record<string, string> = {}) =>
     execute(program, args, env)

@@ -19,11 +19,18 @@ it('the certificate of a deleted host ends with its record', async () => {
   const { signal } = new AbortController()
   try {
     const { token: joinToken } = await admin.call(ClusterServiceService.createJoinToken, {
-      ...{ validForSeconds: 600, uses: 0, node: '' },
+      validForSeconds: 600,
+      uses: 0,
+      node: '',
     })
     const join = (machineKey: string) =>
       enroll({
-        ...{ servers: [server], joinToken, node: 'n1', labels: {}, clusterId: '', signal },
+        servers: [server],
+        joinToken,
+        node: 'n1',
+        labels: {},
+        clusterId: '',
+        signal,
         machineKey: machineKey.repeat(64),
       })
     const renewed = (identity: Identity) =>

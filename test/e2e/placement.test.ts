@@ -33,8 +33,15 @@ async function answer(line: string) {
 function startCoordinator(): Program {
   return start('keelson-coordinator', [
     'run',
-    ...['--data', path('coordinator'), '--listen', `127.0.0.1:${port}`],
-    ...['--cli-context', path('config.yaml'), '--log-level', 'warn', '--check'],
+    '--data',
+    path('coordinator'),
+    '--listen',
+    `127.0.0.1:${port}`,
+    '--cli-context',
+    path('config.yaml'),
+    '--log-level',
+    'warn',
+    '--check',
   ])
 }
 
@@ -49,8 +56,19 @@ beforeAll(async () => {
   await writeFile(path('token'), token, { mode: 0o600 })
   hosts = start('keelson-sim-agent', [
     'run',
-    ...['--data', path('sim'), '--server', `127.0.0.1:${port}`, '--ephemeral'],
-    ...['--join-token-file', path('token'), '--count', '9', '--racks', '3', '--log-level', 'warn'],
+    '--data',
+    path('sim'),
+    '--server',
+    `127.0.0.1:${port}`,
+    '--ephemeral',
+    '--join-token-file',
+    path('token'),
+    '--count',
+    '9',
+    '--racks',
+    '3',
+    '--log-level',
+    'warn',
   ])
   await until('nine hosts', async () => (await onlineHosts()) === 9 || undefined)
   for (const host of HOSTS)

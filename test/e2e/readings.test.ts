@@ -24,10 +24,20 @@ const readingsOf = (coordinator: number) => join(directory.path, String(coordina
 /** Starts one of two coordinators; the first one writes the context for both. */
 function coordinate(coordinator: number): Program {
   const program = start('keelson-coordinator', [
-    ...['run', '--data', join(directory.path, String(coordinator))],
-    ...['--listen', `127.0.0.1:${ports[coordinator]}`, '--store', `etcd://${etcd.endpoint}`],
-    ...['--servers', ports.map((port) => `127.0.0.1:${port}`).join(',')],
-    ...['--cli-context', coordinator === 0 ? context() : '', '--log-level', 'warn', '--check'],
+    'run',
+    '--data',
+    join(directory.path, String(coordinator)),
+    '--listen',
+    `127.0.0.1:${ports[coordinator]}`,
+    '--store',
+    `etcd://${etcd.endpoint}`,
+    '--servers',
+    ports.map((port) => `127.0.0.1:${port}`).join(','),
+    '--cli-context',
+    coordinator === 0 ? context() : '',
+    '--log-level',
+    'warn',
+    '--check',
   ])
   programs.push(program)
   return program

@@ -23,11 +23,21 @@ beforeAll(async () => {
   for (const port of ports) {
     coordinators.push(
       start('keelson-coordinator', [
-        ...['run', '--data', join(directory.path, String(port)), '--listen', `127.0.0.1:${port}`],
-        ...['--servers', ports.map((each) => `127.0.0.1:${each}`).join(',')],
-        ...['--store', `etcd://${etcd.endpoint}`, '--log-level', 'warn', '--check'],
+        'run',
+        '--data',
+        join(directory.path, String(port)),
+        '--listen',
+        `127.0.0.1:${port}`,
+        '--servers',
+        ports.map((each) => `127.0.0.1:${each}`).join(','),
+        '--store',
+        `etcd://${etcd.endpoint}`,
+        '--log-level',
+        'warn',
+        '--check',
         // The first one leads, and writes the context for both.
-        ...['--cli-context', port === ports[0] ? join(directory.path, 'config.yaml') : ''],
+        '--cli-context',
+        port === ports[0] ? join(directory.path, 'config.yaml') : '',
       ]),
     )
     if (port === ports[0]) await access(join(directory.path, 'config.yaml'))

@@ -21,9 +21,23 @@ async function startCluster(directory: string, endpoint: string) {
   }
   const serve = (port: number, context: string) => ({
     program: run('keelson-coordinator', [
-      ...['run', '--data', join(directory, String(port)), '--listen', `127.0.0.1:${port}`],
-      ...['--servers', servers, '--store', `etcd://${endpoint}`, '--spread-from', '0'],
-      ...['--metrics-listen', String(port + 1), '--cli-context', context, '--log-level', 'warn'],
+      'run',
+      '--data',
+      join(directory, String(port)),
+      '--listen',
+      `127.0.0.1:${port}`,
+      '--servers',
+      servers,
+      '--store',
+      `etcd://${endpoint}`,
+      '--spread-from',
+      '0',
+      '--metrics-listen',
+      String(port + 1),
+      '--cli-context',
+      context,
+      '--log-level',
+      'warn',
     ]),
     async gauge(name: string): Promise<number | undefined> {
       const text = await fetch(`http://127.0.0.1:${port + 1}/metrics`).then(
@@ -42,8 +56,16 @@ async function startCluster(directory: string, endpoint: string) {
   const { token } = (await keelson('cluster', 'join-token', 'create', '-o', 'json')).json()
   await writeFile(join(directory, 'token'), token, { mode: 0o600 })
   run('keelson-sim-agent', [
-    ...['run', '--data', join(directory, 'hosts'), '--server', servers, '--ephemeral'],
-    ...['--join-token-file', join(directory, 'token'), '--count', String(HOSTS)],
+    'run',
+    '--data',
+    join(directory, 'hosts'),
+    '--server',
+    servers,
+    '--ephemeral',
+    '--join-token-file',
+    join(directory, 'token'),
+    '--count',
+    String(HOSTS),
   ])
   return { keelson, leader, standby }
 }

@@ -21,8 +21,10 @@ beforeAll(async () => {
     return status === 200 || undefined
   })
   const release = (name: string, values: object) => ({
-    ...{ apiVersion: 'helm.toolkit.fluxcd.io/v2', kind: 'HelmRelease' },
-    ...{ metadata: { name, namespace: 'tenant-root' }, spec: { interval: '5m', values } },
+    apiVersion: 'helm.toolkit.fluxcd.io/v2',
+    kind: 'HelmRelease',
+    metadata: { name, namespace: 'tenant-root' },
+    spec: { interval: '5m', values },
   })
   await kubernetes.apply(
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'tenant-root' } },

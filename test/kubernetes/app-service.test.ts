@@ -33,13 +33,15 @@ afterAll(() => driver?.[Symbol.asyncDispose]())
 it('tells what can be ordered, with its fields', async () => {
   const { appKinds } = await admin('ListAppKinds', {})
   expect(appKinds).toContainEqual({
-    ...{ kind: 'Postgres', forTenants: true },
+    kind: 'Postgres',
+    forTenants: true,
     description: 'A replicated PostgreSQL database with backups.',
   })
   const { appKind } = await admin('GetAppKind', { kind: 'Postgres' })
   expect(JSON.parse(appKind.schema).properties.size.description).toBe('Volume size per replica.')
   await expect(admin('GetAppKind', { kind: 'Postgers' })).rejects.toMatchObject({
-    ...{ code: 'NOT_FOUND', details: [expect.stringMatching(/^kinds are Bucket, /)] },
+    code: 'NOT_FOUND',
+    details: [expect.stringMatching(/^kinds are Bucket, /)],
   })
 })
 
@@ -71,7 +73,9 @@ it('brings back how it fares', async () => {
   const { app: whole } = await admin('GetApp', DB)
   expect(whole.spec).toBeUndefined()
   expect(whole.status.objects).toContainEqual({
-    ...{ kind: 'Secret', namespace: SPACE, name: 'postgres-db-credentials' },
+    kind: 'Secret',
+    namespace: SPACE,
+    name: 'postgres-db-credentials',
   })
 })
 

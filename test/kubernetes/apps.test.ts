@@ -28,7 +28,10 @@ afterAll(() => driver?.[Symbol.asyncDispose]())
 async function order(name: string, spec: object): Promise<void> {
   const metadata = { name, namespace: SPACE }
   await driver.kubernetes.apply({
-    ...{ apiVersion: `${APPS}/v1alpha1`, kind: 'Postgres', metadata, spec },
+    apiVersion: `${APPS}/v1alpha1`,
+    kind: 'Postgres',
+    metadata,
+    spec,
   })
 }
 
@@ -150,7 +153,8 @@ function groupOf(name: string, attached: string, spec: object = {}) {
 }
 const INGRESS = [
   {
-    ...{ fromApp: [{ kind: 'Kubernetes', name: 'web' }], fromSG: ['sg-frontend-e2e'] },
+    fromApp: [{ kind: 'Kubernetes', name: 'web' }],
+    fromSG: ['sg-frontend-e2e'],
     toPorts: [{ ports: [{ port: '5432', protocol: 'TCP' }] }],
   },
 ]
@@ -165,7 +169,9 @@ it('limits the pods of an app to the rules of its security group', async () => {
   const owner = { apiVersion, kind, name: metadata.name, uid: metadata.uid, controller: true }
   const containers = [{ name: 'app', image: 'app' }]
   const podOf = (name: string, more: object) => ({
-    ...{ apiVersion: 'v1', kind: 'Pod', spec: { containers } },
+    apiVersion: 'v1',
+    kind: 'Pod',
+    spec: { containers },
     metadata: { name, namespace: SPACE, ...more },
   })
   await apply(podOf('postgres-db-1', { ownerReferences: [owner] }), podOf('stranger', {}))
@@ -189,7 +195,7 @@ it('makes policies of Cilium as soon as that is the network, as Cozystack does',
   await kubectl('apply', '--server-side', '-f', await ciliumKind('ciliumnetworkpolicies'))
   await shows(/^ciliumnetworkpolicies/m, 'api-resources', '--api-group', 'cilium.io', '-o', 'name')
   const other = { endpointSelector: { matchLabels: { app: 'untouched' } }, ingress: [{}] }
-  const theirs = { ...{ apiVersion: 'cilium.io/v2', kind: 'CiliumNetworkPolicy' }, spec: other }
+  const theirs = { apiVersion: 'cilium.io/v2', kind: 'CiliumNetworkPolicy', spec: other }
   // Before its group: that might else be the first to take the name.
   await apply({ ...theirs, metadata: { name: 'plain-cnp-e2e', namespace: SPACE } })
   const egress = [{ toFQDNs: [{ matchPattern: '*.example.org' }], toCIDR: ['10.0.0.0/8'] }]
@@ -258,8 +264,10 @@ ready: live.users.data.size() > 0 && live.driver.spec.attachRequired
 it('takes an app that a file makes known', async () => {
   const managed = (file: string) =>
     driver.kubernetes.apply({
-      ...{ apiVersion: 'keelson.io/v1alpha1', kind: 'ManagedApp' },
-      ...{ metadata: { name: 'caches' }, spec: { file } },
+      apiVersion: 'keelson.io/v1alpha1',
+      kind: 'ManagedApp',
+      metadata: { name: 'caches' },
+      spec: { file },
     })
   await shows(/managedapps/, 'api-resources', '--api-group', 'keelson.io', '-o', 'name')
   await managed(CACHE.replace('in spec.users:', 'in spec.usres:'))

@@ -35,7 +35,9 @@ export async function startChartRepository(
         await writeFile(join(directory, path), text)
     }
     const { code, stderr } = await execute(
-      ...([helm, ['package', directory, '--destination', packed], environment] as const),
+      helm,
+      ['package', directory, '--destination', packed],
+      environment,
     )
     if (code !== 0) throw new Error(stderr)
   }

@@ -39,15 +39,20 @@ export async function writeControlPlaneFiles(
   await write('tokens.csv', `${token},admin,admin,system:masters\n`)
   const authority = Buffer.from(pair.certificatePem).toString('base64')
   await write('kubeconfig', {
-    ...{ apiVersion: 'v1', kind: 'Config', 'current-context': 'test' },
+    apiVersion: 'v1',
+    kind: 'Config',
+    'current-context': 'test',
     contexts: [{ name: 'test', context: { cluster: 'test', user: 'admin' } }],
     clusters: [{ name: 'test', cluster: { server, 'certificate-authority-data': authority } }],
     users: [{ name: 'admin', user: { token } }],
   })
   // As the manual says: names of nodes instead of whole ones, and nobody waits for an absent layer.
   const extender = {
-    ...{ filterVerb: 'filter', prioritizeVerb: 'prioritize', weight: 5 },
-    ...{ nodeCacheCapable: true, ignorable: true },
+    filterVerb: 'filter',
+    prioritizeVerb: 'prioritize',
+    weight: 5,
+    nodeCacheCapable: true,
+    ignorable: true,
   }
   await write('scheduler.yaml', {
     apiVersion: 'kubescheduler.config.k8s.io/v1',

@@ -43,8 +43,15 @@ beforeAll(async () => {
   await writeFile(path('ca.pem'), authority)
   await writeFile(path('token'), `${token}\n`, { mode: 0o600 })
   layer = start('deploy/bin/keelson-kubernetes', [
-    ...['run', '--server', server, '--ca', path('ca.pem'), '--token-file', path('token')],
-    ...['--csi-socket', path('controller.sock')],
+    'run',
+    '--server',
+    server,
+    '--ca',
+    path('ca.pem'),
+    '--token-file',
+    path('token'),
+    '--csi-socket',
+    path('controller.sock'),
   ])
   const sockets = async () =>
     (await cluster.run('/bin/ls', [path('node.sock'), path('controller.sock')])).code === 0
@@ -80,12 +87,23 @@ it.each(['mount', 'block'])(
   'passes csi-sanity with volumes to %s, and leaves nothing',
   async (use) => {
     const ran = await cluster.run(csiSanity, [
-      ...['--csi.endpoint', `unix://${path('slow-node.sock')}`],
-      ...['--csi.controllerendpoint', `unix://${path('slow-controller.sock')}`],
-      ...['--csi.mountdir', path(`${use}-pods`), '--csi.stagingdir', path(`${use}-staging`)],
-      ...['--csi.testvolumeaccesstype', use, '--csi.testvolumesize', String(32 * MIB)],
-      ...['--csi.testvolumeexpandsize', String(48 * MIB)],
-      ...['--ginkgo.json-report', path(`${use}.json`), '--ginkgo.no-color'],
+      '--csi.endpoint',
+      `unix://${path('slow-node.sock')}`,
+      '--csi.controllerendpoint',
+      `unix://${path('slow-controller.sock')}`,
+      '--csi.mountdir',
+      path(`${use}-pods`),
+      '--csi.stagingdir',
+      path(`${use}-staging`),
+      '--csi.testvolumeaccesstype',
+      use,
+      '--csi.testvolumesize',
+      String(32 * MIB),
+      '--csi.testvolumeexpandsize',
+      String(48 * MIB),
+      '--ginkgo.json-report',
+      path(`${use}.json`),
+      '--ginkgo.no-color',
     ])
     const specs = await readSpecs(path(`${use}.json`))
     const failed = specs.filter(({ state }) => !['passed', 'skipped', 'pending'].includes(state))

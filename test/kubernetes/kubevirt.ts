@@ -79,7 +79,8 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
     }
     const owner = { apiVersion: 'kubevirt.io/v1', kind: 'VirtualMachine', controller: true }
     await ask('POST', `${KUBEVIRT}/namespaces/${metadata.namespace}/virtualmachineinstances`, {
-      ...{ apiVersion: 'kubevirt.io/v1', kind: 'VirtualMachineInstance' },
+      apiVersion: 'kubevirt.io/v1',
+      kind: 'VirtualMachineInstance',
       metadata: {
         name: metadata.name,
         ...spec.template.metadata,

@@ -32,9 +32,19 @@ beforeAll(async () => {
   await writeFile(path('layer-token'), token, { mode: 0o600 })
   startLayer = () =>
     start('deploy/bin/keelson-kubernetes', [
-      ...['run', '--server', server, '--ca', path('ca.pem'), '--token-file', path('layer-token')],
-      ...['--csi-socket', path('csi.sock'), '--kubeconfig', kubernetes.kubeconfig],
-      ...['--scheduler-port', `${port}`],
+      'run',
+      '--server',
+      server,
+      '--ca',
+      path('ca.pem'),
+      '--token-file',
+      path('layer-token'),
+      '--csi-socket',
+      path('csi.sock'),
+      '--kubeconfig',
+      kubernetes.kubeconfig,
+      '--scheduler-port',
+      `${port}`,
     ])
   layer = startLayer()
 })
@@ -119,7 +129,9 @@ it('leaves a class alone that is somebody else’s', async () => {
 it('labels the node of a host, whatever it is called', async () => {
   const drivers = [{ name: 'csi.keelson.io', nodeID: cluster.node }]
   await kubernetes.apply(fakeNode(NODE), {
-    ...{ apiVersion: 'storage.k8s.io/v1', kind: 'CSINode', metadata: { name: NODE } },
+    apiVersion: 'storage.k8s.io/v1',
+    kind: 'CSINode',
+    metadata: { name: NODE },
     spec: { drivers },
   })
   const columns = ['--label-columns', 'keelson.io/host,topology.kubernetes.io/rack']
@@ -133,11 +145,15 @@ it('lets pods run where their volumes can be mounted, and says why nowhere else'
   const csi = { driver: 'csi.keelson.io', volumeHandle: 'web' }
   await kubernetes.apply(
     {
-      ...{ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'web' } },
+      apiVersion: 'v1',
+      kind: 'PersistentVolume',
+      metadata: { name: 'web' },
       spec: { ...storage, capacity: { storage: '32Mi' }, csi },
     },
     {
-      ...{ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'web' } },
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      metadata: { name: 'web' },
       spec: { ...storage, resources: { requests: { storage: '32Mi' } }, volumeName: 'web' },
     },
   )
@@ -177,7 +193,9 @@ it('goes on after the API server was killed, and puts back what was taken away',
 it('tells where Keelson and Kubernetes disagree', async () => {
   const csi = { driver: 'csi.keelson.io', volumeHandle: 'nowhere' }
   await kubernetes.apply({
-    ...{ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'orphan' } },
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: { name: 'orphan' },
     spec: { accessModes: ['ReadWriteOnce'], capacity: { storage: '1Gi' }, csi },
   })
   await until('the disagreement', async () => {

@@ -29,8 +29,18 @@ beforeAll(async () => {
   driver = await startDriver()
   const { directory, port } = driver.keelson
   hosts = start('keelson-sim-agent', [
-    ...['run', '--data', join(directory, 'hosts'), '--server', `127.0.0.1:${port}`, '--ephemeral'],
-    ...['--join-token-file', join(directory, 'token'), '--count', '3', '--log-level', 'error'],
+    'run',
+    '--data',
+    join(directory, 'hosts'),
+    '--server',
+    `127.0.0.1:${port}`,
+    '--ephemeral',
+    '--join-token-file',
+    join(directory, 'token'),
+    '--count',
+    '3',
+    '--log-level',
+    'error',
   ])
   for (const name of HOSTS) {
     const place = ['--node', name, '--kind', 'FILE_THIN', '--path', '/pool']
@@ -100,7 +110,8 @@ it('refuses what no machine can be, and says why', async () => {
 
 it('places a machine with its disks, and says that nobody can start it', async () => {
   await applied('VMInstance', 'web', {
-    ...{ instanceType: 'u1.small', cloudInit: '#cloud-config\nhostname: web\n' },
+    instanceType: 'u1.small',
+    cloudInit: '#cloud-config\nhostname: web\n',
     disks: [{ name: 'root' }, { name: 'data' }],
   })
   const told = ['get', 'vminstance', 'web', ...IN, '-o', 'jsonpath={.status.conditions}']
@@ -148,14 +159,24 @@ it('lets KubeVirt run it as soon as there is one', async () => {
 
 it('takes what is written for Cozystack, in the old words, too', async () => {
   const common = {
-    ...{ external: false, externalMethod: 'PortList', externalPorts: [22], running: true },
-    ...{ instanceType: 'u1.micro', instanceProfile: 'ubuntu', gpus: [], subnets: [] },
-    ...{ sshKeys: ['ssh-ed25519 AAAA ada@example'], cloudInit: '#cloud-config\n' },
-    ...{ cloudInitSeed: '', somethingNew: { kept: true } },
+    external: false,
+    externalMethod: 'PortList',
+    externalPorts: [22],
+    running: true,
+    instanceType: 'u1.micro',
+    instanceProfile: 'ubuntu',
+    gpus: [],
+    subnets: [],
+    sshKeys: ['ssh-ed25519 AAAA ada@example'],
+    cloudInit: '#cloud-config\n',
+    cloudInitSeed: '',
+    somethingNew: { kept: true },
   }
   await applied('VMDisk', 'fetched', {
-    ...{ source: { http: { url: 'https://images.example/noble.img' } }, optical: false },
-    ...{ storage: '5Gi', storageClass: 'replicated' },
+    source: { http: { url: 'https://images.example/noble.img' } },
+    optical: false,
+    storage: '5Gi',
+    storageClass: 'replicated',
   })
   await applied('VMInstance', 'new', { ...common, disks: [{ name: 'fetched' }] })
   const systemDisk = { image: 'ubuntu', storage: '5Gi', storageClass: 'replicated' }
@@ -173,12 +194,16 @@ it('refers to types and preferences that KubeVirt has', async () => {
   const group = 'instancetype.kubevirt.io/v1beta1'
   await driver.kubernetes.apply(
     {
-      ...{ apiVersion: group, kind: 'VirtualMachineClusterInstancetype' },
-      ...{ metadata: { name: 'own.small' }, spec: { cpu: { guest: 2 }, memory: { guest: '1Gi' } } },
+      apiVersion: group,
+      kind: 'VirtualMachineClusterInstancetype',
+      metadata: { name: 'own.small' },
+      spec: { cpu: { guest: 2 }, memory: { guest: '1Gi' } },
     },
     {
-      ...{ apiVersion: group, kind: 'VirtualMachineClusterPreference' },
-      ...{ metadata: { name: 'own' }, spec: {} },
+      apiVersion: group,
+      kind: 'VirtualMachineClusterPreference',
+      metadata: { name: 'own' },
+      spec: {},
     },
   )
   await applied('VMInstance', 'typed', { instanceType: 'own.small', instanceProfile: 'own' })
@@ -207,7 +232,8 @@ it('says with numbers why there is no room', async () => {
 it('keeps room for machines that others make in KubeVirt', async () => {
   const domain = { cpu: { cores: 2 }, memory: { guest: '1Gi' }, devices: {} }
   await driver.kubernetes.apply({
-    ...{ apiVersion: 'kubevirt.io/v1', kind: 'VirtualMachine' },
+    apiVersion: 'kubevirt.io/v1',
+    kind: 'VirtualMachine',
     metadata: { name: 'node-1', namespace: SPACE },
     spec: { runStrategy: 'Always', template: { spec: { domain } } },
   })
@@ -292,7 +318,8 @@ it('plugs machines into networks of Keelson, and never beside another OVN by acc
   const network = ['network', 'create', 'shop-lan', '--subnet', '10.1.0.0/24', '--tenant', 'test']
   expect(await keelson(...network)).toMatchObject({ code: 0 })
   await applied('VMInstance', 'wired', {
-    ...{ instanceType: 'u1.nano', networks: [{ name: 'shop-lan' }] },
+    instanceType: 'u1.nano',
+    networks: [{ name: 'shop-lan' }],
   })
   await shows(/^wired +Running /m, 'get', 'vminstances', ...IN)
   const [port] = (await keelson('network', 'ports', 'shop-lan', '-o', 'json')).json().ports
@@ -336,7 +363,8 @@ it('migrates machines off a host that is drained', async () => {
   )
   // The pod of the machine stays until the machine has moved, and nobody waits for it before.
   await driver.kubernetes.apply({
-    ...{ apiVersion: 'v1', kind: 'Pod' },
+    apiVersion: 'v1',
+    kind: 'Pod',
     metadata: { name: 'launcher', namespace: SPACE, labels: { 'keelson.io/machine': record } },
     spec: { nodeName: host, containers: [{ name: 'compute', image: 'launcher' }] },
   })

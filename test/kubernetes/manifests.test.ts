@@ -34,7 +34,8 @@ describe('a cluster of three machines', () => {
   beforeAll(async () => {
     kubernetes = await startControlPlane({ kwok: true })
     const nodes = ['node-1', 'node-2', 'node-3'].map((name) => ({
-      ...{ apiVersion: 'v1', kind: 'Node' },
+      apiVersion: 'v1',
+      kind: 'Node',
       metadata: {
         name,
         annotations: { 'kwok.x-k8s.io/node': 'fake' },
@@ -55,7 +56,12 @@ describe('a cluster of three machines', () => {
       ['keelson-csi', 'deployment/keelson-kubernetes'],
     ] as const)
       await kubernetes.kubectl(
-        ...['rollout', 'status', workload, '--namespace', namespace, '--timeout=5m'],
+        'rollout',
+        'status',
+        workload,
+        '--namespace',
+        namespace,
+        '--timeout=5m',
       )
   })
 })

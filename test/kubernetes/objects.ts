@@ -41,7 +41,9 @@ export function podOf(name: string, claims: readonly Claim[]) {
     spec: {
       containers: [
         {
-          ...{ name: 'app', image: 'app', volumeDevices: devices },
+          name: 'app',
+          image: 'app',
+          volumeDevices: devices,
           volumeMounts: claims.filter((one) => !isBlock(one)).map(at),
         },
       ],

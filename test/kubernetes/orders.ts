@@ -23,9 +23,14 @@ export const SPACE = 'tenant-shop'
 /** A cluster where the tenant runs every service itself, and one where there is none. */
 const PLATFORMS = [
   {
-    ...{ clusterDomain: 'cluster.example', externalIPs: ['192.0.2.1'], monitoring: true },
+    clusterDomain: 'cluster.example',
+    externalIPs: ['192.0.2.1'],
+    monitoring: true,
     tenant: {
-      ...{ etcd: SPACE, ingress: SPACE, monitoring: SPACE, seaweedfs: SPACE },
+      etcd: SPACE,
+      ingress: SPACE,
+      monitoring: SPACE,
+      seaweedfs: SPACE,
       host: 'shop.example.org',
     },
   },
@@ -43,7 +48,9 @@ const LIVE = {
 export function ordersOf(apps: readonly App[]): readonly Order[] {
   const text = readFileSync(new URL('orders.yaml', import.meta.url), 'utf8')
   const examples = apps.map(({ example, kind }) => ({
-    ...{ apiVersion: 'apps.cozystack.io/v1alpha1', kind, spec: example },
+    apiVersion: 'apps.cozystack.io/v1alpha1',
+    kind,
+    spec: example,
     metadata: { name: 'example' },
   }))
   return [...examples, ...parseAllDocuments(text).map((one) => one.toJS() as Order)]

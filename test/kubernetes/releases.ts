@@ -2,14 +2,19 @@
 
 /** Its definition, for `kubectl apply`; it takes any release. */
 export const RELEASES = {
-  ...{ apiVersion: 'apiextensions.k8s.io/v1', kind: 'CustomResourceDefinition' },
+  apiVersion: 'apiextensions.k8s.io/v1',
+  kind: 'CustomResourceDefinition',
   metadata: { name: 'helmreleases.helm.toolkit.fluxcd.io' },
   spec: {
-    ...{ group: 'helm.toolkit.fluxcd.io', scope: 'Namespaced' },
+    group: 'helm.toolkit.fluxcd.io',
+    scope: 'Namespaced',
     names: { kind: 'HelmRelease', plural: 'helmreleases', singular: 'helmrelease' },
     versions: [
       {
-        ...{ name: 'v2', served: true, storage: true, subresources: { status: {} } },
+        name: 'v2',
+        served: true,
+        storage: true,
+        subresources: { status: {} },
         schema: {
           openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
         },

@@ -21,8 +21,11 @@ beforeAll(async () => {
   const { authority, server, token } = await access(join(driver.keelson.directory, 'config.yaml'))
   keelson = connect(server, authority, token)
   await driver.kubernetes.apply({
-    ...{ apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata: { name: 'now' } },
-    ...{ provisioner: 'csi.keelson.io', parameters: { replicas: '1' } },
+    apiVersion: 'storage.k8s.io/v1',
+    kind: 'StorageClass',
+    metadata: { name: 'now' },
+    provisioner: 'csi.keelson.io',
+    parameters: { replicas: '1' },
   })
   // As far as the layer sees it, the network is Cilium.
   await kubectl(
@@ -136,7 +139,8 @@ it('gives rights in a tree to whom they belong, and to nobody beside it', async 
     const [kind, name] = who.split(':')
     const account = { user: `system:serviceaccount:${name}:${name}` }
     const review = {
-      ...{ apiVersion: 'authorization.k8s.io/v1', kind: 'SubjectAccessReview' },
+      apiVersion: 'authorization.k8s.io/v1',
+      kind: 'SubjectAccessReview',
       spec: {
         ...(kind === 'account' ? account : { user: 'somebody', groups: [name] }),
         resourceAttributes: { verb, group, resource, subresource, namespace },

@@ -106,11 +106,15 @@ async function playRound(index: number): Promise<void> {
   const name = `r${index}`
   const data: Claim = { name, mib: 16, volumeMode: 'Block' }
   const restored: Claim = {
-    ...{ name: `${name}-restored`, mib: 24, volumeMode: 'Block' },
+    name: `${name}-restored`,
+    mib: 24,
+    volumeMode: 'Block',
     source: { kind: 'VolumeSnapshot', name },
   }
   const cloned: Claim = {
-    ...{ name: `${name}-cloned`, mib: 16, volumeMode: 'Block' },
+    name: `${name}-cloned`,
+    mib: 16,
+    volumeMode: 'Block',
     source: { kind: 'PersistentVolumeClaim', name },
   }
   const copies = [restored, cloned]

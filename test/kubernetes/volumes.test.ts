@@ -42,11 +42,14 @@ it('gives pods volumes, snapshots, copies and more room, and leaves nothing', as
   await apply(snapshotOf('monday', 'data'))
   await has('volumesnapshot/monday', '.status.readyToUse', 'true')
   const restored: Claim = {
-    ...{ name: 'restored', mib: 96 },
+    name: 'restored',
+    mib: 96,
     source: { kind: 'VolumeSnapshot', name: 'monday' },
   }
   const cloned: Claim = {
-    ...{ name: 'cloned', mib: 64, volumeMode: 'Block' },
+    name: 'cloned',
+    mib: 64,
+    volumeMode: 'Block',
     source: { kind: 'PersistentVolumeClaim', name: 'raw' },
   }
   await apply(claimOf(restored), claimOf(cloned), podOf('copies', [restored, cloned]))
@@ -88,8 +91,12 @@ it('tells on a claim what is wrong with it, and makes nothing twice', async () =
   const isBound = (name: string) =>
     kubectl('wait', '--for=jsonpath={.status.phase}=Bound', `pvc/${name}`, PATIENCE)
   const classOf = (name: string, parameters: Readonly<Record<string, string>>) => ({
-    ...{ apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata: { name } },
-    ...{ provisioner: DRIVER, parameters, allowVolumeExpansion: true },
+    apiVersion: 'storage.k8s.io/v1',
+    kind: 'StorageClass',
+    metadata: { name },
+    provisioner: DRIVER,
+    parameters,
+    allowVolumeExpansion: true,
   })
   const longest = 'n'.repeat(63)
   const now = (name: string, mib = 32) => claimOf({ name, mib, storageClass: 'now' })
@@ -140,8 +147,18 @@ it('does what the manual says, with copies on simulated hosts', async () => {
   const { directory, keelson, port, run } = driver.keelson
   const token = join(directory, 'token')
   const hosts = start('keelson-sim-agent', [
-    ...['run', '--data', join(directory, 'hosts'), '--server', `127.0.0.1:${port}`, '--ephemeral'],
-    ...['--join-token-file', token, '--count', '3', '--log-level', 'error'],
+    'run',
+    '--data',
+    join(directory, 'hosts'),
+    '--server',
+    `127.0.0.1:${port}`,
+    '--ephemeral',
+    '--join-token-file',
+    token,
+    '--count',
+    '3',
+    '--log-level',
+    'error',
   ])
   try {
     for (const name of ['sim-a-01', 'sim-b-01', 'sim-c-01']) {

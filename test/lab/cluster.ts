@@ -93,8 +93,17 @@ export async function startLabCluster(
     async startCoordinator() {
       coordinator = start('keelson-coordinator', [
         'run',
-        ...['--data', join(directory, 'coordinator'), '--listen', `127.0.0.1:${port}`],
-        ...['--advertise', OUTSIDE, '--cli-context', config, '--log-level', 'warn', '--check'],
+        '--data',
+        join(directory, 'coordinator'),
+        '--listen',
+        `127.0.0.1:${port}`,
+        '--advertise',
+        OUTSIDE,
+        '--cli-context',
+        config,
+        '--log-level',
+        'warn',
+        '--check',
       ])
       const { authority, server, token } = await access(config)
       client?.close()

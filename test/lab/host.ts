@@ -127,8 +127,12 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
       const later = [...plugged].filter((disk) => isNew && specOf(disk).bus === 'nvme')
       isNew = false
       const started = await start({
-        ...{ ...options, memoryMiB, portTo: host.portTo },
-        ...{ qmpPath, consolePath: join(directory, 'console.log'), statePath: file('state') },
+        ...options,
+        memoryMiB,
+        portTo: host.portTo,
+        qmpPath,
+        consolePath: join(directory, 'console.log'),
+        statePath: file('state'),
         disks: [...plugged]
           .filter((disk) => !later.includes(disk))
           .map((disk) => ({ spec: specOf(disk), file: file(disk) })),

@@ -41,14 +41,35 @@ export function qemuArgs(machine: Machine): string[] {
     `lab_id=${id} lab_hosts=${machine.hosts}`,
   ]
   return [
-    ...['-name', name, '-machine', 'pc,vmport=off', ...accelerator.args],
-    ...['-uuid', `6b65656c-736f-4e00-8000-0000000000${hex(id)}`],
-    ...['-m', String(machine.memoryMiB), '-display', 'none', '-nodefaults', '-no-user-config'],
+    '-name',
+    name,
+    '-machine',
+    'pc,vmport=off',
+    ...accelerator.args,
+    '-uuid',
+    `6b65656c-736f-4e00-8000-0000000000${hex(id)}`,
+    '-m',
+    String(machine.memoryMiB),
+    '-display',
+    'none',
+    '-nodefaults',
+    '-no-user-config',
     // A panic and a reboot end QEMU, so that the lab sees them.
     '-no-reboot',
-    ...['-serial', 'stdio', '-qmp', `unix:${machine.qmpPath},server=on,wait=off`],
-    ...['-kernel', images.kernel, '-initrd', images.initrd, '-append', kernelArgs.join(' ')],
-    ...['-device', 'virtio-rng-pci', '-device', 'virtio-scsi-pci,id=scsi'],
+    '-serial',
+    'stdio',
+    '-qmp',
+    `unix:${machine.qmpPath},server=on,wait=off`,
+    '-kernel',
+    images.kernel,
+    '-initrd',
+    images.initrd,
+    '-append',
+    kernelArgs.join(' '),
+    '-device',
+    'virtio-rng-pci',
+    '-device',
+    'virtio-scsi-pci,id=scsi',
     ...(machine.shape?.(machine) ?? []),
     ...machine.disks.flatMap(({ spec, file }) => {
       const { backend, device } = diskObjects(name, spec, file)
@@ -85,15 +106,19 @@ const hex = (id: number) => id.toString(16).padStart(2, '0')
 
 function systemDisk(serial: string, drive: string): string[] {
   return [
-    ...['-drive', `if=none,id=${serial},format=raw,file=${drive}`],
-    ...['-device', `virtio-blk-pci,drive=${serial},serial=${serial}`],
+    '-drive',
+    `if=none,id=${serial},format=raw,file=${drive}`,
+    '-device',
+    `virtio-blk-pci,drive=${serial},serial=${serial}`,
   ]
 }
 
 function link(id: string, netdev: string, address: string): string[] {
   const [kind, ...rest] = netdev.split(',')
   return [
-    ...['-netdev', [kind, `id=${id}`, ...rest].join(',')],
-    ...['-device', `virtio-net-pci,id=${id}-link,netdev=${id},mac=${address},romfile=`],
+    '-netdev',
+    [kind, `id=${id}`, ...rest].join(','),
+    '-device',
+    `virtio-net-pci,id=${id}-link,netdev=${id},mac=${address},romfile=`,
   ]
 }

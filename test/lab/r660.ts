@@ -11,19 +11,27 @@ export const R660_MEMORY_MIB = 2_048
 /** The smallest disks that show each kind. */
 export const R660_DISKS: readonly DiskSpec[] = [
   {
-    ...{ name: 'nvme', bus: 'nvme', sizeBytes: 4 * GiB },
+    name: 'nvme',
+    bus: 'nvme',
+    sizeBytes: 4 * GiB,
     identity: { serial: 'S64HNE0R500123' },
   },
   {
-    ...{ name: 'sata', bus: 'sata', sizeBytes: 4 * GiB },
+    name: 'sata',
+    bus: 'sata',
+    sizeBytes: 4 * GiB,
     identity: { serial: 'ZVT0ABCD', ver: 'SS05', rotation_rate: 7_200 },
   },
   {
-    ...{ name: 'sas', bus: 'scsi', sizeBytes: 4 * GiB },
+    name: 'sas',
+    bus: 'scsi',
+    sizeBytes: 4 * GiB,
     identity: { serial: 'S5G0NE0R400001', ver: 'GXA0', rotation_rate: 1 },
   },
   {
-    ...{ name: 'raid', bus: 'raid', sizeBytes: 4 * GiB },
+    name: 'raid',
+    bus: 'raid',
+    sizeBytes: 4 * GiB,
     identity: { serial: 'RAIDVD01' },
   },
 ]
@@ -42,17 +50,29 @@ const PORTS = ['b4:45:06:aa:00:01', 'b4:45:06:aa:00:02'] as const
 
 /** Arguments of QEMU; both ports of the bond lead to the switch. */
 export const r660Shape: NonNullable<Machine['shape']> = ({ memoryMiB, switchPath }) => [
-  ...['-smp', '2,sockets=2,cores=1,threads=1'],
+  '-smp',
+  '2,sockets=2,cores=1,threads=1',
   ...[0, 1].flatMap((node) => [
-    ...['-object', `memory-backend-ram,id=memory${node},size=${memoryMiB / 2}M`],
-    ...['-numa', `node,nodeid=${node},cpus=${node},memdev=memory${node}`],
+    '-object',
+    `memory-backend-ram,id=memory${node},size=${memoryMiB / 2}M`,
+    '-numa',
+    `node,nodeid=${node},cpus=${node},memdev=memory${node}`,
   ]),
-  ...['-numa', 'dist,src=0,dst=1,val=21'],
+  '-numa',
+  'dist,src=0,dst=1,val=21',
   ...SMBIOS.flatMap((table) => ['-smbios', table]),
-  ...['-device', 'ahci,id=sata', '-device', 'megasas-gen2,id=raid'],
-  ...['-device', 'ipmi-bmc-sim,id=bmc', '-device', 'isa-ipmi-kcs,bmc=bmc'],
+  '-device',
+  'ahci,id=sata',
+  '-device',
+  'megasas-gen2,id=raid',
+  '-device',
+  'ipmi-bmc-sim,id=bmc',
+  '-device',
+  'isa-ipmi-kcs,bmc=bmc',
   ...PORTS.flatMap((mac, port) => [
-    ...['-netdev', `stream,id=port${port},server=off,addr.type=unix,addr.path=${switchPath}`],
-    ...['-device', `virtio-net-pci,id=port${port},netdev=port${port},mac=${mac},romfile=`],
+    '-netdev',
+    `stream,id=port${port},server=off,addr.type=unix,addr.path=${switchPath}`,
+    '-device',
+    `virtio-net-pci,id=port${port},netdev=port${port},mac=${mac},romfile=`,
   ]),
 ]

@@ -53,7 +53,9 @@ export function announcement({ port, system }: Neighbour): Buffer {
     return Buffer.concat([head, bytes])
   }
   return Buffer.concat([
-    ...[GROUP, SWITCH, LLDP],
+    GROUP,
+    SWITCH,
+    LLDP,
     part(1, Buffer.from([4]), SWITCH),
     part(2, Buffer.from([5]), port),
     part(3, Buffer.from([0, LIFETIME_SECONDS])),

@@ -58,8 +58,16 @@ export async function startGuestHosts(count: number): Promise<GuestHosts> {
   started.defer(() => void links.kill('SIGKILL'))
   const server = `127.0.0.1:${await freePort()}`
   const coordinator = start('keelson-coordinator', [
-    ...['run', '--data', place('coordinator'), '--listen', server],
-    ...['--cli-context', place('config.yaml'), '--log-level', 'warn', '--check'],
+    'run',
+    '--data',
+    place('coordinator'),
+    '--listen',
+    server,
+    '--cli-context',
+    place('config.yaml'),
+    '--log-level',
+    'warn',
+    '--check',
   ])
   started.defer(async () => void (await coordinator.stop()))
   await access(place('config.yaml'))
@@ -80,15 +88,31 @@ export async function startGuestHosts(count: number): Promise<GuestHosts> {
     symlinkSync('/sys', join(root, 'sysroot/sys'))
     let libvirt: LibvirtHost | undefined
     const machines = () => ({
-      ...{ node, runner: createLocalRunner(), sysroot: join(root, 'sysroot') },
-      ...{ libvirtUri: libvirt!.uri, libvirtDirectory: join(root, 'libvirt/lib') },
-      ...{ deviceDirectory: place('devices'), notesDirectory: join(root, 'notes') },
-      ...{ runDirectory: join(root, 'run'), switchSocket: '', identityDirectory: root },
+      node,
+      runner: createLocalRunner(),
+      sysroot: join(root, 'sysroot'),
+      libvirtUri: libvirt!.uri,
+      libvirtDirectory: join(root, 'libvirt/lib'),
+      deviceDirectory: place('devices'),
+      notesDirectory: join(root, 'notes'),
+      runDirectory: join(root, 'run'),
+      switchSocket: '',
+      identityDirectory: root,
     })
     const agent = createSimulatedHost({
-      ...{ name: node, rack: `rack-${node}`, directory: root, address: `${subnet}.${index + 1}` },
-      ...{ servers: [server], joinToken: async () => token, doors: createKeyedQueue(1) },
-      ...{ poolBytes: 2 ** 40, ephemeral: false, writtenPercent: 0, clock, rng, replication },
+      name: node,
+      rack: `rack-${node}`,
+      directory: root,
+      address: `${subnet}.${index + 1}`,
+      servers: [server],
+      joinToken: async () => token,
+      doors: createKeyedQueue(1),
+      poolBytes: 2 ** 40,
+      ephemeral: false,
+      writtenPercent: 0,
+      clock,
+      rng,
+      replication,
       log: createLogger({ process: 'agent', level: 'silent' }),
       makers: [(options) => startMachines(machines(), options)],
     })
@@ -119,7 +143,9 @@ export async function startGuestHosts(count: number): Promise<GuestHosts> {
     hosts.set(`n${index + 1}`, await createHost(`n${index + 1}`, index))
   const all = started.move()
   return {
-    ...{ ask, directory, hosts },
+    ask,
+    directory,
+    hosts,
     makeDevice(volume, content) {
       const file = place(`${volume}.img`)
       if (typeof content === 'string') copyFileSync(content, file)

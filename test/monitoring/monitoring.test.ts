@@ -56,7 +56,9 @@ describe('alerts', () => {
     expect(program).toBe('keelson')
     const understood = new Error('it would run')
     const run = runProgram(words, {
-      ...{ nouns, version: '', stdout: process.stdout },
+      nouns,
+      version: '',
+      stdout: process.stdout,
       openSession: () => {
         throw understood
       },

@@ -62,8 +62,15 @@ function perform(world: World, one: Step): void {
     case 'network': {
       const subnet = { cidr: `10.${one.third}.0.0/24`, gateway: `10.${one.third}.0.1` }
       const spec = admitNetworkSpec({
-        ...{ kind: 'Geneve', vni: 0, vlanId: 0, physicalNetwork: '', bridgeMappings: [] },
-        ...{ mtuBytes: 0, allowSpoofing: false, isolatePorts: false, sharedWithChildren: false },
+        kind: 'Geneve',
+        vni: 0,
+        vlanId: 0,
+        physicalNetwork: '',
+        bridgeMappings: [],
+        mtuBytes: 0,
+        allowSpoofing: false,
+        isolatePorts: false,
+        sharedWithChildren: false,
         subnets: [{ ...subnet, excludedRanges: [] }],
       })
       world.run('CreateNetwork', one.network, { name: one.network, labels, spec })
@@ -74,23 +81,33 @@ function perform(world: World, one: Step): void {
       return
     case 'machine': {
       const interfaces = one.some.map((name) => ({
-        ...{ name, network: name, macAddress: '', ipAddresses: [] },
+        name,
+        network: name,
+        macAddress: '',
+        ipAddresses: [],
       }))
       const rules = { ...NO_RULES, nodes: [one.host] }
       const spec = machineSpec({ interfaces, rules })
       world.run('CreateVirtualMachine', one.machine, {
-        ...{ name: one.machine, labels, spec, volumeUids: [] },
+        name: one.machine,
+        labels,
+        spec,
+        volumeUids: [],
       })
       return
     }
     case 'machine gone':
       world.run('DeleteVirtualMachine', one.machine, {
-        ...{ name: one.machine, keepVolumes: false, force: true },
+        name: one.machine,
+        keepVolumes: false,
+        force: true,
       })
       return
     case 'move':
       world.run('MoveVirtualMachine', one.machine, {
-        ...{ name: one.machine, toNode: one.host, allowRestart: true },
+        name: one.machine,
+        toNode: one.host,
+        allowRestart: true,
       })
       return
     case 'router': {
@@ -129,7 +146,9 @@ function knownBy(items: readonly DesiredItem[]) {
       .map(({ spec, uid }) => ({ uid, ...(spec as Spec) }))
   const keys = new Map(specs('network').map(({ key, uid }) => [uid, key]))
   const routers = specs('router').map(({ interfaces, peers = [], uid }) => ({
-    ...{ uid, peers, networks: interfaces.map((one) => keys.get(one.network)) },
+    uid,
+    peers,
+    networks: interfaces.map((one) => keys.get(one.network)),
   }))
   /** Whether packets get from one network into another. */
   const isRouted = (from: number | undefined, to: number | undefined) =>
@@ -142,7 +161,8 @@ function knownBy(items: readonly DesiredItem[]) {
       ),
     )
   const ports = specs('port').map((port) => ({
-    ...{ machine: port.name.split('/')[0]!, node: port.node },
+    machine: port.name.split('/')[0]!,
+    node: port.node,
     /** What is written into a packet for it. */
     mark: `${keys.get(port.network)}/${port.key}`,
     network: keys.get(port.network),
@@ -226,7 +246,9 @@ it('hosts connect exactly the machines that may talk to each other', () => {
     )
     for (const [node, items] of documents) {
       const agent = room.simulate({ node })({
-        ...{ clock: createFakeClock(), rng: seededRng(1), onChange: () => undefined },
+        clock: createFakeClock(),
+        rng: seededRng(1),
+        onChange: () => undefined,
         log: { debug() {}, info() {}, warn() {} },
       })
       agent.offer(items)

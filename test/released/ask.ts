@@ -89,12 +89,17 @@ async function askAsHost(served: Served, joinToken: string): Promise<Answers> {
   const machineKey = 'k'.repeat(32)
   const { enroll, renewCertificate } = api.EnrollmentServiceService
   const joined = await callUnary(anybody, enroll, {
-    ...{ joinToken, node, csrPem, machineKey, labels: {} },
+    joinToken,
+    node,
+    csrPem,
+    machineKey,
+    labels: {},
   })
   anybody.close()
   const { certificatePem } = joined
   const certificates = createCertificateSource(served.authorityPem, {
-    ...{ certificatePem, privateKeyPem },
+    certificatePem,
+    privateKeyPem,
   })
   const host = createChannel({ servers, certificates })
   const renewed = await callUnary(host, renewCertificate, { csrPem })

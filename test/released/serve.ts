@@ -70,7 +70,8 @@ async function moveToNow(store: Store, now: number): Promise<void> {
     return Math.abs(time - madeAt) < DAY_MS ? String(time - madeAt + now) : text
   }
   const operations = records.map(({ key, value }) => ({
-    ...({ type: 'put', key } as const),
+    type: 'put' as const,
+    key,
     value: value.replaceAll(/(?<=[:[,])\d{13}(?=[\],}])/g, moved),
   }))
   for (let at = 0; at < operations.length; at += RECORDS_AT_ONCE)

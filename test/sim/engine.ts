@@ -50,7 +50,10 @@ function carryOn(
   const { name } = meta
   const dice = rng.next()
   const say = (phase: EngineReport['phase'], message = ''): EngineReport => ({
-    ...{ name: 'Engine', phase, message, addresses: [] },
+    name: 'Engine',
+    phase,
+    message,
+    addresses: [],
     node: guests.get(name) ?? '',
   })
   if (meta.deletionRequestedAt !== undefined || spec.runPolicy === 'Halted') {

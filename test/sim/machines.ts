@@ -33,7 +33,11 @@ export async function useMachines(
     const runPolicy: RunPolicy = rng.next() < 0.5 ? 'Halted' : 'Always'
     await request(world, ({ admission }) =>
       updateVirtualMachineCommand(admission, ACTOR, {
-        ...{ name, runPolicy, setLabels: {}, removeLabels: [], expectedResourceVersion: 0 },
+        name,
+        runPolicy,
+        setLabels: {},
+        removeLabels: [],
+        expectedResourceVersion: 0,
       }),
     )
     return
@@ -91,7 +95,9 @@ function specOf(memoryBytes: number, replicas: number): VirtualMachineSpec {
     rules: NO_RULES,
     disks: [
       {
-        ...{ name: 'root', bus: 'Virtio', readOnly: false },
+        name: 'root',
+        bus: 'Virtio',
+        readOnly: false,
         source: { type: 'NewVolume', newVolume },
       },
     ],

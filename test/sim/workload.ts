@@ -133,7 +133,10 @@ async function move(world: World, volume: string): Promise<void> {
 }
 
 const NO_LIMITS = {
-  ...{ movesPerNode: 0, movesPerDomain: 0, failureDomain: '', bandwidthBytesPerSecond: 0 },
+  movesPerNode: 0,
+  movesPerDomain: 0,
+  failureDomain: '',
+  bandwidthBytesPerSecond: 0,
   windows: [],
 }
 
@@ -150,14 +153,28 @@ async function rebalance(world: World): Promise<void> {
       const fromNode = replicas[Math.floor(position * replicas.length)]!.node
       const toNode = hosts[(hosts.indexOf(fromNode) + 1 + index) % hosts.length]!
       return {
-        ...{ number: index + 1, kind: 'Replica', subject: `volume/${name}`, fromNode, toNode },
-        ...{ fromPool: 'local', toPool: 'local', copiedBytes: GIB, gain: 0, reason: '' },
+        number: index + 1,
+        kind: 'Replica',
+        subject: `volume/${name}`,
+        fromNode,
+        toNode,
+        fromPool: 'local',
+        toPool: 'local',
+        copiedBytes: GIB,
+        gain: 0,
+        reason: '',
         after: index % 3 === 2 ? [index] : [],
       }
     })
     const plan = {
-      ...{ id: 'plan', objective: 'Spread' as const, moves, copiedBytes: moves.length * GIB },
-      ...{ imbalanceBefore: 1, imbalanceAfter: 0, summary: '', resourceVersion: 0 },
+      id: 'plan',
+      objective: 'Spread' as const,
+      moves,
+      copiedBytes: moves.length * GIB,
+      imbalanceBefore: 1,
+      imbalanceAfter: 0,
+      summary: '',
+      resourceVersion: 0,
     }
     return admission.plain('ApplyRebalance', ACTOR, { plan, limits: NO_LIMITS })
   })
@@ -228,7 +245,11 @@ async function clone(
   const sizeBytes = 64 * GIB
   const cloned = await request(world, ({ admission }) =>
     cloneVolumeCommand(admission, ACTOR, {
-      ...{ volume, name, sizeBytes, labels: {}, dryRun: false },
+      volume,
+      name,
+      sizeBytes,
+      labels: {},
+      dryRun: false,
     }),
   )
   if (cloned) expectations.set(name, { kind: 'volume', name, state: 'present', sizeBytes })

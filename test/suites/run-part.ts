@@ -47,9 +47,14 @@ export async function runPart(part: Part, report: string): Promise<Outcome> {
   ])
   const whole = exitCode === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }
   return {
-    ...{ name: part.name, skipped: 0, tests: [], ...whole },
+    name: part.name,
+    skipped: 0,
+    tests: [],
+    ...whole,
     ...(part.isVitest && (await readReport(report, exitCode === 0))),
-    ...{ output, wallMs: Date.now() - startedAt, processorMs: processorMs(times) },
+    output,
+    wallMs: Date.now() - startedAt,
+    processorMs: processorMs(times),
   }
 }
 

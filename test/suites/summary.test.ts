@@ -2,8 +2,14 @@ import { expect, it } from 'vitest'
 import { summarize } from './summary.ts'
 
 const OUTCOME = {
-  ...{ name: 'units', passed: 1, failed: 1, skipped: 0, wallMs: 61_000, processorMs: 90_000 },
-  ...{ output: '', tests: [] },
+  name: 'units',
+  passed: 1,
+  failed: 1,
+  skipped: 0,
+  wallMs: 61_000,
+  processorMs: 90_000,
+  output: '',
+  tests: [],
 }
 
 it('ends with what failed and why, then the sum', () => {
@@ -17,7 +23,10 @@ it('ends with what failed and why, then the sum', () => {
     '   0 min  1 s  units: divides',
     'The failed tests:',
     '  units: divides',
-    ...['    Error: 1', '    2', '    3', '    4'],
+    '    Error: 1',
+    '    2',
+    '    3',
+    '    4',
     'All of it took  1 min  1 s, and  1 min 30 s of processor time.',
     '1 passed, 1 failed, 0 skipped',
   ])
@@ -27,7 +36,10 @@ it('shows the last words of a program that failed as a whole', () => {
   const output = ['  r1 is over', '  PROBLEM r2 holds ""', 'torture: see above', ''].join('\n')
   expect(summarize([{ ...OUTCOME, name: 'torture', output }], 1000).split('\n')).toEqual([
     'The failed tests:',
-    ...['  torture', '    r1 is over', '    PROBLEM r2 holds ""', '    torture: see above'],
+    '  torture',
+    '    r1 is over',
+    '    PROBLEM r2 holds ""',
+    '    torture: see above',
     'All of it took  0 min  1 s, and  1 min 30 s of processor time.',
     '1 passed, 1 failed, 0 skipped',
   ])

@@ -54,8 +54,19 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   metrics: ['api', 'findings', 'kinds', 'state', 'store'],
   aside: ['placement', 'state'],
   api: [
-    ...['aside', 'commit', 'controllers', 'dispatch', 'findings', 'kinds', 'placement', 'state'],
-    ...['forwarding', 'layer', 'readings', 'store', 'uploads'],
+    'aside',
+    'commit',
+    'controllers',
+    'dispatch',
+    'findings',
+    'kinds',
+    'placement',
+    'state',
+    'forwarding',
+    'layer',
+    'readings',
+    'store',
+    'uploads',
   ],
 }
 

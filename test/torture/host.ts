@@ -41,15 +41,30 @@ export async function startHost(directory: string, rng: Rng): Promise<TortureHos
     coordinator: () =>
       start('keelson-coordinator', [
         'run',
-        ...['--data', join(directory, 'coordinator'), '--listen', `127.0.0.1:${port}`],
-        ...['--cli-context', contextFile, '--log-level', 'warn'],
+        '--data',
+        join(directory, 'coordinator'),
+        '--listen',
+        `127.0.0.1:${port}`,
+        '--cli-context',
+        contextFile,
+        '--log-level',
+        'warn',
       ]),
     agent: () =>
       start('keelson-agent', [
         'run',
-        ...['--data', join(directory, 'agent'), '--server', `127.0.0.1:${port}`],
-        ...['--node', 'torture', '--join-token-file', tokenFile, '--device-dir', devices],
-        ...['--log-level', 'warn'],
+        '--data',
+        join(directory, 'agent'),
+        '--server',
+        `127.0.0.1:${port}`,
+        '--node',
+        'torture',
+        '--join-token-file',
+        tokenFile,
+        '--device-dir',
+        devices,
+        '--log-level',
+        'warn',
       ]),
   }
   const programs: Partial<Record<Victim, Program>> = { coordinator: run.coordinator() }

@@ -25,7 +25,11 @@ const port = (name: string, ...columns: string[]) =>
 const linksOf = (name: string) => host.vsctl('list-ifaces', name).trim().split('\n')
 
 const bond = (over: object = {}) => ({
-  ...{ name: 'bond0', links: ['eth1', 'eth2'], mode: 'ActiveBackup', lacp: 'Off', ...over },
+  name: 'bond0',
+  links: ['eth1', 'eth2'],
+  mode: 'ActiveBackup',
+  lacp: 'Off',
+  ...over,
 })
 const withPorts = (...ports: unknown[]) => bridgeItem('u1', 'br-lan', ports)
 
@@ -70,8 +74,20 @@ describe('a bond', () => {
     const lacks = 'LACP negotiation has failed on eth1 and eth2'
     await seen(making, { phase: 'Pending', message: `bond bond0 carries no traffic: ${lacks}` })
     host.vsctl(
-      ...['add-br', 'tor', '--', 'set', 'Bridge', 'tor', 'datapath_type=netdev'],
-      ...['--', 'add-bond', 'tor', 'lag', 'eth1-far', 'eth2-far', 'lacp=active'],
+      'add-br',
+      'tor',
+      '--',
+      'set',
+      'Bridge',
+      'tor',
+      'datapath_type=netdev',
+      '--',
+      'add-bond',
+      'tor',
+      'lag',
+      'eth1-far',
+      'eth2-far',
+      'lacp=active',
     )
     await seen(making, { phase: 'Ready', message: '' })
   })
@@ -113,14 +129,39 @@ describe('the VLAN of a port', () => {
 
 it('leaves alone what OVN has made, also when our own bridge goes', async () => {
   const patch = (name: string, peer: string) => [
-    ...['set', 'Interface', name, 'type=patch', `options:peer=${peer}`],
-    ...['--', 'set', 'Port', name, 'external_ids:ovn-localnet-port=lan'],
+    'set',
+    'Interface',
+    name,
+    'type=patch',
+    `options:peer=${peer}`,
+    '--',
+    'set',
+    'Port',
+    name,
+    'external_ids:ovn-localnet-port=lan',
   ]
   host.vsctl('set', 'Open_vSwitch', '.', 'external_ids:ovn-bridge=br-int')
   host.vsctl(
-    ...['add-br', 'br-int', '--', 'set', 'Bridge', 'br-int', 'datapath_type=netdev'],
-    ...['fail_mode=secure', '--', 'add-bond', 'br-int', 'uplink', 'eth2', 'eth3'],
-    ...['--', 'add-port', 'br-int', 'int-lan', '--', ...patch('int-lan', 'lan-int')],
+    'add-br',
+    'br-int',
+    '--',
+    'set',
+    'Bridge',
+    'br-int',
+    'datapath_type=netdev',
+    'fail_mode=secure',
+    '--',
+    'add-bond',
+    'br-int',
+    'uplink',
+    'eth2',
+    'eth3',
+    '--',
+    'add-port',
+    'br-int',
+    'int-lan',
+    '--',
+    ...patch('int-lan', 'lan-int'),
   )
   const before = settingsOf(host, 'br-int')
   const making = agent()

@@ -34,7 +34,11 @@ export function createBridgeMaker(
 ): Maker<SeenBridge, BridgeStep> {
   const { clock, clusterId, readLinks, rng, runner, socket } = parts
   const database = openOvsDatabase({
-    ...{ path: socket, name: DATABASE, columns: COLUMNS, clock, rng },
+    path: socket,
+    name: DATABASE,
+    columns: COLUMNS,
+    clock,
+    rng,
     onChange: onNews,
   })
   const readCabling = createCablingReader(runner, clock)
@@ -42,8 +46,14 @@ export function createBridgeMaker(
   const trials =
     parts.trial &&
     createTrials({
-      ...{ ...parts.trial, runner, clock, rng, clusterId, bridges: bridgesNow },
-      ...{ transact: database.transact, onBack: onNews },
+      ...parts.trial,
+      runner,
+      clock,
+      rng,
+      clusterId,
+      bridges: bridgesNow,
+      transact: database.transact,
+      onBack: onNews,
     })
 
   function bridgesNow(): readonly SwitchBridge[] {
@@ -101,8 +111,10 @@ export function createBridgeMaker(
     const { names } = await readLinks()
     for (const link of links.filter((name) => names.includes(name))) {
       await runner.run({
-        ...{ file: 'ip', args: ['link', 'set', 'dev', link, 'up'] },
-        ...{ timeoutMs: 10_000, signal },
+        file: 'ip',
+        args: ['link', 'set', 'dev', link, 'up'],
+        timeoutMs: 10_000,
+        signal,
       })
       await database.transact(isSwitchedOn(link))
     }

@@ -116,9 +116,24 @@ describe('a bridge', () => {
 describe('what is not ours', () => {
   it('is named in the refusal and stays as it is, byte by byte', async () => {
     host.vsctl(
-      ...['add-br', 'br-ext', '--', 'set', 'Bridge', 'br-ext', 'datapath_type=netdev'],
-      ...['--', 'add-port', 'br-ext', 'eth1', 'tag=7'],
-      ...['--', 'add-bond', 'br-ext', 'bond0', 'eth2', 'eth3'],
+      'add-br',
+      'br-ext',
+      '--',
+      'set',
+      'Bridge',
+      'br-ext',
+      'datapath_type=netdev',
+      '--',
+      'add-port',
+      'br-ext',
+      'eth1',
+      'tag=7',
+      '--',
+      'add-bond',
+      'br-ext',
+      'bond0',
+      'eth2',
+      'eth3',
     )
     const before = settingsOf(host, 'br-ext')
     const making = agent()
@@ -138,7 +153,9 @@ describe('what is not ours', () => {
       .toEqual(
         cases.map(([{ uid }, message]) =>
           expect.objectContaining({
-            ...{ uid, phase: 'Failed', message: expect.stringContaining(message) },
+            uid,
+            phase: 'Failed',
+            message: expect.stringContaining(message),
           }),
         ),
       )

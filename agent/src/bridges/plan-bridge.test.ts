@@ -19,12 +19,15 @@ const item = { kind: 'bridge', uid: 'u1', intent: 'Present' } as const
 const bond = { name: 'bond0', links: ['eth1', 'eth2'], mode: 'BalanceSlb', lacp: 'Active' }
 const wantsBond = { ports: [bond] as never }
 const bondSpec = {
-  ...{ name: 'bond0', links: ['eth1', 'eth2'] },
+  name: 'bond0',
+  links: ['eth1', 'eth2'],
   bond: { mode: 'BalanceSlb', lacp: 'Active' },
 } as const
 const bondRow = (over: Partial<SwitchPort> = {}) =>
   portRow('bond0', [linkRow('eth2'), linkRow('eth1')], {
-    ...{ bondMode: 'balance-slb', lacp: 'active', ...over },
+    bondMode: 'balance-slb',
+    lacp: 'active',
+    ...over,
   })
 
 const CASES: readonly [

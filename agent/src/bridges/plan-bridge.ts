@@ -40,7 +40,11 @@ export function planBridge(
   const isWrong = datapathOf(bridge) !== datapath
   if (set.length + remove.length > 0 || isWrong)
     return {
-      ...{ type: 'Change', uid, set, remove, ...(isWrong && { datapath }) },
+      type: 'Change',
+      uid,
+      set,
+      remove,
+      ...(isWrong && { datapath }),
       ...(wanted.trial && { trial: true }),
     }
   if (home && trial?.isAstray) return { type: 'Enter', uid, port: home }
@@ -68,7 +72,10 @@ export function seenBridges(
   if (trial === undefined) return seen
   const message = `port ${trial.link} was rolled back: its trial was not confirmed`
   return seen.set(trial.uid, {
-    ...{ bridge: undefined, status: { ports: [] }, ...seen.get(trial.uid), trial },
+    bridge: undefined,
+    status: { ports: [] },
+    ...seen.get(trial.uid),
+    trial,
     ...(trial.state === 'Trying' && { trouble: { phase: 'Pending', message } }),
   })
 }
@@ -98,7 +105,8 @@ function seenBridge(bridge: SwitchBridge, cabling: Cabling): SeenBridge {
   const message = remarks.map((remark) => remark.message).join('; ')
   const isDead = remarks.some((remark) => remark.isDead)
   return {
-    ...{ ...seen, trouble: { phase: isDead ? 'Failed' : 'Ready', message } },
+    ...seen,
+    trouble: { phase: isDead ? 'Failed' : 'Ready', message },
     ...(isDead && { mayPass: true }),
   }
 }

@@ -5,7 +5,10 @@ import { linkRow, portRow } from './rows-fixture.ts'
 import type { SwitchBridge } from './switch.ts'
 
 const way = (address: string, prefixLength: number, link: string, metric = 0) => ({
-  ...{ address, prefixLength, link, metric },
+  address,
+  prefixLength,
+  link,
+  metric,
 })
 /** eth0 and eth1 are bond0, below VLAN 5 and a bridge of the kernel with the host's address. */
 const host: HostLinks = {

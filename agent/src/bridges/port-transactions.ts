@@ -35,8 +35,10 @@ export function insertPort(
 ): readonly Operation[] {
   const { links, name } = port
   const row = {
-    ...{ name, interfaces: setOf(links.map((_, each) => newRow(`link${index}_${each}`))) },
-    ...{ external_ids: marksOf(port, owner), ...portColumns(port) },
+    name,
+    interfaces: setOf(links.map((_, each) => newRow(`link${index}_${each}`))),
+    external_ids: marksOf(port, owner),
+    ...portColumns(port),
   }
   return [
     noneOf('Port', name),

@@ -4,9 +4,18 @@ import type { SwitchLink, SwitchPort } from './switch.ts'
 /** A link that is well. */
 export function linkRow(name: string, over: Partial<SwitchLink> = {}): SwitchLink {
   return {
-    ...{ row: name, name, isInternal: false, number: 1, error: undefined, isDown: false },
-    ...{ hasCarrier: true, speedBps: 10e9, isAgreed: undefined },
-    ...{ mtuBytes: 1_500, wantedMtuBytes: undefined, ...over },
+    row: name,
+    name,
+    isInternal: false,
+    number: 1,
+    error: undefined,
+    isDown: false,
+    hasCarrier: true,
+    speedBps: 10e9,
+    isAgreed: undefined,
+    mtuBytes: 1_500,
+    wantedMtuBytes: undefined,
+    ...over,
   }
 }
 

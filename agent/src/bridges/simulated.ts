@@ -19,7 +19,12 @@ export function simulateBridges(names: readonly string[]): Maker<SeenBridge, Bri
   function portOf(spec: PortSpec, uid: string): SwitchPort {
     const { name, vlanId } = spec
     return {
-      ...{ row: name, name, uid, vlanId, ...bondSettings(spec), asked: askedOf(spec) },
+      row: name,
+      name,
+      uid,
+      vlanId,
+      ...bondSettings(spec),
+      asked: askedOf(spec),
       links: spec.links.map((link) => linkOf(link, spec)),
     }
   }
@@ -28,8 +33,16 @@ export function simulateBridges(names: readonly string[]): Maker<SeenBridge, Bri
     const isThere = names.includes(name)
     const error = isThere ? undefined : `could not open network device ${name} (No such device)`
     return {
-      ...{ row: name, name, isInternal: false, number: isThere ? 1 : -1, error },
-      ...{ isDown: false, hasCarrier: isThere, speedBps: 25e9, mtuBytes, wantedMtuBytes: mtuBytes },
+      row: name,
+      name,
+      isInternal: false,
+      number: isThere ? 1 : -1,
+      error,
+      isDown: false,
+      hasCarrier: isThere,
+      speedBps: 25e9,
+      mtuBytes,
+      wantedMtuBytes: mtuBytes,
       isAgreed: bond && bond.lacp !== 'Off' ? true : undefined,
     }
   }

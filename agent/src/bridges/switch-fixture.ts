@@ -93,10 +93,12 @@ export async function createTestSwitch(): Promise<TestSwitch> {
       const child =
         which === 'server'
           ? spawn(server, [join(directory, 'conf.db'), `--remote=punix:${socket}`, control], {
-              ...{ env, stdio: 'ignore' },
+              env,
+              stdio: 'ignore',
             })
           : spawn('nsenter', [...inside, 'ovs-vswitchd', `unix:${socket}`, control], {
-              ...{ env, stdio: 'ignore' },
+              env,
+              stdio: 'ignore',
             })
       running.set(which, child)
       await until(() => existsSync(answers))

@@ -9,8 +9,16 @@ export const COLUMNS = {
   Bridge: ['name', 'datapath_type', 'ports', 'external_ids'],
   Port: ['name', 'interfaces', 'external_ids', 'tag', 'bond_mode', 'lacp'],
   Interface: [
-    ...(['name', 'type', 'ofport', 'error', 'admin_state', 'link_state', 'link_speed'] as const),
-    ...(['lacp_current', 'mtu', 'mtu_request'] as const),
+    'name',
+    'type',
+    'ofport',
+    'error',
+    'admin_state',
+    'link_state',
+    'link_speed',
+    'lacp_current',
+    'mtu',
+    'mtu_request',
   ],
 } as const
 /** Mark of a port: which of its settings the document asked for. Others may be somebody else's. */

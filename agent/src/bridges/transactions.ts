@@ -31,7 +31,9 @@ export function makeBridge(
   const { datapath, name, ports } = spec
   const rows = ports.map((_, index) => newRow(`port${index}`))
   const row = {
-    ...{ name, datapath_type: DATAPATH_TYPES[datapath], ports: setOf([newRow('own'), ...rows]) },
+    name,
+    datapath_type: DATAPATH_TYPES[datapath],
+    ports: setOf([newRow('own'), ...rows]),
     external_ids: mapOf({ [UID_KEY]: uid, [CLUSTER_KEY]: clusterId }),
   }
   return [
@@ -122,7 +124,9 @@ function insertOwnPort(name: string): readonly Operation[] {
     noneOf('Interface', name),
     { op: 'insert', table: 'Interface', 'uuid-name': 'ownlink', row: link },
     {
-      ...{ op: 'insert', table: 'Port', 'uuid-name': 'own' },
+      op: 'insert',
+      table: 'Port',
+      'uuid-name': 'own',
       row: { name, interfaces: newRow('ownlink') },
     },
   ]

@@ -53,7 +53,8 @@ it('who opens a console ends whoever had it', async () => {
   type(2, 'two')
   await expect.poll(() => textOf(2)).toBe('two')
   expect(said.find(({ ended }) => ended !== '')).toMatchObject({
-    ...{ id: 1, ended: 'another client has taken over this console' },
+    id: 1,
+    ended: 'another client has taken over this console',
   })
 })
 

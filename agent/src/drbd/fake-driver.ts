@@ -144,7 +144,10 @@ function situationOf(
   const twoPrimaries = allowsTwoPrimaries({ clock }, config)
   const sizeBytes = Math.max(config.sizeBytes, record?.sizeBytes ?? 0)
   return {
-    ...{ config, profile, twoPrimaries, record },
+    config,
+    profile,
+    twoPrimaries,
+    record,
     configHash: fingerprintOf(fabric, kernel, { ...config, sizeBytes }, twoPrimaries),
     kernel: findView(fabric, kernel, config.uid),
     isDue: (step) => attempts.isDue(attemptOf(config.uid, step)),
@@ -161,7 +164,11 @@ function ensure(fabric: Fabric, kernel: Kernel, attempts: Attempts, config: Reso
     if (step === undefined || done.has(step)) return
     done.add(step)
     const place: Place = {
-      ...{ fabric, kernel, config, situation, group: groupOf(fabric, uid) },
+      fabric,
+      kernel,
+      config,
+      situation,
+      group: groupOf(fabric, uid),
       remember(change: Partial<ResourceRecord>) {
         const record = kernel.records.get(uid) ?? newRecord(config)
         kernel.records.set(uid, { ...record, ...change })

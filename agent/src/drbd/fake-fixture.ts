@@ -108,7 +108,11 @@ export function configureVolume(
   { witnesses = 0, sizeBytes = 2 ** 30, replication }: TestVolume = {},
 ): Promise<ResourceConfig[]> {
   const members = hosts.map(({ name, address }, index) => ({
-    ...{ node: name, address, nodeId: index, minor: 1000, port: 7000 },
+    node: name,
+    address,
+    nodeId: index,
+    minor: 1000,
+    port: 7000,
     role: index < hosts.length - witnesses ? ('Diskful' as const) : ('TieBreaker' as const),
   }))
   return Promise.all(
@@ -116,16 +120,25 @@ export function configureVolume(
       const host = hosts[index]!
       const backingBytes = host.driver.backingBytes(sizeBytes)
       return {
-        ...{ uid: 'v', name: 'data', ...numbers, sizeBytes },
+        uid: 'v',
+        name: 'data',
+        ...numbers,
+        sizeBytes,
         disk: role === 'Diskful' ? await host.createDisk(backingBytes) : undefined,
         replication: {
-          ...{ address, secret: 's', protocol: 'C', quorum: true, onNoQuorum: 'SuspendIO' },
-          ...{ options: {}, primary: false, syncPaused: false, parked: false, verifyToken: '' },
-          ...{
-            discardChanges: false,
-            useOldData: false,
-            peers: members.filter(({ node }) => node !== host.name),
-          },
+          address,
+          secret: 's',
+          protocol: 'C',
+          quorum: true,
+          onNoQuorum: 'SuspendIO',
+          options: {},
+          primary: false,
+          syncPaused: false,
+          parked: false,
+          verifyToken: '',
+          discardChanges: false,
+          useOldData: false,
+          peers: members.filter(({ node }) => node !== host.name),
           ...(index === 0 ? { firstSync: 'Skip' } : {}),
           ...replication,
         },

@@ -39,8 +39,14 @@ export const BLOCK_BYTES = 4096
 /** Metadata as it is made on a device. */
 export function makeMetadata(sizeBytes: number): FakeMetadata {
   return {
-    ...{ generation: '', ancestors: new Set(), state: 'Inconsistent', sizeBytes, newestWrite: 0 },
-    ...{ dirt: new Map(), seen: new Set(), outdated: new Set() },
+    generation: '',
+    ancestors: new Set(),
+    state: 'Inconsistent',
+    sizeBytes,
+    newestWrite: 0,
+    dirt: new Map(),
+    seen: new Set(),
+    outdated: new Set(),
   }
 }
 

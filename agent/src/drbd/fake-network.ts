@@ -73,8 +73,14 @@ export function createFakeReplicationNetwork(
   const { clock, rng, moduleVersion = '9.2.19', syncBytesPerSecond = 2 ** 30 } = options
   const profile = profileOf(moduleVersion, TOOLS_VERSION)
   const fabric: Fabric = {
-    ...{ clock, rng, profile, syncBytesPerSecond, writes: 0 },
-    ...{ kernels: new Map(), groups: new Map(), cuts: new Set() },
+    clock,
+    rng,
+    profile,
+    syncBytesPerSecond,
+    writes: 0,
+    kernels: new Map(),
+    groups: new Map(),
+    cuts: new Set(),
   }
   return {
     host(node, disk) {

@@ -108,8 +108,12 @@ function peerConfig(member: Member, other: Member) {
 
 function beginLink(fabric: Fabric, group: Group, a: Member, b: Member): void {
   const link: Link = {
-    ...{ ends: [a, b], up: false, travelMs: 1 + fabric.rng.next() * TRAVEL_MS },
-    ...{ timer: undefined, sync: undefined, verify: undefined },
+    ends: [a, b],
+    up: false,
+    travelMs: 1 + fabric.rng.next() * TRAVEL_MS,
+    timer: undefined,
+    sync: undefined,
+    verify: undefined,
   }
   group.links.add(link)
   link.timer = fabric.clock.after(fabric.rng.next() * HANDSHAKE_MS, () => {

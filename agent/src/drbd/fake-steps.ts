@@ -123,9 +123,18 @@ function configure(place: Place): boolean {
   }
   if (!member) {
     member = {
-      ...{ kernel, config, volume: undefined, sizeBytes: config.sizeBytes, lease: undefined },
-      ...{ primary: false, open: false, quorum: false, syncPaused: false },
-      ...{ standAlone: new Set(), discard: new Set(), missed: new Set() },
+      kernel,
+      config,
+      volume: undefined,
+      sizeBytes: config.sizeBytes,
+      lease: undefined,
+      primary: false,
+      open: false,
+      quorum: false,
+      syncPaused: false,
+      standAlone: new Set(),
+      discard: new Set(),
+      missed: new Set(),
       failsIo: false,
       reachable: new Set(),
     }
@@ -147,7 +156,9 @@ function configure(place: Place): boolean {
   settle(fabric, group)
   const { peers, twoPrimariesUntil = 0 } = config.replication
   remember({
-    ...{ configHash: situation.configHash, minor: config.minor, twoPrimariesUntil },
+    configHash: situation.configHash,
+    minor: config.minor,
+    twoPrimariesUntil,
     sizeBytes: Math.max(config.sizeBytes, situation.record?.sizeBytes ?? 0),
     peers: peers.map(({ node, nodeId }) => ({ node, nodeId })),
   })

@@ -46,7 +46,10 @@ function viewPeer(fabric: Fabric, group: Group, member: Member, node: string): P
   const link = linkBetween(group, member, node)
   if (!link?.up)
     return {
-      ...{ role: 'Unknown', disk: 'DUnknown', replication: 'Off', inFlight: 0 },
+      role: 'Unknown',
+      disk: 'DUnknown',
+      replication: 'Off',
+      inFlight: 0,
       syncSuspended: member.syncPaused ? ['user'] : [],
       connection: member.standAlone.has(node) ? 'StandAlone' : 'Connecting',
       outOfSyncBytes: dirtBytes(dataOf(member)?.dirt.get(node)),
@@ -56,7 +59,8 @@ function viewPeer(fabric: Fabric, group: Group, member: Member, node: string): P
     [member, peer].some((end) => end === primary || waiting.has(end)),
   )
   return {
-    ...{ connection: 'Connected', role: peer.primary ? 'Primary' : 'Secondary' },
+    connection: 'Connected',
+    role: peer.primary ? 'Primary' : 'Secondary',
     disk: dataOf(peer)?.state ?? 'Diskless',
     replication: replicationOf(link, member),
     syncSuspended: [

@@ -29,8 +29,14 @@ export function write(
   return new Promise((resolve, reject) => {
     const id = ++fabric.writes
     const item: Write = {
-      ...{ id, primary, offset, text, sent: undefined },
-      ...{ waiting: new Set(), done: new Set(), applied: new Set() },
+      id,
+      primary,
+      offset,
+      text,
+      sent: undefined,
+      waiting: new Set(),
+      done: new Set(),
+      applied: new Set(),
       settle(error) {
         group.writes.delete(item)
         if (error) reject(error)

@@ -26,7 +26,8 @@ let agent: ReturnType<typeof startAgent> | undefined
 
 function startAgent() {
   const child = fork(join(import.meta.dirname, 'testing/main.ts'), [directory], {
-    ...{ execArgv: [], env },
+    execArgv: [],
+    env,
   })
   const told: { observed: readonly ObservedItem[] } = { observed: [] }
   child.on('message', (message) => Object.assign(told, { observed: message }))

@@ -142,8 +142,11 @@ async function readFacts(path: string): Promise<ImageFacts> {
 async function checkImage(runner: CommandRunner, path: string, signal: AbortSignal): Promise<void> {
   const tool = ['qemu-img', 'check', '-f', 'qcow2', '--output=json', path]
   const { exitCode, stderr, stdout } = await runner.run({
-    ...{ file: 'prlimit', args: ['--as=2147483648', '--', ...tool], signal },
-    ...{ timeoutMs: CHECK_MS, acceptExitCodes: [0, 1, 2, 3] },
+    file: 'prlimit',
+    args: ['--as=2147483648', '--', ...tool],
+    signal,
+    timeoutMs: CHECK_MS,
+    acceptExitCodes: [0, 1, 2, 3],
   })
   // 3 is for space that nobody uses.
   if (exitCode === 0 || exitCode === 3) return
@@ -170,8 +173,12 @@ async function writeImage(
   onProgress(`being written to ${volume.name}`)
   const args = ['convert', '-n', '-t', 'none', '-f', notes.facts!.format, '-O', 'raw']
   await runner.run({
-    ...{ file: 'qemu-img', args: [...args, shelf.pathOf(uid), target], signal },
-    ...{ timeoutMs: 24 * HOUR_MS, stallMs: STALL_MS, failureCode: 'UNAVAILABLE' },
+    file: 'qemu-img',
+    args: [...args, shelf.pathOf(uid), target],
+    signal,
+    timeoutMs: 24 * HOUR_MS,
+    stallMs: STALL_MS,
+    failureCode: 'UNAVAILABLE',
   })
   await shelf.write(uid, { ...notes, written: [...notes.written, volume.uid] })
 }

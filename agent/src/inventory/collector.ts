@@ -84,7 +84,10 @@ export function createCollector(options: CollectorOptions): Collector {
   const tools =
     runner &&
     createToolAnswers({
-      ...{ reader, clock, runner, book },
+      reader,
+      clock,
+      runner,
+      book,
       disks: () => known.disks,
       links: () => linkNames(reader),
     })
@@ -118,7 +121,9 @@ export function createCollector(options: CollectorOptions): Collector {
     },
     health: async (context) =>
       judgeHost(context, known, {
-        ...{ book, disks: tools?.disks, bmc: tools?.bmc() },
+        book,
+        disks: tools?.disks,
+        bmc: tools?.bmc(),
         awaitsBmc: tools?.hasAskedBmc() === false,
       }),
   }

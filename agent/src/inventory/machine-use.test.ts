@@ -50,7 +50,10 @@ it('tells of machines of ours that run', async () => {
   // No driver in the guest tells what it does with its memory.
   expect(seen!.guestMemoryBytes).toBeUndefined()
   const collector = createCollector({
-    ...{ sysroot: directory, clock: systemClock, runner, libvirtUri: host.uri },
+    sysroot: directory,
+    clock: systemClock,
+    runner,
+    libvirtUri: host.uri,
   })
   const probe = collector.probes.find(({ name }) => name === use.probe.name)!
   onTestFinished(probe.close!)
@@ -64,18 +67,36 @@ it('tells of machines of ours that run', async () => {
 
 it('adds up disks and interfaces, and leaves caches out', () => {
   const lines = [
-    ...['state.state=1', 'cpu.time=90500000000', 'balloon.rss=2048'],
-    ...['balloon.available=1000', 'balloon.usable=600', 'block.count=2', 'net.count=2'],
-    ...['block.0.rd.bytes=10', 'block.1.rd.bytes=5', 'block.0.wr.reqs=3', 'block.1.wr.reqs=4'],
-    ...['net.0.rx.bytes=7', 'net.1.rx.bytes=1', 'net.1.tx.bytes=2', 'block.0.path=/dev/a=b'],
+    'state.state=1',
+    'cpu.time=90500000000',
+    'balloon.rss=2048',
+    'balloon.available=1000',
+    'balloon.usable=600',
+    'block.count=2',
+    'net.count=2',
+    'block.0.rd.bytes=10',
+    'block.1.rd.bytes=5',
+    'block.0.wr.reqs=3',
+    'block.1.wr.reqs=4',
+    'net.0.rx.bytes=7',
+    'net.1.rx.bytes=1',
+    'net.1.tx.bytes=2',
+    'block.0.path=/dev/a=b',
   ]
   const text = `Domain: '${UID}'\n  ${lines.join('\n  ')}\n\nDomain: 'other'\n  state.state=1\n`
   expect(readMachines("Domain: 'by-hand'\n  state.state=1\n").foreignMachines).toBe('by-hand')
   expect(readMachines(text).machines).toEqual([
     {
-      ...{ uid: UID, cpuSeconds: 90.5, memoryBytes: 2_097_152, guestMemoryBytes: 409_600 },
-      ...{ diskReadBytes: 15, diskWrittenBytes: 0, diskReads: 0, diskWrites: 7 },
-      ...{ receivedBytes: 8, sentBytes: 2 },
+      uid: UID,
+      cpuSeconds: 90.5,
+      memoryBytes: 2_097_152,
+      guestMemoryBytes: 409_600,
+      diskReadBytes: 15,
+      diskWrittenBytes: 0,
+      diskReads: 0,
+      diskWrites: 7,
+      receivedBytes: 8,
+      sentBytes: 2,
     },
   ])
 })

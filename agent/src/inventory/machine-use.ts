@@ -37,7 +37,10 @@ export function createMachineUse(uri: string, clock: Clock): MachineUse {
   let problem: string | undefined
   return {
     probe: {
-      ...{ name: 'use of VMs', periodMs: PERIOD_MS, tells: [], close: virsh.close },
+      name: 'use of VMs',
+      periodMs: PERIOD_MS,
+      tells: [],
+      close: virsh.close,
       async ask(signal) {
         latest = undefined
         problem = undefined

@@ -36,8 +36,11 @@ it('counts as the machine sees it, and tells each count once', async () => {
   const [one, other] = await Promise.all(
     [1, 2].map((number) =>
       plugGuest(host, join(root, `guest-${number}`), {
-        ...{ name: `tap${number}`, bridge: 'br0', port: idOf(number) },
-        ...{ macAddress: `02:00:00:00:00:0${number}`, addresses: [`10.9.0.${number}/24`] },
+        name: `tap${number}`,
+        bridge: 'br0',
+        port: idOf(number),
+        macAddress: `02:00:00:00:00:0${number}`,
+        addresses: [`10.9.0.${number}/24`],
       }),
     ),
   )

@@ -26,7 +26,9 @@ const PERIOD_MS = 60_000
 /** Ours are those of machines: their uid, and the name of an interface. */
 const PORT_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}-./
 const QUESTION = {
-  ...{ op: 'select', table: 'Interface', where: [] },
+  op: 'select',
+  table: 'Interface',
+  where: [],
   columns: ['external_ids', 'statistics'],
 }
 
@@ -36,7 +38,9 @@ export function createPortCounters(reader: SysReader, clock: Clock): PortCounter
   let problem: string | undefined
   return {
     probe: {
-      ...{ name: 'counters of ports', periodMs: PERIOD_MS, tells: [] },
+      name: 'counters of ports',
+      periodMs: PERIOD_MS,
+      tells: [],
       async ask(signal) {
         problem = undefined
         if (!reader.exists(SOCKET)) return
@@ -86,9 +90,13 @@ function countersOf(id: string, statistics: ReadonlyMap<string, unknown>): PortR
   const count = (name: string) => Math.max(0, Number(statistics.get(name) ?? 0))
   return {
     id,
-    ...{ receivedBytes: count('tx_bytes'), sentBytes: count('rx_bytes') },
-    ...{ receivedPackets: count('tx_packets'), sentPackets: count('rx_packets') },
-    ...{ receivedDrops: count('tx_dropped'), sentDrops: count('rx_dropped') },
-    ...{ receivedErrors: count('tx_errors'), sentErrors: count('rx_errors') },
+    receivedBytes: count('tx_bytes'),
+    sentBytes: count('rx_bytes'),
+    receivedPackets: count('tx_packets'),
+    sentPackets: count('rx_packets'),
+    receivedDrops: count('tx_dropped'),
+    sentDrops: count('rx_dropped'),
+    receivedErrors: count('tx_errors'),
+    sentErrors: count('rx_errors'),
   }
 }

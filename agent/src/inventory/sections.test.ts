@@ -263,8 +263,10 @@ describe('readings', () => {
       ],
     })
     expect(readings.links).toContainEqual({
-      ...{ name: 'bond0', carrierChanges: 2 },
-      ...{ receivedBytes: 918_273_645_546, sentBytes: 102_938_475_610 },
+      name: 'bond0',
+      carrierChanges: 2,
+      receivedBytes: 918_273_645_546,
+      sentBytes: 102_938_475_610,
     })
     expect(readings.gaps.map((gap) => gap.path)).toEqual(['clock.offsetUs'])
   })

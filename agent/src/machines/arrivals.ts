@@ -163,7 +163,9 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
       .then(async () => {
         if (next === '') return undefined
         return openDoor({
-          ...{ address: next, proof: await proof(), clock },
+          address: next,
+          proof: await proof(),
+          clock,
           uidOf: (node) =>
             [...guests.values()].find(({ order }) => order.peer.node === node)?.order.peer.uid,
           async answer(node, path) {

@@ -253,7 +253,10 @@ export function createDepartures(options: DeparturesOptions): Departures {
       if (departures.get(uid)?.journey.is === 'UnderWay') return
       const message = `migrating to ${peer.node}`
       const departure: Departure = {
-        ...{ id, peer, recall: new AbortController(), free: new AbortController() },
+        id,
+        peer,
+        recall: new AbortController(),
+        free: new AbortController(),
         journey: { is: 'UnderWay', message },
         done: Promise.resolve(),
       }

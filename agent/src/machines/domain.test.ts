@@ -4,16 +4,24 @@ import { readMachineSpec } from './spec.ts'
 
 const uid = '00000000-0000-4000-8000-000000000001'
 const machine = {
-  ...{ name: 'web', isRunning: true, restarts: 'Always', vcpus: 1, memoryBytes: 2 ** 27 },
-  ...{ cpuModel: 'host-model', hugepageSizeBytes: 0, cpuIds: [], devices: [], interfaces: [] },
-  ...{
-    disks: [{ name: 'root', volume: 'root', bus: 'Virtio', isReadOnly: false }],
-    stopSeconds: 1,
-  },
+  name: 'web',
+  isRunning: true,
+  restarts: 'Always',
+  vcpus: 1,
+  memoryBytes: 2 ** 27,
+  cpuModel: 'host-model',
+  hugepageSizeBytes: 0,
+  cpuIds: [],
+  devices: [],
+  interfaces: [],
+  disks: [{ name: 'root', volume: 'root', bus: 'Virtio', isReadOnly: false }],
+  stopSeconds: 1,
 }
 const host = {
-  ...{ deviceDirectory: '/run/volumes', consoleDirectory: '/run/machines' },
-  ...{ virtualization: 'kvm' as const, kernelBridges: new Set<string>() },
+  deviceDirectory: '/run/volumes',
+  consoleDirectory: '/run/machines',
+  virtualization: 'kvm' as const,
+  kernelBridges: new Set<string>(),
 }
 const render = (change: object) => {
   const { mark, xml } = renderDomain(uid, readMachineSpec({ ...machine, ...change }), [], host)

@@ -62,7 +62,11 @@ const BUSES: Readonly<Record<DiskBus, { readonly bus: string; readonly prefix: s
   Sata: { bus: 'sata', prefix: 'sd' },
 }
 const ENTITIES: Readonly<Record<string, string>> = {
-  ...{ '&': '&amp;', '<': '&lt;', '>': '&gt;', "'": '&apos;', '"': '&quot;' },
+  '&': '&amp;',
+  '<': '&lt;',
+  '>': '&gt;',
+  "'": '&apos;',
+  '"': '&quot;',
 }
 
 /** A text or number as XML has it, also between quotes. */

@@ -16,14 +16,27 @@ const data: DiskSpec = { name: 'data', volume: 'data', bus: 'Virtio', isReadOnly
 
 function machine(uid: string, change: Partial<MachineSpec> = {}): DesiredItem {
   const spec: MachineSpec = {
-    ...{ name: `<web> & "${uid.at(-1)}"`, isRunning: true, restarts: 'Always', vcpus: 1 },
-    ...{ memoryBytes: 128 * MIB, cpuModel: 'qemu64', hugepageSizeBytes: 0, cpuIds: [] },
-    ...{ devices: [], disks: [boot, data], interfaces: [], stopSeconds: 30, ...change },
+    name: `<web> & "${uid.at(-1)}"`,
+    isRunning: true,
+    restarts: 'Always',
+    vcpus: 1,
+    memoryBytes: 128 * MIB,
+    cpuModel: 'qemu64',
+    hugepageSizeBytes: 0,
+    cpuIds: [],
+    devices: [],
+    disks: [boot, data],
+    interfaces: [],
+    stopSeconds: 30,
+    ...change,
   }
   return { kind: 'machine', uid, intent: 'Present', spec }
 }
 const absent = (uid: string): DesiredItem => ({
-  ...{ kind: 'machine', uid, intent: 'Absent', spec: {} },
+  kind: 'machine',
+  uid,
+  intent: 'Absent',
+  spec: {},
 })
 
 describe('machines', () => {
@@ -192,8 +205,13 @@ describe('machines', () => {
     const kinds = { bus: 'Scsi', isReadOnly: false } as const
     host.want(
       machine(empty, {
-        ...{ isRunning: false, vcpus: 2, cpuIds: [0, 1], hugepageSizeBytes: 2 * MIB },
-        ...{ cpuModel: 'host-model', devices: ['0000:3b:00.1'], interfaces: linked.interfaces },
+        isRunning: false,
+        vcpus: 2,
+        cpuIds: [0, 1],
+        hugepageSizeBytes: 2 * MIB,
+        cpuModel: 'host-model',
+        devices: ['0000:3b:00.1'],
+        interfaces: linked.interfaces,
         disks: [boot, { ...boot, volume: 'cd', bus: 'Sata' }, { ...data, ...kinds }],
       }),
       machine(uidOf(4), { vcpus: 0 }),

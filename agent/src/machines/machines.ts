@@ -90,14 +90,19 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
   }
   const parts = { clock, libvirt, notebook, onNews, plugs, proof, rng, sysroot }
   const departures = createDepartures({
-    ...{ ...parts, directory: runDirectory, isEmulatorSound: host.isEmulatorSound ?? false },
+    ...parts,
+    directory: runDirectory,
+    isEmulatorSound: host.isEmulatorSound ?? false,
     async findApart(uid, node) {
       const spec = specOf(machines.get(uid)?.wish)
       return spec && options.cluster?.findApart(volumesOf(spec), node)
     },
   })
   const arrivals = createArrivals({
-    ...{ ...parts, libvirtUri: host.libvirtUri, deviceDirectory, consoleDirectory: runDirectory },
+    ...parts,
+    libvirtUri: host.libvirtUri,
+    deviceDirectory,
+    consoleDirectory: runDirectory,
     run: queue.run,
     warn: (error) => log.warn({ err: error }, 'an incoming live migration failed'),
   })
@@ -197,7 +202,12 @@ export function startMachines(host: MachinesHost, options: MakingOptions): Makin
   }
 
   const loop = startReconcileLoop({
-    ...{ name: 'machines', clock, rng, periodMs: PERIOD_MS, backoff: BACKOFF, pass },
+    name: 'machines',
+    clock,
+    rng,
+    periodMs: PERIOD_MS,
+    backoff: BACKOFF,
+    pass,
     onError(error) {
       virtualization = undefined
       askedAt = 0

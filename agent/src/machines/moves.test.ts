@@ -10,19 +10,29 @@ import { createTwoHosts, type MovingHost, type TwoHosts } from './testing/index.
 const uid = '00000000-0000-4000-8000-000000000001'
 const disk = { bus: 'Virtio', isReadOnly: false } as const
 const spec: MachineSpec = {
-  ...{ name: 'web', isRunning: true, restarts: 'Always', vcpus: 1, memoryBytes: 128 * 2 ** 20 },
-  ...{ cpuModel: 'qemu64', hugepageSizeBytes: 0, cpuIds: [], devices: [] },
+  name: 'web',
+  isRunning: true,
+  restarts: 'Always',
+  vcpus: 1,
+  memoryBytes: 128 * 2 ** 20,
+  cpuModel: 'qemu64',
+  hugepageSizeBytes: 0,
+  cpuIds: [],
+  devices: [],
   interfaces: [
-    ...[{ name: 'eth0', macAddress: '02:00:00:00:00:01', bridge: 'br0', port: 'web', mtuBytes: 0 }],
+    { name: 'eth0', macAddress: '02:00:00:00:00:01', bridge: 'br0', port: 'web', mtuBytes: 0 },
   ],
-  ...{ stopSeconds: 1 },
+  stopSeconds: 1,
   disks: [
     { ...disk, name: 'boot', volume: 'boot', isReadOnly: true },
     { ...disk, name: 'data', volume: 'data' },
   ],
 }
 const present = (change: object = {}): DesiredItem => ({
-  ...{ kind: 'machine', uid, intent: 'Present', spec: { ...spec, ...change } },
+  kind: 'machine',
+  uid,
+  intent: 'Present',
+  spec: { ...spec, ...change },
 })
 const absent: DesiredItem = { kind: 'machine', uid, intent: 'Absent', spec: {} }
 

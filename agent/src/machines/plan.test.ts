@@ -10,13 +10,24 @@ import { type MachineSpec, readMachineSpec } from './spec.ts'
 
 const uid = '00000000-0000-4000-8000-000000000001'
 const spec: MachineSpec = {
-  ...{ name: 'web', isRunning: true, restarts: 'Always', vcpus: 1, memoryBytes: 2 ** 27 },
-  ...{ cpuModel: 'host-model', hugepageSizeBytes: 0, cpuIds: [], devices: [], interfaces: [] },
-  ...{ disks: [], stopSeconds: 30 },
+  name: 'web',
+  isRunning: true,
+  restarts: 'Always',
+  vcpus: 1,
+  memoryBytes: 2 ** 27,
+  cpuModel: 'host-model',
+  hugepageSizeBytes: 0,
+  cpuIds: [],
+  devices: [],
+  interfaces: [],
+  disks: [],
+  stopSeconds: 30,
 }
 const host = {
-  ...{ deviceDirectory: '/run/volumes', consoleDirectory: '/run/machines' },
-  ...{ virtualization: 'kvm' as const, kernelBridges: new Set<string>() },
+  deviceDirectory: '/run/volumes',
+  consoleDirectory: '/run/machines',
+  virtualization: 'kvm' as const,
+  kernelBridges: new Set<string>(),
 }
 const NOW = 1_000_000
 
@@ -41,13 +52,24 @@ function plan(
   }
   const seen = { power, mark, compute, size, ...devices }
   const situation: Situation = {
-    ...{ uid, wanted, seen, notes, bootId: 'boot-2', now: NOW, volumes: new Map(), host, ...more },
+    uid,
+    wanted,
+    seen,
+    notes,
+    bootId: 'boot-2',
+    now: NOW,
+    volumes: new Map(),
+    host,
+    ...more,
   }
   return planWatchdog(situation) ?? planThaw(situation) ?? planMachine(situation)
 }
 const off = (why: End): Power => ({ is: 'Off', why })
 const ended = (why: string, isFailure: boolean, ends = 1): Notes => ({
-  ...{ bootId: 'boot-2', startedAt: 1, ends, ended: { at: NOW - 3_000, why, isFailure } },
+  bootId: 'boot-2',
+  startedAt: 1,
+  ends,
+  ended: { at: NOW - 3_000, why, isFailure },
 })
 
 describe('a machine that has ended', () => {

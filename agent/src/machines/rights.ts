@@ -45,7 +45,9 @@ export function createRights(
     const saying = (consent: Consent) => volumes.find((name) => all.get(name)?.consent === consent)
     const consent = WORST_FIRST.find(saying) ?? 'Given'
     return {
-      ...{ consent, volume: saying(consent) ?? '', volumes },
+      consent,
+      volume: saying(consent) ?? '',
+      volumes,
       refusedSince: consent === 'Refused' ? (before?.refusedSince ?? clock.now()) : undefined,
       sight: JSON.stringify(volumes.map((name) => all.get(name))),
     }

@@ -64,7 +64,12 @@ export interface SeenMachine {
 /** Numbers of libvirt's virDomainState and of the reasons that belong to them. */
 const STATE = { paused: 3, off: 5, crashed: 6, asleep: 7 }
 const ENDS: Readonly<Record<number, End>> = {
-  ...{ 1: 'ShutDown', 2: 'Destroyed', 3: 'Crashed', 4: 'Moved', 5: 'Destroyed', 6: 'Failed' },
+  1: 'ShutDown',
+  2: 'Destroyed',
+  3: 'Crashed',
+  4: 'Moved',
+  5: 'Destroyed',
+  6: 'Failed',
 }
 const PAUSED_BY: Readonly<Record<number, 'Disk' | 'Person'>> = { 1: 'Person', 5: 'Disk' }
 
@@ -130,8 +135,10 @@ function cardsOf(xml: string): readonly SeenCard[] {
   return [...xml.matchAll(/<interface type='(\w+)'[\s\S]*?<\/interface>/g)].map(([card, type]) => {
     const field = (pattern: RegExp) => pattern.exec(card)?.[1] ?? ''
     return {
-      ...{ type: type!, macAddress: field(/<mac address='([^']*)'/) },
-      ...{ alias: field(/<alias name='(ua-[^']*)'/), link: field(/<target dev='([^']*)'/) },
+      type: type!,
+      macAddress: field(/<mac address='([^']*)'/),
+      alias: field(/<alias name='(ua-[^']*)'/),
+      link: field(/<target dev='([^']*)'/),
     }
   })
 }
@@ -142,7 +149,9 @@ function sizeOf(xml: string): SeenSize {
   const memoryBytes = 1_024 * number(/<memory unit='KiB'>(\d+)</)
   const hasSlot = number(/<maxMemory slots='(\d+)'/) >= xml.split("<memory model='dimm'").length
   return {
-    ...{ vcpus: number(/<vcpu [^>]*current='(\d+)'/) || mostVcpus, mostVcpus, memoryBytes },
+    vcpus: number(/<vcpu [^>]*current='(\d+)'/) || mostVcpus,
+    mostVcpus,
+    memoryBytes,
     mostMemoryBytes: hasSlot ? 1_024 * number(/<maxMemory [^>]*>(\d+)</) : memoryBytes,
   }
 }

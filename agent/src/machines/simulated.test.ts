@@ -9,9 +9,18 @@ it('has machines run at once or arrive a moment later, and refuses the same as r
   const log = createLogger({ process: 'agent', level: 'silent' })
   const host = simulateMachines({ clock, rng: seededRng(1), log, onChange: () => undefined })
   const spec = {
-    ...{ name: 'web', isRunning: true, restarts: 'Always', vcpus: 1, memoryBytes: 2 ** 27 },
-    ...{ cpuModel: 'host-model', hugepageSizeBytes: 0, cpuIds: [], devices: [], disks: [] },
-    ...{ interfaces: [], stopSeconds: 30 },
+    name: 'web',
+    isRunning: true,
+    restarts: 'Always',
+    vcpus: 1,
+    memoryBytes: 2 ** 27,
+    cpuModel: 'host-model',
+    hugepageSizeBytes: 0,
+    cpuIds: [],
+    devices: [],
+    disks: [],
+    interfaces: [],
+    stopSeconds: 30,
   }
   const fates = (change: object, intent: 'Present' | 'Absent' = 'Present') => {
     const uid = '00000000-0000-4000-8000-000000000001'

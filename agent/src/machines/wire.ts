@@ -14,9 +14,15 @@ const KEEPALIVE = 0x6b656570
 const FINISH = 306
 const CALLS: ReadonlySet<number> = new Set([
   // Opening a connection, what the other side can do, and closing it.
-  ...[1, 2, 60, 66, 360, 361],
+  1,
+  2,
+  60,
+  66,
+  360,
+  361,
   // A machine comes, with its memory as a stream of this call, and has come.
-  ...[304, FINISH],
+  304,
+  FINISH,
 ])
 const REPLY = 1
 const OK = 0

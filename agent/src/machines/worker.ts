@@ -61,9 +61,20 @@ const REST_MS = 5_000
 const RETRY = { initialMs: 1_000, maximumMs: 30_000 }
 /** Steps after which it fares as before. */
 const QUIET: ReadonlySet<MachineStep['type']> = new Set([
-  ...(['Define', 'Depart', 'Forget', 'NoteEnd', 'NoteStart', 'Plug', 'Resize'] as const),
-  ...(['AddMemory', 'AddProcessors', 'PlugCard', 'Unplug', 'UnplugCard'] as const),
-  ...(['SaveFirmware', 'Thaw'] as const),
+  'Define',
+  'Depart',
+  'Forget',
+  'NoteEnd',
+  'NoteStart',
+  'Plug',
+  'Resize',
+  'AddMemory',
+  'AddProcessors',
+  'PlugCard',
+  'Unplug',
+  'UnplugCard',
+  'SaveFirmware',
+  'Thaw',
 ])
 
 /** Works on a machine; what fails is told, and tried again after a growing pause. */

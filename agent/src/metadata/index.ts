@@ -10,7 +10,10 @@ import { startMetadata } from './metadata.ts'
 
 /** Nobody asks on hosts that do not exist. */
 const IDLE: Making = {
-  ...{ offer: () => undefined, observed: () => [], kinds: () => [], stop: async () => undefined },
+  offer: () => undefined,
+  observed: () => [],
+  kinds: () => [],
+  stop: async () => undefined,
 }
 
 /** It makes nothing that the document names, and says nothing of it. */
@@ -18,7 +21,10 @@ export const metadata: HostRoom = {
   start: ({ networksDirectory, node, runner, sysroot }) => {
     const program = isSea() ? [process.execPath] : [process.execPath, process.argv[1]!]
     const host = {
-      ...{ node, runner, directory: networksDirectory, helper: [...program, 'hand-over'] },
+      node,
+      runner,
+      directory: networksDirectory,
+      helper: [...program, 'hand-over'],
       switchSocket: join(sysroot, 'run/openvswitch/db.sock'),
       isUserspace: () => !existsSync(join(sysroot, 'sys/module/openvswitch')),
     }

@@ -35,13 +35,16 @@ describe('guests ask who they are', () => {
         tenant.port(11, host!),
       ]),
       {
-        ...{ kind: 'machine', uid: 'm', intent: 'Present' },
+        kind: 'machine',
+        uid: 'm',
+        intent: 'Present',
         spec: { name: 'red-11', disks: [{}, { files: FILES }] },
       },
     ]
     await world.want(() => items.filter(({ kind }) => kind !== 'machine'))
     const { directory, switchSocket, pid } = {
-      ...{ directory: host!.runDirectory, switchSocket: host!.switchSocket },
+      directory: host!.runDirectory,
+      switchSocket: host!.switchSocket,
       pid: host!.vswitch.pid,
     }
     const local = createLocalRunner()
@@ -53,9 +56,11 @@ describe('guests ask who they are', () => {
     }
     const helper = [process.execPath, join(import.meta.dirname, '../main.ts'), 'hand-over']
     making = startMetadata(
-      { ...{ node: host!.node, runner, directory, switchSocket, helper }, isUserspace: () => true },
+      { node: host!.node, runner, directory, switchSocket, helper, isUserspace: () => true },
       {
-        ...{ clock: systemClock, rng: seededRng(1), onChange: () => undefined },
+        clock: systemClock,
+        rng: seededRng(1),
+        onChange: () => undefined,
         log: { debug() {}, info() {}, warn() {} },
       },
     )

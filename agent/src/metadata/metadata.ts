@@ -28,7 +28,11 @@ export function startMetadata(host: DoorHost, { clock, log, rng }: MakingOptions
   }
 
   const loop = startReconcileLoop({
-    ...{ name: 'metadata', clock, rng, periodMs: PERIOD_MS, backoff: BACKOFF },
+    name: 'metadata',
+    clock,
+    rng,
+    periodMs: PERIOD_MS,
+    backoff: BACKOFF,
     async pass(signal) {
       if (networks.size === 0 && isTidy) return
       for (const uid of open.keys()) if (!networks.has(uid)) close(uid)

@@ -67,7 +67,11 @@ async function send(
 ): Promise<IncomingMessage | Duplex> {
   const { address: host, node, port = NEIGHBOUR_PORT, uid } = to
   const call = dial({
-    ...{ host, port, agent: false, ...tlsOptionsOf(proof), ...request },
+    host,
+    port,
+    agent: false,
+    ...tlsOptionsOf(proof),
+    ...request,
     // Who it is, is looked at below, before anything is sent.
     rejectUnauthorized: false,
   })

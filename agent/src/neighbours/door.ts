@@ -54,9 +54,11 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
   }
   const server = createServer({
     ...tlsOptionsOf(proof),
-    ...{ requestCert: true, rejectUnauthorized: true },
+    requestCert: true,
+    rejectUnauthorized: true,
     // A visitor that has gone while the network was cut would be waited for for ever.
-    ...{ keepAlive: true, keepAliveInitialDelay: SILENT_MS },
+    keepAlive: true,
+    keepAliveInitialDelay: SILENT_MS,
   })
   server.on('secureConnection', (socket) => {
     visitors.add(socket)

@@ -35,7 +35,9 @@ describe('hosts of a cluster', () => {
   beforeAll(async () => {
     authority = await newAuthority()
     door = await openDoor({
-      ...{ address, proof: await proofOf('n2'), clock },
+      address,
+      proof: await proofOf('n2'),
+      clock,
       uidOf: (node) => (node === 'n1' ? 'uid-n1' : undefined),
       async answer(node, path) {
         if (path.endsWith('/take')) return { node, path }

@@ -15,7 +15,9 @@ export type Proof = Pick<
 /** What both sides of a connection are set up with. */
 export function tlsOptionsOf({ authorityPem, certificatePem, privateKeyPem }: Proof) {
   return {
-    ...{ ca: authorityPem, cert: certificatePem, key: privateKeyPem },
+    ca: authorityPem,
+    cert: certificatePem,
+    key: privateKeyPem,
     minVersion: 'TLSv1.3',
     // The fastest, for the memory of guests.
     ciphers: 'TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384',

@@ -24,7 +24,9 @@ export function balancerRows(router: Owner): readonly Row[] {
       const vips = Object.fromEntries(ports.map((port) => [frontOf(balancer, port), dealt(port)]))
       const checks = balancer.isChecked ? Object.keys(vips).map((vip) => checkRow(uid, vip)) : []
       const columns = {
-        ...{ name: uid, protocol: [protocol.toLowerCase()], vips },
+        name: uid,
+        protocol: [protocol.toLowerCase()],
+        vips,
         ip_port_mappings: balancer.isChecked ? probesOf(router, ports) : {},
         // Who finds nobody is told so at once.
         options: { reject: 'true' },

@@ -53,15 +53,18 @@ export function createDaemons(options: DaemonOptions): Daemons {
   const inRun = (name: string) => join(runDirectory, name)
   const fileOf = (database: string) => join(stateDirectory, `${database}.db`)
   const server = (name: string): Daemon => ({
-    ...{ name, program: 'ovsdb-server' },
+    name,
+    program: 'ovsdb-server',
     args: [fileOf(name), `--remote=punix:${inRun(`${name}.sock`)}`],
   })
   const northd: Daemon = {
-    ...{ name: 'northd', program: 'ovn-northd' },
+    name: 'northd',
+    program: 'ovn-northd',
     args: [`--ovnnb-db=unix:${inRun('nb.sock')}`, `--ovnsb-db=unix:${inRun('sb.sock')}`],
   }
   const controller: Daemon = {
-    ...{ name: 'controller', program: 'ovn-controller' },
+    name: 'controller',
+    program: 'ovn-controller',
     args: ['-n', chassisOf(node), `unix:${switchSocket}`],
   }
   const daemons: readonly Daemon[] = [server('nb'), server('sb'), northd, controller]
@@ -87,7 +90,9 @@ export function createDaemons(options: DaemonOptions): Daemons {
       runner.run({ file: 'ovsdb-tool', args, timeoutMs: START_MS, signal })
     const file = fileOf(name)
     const schema = join(
-      ...[dirname(await requireTool('ovn-northd')), '../share/ovn', `ovn-${name}.ovsschema`],
+      dirname(await requireTool('ovn-northd')),
+      '../share/ovn',
+      `ovn-${name}.ovsschema`,
     )
     try {
       const { stdout } = await tool('needs-conversion', file, schema)
@@ -110,9 +115,11 @@ export function createDaemons(options: DaemonOptions): Daemons {
     // The controller finds the sockets of bridges beside that of their database.
     const switchDirectory = daemon === controller ? dirname(switchSocket) : runDirectory
     await runner.run({
-      ...{ file: program, args: [...args, `--pidfile=${inRun(`${name}.pid`)}`, ...ways] },
-      ...{ env: { OVN_RUNDIR: runDirectory, OVS_RUNDIR: switchDirectory } },
-      ...{ timeoutMs: START_MS, signal },
+      file: program,
+      args: [...args, `--pidfile=${inRun(`${name}.pid`)}`, ...ways],
+      env: { OVN_RUNDIR: runDirectory, OVS_RUNDIR: switchDirectory },
+      timeoutMs: START_MS,
+      signal,
     })
     return true
   }

@@ -95,22 +95,30 @@ export function exitRows(
   const nat = natRows(uid, exit, subnets)
   const options = { chassis: chassisOf(exit.node) }
   const links = {
-    ...{ ports: marksOf(ports), static_routes: marksOf(routes), nat: marksOf(nat) },
+    ports: marksOf(ports),
+    static_routes: marksOf(routes),
+    nat: marksOf(nat),
     load_balancer: balancerMarks({ spec }, ({ network }) => network === ''),
   }
   return [
     { table: 'Logical_Router', uid, columns: { name: uid, options }, links },
     {
-      ...{ table: 'Logical_Switch', uid: street, columns: { name: street, other_config: {} } },
+      table: 'Logical_Switch',
+      uid: street,
+      columns: { name: street, other_config: {} },
       links: { ports: marksOf(doors) },
     },
-    ...[...ports, ...doors, ...routes, ...nat],
+    ...ports,
+    ...doors,
+    ...routes,
+    ...nat,
   ]
 }
 
 function natRows(uid: string, exit: ExitSpec, subnets: readonly string[]): readonly Row[] {
   const row = (type: string, external_ip: string, logical_ip: string): Row => ({
-    ...{ table: 'NAT', uid: `${uid}/${type}/${external_ip}/${logical_ip}` },
+    table: 'NAT',
+    uid: `${uid}/${type}/${external_ip}/${logical_ip}`,
     columns: { type, external_ip, logical_ip },
   })
   const [own] = exit.addresses.map(withoutLength).filter((address) => isIPv4(address))

@@ -19,7 +19,10 @@ export interface Known {
 
 /** Nothing is known of a host. */
 export const NOTHING_KNOWN: Known = {
-  ...{ settled: new Set(), plugged: new Set(), missing: new Map(), silent: new Map() },
+  settled: new Set(),
+  plugged: new Set(),
+  missing: new Map(),
+  silent: new Map(),
   isLate: false,
 }
 

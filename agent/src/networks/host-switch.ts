@@ -55,10 +55,16 @@ type Wires = Pick<Wanted, 'networks' | 'routers'>
 
 /** Every setting that we make. */
 const SETTINGS = [
-  ...(['ovn-remote', 'ovn-bridge', 'ovn-bridge-datapath-type', 'ovn-bridge-mappings'] as const),
-  ...(['ovn-encap-type', 'ovn-encap-ip', 'ovn-is-interconn', 'ovn-monitor-all'] as const),
-  ...(['ct-zone-range'] as const),
-]
+  'ovn-remote',
+  'ovn-bridge',
+  'ovn-bridge-datapath-type',
+  'ovn-bridge-mappings',
+  'ovn-encap-type',
+  'ovn-encap-ip',
+  'ovn-is-interconn',
+  'ovn-monitor-all',
+  'ct-zone-range',
+] as const
 type Setting = (typeof SETTINGS)[number]
 
 /**
@@ -206,7 +212,10 @@ function unplug(tables: OvsTables, ports: ReadonlySet<unknown>): readonly Operat
 function makeBridge({ clusterId, datapath, directory }: SwitchUser): readonly Operation[] {
   const marks = mapOf({ [UID_KEY]: directory, [CLUSTER_KEY]: clusterId })
   const row = {
-    ...{ name: BRIDGE, datapath_type: datapath, fail_mode: 'secure', external_ids: marks },
+    name: BRIDGE,
+    datapath_type: datapath,
+    fail_mode: 'secure',
+    external_ids: marks,
     ports: newRow('port'),
   }
   return [
@@ -218,7 +227,9 @@ function makeBridge({ clusterId, datapath, directory }: SwitchUser): readonly Op
       row: { name: BRIDGE, type: 'internal' },
     },
     {
-      ...{ op: 'insert', table: 'Port', 'uuid-name': 'port' },
+      op: 'insert',
+      table: 'Port',
+      'uuid-name': 'port',
       row: { name: BRIDGE, interfaces: newRow('link') },
     },
     { op: 'insert', table: 'Bridge', 'uuid-name': 'bridge', row },

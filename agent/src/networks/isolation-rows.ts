@@ -11,7 +11,11 @@ const PRIORITY = 2_000
 export function isolationRows({ ports, uid: network }: Network): readonly Row[] {
   const name = `isolated_${network.replaceAll(/\W/g, '_')}`
   const row = (table: string, part: string, columns: Row['columns'], links: Row['links'] = {}) => ({
-    ...{ table, uid: `${network}/isolation/${part}`, network, columns, links },
+    table,
+    uid: `${network}/isolation/${part}`,
+    network,
+    columns,
+    links,
   })
   const setRow = (part: string, addresses: readonly string[]) =>
     row('Address_Set', part, { name: `${name}_${part}`, addresses })
@@ -31,7 +35,10 @@ export function isolationRows({ ports, uid: network }: Network): readonly Row[] 
   const senders = `eth.src == $${name}_mac || ip4.src == $${name}_4 || ip6.src == $${name}_6`
   const match = `outport == @${name} && (${senders})`
   const acl = row('ACL', 'rule', {
-    ...{ direction: 'to-lport', priority: PRIORITY, match, action: 'drop' },
+    direction: 'to-lport',
+    priority: PRIORITY,
+    match,
+    action: 'drop',
   })
   const here = ports.filter(({ isOurs }) => isOurs)
   const links = { ports: here.map(({ uid }) => uid), acls: marksOf([acl]) }

@@ -33,7 +33,9 @@ afterAll(() => world.stop())
 function items(host: TestHost, next?: { node: string; tunnelAddress: string }): DesiredItem[] {
   return [
     red.network(host),
-    ...[red.port(21, h1!), red.port(22, h2!), red.port(23, h3!)],
+    red.port(21, h1!),
+    red.port(22, h2!),
+    red.port(23, h3!),
     red.port(12, h1!, next && { next }),
     ...(host === h3 ? [] : [groupItem(0, [red.port(12, h1!)], [HTTP_ONLY])]),
   ]

@@ -19,7 +19,9 @@ describe('networks of two hosts', () => {
   let guests: readonly Guest[]
   /** Blue has a guest on the first host only. */
   const document = (host: TestHost) => [
-    ...[red.network(host), red.port(11, h1!), red.port(12, h2!)],
+    red.network(host),
+    red.port(11, h1!),
+    red.port(12, h2!),
     ...(host === h1 ? [blue.network(host), blue.port(11, host)] : []),
   ]
   const reached = () => Promise.all([guests[0]!.ask('10.1.0.12'), guests[1]!.ask('fd00:1::11')])
@@ -94,7 +96,9 @@ describe('networks of two hosts', () => {
   it('follow a port to another host', async () => {
     await guests[1]!.unplug()
     const moved = (host: TestHost) => [
-      ...[red.network(host), red.port(11, h1!), red.port(12, h1!)],
+      red.network(host),
+      red.port(11, h1!),
+      red.port(12, h1!),
       ...(host === h1 ? [blue.network(host), blue.port(11, host)] : []),
     ]
     await world.want(moved)
@@ -118,7 +122,9 @@ describe('networks of two hosts', () => {
     move(before, after)
     const there = { tunnelAddress: after }
     await world.want((host) => [
-      ...[red.network(host, host === h2 ? there : {}), red.port(11, h1!), red.port(12, h2!, there)],
+      red.network(host, host === h2 ? there : {}),
+      red.port(11, h1!),
+      red.port(12, h2!, there),
       ...(host === h1 ? [blue.network(host), blue.port(11, host)] : []),
     ])
     await expect.poll(reached).toEqual(NAMES)
@@ -129,7 +135,10 @@ describe('networks of two hosts', () => {
 
   it('leave nothing behind', async () => {
     const leaving = ({ uid }: { uid: string }): DesiredItem => ({
-      ...{ kind: 'network', uid, intent: 'Absent', spec: {} },
+      kind: 'network',
+      uid,
+      intent: 'Absent',
+      spec: {},
     })
     const gone = ({ uid }: { uid: string }) => ({ kind: 'network', uid, phase: 'Absent' })
     h1!.want([leaving(blue), red.network(h1!), red.port(11, h1!), red.port(12, h2!)])

@@ -49,8 +49,12 @@ describe('two tenants with the same addresses on three hosts', () => {
     const guest = await red.plug(31, world.hosts[1]!, true)
     const told = { ip: '10.1.0.31', subnet: '255.255.255.0', router: '10.1.0.1', mtu: '1442' }
     expect(await guest.askDhcp()).toMatchObject({
-      ...{ ...told, lease: '3600', dns: '10.1.0.5 10.1.0.6', search: 'shop.example example' },
-      ...{ ntpsrv: '10.1.0.7', staticroutes: '10.9.0.0/16 10.1.0.8 0.0.0.0/0 10.1.0.1' },
+      ...told,
+      lease: '3600',
+      dns: '10.1.0.5 10.1.0.6',
+      search: 'shop.example example',
+      ntpsrv: '10.1.0.7',
+      staticroutes: '10.9.0.0/16 10.1.0.8 0.0.0.0/0 10.1.0.1',
     })
     await guest.unplug()
   })
@@ -90,8 +94,11 @@ describe('two tenants with the same addresses on three hosts', () => {
     const good = [red.network(host!), red.port(11, host!)]
     const bad = createTenant('bad', 53)
     host!.want([
-      ...[bad.network(host!, { key: 0 }), bad.port(11, host!), ...good],
-      ...[red.port(41, host!, { key: 11 }), red.port(42, host!, { addresses: ['10.1.0.300'] })],
+      bad.network(host!, { key: 0 }),
+      bad.port(11, host!),
+      ...good,
+      red.port(41, host!, { key: 11 }),
+      red.port(42, host!, { addresses: ['10.1.0.300'] }),
     ])
     await host!.settled()
     expect(host!.told().observed.map(({ message, phase }) => [phase, message])).toEqual([
@@ -114,14 +121,15 @@ describe('two tenants with the same addresses on three hosts', () => {
       ['Pending', 'there is no bridge br-lan yet'],
       ['Ready', ''],
     ])
-    host.vswitch.vsctl(
-      ...['add-br', 'br-lan', '--', 'set', 'Bridge', 'br-lan', 'datapath_type=netdev'],
-    )
+    host.vswitch.vsctl('add-br', 'br-lan', '--', 'set', 'Bridge', 'br-lan', 'datapath_type=netdev')
     await host.settled()
     const guest = await green.plug(11, host)
     const others = [7, 8].map((vlanId) => ({
-      ...{ name: `vlan-${vlanId}`, bridge: 'br-lan', vlanId },
-      ...{ macAddress: `02:00:00:00:00:0${vlanId}`, addresses: [`10.1.0.${vlanId}/24`] },
+      name: `vlan-${vlanId}`,
+      bridge: 'br-lan',
+      vlanId,
+      macAddress: `02:00:00:00:00:0${vlanId}`,
+      addresses: [`10.1.0.${vlanId}/24`],
     }))
     await Promise.all(others.map((other) => host.plug(other)))
     await expect.poll(() => guest.ask('10.1.0.7')).toBe('vlan-7')

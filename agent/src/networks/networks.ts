@@ -56,8 +56,12 @@ export function startNetworks(host: NetworksHost, options: MakingOptions): Makin
   const onNews = () => loop.trigger()
   const ovn = createOvn({ ...host, clock, rng, onChange: onNews })
   const hostSwitch = openOvsDatabase({
-    ...{ path: switchSocket, name: SWITCH, columns: SWITCH_COLUMNS },
-    ...{ clock, rng, onChange: onNews },
+    path: switchSocket,
+    name: SWITCH,
+    columns: SWITCH_COLUMNS,
+    clock,
+    rng,
+    onChange: onNews,
   })
   const progress = createProgress()
   let isInstalled = false
@@ -68,7 +72,8 @@ export function startNetworks(host: NetworksHost, options: MakingOptions): Makin
   let known = NOTHING_KNOWN
   /** How far OVN had come, and when that was last seen to be enough or more than before. */
   let last: { readonly step: number | undefined; readonly at: number } = {
-    ...{ step: undefined, at: clock.now() },
+    step: undefined,
+    at: clock.now(),
   }
   let fates: readonly ObservedItem[] = []
 
@@ -146,7 +151,11 @@ export function startNetworks(host: NetworksHost, options: MakingOptions): Makin
   }
 
   const loop = startReconcileLoop({
-    ...{ name: 'networks', clock, rng, periodMs: PERIOD_MS, backoff: BACKOFF },
+    name: 'networks',
+    clock,
+    rng,
+    periodMs: PERIOD_MS,
+    backoff: BACKOFF,
     // With thousands of ports a pass takes a while, and OVN says something new all the time.
     rest: 1,
     async pass(signal) {

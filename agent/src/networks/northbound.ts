@@ -20,22 +20,45 @@ export const NORTHBOUND = 'OVN_Northbound'
 /** What has to be known of it. */
 export const NORTHBOUND_COLUMNS = {
   NB_Global: ['nb_cfg', 'hv_cfg'],
-  Logical_Switch: [
-    ...['name', 'ports', 'other_config', 'load_balancer', 'dns_records', 'external_ids'],
-  ],
+  Logical_Switch: ['name', 'ports', 'other_config', 'load_balancer', 'dns_records', 'external_ids'],
   Logical_Switch_Port: [
-    ...['name', 'type', 'addresses', 'port_security', 'options', 'tag'],
-    ...['dhcpv4_options', 'dhcpv6_options', 'external_ids'],
+    'name',
+    'type',
+    'addresses',
+    'port_security',
+    'options',
+    'tag',
+    'dhcpv4_options',
+    'dhcpv6_options',
+    'external_ids',
   ],
   Logical_Router: [
-    ...['name', 'ports', 'static_routes', 'nat', 'load_balancer', 'options', 'external_ids'],
+    'name',
+    'ports',
+    'static_routes',
+    'nat',
+    'load_balancer',
+    'options',
+    'external_ids',
   ],
   Logical_Router_Port: [
-    ...['name', 'mac', 'networks', 'peer', 'ipv6_ra_configs', 'options', 'external_ids'],
+    'name',
+    'mac',
+    'networks',
+    'peer',
+    'ipv6_ra_configs',
+    'options',
+    'external_ids',
   ],
   Logical_Router_Static_Route: ['ip_prefix', 'nexthop', 'output_port', 'external_ids'],
   Load_Balancer: [
-    ...['name', 'protocol', 'vips', 'health_check', 'ip_port_mappings', 'options', 'external_ids'],
+    'name',
+    'protocol',
+    'vips',
+    'health_check',
+    'ip_port_mappings',
+    'options',
+    'external_ids',
   ],
   Load_Balancer_Health_Check: ['vip', 'options', 'external_ids'],
   DNS: ['records', 'external_ids'],
@@ -102,10 +125,14 @@ function networkRows(network: Network, routers: readonly Router[]): readonly Row
   }
   return [
     {
-      ...{ table: 'Logical_Switch', uid, network: uid, columns: { name: uid, other_config } },
+      table: 'Logical_Switch',
+      uid,
+      network: uid,
+      columns: { name: uid, other_config },
       links,
     },
-    ...[...inside, ...names],
+    ...inside,
+    ...names,
     ...dhcpRows(network),
     ...(isolatePorts ? isolationRows(network) : []),
   ]
@@ -135,13 +162,13 @@ function portRow(network: Network, { isOurs, spec, uid }: Port): Row {
   const security = allowSpoofing ? (isolatePorts ? [macAddress] : []) : [own]
   const isAnybody = security.length === 0
   return {
-    ...{ table: 'Logical_Switch_Port', uid, network: network.uid },
+    table: 'Logical_Switch_Port',
+    uid,
+    network: network.uid,
     columns: {
-      ...{
-        name: uid,
-        type: isOurs ? '' : 'remote',
-        addresses: isAnybody ? [own, 'unknown'] : [own],
-      },
+      name: uid,
+      type: isOurs ? '' : 'remote',
+      addresses: isAnybody ? [own, 'unknown'] : [own],
       port_security: isOurs ? security : [],
       options: {
         'requested-tnl-key': String(key),

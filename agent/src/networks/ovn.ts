@@ -57,11 +57,15 @@ export function createOvn(options: OvnOptions): Ovn {
       const follow = { clock, rng, onChange }
       copies ??= {
         north: openOvsDatabase({
-          ...{ path: `${runDirectory}/nb.sock`, name: NORTHBOUND, columns: NORTHBOUND_COLUMNS },
+          path: `${runDirectory}/nb.sock`,
+          name: NORTHBOUND,
+          columns: NORTHBOUND_COLUMNS,
           ...follow,
         }),
         south: openOvsDatabase({
-          ...{ path: `${runDirectory}/sb.sock`, name: SOUTHBOUND, columns: SOUTHBOUND_COLUMNS },
+          path: `${runDirectory}/sb.sock`,
+          name: SOUTHBOUND,
+          columns: SOUTHBOUND_COLUMNS,
           ...follow,
         }),
       }

@@ -12,7 +12,10 @@ const tenants = [createTenant('red', 51, 1), createTenant('blue', 52, 2)] as con
 /** Two guests in each network: 11 and 12. */
 const guests = tenants.flatMap((tenant, index) =>
   [11, 12].map((number) => ({
-    ...{ tenant, number, uid: `${tenant.uid}-eth${number}`, part: index + 1 },
+    tenant,
+    number,
+    uid: `${tenant.uid}-eth${number}`,
+    part: index + 1,
     macAddress: `02:00:00:00:${51 + index}:${number}`,
   })),
 )
@@ -34,17 +37,22 @@ const rule: fc.Arbitrary<GroupRuleSpec> = fc
   .record({
     direction: fc.constantFrom('Ingress' as const, 'Egress' as const),
     protocol: fc.constantFrom('Any' as const, 'Tcp' as const, 'Udp' as const, 'Icmp' as const),
-    ...{ ports, peers: fc.option(peers) },
+    ports,
+    peers: fc.option(peers),
   })
   .map(({ peers: known, ports: [fromPort, toPort], ...rest }) => ({
-    ...{ ...rest, fromPort: fromPort!, toPort: toPort! },
+    ...rest,
+    fromPort: fromPort!,
+    toPort: toPort!,
     ...(known && { peers: known }),
   }))
 const group = fc.record({ members: fc.subarray(guests), rules: fc.array(rule, { maxLength: 3 }) })
 type Group = typeof group extends fc.Arbitrary<infer G> ? G : never
 const packet: fc.Arbitrary<Packet> = fc.record({
-  ...{ from: fc.constantFrom(...guests), to: fc.constantFrom(...guests) },
-  ...{ version: fc.constantFrom(4 as const, 6 as const), port: fc.constantFrom(80, 443) },
+  from: fc.constantFrom(...guests),
+  to: fc.constantFrom(...guests),
+  version: fc.constantFrom(4 as const, 6 as const),
+  port: fc.constantFrom(80, 443),
   protocol: fc.constantFrom<Protocol[]>('Tcp', 'Udp', 'Icmp'),
 })
 
@@ -93,13 +101,13 @@ it('pass exactly as the groups of both ends say, also through a router', async (
         ? `icmp${version}.type == ${version === 4 ? 8 : 128}`
         : `${protocol.toLowerCase()}.dst == ${port}`
     const flow = [
-      ...[`inport == "${from.uid}"`, `eth.src == ${from.macAddress}`],
+      `inport == "${from.uid}"`,
+      `eth.src == ${from.macAddress}`,
       `eth.dst == ${isNear ? to.macAddress : '06:00:00:00:71:00'}`,
-      ...[
-        `ip${version}.src == ${addressOf(from, version)}`,
-        `ip${version}.dst == ${addressOf(to, version)}`,
-      ],
-      ...['ip.ttl == 64', kind],
+      `ip${version}.src == ${addressOf(from, version)}`,
+      `ip${version}.dst == ${addressOf(to, version)}`,
+      'ip.ttl == 64',
+      kind,
     ].join(' && ')
     const database = `--db=unix:${host!.runDirectory}/sb.sock`
     const args = [database, '--minimal', ...Array(6).fill('--ct=new'), from.tenant.uid, flow]

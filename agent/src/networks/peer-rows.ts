@@ -32,7 +32,8 @@ export function peerRows({ peers, spec, uid }: Router): PeerRows {
       port: { ...port, columns: { ...port.columns, peer: [portOf(peer.uid, uid)] } },
       // All links have the same addresses: the port says which one is meant.
       routes: routes.map((row) => ({
-        ...{ ...row, uid: `${name}/${row.uid}` },
+        ...row,
+        uid: `${name}/${row.uid}`,
         columns: { ...row.columns, output_port: [name] },
       })),
     }

@@ -32,7 +32,10 @@ export function wireRow(
 ): Row {
   const { bridge, vlanId } = wire
   const columns = {
-    ...{ name: uid, type: 'localnet', addresses: ['unknown'], tag: vlanId === 0 ? [] : [vlanId] },
+    name: uid,
+    type: 'localnet',
+    addresses: ['unknown'],
+    tag: vlanId === 0 ? [] : [vlanId],
     options: { network_name: bridge },
   }
   return { table: 'Logical_Switch_Port', uid, columns }
@@ -58,7 +61,8 @@ export function routeRows(
   return hops
     .filter((hop) => isIP(hop) === isIP(withoutLength(destination)))
     .map((nexthop) => ({
-      ...{ table: 'Logical_Router_Static_Route', uid: `${router}/${destination}/${nexthop}` },
+      table: 'Logical_Router_Static_Route',
+      uid: `${router}/${destination}/${nexthop}`,
       columns: { ip_prefix: destination, nexthop },
     }))
 }

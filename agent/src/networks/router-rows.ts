@@ -20,10 +20,14 @@ export function routerRows(router: Router, node: string): readonly Row[] {
   const columns = { name: uid, options: { 'requested-tnl-key': String(key) } }
   return [
     {
-      ...{ table: 'Logical_Router', uid, columns },
+      table: 'Logical_Router',
+      uid,
+      columns,
       links: { ports: marksOf(ports), static_routes: marksOf(routes) },
     },
-    ...[...ports, ...routes, ...balancerRows(router)],
+    ...ports,
+    ...routes,
+    ...balancerRows(router),
     ...(exit ? joinRows(uid, exit, node) : []),
     ...(exit?.node === node ? exitRows(router, exit) : []),
   ]

@@ -24,8 +24,11 @@ describe('routers of two tenants on three hosts', () => {
     const exit = exitNode && exitBy(exitNode, 81)
     return [
       ...[red, redToo, blue, blueToo].map(({ network }) => network(host)),
-      ...[red.port(11, h1!), red.port(12, h2!), redToo.port(13, h3!)],
-      ...[blue.port(11, h1!), blueToo.port(21, h3!)],
+      red.port(11, h1!),
+      red.port(12, h2!),
+      redToo.port(13, h3!),
+      blue.port(11, h1!),
+      blueToo.port(21, h3!),
       routerItem(71, [red, redToo], host, exit),
       routerItem(72, [blue, blueToo], host),
     ]
@@ -56,7 +59,9 @@ describe('routers of two tenants on three hosts', () => {
     connectBridges(h1!, h2!)
     await world.want((host) => items(host, h1))
     outside = await h1!.plug({
-      ...{ name: 'outside', bridge: 'br-ext', macAddress: '02:00:00:00:00:01' },
+      name: 'outside',
+      bridge: 'br-ext',
+      macAddress: '02:00:00:00:00:01',
       addresses: ['192.0.2.1/24', '2001:db8::1/64'],
     })
     for (const from of [first!, second!])
@@ -85,7 +90,8 @@ describe('routers of two tenants on three hosts', () => {
 
   it('are no way round the isolation of ports', async () => {
     const isolated = (host: TestHost) => [
-      ...[red.network(host, { isolatePorts: true }), ...items(host, h2).slice(1)],
+      red.network(host, { isolatePorts: true }),
+      ...items(host, h2).slice(1),
     ]
     await first!.run('ip', 'route', 'add', '10.1.0.12', 'via', '10.1.0.1')
     await expect.poll(() => first!.ask('10.1.0.12')).toBe(second!.name)
@@ -99,7 +105,9 @@ describe('routers of two tenants on three hosts', () => {
     await world.want((host) => items(host).filter(({ uid }) => uid !== 'router-71'))
     const ask = () =>
       Promise.all([
-        ...[first!.ask('10.2.0.13'), second!.ask('192.0.2.1'), outside!.ask('192.0.2.11')],
+        first!.ask('10.2.0.13'),
+        second!.ask('192.0.2.1'),
+        outside!.ask('192.0.2.11'),
         first!.ask('10.1.0.12'),
       ])
     await expect.poll(ask).toEqual(['', '', '', second!.name])

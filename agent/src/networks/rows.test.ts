@@ -29,19 +29,24 @@ const some = <T>(...values: readonly T[]) => fc.subarray([...values])
 const rule = fc.record({
   direction: fc.constantFrom('Ingress' as const, 'Egress' as const),
   protocol: fc.constantFrom('Any' as const, 'Tcp' as const),
-  ...{ fromPort: fc.constant(0), toPort: fc.constantFrom(0, 80) },
+  fromPort: fc.constant(0),
+  toPort: fc.constantFrom(0, 80),
   peers: some('10.1.0.0/24', '10.2.0.7', 'fd00:1::7'),
 })
 const special = fc.record({
-  ...{ isolatePorts: fc.boolean(), allowSpoofing: fc.boolean() },
+  isolatePorts: fc.boolean(),
+  allowSpoofing: fc.boolean(),
   physical: fc.constantFrom(undefined, { bridge: 'br-lan', vlanId: 7 }),
 })
 /** Documents of a host with up to two networks, and everything that can be in them. */
 const document: fc.Arbitrary<readonly DesiredItem[]> = fc
   .record({
     networks: some(...tenants),
-    ...{ special, ports: fc.dictionary(fc.constantFrom('11', '12', '13'), host) },
-    ...{ exit: fc.option(host), hasRouter: fc.boolean(), rules: fc.array(fc.array(rule)) },
+    special,
+    ports: fc.dictionary(fc.constantFrom('11', '12', '13'), host),
+    exit: fc.option(host),
+    hasRouter: fc.boolean(),
+    rules: fc.array(fc.array(rule)),
   })
   .map(({ exit, hasRouter, networks, ports, rules, special }) => {
     const plugged = networks.flatMap(({ port }) =>
@@ -64,8 +69,12 @@ beforeAll(() => {
   execFileSync('ovsdb-tool', ['create', file, '/usr/share/ovn/ovn-nb.ovsschema'], { env })
   server = spawn('ovsdb-server', [file, `--remote=punix:${path}`], { env, stdio: 'ignore' })
   database = openOvsDatabase({
-    ...{ path, name: NORTHBOUND, columns: NORTHBOUND_COLUMNS },
-    ...{ clock: systemClock, rng: seededRng(1), onChange: () => undefined },
+    path,
+    name: NORTHBOUND,
+    columns: NORTHBOUND_COLUMNS,
+    clock: systemClock,
+    rng: seededRng(1),
+    onChange: () => undefined,
   })
 })
 afterAll(async () => {

@@ -34,7 +34,8 @@ describe('the groups of a port', () => {
     const own = ['10.1.0.11', 'fd00:1::11']
     const asked = [
       ...own.flatMap((to) => [near!.ask(to, 80), near!.ask(to, 8080), far!.ask(to, 80)]),
-      ...[guarded!.ask('10.1.0.13', 80), guarded!.ask('fd00:1::13', 8080)],
+      guarded!.ask('10.1.0.13', 80),
+      guarded!.ask('fd00:1::13', 8080),
     ]
     return (await Promise.all(asked)).map((name) => (name === '' ? '-' : 'x')).join('')
   }
@@ -86,7 +87,8 @@ describe('the groups of a port', () => {
   it('let nothing in when one of them is wrong', async () => {
     await want([rule('Ingress', { protocol: 'Tcp', fromPort: 90, toPort: 80 })])
     expect(h1!.told().observed.at(-1)).toMatchObject({
-      ...{ phase: 'Failed', message: 'security group refused: rules[0].toPort 80 is below 90' },
+      phase: 'Failed',
+      message: 'security group refused: rules[0].toPort 80 is below 90',
     })
     await expect.poll(answers).toBe('------xx')
   })

@@ -37,7 +37,8 @@ function balancer(address: string, numbers: readonly number[], network = web.uid
 function withProbes(item: DesiredItem): DesiredItem {
   const spec = item.spec as RouterSpec
   const interfaces = spec.interfaces.map((one, index) => ({
-    ...{ ...one, probeAddresses: [`10.${index + 1}.0.250`, `fd00:${index + 1}::250`] },
+    ...one,
+    probeAddresses: [`10.${index + 1}.0.250`, `fd00:${index + 1}::250`],
   }))
   return { ...item, spec: { ...spec, interfaces } }
 }
@@ -52,7 +53,8 @@ describe('what networks do for their guests, on two hosts', () => {
 
   function items(host: TestHost): readonly DesiredItem[] {
     const balancers = [
-      ...[balancer('10.1.0.200', members), balancer('fd00:1::200', members)],
+      balancer('10.1.0.200', members),
+      balancer('fd00:1::200', members),
       balancer('192.0.2.12', members, ''),
     ]
     const farInterfaces = routerItem(72, [far], host, undefined, { peers: ['router-71'] })
@@ -60,8 +62,12 @@ describe('what networks do for their guests, on two hosts', () => {
     const interfaces = [{ ...own, addresses: ['10.3.0.1/24', 'fd00:3::1/64'] }]
     return [
       web.network(host, { domain: 'shop.internal', subnets: NAMELESS }),
-      ...[data.network(host), far.network(host)],
-      ...[web.port(11, h1!), web.port(12, h2!), data.port(13, h1!), far.port(21, h2!)],
+      data.network(host),
+      far.network(host),
+      web.port(11, h1!),
+      web.port(12, h2!),
+      data.port(13, h1!),
+      far.port(21, h2!),
       withProbes(routerItem(71, [web, data], host, exitBy(h1!, 81), { balancers, peers })),
       { ...farInterfaces, spec: { ...farInterfaces.spec, interfaces } },
     ]
@@ -94,7 +100,9 @@ describe('what networks do for their guests, on two hosts', () => {
 
   it('an address outside, too', async () => {
     const outside = await h2!.plug({
-      ...{ name: 'outside', bridge: 'br-ext', macAddress: '02:00:00:00:00:01' },
+      name: 'outside',
+      bridge: 'br-ext',
+      macAddress: '02:00:00:00:00:01',
       addresses: ['192.0.2.1/24'],
     })
     const all = [first!.name, second!.name]

@@ -12,8 +12,12 @@ import { mapOf } from './values.ts'
 let database: OvsDatabase | undefined
 function open(path: string): OvsDatabase {
   database = openOvsDatabase({
-    ...{ path, name: 'Open_vSwitch', columns: { Open_vSwitch: ['external_ids'] } },
-    ...{ clock: systemClock, rng: seededRng(1), onChange: () => undefined },
+    path,
+    name: 'Open_vSwitch',
+    columns: { Open_vSwitch: ['external_ids'] },
+    clock: systemClock,
+    rng: seededRng(1),
+    onChange: () => undefined,
   })
   return database
 }

@@ -41,11 +41,17 @@ function setup(before: (step: string) => void = () => undefined) {
   }
   let changes = 0
   const making = startMaking([oneByOne(create)], {
-    ...{ clock, rng: seededRng(1), log: { debug() {}, info() {}, warn() {} } },
+    clock,
+    rng: seededRng(1),
+    log: { debug() {}, info() {}, warn() {} },
     onChange: () => changes++,
   })
   return {
-    ...{ clock, lamps, making, steps, changes: () => changes },
+    clock,
+    lamps,
+    making,
+    steps,
+    changes: () => changes,
     news: () => tell(),
     away(value: boolean) {
       isAway = value

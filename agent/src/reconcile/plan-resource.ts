@@ -185,7 +185,8 @@ function observe(wanted: Replicated, state: ResourceState): Planned<ObservedRepl
   const { phase, message } = judge(wanted, state)
   const { item, observed } = only(wanted, phase, message)
   const seen = {
-    ...{ devicePath, kernelDevice },
+    devicePath,
+    kernelDevice,
     sizeBytes: wanted.role === 'Diskful' ? sizeBytes : 0,
     replication: stateOf(wanted, state),
   }

@@ -45,6 +45,8 @@ it('of pools on one file system is counted once', () => {
 it('tells of the pool what it knows besides', () => {
   const metadata = { totalBytes: 8, freeBytes: 4 }
   expect(roomOf(new Map(), listing({ metadata, unzeroed: true }))).toMatchObject({
-    ...{ metadataTotalBytes: 8, metadataFreeBytes: 4, unzeroed: true },
+    metadataTotalBytes: 8,
+    metadataFreeBytes: 4,
+    unzeroed: true,
   })
 })

@@ -143,7 +143,8 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   const holder = createHolder({
     replication: replication && suspendQuietly(replication, quiet),
     inherited: options.desired()?.holds,
-    ...{ clock, onChange: replan },
+    clock,
+    onChange: replan,
   })
   const diskTasks = createDiskTasks({
     tools: options.disks ?? NO_DISK_TOOLS,

@@ -5,7 +5,10 @@ import { isPng } from '../consoles/index.ts'
 import { inventConsoles } from './consoles.ts'
 
 const machine = (isRunning: boolean): DesiredItem => ({
-  ...{ kind: 'machine', uid: 'm1', intent: 'Present', spec: { name: 'web', isRunning } },
+  kind: 'machine',
+  uid: 'm1',
+  intent: 'Present',
+  spec: { name: 'web', isRunning },
 })
 
 it('a machine that does not exist says so, repeats what it is told, and stops', async () => {

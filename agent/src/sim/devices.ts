@@ -81,7 +81,8 @@ function inventDisk(kernelName: string, kind: ShapeDisks, rng: Rng): PhysicalDis
     readOnly: false,
     partitions: [],
     holders: [],
-    ...{ usage: 'FREE', signature: '' },
+    usage: 'FREE',
+    signature: '',
     ...(hasPools && { usage: 'FOREIGN', signature: 'xfs', mountPoint: '/pool' }),
     ...(hasSystem && { usage: 'OS', signature: 'gpt', mountPoint: '/' }),
   }
@@ -91,7 +92,9 @@ function inventDisk(kernelName: string, kind: ShapeDisks, rng: Rng): PhysicalDis
 function portsOf({ ports }: Shape) {
   return ports.flatMap((kind, adapter) =>
     range(kind.count).map((port) => ({
-      ...{ kind, hasCable: port < 2, pciAddress: `0000:${31 + adapter}:00.${port}` },
+      kind,
+      hasCable: port < 2,
+      pciAddress: `0000:${31 + adapter}:00.${port}`,
     })),
   )
 }
@@ -145,8 +148,15 @@ function bondOf(name: string, [first, ...others]: readonly NetworkLink[]): Netwo
   const speedMbps = (first?.speedMbps ?? 0) * (1 + others.length)
   const slaves = [first, ...others].flatMap((link) => link?.name ?? [])
   return {
-    ...{ name, kind: 'BOND', mac: first?.mac ?? '', mtu: first?.mtu ?? 1_500, adminUp: true },
-    ...{ carrier: true, operstate: 'up', speedMbps, duplex: 'FULL' },
+    name,
+    kind: 'BOND',
+    mac: first?.mac ?? '',
+    mtu: first?.mtu ?? 1_500,
+    adminUp: true,
+    carrier: true,
+    operstate: 'up',
+    speedMbps,
+    duplex: 'FULL',
     bond: { slaves, mode: '802.3ad', lacpRate: 'fast', transmitHashPolicy: 'layer3+4' },
   }
 }

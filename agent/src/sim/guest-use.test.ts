@@ -4,7 +4,9 @@ import { inventGuestUse } from './guest-use.ts'
 
 const UID = '0b5c4f6e-0d8e-4c36-9d35-6a4f2f7a1c11'
 const machine = (uid: string, isRunning: boolean): DesiredItem => ({
-  ...{ kind: 'machine', uid, intent: 'Present' },
+  kind: 'machine',
+  uid,
+  intent: 'Present',
   spec: { isRunning, vcpus: 4, memoryBytes: 2 ** 32, interfaces: [{ port: `${uid}-eth0` }] },
 })
 

@@ -83,7 +83,8 @@ function inventMachine(uid: string, guest: Guest, since: number, now: number): M
     cpuSeconds: total(vcpus * 0.6 * part(3) ** 2),
     memoryBytes: Math.round(memoryBytes * (0.5 + 0.45 * part(4))),
     guestMemoryBytes: Math.round(memoryBytes * (0.2 + 0.6 * part(4))),
-    ...{ diskReadBytes, diskWrittenBytes },
+    diskReadBytes,
+    diskWrittenBytes,
     diskReads: Math.round(diskReadBytes / BLOCK_BYTES),
     diskWrites: Math.round(diskWrittenBytes / BLOCK_BYTES),
     receivedBytes: bytes(12 * MIB * part(5) ** 4),
@@ -98,10 +99,15 @@ function portsOf({ interfaces = [] }: Guest, reading: MachineReading): readonly 
   return interfaces.flatMap(({ port: id }) =>
     id
       ? {
-          ...{ id, receivedBytes, sentBytes },
+          id,
+          receivedBytes,
+          sentBytes,
           receivedPackets: Math.ceil(receivedBytes / PACKET_BYTES),
           sentPackets: Math.ceil(sentBytes / PACKET_BYTES),
-          ...{ receivedDrops: 0, sentDrops: 0, receivedErrors: 0, sentErrors: 0 },
+          receivedDrops: 0,
+          sentDrops: 0,
+          receivedErrors: 0,
+          sentErrors: 0,
         }
       : [],
   )

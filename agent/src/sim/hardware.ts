@@ -75,7 +75,8 @@ export function inventHardware(node: string, createdAt: number, wanted?: Shape):
     inventoryWith(troubles, now) {
       const changed = withTroubles(facts, troubles)
       return {
-        ...{ node, collectedAt: now },
+        node,
+        collectedAt: now,
         sections: sections.map((section) =>
           changed[section.name] === facts[section.name]
             ? section

@@ -10,7 +10,9 @@ export function inventSensors(node: string, cpuCount: number, now: number): BmcR
   const wave = (part: number) => Math.sin((2 * Math.PI * now) / (part * HOUR_MS) + own.readUInt8(2))
   const watts = 150 + cpuCount * 1.5 + (own.readUInt8(3) % 60) + 25 * wave(0.7)
   const sensor = (name: string, value: number, unit: string) => ({
-    ...{ name, unit, value: Math.round(value) },
+    name,
+    unit,
+    value: Math.round(value),
   })
   return {
     collectedAt: now,

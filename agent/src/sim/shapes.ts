@@ -65,16 +65,26 @@ export interface Shape {
 
 /** Words of the processor that guests and encryption need. */
 export const INTEL_FLAGS = [
-  ...['aes', 'avx', 'avx2', 'avx512f', 'ept', 'pdpe1gb', 'sse4_2', 'vmx', 'vnmi'],
+  'aes',
+  'avx',
+  'avx2',
+  'avx512f',
+  'ept',
+  'pdpe1gb',
+  'sse4_2',
+  'vmx',
+  'vnmi',
 ]
 /** The same of the other maker. */
-export const AMD_FLAGS = [
-  ...['aes', 'avx', 'avx2', 'npt', 'pdpe1gb', 'sev', 'sse4_2', 'svm', 'vaes'],
-]
+export const AMD_FLAGS = ['aes', 'avx', 'avx2', 'npt', 'pdpe1gb', 'sev', 'sse4_2', 'svm', 'vaes']
 
 const BOOT_DISK: ShapeDisks = {
-  ...{ count: 1, model: 'MTFDDAV480TDS', firmware: 'D3MU001', sizeBytes: 480_103_981_056 },
-  ...{ transport: 'SATA', hasSystem: true },
+  count: 1,
+  model: 'MTFDDAV480TDS',
+  firmware: 'D3MU001',
+  sizeBytes: 480_103_981_056,
+  transport: 'SATA',
+  hasSystem: true,
 }
 
 const KIOXIA_3T8 = {

@@ -59,7 +59,9 @@ describe('the command line of the simulation', () => {
     })
     for (const command of ['stop', 'ecc', 'fill', 'one-switch', 'wear'])
       expect(parseSimInvocation([command, 'sim-a-01', '--data', '/d'])).toEqual({
-        ...{ command, dataDirectory: '/d', host: 'sim-a-01' },
+        command,
+        dataDirectory: '/d',
+        host: 'sim-a-01',
       })
   })
 

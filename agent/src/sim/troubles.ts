@@ -83,7 +83,8 @@ function withWornDisk(health: HealthFacts, disks: DiskFacts): HealthFacts {
 export function correctedErrors({ dimms }: MemoryFacts, troubles: ReadonlySet<Trouble>) {
   const erring = troubles.has('ecc') ? dimms[Math.floor(dimms.length / 2)]?.locator : undefined
   return dimms.map(({ locator }) => ({
-    ...{ id: locator, uncorrectableErrors: 0 },
+    id: locator,
+    uncorrectableErrors: 0,
     correctableErrors: locator === erring ? CORRECTED_ERRORS : 0,
   }))
 }
@@ -103,7 +104,9 @@ const LINK_TROUBLES = {
   unplug: {
     losses: 1,
     change: ({ duplex: _, neighbour: _to, speedMbps: _speed, ...link }: NetworkLink) => ({
-      ...{ ...link, carrier: false, operstate: 'down' },
+      ...link,
+      carrier: false,
+      operstate: 'down',
     }),
   },
   slow: {
@@ -127,7 +130,8 @@ function withBadLink(nics: NicFacts, change: (link: NetworkLink) => NetworkLink)
 export function gapsOf({ links }: NicFacts): readonly Gap[] {
   const unsteady = links.filter(({ carrier }) => carrier === undefined)
   return unsteady.map(({ name }) => ({
-    ...{ path: `links[${name}].carrier`, reason: 'the link is flapping' },
+    path: `links[${name}].carrier`,
+    reason: 'the link is flapping',
   }))
 }
 

@@ -14,7 +14,10 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true }))
 
 const pool: PoolConfig = {
-  ...{ uid: 'p1', name: 'fast', clusterId: 'c1', path: '/pool', overcommitPercent: 100 },
+  uid: 'p1',
+  name: 'fast',
+  clusterId: 'c1',
+  path: '/pool',
   kind: 'FILE',
 }
 

@@ -5,7 +5,9 @@ import { readPoolRecord } from './pool-record.ts'
 
 /** Errors that say for certain why something cannot be, as one that may pass does not. */
 const CERTAIN: ReadonlySet<Code> = new Set<Code>([
-  ...(['FAILED_PRECONDITION', 'INVALID_ARGUMENT', 'PERMISSION_DENIED'] as const),
+  'FAILED_PRECONDITION',
+  'INVALID_ARGUMENT',
+  'PERMISSION_DENIED',
 ])
 
 /**

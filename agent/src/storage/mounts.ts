@@ -22,7 +22,8 @@ export async function findMounts(devicePath: string): Promise<Mount[]> {
   if (numbers === undefined) return []
   return (await readMountTables()).flatMap(({ mountinfo, root }) =>
     mountsOf(mountinfo, numbers, devicePath).map(({ device, mountPoint }) => ({
-      ...{ device, mountPoint },
+      device,
+      mountPoint,
       path: `${root}${mountPoint}`,
     })),
   )

@@ -65,7 +65,8 @@ function standingStill(command: Command, paths: readonly string[]): Command {
   return {
     ...command,
     // Whoever stops the command must not reach the scripts.
-    ...{ file: 'setsid', args: ['--wait', ...scripts, ...limited] },
+    file: 'setsid',
+    args: ['--wait', ...scripts, ...limited],
     finishesAlone: true,
   }
 }

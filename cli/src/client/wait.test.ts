@@ -50,7 +50,9 @@ async function wait(
         : { verdict: ({ state }) => (state === 'Ready' ? 'done' : 'waiting') }),
     },
     {
-      ...{ timeoutMs: 30_000, clock, signal: stop.signal },
+      timeoutMs: 30_000,
+      clock,
+      signal: stop.signal,
       progress: {
         show: (text) => told.push(`show ${text}`),
         warn: (text) => told.push(`warn ${text}`),

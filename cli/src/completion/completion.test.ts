@@ -93,9 +93,23 @@ describe('what completion offers', () => {
   it('all nouns and verbs where nothing is typed yet', async () => {
     expect(await complete('')).toContain('volume')
     expect(await complete('volume', '')).toEqual([
-      ...['list', 'show', 'watch', 'create', 'readings', 'attach', 'detach'],
-      ...['resize', 'clone', 'move', 'replica', 'resync', 'verify', 'resolve'],
-      ...['label', 'edit', 'delete'],
+      'list',
+      'show',
+      'watch',
+      'create',
+      'readings',
+      'attach',
+      'detach',
+      'resize',
+      'clone',
+      'move',
+      'replica',
+      'resync',
+      'verify',
+      'resolve',
+      'label',
+      'edit',
+      'delete',
     ])
   })
 

@@ -83,7 +83,9 @@ describe('flags count before the environment, and that before the file', () => {
   it('environment', async () => {
     const ca = join(directory, 'ca.pem')
     expect(await target({}, { ...env, KEELSON_CA: ca })).toMatchObject({
-      ...{ servers: ['env:1'], token: 'token of env', authorityPem: 'CA of the flag' },
+      servers: ['env:1'],
+      token: 'token of env',
+      authorityPem: 'CA of the flag',
     })
   })
 
@@ -109,7 +111,9 @@ describe('flags count before the environment, and that before the file', () => {
 
   it('what is not given comes from the file all the same', async () => {
     expect(await target({ server: 'flag:1' })).toMatchObject({
-      ...{ servers: ['flag:1'], token: 'token of here', authorityPem: 'CA of here' },
+      servers: ['flag:1'],
+      token: 'token of here',
+      authorityPem: 'CA of here',
     })
   })
 

@@ -73,7 +73,9 @@ describe('an error on stderr', () => {
       report: { placeable: false },
     })
     expect(JSON.parse(renderErrorJson(new KeelsonError('NOT_FOUND', 'x')))).toEqual({
-      ...{ code: 'NOT_FOUND', message: 'x', details: [] },
+      code: 'NOT_FOUND',
+      message: 'x',
+      details: [],
     })
   })
 })

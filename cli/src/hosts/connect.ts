@@ -58,7 +58,8 @@ export async function connectHost(
         `the SSH host key of ${ssh} does not match the expected key`,
         {
           details: [
-            ...[`expected ${expected}`, `shown    ${fingerprint}`],
+            `expected ${expected}`,
+            `shown    ${fingerprint}`,
             'the server was reinstalled or the connection is intercepted; verify the key and pass it with --host-key',
           ],
         },

@@ -50,14 +50,15 @@ Object.assign(DISKS.blockdevices[0]!, {
 
 /** What the script prints on a good host. */
 const GOOD = {
-  ...{ clock: '1000500', os: 'Debian GNU/Linux 12', family: 'debian ', machine: 'x86_64' },
-  ...{
-    kernel: '6.1.0',
-    name: 'Rack1_N2',
-    systemd: 'yes',
-    free: '1000',
-    disks: JSON.stringify(DISKS),
-  },
+  clock: '1000500',
+  os: 'Debian GNU/Linux 12',
+  family: 'debian ',
+  machine: 'x86_64',
+  kernel: '6.1.0',
+  name: 'Rack1_N2',
+  systemd: 'yes',
+  free: '1000',
+  disks: JSON.stringify(DISKS),
 }
 const print = (pairs: Readonly<Record<string, string>>) =>
   Object.entries(pairs)
@@ -68,7 +69,9 @@ const survey = (changes: Readonly<Record<string, string>> = {}): Survey =>
 
 const agent = { file: '/dist/keelson-agent', digest: 'd1', sizeBytes: 100 }
 const membership = {
-  ...{ clusterId: 'c1', agent, machine: 'x86_64' },
+  clusterId: 'c1',
+  agent,
+  machine: 'x86_64',
   presence: 'unknown' as Presence,
 }
 

@@ -48,7 +48,10 @@ async function packAgent(session: Session): Promise<string> {
   session.progress.show('packing the agent')
   const { signal } = session.terminal
   const { stdout } = await createLocalRunner().run({
-    ...{ file: fileURLToPath(PACK), args: [], timeoutMs: PACKING_TIMEOUT_MS, signal },
+    file: fileURLToPath(PACK),
+    args: [],
+    timeoutMs: PACKING_TIMEOUT_MS,
+    signal,
   })
   return stdout.trim()
 }

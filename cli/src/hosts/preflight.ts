@@ -34,7 +34,9 @@ export function preflight(survey: Survey, membership: Membership): Check[] {
   const clock = Math.abs(survey.clockAheadMs)
   const foreign = agent.clusterId !== '' && agent.clusterId !== membership.clusterId
   const check = (name: string, result: Check['result'], text: string): Check => ({
-    ...{ name, result, text },
+    name,
+    result,
+    text,
   })
   return [
     check(

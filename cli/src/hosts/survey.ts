@@ -145,9 +145,13 @@ export function parseSurvey(
     unreachable: all('unreachable'),
     disks: parseDisks(one('disks')),
     agent: {
-      ...{ digest: one('digest'), unit: decoded('unit'), settings: decoded('settings') },
-      ...{ isRunning: one('running') === 'yes', isCurrent: one('current') === 'yes' },
-      ...{ clusterId: one('cluster'), node: one('node') },
+      digest: one('digest'),
+      unit: decoded('unit'),
+      settings: decoded('settings'),
+      isRunning: one('running') === 'yes',
+      isCurrent: one('current') === 'yes',
+      clusterId: one('cluster'),
+      node: one('node'),
     },
   }
 }
@@ -169,7 +173,9 @@ function parseDisks(json: string): SurveyedDisk[] {
   return blockdevices
     .filter(({ type, size }) => type === 'disk' && Number(size) > 0)
     .map((disk) => ({
-      ...{ name: disk.name, sizeBytes: Number(disk.size), model: disk.model?.trim() ?? '' },
+      name: disk.name,
+      sizeBytes: Number(disk.size),
+      model: disk.model?.trim() ?? '',
       content: [...new Set(contentsOf(disk))].join(', '),
     }))
 }

@@ -33,10 +33,14 @@ export function createKubectl(
   const runner = createLocalRunner()
   const call = async (file: string, args: readonly string[]) => {
     const { stdout } = await runner.run({
-      ...{ file, args: [...args, '--kubeconfig', kubeconfig], signal },
+      file,
+      args: [...args, '--kubeconfig', kubeconfig],
+      signal,
       // Programs that sign people in keep their tokens there.
       env: { HOME: homeDirectory },
-      ...{ timeoutMs: PATIENCE_MS, maxOutputBytes: LARGEST_BYTES, failureCode: 'UNAVAILABLE' },
+      timeoutMs: PATIENCE_MS,
+      maxOutputBytes: LARGEST_BYTES,
+      failureCode: 'UNAVAILABLE',
     })
     return stdout
   }

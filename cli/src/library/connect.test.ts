@@ -77,7 +77,9 @@ it('watches on where it was when its coordinator went away, until it is told to 
     },
   }
   using keelson = await connect({
-    ...{ servers: [cluster.address], authority, token: TOKEN },
+    servers: [cluster.address],
+    authority,
+    token: TOKEN,
     onInterruption: ({ message }) => told.push(message),
   })
   const seen: (string | undefined)[] = []

@@ -42,7 +42,9 @@ export async function connect(options: ConnectOptions = {}): Promise<Keelson> {
   const { authorityPem, servers, token, warnings } = await targetOf(options)
   for (const warning of warnings) process.emitWarning(warning, 'KeelsonWarning')
   const channel = createChannel({
-    ...{ servers, authorityPem, reports: placementReportJson },
+    servers,
+    authorityPem,
+    reports: placementReportJson,
     ...(token !== undefined && { token }),
   })
   const close = () => channel.close()

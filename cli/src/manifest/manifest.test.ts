@@ -65,7 +65,9 @@ it('what a file leaves out stays, null unsets, and items of lists are found by n
   }
   const value = { b: { c: null, f: 4 }, disks: [{ name: 'y', size: 1 }, { name: 'x' }], e: [3] }
   expect(layOver(base, value)).toEqual({
-    ...{ a: 1, b: { d: 3, f: 4 }, e: [3] },
+    a: 1,
+    b: { d: 3, f: 4 },
+    e: [3],
     disks: [
       { name: 'y', size: 1 },
       { name: 'x', bus: 'v' },

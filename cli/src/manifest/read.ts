@@ -135,7 +135,10 @@ function manifestOf(
   if (problem !== undefined) throw usageError(`${subject}: ${problem}`)
   if (typeof name !== 'string' || name === '') throw usageError(`${subject}: meta.name is missing`)
   return {
-    ...{ noun, shown, name, tenant: String(tenant ?? '') },
+    noun,
+    shown,
+    name,
+    tenant: String(tenant ?? ''),
     labels: (labels ?? {}) as Manifest['labels'],
     spec: (withFullWords(message, { spec }) as { readonly spec: Values | null }).spec ?? {},
   }

@@ -30,7 +30,11 @@ export function deleteVerb<R extends ResourceName>(definition: Resource<R>): Ver
     ...(remove.description && { description: remove.description }),
     args: { name: optionalArguments(`one or more ${noun} names`, noun) },
     flags: {
-      ...{ ...address?.flags, ...remove.flags, ...choosing, ...mutating, ...(wait && waiting) },
+      ...address?.flags,
+      ...remove.flags,
+      ...choosing,
+      ...mutating,
+      ...(wait && waiting),
       yes: toggle('with --selector: skip the confirmation prompt'),
     },
     examples: [

@@ -18,7 +18,9 @@ export function listVerb<R extends ResourceName>(definition: Resource<R>): Verb 
     summary: `list ${title}`,
     args: { names: optionalArguments(`only these ${kind.plural}`, noun) },
     flags: {
-      ...{ ...filters, ...listing, sortBy: { ...listing.sortBy, complete: columns } },
+      ...filters,
+      ...listing,
+      sortBy: { ...listing.sortBy, complete: columns },
       where: {
         ...listing.where,
         complete: (typed: string) => conditionsLike(definition.resource, typed),

@@ -65,7 +65,10 @@ describe('words', () => {
 
   it('what is not known is empty, and never a zero or a no', () => {
     expect([count(undefined), yesNo(undefined), age(undefined, NOW), labels(undefined)]).toEqual([
-      ...['', '', '', ''],
+      '',
+      '',
+      '',
+      '',
     ])
     expect([count(0), yesNo(false)]).toEqual(['0', 'no'])
   })

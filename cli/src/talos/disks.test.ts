@@ -9,9 +9,14 @@ const CEPH_BLOCK = 'cafecafe-9b03-4f30-b4c6-b4b80ceff106'
 /** A disk with two partitions; `spell` writes the names of fields as a release does. */
 function factsOf(spell: (key: string) => string) {
   const partition = (index: string, type: string, label: string): Spec => ({
-    ...{ type: 'partition', parent: 'sdb', size: '4096', name: '' },
-    ...{ [spell('partition_index')]: index, [spell('partition_type')]: type },
-    ...{ [spell('partition_label')]: label, [spell('partition_uuid')]: `id-${index}` },
+    type: 'partition',
+    parent: 'sdb',
+    size: '4096',
+    name: '',
+    [spell('partition_index')]: index,
+    [spell('partition_type')]: type,
+    [spell('partition_label')]: label,
+    [spell('partition_uuid')]: `id-${index}`,
   })
   const resources: Readonly<Record<string, readonly Spec[]>> = {
     disks: [{ size: '16384', bus_path: '/pci0000:00/0000:00:05.0/virtio2', transport: 'virtio' }],

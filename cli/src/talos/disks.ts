@@ -71,7 +71,13 @@ export function diskFacts({ list, gap }: TalosView): DiskFacts {
         ? ({ usage: 'OS', signature: 'Talos' } as const)
         : usageOf(kernelName, own?.spec, partitions, gap)
     return compact({
-      ...{ uid, identity, kernelName, serial, wwid, partitions, holders: [] },
+      uid,
+      identity,
+      kernelName,
+      serial,
+      wwid,
+      partitions,
+      holders: [],
       paths: members.map(({ raw: { kernelName: name, spec: path } }) =>
         compact({ kernelName: name, pciAddress: pciAddressOf(textOf(path, 'bus_path')) }),
       ),

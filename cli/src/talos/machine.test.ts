@@ -16,7 +16,9 @@ describe('processors', () => {
     }
     const model = { vendor: 'Ampere(R)', modelName: 'Altra Max' }
     expect(cpuFacts(view)).toMatchObject({
-      ...{ sockets: 1, cores: 128, threads: 128 },
+      sockets: 1,
+      cores: 128,
+      threads: 128,
       packages: [{ id: 0, ...model, cores: 128, threads: 128 }],
     })
   })

@@ -51,14 +51,18 @@ export function talosPatch({ kinds, replicated, coordinator }: TalosRole): Talos
       ...(modules.length > 0 && { kernel: { modules } }),
       kubelet: {
         extraMounts: directories.map((path) => ({
-          ...{ destination: path, type: 'bind', source: path },
+          destination: path,
+          type: 'bind',
+          source: path,
           options: ['bind', 'rshared', 'rw'],
         })),
       },
       ...(has('LVM', 'LVM_THIN') && {
         files: [
           {
-            ...{ path: '/etc/lvm/lvm.conf', op: 'overwrite', permissions: 0o644 },
+            path: '/etc/lvm/lvm.conf',
+            op: 'overwrite',
+            permissions: 0o644,
             content: LVM_CONFIGURATION,
           },
         ],

@@ -86,8 +86,12 @@ export function replicatedVolume(
   const diskOf = (node: string) => views[node]?.disk ?? (node === 'n3' ? 'Diskless' : 'UpToDate')
   const roleOf = (node: string) => views[node]?.role ?? (node === 'n1' ? 'Primary' : 'Secondary')
   const peerOf = (node: string, peer: string) => ({
-    ...{ node: peer, connection: 'Connected', role: roleOf(peer), disk: diskOf(peer) },
-    ...{ replication: 'Established', outOfSyncBytes: 0n },
+    node: peer,
+    connection: 'Connected',
+    role: roleOf(peer),
+    disk: diskOf(peer),
+    replication: 'Established',
+    outOfSyncBytes: 0n,
     ...views[node]?.peers?.[peer],
   })
   return sampleVolume('data', {
@@ -98,14 +102,25 @@ export function replicatedVolume(
       initialized: true,
       replicas: hosts.map((node, index) => ({
         ...sampleReplica(node),
-        ...{ sizeBytes: 20n * GIB, allocatedBytes: 3n * GIB, kernelDevice: '/dev/drbd1000' },
-        ...{ drbdNodeId: index, drbdMinor: 1000, drbdPort: 7000, pool: 'fast' },
+        sizeBytes: 20n * GIB,
+        allocatedBytes: 3n * GIB,
+        kernelDevice: '/dev/drbd1000',
+        drbdNodeId: index,
+        drbdMinor: 1000,
+        drbdPort: 7000,
+        pool: 'fast',
         ...(node === 'n3' && {
-          ...{ pool: '', role: ReplicaRole.REPLICA_ROLE_TIE_BREAKER, devicePath: '' },
-          ...{ sizeBytes: 0n, allocatedBytes: 0n, kernelDevice: '' },
+          pool: '',
+          role: ReplicaRole.REPLICA_ROLE_TIE_BREAKER,
+          devicePath: '',
+          sizeBytes: 0n,
+          allocatedBytes: 0n,
+          kernelDevice: '',
         }),
         replication: {
-          ...{ role: roleOf(node), disk: diskOf(node), quorum: true },
+          role: roleOf(node),
+          disk: diskOf(node),
+          quorum: true,
           peers: hosts.filter((peer) => peer !== node).map((peer) => peerOf(node, peer)),
         },
       })),
@@ -225,7 +240,11 @@ export function sampleOperation(name = 'op-1', phase?: OperationPhase): Operatio
 /** An event. */
 export function sampleEvent(sequence: bigint, reason = 'VolumeCreated'): Event {
   return Event.fromPartial({
-    ...{ sequence, reason, time: CREATED, type: 1, subject: 'volume/data' },
+    sequence,
+    reason,
+    time: CREATED,
+    type: 1,
+    subject: 'volume/data',
     message: '1 GiB placed on n1/local',
     actor: 'user/ada',
   })
@@ -238,7 +257,9 @@ export function sampleHardware(node = 'n1'): HardwareInventory {
     status: 1 | 2 | 3,
     gaps: { path: string; reason: string }[] = [],
   ) => ({
-    ...{ name, status, gaps },
+    name,
+    status,
+    gaps,
     collectedAt: new Date(NOW_MS - 12_000),
   })
   return HardwareInventory.fromPartial({

@@ -41,7 +41,12 @@ function valueFlag<T>(
   extras: FlagExtras = {},
 ): Flag<T | undefined> {
   return {
-    ...{ summary, placeholder, required: false, negatable: false, absent: undefined, parse },
+    summary,
+    placeholder,
+    required: false,
+    negatable: false,
+    absent: undefined,
+    parse,
     ...extras,
   }
 }
@@ -119,8 +124,13 @@ export function choices<const W extends string>(
   summary: string,
 ): Flag<readonly W[]> {
   return {
-    ...{ summary, placeholder: words.join('|'), required: false, negatable: false, absent: [] },
-    ...{ choices: words, complete: words },
+    summary,
+    placeholder: words.join('|'),
+    required: false,
+    negatable: false,
+    absent: [],
+    choices: words,
+    complete: words,
     parse: (value, before) => [...before, ...split(value).map((each) => oneOf(words, each))],
   }
 }
@@ -138,7 +148,11 @@ export function texts(
   extras: FlagExtras = {},
 ): Flag<readonly string[]> {
   return {
-    ...{ summary, placeholder, required: false, negatable: false, absent: [] },
+    summary,
+    placeholder,
+    required: false,
+    negatable: false,
+    absent: [],
     ...extras,
     parse: (value, before) => [...before, ...split(value)],
   }
@@ -152,7 +166,11 @@ export function repeated<T>(
   extras: FlagExtras = {},
 ): Flag<readonly T[]> {
   return {
-    ...{ summary, placeholder, required: false, negatable: false, absent: [] },
+    summary,
+    placeholder,
+    required: false,
+    negatable: false,
+    absent: [],
     ...extras,
     parse: (value, before) => [...before, parse(notEmpty(value))],
   }
@@ -165,7 +183,11 @@ function split(value: string): string[] {
 /** Labels, "key=value": repeated, or joined by commas. */
 export function labels(summary: string): Flag<Readonly<Record<string, string>>> {
   return {
-    ...{ summary, placeholder: 'key=value', required: false, negatable: false, absent: {} },
+    summary,
+    placeholder: 'key=value',
+    required: false,
+    negatable: false,
+    absent: {},
     parse: (value, before) =>
       checkLabels({ ...before, ...Object.fromEntries(split(value).map(parseLabel)) }),
   }
@@ -181,7 +203,11 @@ export function parseLabel(text: string): [key: string, value: string] {
 /** A switch that is off unless given. */
 export function toggle(summary: string, extras: FlagExtras = {}): Flag<boolean> {
   return {
-    ...{ summary, placeholder: '', required: false, negatable: false, absent: false },
+    summary,
+    placeholder: '',
+    required: false,
+    negatable: false,
+    absent: false,
     ...extras,
     parse: () => true,
   }

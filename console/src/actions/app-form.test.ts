@@ -20,11 +20,20 @@ const SCHEMA: Schema = {
 it('makes fields of a schema, those of the spec itself first', () => {
   const fields = fieldsOfSchema(SCHEMA, { replicas: 3, users: { ann: {} } })
   expect(fields.map(({ group, kind, label }) => [group, label, kind].join())).toEqual([
-    ...[',replicas,text', ',size,text', ',version,choice', ',topics,lines', ',users,data'],
+    ',replicas,text',
+    ',size,text',
+    ',version,choice',
+    ',topics,lines',
+    ',users,data',
     'backup,enabled,flag',
   ])
   expect(fields.map(({ initial }) => initial)).toEqual([
-    ...['3', '10Gi', 'v18', '', '{\n  "ann": {}\n}', ''],
+    '3',
+    '10Gi',
+    'v18',
+    '',
+    '{\n  "ann": {}\n}',
+    '',
   ])
 })
 
@@ -36,7 +45,10 @@ it('writes what was changed, and leaves the rest as it is', () => {
   expect(specWith(SCHEMA, spec, values)).toEqual(spec)
   const changed = { ...values, replicas: '4', 'backup.enabled': 'yes', topics: 'a\n\nb\n' }
   expect(specWith(SCHEMA, spec, { ...changed, users: '{"ann": {}}', size: '' })).toEqual({
-    ...{ replicas: 4, unknown: 1, topics: ['a', 'b'], users: { ann: {} } },
+    replicas: 4,
+    unknown: 1,
+    topics: ['a', 'b'],
+    users: { ann: {} },
     backup: { enabled: true },
   })
   expect(spec.replicas).toBe(3)

@@ -65,7 +65,9 @@ export function fieldsOfSchema(schema: Schema, spec: Spec = {}): readonly Field[
         const initial = initialOf(leaf, spec)
         const words = leaf.schema.enum ?? []
         return {
-          ...{ name: leaf.path.join('.'), kind: kindOf(leaf.schema), initial },
+          name: leaf.path.join('.'),
+          kind: kindOf(leaf.schema),
+          initial,
           ...(rest.length > 0 ? { group, label: rest.join('.') } : { label: group }),
           ...(words.length > 0 && { options: initial === '' ? ['', ...words] : words }),
           hint: leaf.schema.description ?? '',

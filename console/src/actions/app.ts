@@ -23,7 +23,9 @@ export function orderOf(
 ): Action<{ readonly meta: { name: string } }> {
   const schema = JSON.parse(kind.schema)
   return {
-    ...{ title: 'Create', done: 'is created', method: 'ApplyApp' },
+    title: 'Create',
+    done: 'is created',
+    method: 'ApplyApp',
     fieldsOf: () => [
       { name: '/name', label: 'Name', kind: 'text' },
       { name: '/tenant', label: 'Tenant', kind: 'tenant', initial: tenant },
@@ -45,7 +47,10 @@ export function orderOf(
 export function changeOf(kind: AppKind): Action<App> {
   const schema = JSON.parse(kind.schema)
   return {
-    ...{ title: 'Change', done: 'is changed', method: 'ApplyApp', isForOne: true },
+    title: 'Change',
+    done: 'is changed',
+    method: 'ApplyApp',
+    isForOne: true,
     fieldsOf: ([app]) => fieldsOfSchema(schema, JSON.parse(app?.spec || '{}')),
     async run(app, values, dryRun) {
       const spec = JSON.stringify(specWith(schema, JSON.parse(app.spec), values))
@@ -58,7 +63,10 @@ export function changeOf(kind: AppKind): Action<App> {
 
 /** Deletes apps with their disks. */
 export const DELETE_APP: Action<App> = {
-  ...{ title: 'Delete', done: 'is deleted', method: 'DeleteApp', loses: true },
+  title: 'Delete',
+  done: 'is deleted',
+  method: 'DeleteApp',
+  loses: true,
   async run(row, _, dryRun) {
     const { app } = await ask(deleteApp, { ...appNamed(row), dryRun })
     const { objects, storage } = app?.status ?? { objects: [], storage: '' }

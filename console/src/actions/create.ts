@@ -13,7 +13,10 @@ export const NOTHING: Managed = { meta: { name: '' } }
 
 const NAME: Field = { name: 'name', label: 'Name', kind: 'text' }
 const COPIES: Field = {
-  ...{ name: 'copies', label: 'Replicas', kind: 'text', initial: '2' },
+  name: 'copies',
+  label: 'Replicas',
+  kind: 'text',
+  initial: '2',
 }
 const OF: readonly Field[] = [
   {
@@ -27,12 +30,15 @@ const OF: readonly Field[] = [
 
 /** A new volume. */
 export const CREATE_VOLUME: Action<Managed> = {
-  ...{ title: 'New volume', done: 'made', method: 'CreateVolume' },
+  title: 'New volume',
+  done: 'made',
+  method: 'CreateVolume',
   makes: ({ name }) => `volume/${name}`,
   fieldsOf: () => [
     NAME,
     { name: 'size', label: 'Size', kind: 'size', initial: '10GiB' },
-    ...[COPIES, ...OF],
+    COPIES,
+    ...OF,
   ],
   async run(_, { class: storageClass, copies = '', name = '', size = '', tenant }, dryRun) {
     const spec = { sizeBytes: parseSize(size), replicas: numberOf(copies), storageClass }
@@ -48,7 +54,9 @@ export const CREATE_VOLUME: Action<Managed> = {
 
 /** A new machine with one disk. */
 export const CREATE_MACHINE: Action<Managed> = {
-  ...{ title: 'New VM', done: 'made', method: 'CreateVirtualMachine' },
+  title: 'New VM',
+  done: 'made',
+  method: 'CreateVirtualMachine',
   makes: ({ name }) => `vm/${name}`,
   fieldsOf: () => [
     NAME,
@@ -76,7 +84,9 @@ const UNBOUNDED: TenantResources = { classStorageBytes: {}, devices: {}, extende
 
 /** A new tenant. */
 export const CREATE_TENANT: Action<Managed> = {
-  ...{ title: 'New tenant', done: 'made', method: 'CreateTenant' },
+  title: 'New tenant',
+  done: 'made',
+  method: 'CreateTenant',
   makes: ({ name }) => `tenant/${name}`,
   fieldsOf: () => [
     { ...NAME, hint: 'The name sets the parent: shop-web is a child of shop.' },

@@ -5,7 +5,9 @@ import { many } from '../format.ts'
 import type { Action } from './action.ts'
 
 const CORDON: Action<Node> = {
-  ...{ title: 'Cordon', done: 'is cordoned', method: 'UpdateNode' },
+  title: 'Cordon',
+  done: 'is cordoned',
+  method: 'UpdateNode',
   async run({ meta: { name } }, _, dryRun) {
     await ask(updateNode, { name, schedulable: false, dryRun })
     return 'The node becomes unschedulable. Existing VMs and replicas stay.'
@@ -13,7 +15,9 @@ const CORDON: Action<Node> = {
 }
 
 const UNCORDON: Action<Node> = {
-  ...{ title: 'Uncordon', done: 'is uncordoned', method: 'UpdateNode' },
+  title: 'Uncordon',
+  done: 'is uncordoned',
+  method: 'UpdateNode',
   async run({ meta: { name } }, _, dryRun) {
     await ask(updateNode, { name, schedulable: true, dryRun })
     return 'New VMs and replicas can be placed on the node again.'
@@ -21,16 +25,22 @@ const UNCORDON: Action<Node> = {
 }
 
 const CONFIRM_OFF: Action<Node> = {
-  ...{ title: 'Confirm off', done: 'is confirmed off', method: 'ConfirmNodeOff' },
+  title: 'Confirm off',
+  done: 'is confirmed off',
+  method: 'ConfirmNodeOff',
   fieldsOf: () => [
     {
-      ...{ name: 'reason', label: 'How you verified it', kind: 'text' },
+      name: 'reason',
+      label: 'How you verified it',
+      kind: 'text',
       hint: 'Make sure that the node is powered off. If it is still running, failover causes split brain.',
     },
   ],
   async run({ meta: { name } }, { reason = '' }, dryRun) {
     const { releasedVolumes, virtualMachines, waitingVolumes } = await ask(confirmNodeOff, {
-      ...{ name, reason, dryRun },
+      name,
+      reason,
+      dryRun,
     })
     const waiting = `; ${many(waitingVolumes.length, 'volume')} must wait because only this node has the latest data`
     return `${many(releasedVolumes.length, 'volume')} can be used elsewhere, ${many(virtualMachines.length, 'VM')} can be moved${waitingVolumes.length > 0 ? waiting : ''}`

@@ -14,7 +14,9 @@ const POLICIES: readonly RunPolicy[] = ['Always', 'Halted', 'Manual', 'RerunOnFa
 /** All of them. */
 export const MACHINE_ACTIONS: readonly Action<VirtualMachine>[] = [
   {
-    ...{ title: 'Move', done: 'moves', method: 'MoveVirtualMachine' },
+    title: 'Move',
+    done: 'moves',
+    method: 'MoveVirtualMachine',
     fieldsOf: () => [
       {
         name: 'to',
@@ -32,11 +34,16 @@ export const MACHINE_ACTIONS: readonly Action<VirtualMachine>[] = [
     },
   },
   {
-    ...{ title: 'Start or stop', done: 'has its new run policy', method: 'UpdateVirtualMachine' },
+    title: 'Start or stop',
+    done: 'has its new run policy',
+    method: 'UpdateVirtualMachine',
     isElsewhere: true,
     fieldsOf: ([machine]) => [
       {
-        ...{ name: 'runPolicy', label: 'Run policy', kind: 'choice', options: POLICIES },
+        name: 'runPolicy',
+        label: 'Run policy',
+        kind: 'choice',
+        options: POLICIES,
         initial: machine?.spec.runPolicy === 'Halted' ? 'Always' : 'Halted',
       },
     ],
@@ -48,7 +55,10 @@ export const MACHINE_ACTIONS: readonly Action<VirtualMachine>[] = [
     },
   },
   {
-    ...{ title: 'Delete', done: 'is deleted', method: 'DeleteVirtualMachine', loses: true },
+    title: 'Delete',
+    done: 'is deleted',
+    method: 'DeleteVirtualMachine',
+    loses: true,
     isElsewhere: true,
     fieldsOf: () => [{ name: 'keep', label: 'Keep its volumes', kind: 'flag' }],
     async run({ meta }, { keep }, dryRun) {

@@ -7,13 +7,18 @@ const listOf = (text: string) => text.split(/[\s,]+/).filter((part) => part !== 
 
 /** A new network in tunnels; those outside take more than one form. */
 export const CREATE_NETWORK: Action<Managed> = {
-  ...{ title: 'New network', done: 'made', method: 'CreateNetwork' },
+  title: 'New network',
+  done: 'made',
+  method: 'CreateNetwork',
   makes: ({ name }) => `network/${name}`,
   fieldsOf: () => [
     { name: 'name', label: 'Name', kind: 'text' },
     { name: 'subnet', label: 'Subnet', kind: 'text', initial: '10.1.0.0/24' },
     {
-      ...{ name: 'gateway', label: 'Gateway', kind: 'text', initial: '10.1.0.1' },
+      name: 'gateway',
+      label: 'Gateway',
+      kind: 'text',
+      initial: '10.1.0.1',
       hint: 'Router address in the subnet. Leave empty for no gateway.',
     },
     { name: 'dns', label: 'DNS servers', kind: 'text', hint: 'Leave empty for none.' },
@@ -33,7 +38,9 @@ export const CREATE_NETWORK: Action<Managed> = {
 /** All of them. */
 export const NETWORK_ACTIONS: readonly Action<Network>[] = [
   {
-    ...{ title: 'Delete', done: 'is deleted', method: 'DeleteNetwork' },
+    title: 'Delete',
+    done: 'is deleted',
+    method: 'DeleteNetwork',
     async run({ meta }, _, dryRun) {
       await ask(deleteNetwork, { name: meta.name, dryRun })
       return 'no VM is attached'

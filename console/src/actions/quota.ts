@@ -18,7 +18,10 @@ export function quotaFields(quota: TenantResources): readonly Field[] {
     { name: 'memory', label: 'Memory', kind: 'size', initial: sizeOf(memoryBytes), hint },
     { name: 'storage', label: 'Volumes', kind: 'size', initial: sizeOf(storageBytes), hint },
     {
-      ...{ name: 'machines', label: 'VMs', kind: 'text', hint },
+      name: 'machines',
+      label: 'VMs',
+      kind: 'text',
+      hint,
       initial: virtualMachines === undefined ? '' : String(virtualMachines),
     },
   ]

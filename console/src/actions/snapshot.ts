@@ -7,10 +7,15 @@ import type { Action } from './action.ts'
 /** All of them. */
 export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
   {
-    ...{ title: 'Restore', done: 'is restored', method: 'RestoreSnapshot', isForOne: true },
+    title: 'Restore',
+    done: 'is restored',
+    method: 'RestoreSnapshot',
+    isForOne: true,
     fieldsOf: ([snapshot]) => [
       {
-        ...{ name: 'volume', label: 'Name of the new volume', kind: 'text' },
+        name: 'volume',
+        label: 'Name of the new volume',
+        kind: 'text',
         initial: `${snapshot?.meta.name.slice(0, 54) ?? ''}-restored`,
       },
     ],
@@ -20,7 +25,9 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     },
   },
   {
-    ...{ title: 'Roll back', done: 'is rolled back', method: 'RollbackSnapshot' },
+    title: 'Roll back',
+    done: 'is rolled back',
+    method: 'RollbackSnapshot',
     loses: true,
     async run({ meta, spec }, _, dryRun) {
       await ask(rollbackSnapshot, { snapshot: meta.name, dryRun })
@@ -28,7 +35,10 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     },
   },
   {
-    ...{ title: 'Delete', done: 'is deleted', method: 'DeleteSnapshot', loses: true },
+    title: 'Delete',
+    done: 'is deleted',
+    method: 'DeleteSnapshot',
+    loses: true,
     async run({ meta }, _, dryRun) {
       await ask(deleteSnapshot, { name: meta.name, dryRun })
       return 'permanently deleted'

@@ -7,8 +7,11 @@ import { quotaFields, quotaWith } from './quota.ts'
 /** All of them. */
 export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
   {
-    ...{ title: 'Change quota', done: 'has its new quota', method: 'UpdateTenant' },
-    ...{ isElsewhere: true, isForOne: true },
+    title: 'Change quota',
+    done: 'has its new quota',
+    method: 'UpdateTenant',
+    isElsewhere: true,
+    isForOne: true,
     fieldsOf: (tenants) => tenants.flatMap(({ spec }) => quotaFields(spec.quota)),
     async run({ meta, spec }, values, dryRun) {
       const changed = { ...spec, quota: quotaWith(spec.quota, values) }
@@ -18,7 +21,9 @@ export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
     },
   },
   {
-    ...{ title: 'Delete', done: 'is deleted', method: 'DeleteTenant' },
+    title: 'Delete',
+    done: 'is deleted',
+    method: 'DeleteTenant',
     isElsewhere: true,
     async run({ meta }, _, dryRun) {
       await ask(deleteTenant, { name: meta.name, dryRun })

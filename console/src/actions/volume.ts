@@ -30,12 +30,10 @@ const sharedHost =
     return { name, label, kind: 'choice', options, initial: options[0] ?? '', hint }
   }
 const toHost: Field = {
-  ...{
-    name: 'to',
-    label: 'To node',
-    kind: 'host',
-    hint: 'Leave empty to let the scheduler choose.',
-  },
+  name: 'to',
+  label: 'To node',
+  kind: 'host',
+  hint: 'Leave empty to let the scheduler choose.',
 }
 const place = (report: PlacementReport | undefined, otherwise: string) =>
   report?.summary || otherwise
@@ -44,10 +42,15 @@ const stampNow = () => new Date().toISOString().slice(0, 16).replace(/\D/g, '')
 const nameWith = (name: string, end: string) => `${name.slice(0, 62 - end.length)}-${end}`
 
 const snapshot: Action<Volume> = {
-  ...{ title: 'Snapshot', done: 'has a snapshot', method: 'CreateSnapshot' },
+  title: 'Snapshot',
+  done: 'has a snapshot',
+  method: 'CreateSnapshot',
   fieldsOf: () => [
     {
-      ...{ name: 'end', label: 'Name suffix', kind: 'text', initial: stampNow() },
+      name: 'end',
+      label: 'Name suffix',
+      kind: 'text',
+      initial: stampNow(),
       hint: 'Appended to the name of the volume.',
     },
   ],
@@ -59,7 +62,9 @@ const snapshot: Action<Volume> = {
 }
 
 const grow: Action<Volume> = {
-  ...{ title: 'Grow', done: 'grows', method: 'ResizeVolume' },
+  title: 'Grow',
+  done: 'grows',
+  method: 'ResizeVolume',
   fieldsOf: (volumes) => {
     const largest = Math.max(...volumes.map(({ spec }) => spec.sizeBytes))
     const initial = `${Math.ceil((largest * 1.5) / 2 ** 30)}GiB`
@@ -73,7 +78,9 @@ const grow: Action<Volume> = {
 }
 
 const move: Action<Volume> = {
-  ...{ title: 'Move', done: 'moves', method: 'MoveReplica' },
+  title: 'Move',
+  done: 'moves',
+  method: 'MoveReplica',
   fieldsOf: (volumes) => [sharedHost('from', 'Replica on')(volumes), toHost],
   async run({ meta }, { from = '', to = '' }, dryRun) {
     const question = {
@@ -89,7 +96,9 @@ const move: Action<Volume> = {
 }
 
 const addCopy: Action<Volume> = {
-  ...{ title: 'Add replica', done: 'gets a replica', method: 'AddReplica' },
+  title: 'Add replica',
+  done: 'gets a replica',
+  method: 'AddReplica',
   fieldsOf: () => [toHost],
   async run({ meta }, { to = '' }, dryRun) {
     const { placementReport } = await ask(addReplica, { volume: meta.name, node: to, dryRun })
@@ -98,7 +107,9 @@ const addCopy: Action<Volume> = {
 }
 
 const removeCopy: Action<Volume> = {
-  ...{ title: 'Remove replica', done: 'has one replica fewer', method: 'RemoveReplica' },
+  title: 'Remove replica',
+  done: 'has one replica fewer',
+  method: 'RemoveReplica',
   fieldsOf: (volumes) => [sharedHost('node', 'Replica on')(volumes)],
   async run({ meta }, { node = '' }, dryRun) {
     await ask(removeReplica, { volume: meta.name, node, dryRun })
@@ -107,10 +118,14 @@ const removeCopy: Action<Volume> = {
 }
 
 const attach: Action<Volume> = {
-  ...{ title: 'Attach', done: 'is attached', method: 'AttachVolume' },
+  title: 'Attach',
+  done: 'is attached',
+  method: 'AttachVolume',
   fieldsOf: ([volume]) => [
     {
-      ...{ name: 'node', label: 'To node', kind: 'host' },
+      name: 'node',
+      label: 'To node',
+      kind: 'host',
       initial: volume ? (hostsOf(volume)[0] ?? '') : '',
     },
   ],
@@ -121,7 +136,9 @@ const attach: Action<Volume> = {
 }
 
 const detach: Action<Volume> = {
-  ...{ title: 'Detach', done: 'is detached', method: 'DetachVolume' },
+  title: 'Detach',
+  done: 'is detached',
+  method: 'DetachVolume',
   async run({ meta, status: { attachments = [] } }, _, dryRun) {
     await ask(detachVolume, { volume: meta.name, dryRun })
     return attachments.length === 0
@@ -131,7 +148,9 @@ const detach: Action<Volume> = {
 }
 
 const verify: Action<Volume> = {
-  ...{ title: 'Verify replicas', done: 'is being verified', method: 'VerifyVolume' },
+  title: 'Verify replicas',
+  done: 'is being verified',
+  method: 'VerifyVolume',
   async run({ meta, spec }, _, dryRun) {
     await ask(verifyVolume, { volume: meta.name, dryRun })
     return `reads all ${bytes(spec.sizeBytes)} of each replica, changes nothing`
@@ -139,7 +158,9 @@ const verify: Action<Volume> = {
 }
 
 const resolve: Action<Volume> = {
-  ...{ title: 'Resolve split brain', done: 'is resynchronizing', method: 'ResolveSplitBrain' },
+  title: 'Resolve split brain',
+  done: 'is resynchronizing',
+  method: 'ResolveSplitBrain',
   loses: true,
   isForOne: true,
   fieldsOf: (volumes) => [sharedHost('node', 'Discard the changes of')(volumes)],
@@ -150,10 +171,15 @@ const resolve: Action<Volume> = {
 }
 
 const clone: Action<Volume> = {
-  ...{ title: 'Clone', done: 'is cloned', method: 'CloneVolume', isForOne: true },
+  title: 'Clone',
+  done: 'is cloned',
+  method: 'CloneVolume',
+  isForOne: true,
   fieldsOf: ([volume]) => [
     {
-      ...{ name: 'name', label: 'Name of the new volume', kind: 'text' },
+      name: 'name',
+      label: 'Name of the new volume',
+      kind: 'text',
       initial: nameWith(volume?.meta.name ?? '', 'copy'),
     },
   ],
@@ -164,7 +190,10 @@ const clone: Action<Volume> = {
 }
 
 const remove: Action<Volume> = {
-  ...{ title: 'Delete', done: 'is deleted', method: 'DeleteVolume', loses: true },
+  title: 'Delete',
+  done: 'is deleted',
+  method: 'DeleteVolume',
+  loses: true,
   async run({ meta, spec, status }, _, dryRun) {
     await ask(deleteVolume, { name: meta.name, dryRun })
     const copies = status.replicas.filter(isDiskful).length
@@ -174,6 +203,15 @@ const remove: Action<Volume> = {
 
 /** The first few are at hand, the others behind "More". */
 export const VOLUME_ACTIONS: readonly Action<Volume>[] = [
-  ...[snapshot, grow, move, remove],
-  ...[addCopy, removeCopy, attach, detach, clone, verify, resolve],
+  snapshot,
+  grow,
+  move,
+  remove,
+  addCopy,
+  removeCopy,
+  attach,
+  detach,
+  clone,
+  verify,
+  resolve,
 ]

@@ -51,7 +51,7 @@ export function Charts({ of: subjects }: { readonly of: readonly Subject[] }) {
     >
       <div class="charts">
         {subjects.map((subject, index) => (
-          <Readings key={names[index]} of={subject} {...{ events, period }} />
+          <Readings key={names[index]} of={subject} events={events} period={period} />
         ))}
       </div>
     </Section>
@@ -72,7 +72,9 @@ function Readings({ events, of: subject, period }: ReadingsProps) {
     <Answered of={answer}>
       {({ intervalSeconds, series }) => (
         <Drawn
-          {...{ events, series, subject }}
+          events={events}
+          series={series}
+          subject={subject}
           intervalMs={intervalSeconds * 1_000}
           periodMs={period.seconds * 1_000}
           until={answer.at}
@@ -99,7 +101,14 @@ function Drawn({ events, intervalMs, periodMs, series, subject, until }: DrawnPr
   return (
     <>
       {measured.map((one) => (
-        <Chart key={one.title} of={one} events={inside} {...{ from, intervalMs, to }} />
+        <Chart
+          key={one.title}
+          of={one}
+          events={inside}
+          from={from}
+          intervalMs={intervalMs}
+          to={to}
+        />
       ))}
     </>
   )

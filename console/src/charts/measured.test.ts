@@ -51,6 +51,9 @@ it('has the readings of volumes, pools and machines', () => {
     series('reserved.cpuMillis', 1_500),
   ]
   expect(written('vm', series('running', 1), ...used)).toEqual([
-    ...['Running: yes', 'CPUs busy: 0.7', 'Read from disks: 3 MiB/s', 'CPUs allocated: 1.5'],
+    'Running: yes',
+    'CPUs busy: 0.7',
+    'Read from disks: 3 MiB/s',
+    'CPUs allocated: 1.5',
   ])
 })

@@ -82,22 +82,30 @@ function ofHost(pointsOf: PointsOf): readonly Measured[] {
   return [
     amount(pointsOf, 'Load', 'load.oneMinute', rough),
     {
-      ...{ title: 'Memory in use', fromZero: true, write: percent },
+      title: 'Memory in use',
+      fromZero: true,
+      write: percent,
       points:
         totalBytes > 0
           ? available.map(({ time, value }) => ({ time, value: 1 - value / totalBytes }))
           : [],
     },
     {
-      ...{ title: 'Power', fromZero: true, write: watts },
+      title: 'Power',
+      fromZero: true,
+      write: watts,
       points: pointsOf((name) => /^bmc.*(system|consumption|total).*\.value$/i.test(name))[0] ?? [],
     },
     {
-      ...{ title: 'Inlet temperature', fromZero: false, write: celsius },
+      title: 'Inlet temperature',
+      fromZero: false,
+      write: celsius,
       points: pointsOf((name) => /^bmc.*(inlet|ambient).*\.value$/i.test(name))[0] ?? [],
     },
     {
-      ...{ title: 'Warmest disk', fromZero: false, write: celsius },
+      title: 'Warmest disk',
+      fromZero: false,
+      write: celsius,
       points: highest(pointsOf((name) => /^disks.*temperatureCelsius$/.test(name))),
     },
   ]

@@ -41,7 +41,9 @@ export function createPlot(place: HTMLElement, onPoint: (time: number | undefine
       : clock(time * 1_000).slice(0, 5)
   const plot = new uPlot(
     {
-      ...{ width: place.clientWidth, height: HEIGHT, legend: { show: false } },
+      width: place.clientWidth,
+      height: HEIGHT,
+      legend: { show: false },
       cursor: { sync: { key: TOGETHER }, drag: { x: false, y: false }, y: false },
       scales: {
         x: { time: true, range: () => [(data?.from ?? 0) / 1_000, (data?.to ?? 1) / 1_000] },
@@ -50,14 +52,19 @@ export function createPlot(place: HTMLElement, onPoint: (time: number | undefine
       axes: [
         { ...axis, size: 22, space: 56, values: (_, times) => times.map(write) },
         {
-          ...{ ...axis, size: 54, space: 34, gap: 4 },
+          ...axis,
+          size: 54,
+          space: 34,
+          gap: 4,
           values: (_, values) => values.map((value) => data?.write(value) ?? ''),
         },
       ],
       series: [
         {},
         {
-          ...{ stroke: () => style().color, width: 1.5, spanGaps: false },
+          stroke: () => style().color,
+          width: 1.5,
+          spanGaps: false,
           // A value between two gaps is a point, or it would not be seen.
           points: { size: 4, filter: alone },
         },

@@ -74,8 +74,14 @@ function entryOf(method: Method<object, unknown>, question: object, dependence: 
   const known = entries.get(key)
   if (known) return known
   const entry: Entry = {
-    ...{ method, question, dependence, listeners: new Set(), isStale: true, nextAt: 0 },
-    ...{ answer: { at: 0, again: () => refresh(entry, true) }, isAsking: false },
+    method,
+    question,
+    dependence,
+    listeners: new Set(),
+    isStale: true,
+    nextAt: 0,
+    answer: { at: 0, again: () => refresh(entry, true) },
+    isAsking: false,
     timer: undefined,
   }
   entries.set(key, entry)

@@ -30,7 +30,8 @@ export interface Source<Row, Listed extends ListAnswer = ListAnswer> {
 
 /** When a list may have changed. */
 const dependenceOf = ({ everyMs, on }: Pick<Source<never>, 'everyMs' | 'on'>): Dependence => ({
-  ...{ on, ...(everyMs !== undefined && { everyMs }) },
+  on,
+  ...(everyMs !== undefined && { everyMs }),
 })
 
 /** Rows from `first` up to, without, `end`. */

@@ -27,12 +27,17 @@ function useFound(text: string): readonly Entry[] {
   return [
     ...pages.map(
       ({ key, name, title }): Entry => ({
-        ...{ text: title, hint: `page · g ${key}`, href: to(name), tone: 'ok' },
+        text: title,
+        hint: `page · g ${key}`,
+        href: to(name),
+        tone: 'ok',
       }),
     ),
     ...hosts.map(
       ({ meta: { name }, status }): Entry => ({
-        ...{ text: name, hint: `node · ${status.phase.toLowerCase()}`, href: to('hosts', name) },
+        text: name,
+        hint: `node · ${status.phase.toLowerCase()}`,
+        href: to('hosts', name),
         tone: status.phase === 'Online' ? 'ok' : 'bad',
       }),
     ),
@@ -42,11 +47,9 @@ function useFound(text: string): readonly Entry[] {
     }),
     ...machines.map(
       ({ meta: { name }, status }): Entry => ({
-        ...{
-          text: name,
-          hint: `VM on ${status.node || 'no node'}`,
-          href: to('machines', name),
-        },
+        text: name,
+        hint: `VM on ${status.node || 'no node'}`,
+        href: to('machines', name),
         tone: 'ok',
       }),
     ),

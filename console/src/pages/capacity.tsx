@@ -9,7 +9,11 @@ import type { Page } from './page.ts'
 import { WhatIf } from './what-if.tsx'
 
 export const capacity: Page = {
-  ...{ name: 'capacity', title: 'Capacity', key: 'c', view: Capacity, needs: 'GetCapacity' },
+  name: 'capacity',
+  title: 'Capacity',
+  key: 'c',
+  view: Capacity,
+  needs: 'GetCapacity',
   icon: 'M2 14h12M4 14V9M8 14V3M12 14V6',
 }
 

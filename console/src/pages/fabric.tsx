@@ -10,7 +10,11 @@ import { type Attachment, fabricOf, GroupCard, useWiring } from './fabric/index.
 import type { Page } from './page.ts'
 
 export const fabric: Page = {
-  ...{ name: 'fabric', title: 'Fabric', key: 'f', view: FabricPage, needs: 'GetNodeHardware' },
+  name: 'fabric',
+  title: 'Fabric',
+  key: 'f',
+  view: FabricPage,
+  needs: 'GetNodeHardware',
   icon: 'M2 2.5h12v3H2zM2 10.5h3.5v3H2zM10.5 10.5H14v3h-3.5zM4 5.5v5M12 5.5v5',
 }
 

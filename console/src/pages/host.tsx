@@ -24,7 +24,12 @@ import {
 import type { Page } from './page.ts'
 
 export const host: Page = {
-  ...{ name: 'hosts', title: 'Nodes', key: 'h', view: Host, needs: 'GetNode', within: 'racks' },
+  name: 'hosts',
+  title: 'Nodes',
+  key: 'h',
+  view: Host,
+  needs: 'GetNode',
+  within: 'racks',
   icon: '',
 }
 

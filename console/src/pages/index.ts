@@ -18,6 +18,17 @@ export type { Page }
 
 /** In the order of the navigation. */
 export const PAGES: readonly Page[] = [
-  ...[overview, racks, fabric, host, volumes, machines, networks, apps, tenants],
-  ...[placement, capacity, plans, kubernetes],
+  overview,
+  racks,
+  fabric,
+  host,
+  volumes,
+  machines,
+  networks,
+  apps,
+  tenants,
+  placement,
+  capacity,
+  plans,
+  kubernetes,
 ]

@@ -8,7 +8,10 @@ import type { Said } from '../words.ts'
 import type { Page } from './page.ts'
 
 export const kubernetes: Page = {
-  ...{ name: 'kubernetes', title: 'Kubernetes', key: 'k', view: Kubernetes },
+  name: 'kubernetes',
+  title: 'Kubernetes',
+  key: 'k',
+  view: Kubernetes,
   needs: 'ListBundleComponents',
   icon: 'M8 1.8 13.6 5v6L8 14.2 2.4 11V5zM8 5.6v4.8M5.9 6.8l4.2 2.4M10.1 6.8 5.9 9.2',
 }

@@ -27,7 +27,11 @@ const MOST_LINES = 16
 const SHOWN_FINDINGS = 6
 
 export const overview: Page = {
-  ...{ name: 'overview', title: 'Overview', key: 'o', view: Overview, needs: 'SummarizeNodes' },
+  name: 'overview',
+  title: 'Overview',
+  key: 'o',
+  view: Overview,
+  needs: 'SummarizeNodes',
   icon: 'M2 8.5 8 3l6 5.5M4 7.5V13h8V7.5',
 }
 

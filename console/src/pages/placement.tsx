@@ -13,7 +13,11 @@ import { type Candidate, Ranking, Sieve, Verdict } from './explain/index.ts'
 import type { Page } from './page.ts'
 
 export const placement: Page = {
-  ...{ name: 'placement', title: 'Placement', key: 'e', view: Placement, needs: 'ExplainVolume' },
+  name: 'placement',
+  title: 'Placement',
+  key: 'e',
+  view: Placement,
+  needs: 'ExplainVolume',
   icon: 'M2 3h12l-4.5 5.2V13l-3-1.6V8.2z',
 }
 

@@ -5,7 +5,11 @@ import type { Page } from './page.ts'
 import { Drain, Rebalance } from './plan/index.ts'
 
 export const plans: Page = {
-  ...{ name: 'plans', title: 'Plans', key: 'p', view: Plans, needs: 'PlanRebalance' },
+  name: 'plans',
+  title: 'Plans',
+  key: 'p',
+  view: Plans,
+  needs: 'PlanRebalance',
   icon: 'M2 5h9M8 2l3 3-3 3M14 11H5M8 8l-3 3 3 3',
 }
 

@@ -21,7 +21,11 @@ import {
 } from './racks/index.ts'
 
 export const racks: Page = {
-  ...{ name: 'racks', title: 'Racks', key: 'r', view: Racks, needs: 'SummarizeNodes' },
+  name: 'racks',
+  title: 'Racks',
+  key: 'r',
+  view: Racks,
+  needs: 'SummarizeNodes',
   icon: 'M3 2h10v12H3zM3 6h10M3 10h10M5.5 4h0M5.5 8h0M5.5 12h0',
 }
 
@@ -121,12 +125,12 @@ function Standing({
     <div class="grid standing grow">
       {(hosts.length > 0 || by === COLOURINGS.loss) && <AskLosses onAnswer={setLosses} />}
       <div>
-        <Elevation {...{ by, chosen, losses }} of={domains} />
+        <Elevation by={by} chosen={chosen} losses={losses} of={domains} />
       </div>
       <aside class="about" aria-label="Chosen node" aria-live="polite">
         <div>
           {found && <Chosen of={found} lossCount={losses.hosts.get(found.name)} />}
-          {!found && rack !== null && <ChosenIn {...{ host, rack }} losses={losses.hosts} />}
+          {!found && rack !== null && <ChosenIn host={host} rack={rack} losses={losses.hosts} />}
           {!found && rack === null && <Troubled of={domains} />}
         </div>
       </aside>

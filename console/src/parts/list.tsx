@@ -44,7 +44,12 @@ export interface ListProps<Row extends Named, Listed extends ListAnswer, Notes> 
 
 const TITLES_PX = 30
 const STEPS: Readonly<Record<string, number>> = {
-  ...{ ArrowDown: 1, ArrowUp: -1, PageDown: 20, PageUp: -20, Home: -Infinity, End: Infinity },
+  ArrowDown: 1,
+  ArrowUp: -1,
+  PageDown: 20,
+  PageUp: -20,
+  Home: -Infinity,
+  End: Infinity,
 }
 
 export function List<Row extends Named, Listed extends ListAnswer, Notes>(
@@ -126,8 +131,11 @@ export function List<Row extends Named, Listed extends ListAnswer, Notes>(
         {places.map((place, index) => {
           const row = still.at(place)
           const state = {
-            ...{ place, y: topPx + index * ROW_PX, isAt: place === at },
-            ...{ isPicked: row !== undefined && isPicked(row), isOpen: row?.meta.name === chosen },
+            place,
+            y: topPx + index * ROW_PX,
+            isAt: place === at,
+            isPicked: row !== undefined && isPicked(row),
+            isOpen: row?.meta.name === chosen,
           }
           const slot = place % slots
           return drawn(slot, [row, notes, columns, ...Object.values(state)], () => (

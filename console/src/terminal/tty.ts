@@ -17,8 +17,12 @@ export function openTerminal(
   { onKeys, onLeave }: { readonly onKeys: (text: string) => void; readonly onLeave: () => void },
 ): PageTerminal {
   const terminal = new Terminal({
-    ...{ ...SIZE, cursorBlink: true, fontFamily: 'Mono, monospace', fontSize: 14 },
-    ...{ screenReaderMode: true, scrollback: 5_000 },
+    ...SIZE,
+    cursorBlink: true,
+    fontFamily: 'Mono, monospace',
+    fontSize: 14,
+    screenReaderMode: true,
+    scrollback: 5_000,
     theme: { background: '#0b1113', foreground: '#e3ebeb', cursor: '#62c3de' },
   })
   terminal.attachCustomKeyEventHandler((event) => {

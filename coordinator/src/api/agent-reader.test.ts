@@ -16,7 +16,12 @@ function heartbeat([time = 0, disk = 0, module = 0, sensor = 0]: readonly number
     Array.from({ length: count * 8 }, (_, index) => make(`a part with the number ${index}`))
   const sensors = some(sensor, (name) => ({ name, value: sensor, unit: 'Watts' }))
   const readings: HardwareReadings = {
-    ...{ node: 'n0', collectedAt: time, uptimeSeconds: time, numa: [], links: [], gaps: [] },
+    node: 'n0',
+    collectedAt: time,
+    uptimeSeconds: time,
+    numa: [],
+    links: [],
+    gaps: [],
     disks: some(disk, (uid) => ({ uid, collectedAt: 1, mediaErrors: disk })),
     memoryModules: some(module, (id) => ({ id, correctableErrors: 1, uncorrectableErrors: 0 })),
     ...(sensor > 0 && { bmc: { collectedAt: 1, sensors } }),

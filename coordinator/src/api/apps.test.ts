@@ -58,8 +58,11 @@ it('tells who has looked at a secret before it is shown, and nobody else of its 
   expect(await ask('GetAppSecret', question, SHOP)).toEqual({ entries })
   expect(events()).toMatchObject([
     {
-      ...{ reason: 'AppSecretRead', subject: 'app/tenant-shop/Postgres/db', actor: 'user/ada' },
-      ...{ tenant: 'shop', message: 'Secret postgres-db-credentials of Postgres db was shown' },
+      reason: 'AppSecretRead',
+      subject: 'app/tenant-shop/Postgres/db',
+      actor: 'user/ada',
+      tenant: 'shop',
+      message: 'Secret postgres-db-credentials of Postgres db was shown',
     },
   ])
   expect(JSON.stringify([...state.events.values()])).not.toContain('horse')

@@ -61,7 +61,9 @@ export function clusterHandlers(
           recordForm: storedForms(info).written,
           ...(info?.lastBackupAt !== undefined && { lastBackupAt: info.lastBackupAt }),
           findings: findingsOf(state, {
-            ...{ now: clock.now(), caExpiresAt: options.caExpiresAt, members },
+            now: clock.now(),
+            caExpiresAt: options.caExpiresAt,
+            members,
             syncFaults: dispatcher.faults(),
             controllers: controllers.status(),
           }),

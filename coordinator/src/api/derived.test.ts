@@ -35,7 +35,8 @@ it('what is not said to be derived is shown as it is stored, for lists are chose
   await ask('CreateRouter', { name: 'inner', spec: { networks: ['back'] } })
   const ports = [{ protocol: 'TRAFFIC_PROTOCOL_TCP', port: 80 }]
   await ask('CreateLoadBalancer', {
-    ...{ name: 'front', spec: { router: 'inner', network: 'back', ports } },
+    name: 'front',
+    spec: { router: 'inner', network: 'back', ports },
   })
   await report()
   expect(RESOURCES.map(({ message }) => message)).toContain('VirtualMachine')

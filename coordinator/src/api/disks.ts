@@ -174,7 +174,9 @@ function* disksIn(
     const reading = readings.find((one) => one.uid === uid)
     const light = lit.find(({ diskUid }) => diskUid === uid)
     yield {
-      ...{ node, disk, pool: pool.slice(node.length + 1) },
+      node,
+      disk,
+      pool: pool.slice(node.length + 1),
       pullBlockers: whyNotPull(state, node, disk),
       ...(poolClosed !== undefined && { poolClosed }),
       ...(verdict && { health: verdict }),

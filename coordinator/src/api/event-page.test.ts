@@ -21,7 +21,10 @@ const ALL = { subject: '', subjects: [], warningsOnly: false }
 
 function page(reasons: string, request: Partial<EventPageRequest>) {
   const { events, firstSequence } = eventPage(eventsOf(reasons), {
-    ...{ limit: 9, matches: () => true, newestFirst: false, grouped: false },
+    limit: 9,
+    matches: () => true,
+    newestFirst: false,
+    grouped: false,
     ...request,
   })
   const shown = events.map(({ count, firstTime, message }) =>

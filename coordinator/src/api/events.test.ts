@@ -18,6 +18,8 @@ it('a page tells where the next ones begin, on both sides and in both directions
   const before = await list({ beforeSequence: page.firstSequence, pageSize: 2 })
   expect(sequences(before)).toEqual([newest - 4, newest - 3])
   expect(sequences(await list({ afterSequence: before.lastSequence }))).toEqual([
-    ...[newest - 2, newest - 1, newest],
+    newest - 2,
+    newest - 1,
+    newest,
   ])
 })

@@ -19,7 +19,9 @@ export function eventHandlers(current: CurrentTerm): ServiceHandlers<typeof Even
       const { pipeline } = current(context)
       const { afterSequence: after, beforeSequence: before, grouped, newestFirst } = request
       const { events, firstSequence } = eventPage(pipeline.state, {
-        ...{ grouped, newestFirst, matches: eventMatcher(request) },
+        grouped,
+        newestFirst,
+        matches: eventMatcher(request),
         after: after === undefined ? undefined : int64.read(after, 'after_sequence'),
         before: before === undefined ? undefined : int64.read(before, 'before_sequence'),
         limit: pageSize(request.pageSize, DEFAULT_EVENTS),
@@ -28,7 +30,8 @@ export function eventHandlers(current: CurrentTerm): ServiceHandlers<typeof Even
       const lastSequence = BigInt(newest?.sequence ?? pipeline.state.lastEventSequence)
       await pipeline.settled()
       return {
-        ...{ events: events.map(shown), lastSequence },
+        events: events.map(shown),
+        lastSequence,
         ...(firstSequence !== undefined && { firstSequence: BigInt(firstSequence) }),
       }
     },

@@ -23,7 +23,9 @@ export function hardwareProfileHandlers(
       const spec = await checkProfileSpec(request.spec)
       const { dryRun, name } = request
       const committed = await submit('CreateHardwareProfile', {
-        ...{ dryRun, spec, name: checkName('profile', name) },
+        dryRun,
+        spec,
+        name: checkName('profile', name),
         labels: checkLabels(request.labels),
         adopted: adoptedProfiles(term.admission, library, spec.extends),
       })
@@ -36,7 +38,10 @@ export function hardwareProfileHandlers(
       const { dryRun, name } = request
       const expected = int64.read(request.expectedResourceVersion, 'expected_resource_version')
       const committed = await submit('UpdateHardwareProfile', {
-        ...{ dryRun, name, spec, expectedResourceVersion: expected },
+        dryRun,
+        name,
+        spec,
+        expectedResourceVersion: expected,
         adopted: adoptedProfiles(term.admission, library, spec.extends),
       })
       return { hardwareProfile: left(term, hardwareProfiles, name, committed) }

@@ -39,7 +39,9 @@ describe('the history of a host', () => {
     const { sections } = await service.getHardwareHistory!(ask, VIEWER)
     expect(sections).toMatchObject([
       {
-        ...{ section: 'os', since: new Date(0), parts: { kernel: '6.3' } },
+        section: 'os',
+        since: new Date(0),
+        parts: { kernel: '6.3' },
         changes: [
           { part: 'kernel', before: '6.1', after: '6.2', firstSeenAt: new Date(HOUR_MS) },
           { part: 'kernel', before: '6.2', after: '6.3', firstSeenAt: new Date(2 * HOUR_MS) },

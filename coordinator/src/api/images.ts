@@ -51,7 +51,9 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
       const kept = named()
       if (offsetBytes === 0n) await uploads.sweep(clock.now() - UNNAMED_MS, kept.add(sha256))
       const receivedBytes = await uploads.write({
-        ...{ sha256, data, sizeBytes: int64.read(sizeBytes, 'size_bytes') },
+        sha256,
+        data,
+        sizeBytes: int64.read(sizeBytes, 'size_bytes'),
         offsetBytes: int64.read(offsetBytes, 'offset_bytes'),
       })
       return { receivedBytes: int64.write(receivedBytes) }

@@ -55,7 +55,9 @@ function selectedBy(state: StateView, labelSelector: string): string[] {
 
 function shown({ copiedBytes, durationMs, exposedVolumes, nodes, reasons }: MaintenanceStep) {
   return {
-    ...{ nodes: [...nodes], reasons: [...reasons], exposedVolumes: [...exposedVolumes] },
+    nodes: [...nodes],
+    reasons: [...reasons],
+    exposedVolumes: [...exposedVolumes],
     copyBytes: int64.write(copiedBytes),
     ...(durationMs !== undefined && { durationMs: int64.write(Math.round(durationMs)) }),
   }

@@ -29,7 +29,10 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true }))
 
 const load = (oneMinute: number): HardwareReadings => ({
-  ...{ node: 'n0', collectedAt: 0, ...NO_READINGS, uptimeSeconds: 1 },
+  node: 'n0',
+  collectedAt: 0,
+  ...NO_READINGS,
+  uptimeSeconds: 1,
   load: { oneMinute, fiveMinutes: 0, fifteenMinutes: 0 },
 })
 
@@ -47,7 +50,12 @@ async function start() {
   const current = () => ({ pipeline, dispatcher: { readings: memory.recent } }) as unknown as Term
   const service = readingHandlers({ clock, current, readings })
   return {
-    ...{ clock, pipeline, readings, scene, service, state },
+    clock,
+    pipeline,
+    readings,
+    scene,
+    service,
+    state,
     async measure(lastMs: number, stepMs = MINUTE_MS) {
       for (let passed = 0; passed < lastMs; passed += stepMs) {
         const now = load(passed / MINUTE_MS)

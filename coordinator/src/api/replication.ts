@@ -23,7 +23,8 @@ export function replicationHandlers(
       const { actor, term } = changing(current, context)
       const change = { ...others, healAfterMs: optional(int64).read(healAfterMs, 'heal_after_ms') }
       const command = updateReplicationSettingsCommand(term.admission, actor, {
-        ...{ dryRun, settings: change },
+        dryRun,
+        settings: change,
       })
       const { record } = await term.pipeline.submit(command)
       const settings = record('settings', 'replication') ?? replicationSettings(term.pipeline.state)

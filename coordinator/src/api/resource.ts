@@ -58,7 +58,8 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
   const selected = (term: Term, request: Selection): ((one: Item) => boolean) | undefined =>
     resource.selects?.(request, term.pipeline.state)
   const listed = (term: Term) => ({
-    ...{ codec: resource.codec, message: resource.message },
+    codec: resource.codec,
+    message: resource.message,
     seen: seen(term, resource) as (one: Item) => unknown,
     isDerived: (path: string) => isDerived(resource, path),
   })
@@ -96,7 +97,9 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
     const { labelSelector = '', name = '', resourceVersion } = request
     const [hasLabels, isSelected] = [parseSelector(labelSelector), selected(term, request)]
     const steps = watch(term.pipeline, {
-      ...{ kind, table: tableOf(term), signal: context.signal },
+      kind,
+      table: tableOf(term),
+      signal: context.signal,
       resourceVersion: Number(resourceVersion),
       matches: (one) =>
         (name === '' || one.meta.name === name) &&

@@ -42,7 +42,10 @@ const CHANGES: Readonly<Partial<Record<Role, ReadonlySet<string>>>> = {
 const READS = /^(Check|Explain|Get|List|Plan|Summarize|Verify|Watch)|^WhatIf$/
 /** What begins like these and is something else. */
 const NO_READS: ReadonlySet<string> = new Set([
-  ...['GetAppSecret', 'ListJoinTokens', 'ListUserTokens', 'VerifyVolume'],
+  'GetAppSecret',
+  'ListJoinTokens',
+  'ListUserTokens',
+  'VerifyVolume',
 ])
 /** What every user may do to their own sign-in. */
 const OWN: ReadonlySet<string> = new Set(['CreateSignInCode', 'SignIn', 'SignOut'])

@@ -74,7 +74,9 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
       const user = userIn(context)
       const { name, role, tenant } = user
       return {
-        ...{ user: name, role: roleCodec.write(role), tenant },
+        user: name,
+        role: roleCodec.write(role),
+        tenant,
         methods: [...methodsOf(user)],
       }
     },

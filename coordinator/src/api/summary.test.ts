@@ -16,7 +16,9 @@ function summarize(request: Partial<typeof ALL> = {}) {
   const rest = { setTaints: [], removeTaints: [] }
   for (const [node, rack] of Object.entries(racks))
     run('UpdateNode', node, {
-      ...{ node, ...rest, removeLabels: rack ? [] : [RACK] },
+      node,
+      ...rest,
+      removeLabels: rack ? [] : [RACK],
       setLabels: rack ? { [RACK]: rack } : {},
     })
   run('SetNodePhase', 'n0', { node: 'n0', phase: 'Offline', reason: 'silent' })

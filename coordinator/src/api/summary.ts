@@ -83,7 +83,8 @@ function together(domain: string, nodes: readonly Summed[], withNodes: boolean):
     keys.map((key) => [key, sum(nodes.map(({ amounts }) => amounts[key]))]),
   )
   return {
-    ...{ domain, nodeCount: nodes.length },
+    domain,
+    nodeCount: nodes.length,
     offlineCount: nodes.filter(({ phase }) => phase !== 'Online').length,
     troubledCount: nodes.filter(({ trouble }) => trouble !== '').length,
     use: useOf(total as unknown as Amounts),
@@ -100,7 +101,9 @@ function useOf(amounts: Amounts): NodeUse {
     cpu: part(amounts.cpuTakenMillis, amounts.cpuMillis),
     poolWritten: part(amounts.writtenBytes, poolBytes),
     poolPromised: part(amounts.promisedBytes, promisableBytes),
-    ...{ memoryBytes, poolBytes, promisableBytes },
+    memoryBytes,
+    poolBytes,
+    promisableBytes,
   }
 }
 
@@ -117,9 +120,13 @@ function summaryOf(
   const inlet = sensors.find(isInlet)?.value
   const power = sensors.find(isPower)?.value
   return {
-    ...{ name, phase: node.status.phase, schedulable: node.spec.schedulable },
-    ...{ trouble: trouble?.reason ?? '', message: trouble?.message ?? '' },
-    ...{ amounts, use: useOf(amounts) },
+    name,
+    phase: node.status.phase,
+    schedulable: node.spec.schedulable,
+    trouble: trouble?.reason ?? '',
+    message: trouble?.message ?? '',
+    amounts,
+    use: useOf(amounts),
     machineCount: state.hosts.machinesOn(name).size,
     replicaCount: state.hosts.volumesOn(name).size,
     ...(wear.length > 0 && { wearPercent: Math.max(...wear) }),
@@ -155,8 +162,10 @@ function amountsOf(state: StateView, { meta, status }: Node): Amounts {
   const sum = (value: (pool: (typeof pools)[number]) => number) =>
     pools.reduce((total, pool) => total + value(pool), 0)
   return {
-    ...{ cpuMillis: there?.cpuMillis ?? 0, cpuTakenMillis },
-    ...{ memoryBytes: there?.memoryBytes ?? 0, memoryTakenBytes },
+    cpuMillis: there?.cpuMillis ?? 0,
+    cpuTakenMillis,
+    memoryBytes: there?.memoryBytes ?? 0,
+    memoryTakenBytes,
     poolBytes: sum(({ totalBytes }) => totalBytes),
     writtenBytes: sum(({ freeBytes, totalBytes }) => totalBytes - freeBytes),
     promisableBytes: sum(({ overcommitPercent, thin, totalBytes }) =>

@@ -56,7 +56,9 @@ const tenant = (name: string, quota: DeepPartial<TenantResources>) =>
   CreateTenantRequest.fromPartial({ name, spec: { quota } })
 const volume = (name: string, gibibytes: bigint) =>
   CreateVolumeRequest.fromPartial({
-    ...{ name, tenant: 'shop', spec: { sizeBytes: gibibytes * GIB } },
+    name,
+    tenant: 'shop',
+    spec: { sizeBytes: gibibytes * GIB },
   })
 const grant = (enforced: bigint, used: bigint) =>
   GrantQuotaRequest.fromPartial({
@@ -78,14 +80,16 @@ it('holds whoever asks to one quota, and asks back what Kubernetes does not use'
   expect(await asked(6n)).toBe(6n * GIB)
   expect((await created).volume?.meta?.tenant).toBe('shop')
   await expect(volumes.createVolume(volume('more', 4n), ADMIN)).rejects.toMatchObject({
-    ...{ code: 'RESOURCE_EXHAUSTED', reason: 'over-quota' },
+    code: 'RESOURCE_EXHAUSTED',
+    reason: 'over-quota',
     message:
       'tenant "shop" has a quota of 10 GiB for storage: nothing is left, 4 GiB more are needed',
     details: ['shop uses 7 GiB', '3 GiB are granted to Kubernetes for shop'],
   })
   const { tenant: seen } = await tenants.getTenant({ name: 'shop' }, ADMIN)
   expect(seen?.status).toMatchObject({
-    ...{ used: { storageBytes: 7n * GIB }, available: { storageBytes: 3n * GIB } },
+    used: { storageBytes: 7n * GIB },
+    available: { storageBytes: 3n * GIB },
     ancestors: ['root'],
   })
 })

@@ -57,7 +57,11 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
           'expected_resource_version: is required when replacing the whole spec',
         )
       const committed = await submit('UpdateTenant', {
-        ...{ name, setLabels, removeLabels, dryRun, expectedResourceVersion },
+        name,
+        setLabels,
+        removeLabels,
+        dryRun,
+        expectedResourceVersion,
         ...(spec && { spec: admitTenantSpec(name, specOf.read(spec, 'spec')) }),
         ...admitOwner({ kubernetes }),
       })
@@ -95,7 +99,8 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
       const rows = []
       let nextPageToken = ''
       const query = {
-        ...{ fromDay, toDay: toDay || '9999' },
+        fromDay,
+        toDay: toDay || '9999',
         isMeant: (name: string) => isWithin(name, tenant),
       }
       for (const row of usageRows(pipeline.state, query)) {

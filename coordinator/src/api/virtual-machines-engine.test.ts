@@ -59,7 +59,10 @@ async function start(fields: DeepPartial<CreateVirtualMachineRequest> = {}) {
       context,
     )
   return {
-    ...{ service, state, report, node },
+    service,
+    state,
+    report,
+    node,
     gone: () => service.reportVirtualMachine({ name: 'web', gone: true, report: undefined }, LAYER),
     get: async () => (await service.getVirtualMachine({ name: 'web' }, ADMIN)).virtualMachine!,
     update: (change: DeepPartial<UpdateVirtualMachineRequest>, context = ADMIN) =>
@@ -82,7 +85,9 @@ describe('the report of an engine', () => {
     const told = { phase: VIRTUAL_MACHINE_PHASE_RUNNING, startedAt }
     await report(told)
     expect((await get()).status).toMatchObject({
-      ...{ phase: VIRTUAL_MACHINE_PHASE_RUNNING, node, startedAt },
+      phase: VIRTUAL_MACHINE_PHASE_RUNNING,
+      node,
+      startedAt,
       engine: { name: 'KubeVirt', node },
     })
     const { revision } = state
@@ -100,7 +105,9 @@ describe('the report of an engine', () => {
     const addresses = [{ interface: 'eth0', ipAddresses: ['10.0.0.7', 'nonsense', 'fe80::1'] }]
     await report({ phase: VIRTUAL_MACHINE_PHASE_RUNNING, node: 'n0', addresses })
     expect((await get()).status).toMatchObject({
-      ...{ phase: 5, node: 'n0', reserved: { cpuMillis: 250n } },
+      phase: 5,
+      node: 'n0',
+      reserved: { cpuMillis: 250n },
       interfaces: [{ name: 'eth0', observedIpAddresses: ['10.0.0.7', 'fe80::1'] }],
     })
   })
@@ -112,7 +119,8 @@ describe('the report of an engine', () => {
   ])('with %s is refused', async (_name, told, message) => {
     const { report } = await start()
     await expect(report(told)).rejects.toMatchObject({
-      ...{ code: 'INVALID_ARGUMENT', message: expect.stringContaining(message) },
+      code: 'INVALID_ARGUMENT',
+      message: expect.stringContaining(message),
     })
   })
 

@@ -102,7 +102,10 @@ describe('a machine', () => {
       )
     const stopped = await change({ runPolicy: RunPolicy.RUN_POLICY_HALTED })
     expect(stopped.virtualMachine?.status).toMatchObject({
-      ...{ phase: 6, node: '', reserved: undefined, lastNode: status?.node },
+      phase: 6,
+      node: '',
+      reserved: undefined,
+      lastNode: status?.node,
     })
     const started = await change({ runPolicy: RunPolicy.RUN_POLICY_ALWAYS })
     expect(started.virtualMachine?.status?.node).toBe(status?.node)
@@ -121,7 +124,8 @@ describe('a machine', () => {
     // Its volume is on one host and cannot be reached from another.
     const move = { name: 'web', toNode: '', allowRestart: false, dryRun: false }
     await expect(service.moveVirtualMachine(move, ADMIN)).rejects.toMatchObject({
-      ...{ code: 'RESOURCE_EXHAUSTED', reason: 'not-placeable' },
+      code: 'RESOURCE_EXHAUSTED',
+      reason: 'not-placeable',
     })
     const deletion = { name: 'web', keepVolumes: false, dryRun: false, force: false }
     const deleted = await service.deleteVirtualMachine(deletion, ADMIN)
@@ -170,7 +174,8 @@ describe('a machine', () => {
     const { service } = await start()
     const creating = service.createVirtualMachine(creation('web', fields), ADMIN)
     await expect(creating).rejects.toMatchObject({
-      ...{ code: 'INVALID_ARGUMENT', message: expect.stringContaining(message) },
+      code: 'INVALID_ARGUMENT',
+      message: expect.stringContaining(message),
     })
   })
 })
@@ -188,7 +193,12 @@ describe('a batch', () => {
     ]
     const { results } = await service.batchCreateVirtualMachines({ requests }, ADMIN)
     expect(results.map(({ code }) => code)).toEqual([
-      ...[0, CODES.RESOURCE_EXHAUSTED, 0, CODES.INVALID_ARGUMENT, 0, 0],
+      0,
+      CODES.RESOURCE_EXHAUSTED,
+      0,
+      CODES.INVALID_ARGUMENT,
+      0,
+      0,
     ])
     expect(results[1]).toMatchObject({ virtualMachine: undefined, placementReport: {} })
     expect(results[0]?.placementReport?.placeable).toBe(true)

@@ -74,7 +74,9 @@ export function virtualMachineHandlers(
     async powerVirtualMachine({ action, dryRun, name, seenStarts }, context) {
       const { submit, term } = changing(current, context)
       const committed = await submit('PowerVirtualMachine', {
-        ...{ name, dryRun, action: powerActionCodec.read(action, 'action') },
+        name,
+        dryRun,
+        action: powerActionCodec.read(action, 'action'),
         ...(seenStarts !== undefined && { seenStarts }),
       })
       return { virtualMachine: left(term, virtualMachines, name, committed) }
@@ -150,7 +152,10 @@ function change(
   const { dryRun, name, removeLabels, runPolicy, setLabels, spec } = request
   const asked = spec && virtualMachineSpecCodec.read(spec, 'spec')
   return updateVirtualMachineCommand(admission, actor, {
-    ...{ name, setLabels, removeLabels, dryRun },
+    name,
+    setLabels,
+    removeLabels,
+    dryRun,
     expectedResourceVersion: int64.read(
       request.expectedResourceVersion,
       'expected_resource_version',

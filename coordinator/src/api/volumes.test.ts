@@ -26,7 +26,10 @@ async function start() {
   const scene = { state, ...createStamps() }
   const store = openMemoryStore(createMemoryDisk())
   const pipeline = createPipeline({
-    ...{ store, state, checked: true, onFailure: () => undefined },
+    store,
+    state,
+    checked: true,
+    onFailure: () => undefined,
   })
   const admission = createAdmission({ clock: createFakeClock(), rng: seededRng(1) })
   await pipeline.submit(initializeCluster(scene))
@@ -34,13 +37,16 @@ async function start() {
   const spec = { sizeBytes: 2 ** 30, storageClass: '', pool: '', replicas: 2, nodes: [] }
   await pipeline.submit(
     admission.plain('CreateVolume', 'user/ada', {
-      ...{ name: 'data', labels: {}, spec: { ...spec, sourceSnapshot: '' } },
+      name: 'data',
+      labels: {},
+      spec: { ...spec, sourceSnapshot: '' },
     }),
   )
   for (const node of state.nodes.sortedIds())
     await pipeline.submit(
       admission.plain('RecordObserved', `node/${node}`, {
-        ...{ node, observed: faithfulReport(state, node) },
+        node,
+        observed: faithfulReport(state, node),
       }),
     )
   const term = { pipeline, admission } as unknown as Term

@@ -28,7 +28,10 @@ const guarantees = {
 }
 const rebalance = {
   objective: 'Spread' as const,
-  ...{ budgetBytes: 0, maximumMoves: 10, labelSelector: '', seed: 1 },
+  budgetBytes: 0,
+  maximumMoves: 10,
+  labelSelector: '',
+  seed: 1,
 }
 
 /** Everything that can be asked. */

@@ -42,8 +42,18 @@ export const QUESTIONS = {
 
 /** The kinds of records that the questions look at, in the order they refer to each other. */
 export const KINDS = [
-  ...(['node', 'inventory', 'class', 'pool', 'volume', 'snapshot', 'virtualMachine'] as const),
-  ...(['policy', 'rebalance', 'tenant', 'network', 'ovsBridge'] as const),
+  'node',
+  'inventory',
+  'class',
+  'pool',
+  'volume',
+  'snapshot',
+  'virtualMachine',
+  'policy',
+  'rebalance',
+  'tenant',
+  'network',
+  'ovsBridge',
 ] satisfies readonly RecordKind[]
 
 /** Name of a question. */

@@ -306,7 +306,8 @@ describe('a store that refuses a transaction', () => {
     })
     const lost = pipeline.submit(createClass('a'))
     const refused = expect(lost).rejects.toMatchObject({
-      ...{ code: 'UNAVAILABLE', reason: 'outcome-unknown' },
+      code: 'UNAVAILABLE',
+      reason: 'outcome-unknown',
     })
     await flush()
     await refused

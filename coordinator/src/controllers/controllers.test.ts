@@ -182,7 +182,10 @@ describe('machine states', () => {
     const { clock, seen, submit, pipeline } = await start()
     const { virtualMachines } = pipeline.state
     await submit('CreateVirtualMachine', {
-      ...{ name: 'web', labels: {}, spec: machineSpec(), volumeUids: [] },
+      name: 'web',
+      labels: {},
+      spec: machineSpec(),
+      volumeUids: [],
     })
     const { node } = virtualMachines.get('web')!.status
     const phase = () => virtualMachines.get('web')?.status.phase
@@ -225,7 +228,10 @@ describe('machine states', () => {
     const { virtualMachines } = pipeline.state
     const rules = { ...NO_RULES, nodeSelector: `${RACK_LABEL}=r0` }
     await submit('CreateVirtualMachine', {
-      ...{ name: 'web', labels: {}, spec: machineSpec({ rules }), volumeUids: [] },
+      name: 'web',
+      labels: {},
+      spec: machineSpec({ rules }),
+      volumeUids: [],
     })
     const { node } = virtualMachines.get('web')!.status
     const compliant = () =>
@@ -236,7 +242,8 @@ describe('machine states', () => {
     for (const other of ALL) seen(other)
     await clock.advance(SECOND)
     expect(compliant()).toMatchObject({
-      ...{ status: 'False', reason: 'RulesBroken' },
+      status: 'False',
+      reason: 'RulesBroken',
       message: expect.stringContaining('node labels do not match'),
     })
     expect(virtualMachines.get('web')?.status.node).toBe(node)
@@ -324,7 +331,10 @@ describe('standbys', () => {
     const setMode = (mode: GuaranteeMode, expectedVersion: number) =>
       submit('SetPolicy', {
         policy: {
-          ...{ scope: 'Cluster', name: '', version: 0, weights: {} },
+          scope: 'Cluster',
+          name: '',
+          version: 0,
+          weights: {},
           guarantees: [{ failureDomain: RACK_LABEL, losses: 1, mode }],
         },
         expectedVersion,
@@ -332,7 +342,10 @@ describe('standbys', () => {
     const bound = { ...NO_RULES, nodes: ['n0'] }
     for (const [name, rules] of Object.entries({ free: NO_RULES, bound }))
       await submit('CreateVirtualMachine', {
-        ...{ name, labels: {}, spec: machineSpec({ rules }), volumeUids: [] },
+        name,
+        labels: {},
+        spec: machineSpec({ rules }),
+        volumeUids: [],
       })
     const standby = (name: string) => virtualMachines.get(name)!.status.standbyNode
     const told = () =>

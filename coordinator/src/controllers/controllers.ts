@@ -106,7 +106,11 @@ const MOVED_KINDS: ReadonlySet<string> = new Set(['rebalance', 'virtualMachine',
 
 /** Kinds of records that say what hosts carry. */
 const CARRIED_KINDS: ReadonlySet<string> = new Set([
-  ...['loadBalancer', 'network', 'router', 'securityGroup', 'virtualMachine'],
+  'loadBalancer',
+  'network',
+  'router',
+  'securityGroup',
+  'virtualMachine',
 ])
 
 type CreatePass = (parts: ControllerOptions) => (signal: AbortSignal) => Promise<void>

@@ -11,7 +11,11 @@ import { hardwareJudge } from './hardware.ts'
 const memory = (gib: number): HardwareSection => ({
   name: 'memory',
   meta: {
-    ...{ name: 'memory', sha256: String(gib), collectMs: 1, status: 'OK', gaps: [] },
+    name: 'memory',
+    sha256: String(gib),
+    collectMs: 1,
+    status: 'OK',
+    gaps: [],
     collectedAt: 0,
   },
   facts: { installedBytes: gib * 2 ** 30, dimms: [], emptySlots: [], hugePages: [] },
@@ -44,7 +48,11 @@ it('hosts are judged when they or their profile change, and nothing is written o
   const adopted = [{ name: 'p', spec: profile(64), uid: 'p' }]
   await pipeline.submit(
     admission.plain('UpdateNode', 'user/ada', {
-      ...{ node, setLabels: {}, removeLabels: [], profile: 'p', adopted },
+      node,
+      setLabels: {},
+      removeLabels: [],
+      profile: 'p',
+      adopted,
     }),
   )
   expect(await judged()).toBe('True')

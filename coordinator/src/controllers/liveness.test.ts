@@ -24,8 +24,11 @@ async function start(presence: LivenessParts['presence'], nowOf = (now: number) 
   }
   const expelled: string[] = []
   const judge = nodeJudge({
-    ...{ pipeline, presence, admission: createAdmission({ clock, rng: seededRng(1) }) },
-    ...{ livenessTimeoutMs: 2_500, startGraceMs: 3_000 },
+    pipeline,
+    presence,
+    admission: createAdmission({ clock, rng: seededRng(1) }),
+    livenessTimeoutMs: 2_500,
+    startGraceMs: 3_000,
     clock: { after: clock.after, now: () => nowOf(clock.now()) },
     expel: (node) => expelled.push(node),
   })

@@ -29,9 +29,12 @@ it('every minute of a host is kept while it is connected, however late the looks
   const minute = () => Math.floor((clock.now() - begin) / MINUTE_MS)
   const presence = () => ({
     connected: minute() !== 20,
-    ...{ lastSeenAt: clock.now(), appliedGeneration: 0 },
+    lastSeenAt: clock.now(),
+    appliedGeneration: 0,
     readings: {
-      ...{ node: 'n0', collectedAt: 0, ...NO_READINGS },
+      node: 'n0',
+      collectedAt: 0,
+      ...NO_READINGS,
       load: { oneMinute: minute(), fiveMinutes: 0, fifteenMinutes: 0 },
     },
   })

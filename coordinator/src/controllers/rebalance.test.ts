@@ -25,7 +25,10 @@ async function start() {
   const scene = { state, ...createStamps() }
   const store = openMemoryStore(createMemoryDisk())
   const pipeline = createPipeline({
-    ...{ store, state, checked: true, onFailure: () => undefined },
+    store,
+    state,
+    checked: true,
+    onFailure: () => undefined,
   })
   const admission = createAdmission({ clock, rng: seededRng(1) })
   await pipeline.submit(initializeCluster(scene))
@@ -33,7 +36,10 @@ async function start() {
   const cordon = (node: string, schedulable: boolean) =>
     pipeline.submit(
       admission.plain('UpdateNode', 'user/ada', {
-        ...{ node, schedulable, setLabels: {}, removeLabels: [] },
+        node,
+        schedulable,
+        setLabels: {},
+        removeLabels: [],
       }),
     )
   for (const node of ['n2', 'n3']) await cordon(node, false)
@@ -46,7 +52,8 @@ async function start() {
   const report = (node: string) =>
     pipeline.submit(
       admission.plain('RecordObserved', `node/${node}`, {
-        ...{ node, observed: faithfulReport(state, node) },
+        node,
+        observed: faithfulReport(state, node),
       }),
     )
   for (const node of state.nodes.sortedIds()) await report(node)
@@ -60,14 +67,28 @@ async function start() {
 
 const moves = ['a', 'b'].map(
   (name, index): Move => ({
-    ...{ number: index + 1, kind: 'Replica', subject: `volume/${name}`, copiedBytes: GIB },
-    ...{ fromNode: 'n0', fromPool: 'p0', toNode: 'n2', toPool: 'p0' },
-    ...{ gain: 0, reason: '', after: [] },
+    number: index + 1,
+    kind: 'Replica',
+    subject: `volume/${name}`,
+    copiedBytes: GIB,
+    fromNode: 'n0',
+    fromPool: 'p0',
+    toNode: 'n2',
+    toPool: 'p0',
+    gain: 0,
+    reason: '',
+    after: [],
   }),
 )
 const PLAN: CommandOf<'ApplyRebalance'>['plan'] = {
-  ...{ id: 'plan-1', objective: 'Spread', moves, copiedBytes: 2 * GIB, resourceVersion: 1 },
-  ...{ imbalanceBefore: 1, imbalanceAfter: 0, summary: '2 moves' },
+  id: 'plan-1',
+  objective: 'Spread',
+  moves,
+  copiedBytes: 2 * GIB,
+  resourceVersion: 1,
+  imbalanceBefore: 1,
+  imbalanceAfter: 0,
+  summary: '2 moves',
 }
 
 describe('the controller of rebalances', () => {
@@ -84,7 +105,8 @@ describe('the controller of rebalances', () => {
     await advance()
     expect(phases()).toEqual(['Done', 'Running'])
     expect(state.operations.get(record().operation)).toMatchObject({
-      ...{ phase: 'Running', progressPercent: 50 },
+      phase: 'Running',
+      progressPercent: 50,
       message: 'Running: 1 of 2 moves done (1 GiB copied), 1 in progress',
     })
     await report('n2')
@@ -92,7 +114,8 @@ describe('the controller of rebalances', () => {
     await advance()
     expect(record().phase).toBe('Done')
     expect(state.operations.get(record().operation)).toMatchObject({
-      ...{ phase: 'Succeeded', progressPercent: 100 },
+      phase: 'Succeeded',
+      progressPercent: 100,
       message: '2 of 2 moves done (2 GiB copied)',
     })
   })

@@ -84,8 +84,13 @@ describe('the controller of copies', () => {
     const doneAt = clock.now() + (left / mibPerSecond) * 1_000
     expect(keeper.list()).toEqual([
       {
-        ...{ volume: 'a', fromNode: 'n0', toNode: 'n1', priority: 0, state: 'Running' },
-        ...{ remainingBytes: left * MIB, rateBytes: mibPerSecond * MIB },
+        volume: 'a',
+        fromNode: 'n0',
+        toNode: 'n1',
+        priority: 0,
+        state: 'Running',
+        remainingBytes: left * MIB,
+        rateBytes: mibPerSecond * MIB,
         ...(mibPerSecond > 0 && { expectedAt: doneAt }),
       },
     ])

@@ -55,7 +55,11 @@ export function createConsoles(): Consoles {
     open(link, machineUid, send) {
       const id = ++last
       const own: Opened = {
-        ...{ link, unread: [], unreadBytes: 0, over: undefined, wake: () => undefined },
+        link,
+        unread: [],
+        unreadBytes: 0,
+        over: undefined,
+        wake: () => undefined,
       }
       all.set(id, own)
       const tell = (rest: Partial<ConsoleInput> = {}) => {

@@ -3,15 +3,32 @@ import { expect, it } from 'vitest'
 import { continueReadings } from './rates.ts'
 
 const at = (collectedAt: number, more: Partial<HardwareReadings> = {}): HardwareReadings => ({
-  ...{ node: 'n0', collectedAt, ...NO_READINGS, ...more },
+  node: 'n0',
+  collectedAt,
+  ...NO_READINGS,
+  ...more,
 })
 const machine = (cpuSeconds: number, diskReads = 0) => ({
-  ...{ uid: 'u', cpuSeconds, memoryBytes: 1, diskReads, diskWrites: 0, diskReadBytes: 0 },
-  ...{ diskWrittenBytes: 0, receivedBytes: 0, sentBytes: 0 },
+  uid: 'u',
+  cpuSeconds,
+  memoryBytes: 1,
+  diskReads,
+  diskWrites: 0,
+  diskReadBytes: 0,
+  diskWrittenBytes: 0,
+  receivedBytes: 0,
+  sentBytes: 0,
 })
 const port = (sentBytes: number) => ({
-  ...{ id: 'p', sentBytes, receivedBytes: 0, receivedPackets: 0, sentPackets: 0 },
-  ...{ receivedDrops: 0, sentDrops: 0, receivedErrors: 0, sentErrors: 0 },
+  id: 'p',
+  sentBytes,
+  receivedBytes: 0,
+  receivedPackets: 0,
+  sentPackets: 0,
+  receivedDrops: 0,
+  sentDrops: 0,
+  receivedErrors: 0,
+  sentErrors: 0,
 })
 const told = (collectedAt: number, cpuSeconds: number, diskReads = 0) =>
   at(collectedAt, { machines: { collectedAt, machines: [machine(cpuSeconds, diskReads)] } })

@@ -21,7 +21,11 @@ it('hardware that changed while a host was away was last seen when it went', asy
   for (const command of populate(scene)) await pipeline.submit(command)
   const admission = createAdmission({ clock, rng: seededRng(1) })
   const dispatcher = createDispatcher({
-    ...{ pipeline, admission, clock, heartbeatIntervalMs: 1_000, onError: () => undefined },
+    pipeline,
+    admission,
+    clock,
+    heartbeatIntervalMs: 1_000,
+    onError: () => undefined,
   })
   const begin = async () => {
     const link = { node: 'n0', address: '', offer: () => true, close: () => undefined }

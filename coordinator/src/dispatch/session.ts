@@ -63,14 +63,25 @@ export function newSession(
 ): Session {
   const { bootId, ledgerGeneration } = hello
   return {
-    ...{ link, ...begun, bootId, lastSeenAt: begun.begunAt, isHeldBack: false },
-    ...{ appliedGeneration: 0, ledgerGeneration, readings: undefined, cutOffAt: undefined },
+    link,
+    ...begun,
+    bootId,
+    lastSeenAt: begun.begunAt,
+    isHeldBack: false,
+    appliedGeneration: 0,
+    ledgerGeneration,
+    readings: undefined,
+    cutOffAt: undefined,
     faults: { sending: [], reports: new Map() },
     takesDeltas: hello.takesDeltas === true,
     tellsHolders: hello.tellsHolders === true,
     opensConsoles: hello.opensConsoles === true,
     capturesScreens: hello.capturesScreens === true,
-    ...{ sent: undefined, sentGeneration: 0, sentAt: 0, timer: undefined, over: undefined },
+    sent: undefined,
+    sentGeneration: 0,
+    sentAt: 0,
+    timer: undefined,
+    over: undefined,
   }
 }
 

@@ -20,7 +20,8 @@ it('is silent while all is well', () => {
 it('tells of parts to look at, and of hosts that one switch cuts off', () => {
   const { state } = createPopulatedWorld()
   const fact = (section: string, facts: object) => ({
-    ...{ kind: 'inventory' as const, id: `n1/${section}` },
+    kind: 'inventory' as const,
+    id: `n1/${section}`,
     value: { name: section, meta: {}, facts } as never,
   })
   const sound = { id: 'S1', verdict: 'OK', reasons: [] }
@@ -38,7 +39,8 @@ it('tells of parts to look at, and of hosts that one switch cuts off', () => {
 it('tells of links apart from other parts, each by what is wrong with it', () => {
   const { state } = createPopulatedWorld()
   const link = (id: string, ...codes: string[]) => ({
-    ...{ id, verdict: 'WARN' },
+    id,
+    verdict: 'WARN',
     reasons: codes.map((code) => ({ code, message: `it ${code}s` })),
   })
   const links = [
@@ -66,7 +68,10 @@ it('tells the same trouble of many things once, the most urgent first', () => {
     run('SetNodePhase', node, { node, phase: 'Offline', reason: 'silent' })
   const pool = state.pools.get('n2/p0')!
   const unsound: Condition = {
-    ...{ type: 'Sound', status: 'False', reason: 'DiskFailing', message: 'sda: FAILING' },
+    type: 'Sound',
+    status: 'False',
+    reason: 'DiskFailing',
+    message: 'sda: FAILING',
     lastTransitionAt: 5,
   }
   const conditions = [...pool.status.conditions, unsound]
@@ -81,7 +86,9 @@ it('tells the same trouble of many things once, the most urgent first', () => {
     'Soon: The cluster CA certificate expires',
   ])
   expect(found[0]).toMatchObject({
-    ...{ reason: 'HostOffline', count: 2, subjects: ['node/n0', 'node/n1'] },
+    reason: 'HostOffline',
+    count: 2,
+    subjects: ['node/n0', 'node/n1'],
     command: 'keelson node list',
   })
   expect(found[1]).toMatchObject({ effect: 'sda: FAILING', since: 5 })
@@ -107,8 +114,15 @@ it('tells of networks that are full, and of hosts that cannot have theirs', () =
   const { run, state } = createPopulatedWorld()
   run('RecordHello', 'n0', { hello: helloOf('n0'), address: '10.0.0.1' })
   const spec = admitNetworkSpec({
-    ...{ kind: 'Geneve', vni: 0, vlanId: 0, physicalNetwork: '', bridgeMappings: [] },
-    ...{ mtuBytes: 0, allowSpoofing: false, isolatePorts: false, sharedWithChildren: false },
+    kind: 'Geneve',
+    vni: 0,
+    vlanId: 0,
+    physicalNetwork: '',
+    bridgeMappings: [],
+    mtuBytes: 0,
+    allowSpoofing: false,
+    isolatePorts: false,
+    sharedWithChildren: false,
     subnets: [{ cidr: '10.1.0.0/30', gateway: '10.1.0.1', excludedRanges: [] }],
   })
   run('CreateNetwork', 'lan', { name: 'lan', labels: {}, spec })

@@ -92,7 +92,9 @@ function findingOf(trouble: Trouble): Finding {
   const isOne = cases.length === 1
   const times = cases.flatMap(({ since }) => since ?? [])
   return {
-    ...{ reason, urgency, count: cases.length },
+    reason,
+    urgency,
+    count: cases.length,
     summary: isOne ? one.replace('{}', () => name) : many.replace('{}', String(cases.length)),
     effect: effect?.() ?? first?.message ?? '',
     subjects: cases.slice(0, SHOWN).map(({ subject }) => subject),
@@ -146,18 +148,26 @@ function hostTroubles(state: StateView): readonly Trouble[] {
   const cases = casesOfNodes(state.nodes)
   const ofHosts = withCases(cases, [
     {
-      ...{ reason: 'HostOffline', urgency: 'Now', one: '{} is offline' },
-      ...{ many: '{} nodes are offline', command: 'keelson node show {}' },
+      reason: 'HostOffline',
+      urgency: 'Now',
+      one: '{} is offline',
+      many: '{} nodes are offline',
+      command: 'keelson node show {}',
       commandOfMany: 'keelson node list',
       effect: () => effectOfOffline(state, cases.get('HostOffline')!),
     },
     {
-      ...{ reason: 'HostUnsound', urgency: 'Now', one: '{} has failing hardware' },
-      ...{ many: '{} nodes have failing hardware', command: 'keelson node hardware {}' },
+      reason: 'HostUnsound',
+      urgency: 'Now',
+      one: '{} has failing hardware',
+      many: '{} nodes have failing hardware',
+      command: 'keelson node hardware {}',
       commandOfMany: 'keelson node list',
     },
     {
-      ...{ reason: 'HostDeviates', urgency: 'Soon', one: '{} deviates from its hardware profile' },
+      reason: 'HostDeviates',
+      urgency: 'Soon',
+      one: '{} deviates from its hardware profile',
       many: '{} nodes deviate from their hardware profiles',
       command: 'keelson node hardware {} --diff @profile',
       commandOfMany: 'keelson node list',
@@ -165,23 +175,35 @@ function hostTroubles(state: StateView): readonly Trouble[] {
   ])
   const ofHardware = withCases(casesInHardware(state.inventory), [
     {
-      ...{ reason: 'PartSuspect', urgency: 'Soon', one: '{} has a hardware warning' },
-      ...{ many: '{} nodes have hardware warnings', commandOfMany: 'keelson node list' },
+      reason: 'PartSuspect',
+      urgency: 'Soon',
+      one: '{} has a hardware warning',
+      many: '{} nodes have hardware warnings',
+      commandOfMany: 'keelson node list',
       command: 'keelson node hardware {} --section health',
     },
     {
-      ...{ reason: 'LinkDown', urgency: 'Soon', one: '{} has lost a link' },
-      ...{ many: '{} nodes have lost links', commandOfMany: 'keelson node list' },
+      reason: 'LinkDown',
+      urgency: 'Soon',
+      one: '{} has lost a link',
+      many: '{} nodes have lost links',
+      commandOfMany: 'keelson node list',
       command: 'keelson node hardware {} --section nics',
     },
     {
-      ...{ reason: 'LinkUnsteady', urgency: 'Soon', one: '{} has a flapping link' },
-      ...{ many: '{} nodes have flapping links', commandOfMany: 'keelson node list' },
+      reason: 'LinkUnsteady',
+      urgency: 'Soon',
+      one: '{} has a flapping link',
+      many: '{} nodes have flapping links',
+      commandOfMany: 'keelson node list',
       command: 'keelson node hardware {} --section health',
     },
     {
-      ...{ reason: 'OneSwitch', urgency: 'Soon', one: '{} has no switch redundancy' },
-      ...{ many: '{} nodes have no switch redundancy', commandOfMany: 'keelson node list' },
+      reason: 'OneSwitch',
+      urgency: 'Soon',
+      one: '{} has no switch redundancy',
+      many: '{} nodes have no switch redundancy',
+      commandOfMany: 'keelson node list',
       command: 'keelson node hardware {} --section nics',
     },
   ])
@@ -216,14 +238,22 @@ function storageTroubles(state: StateView): readonly Trouble[] {
   const effectOf = (reason: string) => () => copiesOf(state, cases.get(reason)![0]!)
   const [failed, degraded] = withCases(cases, [
     {
-      ...{ reason: 'VolumeFailed', urgency: 'Now', one: 'Volume {} is unavailable' },
-      ...{ many: '{} volumes are unavailable', command: 'keelson volume show {}' },
-      ...{ commandOfMany: 'keelson volume list', effect: effectOf('VolumeFailed') },
+      reason: 'VolumeFailed',
+      urgency: 'Now',
+      one: 'Volume {} is unavailable',
+      many: '{} volumes are unavailable',
+      command: 'keelson volume show {}',
+      commandOfMany: 'keelson volume list',
+      effect: effectOf('VolumeFailed'),
     },
     {
-      ...{ reason: 'VolumeDegraded', urgency: 'Soon', one: 'Volume {} is degraded' },
-      ...{ many: '{} volumes are degraded', command: 'keelson volume show {}' },
-      ...{ commandOfMany: 'keelson volume list', effect: effectOf('VolumeDegraded') },
+      reason: 'VolumeDegraded',
+      urgency: 'Soon',
+      one: 'Volume {} is degraded',
+      many: '{} volumes are degraded',
+      command: 'keelson volume show {}',
+      commandOfMany: 'keelson volume list',
+      effect: effectOf('VolumeDegraded'),
     },
   ])
   return [failed!, ...poolTroubles(state), degraded!]
@@ -238,12 +268,18 @@ function copiesOf({ volumes }: StateView, { subject }: Case): string {
 function poolTroubles(state: StateView): readonly Trouble[] {
   return withCases(casesOfPools(state.pools), [
     {
-      ...{ reason: 'PoolUnsound', urgency: 'Now', one: 'Pool {} has a failing disk' },
-      ...{ many: '{} pools have failing disks', command: 'keelson disk list --troubled' },
+      reason: 'PoolUnsound',
+      urgency: 'Now',
+      one: 'Pool {} has a failing disk',
+      many: '{} pools have failing disks',
+      command: 'keelson disk list --troubled',
     },
     {
-      ...{ reason: 'PoolFull', urgency: 'Now', one: 'Pool {} is running out of space' },
-      ...{ many: '{} pools are running out of space', command: 'keelson placement rebalance plan' },
+      reason: 'PoolFull',
+      urgency: 'Now',
+      one: 'Pool {} is running out of space',
+      many: '{} pools are running out of space',
+      command: 'keelson placement rebalance plan',
     },
   ])
 }
@@ -251,8 +287,11 @@ function poolTroubles(state: StateView): readonly Trouble[] {
 function machineTroubles(state: StateView): readonly Trouble[] {
   return withCases(casesOfMachines(state.virtualMachines), [
     {
-      ...{ reason: 'MachineFailed', urgency: 'Now', one: 'VM {} has failed' },
-      ...{ many: '{} VMs have failed', command: 'keelson vm show {}' },
+      reason: 'MachineFailed',
+      urgency: 'Now',
+      one: 'VM {} has failed',
+      many: '{} VMs have failed',
+      command: 'keelson vm show {}',
       commandOfMany: 'keelson vm list',
     },
   ])
@@ -266,27 +305,40 @@ function clusterTroubles(state: StateView, around: Surroundings): readonly Troub
   const backupDays = Math.floor((now - (lastBackupAt ?? createdAt)) / DAY_MS)
   return [
     {
-      ...{ reason: 'StoreMemberUnwell', urgency: 'Now', one: 'etcd member {} is unhealthy' },
-      ...{ many: '{} etcd members are unhealthy', command },
+      reason: 'StoreMemberUnwell',
+      urgency: 'Now',
+      one: 'etcd member {} is unhealthy',
+      many: '{} etcd members are unhealthy',
+      command,
       cases: members
         .filter(({ problem }) => problem !== '')
         .map(({ endpoint, problem }) => ({ subject: `store/${endpoint}`, message: problem })),
     },
     {
-      ...{ reason: 'ControllerFails', urgency: 'Soon', one: 'Controller {} is failing' },
-      ...{ many: '{} controllers are failing', command },
+      reason: 'ControllerFails',
+      urgency: 'Soon',
+      one: 'Controller {} is failing',
+      many: '{} controllers are failing',
+      command,
       cases: controllers
         .filter(({ lastError }) => lastError !== '')
         .map(({ lastError, name }) => ({ subject: `controller/${name}`, message: lastError })),
     },
     {
-      ...{ reason: 'AuthorityEnds', urgency: 'Soon', one: 'The cluster CA certificate expires' },
-      ...{ many: '', command, effect: () => `in ${days} days; after that no node can connect` },
+      reason: 'AuthorityEnds',
+      urgency: 'Soon',
+      one: 'The cluster CA certificate expires',
+      many: '',
+      command,
+      effect: () => `in ${days} days; after that no node can connect`,
       cases: caExpiresAt - now < AUTHORITY_MS ? [{ subject: 'cluster/authority' }] : [],
     },
     {
-      ...{ reason: 'BackupOld', urgency: 'Soon', one: `No backup for ${backupDays} days` },
-      ...{ many: '', command: 'keelson cluster backup keelson.backup' },
+      reason: 'BackupOld',
+      urgency: 'Soon',
+      one: `No backup for ${backupDays} days`,
+      many: '',
+      command: 'keelson cluster backup keelson.backup',
       effect: () => 'without a backup, losing the store loses the cluster state',
       cases: backupDays > BACKUP_DAYS ? [{ subject: 'cluster/backup', since: lastBackupAt }] : [],
     },
@@ -308,9 +360,13 @@ function tenantTroubles({ table, tenancy }: StateView): readonly Trouble[] {
     })
   return [
     {
-      ...{ reason: 'QuotaNearlyUsed', urgency: 'Soon', one: 'Tenant {} has nearly used its quota' },
-      ...{ many: '{} tenants have nearly used their quotas', command: 'keelson tenant show {}' },
-      ...{ commandOfMany: 'keelson tenant list', cases },
+      reason: 'QuotaNearlyUsed',
+      urgency: 'Soon',
+      one: 'Tenant {} has nearly used its quota',
+      many: '{} tenants have nearly used their quotas',
+      command: 'keelson tenant show {}',
+      commandOfMany: 'keelson tenant list',
+      cases,
     },
   ]
 }

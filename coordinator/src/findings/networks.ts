@@ -18,16 +18,23 @@ const casesOnHosts = createFinder<RecordTypes['hostItem']>(
 export function networkTroubles(state: StateView): readonly Trouble[] {
   const lacking = withCases(casesOnHosts(state.table('hostItem')), [
     {
-      ...{ reason: 'NetworkLacking', urgency: 'Now', one: 'A node cannot set up {}' },
-      ...{ many: 'Network setup has failed on nodes in {} cases', command: 'keelson network list' },
+      reason: 'NetworkLacking',
+      urgency: 'Now',
+      one: 'A node cannot set up {}',
+      many: 'Network setup has failed on nodes in {} cases',
+      command: 'keelson network list',
     },
   ])
   return [
     ...lacking,
     {
-      ...{ reason: 'NetworkFull', urgency: 'Soon', one: 'Network {} is running out of addresses' },
-      ...{ many: '{} networks are running out of addresses', command: 'keelson network show {}' },
-      ...{ commandOfMany: 'keelson network list', cases: fullNetworks(state) },
+      reason: 'NetworkFull',
+      urgency: 'Soon',
+      one: 'Network {} is running out of addresses',
+      many: '{} networks are running out of addresses',
+      command: 'keelson network show {}',
+      commandOfMany: 'keelson network list',
+      cases: fullNetworks(state),
     },
   ]
 }

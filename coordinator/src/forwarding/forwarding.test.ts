@@ -31,8 +31,10 @@ const validForMs = 3_600_000
 const same = (bytes: Buffer) => bytes
 const SESSION = {
   ...AgentServiceService.session,
-  ...{ requestSerialize: same, requestDeserialize: same },
-  ...{ responseSerialize: same, responseDeserialize: same },
+  requestSerialize: same,
+  requestDeserialize: same,
+  responseSerialize: same,
+  responseDeserialize: same,
 }
 const keys = await createAuthority({ clock, rng, name: 'test' })
 const authority = await loadAuthority(keys, { clock, rng })
@@ -49,7 +51,9 @@ async function startCoordinator({ forwards = true } = {}) {
   const role = { leader: undefined as string | undefined, isLeading: true, behindMs: 0 }
   let forwarding: Forwarding | undefined
   const server = createServer({
-    ...{ listen: '127.0.0.1:0', rng, log: { error: () => undefined } },
+    listen: '127.0.0.1:0',
+    rng,
+    log: { error: () => undefined },
     certificates: createCertificateSource(authorityPem, serverPair),
     divert: (head, lane, here) => (forwarding ? forwarding.divert(head, lane, here) : here()),
     authenticator: {
@@ -80,9 +84,12 @@ async function startCoordinator({ forwards = true } = {}) {
   function standBy(leader: string | undefined, parts: Partial<ForwardingParts> = {}): Forwarding {
     Object.assign(role, { leader, isLeading: false })
     forwarding = startForwarding({
-      ...{ clock, log: { info: () => undefined, warn: (about: unknown) => warnings.push(about) } },
-      ...{ isLeading: () => role.isLeading, leader: () => role.leader },
-      ...{ isWanted: () => true, behindMs: () => role.behindMs },
+      clock,
+      log: { info: () => undefined, warn: (about: unknown) => warnings.push(about) },
+      isLeading: () => role.isLeading,
+      leader: () => role.leader,
+      isWanted: () => true,
+      behindMs: () => role.behindMs,
       certificates: async () =>
         createCertificateSource(
           authorityPem,
@@ -153,7 +160,9 @@ it('leaves it to the leader who may speak, and passes its refusals on as they ar
   const { forwarding, host, standby, stream } = await startPair()
   const dial = await hostAt(standby.address, 'stranger')
   await expect(dial().then(take)).rejects.toMatchObject({
-    ...{ code: 'PERMISSION_DENIED', message: 'not enrolled', details: ['enroll it'] },
+    code: 'PERMISSION_DENIED',
+    message: 'not enrolled',
+    details: ['enroll it'],
   })
   stream.close(new KeelsonError('ABORTED', 'a newer session'))
   await expect(take(host)).rejects.toMatchObject({ code: 'ABORTED', message: 'a newer session' })

@@ -127,7 +127,8 @@ async function runLine(
   onPulse: (carrier: Carrier) => void,
 ): Promise<void> {
   const channel = createChannel({
-    ...{ servers: [address], keepalive: KEEPALIVE },
+    servers: [address],
+    keepalive: KEEPALIVE,
     certificates: await certificates(),
   })
   try {

@@ -26,7 +26,9 @@ function withNewer(record: Newer): Newer {
   const { meta, spec, status } = record
   const replicas = status?.replicas?.map((replica) => ({ ...replica, newer }) as const)
   return {
-    ...{ ...record, newer, meta: { ...meta, newer } },
+    ...record,
+    newer,
+    meta: { ...meta, newer },
     ...(spec && { spec: { ...spec, newer } }),
     ...(status && { status: { ...status, newer, ...(replicas && { replicas }) } }),
   }

@@ -44,7 +44,9 @@ function broken(cluster: RandomCluster, name: string): string[] {
     ...[name, `${name}-d0`, `${name}-d1`].map((v) => `volume/${v}`),
   ])
   const kept: Guarantee = {
-    ...{ failureDomain: guarantee.replace('hosts', ''), losses: 1, mode: 'Enforce' },
+    failureDomain: guarantee.replace('hosts', ''),
+    losses: 1,
+    mode: 'Enforce',
   }
   return [
     ...brokenPlacement(state, fresh),
@@ -97,7 +99,11 @@ describe('no rule is ever broken', () => {
       fill(cluster, seed)
       makeEverything(cluster)
       const { moves } = planMoves(cluster.state, {
-        ...{ objective: 'Spread', budgetBytes: 0, maximumMoves: 20, labelSelector: '', seed },
+        objective: 'Spread',
+        budgetBytes: 0,
+        maximumMoves: 20,
+        labelSelector: '',
+        seed,
       })
       for (const move of moves) {
         carryOut(cluster, move)

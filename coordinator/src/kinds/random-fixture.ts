@@ -132,18 +132,28 @@ function wishesOf({ below, chance, pick }: Dice, hostCount: number, neighbours: 
     maximumPerDomain: 1 + below(2),
   })
   const volumeSpec = (): VolumeSpec => ({
-    ...{ storageClass: '', pool: '', nodes: [], sourceSnapshot: '' },
+    storageClass: '',
+    pool: '',
+    nodes: [],
+    sourceSnapshot: '',
     sizeBytes: (1 + below(12)) * GIB,
     replicas: 1 + below(3),
     rules: rules(),
     ...some(0.3, () => ({ replicaRules: [replicaRule()] })),
   })
   const machineSpec = (name: string): VirtualMachineSpec => ({
-    ...{ runPolicy: 'Always', interfaces: [], evictionPolicy: 'Migrate', priority: 0 },
+    runPolicy: 'Always',
+    interfaces: [],
+    evictionPolicy: 'Migrate',
+    priority: 0,
     compute: computeOf({ vcpus: 1 + below(6), memoryBytes: (1 + below(8)) * GIB }),
     rules: rules(),
     disks: Array.from({ length: below(3) }, (_, index) => ({
-      ...{ name: `d${index}`, readOnly: false, serial: '', bootOrder: 0, bus: 'Virtio' as const },
+      name: `d${index}`,
+      readOnly: false,
+      serial: '',
+      bootOrder: 0,
+      bus: 'Virtio' as const,
       source: {
         type: 'NewVolume' as const,
         newVolume: { name: `${name}-d${index}`, spec: volumeSpec(), keep: false },

@@ -25,7 +25,8 @@ function start() {
 it('asks the layer that came last, and the one before when that has gone', async () => {
   const { call, layers } = start()
   await expect(layers.ask(QUESTION)).rejects.toMatchObject({
-    ...{ code: 'FAILED_PRECONDITION', message: 'no Kubernetes layer is connected' },
+    code: 'FAILED_PRECONDITION',
+    message: 'no Kubernetes layer is connected',
   })
   const [older, newer] = [call(), call()]
   const answer = layers.ask(QUESTION)

@@ -152,7 +152,9 @@ const NAMES = new Map<number, Code>(
 type Refusal = NonNullable<LayerAnswer['refusal']>
 
 const NOTHING_SAID: Refusal = {
-  ...{ code: CODES.UNKNOWN, lines: [], message: 'the Kubernetes layer sent an empty response' },
+  code: CODES.UNKNOWN,
+  lines: [],
+  message: 'the Kubernetes layer sent an empty response',
 }
 
 function refusalOf({ code, lines, message }: Refusal): KeelsonError {

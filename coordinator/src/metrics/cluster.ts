@@ -32,7 +32,9 @@ export async function clusterMetrics(
   const { controllers, pipeline, store } = term
   const status = await store.status()
   const findings = findingsOf(pipeline.state, {
-    ...{ now: Date.now(), caExpiresAt: authorityExpiresAt, members: status.members ?? [] },
+    now: Date.now(),
+    caExpiresAt: authorityExpiresAt,
+    members: status.members ?? [],
     controllers: controllers.status(),
     syncFaults: term.dispatcher.faults(),
   })

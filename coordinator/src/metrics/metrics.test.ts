@@ -27,7 +27,10 @@ import { renderMetrics, timeCommits } from './index.ts'
 import { readingMetrics } from './readings.ts'
 
 const READINGS: HardwareReadings = {
-  ...{ ...NO_READINGS, node: 'n0', collectedAt: 0, uptimeSeconds: 60 },
+  ...NO_READINGS,
+  node: 'n0',
+  collectedAt: 0,
+  uptimeSeconds: 60,
   memory: { freeBytes: 7, availableBytes: 8, totalBytes: 9 },
   load: { oneMinute: 3, fiveMinutes: 2, fifteenMinutes: 1 },
   clock: { synchronized: true, offsetUs: 250, lastSyncAt: 5_000 },
@@ -35,14 +38,15 @@ const READINGS: HardwareReadings = {
   links: [{ name: 'eth0', carrierChanges: 2 }],
   disks: [
     {
-      ...{
-        uid: 'S1',
-        collectedAt: 0,
-        temperatureCelsius: 41,
-        powerOnHours: 2,
-        wearUsedPercent: 50,
-      },
-      ...{ sparePercent: 100, mediaErrors: 0, reallocatedSectors: 0, pendingSectors: 0 },
+      uid: 'S1',
+      collectedAt: 0,
+      temperatureCelsius: 41,
+      powerOnHours: 2,
+      wearUsedPercent: 50,
+      sparePercent: 100,
+      mediaErrors: 0,
+      reallocatedSectors: 0,
+      pendingSectors: 0,
       crcErrors: 0,
     },
   ],
@@ -55,7 +59,9 @@ const HEALTH: HardwareSection = {
   name: 'health',
   meta: { name: 'health', sha256: 'x', collectMs: 1, status: 'OK', gaps: [], collectedAt: 0 },
   facts: {
-    ...{ links: [], pciDevices: [], disks: [{ id: 'S1', ...FAILING }] },
+    links: [],
+    pciDevices: [],
+    disks: [{ id: 'S1', ...FAILING }],
     memoryModules: [{ id: 'A2', ...FAILING }],
   },
 }
@@ -90,15 +96,27 @@ async function leaderMetrics(): Promise<string> {
   }
   const subnets = [{ cidr: '10.1.0.0/30', gateway: '', excludedRanges: [] }]
   const lan = admitNetworkSpec({
-    ...{ kind: 'Geneve', vni: 0, vlanId: 0, physicalNetwork: '', bridgeMappings: [], subnets },
-    ...{ mtuBytes: 0, allowSpoofing: false, isolatePorts: false, sharedWithChildren: false },
+    kind: 'Geneve',
+    vni: 0,
+    vlanId: 0,
+    physicalNetwork: '',
+    bridgeMappings: [],
+    subnets,
+    mtuBytes: 0,
+    allowSpoofing: false,
+    isolatePorts: false,
+    sharedWithChildren: false,
   })
   await pipeline.submit(made(scene, 'CreateNetwork', 'lan', { name: 'lan', labels: {}, spec: lan }))
   const offline = { node: 'n1', phase: 'Offline' as const, reason: 'silent' }
   await pipeline.submit(made(scene, 'SetNodePhase', 'n1', offline))
   const admission = createAdmission({ clock, rng: seededRng(1) })
   const dispatcher = createDispatcher({
-    ...{ pipeline, admission, clock, heartbeatIntervalMs: 1_000, onError: () => undefined },
+    pipeline,
+    admission,
+    clock,
+    heartbeatIntervalMs: 1_000,
+    onError: () => undefined,
   })
   const link = { node: 'n0', address: '', offer: () => true, close: () => undefined }
   const session = dispatcher.accept(link)
@@ -113,12 +131,16 @@ async function leaderMetrics(): Promise<string> {
   }
   const controller = { name: 'healing', passes: 3, lastDurationMs: 1, lastError: 'no room' }
   const term = {
-    ...{ pipeline, dispatcher },
+    pipeline,
+    dispatcher,
     store: { status: async () => ({ ...(await store.status()), freeBytes: 5, members: [member] }) },
     controllers: { status: () => [controller], resyncs: () => [{ state: 'Running' }] },
   } as unknown as Term
   const text = await renderMetrics({
-    ...{ version: '1.0', commits, authorityExpiresAt: 9_000, forwardedCount: () => 0 },
+    version: '1.0',
+    commits,
+    authorityExpiresAt: 9_000,
+    forwardedCount: () => 0,
     term: () => term,
   })
   dispatcher.stop(new KeelsonError('CANCELLED', 'end of the test'))
@@ -158,7 +180,9 @@ describe('the metrics of a coordinator that leads', () => {
     writeFileSync(file, await leaderMetrics())
     const args = ['-c', 'promtool check metrics <"$0"', file]
     const { stderr, stdout } = await createLocalRunner().run({
-      ...{ file: 'sh', args, timeoutMs: 300_000 },
+      file: 'sh',
+      args,
+      timeoutMs: 300_000,
     })
     expect(stderr + stdout).toBe('')
   })

@@ -11,7 +11,8 @@ export function networkMetrics(state: StateView): readonly Metric[] {
     networks.map((one): Sample => ({ labels: { network: one.meta.name }, value: read(one) }))
   const subnets = networks.flatMap(({ meta, status }) =>
     status.subnets.map((subnet) => ({
-      ...{ labels: { network: meta.name, subnet: subnet.cidr }, subnet },
+      labels: { network: meta.name, subnet: subnet.cidr },
+      subnet,
     })),
   )
   const routers = [...state.table('router').values()].filter(({ spec }) => spec.exit)

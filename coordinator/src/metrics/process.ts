@@ -14,7 +14,9 @@ export function processMetrics(): readonly Metric[] {
   const longest = delays.max / 1e9
   delays.reset()
   const one = (name: string, help: string, value: number, type: Metric['type'] = 'gauge') => ({
-    ...{ name, help, type },
+    name,
+    help,
+    type,
     samples: [{ value }],
   })
   return [

@@ -9,8 +9,15 @@ it('names machines and ports as users do, and leaves out what nobody can name', 
   const { run, state } = createPopulatedWorld()
   run('RecordHello', 'n0', { hello: helloOf('n0'), address: '10.0.0.1' })
   const spec = admitNetworkSpec({
-    ...{ kind: 'Geneve', vni: 0, vlanId: 0, physicalNetwork: '', bridgeMappings: [] },
-    ...{ mtuBytes: 0, allowSpoofing: false, isolatePorts: false, sharedWithChildren: false },
+    kind: 'Geneve',
+    vni: 0,
+    vlanId: 0,
+    physicalNetwork: '',
+    bridgeMappings: [],
+    mtuBytes: 0,
+    allowSpoofing: false,
+    isolatePorts: false,
+    sharedWithChildren: false,
     subnets: [],
   })
   run('CreateNetwork', 'lan', { name: 'lan', labels: {}, spec })
@@ -22,8 +29,13 @@ it('names machines and ports as users do, and leaves out what nobody can name', 
   const counters = { receivedBytes: 7, sentBytes: 8 }
   const disk = { diskReadBytes: 0, diskWrittenBytes: 0, diskReads: 0, diskWrites: 0 }
   const passed = {
-    ...{ ...counters, receivedPackets: 1, sentPackets: 2, receivedDrops: 3 },
-    ...{ sentDrops: 0, receivedErrors: 0, sentErrors: 0 },
+    ...counters,
+    receivedPackets: 1,
+    sentPackets: 2,
+    receivedDrops: 3,
+    sentDrops: 0,
+    receivedErrors: 0,
+    sentErrors: 0,
   }
   const unknown = Array.from({ length: 64 }, (_, index) => ({ id: `0${index}`, ...passed }))
   const used = { ...counters, ...disk, cpuSeconds: 1.5, memoryBytes: 2 ** 20 }

@@ -83,7 +83,9 @@ function portMetrics(state: StateView, hosts: readonly HardwareReadings[]): read
   return [
     ...OF_PORTS.map(([field, name, help]) =>
       metric(
-        ...(['counter', `network_port_${name}_total`, help] as const),
+        'counter',
+        `network_port_${name}_total`,
+        help,
         known.flatMap(({ isFirst, labels, reading }) =>
           isFirst ? sampleOf(labels, Number(reading[field])) : [],
         ),
@@ -91,7 +93,9 @@ function portMetrics(state: StateView, hosts: readonly HardwareReadings[]): read
     ),
     ...LOSSES_OF_PORTS.map(([field, name, help]) =>
       metric(
-        ...(['counter', `network_port_${name}_total`, help] as const),
+        'counter',
+        `network_port_${name}_total`,
+        help,
         known.flatMap(({ labels, reading }) =>
           sampleOf(labels, Number(reading[field]) || undefined),
         ),
@@ -104,5 +108,8 @@ const sampleOf = (labels: Readonly<Record<string, string>>, value: number | unde
   value === undefined ? [] : [{ labels, value }]
 
 const metric = (type: Metric['type'], name: string, help: string, samples: Sample[]): Metric => ({
-  ...{ name: `keelson_${name}`, help, type, samples },
+  name: `keelson_${name}`,
+  help,
+  type,
+  samples,
 })

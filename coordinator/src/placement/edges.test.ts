@@ -42,7 +42,11 @@ const counts = ({ state }: Scene) =>
 
 const plan = ({ state }: Scene) =>
   planMoves(state, {
-    ...{ objective: 'Spread', budgetBytes: 0, maximumMoves: 10, labelSelector: '', seed: 1 },
+    objective: 'Spread',
+    budgetBytes: 0,
+    maximumMoves: 10,
+    labelSelector: '',
+    seed: 1,
   })
 
 function verify({ state }: Scene) {
@@ -141,8 +145,11 @@ describe('a host whose memory shrinks below what it has given away', () => {
 
 describe('rules between a machine and the volumes made with it', () => {
   const rule = {
-    ...{ target: 'Volume' as const, labelSelector: '', failureDomain: '' },
-    ...{ strength: 'Required' as const, weight: 1 },
+    target: 'Volume' as const,
+    labelSelector: '',
+    failureDomain: '',
+    strength: 'Required' as const,
+    weight: 1,
   }
   const withVolumes = (relation: 'Apart' | 'Together', locality: 'Required' | 'Ignored') =>
     machineDemand({

@@ -15,8 +15,17 @@ export interface BrokenRule {
 
 /** Rules about what hosts and pools take on, not about what they have. */
 const ABOUT_NEWCOMERS: ReadonlySet<string> = new Set([
-  ...['node-online', 'node-schedulable', 'taint', 'hardware', 'memory-sound', 'replication'],
-  ...['pool-ready', 'pool-sound', 'pool-open', 'data-floor', 'metadata-floor'],
+  'node-online',
+  'node-schedulable',
+  'taint',
+  'hardware',
+  'memory-sound',
+  'replication',
+  'pool-ready',
+  'pool-sound',
+  'pool-open',
+  'data-floor',
+  'metadata-floor',
 ])
 
 /** Which of its rules a volume breaks with its copies where they are; empty if it keeps all. */

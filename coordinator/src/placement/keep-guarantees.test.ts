@@ -18,7 +18,9 @@ function createCluster(hosts: readonly (readonly [name: string, rack: string, fe
 
 function guarantee(scene: Scene, labels: Readonly<Record<string, GuaranteeMode>>): void {
   const guarantees = Object.entries(labels).map(([failureDomain, mode]) => ({
-    ...{ failureDomain, losses: 1, mode },
+    failureDomain,
+    losses: 1,
+    mode,
   }))
   scene.policy({ guarantees })
 }

@@ -80,6 +80,7 @@ function checkLinks(
 
 function refuse(problem: string): never {
   throw new KeelsonError('RESOURCE_EXHAUSTED', problem, {
-    ...{ reason: 'not-placeable', details: ['move the VM to a node with more free bandwidth'] },
+    reason: 'not-placeable',
+    details: ['move the VM to a node with more free bandwidth'],
   })
 }

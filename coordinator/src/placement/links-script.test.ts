@@ -42,7 +42,10 @@ function submit<T extends Command['type']>(
 }
 
 const creation = (name: string, gbits?: string) => ({
-  ...{ name, labels: {}, spec: specOf(gbits), volumeUids: [] },
+  name,
+  labels: {},
+  spec: specOf(gbits),
+  volumeUids: [],
 })
 
 const VERBS: Readonly<Record<string, (world: World, words: readonly string[]) => string>> = {
@@ -65,7 +68,8 @@ const VERBS: Readonly<Record<string, (world: World, words: readonly string[]) =>
     const meta = { name: 'nics', sha256: ports.join(), collectMs: 1, status: 'OK', gaps: [] }
     const section = { name: 'nics', meta: { ...meta, collectedAt: world.now() }, facts }
     world.run('RecordInventory', name, {
-      ...{ node: name, sections: [section as unknown as HardwareSection] },
+      node: name,
+      sections: [section as unknown as HardwareSection],
     })
     return ''
   },
@@ -73,7 +77,8 @@ const VERBS: Readonly<Record<string, (world: World, words: readonly string[]) =>
     submit(world, 'CreateVirtualMachine', name, creation(name, gbits)),
   batch(world, [gbits, ...names]) {
     const commands = names.map((name) => ({
-      ...{ type: 'CreateVirtualMachine' as const, stamp: world.stamp(name) },
+      type: 'CreateVirtualMachine' as const,
+      stamp: world.stamp(name),
       ...creation(name, gbits),
     }))
     const places = planVirtualMachines(world.state, commands).map((plan) => plan?.node || 'nowhere')
@@ -81,7 +86,10 @@ const VERBS: Readonly<Record<string, (world: World, words: readonly string[]) =>
   },
   update: (world, [name = '', gbits]) =>
     submit(world, 'UpdateVirtualMachine', name, {
-      ...{ name, setLabels: {}, removeLabels: [], expectedResourceVersion: 0 },
+      name,
+      setLabels: {},
+      removeLabels: [],
+      expectedResourceVersion: 0,
       spec: specOf(gbits),
     }),
   move: (world, [name = '', toNode = '']) =>
@@ -90,7 +98,10 @@ const VERBS: Readonly<Record<string, (world: World, words: readonly string[]) =>
     submit(world, 'SetPolicy', 'policy', {
       expectedVersion: 0,
       policy: {
-        ...{ scope: 'Cluster', name: '', version: 0, weights: {} },
+        scope: 'Cluster',
+        name: '',
+        version: 0,
+        weights: {},
         guarantees: [{ failureDomain: '', losses: 1, mode: 'Enforce' }],
       },
     }),

@@ -26,25 +26,36 @@ const GBIT = 1e9
 const BRIEF = { explain: false }
 
 const port = (name: string, speedMbps?: number, more: Partial<NetworkLink> = {}): NetworkLink => ({
-  ...{ name, kind: 'PHYSICAL', adminUp: true, carrier: true },
+  name,
+  kind: 'PHYSICAL',
+  adminUp: true,
+  carrier: true,
   ...(speedMbps !== undefined && { speedMbps }),
   ...more,
 })
 const bridge = (name: string, ...ports: string[]): NetworkLink => ({
-  ...{ name, kind: 'BRIDGE', bridge: { ports } },
+  name,
+  kind: 'BRIDGE',
+  bridge: { ports },
 })
 const bond = (name: string, mode: string, ...slaves: string[]): NetworkLink => ({
-  ...{ name, kind: 'BOND', bond: { mode, slaves } },
+  name,
+  kind: 'BOND',
+  bond: { mode, slaves },
 })
 const vlan = (name: string, parent: string): NetworkLink => ({
-  ...{ name, kind: 'VLAN', vlan: { id: 7, parent } },
+  name,
+  kind: 'VLAN',
+  vlan: { id: 7, parent },
 })
 const DOWN = { carrier: false }
 
 /** Two ports of 25 Gbit/s in a bond, below the bridge "lan". */
 const BONDED = (mode: string, second: Partial<NetworkLink> = {}) => [
-  ...[bridge('lan', 'bond0'), bond('bond0', mode, 'eth0', 'eth1')],
-  ...[port('eth0', 25_000), port('eth1', 25_000, second)],
+  bridge('lan', 'bond0'),
+  bond('bond0', mode, 'eth0', 'eth1'),
+  port('eth0', 25_000),
+  port('eth1', 25_000, second),
 ]
 
 function wire(scene: Scene, name: string, links: readonly NetworkLink[], changes?: HostChanges) {
@@ -55,7 +66,11 @@ function wire(scene: Scene, name: string, links: readonly NetworkLink[], changes
 
 function network(scene: Scene, name: string, spec: Partial<RecordTypes['network']['spec']>) {
   const all = {
-    ...{ kind: 'VLAN', segmentId: 7, physicalNetwork: '', bridgeMappings: [], subnets: [] },
+    kind: 'VLAN',
+    segmentId: 7,
+    physicalNetwork: '',
+    bridgeMappings: [],
+    subnets: [],
     ...spec,
   }
   const value = { meta: { name, uid: name, generation: 1 }, spec: all, status: {} } as never
@@ -66,7 +81,8 @@ const demandOf = (...parts: readonly [network: string, gbits: number][]) =>
   machineDemand({
     networks: [...new Set(parts.map(([name]) => name))],
     networkReservations: parts.map(([name, gbits]) => ({
-      ...{ network: name, bitsPerSecond: gbits * GBIT },
+      network: name,
+      bitsPerSecond: gbits * GBIT,
     })),
   })
 
@@ -90,7 +106,10 @@ function stand(
   const machine = scene.state.virtualMachines.get(name)!
   const interfaces = parts.map(
     ([to, gbits], index): VirtualMachineInterface => ({
-      ...{ name: `eth${index}`, network: to, macAddress: '', ipAddresses: [] },
+      name: `eth${index}`,
+      network: to,
+      macAddress: '',
+      ipAddresses: [],
       reservedBitsPerSecond: gbits * GBIT,
     }),
   )
@@ -262,7 +281,9 @@ describe('parts of links', () => {
     const placed = placeMachines(
       scene.state,
       names.map((name) => ({
-        ...{ subject: { name, uid: name }, demand: demandOf(['lan', 6]), newVolumes: [] },
+        subject: { name, uid: name },
+        demand: demandOf(['lan', 6]),
+        newVolumes: [],
       })),
     )
     expect(placed.map(({ node }) => node).sort()).toEqual(['', '', 'n1', 'n2'])
@@ -292,7 +313,8 @@ describe('parts of links', () => {
     const count = createFlavorCounter(fleetView(state), { failureDomain: '', labelSelector: '' })
     const virtualMachine = { ...demandOf(['lan', 3]), compute: computeOf({ vcpus: 1 }) }
     const { now, withNodeLoss } = count({
-      ...{ name: 'f', demand: { type: 'VirtualMachine', virtualMachine } },
+      name: 'f',
+      demand: { type: 'VirtualMachine', virtualMachine },
     })
     expect([now.count, now.upperBound, now.bindingResource]).toEqual([6, 6, 'links'])
     expect(withNodeLoss.count).toBe(3)
@@ -376,7 +398,8 @@ describe('no link is promised twice', () => {
       port(`eth${index}`, gbits * 1000 || undefined, { carrier: gbits > 0 }),
     ),
     ...NETWORKS.flatMap((name, index) => [
-      ...[bridge(name, `${name}.7`), vlan(`${name}.7`, `eth${ways[index]}`)],
+      bridge(name, `${name}.7`),
+      vlan(`${name}.7`, `eth${ways[index]}`),
     ]),
   ]
 

@@ -101,7 +101,10 @@ describe('the host of a tie-breaker', () => {
   it('keeps to the domains of the class and of the volume itself', () => {
     const zone = (name: string) => ({ labels: { zone: name } })
     const scene = sceneOf('a1:a b1:b c1:c d1:d', {
-      ...{ a1: zone('x'), b1: zone('y'), c1: zone('x'), d1: zone('z') },
+      a1: zone('x'),
+      b1: zone('y'),
+      c1: zone('x'),
+      d1: zone('z'),
     })
     const replicaRules: VolumeDemand['replicaRules'] = [
       { failureDomain: 'zone', mode: 'Different', maximumPerDomain: 1 },

@@ -27,16 +27,28 @@ const GIB = 2 ** 30
 /** An hour by the minute, a week by the quarter of an hour, five weeks by two hours. */
 export const LEVELS: readonly Level[] = [
   {
-    ...{ name: '1m', intervalMs: MINUTE_MS, lookMs: MINUTE_MS },
-    ...{ spanMs: HOUR_MS, spans: 3, mostBytes: GIB / 2 },
+    name: '1m',
+    intervalMs: MINUTE_MS,
+    lookMs: MINUTE_MS,
+    spanMs: HOUR_MS,
+    spans: 3,
+    mostBytes: GIB / 2,
   },
   {
-    ...{ name: '15m', intervalMs: 15 * MINUTE_MS, lookMs: 5 * MINUTE_MS },
-    ...{ spanMs: DAY_MS, spans: 8, mostBytes: 2 * GIB },
+    name: '15m',
+    intervalMs: 15 * MINUTE_MS,
+    lookMs: 5 * MINUTE_MS,
+    spanMs: DAY_MS,
+    spans: 8,
+    mostBytes: 2 * GIB,
   },
   {
-    ...{ name: '2h', intervalMs: 2 * HOUR_MS, lookMs: 30 * MINUTE_MS },
-    ...{ spanMs: 7 * DAY_MS, spans: 6, mostBytes: 1.5 * GIB },
+    name: '2h',
+    intervalMs: 2 * HOUR_MS,
+    lookMs: 30 * MINUTE_MS,
+    spanMs: 7 * DAY_MS,
+    spans: 6,
+    mostBytes: 1.5 * GIB,
   },
 ]
 

@@ -11,7 +11,9 @@ const at = (minute: number) => START_MS + minute * MINUTE_MS
 
 function load(oneMinute: number, links: readonly string[] = []): HardwareReadings {
   return {
-    ...{ node: 'n1', collectedAt: 0, ...NO_READINGS },
+    node: 'n1',
+    collectedAt: 0,
+    ...NO_READINGS,
     load: { oneMinute, fiveMinutes: 0, fifteenMinutes: 0 },
     links: links.map((name) => ({ name, carrierChanges: 1 })),
   }

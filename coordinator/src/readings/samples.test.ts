@@ -5,7 +5,10 @@ import { createPopulatedWorld, helloOf, machineSpec } from '../testing/index.ts'
 import { samplesOf } from './samples.ts'
 
 const readings: HardwareReadings = {
-  ...{ node: 'n0', collectedAt: 1, uptimeSeconds: 5, ...NO_READINGS },
+  node: 'n0',
+  collectedAt: 1,
+  uptimeSeconds: 5,
+  ...NO_READINGS,
   load: { oneMinute: 0.123456789, fiveMinutes: 1, fifteenMinutes: 2 },
   memory: { totalBytes: 2 ** 38, freeBytes: 7, availableBytes: 123_456_789_012 },
   numa: [{ id: 0, freeBytes: 5, hugePages: [] }],
@@ -52,14 +55,21 @@ it('of a machine there is what its host says that it uses', () => {
   const { run, state } = createPopulatedWorld()
   run('RecordHello', 'n0', { hello: helloOf('n0'), address: '10.0.0.1' })
   run('CreateVirtualMachine', 'web', {
-    ...{ name: 'web', labels: {}, spec: machineSpec({}), volumeUids: [] },
+    name: 'web',
+    labels: {},
+    spec: machineSpec({}),
+    volumeUids: [],
   })
   const { uid } = state.virtualMachines.get('web')!.meta
   const counters = { diskReadBytes: 0, diskWrittenBytes: 0, diskReads: 0, diskWrites: 0 }
   const rates = {
-    ...{ cpus: 1.2345, diskReadBytesPerSecond: 1_234.5, diskWrittenBytesPerSecond: 0 },
-    ...{ diskReadsPerSecond: 1, diskWritesPerSecond: 0 },
-    ...{ receivedBytesPerSecond: 0, sentBytesPerSecond: 0 },
+    cpus: 1.2345,
+    diskReadBytesPerSecond: 1_234.5,
+    diskWrittenBytesPerSecond: 0,
+    diskReadsPerSecond: 1,
+    diskWritesPerSecond: 0,
+    receivedBytesPerSecond: 0,
+    sentBytesPerSecond: 0,
   }
   const used = { ...counters, cpuSeconds: 9, memoryBytes: 9, receivedBytes: 0, sentBytes: 0, rates }
   const machines = { collectedAt: 1, machines: [{ uid, ...used }] }
@@ -67,8 +77,10 @@ it('of a machine there is what its host says that it uses', () => {
   const { names = [], numbers = [] } = samples.find(({ of }) => of === `vm/${uid}`) ?? {}
   expect(Object.fromEntries(names.map((name, index) => [name, numbers[index]]))).toMatchObject({
     'used.cpuMillis': 1_200,
-    ...{ 'disks.readBytesPerSecond': 1_200, 'disks.writtenBytesPerSecond': 0 },
-    ...{ 'networks.receivedBytesPerSecond': 0, 'networks.sentBytesPerSecond': 0 },
+    'disks.readBytesPerSecond': 1_200,
+    'disks.writtenBytesPerSecond': 0,
+    'networks.receivedBytesPerSecond': 0,
+    'networks.sentBytesPerSecond': 0,
   })
   expect(names).not.toContain('used.memoryBytes')
 })

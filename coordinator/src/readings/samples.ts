@@ -16,8 +16,13 @@ const KEPT = {
 const KEPT_OF_PARTS = {
   links: ['name', 'carrierChanges', 'receivedBytes', 'sentBytes'],
   disks: [
-    ...['uid', 'temperatureCelsius', 'wearUsedPercent', 'mediaErrors'],
-    ...['reallocatedSectors', 'pendingSectors', 'crcErrors'],
+    'uid',
+    'temperatureCelsius',
+    'wearUsedPercent',
+    'mediaErrors',
+    'reallocatedSectors',
+    'pendingSectors',
+    'crcErrors',
   ],
   memoryModules: ['id', 'correctableErrors', 'uncorrectableErrors'],
 } as const

@@ -37,16 +37,33 @@ function soundWorld(): World {
 }
 
 const NO_LIMITS = {
-  ...{ movesPerNode: 0, movesPerDomain: 0, failureDomain: '', bandwidthBytesPerSecond: 0 },
+  movesPerNode: 0,
+  movesPerDomain: 0,
+  failureDomain: '',
+  bandwidthBytesPerSecond: 0,
   windows: [],
 }
 const PLAN: RebalancePlan = {
-  ...{ id: 'plan', objective: 'Spread', copiedBytes: 0, summary: '', resourceVersion: 0 },
-  ...{ imbalanceBefore: 1, imbalanceAfter: 0 },
+  id: 'plan',
+  objective: 'Spread',
+  copiedBytes: 0,
+  summary: '',
+  resourceVersion: 0,
+  imbalanceBefore: 1,
+  imbalanceAfter: 0,
   moves: [
     {
-      ...{ number: 1, kind: 'Replica', subject: 'volume/more', copiedBytes: 0, gain: 0 },
-      ...{ fromNode: 'n0', fromPool: 'p0', toNode: 'n1', toPool: 'p0', reason: '', after: [] },
+      number: 1,
+      kind: 'Replica',
+      subject: 'volume/more',
+      copiedBytes: 0,
+      gain: 0,
+      fromNode: 'n0',
+      fromPool: 'p0',
+      toNode: 'n1',
+      toPool: 'p0',
+      reason: '',
+      after: [],
     },
   ],
 }

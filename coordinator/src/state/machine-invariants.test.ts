@@ -15,7 +15,9 @@ function soundWorld(): World {
     ['db', true],
   ] as const)
     world.run('CreateVirtualMachine', name, {
-      ...{ name, labels: {}, volumeUids: [] },
+      name,
+      labels: {},
+      volumeUids: [],
       spec: machineSpec({ disks: [volumeDisk('data', readOnly)] }),
     })
   return world

@@ -89,7 +89,11 @@ interface RouterSeats extends Router {
 }
 
 const NOTHING: Plugged = {
-  ...{ ports: new Map(), keys: new Set(), addresses: new Set(), nodes: [], router: '' },
+  ports: new Map(),
+  keys: new Set(),
+  addresses: new Set(),
+  nodes: [],
+  router: '',
 }
 
 /** Address that tunnels to a host end at; empty if none is known. */
@@ -107,8 +111,17 @@ function seatsOfMachine({ meta, status }: VirtualMachine): readonly Seat[] {
     { ipAddresses, macAddress, name }: VirtualMachineInterfaceStatus,
     key: number,
   ) => ({
-    ...{ id: `${uid}-${name}`, machine, labels, tenant, interface: name, key },
-    ...{ macAddress, ipAddresses, node, targetNode, isUp },
+    id: `${uid}-${name}`,
+    machine,
+    labels,
+    tenant,
+    interface: name,
+    key,
+    macAddress,
+    ipAddresses,
+    node,
+    targetNode,
+    isUp,
   })
   return status.interfaces.flatMap(({ portKey: key, ...one }) =>
     key === undefined
@@ -122,7 +135,10 @@ function seatsOfRouter({ meta, ports, probes, spec, status }: RouterSeats): read
   const outside = [exitAddress, ...floatingAddresses.map(({ address }) => address)]
   return [
     ...Object.entries(ports).map(([network, key]) => ({
-      ...{ network, key, addresses: probes?.[network] ?? [], router: meta.name },
+      network,
+      key,
+      addresses: probes?.[network] ?? [],
+      router: meta.name,
     })),
     ...(spec.exit && exitAddress !== ''
       ? [{ network: spec.exit.network, addresses: outside }]

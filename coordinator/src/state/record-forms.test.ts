@@ -127,10 +127,27 @@ describe('kinds that older versions do not know', () => {
 
   // What the first release knows. A kind that is not here has to be added in RECORD_FORMS.
   const FIRST: readonly RecordKind[] = [
-    ...(['cluster', 'authority', 'node', 'generation', 'machine', 'inventory'] as const),
-    ...(['hardwareHistory', 'hardwareProfile', 'diskTask', 'class', 'pool', 'volume'] as const),
-    ...(['snapshot', 'virtualMachine', 'policy', 'rebalance', 'settings', 'operation'] as const),
-    ...(['event', 'joinToken', 'userToken'] as const),
+    'cluster',
+    'authority',
+    'node',
+    'generation',
+    'machine',
+    'inventory',
+    'hardwareHistory',
+    'hardwareProfile',
+    'diskTask',
+    'class',
+    'pool',
+    'volume',
+    'snapshot',
+    'virtualMachine',
+    'policy',
+    'rebalance',
+    'settings',
+    'operation',
+    'event',
+    'joinToken',
+    'userToken',
   ]
   const added = RECORD_KINDS.filter((kind) => !FIRST.includes(kind))
 

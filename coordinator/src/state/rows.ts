@@ -33,7 +33,9 @@ export function rowsOver<K, V>(below: Below<K, V> | undefined, copy?: (value: V)
     for (const [key, value] of own) if (value !== undefined && !below.has(key)) yield [key, value]
   }
   return {
-    ...{ get, has, entries },
+    get,
+    has,
+    entries,
     set: (key, value) => own.set(key, value),
     delete(key) {
       const had = has(key)

@@ -74,8 +74,12 @@ export interface WritableTenantIndex extends TenantIndex {
 const NOTHING: Amounts = new Map()
 const NOBODY: ReadonlySet<string> = new Set()
 const NO_STANDING: Standing = {
-  ...{ direct: NOTHING, drawn: NOTHING, granted: NOTHING, usedThere: NOTHING },
-  ...{ quota: NOTHING, children: NOTHING },
+  direct: NOTHING,
+  drawn: NOTHING,
+  granted: NOTHING,
+  usedThere: NOTHING,
+  quota: NOTHING,
+  children: NOTHING,
 }
 
 /** What a tenant uses by itself of one sort, with what its namespace may use at any moment. */
@@ -210,8 +214,12 @@ function indexOf(
     const known = standings.get(tenant)
     if (known) return known
     const fresh: Own = {
-      ...{ direct: new Map(), drawn: new Map(), granted: new Map(), usedThere: new Map() },
-      ...{ quota: new Map(), children: new Map() },
+      direct: new Map(),
+      drawn: new Map(),
+      granted: new Map(),
+      usedThere: new Map(),
+      quota: new Map(),
+      children: new Map(),
     }
     standings.set(tenant, fresh)
     return fresh

@@ -14,8 +14,12 @@ const inOrder = <T>(table: ReadonlyTable<T>) => table.sortedIds().map((id) => ta
 function contentOf(state: StateView) {
   const { hosts, plugged, tenancy } = state
   const onHost = [
-    ...[hosts.volumesOn, hosts.snapshotsOn, hosts.machinesOn, hosts.poolsOn],
-    ...[hosts.minorsOn, hosts.portsOn],
+    hosts.volumesOn,
+    hosts.snapshotsOn,
+    hosts.machinesOn,
+    hosts.poolsOn,
+    hosts.minorsOn,
+    hosts.portsOn,
   ]
   return structuredClone({
     counts: [state.revision, state.lastEventSequence],
@@ -57,7 +61,10 @@ function machine(key: number): Write {
     meta: { name: `m${key}`, uid: `m${key}`, labels: {}, tenant: 'acme' },
     spec: { runPolicy: 'Halted', compute: { vcpus: 1, memoryBytes: 2 ** 30, devices: [] } },
     status: {
-      ...{ node: 'n1', targetNode: '', standbyNode: '', disks: [] },
+      node: 'n1',
+      targetNode: '',
+      standbyNode: '',
+      disks: [],
       interfaces: [{ ...port, ipAddresses: [`10.0.0.${key}`] }],
     },
   }

@@ -50,7 +50,9 @@ describe('an etcd that asks for certificates', () => {
   beforeEach(async () => {
     pair = await createAuthority({ clock: systemClock, rng: systemRng, name: 'Etcd' })
     const server = await issueServerCertificate(await authority(), {
-      ...{ commonName: 'member', dnsNames: ['localhost'], ipAddresses: ['127.0.0.1'] },
+      commonName: 'member',
+      dnsNames: ['localhost'],
+      ipAddresses: ['127.0.0.1'],
       validForMs: HOUR_MS,
     })
     const authorityFile = await put('ca.pem', pair.certificatePem)
@@ -70,7 +72,9 @@ describe('an etcd that asks for certificates', () => {
   async function renew(ageMs = 0) {
     const { csrPem, privateKeyPem } = createSigningRequest('coordinator')
     const certificatePem = await signAgentCertificate(await authority(ageMs), csrPem, {
-      ...{ nodeName: 'coordinator', clusterId: 'c1', validForMs: HOUR_MS },
+      nodeName: 'coordinator',
+      clusterId: 'c1',
+      validForMs: HOUR_MS,
     })
     return {
       certificateFile: await put('own.pem', certificatePem),

@@ -60,7 +60,8 @@ export interface LeaseThread {
 export function startLeaseThread(order: Omit<LeaseOrder, 'port'>): LeaseThread {
   const { port1: own, port2: port } = new MessageChannel()
   const worker = new Worker(new URL('./etcd-lease-thread.ts', import.meta.url), {
-    ...{ workerData: { ...order, port }, transferList: [port] },
+    workerData: { ...order, port },
+    transferList: [port],
   })
   worker.on('error', () => undefined).unref()
   let sent: Moment | undefined

@@ -20,7 +20,10 @@ export async function listMembers(client: EtcdClient): Promise<readonly StoreMem
       const quotaBytes = Number(answer.dbSizeQuota) || (await client.quotaOf(endpoint))
       const leader = answer.leader !== 0n && answer.leader === answer.header?.memberId
       return {
-        ...{ endpoint, version: answer.version, leader, sizeBytes: Number(answer.dbSize) },
+        endpoint,
+        version: answer.version,
+        leader,
+        sizeBytes: Number(answer.dbSize),
         problem: problemsOf(answer, quotaBytes).join('; '),
       }
     }),

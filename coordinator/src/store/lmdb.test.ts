@@ -120,7 +120,8 @@ describe("an lmdb store's directory", () => {
     database.transactionSync(() => putHeader(database, { ...header, version: 2 }))
     await database.close()
     await expect(openLmdbStore({ directory })).rejects.toMatchObject({
-      ...{ code: 'FAILED_PRECONDITION', reason: 'newer-records' },
+      code: 'FAILED_PRECONDITION',
+      reason: 'newer-records',
       message: expect.stringContaining('store version 2, but this release reads up to 1'),
     })
   })

@@ -120,7 +120,10 @@ export function faithfulReport(
     ),
     ...(desired.items && {
       items: desired.items.map((item) => ({
-        ...{ kind: item.kind, uid: item.uid, phase: phase(item), message: '' },
+        kind: item.kind,
+        uid: item.uid,
+        phase: phase(item),
+        message: '',
         status: item.kind === 'machine' ? fareOfMachine(item) : {},
       })),
     }),

@@ -38,7 +38,9 @@ function specOf(flag: ScriptCommand['flag']) {
   const bond = { name, links: list(links), mode: 'ActiveBackup', lacp: 'Off' } as const
   const [port = '', vlan] = (flag('vlan') ?? '').split('=')
   return {
-    ...{ node: flag('node') ?? '', ports: list(flag('port')), datapath: 'System' as const },
+    node: flag('node') ?? '',
+    ports: list(flag('port')),
+    datapath: 'System' as const,
     ...(links && { bonds: [bond] }),
     ...(vlan && { accessVlans: { [port]: Number(vlan) } }),
     ...(flag('mtu') && { mtuBytes: Number(flag('mtu')) }),

@@ -66,7 +66,9 @@ export const CARE_VERBS: Readonly<Record<string, Verb>> = {
   maintain: (world, { flag, has }, nodes) =>
     [
       ...planMaintenance(world.state, world.stamp('maintain'), {
-        ...{ nodes, isDrain: has('drain'), maximumAway: Number(flag('away') ?? 1) },
+        nodes,
+        isDrain: has('drain'),
+        maximumAway: Number(flag('away') ?? 1),
       }),
     ]
       .filter((step) => step !== undefined)

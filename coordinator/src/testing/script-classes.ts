@@ -16,7 +16,8 @@ export const CLASS_VERBS: Readonly<Record<string, Verb>> = {
 
   label: (world, { flag }, [kind = '', name = '', ...changes]) =>
     submit(world, 'UpdateLabels', name, {
-      ...{ kind, name },
+      kind,
+      name,
       setLabels: pairs(changes.filter((text) => text.includes('='))),
       removeLabels: changes.flatMap((text) =>
         text.endsWith('-') ? longKey(text.slice(0, -1)) : [],

@@ -33,11 +33,17 @@ export const DISK_VERBS: Readonly<Record<string, Verb>> = {
     submit(world, 'AdoptDisk', `${node}/${disk}`, { node, disk, pool }),
   'disk wipe': (world, _command, [node = '', disk = '']) =>
     submit(world, 'StartDiskTask', `${node}/${disk}`, {
-      ...{ node, disk, task: 'Wipe', periodMs: 60_000 },
+      node,
+      disk,
+      task: 'Wipe',
+      periodMs: 60_000,
     }),
   'disk locate': (world, _command, [node = '', disk = '', seconds = '0']) =>
     submit(world, 'StartDiskTask', `${node}/${disk}`, {
-      ...{ node, disk, task: 'Locate', periodMs: Number(seconds) * 1_000 },
+      node,
+      disk,
+      task: 'Locate',
+      periodMs: Number(seconds) * 1_000,
     }),
   'disk done': (world, _command, [node = '', how = '']) => {
     const phase = how === 'failed' ? 'Failed' : 'Ready'

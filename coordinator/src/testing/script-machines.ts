@@ -62,12 +62,15 @@ export const MACHINE_VERBS: Readonly<Record<string, Verb>> = {
     }),
   'vm power': (world, { flag }, [name = '', action]) =>
     submit(world, 'PowerVirtualMachine', name, {
-      ...{ name, action: action as PowerAction },
+      name,
+      action: action as PowerAction,
       ...(flag('seen') !== undefined && { seenStarts: Number(flag('seen')) }),
     }),
   'vm delete': (world, command, [name = '']) =>
     submit(world, 'DeleteVirtualMachine', name, {
-      ...{ name, keepVolumes: command.has('keep-volumes'), force: command.has('force') },
+      name,
+      keepVolumes: command.has('keep-volumes'),
+      force: command.has('force'),
       ...asked(world, command, name),
     }),
   'vm report': (world, command, [name = '', phase = '', node = '']) =>
@@ -97,7 +100,9 @@ function asked(world: World, { flag }: ScriptCommand, name: string) {
 function reported({ flag }: ScriptCommand, phase: string, node: string): EngineReport {
   const addresses = Object.entries(pairs(list(flag('ip'))))
   return {
-    ...{ name: 'KubeVirt', phase: phase as VirtualMachinePhase, node },
+    name: 'KubeVirt',
+    phase: phase as VirtualMachinePhase,
+    node,
     message: flag('message') ?? '',
     addresses: addresses.map(([name, address]) => ({ interface: name, ipAddresses: [address] })),
   }
@@ -115,7 +120,10 @@ function setGuarantee(
   return submit(world, 'SetPolicy', id, {
     expectedVersion: world.state.policies.get(id)?.versions.at(-1)?.version ?? 0,
     policy: {
-      ...{ scope, name, version: 0, weights: {} },
+      scope,
+      name,
+      version: 0,
+      weights: {},
       guarantees: guarantees.map((text) => {
         const [domain = '', mode] = text.split('=')
         const failureDomain = domain === 'hosts' ? '' : longKey(domain)
@@ -127,7 +135,15 @@ function setGuarantee(
 
 /** Flags that change a spec when they are given. */
 const SPEC_FLAGS = [
-  ...['cpu', 'memory', 'new', 'volumes', 'nodes', 'apart-from', 'pinned', 'evict', 'networks'],
+  'cpu',
+  'memory',
+  'new',
+  'volumes',
+  'nodes',
+  'apart-from',
+  'pinned',
+  'evict',
+  'networks',
 ]
 
 /** Plans all of them as one problem, then creates each where it was planned. */

@@ -51,7 +51,10 @@ export const NETWORK_VERBS: Readonly<Record<string, Verb>> = {
   },
   'network update': (world, { flag, has }, [name = '']) =>
     submit(world, 'UpdateNetwork', name, {
-      ...{ name, spec: specOf(flag, has), removeLabels: [], expectedResourceVersion: 0 },
+      name,
+      spec: specOf(flag, has),
+      removeLabels: [],
+      expectedResourceVersion: 0,
       setLabels: pairs(list(flag('labels'))),
     }),
   'network delete': (world, _command, [name = '']) =>
@@ -67,12 +70,16 @@ export const NETWORK_VERBS: Readonly<Record<string, Verb>> = {
 
   'router create': (world, { flag }, [name = '']) =>
     submit(world, 'CreateRouter', name, {
-      ...{ name, labels: {}, spec: routerOf(flag) },
+      name,
+      labels: {},
+      spec: routerOf(flag),
       ...ownerOf(flag('tenant')),
     }),
   'router update': (world, { flag }, [name = '']) =>
     submit(world, 'UpdateRouter', name, {
-      ...{ name, spec: routerOf(flag), expectedResourceVersion: 0 },
+      name,
+      spec: routerOf(flag),
+      expectedResourceVersion: 0,
     }),
   'router delete': (world, _command, [name = '']) => submit(world, 'DeleteRouter', name, { name }),
   'router silent'(world, _command, [name = '', node = '', ...silent]) {
@@ -87,12 +94,16 @@ export const NETWORK_VERBS: Readonly<Record<string, Verb>> = {
     submit(world, 'MoveRouterExits', 'exits', { routers: lostExits(world.state) }),
   'balancer create': (world, { flag }, [name = '']) =>
     submit(world, 'CreateLoadBalancer', name, {
-      ...{ name, labels: {}, spec: balancerOf(flag) },
+      name,
+      labels: {},
+      spec: balancerOf(flag),
       ...ownerOf(flag('tenant')),
     }),
   'balancer update': (world, { flag }, [name = '']) =>
     submit(world, 'UpdateLoadBalancer', name, {
-      ...{ name, spec: balancerOf(flag), expectedResourceVersion: 0 },
+      name,
+      spec: balancerOf(flag),
+      expectedResourceVersion: 0,
     }),
   'balancer delete': (world, _command, [name = '']) =>
     submit(world, 'DeleteLoadBalancer', name, { name }),
@@ -119,12 +130,16 @@ export const NETWORK_VERBS: Readonly<Record<string, Verb>> = {
   },
   'group create': (world, { flag }, [name = '']) =>
     submit(world, 'CreateSecurityGroup', name, {
-      ...{ name, labels: {}, spec: groupOf(flag) },
+      name,
+      labels: {},
+      spec: groupOf(flag),
       ...ownerOf(flag('tenant')),
     }),
   'group update': (world, { flag }, [name = '']) =>
     submit(world, 'UpdateSecurityGroup', name, {
-      ...{ name, spec: groupOf(flag), expectedResourceVersion: 0 },
+      name,
+      spec: groupOf(flag),
+      expectedResourceVersion: 0,
     }),
   'group delete': (world, _command, [name = '']) =>
     submit(world, 'DeleteSecurityGroup', name, { name }),
@@ -151,8 +166,11 @@ function balancerOf(flag: ScriptCommand['flag']): LoadBalancerSpec {
     return { protocol, port: Number(port), targetPort: Number(target) }
   })
   return admitLoadBalancerSpec({
-    ...{ router: flag('router') ?? '', network: flag('network') ?? '', ports },
-    ...{ address: flag('address') ?? '', machineSelector: flag('select') ?? '' },
+    router: flag('router') ?? '',
+    network: flag('network') ?? '',
+    ports,
+    address: flag('address') ?? '',
+    machineSelector: flag('select') ?? '',
     unchecked: flag('ports')?.includes('udp') ?? false,
   })
 }
@@ -167,7 +185,8 @@ function groupOf(flag: ScriptCommand['flag']): SecurityGroupSpec {
     return {
       direction: way === 'out' ? 'Egress' : 'Ingress',
       protocol: PROTOCOLS[protocol as keyof typeof PROTOCOLS],
-      ...{ fromPort, toPort },
+      fromPort,
+      toPort,
       cidrs: isAddress ? [peer] : [],
       groups: isAddress || peer === '' ? [] : [peer],
     }
@@ -181,14 +200,18 @@ function specOf(flag: ScriptCommand['flag'], has: ScriptCommand['has']): Network
   const tunnelOrVlan = flag('vlan') === undefined ? 'Flat' : 'Vlan'
   return admitNetworkSpec({
     kind: physicalNetwork === '' ? 'Geneve' : tunnelOrVlan,
-    ...{ vni: Number(flag('vni') ?? 0), vlanId: Number(flag('vlan') ?? 0), physicalNetwork },
+    vni: Number(flag('vni') ?? 0),
+    vlanId: Number(flag('vlan') ?? 0),
+    physicalNetwork,
     bridgeMappings: bridge === undefined ? [] : [{ nodeSelector: '', bridge }],
     subnets: list(flag('subnet')).map((cidr, index) => ({
       cidr,
       gateway: index === 0 ? (flag('gateway') ?? '') : '',
       excludedRanges: index === 0 ? list(flag('excluded')) : [],
     })),
-    ...{ mtuBytes: 0, allowSpoofing: false, isolatePorts: false },
+    mtuBytes: 0,
+    allowSpoofing: false,
+    isolatePorts: false,
     sharedWithChildren: has('shared'),
     domain: flag('domain') ?? '',
   })

@@ -44,9 +44,16 @@ function diskOf(text: string): PhysicalDisk {
   const [kernelName = '', what = ''] = text.split('=')
   const [usage, signature = ''] = what.split(':')
   return {
-    ...{ uid: `disk-${kernelName}`, identity: 'SERIAL', kernelName, paths: [], signature },
+    uid: `disk-${kernelName}`,
+    identity: 'SERIAL',
+    kernelName,
+    paths: [],
+    signature,
     links: [`/dev/disk/by-id/ata-${kernelName}`],
-    ...{ model: 'Disk', serial: `S-${kernelName}`, sizeBytes: 2 ** 40, partitions: [] },
+    model: 'Disk',
+    serial: `S-${kernelName}`,
+    sizeBytes: 2 ** 40,
+    partitions: [],
     holders: usage === 'LVM_PV' ? [{ kind: 'LVM', name: signature }] : [],
     usage: usage as DiskUsage,
   }

@@ -25,19 +25,25 @@ import type { World } from './world.ts'
 export const TENANT_VERBS: Readonly<Record<string, Verb>> = {
   'tenant create': (world, command, [name = '']) =>
     submit(world, 'CreateTenant', name, {
-      ...{ name, labels: pairs(list(command.flag('labels'))), dryRun: command.has('dry-run') },
+      name,
+      labels: pairs(list(command.flag('labels'))),
+      dryRun: command.has('dry-run'),
       spec: specOf(command, name),
     }),
   'tenant update': (world, command, [name = '']) =>
     submit(world, 'UpdateTenant', name, {
-      ...{ name, setLabels: {}, removeLabels: [], expectedResourceVersion: 0 },
+      name,
+      setLabels: {},
+      removeLabels: [],
+      expectedResourceVersion: 0,
       spec: specOf(command, name),
     }),
   'tenant delete': (world, _command, [name = '']) =>
     submit(world, 'DeleteTenant', name, { name, force: false }),
   'tenant make'(world) {
     const tenants = missingTenants(world.state).map((name) => ({
-      ...{ name, uid: world.stamp(name).uid },
+      name,
+      uid: world.stamp(name).uid,
     }))
     return submit(world, 'MakeTenants', 'tenants', { tenants })
   },
@@ -45,7 +51,8 @@ export const TENANT_VERBS: Readonly<Record<string, Verb>> = {
     const [enforced, used] = [flag('enforced'), flag('used')].map(resources)
     const command = { tenant, enforced: enforced!, used: used! }
     const { limits } = world.decide({
-      ...{ type: 'GrantQuota', stamp: world.stamp(tenant) },
+      type: 'GrantQuota',
+      stamp: world.stamp(tenant),
       ...command,
     }).outcome
     return `limits ${words(amountsOf(limits!))}`
@@ -62,11 +69,9 @@ export const TENANT_VERBS: Readonly<Record<string, Verb>> = {
 function specOf({ flag }: ScriptCommand, name: string): TenantSpec {
   const isolationLevel = flag('isolation') as IsolationLevel | undefined
   return admitTenantSpec(name, {
-    ...{
-      parent: parentTenant(name),
-      quota: resources(flag('quota')),
-      nodeSelector: flag('hosts') ?? '',
-    },
+    parent: parentTenant(name),
+    quota: resources(flag('quota')),
+    nodeSelector: flag('hosts') ?? '',
     ...(isolationLevel && { isolationLevel }),
     allowedStorageClasses: list(flag('classes')),
   })

@@ -68,8 +68,11 @@ const TABLES: Readonly<Record<string, (state: StateView) => string[]>> = {
       const taints = (spec.taints ?? []).map(formatTaint)
       const off = status.confirmedOff
       return words(
-        ...[meta.name, status.phase, spec.schedulable ? '' : 'cordoned'],
-        ...[...labels, ...taints],
+        meta.name,
+        status.phase,
+        spec.schedulable ? '' : 'cordoned',
+        ...labels,
+        ...taints,
         off && `off, says ${off.actor}${off.reason && `: ${off.reason}`}`,
       )
     }),
@@ -171,7 +174,9 @@ function showMachine({ meta, spec, status }: VirtualMachine): string[] {
   const room = reserved && `${reserved.cpuMillis}m CPU, ${formatSize(reserved.memoryBytes)}`
   return [
     words(
-      ...[meta.name, spec.runPolicy, status.phase],
+      meta.name,
+      spec.runPolicy,
+      status.phase,
       node && `on ${node} with ${room}`,
       targetNode && `on its way to ${targetNode}`,
       standbyNode && `standby ${standbyNode}`,

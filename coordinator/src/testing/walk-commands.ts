@@ -210,7 +210,11 @@ function userCommand(scene: Scene, step: Rest): Command | undefined {
       const name = oneOf(free, step.to)
       const { uid: snapshotUid } = scene.stamp(`source of ${name}`)
       return made(scene, 'CloneVolume', name, {
-        ...{ name, labels, sizeBytes: 0, snapshotUid, volume: oneOf(ready, step.volume) },
+        name,
+        labels,
+        sizeBytes: 0,
+        snapshotUid,
+        volume: oneOf(ready, step.volume),
         replicas: Number(name.slice(1)) % 4,
       })
     }

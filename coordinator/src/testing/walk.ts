@@ -16,8 +16,15 @@ const SNAPSHOTS = ['s0', 's1', 's2'] as const
 const POOLS = ['p0', 'p1'] as const
 const MACHINES = ['m0', 'm1', 'm2', 'm3'] as const
 const PHASES = [
-  ...(['Running', 'Running', 'Running', 'Starting', 'Migrating'] as const),
-  ...(['Stopping', 'Stopped', 'Failed', 'gone'] as const),
+  'Running',
+  'Running',
+  'Running',
+  'Starting',
+  'Migrating',
+  'Stopping',
+  'Stopped',
+  'Failed',
+  'gone',
 ] as const
 
 /** One thing that happens. */
@@ -151,7 +158,9 @@ const anyAction: fc.Arbitrary<Action> = fc.oneof(
   action(4, 'resizeVolume', { volume, growthGib: fc.integer({ min: -1, max: 2 }) }),
   action(5, 'moveReplica', { volume, position: fc.nat(3), to: rarely(node, '') }),
   action(4, 'attachVolume', {
-    ...{ volume, node, shared: rarely(fc.constant(true), false) },
+    volume,
+    node,
+    shared: rarely(fc.constant(true), false),
     force: rarely(fc.constant(true), false),
   }),
   action(3, 'detachVolume', { volume }),

@@ -7,7 +7,10 @@ import { openUploads } from './index.ts'
 
 const sha256 = createHash('sha256').update('keelson').digest('hex')
 const piece = (offsetBytes: number, text: string) => ({
-  ...{ sha256, sizeBytes: 7, offsetBytes, data: Buffer.from(text) },
+  sha256,
+  sizeBytes: 7,
+  offsetBytes,
+  data: Buffer.from(text),
 })
 let directory: string
 beforeEach(async () => {

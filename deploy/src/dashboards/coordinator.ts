@@ -15,23 +15,28 @@ export const coordinator: Dashboard = {
     [
       4,
       stat('Leading', 'sum(keelson_coordinator_leading)', {
-        ...{ words: { 0: 'nobody', 1: 'yes', 2: 'changing' } },
-        ...{ colours: ['red', [1, 'green'], [2, 'orange']], nothing: 'nobody' },
+        words: { 0: 'nobody', 1: 'yes', 2: 'changing' },
+        colours: ['red', [1, 'green'], [2, 'orange']],
+        nothing: 'nobody',
       }),
       stat('Standing by', 'sum(keelson_coordinator_leading == bool 0)'),
       stat('Nodes connected', 'max(keelson_agent_sessions)'),
       stat('Tail commit latency', commits('0.99'), {
-        ...{ unit: 's', colours: ['green', [0.1, 'orange'], [0.5, 'red']], nothing: '–' },
+        unit: 's',
+        colours: ['green', [0.1, 'orange'], [0.5, 'red']],
+        nothing: '–',
       }),
       stat('Failing controllers', 'sum(keelson_controller_failing)', { colours: FEW }),
       stat('Unhealthy etcd members', orZero('sum(keelson_store_member_healthy == bool 0)'), {
         colours: NONE,
       }),
       stat('Store free space', 'min(keelson_store_free_bytes)', {
-        ...{ unit: 'bytes', colours: ['red', [2 ** 30, 'orange'], [4 * 2 ** 30, 'green']] },
+        unit: 'bytes',
+        colours: ['red', [2 ** 30, 'orange'], [4 * 2 ** 30, 'green']],
       }),
       stat('CA expires in', 'min(keelson_authority_expiry_timestamp_seconds) - time()', {
-        ...{ unit: 's', colours: ['red', [30 * 86_400, 'orange'], [90 * 86_400, 'green']] },
+        unit: 's',
+        colours: ['red', [30 * 86_400, 'orange'], [90 * 86_400, 'green']],
         decimals: 0,
       }),
     ],

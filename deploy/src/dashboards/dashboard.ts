@@ -47,21 +47,30 @@ export function render(dashboard: Dashboard): unknown {
       datasource,
       gridPos: { h, w, x, y: top },
       targets: panel.targets.map((target, index) => ({
-        ...{ refId: letterOf(index), datasource },
+        refId: letterOf(index),
+        datasource,
         ...target,
       })),
     }))
   })
   return {
-    ...{ uid, title: `Keelson: ${title}`, description, tags: ['keelson'] },
-    ...{ editable: true, graphTooltip: 1, schemaVersion: 41, refresh: '30s', timezone: 'browser' },
+    uid,
+    title: `Keelson: ${title}`,
+    description,
+    tags: ['keelson'],
+    editable: true,
+    graphTooltip: 1,
+    schemaVersion: 41,
+    refresh: '30s',
+    timezone: 'browser',
     time: { from: 'now-6h', to: 'now' },
     links: [{ type: 'dashboards', title: 'Keelson', tags: ['keelson'], keepTime: true }],
     templating: {
       list: [
         { type: 'datasource', name: 'source', label: 'Source', query: source },
         ...Object.entries(choices).map(([name, choice]) => ({
-          ...{ name, label: choice.title },
+          name,
+          label: choice.title,
           ...('query' in choice && { ...asked(choice), datasource }),
           ...('options' in choice && listed(choice.options)),
           ...('typed' in choice && { type: 'textbox', query: '' }),

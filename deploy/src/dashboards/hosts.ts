@@ -50,7 +50,8 @@ export const hosts: Dashboard = {
             query: 'max by (node) (keelson_node_disk_wear_used_ratio)',
           },
           'Link changes, 1d': {
-            ...{ decimals: 0, colours: ['text', [1, 'orange']] },
+            decimals: 0,
+            colours: ['text', [1, 'orange']],
             query: 'sum by (node) (increase(keelson_node_link_carrier_changes[1d]))',
           },
           'Up for': { query: 'max by (node) (keelson_node_uptime_seconds)', unit: 's' },

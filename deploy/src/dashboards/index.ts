@@ -12,5 +12,11 @@ export { render } from './dashboard.ts'
 
 /** Every dashboard by the name of its file. */
 export const DASHBOARDS: Readonly<Record<string, Dashboard>> = {
-  ...{ coordinator, host, hosts, logs, placement, tenants, volumes },
+  coordinator,
+  host,
+  hosts,
+  logs,
+  placement,
+  tenants,
+  volumes,
 }

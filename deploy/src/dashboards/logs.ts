@@ -15,7 +15,8 @@ export const logs: Dashboard = {
   source: 'loki',
   choices: {
     process: {
-      ...{ title: 'Process', isMany: true },
+      title: 'Process',
+      isMany: true,
       query: 'label_values({service_namespace="keelson"}, service_name)',
     },
     level: {

@@ -74,7 +74,9 @@ export function highest(count: number, query: string): string {
 /** One number, large. Without colours it is neither good nor bad. */
 export function stat(title: string, query: string, look: Look = {}): Panel {
   return panel({
-    ...{ type: 'stat', title, look: { colours: ['text'], ...look } },
+    type: 'stat',
+    title,
+    look: { colours: ['text'], ...look },
     targets: [{ expr: query, instant: true }],
     options: {
       colorMode: 'value',
@@ -88,9 +90,19 @@ export function stat(title: string, query: string, look: Look = {}): Panel {
 
 /** Words that have one colour wherever they name a line. */
 const TINTS: Readonly<Record<string, string>> = {
-  ...{ Ready: 'green', Running: 'green', Degraded: 'orange', Failed: 'red' },
-  ...{ Starting: 'blue', Stopped: 'text', Pending: 'yellow', Unknown: 'orange' },
-  ...{ fatal: 'dark-red', error: 'red', warn: 'orange', info: 'blue', debug: 'text' },
+  Ready: 'green',
+  Running: 'green',
+  Degraded: 'orange',
+  Failed: 'red',
+  Starting: 'blue',
+  Stopped: 'text',
+  Pending: 'yellow',
+  Unknown: 'orange',
+  fatal: 'dark-red',
+  error: 'red',
+  warn: 'orange',
+  info: 'blue',
+  debug: 'text',
 }
 
 /** Lines over time: a query for each, or one whose labels name them. */
@@ -100,7 +112,9 @@ export function lines(
   { colours: _, isStacked = false, ...look }: Look & { readonly isStacked?: boolean } = {},
 ): Panel {
   return panel({
-    ...{ type: 'timeseries', title, look: { min: 0, ...look } },
+    type: 'timeseries',
+    title,
+    look: { min: 0, ...look },
     targets: Object.entries(queries).map(([name, expr]) => ({ expr, legendFormat: name })),
     // Colours tell lines apart here, not good from bad.
     color: { mode: 'palette-classic' },
@@ -123,7 +137,9 @@ export function lines(
 /** Lines of logs, the newest first. */
 export function logs(title: string, query: string): Panel {
   return panel({
-    ...{ type: 'logs', title, targets: [{ expr: query, maxLines: 500 }] },
+    type: 'logs',
+    title,
+    targets: [{ expr: query, maxLines: 500 }],
     options: {
       enableLogDetails: true,
       showTime: true,
@@ -136,7 +152,9 @@ export function logs(title: string, query: string): Panel {
 /** A bar for each thing that the labels name. */
 export function bars(title: string, name: string, query: string, look: Look = {}): Panel {
   return panel({
-    ...{ type: 'bargauge', title, look: { min: 0, ...look } },
+    type: 'bargauge',
+    title,
+    look: { min: 0, ...look },
     targets: [{ expr: query, legendFormat: name, instant: true }],
     options: {
       displayMode: 'basic',
@@ -183,7 +201,9 @@ export function table(
   const titles = Object.keys(columns)
   const shown = { ...labels, ...Object.fromEntries(values.map((one, at) => [one, titles[at]!])) }
   return panel({
-    ...{ type: 'table', title, targets },
+    type: 'table',
+    title,
+    targets,
     custom: { align: 'left', minWidth: 80 },
     overrides: [
       ...Object.entries(columns).map(([name, column]) => overrideOf(name, cellOf(column))),

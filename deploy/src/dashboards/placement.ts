@@ -38,13 +38,18 @@ export const placement: Dashboard = {
       }),
       stat('Free in pools', 'sum(keelson_pool_free_bytes)', { unit: 'bytes', decimals: 1 }),
       stat('Free without the largest node', `min(${leftWithout('node')})`, {
-        ...{ unit: 'bytes', decimals: 1, colours: ENOUGH },
+        unit: 'bytes',
+        decimals: 1,
+        colours: ENOUGH,
       }),
       stat('Free without the largest rack', `min(${leftWithout('rack')})`, {
-        ...{ unit: 'bytes', decimals: 1, colours: ENOUGH },
+        unit: 'bytes',
+        decimals: 1,
+        colours: ENOUGH,
       }),
       stat('Free memory', 'sum(keelson_node_memory_available_bytes)', {
-        ...{ unit: 'bytes', decimals: 1 },
+        unit: 'bytes',
+        decimals: 1,
       }),
       stat('VMs not running', orZero('sum(keelson_virtual_machines{phase!="Running"})')),
     ],

@@ -6,7 +6,8 @@ export const TROUBLE = 'verdict=~"WARN|FAILING|FAILED"'
 
 /** Used endurance of a disk. */
 export const WEAR: Look = {
-  ...{ unit: 'percentunit', decimals: 0 },
+  unit: 'percentunit',
+  decimals: 0,
   colours: ['green', [0.8, 'orange'], [0.95, 'red']],
 }
 /** Temperature of a disk. */

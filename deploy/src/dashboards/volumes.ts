@@ -55,7 +55,8 @@ export const volumes: Dashboard = {
           Free: { query: 'max by (node, pool) (keelson_pool_free_bytes)', unit: 'bytes' },
           Size: { query: 'max by (node, pool) (keelson_pool_size_bytes)', unit: 'bytes' },
           Promised: {
-            ...{ unit: 'percentunit', decimals: 0 },
+            unit: 'percentunit',
+            decimals: 0,
             query:
               'max by (node, pool) (keelson_pool_promised_bytes) / (max by (node, pool) (keelson_pool_size_bytes) > 0)',
           },

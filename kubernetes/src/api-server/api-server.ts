@@ -106,8 +106,10 @@ export function createApiServer(
     const { least, most } = WATCH_SECONDS
     const seconds = Math.round(least + rng.next() * (most - least))
     const query = {
-      ...{ watch: 'true', allowWatchBookmarks: 'true' },
-      ...{ resourceVersion: from, timeoutSeconds: String(seconds) },
+      watch: 'true',
+      allowWatchBookmarks: 'true',
+      resourceVersion: from,
+      timeoutSeconds: String(seconds),
     }
     for await (const line of lines({ path: pathOf(kind), query, signal })) {
       const { object, type } = line as Told<T>
@@ -140,7 +142,7 @@ export function createApiServer(
       const path = pathOfKey(kind, keyOf(object))
       const body = { ...object, apiVersion: kind.apiVersion, kind: kind.kind }
       const query = { fieldManager: MANAGER, force: 'true' }
-      const made = await ask({ ...{ method: 'PATCH', path, query, body }, type: APPLY })
+      const made = await ask({ method: 'PATCH', path, query, body, type: APPLY })
       onMade?.(kind, keyOf(object))
       return made as never
     },
@@ -164,7 +166,11 @@ export function createApiServer(
       const query = { fieldManager: MANAGER, ...(isDry && DRY) }
       const body = { ...object, apiVersion: kind.apiVersion, kind: kind.kind }
       return ask({
-        ...{ method: isNew ? 'POST' : 'PUT', path, query, body, onWarning },
+        method: isNew ? 'POST' : 'PUT',
+        path,
+        query,
+        body,
+        onWarning,
       }) as Promise<never>
     },
     async remove(kind, seen, { isDry } = { isDry: false }) {

@@ -46,13 +46,15 @@ it('asks, and reads what comes line by line', async () => {
   for await (const line of connection.lines({ path: '/lines' })) lines.push(line)
   expect(lines).toEqual([{ a: 1 }, { a: '\u2028ü' }])
   await expect(connection.ask({ path: '/gone' })).rejects.toMatchObject({
-    ...{ code: 'OUT_OF_RANGE', message: 'too old' },
+    code: 'OUT_OF_RANGE',
+    message: 'too old',
   })
 })
 
 it.each(['empty', 'missing'])('says which file it cannot use: %s', async (name) => {
   await expect(connectTo(join(directory, name))).rejects.toMatchObject({
-    ...{ code: 'INVALID_ARGUMENT', message: expect.stringContaining(join(directory, name)) },
+    code: 'INVALID_ARGUMENT',
+    message: expect.stringContaining(join(directory, name)),
   })
 })
 

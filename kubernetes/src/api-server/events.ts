@@ -4,7 +4,10 @@ import type { KubeObject, ObjectKind } from './objects.ts'
 
 /** Where they are. */
 export const EVENTS: ObjectKind = {
-  ...{ apiVersion: 'v1', kind: 'Event', plural: 'events', namespaced: true },
+  apiVersion: 'v1',
+  kind: 'Event',
+  plural: 'events',
+  namespaced: true,
 }
 
 /** Something that a person should know of an object. */
@@ -30,8 +33,12 @@ export function eventOf({ message, object, reason, type }: Happening, now: numbe
   const event = {
     metadata: { name: `${name.slice(0, 200)}.${same}`, namespace },
     involvedObject: { apiVersion, kind, name, namespace: object.metadata.namespace, uid },
-    ...{ type, reason, message: message.slice(0, 1_024), count: 1 },
-    ...{ lastTimestamp: time, source: { component: 'keelson' } },
+    type,
+    reason,
+    message: message.slice(0, 1_024),
+    count: 1,
+    lastTimestamp: time,
+    source: { component: 'keelson' },
   }
   return event
 }

@@ -14,22 +14,34 @@ export interface ObjectKind {
 
 /** Pods. */
 export const PODS: ObjectKind = {
-  ...{ apiVersion: 'v1', kind: 'Pod', plural: 'pods', namespaced: true },
+  apiVersion: 'v1',
+  kind: 'Pod',
+  plural: 'pods',
+  namespaced: true,
 }
 
 /** Secrets. */
 export const SECRETS: ObjectKind = {
-  ...{ apiVersion: 'v1', kind: 'Secret', plural: 'secrets', namespaced: true },
+  apiVersion: 'v1',
+  kind: 'Secret',
+  plural: 'secrets',
+  namespaced: true,
 }
 
 /** Services. */
 export const SERVICES: ObjectKind = {
-  ...{ apiVersion: 'v1', kind: 'Service', plural: 'services', namespaced: true },
+  apiVersion: 'v1',
+  kind: 'Service',
+  plural: 'services',
+  namespaced: true,
 }
 
 /** ConfigMaps. */
 export const CONFIG_MAPS: ObjectKind = {
-  ...{ apiVersion: 'v1', kind: 'ConfigMap', plural: 'configmaps', namespaced: true },
+  apiVersion: 'v1',
+  kind: 'ConfigMap',
+  plural: 'configmaps',
+  namespaced: true,
 }
 
 /** Namespaces. */
@@ -77,6 +89,8 @@ export interface KubeObject {
   readonly apiVersion?: string
   readonly kind?: string
   readonly metadata: KubeMeta
+  readonly spec?: unknown
+  readonly status?: unknown
 }
 
 /** Which object of a kind: "name", or "namespace/name". */

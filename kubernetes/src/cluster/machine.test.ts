@@ -5,7 +5,9 @@ import { tenantOf } from './tenant-tree.ts'
 it('finds tenants and names on both sides', () => {
   expect(['tenant-shop-web', 'default'].map(tenantOf)).toEqual(['shop-web', ''])
   expect(['shop', '', undefined].map(machineNamespace)).toEqual([
-    ...['tenant-shop', 'tenant-root', 'tenant-root'],
+    'tenant-shop',
+    'tenant-root',
+    'tenant-root',
   ])
   const name = recordName('VMInstance', 'tenant-a', 'b-c')
   expect(name).toMatch(/^a-b-c-[0-9a-f]{8}$/)

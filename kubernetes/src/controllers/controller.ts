@@ -37,7 +37,10 @@ export function runControllers(
   const turns = createTurns(common.clock)
   for (const { follow, name, reconcile } of controllers) {
     const queue = createQueue({
-      ...{ ...common, concurrency: CONCURRENCY, look: reconcile, turns },
+      ...common,
+      concurrency: CONCURRENCY,
+      look: reconcile,
+      turns,
       onFailure: (key, error, failures) => onFailure(name, key, error, failures),
     })
     follow(queue.add)

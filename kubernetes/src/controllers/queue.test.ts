@@ -12,7 +12,10 @@ function setup(concurrency = 2) {
   const failures: string[] = []
   const under = new Map<string, (end: number | Error | undefined) => void>()
   const queue = createQueue({
-    ...{ clock, concurrency, rng: seededRng(1), signal: stop.signal },
+    clock,
+    concurrency,
+    rng: seededRng(1),
+    signal: stop.signal,
     turns: () => undefined,
     look(key) {
       looks.push(key)

@@ -15,13 +15,17 @@ it('keeps the names that Kubernetes gives, and makes names of all others', () =>
 
 it('knows whose volumes are, by the namespaces of their claims', () => {
   const claim = (namespace: string) => ({
-    ...{ 'csi.storage.k8s.io/pvc/namespace': namespace, 'csi.storage.k8s.io/pvc/name': 'db-0' },
+    'csi.storage.k8s.io/pvc/namespace': namespace,
+    'csi.storage.k8s.io/pvc/name': 'db-0',
   })
   const tenants = new Map([['acme', {}]])
   expect(ownerOf('pvc-0f9c', claim('tenant-acme'), tenants)).toEqual({
     tenant: 'acme',
     kubernetes: {
-      ...{ kind: 'PersistentVolumeClaim', namespace: 'tenant-acme', name: 'db-0', uid: '0f9c' },
+      kind: 'PersistentVolumeClaim',
+      namespace: 'tenant-acme',
+      name: 'db-0',
+      uid: '0f9c',
     },
   })
   for (const namespace of ['default', 'tenant-other', ''])

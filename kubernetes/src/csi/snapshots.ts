@@ -58,7 +58,8 @@ function isReady(item: Snapshot | undefined): boolean {
 
 function ofSnapshot(name: string) {
   return {
-    ...{ kind: 'snapshot', name },
+    kind: 'snapshot',
+    name,
     troublesOf: ({ status }: Snapshot) =>
       status!.replicas.flatMap(({ message, node }) => (message ? [`${node}: ${message}`] : [])),
   }

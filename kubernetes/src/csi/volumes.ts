@@ -45,7 +45,9 @@ export function volumeHandlers(cluster: Cluster): Handlers {
       for (const capability of request.volumeCapabilities) useOf(capability)
       const source = await sourceOf(cluster, request.volumeContentSource)
       const wanted: Wanted = {
-        ...{ name, source, wish: wishOf(request.parameters) },
+        name,
+        source,
+        wish: wishOf(request.parameters),
         ...forClaim(request.parameters),
         owner: ownerOf(request.name, request.parameters, cluster.tenants.all()),
         sizeBytes: sizeFor(request.capacityRange, source?.sizeBytes),
@@ -180,7 +182,8 @@ function isReady(item: Volume | undefined): boolean {
 /** What is waited for, for messages. */
 export function ofVolume(name: string) {
   return {
-    ...{ kind: 'volume', name },
+    kind: 'volume',
+    name,
     troublesOf: ({ status }: Volume) =>
       status!.replicas
         .filter(({ phase }) => phase !== ReplicaPhase.REPLICA_PHASE_READY)

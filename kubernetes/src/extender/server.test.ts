@@ -8,7 +8,8 @@ const stop = new AbortController()
 afterAll(() => stop.abort())
 
 const replica = {
-  ...{ node: 'host-1', role: ReplicaRole.REPLICA_ROLE_DISKFUL },
+  node: 'host-1',
+  role: ReplicaRole.REPLICA_ROLE_DISKFUL,
   phase: ReplicaPhase.REPLICA_PHASE_READY,
 }
 const db = Volume.fromPartial({ meta: { name: 'db' }, status: { replicas: [replica] } })
@@ -25,7 +26,9 @@ it('answers once it knows where the data is, and by the nodes that were asked fo
   const port = await freePort()
   const { promise: listed, resolve } = Promise.withResolvers<void>()
   const picture = {
-    ...{ claimed: () => claimed, listed, hosts: () => new Map([['host-1', online]]) },
+    claimed: () => claimed,
+    listed,
+    hosts: () => new Map([['host-1', online]]),
     hostOf: (node: string) => node.replace('node', 'host'),
   }
   await serveScheduler(port, picture, stop.signal)

@@ -13,7 +13,9 @@ type Step = MirrorStep<Thing>
 const { WATCH_TYPE_ADDED, WATCH_TYPE_BOOKMARK, WATCH_TYPE_DELETED } = WatchType
 const thing = (name: string, size = 1) => ({ meta: { name }, size }) as Thing
 const step = (type: WatchType, revision: number, item?: Thing): Step => ({
-  ...{ type, item, resourceVersion: BigInt(revision) },
+  type,
+  item,
+  resourceVersion: BigInt(revision),
 })
 
 /** A coordinator that tells what it is told to, one stream after another. */
@@ -24,7 +26,10 @@ function setup() {
   const queue: (Step | KeelsonError)[] = []
   let wake: () => void = () => undefined
   const mirror = createMirror<Thing>({
-    ...{ clock, keyOf: nameOf, signal: stop.signal, onInterruption: () => undefined },
+    clock,
+    keyOf: nameOf,
+    signal: stop.signal,
+    onInterruption: () => undefined,
     async *watch(from) {
       opened.push(from)
       for (;;) {

@@ -101,7 +101,11 @@ export function createMirror<T>(options: MirrorOptions<T>): Mirror<T> {
     const { clock, signal, watch } = options
     try {
       const steps = follow<MirrorStep<T>>({
-        ...{ clock, from: 0n, open: watch, patient: true, signal },
+        clock,
+        from: 0n,
+        open: watch,
+        patient: true,
+        signal,
         position: (step) => step.resourceVersion,
         endsListing: ({ type }) => type === WatchType.WATCH_TYPE_BOOKMARK,
         onListing: () => {

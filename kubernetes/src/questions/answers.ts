@@ -111,7 +111,8 @@ export function answersOf(
   /** All orders by "tenant-shop/Postgres/db". */
   async function allOrders(): Promise<ReadonlyMap<string, readonly [ManagedApp, Order]>> {
     const lists = [...catalogue.values()].map((app) => ({
-      ...{ app, there: world.objects<Order>(appKind(app.kind, app.plural)) },
+      app,
+      there: world.objects<Order>(appKind(app.kind, app.plural)),
     }))
     await allListed(lists.map(({ app, there }) => [app.plural, there.listed]))
     const orders = lists.flatMap(({ app, there }) =>

@@ -31,6 +31,8 @@ export async function componentsIn({ api }: Pick<World, 'api'>): Promise<BundleC
     }),
   )
   return statusOf(found.flat() as readonly KubeObject[]).map(({ component, state, ...rest }) => ({
-    ...{ ...rest, name: component, state: STATES[state] },
+    ...rest,
+    name: component,
+    state: STATES[state],
   }))
 }

@@ -23,12 +23,14 @@ it.each([
 
 it('finds where a service answers', () => {
   const service = {
-    ...{ metadata: { name: 'db-rw', namespace: 'tenant-shop' } },
+    metadata: { name: 'db-rw', namespace: 'tenant-shop' },
     spec: { ports: [{ port: 5432 }], externalIPs: ['192.0.2.1'] },
     status: { loadBalancer: { ingress: [{ ip: '192.0.2.1' }, { ip: '2001:db8::1' }] } },
   }
   expect(endpointsOf(service)).toEqual([
-    ...['db-rw.tenant-shop.svc:5432', '192.0.2.1:5432', '[2001:db8::1]:5432'],
+    'db-rw.tenant-shop.svc:5432',
+    '192.0.2.1:5432',
+    '[2001:db8::1]:5432',
   ])
   expect(endpointsOf({ metadata })).toEqual([])
 })

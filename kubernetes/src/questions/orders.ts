@@ -51,7 +51,9 @@ export function listedApp({ kind }: Pick<ManagedApp, 'kind'>, order: Order): App
   const tenant = tenantOf(namespace)
   return App.fromPartial({
     meta: {
-      ...{ name, uid, labels: { ...metadata.labels } },
+      name,
+      uid,
+      labels: { ...metadata.labels },
       ...(tenant !== '' && { tenant }),
       generation: BigInt(metadata.generation ?? 0),
       resourceVersion: BigInt(metadata.resourceVersion ?? 0),
@@ -62,11 +64,14 @@ export function listedApp({ kind }: Pick<ManagedApp, 'kind'>, order: Order): App
     status: {
       phase: phaseOf(order),
       conditions: (status.conditions ?? []).map((one) => ({
-        ...{ type: one.type, reason: one.reason ?? '', status: STATUSES[one.status] },
+        type: one.type,
+        reason: one.reason ?? '',
+        status: STATUSES[one.status],
         message: shortened(one.message ?? ''),
         lastTransitionAt: timeOf(one.lastTransitionTime) ?? new Date(0),
       })),
-      ...{ version: status.version ?? '', storage: status.storage ?? '' },
+      version: status.version ?? '',
+      storage: status.storage ?? '',
       lastBackupAt: timeOf(status.lastBackup),
       endpoints: (status.services ?? []).map((service) => hostOf(service, namespace)),
       secrets: [...(status.secrets ?? [])],

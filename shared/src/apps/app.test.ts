@@ -8,7 +8,11 @@ const files = readdirSync(APPS)
 const appOf = (file: string) => loadApp(readFileSync(`${APPS}/${file}`, 'utf8'), file)
 const postgres = appOf('postgres.yaml')
 const instanceOf = ({ example }: App, fields: Partial<Instance> = {}): Instance => ({
-  ...{ name: 'a', namespace: 'tenant-shop', spec: example, live: {}, passwords: {} },
+  name: 'a',
+  namespace: 'tenant-shop',
+  spec: example,
+  live: {},
+  passwords: {},
   ...fields,
 })
 /** What objects of an app are told apart by. */
@@ -27,7 +31,8 @@ describe.each(files)('%s', (file) => {
 
   it('knows all fields of its example, and makes objects of it', () => {
     expect([unknownFields(app.example, app.schema), idleFields(app.example, app.schema)]).toEqual([
-      ...[[], []],
+      [],
+      [],
     ])
     const { objects } = app.render(instanceOf(app))
     expect(objects.size).toBeGreaterThan(0)
@@ -71,7 +76,9 @@ it('waits for what operators make, and says when all is ready', () => {
   }
   const late = postgres.render(instanceOf(postgres, { spec, live }))
   expect([late.waiting.size, late.isReady, dataOf(late.objects.get('ca'))]).toEqual([
-    ...[0, true, { 'ca.crt': 'CA' }],
+    0,
+    true,
+    { 'ca.crt': 'CA' },
   ])
 })
 
@@ -111,7 +118,9 @@ it('begins with the backups of another, and says when the last one was made', ()
   const spec = { backup, bootstrap }
   const { glance, objects } = postgres.render(instanceOf(postgres, { spec, live }))
   expect(glance).toEqual({
-    ...{ lastBackup: '2030-01-31T02:00:00Z', storage: '2 × 10Gi', version: '' },
+    lastBackup: '2030-01-31T02:00:00Z',
+    storage: '2 × 10Gi',
+    version: '',
   })
   expect(objects.get('cluster')).toMatchObject({
     spec: {
@@ -149,7 +158,9 @@ it('counts servers of ClickHouse that run, whatever its operator completed, and 
   expect(see({})).toEqual([false, '1 of 2 servers and 0 of 1 keepers are ready', []])
   expect(see(keeper)).toEqual([false, '1 of 2 servers are ready', []])
   expect(see({ ...keeper, ...disk, [second]: running })).toEqual([
-    ...[true, '2 of 2 servers are ready', [`disk-${first}`]],
+    true,
+    '2 of 2 servers are ready',
+    [`disk-${first}`],
   ])
 })
 
@@ -158,7 +169,8 @@ it('puts settings of users over its own, and leaves the others', () => {
   const merge = { max_payload: 1024, jetstream: { max_memory_store: 0 } }
   const { objects } = nats.render(instanceOf(nats, { spec: { config: { merge } } }))
   expect(JSON.parse(dataOf(objects.get('config'))['nats.conf'] ?? '')).toMatchObject({
-    ...{ port: 4222, max_payload: 1024 },
+    port: 4222,
+    max_payload: 1024,
     jetstream: { store_dir: '/data', max_memory_store: 0 },
   })
 })

@@ -73,7 +73,14 @@ export interface App {
 
 const REQUIRED = ['kind', 'plural', 'prefix', 'description', 'spec', 'objects', 'ready'] as const
 const OPTIONAL = [
-  ...['shortNames', 'old', 'rules', 'values', 'reads', 'progress', 'show', 'example'],
+  'shortNames',
+  'old',
+  'rules',
+  'values',
+  'reads',
+  'progress',
+  'show',
+  'example',
 ] as const
 
 type Source = Readonly<Record<(typeof REQUIRED)[number], unknown>> &
@@ -81,8 +88,11 @@ type Source = Readonly<Record<(typeof REQUIRED)[number], unknown>> &
 
 /** Variables that every template has. */
 const COMMON: Types = {
-  ...{ name: 'string', tenant: 'string', labels: 'map<string, string>' },
-  ...{ live: 'map<string, dyn>', platform: 'map<string, dyn>' },
+  name: 'string',
+  tenant: 'string',
+  labels: 'map<string, string>',
+  live: 'map<string, dyn>',
+  platform: 'map<string, dyn>',
 }
 const OPTIONS = { homogeneousAggregateLiterals: false, enableOptionalTypes: true } as const
 
@@ -154,8 +164,12 @@ function build(source: Source, mistakes: Mistake[]): App {
   function variablesOf({ live, name, namespace, platform = {}, spec }: Instance): Variables {
     const variables = new Map<string, unknown>(
       Object.entries({
-        ...{ name: `${prefix}${name}`, tenant: namespace, labels: labelsOf(kind, name) },
-        ...{ live: entered(live), platform: entered(platform), spec: entered(spec, schema) },
+        name: `${prefix}${name}`,
+        tenant: namespace,
+        labels: labelsOf(kind, name),
+        live: entered(live),
+        platform: entered(platform),
+        spec: entered(spec, schema),
       }),
     )
     for (const [key, render] of values) variables.set(key, render(variables))
@@ -163,7 +177,11 @@ function build(source: Source, mistakes: Mistake[]): App {
   }
 
   return {
-    ...{ kind, plural, prefix, schema, description: String(source.description) },
+    kind,
+    plural,
+    prefix,
+    schema,
+    description: String(source.description),
     shortNames: (source.shortNames ?? []) as readonly string[],
     example: (source.example ?? {}) as Scope,
     reads(instance) {
@@ -194,7 +212,9 @@ function build(source: Source, mistakes: Mistake[]): App {
           ),
           isReady: orElse(false, () => ready(variables) === true),
           progress: orElse('', () => String(progress(variables))),
-          ...{ passwords, secrets: shown.secrets ?? [], services: shown.services ?? [] },
+          passwords,
+          secrets: shown.secrets ?? [],
+          services: shown.services ?? [],
           glance: { lastBackup, storage, version },
         }
       } catch (cause) {

@@ -15,7 +15,8 @@ const spec = {
 const judge = judgeBy([
   {
     spec: {
-      ...{ group: 'db.example.org', names: { kind: 'Cluster' } },
+      group: 'db.example.org',
+      names: { kind: 'Cluster' },
       versions: [
         { name: 'v1', schema: { openAPIV3Schema: { type: 'object', properties: { spec } } } },
       ],

@@ -53,7 +53,9 @@ const SHARED: Readonly<Record<string, AppSchema>> = {
     ],
   },
   storageClass: {
-    ...{ type: 'string', default: '', maxLength: 253 },
+    type: 'string',
+    default: '',
+    maxLength: 253,
     description: "StorageClass of the app's volumes; empty selects the default class.",
     [RULES]: [
       {
@@ -63,14 +65,16 @@ const SHARED: Readonly<Record<string, AppSchema>> = {
     ],
   },
   resources: {
-    ...{ type: 'object', description: 'CPU and memory of each server, instead of the preset.' },
+    type: 'object',
+    description: 'CPU and memory of each server, instead of the preset.',
     properties: {
       cpu: { ...QUANTITY, [RULES]: [MAY_BE_EMPTY], description: 'CPUs.' },
       memory: { ...QUANTITY, [RULES]: [MAY_BE_EMPTY], description: 'Memory.' },
     },
   },
   preset: {
-    ...{ type: 'string', enum: Object.keys(PRESETS) },
+    type: 'string',
+    enum: Object.keys(PRESETS),
     description: 'Named preset for the CPU and memory of each server.',
   },
   /** Maps whose keys are in names of objects and in Secrets. */
@@ -85,7 +89,8 @@ const SHARED: Readonly<Record<string, AppSchema>> = {
   },
   names: { type: 'array', default: [], maxItems: 200, items: { type: 'string', maxLength: 253 } },
   external: {
-    ...{ type: 'boolean', default: false },
+    type: 'boolean',
+    default: false,
     description: 'Whether the app is exposed outside the cluster.',
   },
 }
@@ -94,8 +99,21 @@ const SHARED: Readonly<Record<string, AppSchema>> = {
 type Short = Readonly<Record<string, unknown>>
 
 const PLAIN_KEYS = [
-  ...['type', 'description', 'default', 'enum', 'required', 'format', 'pattern', 'anyOf'],
-  ...['minimum', 'maximum', 'minLength', 'maxLength', 'minItems', 'maxItems', 'maxProperties'],
+  'type',
+  'description',
+  'default',
+  'enum',
+  'required',
+  'format',
+  'pattern',
+  'anyOf',
+  'minimum',
+  'maximum',
+  'minLength',
+  'maxLength',
+  'minItems',
+  'maxItems',
+  'maxProperties',
 ]
 const OWN_KEYS = ['is', 'old', 'properties', 'additionalProperties', 'items']
 
@@ -170,7 +188,10 @@ export function typeOf(schema: AppSchema, name: string, environment: Environment
     return name
   }
   const plain: Readonly<Record<string, string>> = {
-    ...{ string: 'string', integer: 'int', boolean: 'bool', number: 'double' },
+    string: 'string',
+    integer: 'int',
+    boolean: 'bool',
+    number: 'double',
   }
   return plain[schema.type ?? ''] ?? 'dyn'
 }

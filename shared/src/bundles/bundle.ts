@@ -108,20 +108,17 @@ export function loadBundle(name: string, read: (name: string) => string): Bundle
       const path = ['components', name]
       const when = templates.expression(String(part.when ?? 'true'), [...path, 'when'], TYPES)
       const component = {
-        ...{
-          name,
-          release: String(part.release ?? name),
-          isWanted: (scope: Scope) => when(scope) === true,
-        },
+        name,
+        release: String(part.release ?? name),
+        isWanted: (scope: Scope) => when(scope) === true,
         ...(part as Pick<Component, 'address' | 'chart' | 'namespace' | 'version'>),
-        ...{ dependsOn: listOf(part.dependsOn).filter((other) => other in source.components) },
-        ...{
-          apis: listOf(part.apis),
-          asks: settingsIn(part),
-          first: part.first === true,
-          network: part.network === true,
-        },
-        ...{ optional: part.optional === true, privileged: part.privileged === true },
+        dependsOn: listOf(part.dependsOn).filter((other) => other in source.components),
+        apis: listOf(part.apis),
+        asks: settingsIn(part),
+        first: part.first === true,
+        network: part.network === true,
+        optional: part.optional === true,
+        privileged: part.privileged === true,
         values: templates.tree(part.values ?? {}, [...path, 'values'], TYPES),
         objects: templates.tree(part.objects ?? [], [...path, 'objects'], TYPES),
       }
@@ -134,7 +131,9 @@ export function loadBundle(name: string, read: (name: string) => string): Bundle
     ...(circle ? [{ path: ['components'], message: `have a circular dependency: ${circle}` }] : []),
   ])
   return {
-    ...{ name, description: String(source.description ?? ''), components },
+    name,
+    description: String(source.description ?? ''),
+    components,
     needs: (source.needs ?? {}) as Bundle['needs'],
     // A smaller bundle has fewer questions.
     settings: Object.fromEntries(

@@ -36,7 +36,8 @@ export function foundationOf(bundle: Bundle, chosen: readonly Chosen[]): readonl
   const labels = { [BUNDLE]: bundle.name }
   const spaces = Map.groupBy(chosen, ({ component }) => component.namespace)
   const namespace = (name: string, privileged: boolean): KubeObject => ({
-    ...{ apiVersion: 'v1', kind: 'Namespace' },
+    apiVersion: 'v1',
+    kind: 'Namespace',
     metadata: {
       name,
       labels: {
@@ -78,16 +79,20 @@ export function releasesOf(
     const sourceRef = { kind: place.kind, name: nameOf(component.address), namespace: HOME }
     const isGit = place.kind === 'GitRepository'
     sources.set(sourceRef.name, {
-      ...{ apiVersion: 'source.toolkit.fluxcd.io/v1', kind: place.kind },
+      apiVersion: 'source.toolkit.fluxcd.io/v1',
+      kind: place.kind,
       metadata: { name: sourceRef.name, namespace: HOME, labels },
       spec: isGit ? gitSpec(place, component) : helmSpec(place),
     })
     const again = { crds: 'CreateReplace', remediation: { retries: -1 } }
     return {
-      ...{ apiVersion: 'helm.toolkit.fluxcd.io/v2', kind: 'HelmRelease' },
+      apiVersion: 'helm.toolkit.fluxcd.io/v2',
+      kind: 'HelmRelease',
       metadata: { name, namespace, labels },
       spec: {
-        ...{ interval: INTERVAL, timeout: '10m', releaseName: release },
+        interval: INTERVAL,
+        timeout: '10m',
+        releaseName: release,
         chart: {
           spec: {
             ...(isGit
@@ -96,7 +101,8 @@ export function releasesOf(
             sourceRef,
           },
         },
-        ...{ install: again, upgrade: again },
+        install: again,
+        upgrade: again,
         ...(dependsOn.length > 0 && {
           dependsOn: dependsOn.map((other) => ({ name: other, namespace: spaces.get(other)! })),
         }),

@@ -29,8 +29,12 @@ components:
 )
 const wishes = { ...NOTHING, settings: { host: 'example.org' } }
 const bare: Found = {
-  ...{ version: 'v1.34.3', nodes: [{ name: 'a', isReady: false, system: 'Talos (v1.13.6)' }] },
-  ...{ apis: new Set(), installed: new Set(), drivers: ['csi.keelson.io'], objects: [] },
+  version: 'v1.34.3',
+  nodes: [{ name: 'a', isReady: false, system: 'Talos (v1.13.6)' }],
+  apis: new Set(),
+  installed: new Set(),
+  drivers: ['csi.keelson.io'],
+  objects: [],
 }
 const withFlux: Found = {
   ...bare,
@@ -48,7 +52,12 @@ it('chooses what is wanted, and nobody waits for what is left out', () => {
     )
   expect(names({ disable: ['net'] })).toEqual(['flux()', 'db()', 'site(db)'])
   expect(names({ enable: ['backup'] })).toEqual([
-    ...['net()', 'flux(net)', 'db(net)', 'store()', 'backup(store)', 'site(db)'],
+    'net()',
+    'flux(net)',
+    'db(net)',
+    'store()',
+    'backup(store)',
+    'site(db)',
   ])
   expect(() => names({ enable: ['bakcup'] })).toThrow('did you mean "backup"?')
   expect(() => names({ values: { db: 5 as never } })).toThrow(
@@ -86,7 +95,8 @@ it('changes nothing twice, and says what a change is', () => {
   const objects = [...foundation, ...releases].map(
     (object): KubeObject => ({
       ...object,
-      ...{ uid: '1', status: {} },
+      uid: '1',
+      status: {},
     }),
   )
   const after = { ...withFlux, objects }
@@ -98,7 +108,8 @@ it('changes nothing twice, and says what a change is', () => {
       : object,
   )
   const { steps } = planBundle(
-    ...([bundle, { ...wishes, disable: ['site'], values: { db: { size: 2 } } }] as const),
+    bundle,
+    { ...wishes, disable: ['site'], values: { db: { size: 2 } } },
     { ...after, objects: older },
   )
   expect(steps.map(({ action, component, message }) => [component, action, message])).toEqual([
@@ -111,11 +122,15 @@ it('changes nothing twice, and says what a change is', () => {
 
 it('says what the cluster lacks', () => {
   const old = {
-    ...{ ...bare, version: 'v1.30.9', drivers: [] },
+    ...bare,
+    version: 'v1.30.9',
+    drivers: [],
     nodes: [{ name: 'a', isReady: true, system: 'Talos (v1.9.5)' }],
     objects: [
       {
-        ...{ apiVersion: 'v1', kind: 'ConfigMap', data: { 'bundle-name': 'large' } },
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        data: { 'bundle-name': 'large' },
         metadata: { name: 'bundle', namespace: 'keelson-bundle' },
       },
     ],
@@ -130,32 +145,41 @@ it('says what the cluster lacks', () => {
 
 it("reads Cozystack's answers, and its own", () => {
   const data = {
-    ...{ 'bundle-name': 'paas-full', 'bundle-enable': 'store, dashboard', 'bundle-disable': '' },
-    ...{ host: 'example.org\n', 'telemetry-enabled': 'true' },
+    'bundle-name': 'paas-full',
+    'bundle-enable': 'store, dashboard',
+    'bundle-disable': '',
+    host: 'example.org\n',
+    'telemetry-enabled': 'true',
     'values-db': 'db:\r\n  size: 2\r\nother: 1\r\n',
   }
   const read = readSettings(data, bundle, true)
   expect(read).toMatchObject({
-    ...{ bundle: 'paas-full', enable: ['store'], disable: [], values: { db: { size: 2 } } },
+    bundle: 'paas-full',
+    enable: ['store'],
+    disable: [],
+    values: { db: { size: 2 } },
     settings: { host: 'example.org', 'cluster-domain': 'cozy.local' },
     ignored: ['telemetry-enabled', 'values-db: other', 'bundle-enable: dashboard'],
   })
   const again = { ...wishes, enable: ['store'], values: { db: { size: 2 } }, mirror: 'm:5000' }
   expect(readSettings(writeSettings('small', again), bundle, false)).toEqual({
     ...again,
-    ...{ bundle: 'small', ignored: [] },
+    bundle: 'small',
+    ignored: [],
   })
 })
 
 it('tells the first real cause, and who only waits', () => {
   const release = (name: string, ready: object | undefined, spec = {}): KubeObject => ({
-    ...{ apiVersion: 'helm.toolkit.fluxcd.io/v2', kind: 'HelmRelease' },
+    apiVersion: 'helm.toolkit.fluxcd.io/v2',
+    kind: 'HelmRelease',
     metadata: { name, namespace: 'd', labels: { 'keelson.io/bundle': 'small' } },
     spec: { chart: { spec: { sourceRef: { kind: 'HelmRepository', name: 'db-io' } } }, ...spec },
     status: { conditions: ready ? [{ type: 'Ready', ...ready }] : [] },
   })
   const source = {
-    ...{ apiVersion: 'source.toolkit.fluxcd.io/v1', kind: 'HelmRepository' },
+    apiVersion: 'source.toolkit.fluxcd.io/v1',
+    kind: 'HelmRepository',
     metadata: { name: 'db-io' },
     status: { conditions: [{ type: 'Ready', status: 'False', message: 'no such host\nmore' }] },
   }

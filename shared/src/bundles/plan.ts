@@ -84,7 +84,8 @@ export function planBundle(
   const chosen = choose(bundle, wishes, new Set(left.keys()))
   const first = found.apis.has(FLUX) ? [] : chosen.filter(({ component }) => component.first)
   const settings: KubeObject = {
-    ...{ apiVersion: 'v1', kind: 'ConfigMap' },
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
     metadata: { name: 'bundle', namespace: HOME, labels: { [BUNDLE]: bundle.name } },
     data: writeSettings(bundle.name, wishes),
   }

@@ -22,7 +22,13 @@ const MIRROR = 'bundle-mirror'
 
 /** No answers. */
 export const NOTHING: Answers = {
-  ...{ bundle: '', enable: [], disable: [], settings: {}, values: {}, mirror: '', ignored: [] },
+  bundle: '',
+  enable: [],
+  disable: [],
+  settings: {},
+  values: {},
+  mirror: '',
+  ignored: [],
 }
 
 /**
@@ -54,9 +60,13 @@ export function readSettings(data: Settings, bundle: Bundle, isCozystack: boolea
     else ignored.push(key)
   }
   return {
-    ...{ bundle: (data[KEYS.name] ?? '').trim(), mirror: (data[MIRROR] ?? '').trim() },
-    ...{ enable: namesIn(KEYS.enable), disable: namesIn(KEYS.disable) },
-    ...{ settings, values, ignored },
+    bundle: (data[KEYS.name] ?? '').trim(),
+    mirror: (data[MIRROR] ?? '').trim(),
+    enable: namesIn(KEYS.enable),
+    disable: namesIn(KEYS.disable),
+    settings,
+    values,
+    ignored,
   }
 }
 

@@ -44,7 +44,8 @@ export function anyMessage(
   const any: fc.Arbitrary<object> = fc.record(Object.fromEntries(members))
   if (message.name !== 'HardwareSection') return any
   return (any as fc.Arbitrary<Section>).map(({ facts, meta }) => ({
-    ...{ facts, meta: { ...meta, name: facts.$case } },
+    facts,
+    meta: { ...meta, name: facts.$case },
   }))
 }
 
@@ -66,7 +67,8 @@ function anyField(field: DescField, above: readonly DescMessage[]): Arbitrary {
   const value = anyValue(field, above)
   if (field.fieldKind === 'map')
     return fc.dictionary(fc.stringMatching(/^[a-z][a-z0-9./]{0,7}$/), value, {
-      ...{ maxKeys: 2, noNullPrototype: true },
+      maxKeys: 2,
+      noNullPrototype: true,
     })
   if (field.fieldKind !== 'list')
     return field.proto.proto3Optional ? fc.option(value, { nil: undefined }) : value

@@ -13,7 +13,12 @@ import {
 } from './hardware.ts'
 
 const meta = (name: SectionName) => ({
-  ...{ name, sha256: 'ab', collectMs: 12, status: 'PARTIAL' as const, gaps: [], collectedAt: 5 },
+  name,
+  sha256: 'ab',
+  collectMs: 12,
+  status: 'PARTIAL' as const,
+  gaps: [],
+  collectedAt: 5,
 })
 const SECTIONS: readonly HardwareSection[] = [
   { name: 'numa', meta: meta('numa'), facts: { nodes: [] } },

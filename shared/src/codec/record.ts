@@ -137,7 +137,9 @@ export function choice<P extends { readonly $case: string }, D extends { readonl
   codecs: Readonly<Record<P['$case'], Codec<unknown, unknown>>>,
 ): Codec<P | undefined, D> {
   const cases = Object.entries<Codec<unknown, unknown>>(codecs).map(([name, codec]) => ({
-    ...{ name, codec, type: `${name[0]?.toUpperCase()}${name.slice(1)}` },
+    name,
+    codec,
+    type: `${name[0]?.toUpperCase()}${name.slice(1)}`,
   }))
   return {
     read(message, path) {

@@ -18,8 +18,14 @@ describe.each(RESOURCES)('%s', (resource) => {
 
   it('is asked for in the words that all resources share', () => {
     const page = {
-      ...{ labelSelector: 'a=b', nameFilter: 'c', pageSize: 1, pageToken: 'd' },
-      ...{ where: ['meta.name=e'], orderBy: 'f', skip: 2, countTotal: true },
+      labelSelector: 'a=b',
+      nameFilter: 'c',
+      pageSize: 1,
+      pageToken: 'd',
+      where: ['meta.name=e'],
+      orderBy: 'f',
+      skip: 2,
+      countTotal: true,
     }
     const asked = list.requestDeserialize(messagesOf(list).request.encode(page).finish() as Buffer)
     expect(asked).toMatchObject(page)

@@ -8,7 +8,8 @@ async function openShell() {
     shell.ask({
       text: `${line}; printf .; printf . >&2\n`,
       isWhole: ({ stderr, stdout }) => stdout.endsWith('.') && stderr.endsWith('.'),
-      ...{ timeoutMs: 60_000, ...more },
+      timeoutMs: 60_000,
+      ...more,
     })
   return { ask, shell }
 }

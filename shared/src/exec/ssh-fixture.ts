@@ -27,8 +27,13 @@ export async function startSshServer(): Promise<SshServer> {
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file(key)])
   const port = await freePort()
   const config = [
-    ...[`Port ${port}`, 'ListenAddress 127.0.0.1', `HostKey ${file('host')}`, 'PidFile none'],
-    ...[`AuthorizedKeysFile ${file('user.pub')}`, 'StrictModes no', 'UsePAM no'],
+    `Port ${port}`,
+    'ListenAddress 127.0.0.1',
+    `HostKey ${file('host')}`,
+    'PidFile none',
+    `AuthorizedKeysFile ${file('user.pub')}`,
+    'StrictModes no',
+    'UsePAM no',
   ]
   writeFileSync(file('config'), `${config.join('\n')}\n`)
   mkdirSync('/run/sshd', { recursive: true })

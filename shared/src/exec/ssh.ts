@@ -74,9 +74,13 @@ export async function connectSsh(address: SshAddress, options: SshOptions): Prom
       client.once('ready', resolve).on('error', reject)
       client.once('close', () => reject(new Error('the connection was closed')))
       client.connect({
-        ...{ host, port, username, keepaliveInterval: KEEPALIVE_MS },
+        host,
+        port,
+        username,
+        keepaliveInterval: KEEPALIVE_MS,
         // A person may be asked about the key meanwhile; the socket has its own, shorter limit.
-        ...{ readyTimeout: 10 * connectTimeoutMs, timeout: connectTimeoutMs },
+        readyTimeout: 10 * connectTimeoutMs,
+        timeout: connectTimeoutMs,
         authHandler: methods,
         hostVerifier(key: Buffer, verify: (isRight: boolean) => void) {
           const fingerprint = `SHA256:${createHash('sha256').update(key).digest('base64').replace(/=+$/, '')}`

@@ -111,7 +111,8 @@ it('every exception is about something that the contract has', () => {
     ...Object.entries(ABSENT_WHEN_EMPTY).flatMap(([message, names]) =>
       names.map((name) => `${message}.${name}`),
     ),
-    ...[...BY_HAND, ...IN_CAPITALS],
+    ...BY_HAND,
+    ...IN_CAPITALS,
     ...Object.values(others).flatMap((table) => Object.keys(table)),
   ]
   expect(named.filter((name) => !known.has(name))).toEqual([])

@@ -26,8 +26,12 @@ export function sectionOf<N extends SectionName>(
   if (left > 0) shown.push({ path: '', reason: `${left} further gaps are not listed` })
   const status = facts === undefined ? 'UNAVAILABLE' : shown.length > 0 ? 'PARTIAL' : 'OK'
   const meta = {
-    ...{ name, sha256: factsHash(facts), collectMs: collectedAt - startedAt },
-    ...{ status, gaps: shown, collectedAt },
+    name,
+    sha256: factsHash(facts),
+    collectMs: collectedAt - startedAt,
+    status,
+    gaps: shown,
+    collectedAt,
   } as const
   const section = facts === undefined ? { name, meta } : { name, meta, facts }
   return section as HardwareSection

@@ -51,7 +51,7 @@ async function serve(volumes: Volumes, options: Partial<ServerOptions> = {}) {
 
 function volume(name: string, labels: Record<string, string> = {}) {
   const meta = { name, uid: '', labels, generation: 0n, resourceVersion: 7n }
-  return { ...{ spec: undefined, status: undefined }, meta: { ...meta, ...NO_TIMES } }
+  return { spec: undefined, status: undefined, meta: { ...meta, ...NO_TIMES } }
 }
 const NO_TIMES = { tenant: undefined, createdAt: undefined, deletionRequestedAt: undefined }
 
@@ -148,7 +148,9 @@ describe('an error', () => {
         getVolume: () =>
           Promise.reject(
             new KeelsonError('FAILED_PRECONDITION', 'no place', {
-              ...{ reason: 'not-placeable', details: ['needs 5 GiB'], report },
+              reason: 'not-placeable',
+              details: ['needs 5 GiB'],
+              report,
             }),
           ),
       },
@@ -163,11 +165,13 @@ describe('an error', () => {
     const { status, text } = await ask(GET)
     expect(status).toBe(400)
     expect(JSON.parse(text)).toEqual({
-      ...{ code: 9, message: 'no place' },
+      code: 9,
+      message: 'no place',
       details: [
         {
           '@type': 'type.googleapis.com/keelson.v1.ErrorDetail',
-          ...{ reason: 'not-placeable', lines: ['needs 5 GiB'] },
+          reason: 'not-placeable',
+          lines: ['needs 5 GiB'],
           report: { '@type': typeUrl, ...report },
         },
       ],
@@ -191,7 +195,10 @@ describe('a request is refused', () => {
     [
       ['nowhere', '/', {}, 404, 'there is nothing at this path'],
       [
-        ...(['near a method', GET.replace('Get', 'Gte'), {}, 404] as const),
+        'near a method',
+        GET.replace('Get', 'Gte'),
+        {},
+        404,
         `there is nothing at this path; did you mean "${GET}"?`,
       ],
       ['at a method of others', '/test.Test/Say', {}, 404, 'there is nothing at this path'],
@@ -219,12 +226,11 @@ describe('a request is refused', () => {
         'the body is x/y',
       ],
       [
-        ...(['compressed', GET] as const),
-        ...([
-          { body: 'x', headers: { 'content-encoding': 'gzip' } },
-          415,
-          'gzip is not supported',
-        ] as const),
+        'compressed',
+        GET,
+        { body: 'x', headers: { 'content-encoding': 'gzip' } },
+        415,
+        'gzip is not supported',
       ],
       ['with half a body', GET, { body: '{"name":' }, 400, 'the body is not JSON: Unexpected end'],
       ['in Latin-1', GET, { body: Buffer.from('"\xe4"', 'latin1') }, 400, 'it is not in UTF-8'],
@@ -239,9 +245,11 @@ describe('a request is refused', () => {
         'is larger than the limit of 4 KiB',
       ],
       [
-        ...(['with too much, unannounced', GET] as const),
+        'with too much, unannounced',
+        GET,
         { body: `"${'x'.repeat(5_000)}"`, headers: { 'transfer-encoding': 'chunked' } },
-        ...([413, 'is larger than the limit of 4 KiB'] as const),
+        413,
+        'is larger than the limit of 4 KiB',
       ],
       ['with a strange time', GET, { headers: { 'grpc-timeout': 'soon' } }, 400, 'not a time such'],
     ]

@@ -36,7 +36,8 @@ export function forward(
   const own = Object.entries(headers).filter(([name]) => !OF_CONNECTION.test(name))
   const host = headers.host ?? headers[':authority']?.toString() ?? address
   const sent = send(`https://${address}${url}`, {
-    ...{ method, ca: authorityPem },
+    method,
+    ca: authorityPem,
     headers: { ...Object.fromEntries(own), host, [FORWARDED]: '1' },
   })
   sent.on('response', (answer) => {

@@ -18,8 +18,11 @@ const some = <T>(kind: string, make: (name: string) => fc.Arbitrary<T>) =>
 
 const pools = some('p', (name) =>
   fc.record<DesiredPool>({
-    ...{ uid: fc.constant(`uid-${name}`), name: fc.constant(name), kind: fc.constant('FILE') },
-    ...{ path: fc.constantFrom('/a', '/b'), intent },
+    uid: fc.constant(`uid-${name}`),
+    name: fc.constant(name),
+    kind: fc.constant('FILE'),
+    path: fc.constantFrom('/a', '/b'),
+    intent,
   }),
 )
 const replicas = some('v', (name) =>
@@ -37,14 +40,19 @@ const replicas = some('v', (name) =>
 )
 const snapshots = some('s', (name) =>
   fc.record<DesiredSnapshot>({
-    ...{ uid: fc.constant(`uid-${name}`), name: fc.constant(name) },
-    ...{ volumeUid: fc.constant('uid-v0'), poolUid: fc.constant('uid-p0') },
-    ...{ intent, provisioned: fc.boolean() },
+    uid: fc.constant(`uid-${name}`),
+    name: fc.constant(name),
+    volumeUid: fc.constant('uid-v0'),
+    poolUid: fc.constant('uid-p0'),
+    intent,
+    provisioned: fc.boolean(),
   }),
 )
 const items = some('i', (name) =>
   fc.record<DesiredItem>({
-    ...{ kind: fc.constant('bridge'), uid: fc.constant(`uid-${name}`), intent },
+    kind: fc.constant('bridge'),
+    uid: fc.constant(`uid-${name}`),
+    intent,
     spec: fc.record({ ports: fc.constantFrom(['a'], ['a', 'b']) }),
   }),
 )
@@ -57,7 +65,9 @@ const history = fc
     steps.map(({ holds, items, ...lists }, at): DesiredState => {
       const head = { clusterId: 'c1', node: 'n1', generation: at * 2 + 1 }
       return {
-        ...{ ...head, ...lists, ...(holds && { holds }) },
+        ...head,
+        ...lists,
+        ...(holds && { holds }),
         ...(items.length > 0 && { items }),
       }
     }),
@@ -90,8 +100,12 @@ describe('a delta', () => {
 
   it('is refused for any other document than its base', () => {
     const document = (generation: number): DesiredState => ({
-      ...{ clusterId: 'c1', node: 'n1', generation },
-      ...{ pools: [], replicas: [], snapshots: [] },
+      clusterId: 'c1',
+      node: 'n1',
+      generation,
+      pools: [],
+      replicas: [],
+      snapshots: [],
     })
     const delta = deltaBetween(document(4), document(5))
     const refusal = (held: string) =>

@@ -19,8 +19,10 @@ type Session = ServerDuplexStream<Buffer, Buffer>
 
 const same = (bytes: Buffer) => bytes
 const AS_BYTES = {
-  ...{ requestSerialize: same, requestDeserialize: same },
-  ...{ responseSerialize: same, responseDeserialize: same },
+  requestSerialize: same,
+  requestDeserialize: same,
+  responseSerialize: same,
+  responseDeserialize: same,
 }
 const CUT: Failure = {
   code: status.INTERNAL,

@@ -154,7 +154,7 @@ function contextOf(
     // Tickets take a fifth of a handshake, and none of our clients comes back with one.
     secureOptions: constants.SSL_OP_NO_TICKET,
     // The transport's clients take their ciphers from there, too.
-    ...{ ciphers: process.env.GRPC_SSL_CIPHER_SUITES },
+    ciphers: process.env.GRPC_SSL_CIPHER_SUITES,
   }
 }
 

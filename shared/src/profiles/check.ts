@@ -109,7 +109,11 @@ async function validate(document: unknown, complaint: string): Promise<void> {
 
 /** Say only that something inside is wrong, which is told by itself. */
 const ABOUT_PARTS: ReadonlySet<string> = new Set([
-  ...['$ref', 'properties', 'patternProperties', 'items', 'false'],
+  '$ref',
+  'properties',
+  'patternProperties',
+  'items',
+  'false',
 ])
 
 function describe({ error, instanceLocation, keyword, keywordLocation }: OutputUnit): string[] {

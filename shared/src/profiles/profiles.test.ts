@@ -166,7 +166,9 @@ describe('a file', () => {
     const found = (value: unknown) => checkProfileFile(value, 'bad.yaml').catch((error) => error)
     expect((await found(null)).details).toEqual(['must be a mapping'])
     expect((await found({ metadata: { name: 'a' } })).details).toEqual([
-      ...['"apiVersion" is missing', '"kind" is missing', '"spec" is missing'],
+      '"apiVersion" is missing',
+      '"kind" is missing',
+      '"spec" is missing',
     ])
   })
 

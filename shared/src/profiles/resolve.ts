@@ -43,9 +43,15 @@ export function resolveProfile(name: string, find: FindProfile): ResolvedProfile
 
 /** Maps of which each entry is inherited by itself. */
 const INHERITED = [
-  ...(['disks', 'links', 'match', 'expect', 'pools', 'bridges'] as const),
-  ...(['labels', 'switchLabels'] as const),
-]
+  'disks',
+  'links',
+  'match',
+  'expect',
+  'pools',
+  'bridges',
+  'labels',
+  'switchLabels',
+] as const
 
 /** `own` with what it does not say itself. */
 function inherit(own: HardwareProfileSpec, base: HardwareProfileSpec): HardwareProfileSpec {

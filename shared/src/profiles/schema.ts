@@ -145,7 +145,9 @@ const POOL: { readonly [K in keyof Required<ProfilePool>]: Schema } = {
     description: "Role of the pool's disks; only empty disks are used.",
   },
   overcommitPercent: {
-    ...{ type: 'integer', minimum: 100, maximum: 10_000 },
+    type: 'integer',
+    minimum: 100,
+    maximum: 10_000,
     description: 'Overcommit limit of a thin pool.',
   },
   labels: LABELS,
@@ -164,7 +166,8 @@ const RESERVE: { readonly [K in keyof Required<HostReserve>]: Schema } = {
 const SPEC: { readonly [K in keyof Required<HardwareProfileSpec>]: Schema } = {
   description: { type: 'string', maxLength: 1_000, description: 'Human-readable description.' },
   extends: {
-    ...{ type: 'string', pattern: `^${NAME}$` },
+    type: 'string',
+    pattern: `^${NAME}$`,
     description: 'Parent profile. Entries here override inherited ones of the same name.',
   },
   disks: roles('disks', 'Disk roles. A disk has every role whose conditions it meets.'),

@@ -94,8 +94,12 @@ function tiny(seed: number): GanetiCluster {
       const diskMib = 1500 + Math.floor(draw() * 4500)
       return {
         ...node,
-        ...{ totalMemMib: memMib, nodeMemMib: 0, freeMemMib: memMib },
-        ...{ totalDiskMib: diskMib, freeDiskMib: diskMib, cores: 1 },
+        totalMemMib: memMib,
+        nodeMemMib: 0,
+        freeMemMib: memMib,
+        totalDiskMib: diskMib,
+        freeDiskMib: diskMib,
+        cores: 1,
       }
     }),
   }

@@ -10,8 +10,13 @@ const base = dense(4, 1, 1)
 const nodes = base.nodes.slice(0, 3).map(
   (node): GanetiNode => ({
     ...node,
-    ...{ totalMemMib: 10_000, nodeMemMib: 0, freeMemMib: 10_000 },
-    ...{ totalDiskMib: 10_000, freeDiskMib: 10_000, cores: 2, spindles: 1 },
+    totalMemMib: 10_000,
+    nodeMemMib: 0,
+    freeMemMib: 10_000,
+    totalDiskMib: 10_000,
+    freeDiskMib: 10_000,
+    cores: 2,
+    spindles: 1,
   }),
 )
 const EMPTY: GanetiCluster = { ...base, nodes, instances: [] }
@@ -38,7 +43,10 @@ describe('a good result', () => {
     expect(checkResult(start, result)).toMatchObject({
       violations: [],
       inherited: [],
-      ...{ placed: 1, placedMemMib: 4000, movedPrimaries: 1, touched: 1 },
+      placed: 1,
+      placedMemMib: 4000,
+      movedPrimaries: 1,
+      touched: 1,
       copiedGib: 2000 / 1024,
     })
   })

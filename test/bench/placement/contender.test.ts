@@ -102,8 +102,20 @@ describe('steps of a rebalancing', () => {
 it('the result file has null for what was not run', () => {
   const row = { task: 'capacity', case: 'x', goals: [], notes: ['why'] }
   expect(toJson({ ...row, ours: { placed: 3, score: 1.5 }, peer: {}, bound: 4 })).toEqual({
-    ...{ case: 'x', task: 'capacity', placed: 3, peerPlaced: null, bound: 4, seconds: null },
-    ...{ peerSeconds: null, score: 1.5, peerScore: null, moves: null, peerMoves: null },
-    ...{ copiedGib: null, peerCopiedGib: null, goals: [], notes: ['why'] },
+    case: 'x',
+    task: 'capacity',
+    placed: 3,
+    peerPlaced: null,
+    bound: 4,
+    seconds: null,
+    peerSeconds: null,
+    score: 1.5,
+    peerScore: null,
+    moves: null,
+    peerMoves: null,
+    copiedGib: null,
+    peerCopiedGib: null,
+    goals: [],
+    notes: ['why'],
   })
 })

@@ -45,7 +45,9 @@ export function ganetiScore(cluster: GanetiCluster): number {
 function planOf(cluster: GanetiCluster, { nodes, indexOf }: Ledger) {
   const planned = nodes.map(({ node, freeDiskMib, usedVcpus, spindleUse }) => ({
     freeMemMib: node.freeMemMib,
-    ...{ freeDiskMib, usedVcpus, spindleUse },
+    freeDiskMib,
+    usedVcpus,
+    spindleUse,
   }))
   for (const instance of cluster.instances) {
     const primary = planned[indexOf.get(instance.primary)!]!

@@ -117,12 +117,20 @@ export interface GanetiCluster {
 }
 
 const SMALLEST: InstanceSpec = {
-  ...{ memMib: 128, vcpus: 1, diskMib: 1024 },
-  ...{ disks: 1, nics: 1, spindleUse: 1 },
+  memMib: 128,
+  vcpus: 1,
+  diskMib: 1024,
+  disks: 1,
+  nics: 1,
+  spindleUse: 1,
 }
 const LARGEST: InstanceSpec = {
-  ...{ memMib: 32768, vcpus: 8, diskMib: 1048576 },
-  ...{ disks: 16, nics: 8, spindleUse: 12 },
+  memMib: 32768,
+  vcpus: 8,
+  diskMib: 1048576,
+  disks: 16,
+  nics: 8,
+  spindleUse: 12,
 }
 
 /** What htools assume of a group for which the file has no policy. */
@@ -191,7 +199,12 @@ export function newInstance(
   secondary: string,
 ): GanetiInstance {
   return {
-    ...{ name, memMib, diskMib, vcpus, primary, secondary },
+    name,
+    memMib,
+    diskMib,
+    vcpus,
+    primary,
+    secondary,
     status: 'running',
     autoBalance: true,
     template: 'drbd',

@@ -38,11 +38,16 @@ export interface NodeShape {
 }
 
 const shape = (memMib: number, systemMib: number, diskMib: number, cores: number): NodeShape => ({
-  ...{ memMib, systemMib, diskMib, cores },
+  memMib,
+  systemMib,
+  diskMib,
+  cores,
 })
 /** An instance of this size. */
 export const request = (memMib: number, diskMib: number, vcpus: number): Request => ({
-  ...{ memMib, diskMib, vcpus },
+  memMib,
+  diskMib,
+  vcpus,
 })
 
 const GROUP = '11111111-2222-4333-8444-555555555555'
@@ -239,20 +244,28 @@ function numbered(count: number, classOfNode: (index: number) => NodeClass): Gan
       totalMemMib: memMib,
       nodeMemMib: systemMib,
       freeMemMib: memMib - systemMib,
-      ...{ totalDiskMib: diskMib, freeDiskMib: diskMib, cores },
+      totalDiskMib: diskMib,
+      freeDiskMib: diskMib,
+      cores,
       role: index === 0 ? 'M' : 'N',
       group: GROUP,
       // With the default of one spindle a node would be full at 32 instances.
       spindles: 1000,
       tags: [],
-      ...{ exclusiveStorage: false, freeSpindles: 0, nodeVcpus: 0, cpuSpeed: 1 },
+      exclusiveStorage: false,
+      freeSpindles: 0,
+      nodeVcpus: 0,
+      cpuSpeed: 1,
     }
   })
 }
 
 function emptyCluster(nodes: readonly GanetiNode[], std: Request): GanetiCluster {
   const spec = (size: Request, disks: number, nics: number, spindleUse: number): InstanceSpec => ({
-    ...{ ...size, disks, nics, spindleUse },
+    ...size,
+    disks,
+    nics,
+    spindleUse,
   })
   const policy = {
     std: spec(std, 1, 1, 1),
@@ -263,7 +276,8 @@ function emptyCluster(nodes: readonly GanetiNode[], std: Request): GanetiCluster
       },
     ],
     templates: ['drbd', 'plain'] as const,
-    ...{ vcpuRatio: 4, spindleRatio: 32 },
+    vcpuRatio: 4,
+    spindleRatio: 32,
   }
   return {
     groups: [{ name: 'default', uuid: GROUP, allocPolicy: 'preferred', tags: [], networks: [] }],

@@ -79,8 +79,12 @@ function requestJson(cluster: GanetiCluster, request: HailRequest): object {
 
 function specJson({ memMib, vcpus, diskMib, disks, nics, spindleUse }: InstanceSpec): object {
   return {
-    ...{ 'memory-size': memMib, 'cpu-count': vcpus, 'disk-size': diskMib },
-    ...{ 'disk-count': disks, 'nic-count': nics, 'spindle-use': spindleUse },
+    'memory-size': memMib,
+    'cpu-count': vcpus,
+    'disk-size': diskMib,
+    'disk-count': disks,
+    'nic-count': nics,
+    'spindle-use': spindleUse,
   }
 }
 
@@ -97,19 +101,33 @@ function policyJson({ std, bounds, templates, vcpuRatio, spindleRatio }: GanetiP
 function nodeJson(node: GanetiCluster['nodes'][number]): object {
   return {
     tags: node.tags,
-    ...{ primary_ip: '192.0.2.1', secondary_ip: '192.0.2.1' },
-    ...{ offline: node.role === 'offline', drained: false, group: node.group },
-    ...{ master_candidate: true, master_capable: true, vm_capable: true },
+    primary_ip: '192.0.2.1',
+    secondary_ip: '192.0.2.1',
+    offline: node.role === 'offline',
+    drained: false,
+    group: node.group,
+    master_candidate: true,
+    master_capable: true,
+    vm_capable: true,
     ndparams: {
       spindle_count: node.spindles,
       exclusive_storage: node.exclusiveStorage,
       cpu_speed: node.cpuSpeed,
-      ...{ oob_program: null, ovs: false, ovs_link: '', ovs_name: 'switch1', ssh_port: 22 },
+      oob_program: null,
+      ovs: false,
+      ovs_link: '',
+      ovs_name: 'switch1',
+      ssh_port: 22,
     },
-    ...{ total_memory: node.totalMemMib, reserved_memory: node.nodeMemMib },
-    ...{ free_memory: node.freeMemMib, total_disk: node.totalDiskMib },
-    ...{ free_disk: node.freeDiskMib, total_cpus: node.cores, reserved_cpus: node.nodeVcpus },
-    ...{ total_spindles: 0, free_spindles: node.freeSpindles },
+    total_memory: node.totalMemMib,
+    reserved_memory: node.nodeMemMib,
+    free_memory: node.freeMemMib,
+    total_disk: node.totalDiskMib,
+    free_disk: node.freeDiskMib,
+    total_cpus: node.cores,
+    reserved_cpus: node.nodeVcpus,
+    total_spindles: 0,
+    free_spindles: node.freeSpindles,
   }
 }
 
@@ -129,16 +147,23 @@ function newJson(name: string, wanted: Request): object {
   return {
     name,
     ...sizesJson(newInstance(name, wanted, '', '')),
-    ...{ tags: [], nics: [], required_nodes: 2 },
+    tags: [],
+    nics: [],
+    required_nodes: 2,
   }
 }
 
 function sizesJson({ memMib, vcpus, diskMib, spindleUse, template }: GanetiInstance): object {
   const size = template === 'drbd' ? diskMib - METADATA_MIB : diskMib
   return {
-    ...{ memory: memMib, vcpus, spindle_use: spindleUse },
+    memory: memMib,
+    vcpus,
+    spindle_use: spindleUse,
     disks: [{ size, mode: 'rw', spindles: null }],
-    ...{ disk_template: template, disk_space_total: diskMib, os: 'noop', hypervisor: 'kvm' },
+    disk_template: template,
+    disk_space_total: diskMib,
+    os: 'noop',
+    hypervisor: 'kvm',
   }
 }
 
@@ -207,7 +232,11 @@ export function parseHailJson(text: string): { cluster: GanetiCluster; wanted: R
   return {
     cluster: {
       groups: groups.map(([uuid, { name, alloc_policy }]) => ({
-        ...{ name, uuid, allocPolicy: alloc_policy, tags: [], networks: [] },
+        name,
+        uuid,
+        allocPolicy: alloc_policy,
+        tags: [],
+        networks: [],
       })),
       nodes: Object.entries(nodes).map(([name, node]) => nodeOf(name, node)),
       instances: Object.entries(instances).map(([name, one]) => ({
@@ -217,8 +246,10 @@ export function parseHailJson(text: string): { cluster: GanetiCluster; wanted: R
           one.nodes[0] ?? '',
           one.nodes[1] ?? '',
         ),
-        ...{ status: STATUS[one.admin_state], template: one.disk_template },
-        ...{ tags: one.tags, spindleUse: one.spindle_use },
+        status: STATUS[one.admin_state],
+        template: one.disk_template,
+        tags: one.tags,
+        spindleUse: one.spindle_use,
       })),
       tags: cluster_tags,
       policies: groups.map(([, { name, ipolicy }]) => policyOf(name, ipolicy)),
@@ -233,14 +264,21 @@ export function parseHailJson(text: string): { cluster: GanetiCluster; wanted: R
 
 function nodeOf(name: string, node: HailNode): GanetiCluster['nodes'][number] {
   return {
-    ...{ name, totalMemMib: node.total_memory, nodeMemMib: node.reserved_memory },
-    ...{ freeMemMib: node.free_memory, totalDiskMib: node.total_disk },
-    ...{ freeDiskMib: node.free_disk, cores: node.total_cpus, tags: node.tags },
+    name,
+    totalMemMib: node.total_memory,
+    nodeMemMib: node.reserved_memory,
+    freeMemMib: node.free_memory,
+    totalDiskMib: node.total_disk,
+    freeDiskMib: node.free_disk,
+    cores: node.total_cpus,
+    tags: node.tags,
     role: node.offline ? 'offline' : 'N',
     group: node.group,
     spindles: node.ndparams.spindle_count,
     exclusiveStorage: node.ndparams.exclusive_storage,
-    ...{ freeSpindles: node.free_spindles, nodeVcpus: node.reserved_cpus, cpuSpeed: 1 },
+    freeSpindles: node.free_spindles,
+    nodeVcpus: node.reserved_cpus,
+    cpuSpeed: 1,
   }
 }
 
@@ -257,7 +295,11 @@ function policyOf(owner: string, policy: HailPolicy): GanetiPolicy {
 
 function specOf(spec: HailSpec): InstanceSpec {
   return {
-    ...{ memMib: spec['memory-size'], vcpus: spec['cpu-count'], diskMib: spec['disk-size'] },
-    ...{ disks: spec['disk-count'], nics: spec['nic-count'], spindleUse: spec['spindle-use'] },
+    memMib: spec['memory-size'],
+    vcpus: spec['cpu-count'],
+    diskMib: spec['disk-size'],
+    disks: spec['disk-count'],
+    nics: spec['nic-count'],
+    spindleUse: spec['spindle-use'],
   }
 }

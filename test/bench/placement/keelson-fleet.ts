@@ -62,7 +62,8 @@ export function loadCluster(cluster: GanetiCluster, alike?: Request): Loaded {
       capacity: { memory: memMib[index]! * MIB, cpu: Math.floor(vcpus[index]! * 1000) },
     })),
     pools: nodes.map((_, host) => ({
-      ...{ name: 'disk', host },
+      name: 'disk',
+      host,
       capacityBytes: diskMib[host]! * MIB,
     })),
     standbyColumns: ['memory'],
@@ -80,15 +81,20 @@ export function putInstance(fleet: Fleet, instance: GanetiInstance, pinned = fal
   const [host, second] = [fleet.hostRow(primary), fleet.hostRow(secondary)]
   const takesMemory = usesMemory(instance) || reservesMemory(instance)
   fleet.putVolume({
-    ...{ name, sizeBytes: diskMib * MIB },
-    ...{ pools: [host, second], pinned },
+    name,
+    sizeBytes: diskMib * MIB,
+    pools: [host, second],
+    pinned,
   })
   fleet.putMachine({
-    ...{ name, host, standby: reservesMemory(instance) ? second : -1 },
+    name,
+    host,
+    standby: reservesMemory(instance) ? second : -1,
     amounts: [
       { column: MEMORY, amount: takesMemory ? memMib * MIB : 0 },
       { column: CPU, amount: usesVcpus(instance) ? vcpus * 1000 : 0 },
     ],
-    ...{ volumes: [name], pinned },
+    volumes: [name],
+    pinned,
   })
 }

@@ -103,34 +103,45 @@ function ganetiObjective({ fleet, nodes }: Loaded): Objective {
   const terms: Term[] = [
     {
       measure: { of: 'column', column: 'memory' },
-      ...{ weight: 1, kind: 'sd', totals: memoryTotal },
+      weight: 1,
+      kind: 'sd',
+      totals: memoryTotal,
       besides: row((at) => memoryTotal[at]! - nodes[at]!.freeMemMib * MIB - memory.used[at]!),
     },
     {
       measure: { of: 'storage' },
-      ...{ weight: 1, kind: 'sd', totals: diskTotal },
+      weight: 1,
+      kind: 'sd',
+      totals: diskTotal,
       besides: row((at) => diskTotal[at]! - nodes[at]!.freeDiskMib * MIB - fleet.poolPromised[at]!),
     },
     {
       measure: { of: 'column', column: 'cpu' },
-      ...{ weight: 1, kind: 'sd' },
+      weight: 1,
+      kind: 'sd',
       totals: row((at) => nodes[at]!.node.cores * nodes[at]!.node.cpuSpeed * 1000),
       besides: row((at) => nodes[at]!.usedVcpus * 1000 - cpu.used[at]!),
     },
     ...(['sd', 'sum'] as const).map(
       (kind): Term => ({
         measure: { of: 'reserve', column: 'memory' },
-        ...{ weight: kind === 'sd' ? 1 : 0.25, kind, totals: memoryTotal },
+        weight: kind === 'sd' ? 1 : 0.25,
+        kind,
+        totals: memoryTotal,
       }),
     ),
     {
       measure: { of: 'machines' },
-      ...{ weight: 3, kind: 'sd', besides: row((at) => nodes[at]!.primaries - machines[at]!) },
+      weight: 3,
+      kind: 'sd',
+      besides: row((at) => nodes[at]!.primaries - machines[at]!),
     },
     ...[undefined, row((at) => nodes[at]!.spindleLimit)].map(
       (totals): Term => ({
         measure: { of: 'places' },
-        ...{ weight: 1, kind: 'sd', besides: row((at) => count(at) - places[at]!) },
+        weight: 1,
+        kind: 'sd',
+        besides: row((at) => count(at) - places[at]!),
         ...(totals === undefined ? {} : { totals }),
       }),
     ),

@@ -33,12 +33,20 @@ export function requestOf(
     hosts: mask,
     volumes: [
       {
-        ...{ name, sizeBytes: wanted.diskMib * MIB, replicas: 2, pools: mask },
-        ...{ spread, preference: undefined },
+        name,
+        sizeBytes: wanted.diskMib * MIB,
+        replicas: 2,
+        pools: mask,
+        spread,
+        preference: undefined,
       },
     ],
-    ...{ attached: [], locality: 'Required', standby: 'Replica' },
-    ...{ numa: undefined, preference: undefined, seed },
+    attached: [],
+    locality: 'Required',
+    standby: 'Replica',
+    numa: undefined,
+    preference: undefined,
+    seed,
   }
 }
 

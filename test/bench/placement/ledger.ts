@@ -118,7 +118,8 @@ function holdings(instances: readonly GanetiInstance[]) {
 function emptyNode(cluster: GanetiCluster, node: GanetiNode, index: number): NodeLedger {
   const { vcpuRatio, spindleRatio } = policyOfGroup(cluster, node.group)
   return {
-    ...{ node, index },
+    node,
+    index,
     online: node.role !== 'offline',
     freeMemMib: 0,
     freeDiskMib: node.freeDiskMib,
@@ -126,7 +127,8 @@ function emptyNode(cluster: GanetiCluster, node: GanetiNode, index: number): Nod
     vcpuLimit: vcpuRatio * node.cores,
     spindleUse: 0,
     spindleLimit: spindleRatio * node.spindles,
-    ...{ primaries: 0, secondaries: 0 },
+    primaries: 0,
+    secondaries: 0,
     reservedMibByPeer: new Map(),
     reservedMib: 0,
   }

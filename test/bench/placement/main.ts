@@ -68,7 +68,11 @@ async function keep(): Promise<void> {
 /** A case that fails says why; the others go on. */
 function failed({ task, name }: Case, error: unknown): Row {
   return {
-    ...{ task, case: name, ours: {}, peer: {}, goals: [] },
+    task,
+    case: name,
+    ours: {},
+    peer: {},
+    goals: [],
     notes: [`FAILED: ${errorChain(error)}`],
   }
 }
@@ -81,14 +85,15 @@ async function fileCases(directory: string): Promise<Case[]> {
     const load = async () => parseCluster(await readFile(join(directory, file), 'utf8'))
     return [
       {
-        ...{ task: 'capacity', name },
+        task: 'capacity',
+        name,
         run: async () => {
           const cluster = await load()
           const wanted = standardRequest(cluster)
           return capacityCase(name, cluster, wanted, keelsonContender, { cold, peer: true })
         },
       },
-      { ...{ task: 'rebalance', name }, run: async () => rebalanceFile(name, await load()) },
+      { task: 'rebalance', name, run: async () => rebalanceFile(name, await load()) },
     ]
   })
 }

@@ -12,7 +12,10 @@ export async function benchPacking(note: Note): Promise<void> {
     const value = Number.parseFloat((await run()).goals[0]!.reached)
     note({
       name: `large machines after small ones, of an omniscient plan, ${name}`,
-      ...{ value, unit: '%', better: 'higher', goal: 95 },
+      value,
+      unit: '%',
+      better: 'higher',
+      goal: 95,
     })
   }
   // The ends of hbal are known: it takes minutes to get there.
@@ -21,12 +24,17 @@ export async function benchPacking(note: Note): Promise<void> {
     const copied = goals.find(({ what }) => what.startsWith('GiB'))
     note({
       name: `copied by a rebalance for 99 % of hbal's gain, of its GiB, ${name}`,
-      ...{ value: Number.parseFloat(copied!.reached), unit: '%', better: 'lower', goal: 40 },
+      value: Number.parseFloat(copied!.reached),
+      unit: '%',
+      better: 'lower',
+      goal: 40,
     })
     const bound = notes.find((one) => one.startsWith(EVEN_COUNTS))!.slice(EVEN_COUNTS.length)
     note({
       name: `copied by a rebalance, what even counts alone take, ${name}`,
-      ...{ value: Number.parseFloat(bound), unit: '%', better: 'lower' },
+      value: Number.parseFloat(bound),
+      unit: '%',
+      better: 'lower',
     })
   }
 }

@@ -9,7 +9,10 @@ describe('what the programs print is read', () => {
   it('hspace: facts by name', () => {
     const facts = parseFacts('HTS_INI_SCORE=17.8\nHTS_ALLOC_INSTANCES=271\nHTS_TSPEC=\nHTS_OK=1\n')
     expect(Object.fromEntries(facts)).toEqual({
-      ...{ INI_SCORE: '17.8', ALLOC_INSTANCES: '271', TSPEC: '', OK: '1' },
+      INI_SCORE: '17.8',
+      ALLOC_INSTANCES: '271',
+      TSPEC: '',
+      OK: '1',
     })
   })
 
@@ -45,7 +48,9 @@ describe('what the programs print is read', () => {
   it('hail: the answer, and what is none', () => {
     const answer = '{"success":true,"info":"Request successful","result":["n1","n2"]}\n'
     expect(parseHail(answer)).toEqual({
-      ...{ success: true, info: 'Request successful', result: ['n1', 'n2'] },
+      success: true,
+      info: 'Request successful',
+      result: ['n1', 'n2'],
     })
     expect(() => parseHail('Error: no parse')).toThrow('hail answered "Error: no parse"')
   })

@@ -45,9 +45,15 @@ export async function runHspace(
     const { stdout, stderr, cost } = await runMeasured(
       'hspace',
       [
-        ...['-t', file, '--disk-template=drbd', `--standard-alloc=${diskMib},${memMib},${vcpus}`],
+        '-t',
+        file,
+        '--disk-template=drbd',
+        `--standard-alloc=${diskMib},${memMib},${vcpus}`,
         // A tier the policy forbids costs nothing; without it hspace also searches smaller sizes.
-        ...['--tiered-alloc=1,1,1', '--machine-readable', '-S', saved],
+        '--tiered-alloc=1,1,1',
+        '--machine-readable',
+        '-S',
+        saved,
         ...(most === undefined ? [] : ['-l', String(most)]),
       ],
       PEER_TIMEOUT_MS,

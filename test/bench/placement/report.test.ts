@@ -2,7 +2,12 @@ import { describe, expect, it } from 'vitest'
 import { byFile, type Row, toJson } from './report.ts'
 
 const row = (task: string, more: Partial<Row>): Row => ({
-  ...{ task, case: 'a', ours: {}, peer: {}, goals: [], notes: [] },
+  task,
+  case: 'a',
+  ours: {},
+  peer: {},
+  goals: [],
+  notes: [],
   ...more,
 })
 
@@ -16,8 +21,16 @@ describe('the cases of files', () => {
     })
     expect(byFile([filled, balanced].map(toJson))).toMatchObject([
       {
-        ...{ case: 'a', placed: 9, peerPlaced: 8, score: 0.5, peerScore: 0.7 },
-        ...{ moves: 3, peerMoves: 4, copiedGib: 10, peerCopiedGib: 20, notes: ['limited'] },
+        case: 'a',
+        placed: 9,
+        peerPlaced: 8,
+        score: 0.5,
+        peerScore: 0.7,
+        moves: 3,
+        peerMoves: 4,
+        copiedGib: 10,
+        peerCopiedGib: 20,
+        notes: ['limited'],
       },
     ])
   })

@@ -60,7 +60,8 @@ export interface CaseJson {
 /** A row as the result file has it. */
 export function toJson({ task, case: name, ours, peer, bound, goals, notes }: Row): CaseJson {
   return {
-    ...{ case: name, task },
+    case: name,
+    task,
     placed: ours.placed ?? null,
     peerPlaced: peer.placed ?? null,
     bound: bound ?? null,
@@ -72,7 +73,8 @@ export function toJson({ task, case: name, ours, peer, bound, goals, notes }: Ro
     peerMoves: peer.moves ?? null,
     copiedGib: ours.copiedGib ?? null,
     peerCopiedGib: peer.copiedGib ?? null,
-    ...{ goals, notes },
+    goals,
+    notes,
   }
 }
 
@@ -97,8 +99,12 @@ function joined(filled: CaseJson, balanced: CaseJson): CaseJson {
     ...filled,
     task: `${filled.task}, ${balanced.task}`,
     ...(both && { score, peerScore }),
-    ...{ moves, peerMoves, copiedGib, peerCopiedGib },
-    ...{ rebalanceSeconds: seconds, peerRebalanceSeconds: peerSeconds },
+    moves,
+    peerMoves,
+    copiedGib,
+    peerCopiedGib,
+    rebalanceSeconds: seconds,
+    peerRebalanceSeconds: peerSeconds,
     goals: [...filled.goals, ...balanced.goals],
     notes: [...filled.notes, ...balanced.notes],
   }

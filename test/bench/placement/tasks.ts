@@ -40,7 +40,8 @@ export function madeCases(contender: PlacementContender, options: TaskOptions): 
 
 function capacityCases(contender: PlacementContender, { cold, full }: TaskOptions): Case[] {
   const one = (name: string, cluster: GanetiCluster, goal?: number, peer = true): Case => ({
-    ...{ task: 'capacity', name },
+    task: 'capacity',
+    name,
     run: () =>
       capacityCase(name, cluster, standardRequest(cluster), contender, {
         cold,
@@ -150,14 +151,15 @@ export function rebalanceCases(
     [80, 60],
   ])
   const one = (name: string, n: number, cluster: GanetiCluster): Case => ({
-    ...{ task: 'rebalance', name },
+    task: 'rebalance',
+    name,
     run: () => {
       const limit = seconds.get(n)
       return rebalanceCase(name, cluster, contender, {
         // A whole run takes half a minute at 20 nodes.
         peerSeconds: n === 20 && hbalSeconds > 0 ? 120 : hbalSeconds,
         known: HBAL_ENDS.get(name),
-        goals: { ...{ gain: 0.99, copies: 0.4 }, ...(limit ? { seconds: limit } : {}) },
+        goals: { gain: 0.99, copies: 0.4, ...(limit ? { seconds: limit } : {}) },
       })
     },
   })

@@ -176,8 +176,12 @@ function formatGroup({ name, uuid, allocPolicy, tags, networks }: GanetiGroup): 
 function formatNode(node: GanetiNode): string {
   return [
     node.name,
-    ...[node.totalMemMib, node.nodeMemMib, node.freeMemMib],
-    ...[node.totalDiskMib, node.freeDiskMib, node.cores],
+    node.totalMemMib,
+    node.nodeMemMib,
+    node.freeMemMib,
+    node.totalDiskMib,
+    node.freeDiskMib,
+    node.cores,
     node.role === 'offline' ? 'Y' : node.role,
     node.group,
     node.spindles,
@@ -192,7 +196,9 @@ function formatNode(node: GanetiNode): string {
 function formatInstance(instance: GanetiInstance): string {
   return [
     instance.name,
-    ...[instance.memMib, instance.diskMib, instance.vcpus],
+    instance.memMib,
+    instance.diskMib,
+    instance.vcpus,
     instance.status,
     yesNo(instance.autoBalance),
     instance.primary,

@@ -42,7 +42,10 @@ export async function benchJoining(note: Note): Promise<void> {
   }
   note({
     name: 'placement takes in a host beside 10,000, and reads all records anew',
-    ...{ value: median(keptMs), peer: median(anewMs), unit: 'ms', better: 'lower' },
+    value: median(keptMs),
+    peer: median(anewMs),
+    unit: 'ms',
+    better: 'lower',
   })
 
   const run = (type: Command['type'], fields: object) => {

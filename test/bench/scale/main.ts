@@ -69,8 +69,15 @@ async function measure(hosts: number, note: Note): Promise<void> {
     coordinators[index] = start(
       'keelson-coordinator',
       [
-        ...['run', '--data', join(directory.path, String(index)), '--log-level', 'warn'],
-        ...['--listen', `127.0.0.1:${ports[index]}`, '--store', `etcd://${etcd.endpoint}`],
+        'run',
+        '--data',
+        join(directory.path, String(index)),
+        '--log-level',
+        'warn',
+        '--listen',
+        `127.0.0.1:${ports[index]}`,
+        '--store',
+        `etcd://${etcd.endpoint}`,
       ],
       pauses.environment,
     )
@@ -205,7 +212,10 @@ async function measureBare(
   note: Note,
 ): Promise<void> {
   const pair = await issueServerCertificate(await loadAuthority(authority, parts), {
-    ...{ commonName: 'bare', dnsNames: [], ipAddresses: ['127.0.0.1'], validForMs: 3_600_000 },
+    commonName: 'bare',
+    dnsNames: [],
+    ipAddresses: ['127.0.0.1'],
+    validForMs: 3_600_000,
   })
   const servers = ports.map((port) => {
     const order: BareOrder = { port, authorityPem: authority.certificatePem, ...pair }

@@ -70,7 +70,11 @@ let stillMs = 0
 const tell = () =>
   process.send!({
     ready: true,
-    ...{ attempts, handshakes, welcomes, lastEnd, stillMs },
+    attempts,
+    handshakes,
+    welcomes,
+    lastEnd,
+    stillMs,
     connected: hosts.filter((host) => host.isActive()).length,
   })
 tell()
@@ -185,7 +189,10 @@ async function createHost(index: number) {
 /** Its streams tell when it breaks. */
 function connectTo(port: number, secureContext: SecureContext): ClientHttp2Session {
   const socket = connectTls({
-    ...{ host: '127.0.0.1', port, secureContext, ALPNProtocols: ['h2'] },
+    host: '127.0.0.1',
+    port,
+    secureContext,
+    ALPNProtocols: ['h2'],
     checkServerIdentity: () => undefined,
   })
   socket.once('secureConnect', () => handshakes++)
@@ -202,7 +209,9 @@ function reportOn({ generation, pools, replicas }: DesiredState) {
     pools: pools.map(({ uid }) => observedPool(uid, POOL_SIZE)),
     replicas: replicas.map(({ sizeBytes, volume, volumeUid }) =>
       observedReplica(volumeUid, {
-        ...{ sizeBytes, devicePath: `/dev/keelson/${volume}`, kernelDevice: '/dev/loop0' },
+        sizeBytes,
+        devicePath: `/dev/keelson/${volume}`,
+        kernelDevice: '/dev/loop0',
       }),
     ),
   })

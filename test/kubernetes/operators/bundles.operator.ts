@@ -41,13 +41,19 @@ it('applies a whole platform, and finds its charts at the mirror', async () => {
   const metadata = { name: 'platform', namespace: 'default' }
   await kubernetes.apply(
     {
-      ...{ apiVersion: 'source.toolkit.fluxcd.io/v1', kind: 'OCIRepository', metadata },
+      apiVersion: 'source.toolkit.fluxcd.io/v1',
+      kind: 'OCIRepository',
+      metadata,
       spec: { interval: '1h', url: registry.address, insecure: true, ref: { tag: 'v1' } },
     },
     {
-      ...{ apiVersion: 'kustomize.toolkit.fluxcd.io/v1', kind: 'Kustomization', metadata },
+      apiVersion: 'kustomize.toolkit.fluxcd.io/v1',
+      kind: 'Kustomization',
+      metadata,
       spec: {
-        ...{ interval: '1h', prune: false, path: './' },
+        interval: '1h',
+        prune: false,
+        path: './',
         sourceRef: { kind: 'OCIRepository', name: 'platform' },
       },
     },
@@ -63,7 +69,8 @@ it('applies a whole platform, and finds its charts at the mirror', async () => {
   )
   const { sourceRef, ...chart } = spec.chart.spec
   await kubernetes.apply({
-    ...{ apiVersion: 'source.toolkit.fluxcd.io/v1', kind: 'HelmChart' },
+    apiVersion: 'source.toolkit.fluxcd.io/v1',
+    kind: 'HelmChart',
     metadata: { name: 'metallb', namespace: sourceRef.namespace },
     spec: { ...chart, interval: '1h', sourceRef: { kind: sourceRef.kind, name: sourceRef.name } },
   })

@@ -42,13 +42,17 @@ export async function startClickHouseOperator(
   const real: Place = { path: join(directory, 'api.sock') }
   const way = relay(real, asked)
   const network: Network = {
-    ...{ api: { asked, real }, hosts, version: parse(await readFile(APP, 'utf8')).values.release },
+    api: { asked, real },
+    hosts,
+    version: parse(await readFile(APP, 'utf8')).values.release,
     operator: {
       program: await operatorProgram(module, 'cmd/operator'),
       args: ['-config', join(await moduleDirectory(module), 'config/config.yaml')],
       environment: {
-        ...{ KUBECONFIG: kubeconfig, HOME: directory },
-        ...{ OPERATOR_POD_NAMESPACE: 'default', WATCH_NAMESPACES: namespace },
+        KUBECONFIG: kubeconfig,
+        HOME: directory,
+        OPERATOR_POD_NAMESPACE: 'default',
+        WATCH_NAMESPACES: namespace,
       },
       log: join(directory, 'clickhouse-operator.log'),
     },
@@ -56,8 +60,11 @@ export async function startClickHouseOperator(
   const container = startContainer({
     program: '/usr/bin/unshare',
     args: [
-      ...['--net', '--mount', process.execPath],
-      ...[join(import.meta.dirname, 'clickhouse-network.ts'), JSON.stringify(network)],
+      '--net',
+      '--mount',
+      process.execPath,
+      join(import.meta.dirname, 'clickhouse-network.ts'),
+      JSON.stringify(network),
     ],
     environment: {},
     log: join(directory, 'clickhouse-network.log'),

@@ -23,8 +23,12 @@ afterAll(async () => {
 })
 
 const SPEC = {
-  ...{ size: '64Mi', logStorageSize: '64Mi', storageClass: 'local', users: { ann: {} } },
-  ...{ replicas: 1, clickhouseKeeper: { size: '64Mi' } },
+  size: '64Mi',
+  logStorageSize: '64Mi',
+  storageClass: 'local',
+  users: { ann: {} },
+  replicas: 1,
+  clickhouseKeeper: { size: '64Mi' },
 }
 
 it('is ready when the operator has made servers and keepers', async () => {

@@ -47,12 +47,20 @@ export async function startCloudNativePg(kubernetes: ControlPlane): Promise<Asyn
   const operator = startContainer({
     program: '/usr/bin/env',
     args: [
-      ...[`--chdir=${own}`, program, 'controller'],
-      ...['--metrics-bind-address', '127.0.0.1:0', '--webhook-port', '0'],
+      `--chdir=${own}`,
+      program,
+      'controller',
+      '--metrics-bind-address',
+      '127.0.0.1:0',
+      '--webhook-port',
+      '0',
     ],
     environment: {
-      ...{ KUBECONFIG: kubeconfig, OPERATOR_NAMESPACE: 'default', PLUGIN_SOCKET_DIR: own },
-      ...{ WEBHOOK_CERT_DIR: own, MANAGE_WEBHOOK_CONFIGURATIONS: 'false' },
+      KUBECONFIG: kubeconfig,
+      OPERATOR_NAMESPACE: 'default',
+      PLUGIN_SOCKET_DIR: own,
+      WEBHOOK_CERT_DIR: own,
+      MANAGE_WEBHOOK_CONFIGURATIONS: 'false',
     },
     log: join(directory, 'cloudnative-pg.log'),
   })
@@ -78,11 +86,16 @@ function answerForServers({ ask }: ControlPlane): Disposable {
     const isPrimary = status.currentPrimary === pod.metadata.name
     const at = '0/3000000'
     return {
-      ...{ isPrimary, isWalReceiverActive: !isPrimary, isArchivingWAL: true, timeLineID: 1 },
+      isPrimary,
+      isWalReceiverActive: !isPrimary,
+      isArchivingWAL: true,
+      timeLineID: 1,
       ...(isPrimary ? { currentLsn: at } : { receivedLsn: at, replayLsn: at }),
-      ...{ systemID: '7000000000000000001', sessionID: pod.metadata.uid },
+      systemID: '7000000000000000001',
+      sessionID: pod.metadata.uid,
       // Another program would be replaced by the operator's own.
-      ...{ executableHash: program?.hash, instanceArch: program?.goArch },
+      executableHash: program?.hash,
+      instanceArch: program?.goArch,
     }
   }
 

@@ -51,7 +51,8 @@ export async function startRegistry(text: string): Promise<AsyncDisposable & { a
   const manifest = add(
     Buffer.from(
       JSON.stringify({
-        ...{ schemaVersion: 2, mediaType: type },
+        schemaVersion: 2,
+        mediaType: type,
         config: add(Buffer.from('{}'), 'application/vnd.cncf.flux.config.v1+json'),
         layers: [
           add(

@@ -29,7 +29,9 @@ export async function createTenant(
     kubectl: (...args) => kubernetes.kubectl(...args, '--namespace', SPACE),
     order: (spec) =>
       kubernetes.apply({
-        ...{ apiVersion: 'apps.cozystack.io/v1alpha1', kind, spec },
+        apiVersion: 'apps.cozystack.io/v1alpha1',
+        kind,
+        spec,
         metadata: { name, namespace: SPACE },
       }),
     async shows(expected, ...args) {

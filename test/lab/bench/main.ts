@@ -65,8 +65,17 @@ async function inLab(hosts: number, rows: readonly Row[], note: Note): Promise<v
   const client = connect(server, authority, token)
   for (const { name, disk } of lab.hosts)
     await cluster.ask(
-      ...['pool', 'create', 'fast', '--node', name, '--kind', 'LVM_THIN'],
-      ...['--disks', disk('d1'), '--timeout', '5m'],
+      'pool',
+      'create',
+      'fast',
+      '--node',
+      name,
+      '--kind',
+      'LVM_THIN',
+      '--disks',
+      disk('d1'),
+      '--timeout',
+      '5m',
     )
   await prepareByHand(lab)
   for (const measure of rows) await measure({ client, cluster, lab, note })

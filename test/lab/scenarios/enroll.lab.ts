@@ -42,7 +42,9 @@ spec:
  * Two disks whose maker gave them one world-wide id, which begins with the number of a real one.
  */
 const TWINS: readonly DiskSpec[] = ['twin1', 'twin2'].map((name) => ({
-  ...{ name, bus: 'scsi', sizeBytes: GiB },
+  name,
+  bus: 'scsi',
+  sizeBytes: GiB,
   identity: { serial: name.toUpperCase(), wwn: 0x5000c500aa000000 },
 }))
 
@@ -72,8 +74,13 @@ describe('a bare host', () => {
 
   beforeAll(async () => {
     lab = await startLab({
-      ...{ name: 'enroll', hosts: 1, image: 'server', openPorts: [22] },
-      ...{ shape: r660Shape, disks: R660_DISKS, memoryMiB: R660_MEMORY_MIB },
+      name: 'enroll',
+      hosts: 1,
+      image: 'server',
+      openPorts: [22],
+      shape: r660Shape,
+      disks: R660_DISKS,
+      memoryMiB: R660_MEMORY_MIB,
     })
     host = lab.host('n1')
     cluster = await startLabCluster(lab, { joining: false })
@@ -140,8 +147,17 @@ describe('a bare host', () => {
 
   it('gets a pool in a directory, and a volume there', async () => {
     await cluster.ask(
-      ...['pool', 'create', 'local', '--node', 'n1', '--kind', 'FILE_THIN'],
-      ...['--path', '/var/lib/pool', '--timeout', '5m'],
+      'pool',
+      'create',
+      'local',
+      '--node',
+      'n1',
+      '--kind',
+      'FILE_THIN',
+      '--path',
+      '/var/lib/pool',
+      '--timeout',
+      '5m',
     )
     await cluster.ask('volume', 'create', 'data', '--size', '64MiB', '--timeout', '5m')
     expect(await host.ok('blockdev --getsize64 /run/keelson/volumes/data')).toBe(`${64 * 2 ** 20}`)
@@ -159,7 +175,14 @@ describe('a bare host', () => {
 
     await writeFile(file('broken'), '#!/bin/sh\n[ "$1" = --version ]\n')
     const bad = await cluster.run(
-      ...['node', 'upgrade', 'n1', '--agent', file('broken'), '--timeout', '30s', ...login],
+      'node',
+      'upgrade',
+      'n1',
+      '--agent',
+      file('broken'),
+      '--timeout',
+      '30s',
+      ...login,
     )
     expect([bad.code, bad.stderr]).toEqual([
       6,
@@ -173,8 +196,17 @@ describe('a bare host', () => {
     // An agent that began anew looks into disks when it finds the time.
     await cluster.untilDisksAreKnown('n1')
     await cluster.ask(
-      ...['pool', 'create', 'fast', '--node', 'n1', '--kind', 'LVM', '--disks', serial],
-      ...['--timeout', '5m'],
+      'pool',
+      'create',
+      'fast',
+      '--node',
+      'n1',
+      '--kind',
+      'LVM',
+      '--disks',
+      serial,
+      '--timeout',
+      '5m',
     )
     await host.yankDisk('sas')
     const create = ['volume', 'create', 'late', '--pool', 'fast', '--size', '64MiB', '--dry-run']
@@ -190,7 +222,9 @@ describe('a bare host', () => {
   it('has a disk replaced, and the pool of the old one on the new', async () => {
     const [old, fresh] = ['OLD0001', 'NEW0001'].map(
       (serial): DiskSpec => ({
-        ...{ name: serial.toLowerCase(), bus: 'scsi', sizeBytes: 4 * GiB },
+        name: serial.toLowerCase(),
+        bus: 'scsi',
+        sizeBytes: 4 * GiB,
         identity: { serial },
       }),
     )
@@ -198,8 +232,17 @@ describe('a bare host', () => {
     const shown = async () => (await cluster.run('disk', 'list', '--node', 'n1')).stdout
     await expect.poll(shown).toMatch(/FREE.* OLD0001/)
     await cluster.ask(
-      ...['pool', 'create', 'bulk', '--node', 'n1', '--kind', 'LVM_THIN', '--timeout', '5m'],
-      ...['--disks', 'OLD0001'],
+      'pool',
+      'create',
+      'bulk',
+      '--node',
+      'n1',
+      '--kind',
+      'LVM_THIN',
+      '--timeout',
+      '5m',
+      '--disks',
+      'OLD0001',
     )
     const replacing = cluster.run('disk', 'replace', 'n1/OLD0001', '--yes')
     await host.waitFor('! vgs keelson-bulk')

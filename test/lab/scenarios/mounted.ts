@@ -16,7 +16,8 @@ export async function expectFilesInSnapshot(
   await driver.preparePool(pool)
   const { devicePath } = await driver.ensureVolume(pool, { ...DATA, sizeBytes })
   const written = await run(
-    ...['sh', '-c'],
+    'sh',
+    '-c',
     `mkdir -p /mnt/used /mnt/copy && mkfs.ext4 -q ${devicePath} && mount ${devicePath} /mnt/used &&
       head -c 4M /dev/urandom >/mnt/used/letter && sha256sum </mnt/used/letter`,
   )
@@ -24,7 +25,8 @@ export async function expectFilesInSnapshot(
   const wanted = { ...OTHER, sizeBytes, sourceSnapshotUid: SNAP.uid }
   const copy = await driver.ensureVolume(pool, wanted)
   const kept = await run(
-    ...['sh', '-c'],
+    'sh',
+    '-c',
     `mount ${copy.devicePath} /mnt/copy && sha256sum </mnt/copy/letter
       umount /mnt/copy; touch /mnt/used/more && umount /mnt/used`,
   )

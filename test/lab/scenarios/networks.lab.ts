@@ -87,9 +87,8 @@ describe('machines of two tenants with the same addresses', () => {
       [n1, n2],
     ] as const) {
       await plugIn(to, ports.db!)
-      const { answered } = await callDuring(
-        ...([n1, 'web', addressOf('db'), `db on ${to.name}`] as const),
-        () => cluster.ask('vm', 'move', 'db', '--to', to.name),
+      const { answered } = await callDuring(n1, 'web', addressOf('db'), `db on ${to.name}`, () =>
+        cluster.ask('vm', 'move', 'db', '--to', to.name),
       )
       expect(answered).toEqual([`db on ${from.name}`, `db on ${to.name}`])
       await unplug(from, ports.db!)
@@ -116,7 +115,10 @@ describe('machines of two tenants with the same addresses', () => {
       await plugIn(to, ports.db!)
       await connectAt(to, ports.db!, 'down', 0)
       const { answered, gapMs } = await callDuring(
-        ...([n1, 'web', addressOf('db'), `db on ${to.name}`] as const),
+        n1,
+        'web',
+        addressOf('db'),
+        `db on ${to.name}`,
         async () => {
           const at = Number(await from.ok('date +%s')) + 5
           const [down, up] = [

@@ -31,8 +31,17 @@ it('hosts reboot one after the other, and their volume is whole again', TIMEOUT,
       sed -i 's/^OPTIONS=.*/& --replication-address ${host.address}/' /etc/keelson/agent.env
       systemctl restart keelson-agent`)
     await cluster.ask(
-      ...['pool', 'create', 'local', '--node', host.name, '--kind', 'FILE_THIN'],
-      ...['--path', '/var/lib/pool', '--timeout', '5m'],
+      'pool',
+      'create',
+      'local',
+      '--node',
+      host.name,
+      '--kind',
+      'FILE_THIN',
+      '--path',
+      '/var/lib/pool',
+      '--timeout',
+      '5m',
     )
   }
   const size = ['--size', '64MiB', '--replicas', '2', '--timeout', '5m']
@@ -45,7 +54,10 @@ it('hosts reboot one after the other, and their volume is whole again', TIMEOUT,
   const { code, stderr } = await rebooting
   const told = stderr.split('\n').filter((line) => line.startsWith('node/'))
   expect(told.map((line) => line.split(' ', 3).join(' '))).toEqual([
-    ...['node/n1 is rebooting', 'node/n1 is back', 'node/n2 is rebooting', 'node/n2 is back'],
+    'node/n1 is rebooting',
+    'node/n1 is back',
+    'node/n2 is rebooting',
+    'node/n2 is back',
   ])
   expect(code).toBe(0)
   expect((await cluster.run('event', 'list')).stdout).not.toContain('SplitBrain')

@@ -83,7 +83,9 @@ export async function createTrialHost(patienceMs: number): Promise<TrialHost> {
 
   const directory = dirname(vswitch.socket)
   const options = {
-    ...{ socket: vswitch.socket, patienceMs, servers: [`${COORDINATOR}:${PORT}`] },
+    socket: vswitch.socket,
+    patienceMs,
+    servers: [`${COORDINATOR}:${PORT}`],
     path: join(directory, 'bridge-trial.json'),
     links: join(`/proc/${vswitch.pid}/root`, directory, 'sys/class/net'),
     forbiddenNamespace: readlinkSync('/proc/self/ns/net'),

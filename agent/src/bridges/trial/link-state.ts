@@ -61,7 +61,10 @@ export async function readLinkState(runner: CommandRunner, link: string): Promis
     return JSON.parse(stdout || '[]') as T
   }
   const [shown] = await ip<{ address: string; addr_info: ShownAddress[] }[]>(
-    ...['address', 'show', 'dev', link],
+    'address',
+    'show',
+    'dev',
+    link,
   )
   // Asked for one link, it would leave out routes over several.
   const routes = async (family: string) => {
@@ -85,7 +88,8 @@ function readAddresses(shown: readonly ShownAddress[]): readonly LinkAddress[] {
       const isIpv6 = one.family === 'inet6'
       const lifetime = [one.valid_life_time, one.preferred_life_time] as const
       return {
-        ...{ address: `${one.local}/${one.prefixlen}`, isIpv6 },
+        address: `${one.local}/${one.prefixlen}`,
+        isIpv6,
         ...(one.broadcast && { broadcast: one.broadcast }),
         // Routers go on announcing. Nobody would prolong the lease of an IPv4 address elsewhere.
         ...(isIpv6 && lifetime[0] < FOREVER && { lifetimeSeconds: lifetime }),

@@ -29,9 +29,12 @@ export function movesOf({ addresses, routes }: LinkState, from: string, to: stri
 function addressWords(one: LinkAddress, to: string): Words {
   const { address, broadcast, isIpv6, lifetimeSeconds: lifetime } = one
   return [
-    ...['address', 'replace', address],
+    'address',
+    'replace',
+    address,
     ...(broadcast ? ['broadcast', broadcast] : []),
-    ...['dev', to],
+    'dev',
+    to,
     // It was this host's until now.
     ...(isIpv6 ? ['nodad'] : []),
     ...(lifetime ? ['valid_lft', `${lifetime[0]}`, 'preferred_lft', `${lifetime[1]}`] : []),

@@ -96,7 +96,10 @@ export function createTrials(parts: TrialParts): Trials {
   }
 
   const loop = startReconcileLoop({
-    ...{ name: 'the way back to the coordinator', clock, rng, periodMs: 60_000 },
+    name: 'the way back to the coordinator',
+    clock,
+    rng,
+    periodMs: 60_000,
     backoff: { initialMs: 200, maximumMs: 5_000 },
     async pass() {
       const note = await book.read()
@@ -189,9 +192,15 @@ export function createTrials(parts: TrialParts): Trials {
       if (!isIn) await check(trial, links, last, call)
       const { failures = 0, hasWorked = false } = isIn || isSame(last, trial) ? (last ?? {}) : {}
       let note: TrialNote = {
-        ...{ uid: bridge.uid ?? '', bridge: bridge.name, port, link, failures, hasWorked },
-        ...{ carried: isIn ? before.carried : await carriedBy(trial, before) },
-        ...{ state: 'Trying', why: '' },
+        uid: bridge.uid ?? '',
+        bridge: bridge.name,
+        port,
+        link,
+        failures,
+        hasWorked,
+        carried: isIn ? before.carried : await carriedBy(trial, before),
+        state: 'Trying',
+        why: '',
       }
       isBusy = true
       try {

@@ -8,16 +8,15 @@ import { startImages } from '../index.ts'
 
 const directory = process.argv[2]!
 const host = {
-  ...{ runner: createLocalRunner(), dataDirectory: join(directory, 'data') },
+  runner: createLocalRunner(),
+  dataDirectory: join(directory, 'data'),
   deviceDirectory: join(directory, 'devices'),
   readUpload: () => Promise.reject(new Error('nothing was uploaded')),
 }
 const making = startImages(host)({
-  ...{
-    clock: systemClock,
-    rng: seededRng(1),
-    log: createLogger({ process: 'agent', level: 'silent' }),
-  },
+  clock: systemClock,
+  rng: seededRng(1),
+  log: createLogger({ process: 'agent', level: 'silent' }),
   onChange: () => process.send?.(making.observed()),
 })
 process.on('message', (items) => making.offer(items as DesiredItem[]))

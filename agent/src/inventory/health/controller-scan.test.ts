@@ -133,7 +133,9 @@ describe('one disk', () => {
     const scan = { devices: [{ name: '/dev/bus/2', type: 'megaraid,0' }] }
     const clock = createFakeClock()
     const watch = createDiskWatch({
-      ...{ clock, reader: createSysReader(tree.root), book: createGrowthBook(clock) },
+      clock,
+      reader: createSysReader(tree.root),
+      book: createGrowthBook(clock),
       runner: smartctl({ '--scan': scan, 'megaraid,0': answer, '-j': answer }),
     })
     await watch.ask({ disks: shown })

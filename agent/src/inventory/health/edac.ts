@@ -14,7 +14,9 @@ export function readMemoryErrors(reader: SysReader): readonly MemoryModuleReadin
   const modules = readModules(reader, controllers)
   return [
     ...modules.map(({ id, correctableErrors, uncorrectableErrors }) => ({
-      ...{ id, correctableErrors, uncorrectableErrors },
+      id,
+      correctableErrors,
+      uncorrectableErrors,
     })),
     ...controllers.flatMap((name) =>
       readController(

@@ -20,7 +20,9 @@ export function judgeLinks(
       ? ports.filter((other) => other !== link && other.master === master)
       : []
     const health = judgeLink(name, {
-      ...{ link, siblings, lossesWithinHour: lossesWithinHour(book, name) },
+      link,
+      siblings,
+      lossesWithinHour: lossesWithinHour(book, name),
     })
     if (isUnsteady(book, name)) return withCount(health, describeLosses(book, name))
     return health.verdict === 'OK' && isMissed(book, link) ? lost(name) : health
@@ -37,6 +39,7 @@ function withCount(health: PartHealth, losses: string): PartHealth {
 }
 
 const lost = (id: string): PartHealth => ({
-  ...{ id, verdict: 'WARN' },
+  id,
+  verdict: 'WARN',
   reasons: [{ code: 'link-down', message: 'it has lost its carrier' }],
 })

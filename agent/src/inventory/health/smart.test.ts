@@ -132,7 +132,11 @@ describe('the verdict on a disk', () => {
     ata_smart_attributes: { table },
   })
   const row = (id: number, name: string, value: number, raw = 0) => ({
-    ...{ id, name, value, thresh: 0, raw: { value: raw } },
+    id,
+    name,
+    value,
+    thresh: 0,
+    raw: { value: raw },
   })
 
   it.each<[string, object, readonly string[]]>([
@@ -204,7 +208,11 @@ describe('the verdict on a disk', () => {
 
 describe('the numbers of a disk', () => {
   const row = (id: number, name: string, value: number, raw = 0, thresh = 0) => ({
-    ...{ id, name, value, thresh, raw: { value: raw } },
+    id,
+    name,
+    value,
+    thresh,
+    raw: { value: raw },
   })
   it.each<[string, object, object]>([
     [

@@ -121,9 +121,7 @@ describe('errors of memory', () => {
     for (const [file, text] of Object.entries(files))
       tree.write(`/sys/devices/system/edac/mc/${file}`, `${text}\n`)
     const read = readMemoryErrors(createSysReader(tree.root))
-    return withoutQuiet(read).map((one) => [
-      ...[one.id, one.correctableErrors, one.uncorrectableErrors],
-    ])
+    return withoutQuiet(read).map((one) => [one.id, one.correctableErrors, one.uncorrectableErrors])
   }
   const module = (place: string, label: string, ce: number) => ({
     [`${place}/dimm_label`]: label,
@@ -131,8 +129,10 @@ describe('errors of memory', () => {
     [`${place}/dimm_ue_count`]: 0,
   })
   const controller = (name: string, all: number, unplaced: number) => ({
-    ...{ [`${name}/ce_count`]: all, [`${name}/ue_count`]: all },
-    ...{ [`${name}/ce_noinfo_count`]: unplaced, [`${name}/ue_noinfo_count`]: unplaced },
+    [`${name}/ce_count`]: all,
+    [`${name}/ue_count`]: all,
+    [`${name}/ce_noinfo_count`]: unplaced,
+    [`${name}/ue_noinfo_count`]: unplaced,
   })
 
   it('go by the label of the module, and by its place where labels are not unique', () => {
@@ -142,9 +142,9 @@ describe('errors of memory', () => {
       ...module('mc1/dimm2', 'same', 1),
     }
     expect(errorsOf({ ...modules, ...controller('mc0', 3, 0) })).toEqual([
-      ...[['A1', 3, 0]],
-      ...[['mc0/dimm10', 0, 0]],
-      ...[['mc1/dimm2', 1, 0]],
+      ['A1', 3, 0],
+      ['mc0/dimm10', 0, 0],
+      ['mc1/dimm2', 1, 0],
     ])
   })
 

@@ -51,9 +51,21 @@ describe('a recorded host', () => {
     await record(fixture('r660-2s'), copy.root, true)
     const everything = everythingIn(copy.root)
     const secrets = [
-      ...['7XK2M04', 'CNFCP0023500A1', 'DC1-A12-U22', '80AD0122', '7350A0QDT0A1', '22413B6A11C1'],
-      ...['WFK0A1B2', '00ab12cd34ef56aa', '500a075143b6a11c', '5000c500d7654321', 'b8:ce:f6:bb'],
-      ...['4c4c4544-0058-4b10', '0a8d3f50-1111', '7f3c0f52-4d0e', 'r660-2s'],
+      '7XK2M04',
+      'CNFCP0023500A1',
+      'DC1-A12-U22',
+      '80AD0122',
+      '7350A0QDT0A1',
+      '22413B6A11C1',
+      'WFK0A1B2',
+      '00ab12cd34ef56aa',
+      '500a075143b6a11c',
+      '5000c500d7654321',
+      'b8:ce:f6:bb',
+      '4c4c4544-0058-4b10',
+      '0a8d3f50-1111',
+      '7f3c0f52-4d0e',
+      'r660-2s',
     ]
     expect(everythingIn(fixture('r660-2s'))).toContain(secrets[0]?.toLowerCase())
     expect(secrets.filter((one) => everything.includes(one.toLowerCase()))).toEqual([])

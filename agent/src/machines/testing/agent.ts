@@ -53,7 +53,8 @@ export function createTestAgent(first: Omit<MachinesHost, 'runner'>): TestAgent 
     const standings = { ...document.standings, ...change.standings }
     document = { ...document, ...change, standings, number: document.number + 1 }
     agent ??= fork(join(import.meta.dirname, 'agent-main.ts'), [JSON.stringify(host)], {
-      ...{ execArgv: [], env: { ...process.env, PATH: toolPath() } },
+      execArgv: [],
+      env: { ...process.env, PATH: toolPath() },
     }).on('message', (message) => {
       said = message as Told
     })

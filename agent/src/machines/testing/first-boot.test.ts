@@ -36,11 +36,14 @@ beforeAll(async () => {
   server = createServer((_, response) => response.end(content)).listen(0, '127.0.0.1')
   await once(server, 'listening')
   images = startImages({
-    ...{ runner: createLocalRunner(), dataDirectory: directory },
+    runner: createLocalRunner(),
+    dataDirectory: directory,
     deviceDirectory: join(directory, 'devices'),
     readUpload: () => Promise.reject(new Error('nothing was uploaded')),
   })({
-    ...{ clock: systemClock, rng: seededRng(1), onChange: () => undefined },
+    clock: systemClock,
+    rng: seededRng(1),
+    onChange: () => undefined,
     log: createLogger({ process: 'agent', level: 'silent' }),
   })
 })
@@ -55,9 +58,18 @@ function machine(userData: string) {
   const files = { 'meta-data': '{"local-hostname": "web"}\n', 'user-data': userData }
   const seed = { ...disk, name: 'cloud-init', volume: `cloud-init.${uid}`, bus: 'Scsi', files }
   const spec = {
-    ...{ name: 'web', isRunning: true, restarts: 'Always', vcpus: 1, memoryBytes: 128 * MIB },
-    ...{ cpuModel: 'qemu64', hugepageSizeBytes: 0, cpuIds: [], devices: [], interfaces: [] },
-    ...{ disks: [{ ...disk, name: 'root', volume: copy.name }, seed], stopSeconds: 1 },
+    name: 'web',
+    isRunning: true,
+    restarts: 'Always',
+    vcpus: 1,
+    memoryBytes: 128 * MIB,
+    cpuModel: 'qemu64',
+    hugepageSizeBytes: 0,
+    cpuIds: [],
+    devices: [],
+    interfaces: [],
+    disks: [{ ...disk, name: 'root', volume: copy.name }, seed],
+    stopSeconds: 1,
   }
   return { kind: 'machine', uid, intent: 'Present', spec } as const
 }

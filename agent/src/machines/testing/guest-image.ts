@@ -11,9 +11,24 @@ import { toolPath } from '@keelson/shared/exec'
 
 /** In the order in which they are loaded. */
 const MODULES = [
-  ...['virtio_ring', 'virtio', 'virtio_pci_legacy_dev', 'virtio_pci_modern_dev', 'virtio_pci'],
-  ...['virtio_blk', 'failover', 'net_failover', 'virtio_net', 'virtio_console'],
-  ...['button', 'evdev', 'scsi_common', 'scsi_mod', 'virtio_scsi', 'cdrom', 'sr_mod', 'isofs'],
+  'virtio_ring',
+  'virtio',
+  'virtio_pci_legacy_dev',
+  'virtio_pci_modern_dev',
+  'virtio_pci',
+  'virtio_blk',
+  'failover',
+  'net_failover',
+  'virtio_net',
+  'virtio_console',
+  'button',
+  'evdev',
+  'scsi_common',
+  'scsi_mod',
+  'virtio_scsi',
+  'cdrom',
+  'sr_mod',
+  'isofs',
 ]
 
 const INIT = `#!/bin/busybox sh

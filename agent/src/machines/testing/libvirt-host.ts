@@ -106,23 +106,34 @@ export async function createLibvirtHost(
     'setpriv',
     ['--pdeathsig', 'KILL', ...links, ...spaces, 'bash', '-c', FIRST],
     {
-      ...{ cwd: directory, env, stdio: ['ignore', 'pipe', 'inherit'] },
+      cwd: directory,
+      env,
+      stdio: ['ignore', 'pipe', 'inherit'],
     },
   )
   await once(holder.stdout!, 'data')
   const first = readFileSync(`/proc/${holder.pid}/task/${holder.pid}/children`, 'utf8').trim()
   const run = (file: string, ...args: readonly string[]) =>
     execFileSync('nsenter', ['--all', `--target=${first}`, file, ...args], {
-      ...{ env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'], timeout: 60_000 },
+      env,
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'pipe'],
+      timeout: 60_000,
     })
   const uri = `qemu+unix:///system?socket=${join(directory, 'run/libvirt/libvirt-sock')}`
   const kill = (file: string) => void run('sh', '-c', `kill -9 $(cat ${file})`)
   const virsh = (...args: readonly string[]) =>
     execFileSync('virsh', ['-q', '-c', uri, ...args], {
-      ...{ env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'], timeout: 60_000 },
+      env,
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'pipe'],
+      timeout: 60_000,
     })
   const host: LibvirtHost = {
-    ...{ uri, run, virsh, write },
+    uri,
+    run,
+    virsh,
+    write,
     define(xml) {
       write('machine.xml', xml)
       virsh('define', join(directory, 'etc/machine.xml'))

@@ -47,9 +47,13 @@ export async function createTestHost(directory: string): Promise<TestHost> {
   await vswitch.start('daemon')
   const libvirt = await createLibvirtHost(place('libvirt'), vswitch.pid)
   const agent = createTestAgent({
-    ...{ node: 'n1', libvirtDirectory: place('libvirt/lib') },
-    ...{ sysroot: '/', libvirtUri: libvirt.uri, deviceDirectory: place('devices') },
-    ...{ notesDirectory: place('notes'), runDirectory: place('run') },
+    node: 'n1',
+    libvirtDirectory: place('libvirt/lib'),
+    sysroot: '/',
+    libvirtUri: libvirt.uri,
+    deviceDirectory: place('devices'),
+    notesDirectory: place('notes'),
+    runDirectory: place('run'),
     switchSocket: vswitch.socket,
   })
   const env = { ...process.env, PATH: toolPath() }
@@ -70,7 +74,9 @@ export async function createTestHost(directory: string): Promise<TestHost> {
   }
 
   return {
-    ...{ ...agent, libvirt, vswitch },
+    ...agent,
+    libvirt,
+    vswitch,
     makeVolume(name, content) {
       const file = place('volumes', name)
       if (typeof content === 'string') copyFileSync(content, file)

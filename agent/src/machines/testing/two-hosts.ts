@@ -91,8 +91,11 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
     const { csrPem, privateKeyPem } = createSigningRequest(node)
     const request = { nodeName: node, nodeUid: `uid-${node}`, clusterId: CLUSTER }
     await createIdentityStore(root, systemRng).save({
-      ...{ node, clusterId: CLUSTER, joinTokenId: '', privateKeyPem },
-      ...{ authorityPem: authority.certificatePem },
+      node,
+      clusterId: CLUSTER,
+      joinTokenId: '',
+      privateKeyPem,
+      authorityPem: authority.certificatePem,
       certificatePem: await signAgentCertificate(authority, csrPem, request),
     })
     const vswitch = await createTestSwitch()
@@ -102,13 +105,23 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
     vswitch.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
     const libvirt = await createLibvirtHost(join(root, 'libvirt'), vswitch.pid)
     const agent = createTestAgent({
-      ...{ node, libvirtDirectory: join(root, 'libvirt/lib') },
-      ...{ sysroot: '/', libvirtUri: libvirt.uri, deviceDirectory: place('devices') },
-      ...{ notesDirectory: join(root, 'notes'), runDirectory: join(root, 'run') },
-      ...{ switchSocket: vswitch.socket, identityDirectory: root, isEmulatorSound: true },
+      node,
+      libvirtDirectory: join(root, 'libvirt/lib'),
+      sysroot: '/',
+      libvirtUri: libvirt.uri,
+      deviceDirectory: place('devices'),
+      notesDirectory: join(root, 'notes'),
+      runDirectory: join(root, 'run'),
+      switchSocket: vswitch.socket,
+      identityDirectory: root,
+      isEmulatorSound: true,
     })
     return {
-      ...{ libvirt, vswitch, want: agent.want, tell: agent.tell, killAgent: agent.killAgent },
+      libvirt,
+      vswitch,
+      want: agent.want,
+      tell: agent.tell,
+      killAgent: agent.killAgent,
       place: { node, uid: `uid-${node}`, address: `${subnet}.${number}` },
       told: () => agent.told(uid),
       revive() {
@@ -146,7 +159,9 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
     since = Date.now()
   }, LOOK_MS)
   return {
-    ...{ counted, hosts, setbacks },
+    counted,
+    hosts,
+    setbacks,
     longestGapMs() {
       const longest = gapMs
       gapMs = 0

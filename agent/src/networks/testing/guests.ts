@@ -58,7 +58,9 @@ export async function plugGuest(
   // The userspace datapath does not finish checksums that were left to the hardware.
   await inside.run('ethtool', '-K', 'eth0', 'tx', 'off')
   vswitch.vsctl(
-    ...['add-port', bridge, name],
+    'add-port',
+    bridge,
+    name,
     ...(vlanId ? ['--', 'set', 'Port', name, `tag=${vlanId}`] : []),
     ...(port ? ['--', 'set', 'Interface', name, `external_ids:iface-id=${port}`] : []),
   )

@@ -93,8 +93,10 @@ async function createTestHost(number: number, wire: Namespace): Promise<TestHost
   const node = `h${number}`
   const tunnelAddress = `10.77.0.${number}`
   const agentHost: AgentHost = {
-    ...{ node, switchSocket: vswitch.socket },
-    ...{ stateDirectory: join(directory, 'state'), runDirectory: join(directory, 'run') },
+    node,
+    switchSocket: vswitch.socket,
+    stateDirectory: join(directory, 'state'),
+    runDirectory: join(directory, 'run'),
   }
   const programs = join(directory, 'bin')
   mkdirSync(programs)
@@ -122,7 +124,13 @@ async function createTestHost(number: number, wire: Namespace): Promise<TestHost
   }
 
   const host: TestHost = {
-    ...{ ...agentHost, tunnelAddress, vswitch, programs, daemons, killAgent, crash },
+    ...agentHost,
+    tunnelAddress,
+    vswitch,
+    programs,
+    daemons,
+    killAgent,
+    crash,
     want(items) {
       agent ??= fork(join(import.meta.dirname, 'agent-main.ts'), [JSON.stringify(agentHost)], {
         execArgv: [],
@@ -157,8 +165,19 @@ async function createTestHost(number: number, wire: Namespace): Promise<TestHost
       await vswitch.start('daemon')
       // In the userspace datapath tunnels leave through a bridge that has the address.
       vswitch.vsctl(
-        ...['--may-exist', 'add-br', 'br-phy', '--', 'set', 'Bridge', 'br-phy'],
-        ...['datapath_type=netdev', '--', '--may-exist', 'add-port', 'br-phy', 'eth0'],
+        '--may-exist',
+        'add-br',
+        'br-phy',
+        '--',
+        'set',
+        'Bridge',
+        'br-phy',
+        'datapath_type=netdev',
+        '--',
+        '--may-exist',
+        'add-port',
+        'br-phy',
+        'eth0',
       )
       vswitch.ip('address', 'replace', `${tunnelAddress}/24`, 'dev', 'br-phy')
       vswitch.ip('link', 'set', 'br-phy', 'mtu', '1600', 'up')
@@ -181,8 +200,17 @@ export function connectBridges(one: TestHost, other: TestHost): void {
   for (const { vswitch } of [one, other]) {
     vswitch.ip('link', 'set', 'street', 'up')
     vswitch.vsctl(
-      ...['add-br', 'br-ext', '--', 'set', 'Bridge', 'br-ext', 'datapath_type=netdev'],
-      ...['--', 'add-port', 'br-ext', 'street'],
+      'add-br',
+      'br-ext',
+      '--',
+      'set',
+      'Bridge',
+      'br-ext',
+      'datapath_type=netdev',
+      '--',
+      'add-port',
+      'br-ext',
+      'street',
     )
   }
 }

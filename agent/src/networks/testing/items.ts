@@ -13,7 +13,9 @@ export function routerItem(
   more: Pick<RouterSpec, 'balancers' | 'peers'> = {},
 ): DesiredItem {
   const interfaces = networks.map(({ uid }, index) => ({
-    ...{ network: uid, key: 100, macAddress: `06:00:00:00:${key}:00` },
+    network: uid,
+    key: 100,
+    macAddress: `06:00:00:00:${key}:00`,
     addresses: [`10.${index + 1}.0.1/24`, `fd00:${index + 1}::1/64`],
   }))
   const own = { name: `router-${key}`, key, node, interfaces }
@@ -24,9 +26,14 @@ export function routerItem(
 /** The way out to 192.0.2.1 over the bridge "br-ext", for a router with one floating address. */
 export function exitBy({ node, tunnelAddress }: HostName, joinKey: number): ExitSpec {
   return {
-    ...{ node, tunnelAddress, joinKey, physical: { bridge: 'br-ext', vlanId: 0 } },
-    ...{ macAddress: '06:00:00:00:00:10', addresses: ['192.0.2.10/24', '2001:db8::10/64'] },
-    ...{ nextHops: ['192.0.2.1', '2001:db8::1'], snat: true },
+    node,
+    tunnelAddress,
+    joinKey,
+    physical: { bridge: 'br-ext', vlanId: 0 },
+    macAddress: '06:00:00:00:00:10',
+    addresses: ['192.0.2.10/24', '2001:db8::10/64'],
+    nextHops: ['192.0.2.1', '2001:db8::1'],
+    snat: true,
     floating: [{ outside: '192.0.2.11', inside: '10.2.0.13' }],
   }
 }

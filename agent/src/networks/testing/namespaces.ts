@@ -24,7 +24,8 @@ export interface Namespace {
 export async function createNamespace(): Promise<Namespace> {
   const script = 'ip link set lo up; echo; exec sleep 3600'
   const holder = spawn('unshare', ['--net', 'sh', '-c', script], {
-    ...{ env: toolEnvironment, stdio: ['ignore', 'pipe', 'ignore'] },
+    env: toolEnvironment,
+    stdio: ['ignore', 'pipe', 'ignore'],
   })
   await once(holder.stdout!, 'data')
   const processes: ChildProcess[] = [holder]

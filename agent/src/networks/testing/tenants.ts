@@ -21,8 +21,10 @@ export interface TestTenant {
 }
 
 const DHCP: DhcpSpec = {
-  ...{ leaseSeconds: 3600, dnsServers: ['10.1.0.5', '10.1.0.6', 'fd00:1::5'] },
-  ...{ searchDomains: ['shop.example', 'example'], ntpServers: ['10.1.0.7'] },
+  leaseSeconds: 3600,
+  dnsServers: ['10.1.0.5', '10.1.0.6', 'fd00:1::5'],
+  searchDomains: ['shop.example', 'example'],
+  ntpServers: ['10.1.0.7'],
   routes: [{ destination: '10.9.0.0/16', nextHop: '10.1.0.8' }],
 }
 
@@ -32,11 +34,17 @@ export function createTenant(name: string, key: number, part = 1): TestTenant {
   const uidOf = (number: number) => `${uid}-eth${number}`
   const macOf = (number: number) => `02:00:00:00:${key}:${number}`
   return {
-    ...{ name, uid },
+    name,
+    uid,
     network(host, rest) {
       const spec: NetworkSpec = {
-        ...{ name, key, node: host.node, tunnelAddress: host.tunnelAddress },
-        ...{ mtuBytes: 1442, allowSpoofing: false, isolatePorts: false },
+        name,
+        key,
+        node: host.node,
+        tunnelAddress: host.tunnelAddress,
+        mtuBytes: 1442,
+        allowSpoofing: false,
+        isolatePorts: false,
         subnets: [
           { cidr: `10.${part}.0.0/24`, gateway: `10.${part}.0.1`, dhcp: DHCP },
           { cidr: `fd00:${part}::/64`, gateway: '', dhcp: DHCP },
@@ -47,9 +55,13 @@ export function createTenant(name: string, key: number, part = 1): TestTenant {
     },
     port(number, host, rest) {
       const spec: PortSpec = {
-        ...{ network: uid, name: `${name}-${number}`, key: number, macAddress: macOf(number) },
-        ...{ addresses: [`10.${part}.0.${number}`, `fd00:${part}::${number}`] },
-        ...{ node: host.node, tunnelAddress: host.tunnelAddress },
+        network: uid,
+        name: `${name}-${number}`,
+        key: number,
+        macAddress: macOf(number),
+        addresses: [`10.${part}.0.${number}`, `fd00:${part}::${number}`],
+        node: host.node,
+        tunnelAddress: host.tunnelAddress,
         ...rest,
       }
       return { kind: 'port', uid: uidOf(number), intent: 'Present', spec }
@@ -57,7 +69,9 @@ export function createTenant(name: string, key: number, part = 1): TestTenant {
     plug: (number, host, asksForAddress = false) =>
       host.plug({
         addresses: [],
-        ...{ name: `${name}-${number}`, port: uidOf(number), macAddress: macOf(number) },
+        name: `${name}-${number}`,
+        port: uidOf(number),
+        macAddress: macOf(number),
         ...(!asksForAddress && {
           addresses: [`10.${part}.0.${number}/24`, `fd00:${part}::${number}/64`],
           gateway: `10.${part}.0.1`,

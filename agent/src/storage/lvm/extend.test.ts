@@ -24,7 +24,11 @@ function fakeGroup(first: string, thin: boolean, crashAfter?: string) {
   const lines: string[] = []
   const group = () =>
     ({
-      ...{ name: 'fast', tags: marks, extentBytes: 4 * MIB, missingDiskCount: 0, disks },
+      name: 'fast',
+      tags: marks,
+      extentBytes: 4 * MIB,
+      missingDiskCount: 0,
+      disks,
       sizeBytes: disks.length * SIZE_BYTES,
       volumes: thin ? [{ ...thinPool, sizeBytes: dataBytes, metadataBytes }] : [],
     }) as unknown as VolumeGroup

@@ -66,8 +66,14 @@ async function makeThinPool(
     throw new KeelsonError('FAILED_PRECONDITION', `${pool.path} is not a thin pool`)
   const layout = planThinPool(group)
   const sizes = [
-    ...['--size', `${layout.dataBytes}b`, '--chunksize', `${layout.chunkBytes}b`],
-    ...['--poolmetadatasize', `${layout.metadataBytes}b`, '--poolmetadataspare', 'y'],
+    '--size',
+    `${layout.dataBytes}b`,
+    '--chunksize',
+    `${layout.chunkBytes}b`,
+    '--poolmetadatasize',
+    `${layout.metadataBytes}b`,
+    '--poolmetadataspare',
+    'y',
   ]
   const behaviour = ['--zero', 'y', '--discards', 'passdown']
   const identity = ['--name', thinPool, ...addTags(poolMarks(pool))]

@@ -38,7 +38,11 @@ function setup(disks: readonly string[], directory: string, group?: string, heal
   const parts: Partial<ZfsContext> = { runner, stateDirectory: directory, step: () => undefined }
   const context = parts as ZfsContext
   const pool: PoolConfig = {
-    ...{ uid: 'p1', name: 'local', kind: 'ZFS', path: 'tank', clusterId: 'c1' },
+    uid: 'p1',
+    name: 'local',
+    kind: 'ZFS',
+    path: 'tank',
+    clusterId: 'c1',
     disks,
   }
   const lacking = async () => {

@@ -16,11 +16,14 @@ const readiness = ({ status }: App) =>
 
 /** How apps are shown. */
 export const appKind: Kind<App> = {
-  ...{ singular: 'app', plural: 'apps', id: placeOf },
+  singular: 'app',
+  plural: 'apps',
+  id: placeOf,
   columns: (nowMs) => [
     { title: 'APP', cell: placeOf },
     {
-      ...{ title: 'PHASE', cell: phaseOf },
+      title: 'PHASE',
+      cell: phaseOf,
       tone: (phase) => (phase === 'Blocked' ? 'bad' : toneOf(phase)),
     },
     { title: 'VERSION', cell: ({ status }) => status?.version ?? '' },

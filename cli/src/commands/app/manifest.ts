@@ -14,8 +14,10 @@ export const manifest = defineVerb({
     const file = await readAppText(session, name)
     const { plural } = loadApp(file, name)
     const object = {
-      ...{ apiVersion: 'keelson.io/v1alpha1', kind: 'ManagedApp' },
-      ...{ metadata: { name: plural }, spec: { file } },
+      apiVersion: 'keelson.io/v1alpha1',
+      kind: 'ManagedApp',
+      metadata: { name: plural },
+      spec: { file },
     }
     const text = await toYaml(object)
     await session.print({ json: object, names: [`managedapp/${plural}`], human: () => text })

@@ -15,7 +15,9 @@ export const list = defineVerb({
   aliases: ['ls'],
   summary: 'list managed apps, unhealthy ones first',
   flags: {
-    ...{ match, selector, where },
+    match,
+    selector,
+    where,
     sortBy: text(
       'field',
       'sort by a field such as meta.name; prefix it with "-" for descending order',
@@ -29,7 +31,9 @@ export const list = defineVerb({
   async run({ flags, session }) {
     const client = await session.client()
     const asked = {
-      ...{ labelSelector: flags.selector, nameFilter: flags.match, where: [...flags.where] },
+      labelSelector: flags.selector,
+      nameFilter: flags.match,
+      where: [...flags.where],
       orderBy: flags.sortBy ?? '-status.phase',
     }
     const { listApps } = AppServiceService

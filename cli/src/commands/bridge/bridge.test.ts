@@ -45,11 +45,17 @@ it('create asks for one on a host, waits for it, and tells what the host complai
 
 describe('what flags make of a bridge', () => {
   const before = {
-    ...{ node: 'n1', ports: ['eth1', 'eth2'], datapath: 1, accessVlans: { eth2: 7 } },
+    node: 'n1',
+    ports: ['eth1', 'eth2'],
+    datapath: 1,
+    accessVlans: { eth2: 7 },
     bonds: [{ name: 'bond1', links: ['eth3', 'eth4'], mode: 2, lacp: 1 }],
   }
   const bond = (name: string, links: string[], mode: number, lacp: number) => ({
-    ...{ name, links, mode, lacp },
+    name,
+    links,
+    mode,
+    lacp,
   })
 
   it.each([

@@ -35,7 +35,10 @@ export const create = defineVerb({
     const { dryRun, label, node } = flags
     const client = await session.client()
     const response = await client.call(BridgeServiceService.createBridge, {
-      ...{ name, dryRun, labels: { ...label }, spec: changedSpec(newSpec(node), flags) },
+      name,
+      dryRun,
+      labels: { ...label },
+      spec: changedSpec(newSpec(node), flags),
     })
     const created = present(response.bridge, `bridge "${name}"`)
     if (dryRun) {

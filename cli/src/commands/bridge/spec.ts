@@ -116,7 +116,9 @@ export function changedSpec(spec: BridgeSpec, flags: SpecValues): BridgeSpec {
     vlanId === undefined ? [] : [[name, vlanId]],
   )
   return {
-    ...{ ...spec, ports, bonds },
+    ...spec,
+    ports,
+    bonds,
     accessVlans: Object.fromEntries([...before, ...now].filter(([name]) => all.includes(name))),
     ...(datapath && { datapath: DATAPATHS[datapath] }),
     ...(mtu !== undefined && { mtuBytes: mtu }),

@@ -33,7 +33,8 @@ export const update = defineVerb({
     const before = await client.call(BridgeServiceService.getBridge, parseOnHost(name, flags.node))
     const { meta, spec } = present(before.bridge, `bridge "${name}"`)
     const response = await client.call(BridgeServiceService.updateBridge, {
-      ...{ name: meta?.name ?? '', dryRun: flags.dryRun },
+      name: meta?.name ?? '',
+      dryRun: flags.dryRun,
       spec: changedSpec(present(spec, 'spec'), flags),
       expectedResourceVersion: meta?.resourceVersion ?? 0n,
     })

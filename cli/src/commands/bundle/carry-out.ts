@@ -45,8 +45,17 @@ async function install(
   await kubectl.runOther(
     'helm',
     [
-      ...['upgrade', '--install', release, ...from, '--version', version, '--namespace', namespace],
-      ...['--values', file, ...(insecure ? ['--plain-http'] : [])],
+      'upgrade',
+      '--install',
+      release,
+      ...from,
+      '--version',
+      version,
+      '--namespace',
+      namespace,
+      '--values',
+      file,
+      ...(insecure ? ['--plain-http'] : []),
     ],
     { [file]: await toYaml(values) },
   )

@@ -31,14 +31,20 @@ export async function readCluster(kubectl: Kubectl): Promise<Found> {
     namesOf(kubectl, 'csidrivers'),
     // Their content is nobody's business here.
     kubectl.run(
-      ...['get', 'secrets', '--all-namespaces', '--selector', 'owner=helm,status=deployed'],
-      ...['--output', `jsonpath=${INSTALLED}`],
+      'get',
+      'secrets',
+      '--all-namespaces',
+      '--selector',
+      'owner=helm,status=deployed',
+      '--output',
+      `jsonpath=${INSTALLED}`,
     ),
     kubectl.list(['namespaces', 'configmaps'], '--selector', 'keelson.io/bundle'),
   ])
   return {
     apis: new Set(definitions.map((name) => name.slice(name.indexOf('.') + 1))),
-    ...{ version: JSON.parse(version).serverVersion.gitVersion, drivers },
+    version: JSON.parse(version).serverVersion.gitVersion,
+    drivers,
     nodes: nodes.map(({ metadata, status }) => ({
       name: metadata.name,
       isReady: status.conditions.some(

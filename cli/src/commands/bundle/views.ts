@@ -24,7 +24,8 @@ const STEPS: readonly Column<Step>[] = [
 const STATES: readonly Column<ComponentStatus>[] = [
   ...common,
   {
-    ...{ title: 'STATE', cell: ({ state }) => state },
+    title: 'STATE',
+    cell: ({ state }) => state,
     tone: (state) => (state === 'failed' ? 'bad' : state === 'ready' ? 'good' : 'plain'),
   },
   { title: 'MESSAGE', cell: ({ message }) => message },

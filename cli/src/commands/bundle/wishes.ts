@@ -90,7 +90,9 @@ export async function wishesOf(
   flags: WishFlags,
 ): Promise<Answers> {
   const given = {
-    ...{ enable: flags.enable, disable: flags.disable, mirror: flags.mirror ?? '' },
+    enable: flags.enable,
+    disable: flags.disable,
+    mirror: flags.mirror ?? '',
     settings: Object.fromEntries(flags.set),
   }
   if (flags.values === undefined) return { ...NOTHING, ...given }
@@ -119,8 +121,14 @@ export async function keptAnswers(kubectl: Kubectl): Promise<Kept | undefined> {
     ['cozy-system', 'cozystack'],
   ] as const) {
     const found = await kubectl.run(
-      ...['get', 'configmap', name, '--namespace', namespace],
-      ...['--ignore-not-found', '--output', 'json'],
+      'get',
+      'configmap',
+      name,
+      '--namespace',
+      namespace,
+      '--ignore-not-found',
+      '--output',
+      'json',
     )
     if (found !== '') return { data: JSON.parse(found).data ?? {}, isCozystack: namespace !== HOME }
   }

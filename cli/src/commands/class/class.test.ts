@@ -19,8 +19,13 @@ describe('class create', () => {
       'class create gold --replicas 2 --pool fast --kind FILE --kind FILE_THIN ' +
         '--pool-selector tier=gold --failure-domain zone --failure-domain-mode different',
       {
-        ...{ replicas: 2, pool: 'fast', poolKinds: [5, 6], poolSelector: 'tier=gold' },
-        ...{ failureDomain: 'zone', failureDomainMode: 1, replication: undefined },
+        replicas: 2,
+        pool: 'fast',
+        poolKinds: [5, 6],
+        poolSelector: 'tier=gold',
+        failureDomain: 'zone',
+        failureDomainMode: 1,
+        replication: undefined,
       },
     ],
     [
@@ -30,7 +35,11 @@ describe('class create', () => {
       {
         filesystem: 'xfs',
         replication: {
-          ...{ always: true, protocol: 1, quorum: 2, onNoQuorum: 2, tieBreakerMode: 2 },
+          always: true,
+          protocol: 1,
+          quorum: 2,
+          onNoQuorum: 2,
+          tieBreakerMode: 2,
           options: { 'net.ping-int': '20', 'disk.c-max-rate': '100M' },
         },
       },

@@ -20,7 +20,8 @@ it('reads keys and user data in whatever form they were saved', async () => {
   const flags = { sshKey: ['keys'], userData: 'data' }
   const told = await cloudInitOf(directory, flags, { sshKeys: ['first'], userData: 'old' })
   expect(told).toEqual({
-    ...{ sshKeys: ['first', KEY, `${KEY}-2`], userData: '#cloud-config\nruncmd: [ls]\n' },
+    sshKeys: ['first', KEY, `${KEY}-2`],
+    userData: '#cloud-config\nruncmd: [ls]\n',
   })
   expect(await cloudInitOf(directory, { sshKey: [], userData: undefined })).toBeUndefined()
 })

@@ -16,8 +16,14 @@ afterAll(() => cluster.close())
 describe('cluster status', () => {
   it('shows counts and controllers', async () => {
     const status = ClusterStatus.fromPartial({
-      ...{ clusterId: 'c1', version: '0.1.0', storeEngine: 'lmdb', revision: 42n, startMs: 850 },
-      ...{ storeSizeBytes: 4096n, servingSince: CREATED, leader: 'c2:7443' },
+      clusterId: 'c1',
+      version: '0.1.0',
+      storeEngine: 'lmdb',
+      revision: 42n,
+      startMs: 850,
+      storeSizeBytes: 4096n,
+      servingSince: CREATED,
+      leader: 'c2:7443',
       coordinators: [
         { address: 'c1:7443', version: '0.1.0', revision: 40n },
         { address: 'c2:7443', version: '0.1.0', revision: 42n },
@@ -50,7 +56,9 @@ describe('cluster verify', () => {
   it('ends with 0 when the cluster is sound', async () => {
     verified([])
     expect(await cluster.run('cluster verify')).toEqual({
-      ...{ code: 0, stdout: 'sound: 7 records checked at revision 42\n', stderr: '' },
+      code: 0,
+      stdout: 'sound: 7 records checked at revision 42\n',
+      stderr: '',
     })
     const { stdout } = await cluster.run('cluster verify -o json')
     expect(JSON.parse(stdout)).toMatchObject({ violations: [], recordsChecked: '7' })
@@ -133,7 +141,11 @@ describe('tokens', () => {
   it('of users: the secret is shown once, with when it ends', async () => {
     let asked: object | undefined
     const userToken = {
-      ...{ id: '5f3a', user: 'ada', role: 2 as const, createdAt: CREATED, tenant: 'shop' },
+      id: '5f3a',
+      user: 'ada',
+      role: 2 as const,
+      createdAt: CREATED,
+      tenant: 'shop',
       expiresAt: new Date(NOW_MS + 86_400_000),
     }
     cluster.services = {
@@ -183,8 +195,12 @@ describe('tokens', () => {
 
 describe('cluster replication', () => {
   const settings = {
-    ...{ heal: false, healAfterMs: 7_200_000n, healMaximumOfflinePercent: 34 },
-    ...{ resyncsPerNode: 4, resyncPaused: false, evacuateFailingDisks: true },
+    heal: false,
+    healAfterMs: 7_200_000n,
+    healMaximumOfflinePercent: 34,
+    resyncsPerNode: 4,
+    resyncPaused: false,
+    evacuateFailingDisks: true,
   }
 
   it('set sends what was given, and shows what holds then', async () => {
@@ -200,8 +216,12 @@ describe('cluster replication', () => {
     const { stdout } = await cluster.run('cluster replication set --heal off --heal-after 2h')
     expect(asked).toEqual([
       {
-        ...{ heal: false, healAfterMs: 7_200_000n, healMaximumOfflinePercent: undefined },
-        ...{ resyncsPerNode: undefined, resyncPaused: undefined, dryRun: false },
+        heal: false,
+        healAfterMs: 7_200_000n,
+        healMaximumOfflinePercent: undefined,
+        resyncsPerNode: undefined,
+        resyncPaused: undefined,
+        dryRun: false,
         evacuateFailingDisks: undefined,
       },
     ])

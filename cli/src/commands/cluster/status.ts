@@ -45,7 +45,8 @@ export const status = defineVerb({
 
 const FINDINGS: readonly Column<Finding>[] = [
   {
-    ...{ title: 'WHEN', cell: ({ urgency }) => (urgency === Urgency.URGENCY_NOW ? 'now' : 'soon') },
+    title: 'WHEN',
+    cell: ({ urgency }) => (urgency === Urgency.URGENCY_NOW ? 'now' : 'soon'),
     tone: (text) => (text === 'now' ? 'bad' : 'warning'),
   },
   { title: 'WHAT', cell: ({ summary }) => summary },

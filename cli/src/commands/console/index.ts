@@ -60,9 +60,12 @@ async function open(url: string, { env, homeDirectory, signal }: Terminal): Prom
   await mkdir(directory, { recursive: true, mode: 0o700 })
   await writeFile(path, `<meta http-equiv="refresh" content="0; url=${url}">\n`, { mode: 0o600 })
   const opened = createLocalRunner().run({
-    ...{ file: isMac ? 'open' : 'xdg-open', args: [pathToFileURL(path).href], signal },
+    file: isMac ? 'open' : 'xdg-open',
+    args: [pathToFileURL(path).href],
+    signal,
     env: Object.fromEntries(FOR_BROWSERS.flatMap((name) => (env[name] ? [[name, env[name]]] : []))),
-    ...{ timeoutMs: PATIENCE_MS, failureCode: 'UNAVAILABLE' },
+    timeoutMs: PATIENCE_MS,
+    failureCode: 'UNAVAILABLE',
   })
   return opened.then(
     () => true,

@@ -57,7 +57,9 @@ export function disksOf(
     }),
     ...used.map(
       ({ isCd, volume, readOnly }): VirtualMachineDisk => ({
-        ...{ name: volume, source: { $case: 'volume', value: volume }, readOnly },
+        name: volume,
+        source: { $case: 'volume', value: volume },
+        readOnly,
         bus: isCd ? DiskBus.DISK_BUS_SATA : bus,
       }),
     ),

@@ -17,7 +17,9 @@ describe('an interface on the command line', () => {
     ],
   ])('%s', (text, ipAddresses, macAddress, reservedBitsPerSecond) => {
     expect(parse(text)).toEqual({
-      ...{ network: 'lan', macAddress, ipAddresses },
+      network: 'lan',
+      macAddress,
+      ipAddresses,
       ...(reservedBitsPerSecond !== undefined && { reservedBitsPerSecond }),
     })
   })

@@ -16,12 +16,21 @@ function diskOf(kernelName: string, changes: Partial<Disk> = {}): Disk {
   return {
     node: 'n1',
     disk: PhysicalDisk.fromPartial({
-      ...{ kernelName, uid: `serial:${kernelName}`, serial: `S-${kernelName}`, model: 'PM9A3' },
-      ...{ sizeBytes: TIB, usage: DiskUsage.DISK_USAGE_FREE, rotational: false },
+      kernelName,
+      uid: `serial:${kernelName}`,
+      serial: `S-${kernelName}`,
+      model: 'PM9A3',
+      sizeBytes: TIB,
+      usage: DiskUsage.DISK_USAGE_FREE,
+      rotational: false,
       bay: { enclosure: '', slot: '3' },
     }),
-    ...{ health: undefined, reading: undefined, locateUntil: undefined },
-    ...{ pool: '', poolClosed: '', pullBlockers: [] },
+    health: undefined,
+    reading: undefined,
+    locateUntil: undefined,
+    pool: '',
+    poolClosed: '',
+    pullBlockers: [],
     ...changes,
   }
 }
@@ -118,7 +127,9 @@ describe('disk replace', () => {
         },
         async *watchStoragePools() {
           yield {
-            ...{ type: WatchType.WATCH_TYPE_DELETED, storagePool: pool, resourceVersion: 9n },
+            type: WatchType.WATCH_TYPE_DELETED,
+            storagePool: pool,
+            resourceVersion: 9n,
           }
         },
       },

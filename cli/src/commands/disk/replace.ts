@@ -131,7 +131,11 @@ async function takeAway(session: Session, { disk, node }: Disk, pool: StoragePoo
   const drain = await client.call(DiskServiceService.drainDisk, request)
   await finishDrain(session, `pool/${poolKind.id(pool)}`, drain, true)
   const { storagePool = pool } = await client.call(StoragePoolServiceService.deleteStoragePool, {
-    ...{ name: pool.meta?.name ?? '', node, dryRun: false, lost: false, acceptDataLoss: false },
+    name: pool.meta?.name ?? '',
+    node,
+    dryRun: false,
+    lost: false,
+    acceptDataLoss: false,
   })
   await waitForPool(session, storagePool, 'gone')
 }

@@ -36,7 +36,9 @@ export const list = defineVerb({
     const filter = { subject, subjects, warningsOnly: flags.warnings }
     const response = await client.call(EventServiceService.listEvents, {
       ...filter,
-      ...{ grouped, newestFirst: false, pageSize: flags.limit ?? 0 },
+      grouped,
+      newestFirst: false,
+      pageSize: flags.limit ?? 0,
     })
     if (follow) return followEvents(session, filter, response)
     const { events } = response

@@ -51,7 +51,10 @@ export const create = defineVerb({
       : { url: '', sha256: await upload(), sha512: '' }
     const client = await session.client()
     const response = await client.call(ImageServiceService.createImage, {
-      ...{ name, dryRun, labels: { ...label }, spec },
+      name,
+      dryRun,
+      labels: { ...label },
+      spec,
     })
     if (dryRun) {
       const json = CreateImageResponse.toJSON(response)

@@ -18,8 +18,11 @@ export const loadBalancer = defineNoun(
     manifest: { spec: 'completed' },
   },
   specVerbs({
-    ...{ resource: 'LoadBalancer', kind: loadBalancerKind, flags: specFlags },
-    ...{ empty: EMPTY_SPEC, changed: changedSpec },
+    resource: 'LoadBalancer',
+    kind: loadBalancerKind,
+    flags: specFlags,
+    empty: EMPTY_SPEC,
+    changed: changedSpec,
     create: {
       summary: 'create a load balancer',
       description:

@@ -9,7 +9,8 @@ const TCP = 2
 const BALANCER = LoadBalancer.fromPartial({
   meta: { name: 'web', uid: 'u', resourceVersion: 7n },
   spec: {
-    ...{ router: 'shop', machineSelector: 'tier=web' },
+    router: 'shop',
+    machineSelector: 'tier=web',
     ports: [{ protocol: TCP, port: 443, targetPort: 8443 }],
   },
   status: {
@@ -47,7 +48,10 @@ it('create asks for ports and machines', async () => {
   const { stdout } = await cluster.run(`${line} --port tcp:443=8443 --port udp:53`)
   expect(asked).toMatchObject([
     {
-      ...{ router: 'shop', network: '', address: '', machineSelector: 'tier=web' },
+      router: 'shop',
+      network: '',
+      address: '',
+      machineSelector: 'tier=web',
       ports: [
         { protocol: TCP, port: 443, targetPort: 8443 },
         { port: 53, targetPort: 53 },

@@ -27,7 +27,11 @@ export const specFlags = {
 
 /** A load balancer without anything. */
 export const EMPTY_SPEC: LoadBalancerSpec = {
-  ...{ router: '', network: '', address: '', machineSelector: '', ports: [] },
+  router: '',
+  network: '',
+  address: '',
+  machineSelector: '',
+  ports: [],
   unchecked: false,
 }
 

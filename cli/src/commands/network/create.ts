@@ -33,8 +33,11 @@ export const create = defineVerb({
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
     const response = await client.call(NetworkServiceService.createNetwork, {
-      ...{ name, spec: changedSpec(newSpec(flags), flags), labels: { ...flags.label } },
-      ...{ dryRun: flags.dryRun, tenant: flags.tenant ?? '' },
+      name,
+      spec: changedSpec(newSpec(flags), flags),
+      labels: { ...flags.label },
+      dryRun: flags.dryRun,
+      tenant: flags.tenant ?? '',
     })
     const json = CreateNetworkResponse.toJSON(response)
     if (flags.dryRun) return session.print(outcomeView(`network/${name}`, 'would be created', json))

@@ -66,7 +66,8 @@ export const networkKind: Kind<Network> = {
       ...lifeFields(meta, nowMs),
     ])
     const subnets = (spec?.subnets ?? []).map((subnet, index) => ({
-      ...{ subnet, usage: status?.subnets[index] },
+      subnet,
+      usage: status?.subnets[index],
     }))
     to.section('Subnets:', (inner) => inner.table(subnetColumns, subnets))
     to.section('Hosts:', (inner) => inner.table(hostColumns, status?.nodes ?? []))

@@ -36,7 +36,11 @@ function network(
     meta: { name: 'lan', uid: 'u', resourceVersion: 7n },
     spec,
     status: {
-      ...{ phase, vni: 5, mtuBytes: 1442, portCount: 2, reachableNodeCount: 3 },
+      phase,
+      vni: 5,
+      mtuBytes: 1442,
+      portCount: 2,
+      reachableNodeCount: 3,
       nodes: [{ node: 'n1', bridge: 'br-keelson', ready: false, message: 'no OVN' }],
       subnets: [{ cidr: '10.1.0.0/24', totalAddresses: 253n, usedAddresses: 2n }],
       conditions: [{ type: 'Ready', message: 'n1: no OVN' }],
@@ -66,7 +70,9 @@ describe('create', () => {
     )
     expect(asked).toMatchObject([
       {
-        ...{ kind: NETWORK_KIND_GENEVE, sharedWithChildren: true, isolatePorts: false },
+        kind: NETWORK_KIND_GENEVE,
+        sharedWithChildren: true,
+        isolatePorts: false,
         subnets: [
           { cidr: '10.1.0.0/24', gateway: '10.1.0.1', dhcp: { dnsServers: ['10.1.0.2'] } },
           { cidr: 'fd00::/64', gateway: 'fd00::1', dhcp: { dnsServers: [] } },
@@ -92,7 +98,9 @@ describe('create', () => {
     await cluster.run(`${line} --vlan auto`)
     expect(asked).toMatchObject([
       {
-        ...{ kind: NETWORK_KIND_VLAN, vlanId: 100, physicalNetwork: 'public' },
+        kind: NETWORK_KIND_VLAN,
+        vlanId: 100,
+        physicalNetwork: 'public',
         bridgeMappings: [
           { bridge: 'br-a', nodeSelector: 'rack=a' },
           { bridge: 'br-public', nodeSelector: '' },
@@ -138,7 +146,8 @@ it('ports are listed with all that it takes to plug them in', async () => {
   cluster.services.networks = {
     listNetworkPorts: async ({ pageToken }) => ({
       ports: [{ ...port, virtualMachine: pageToken || 'db', ipAddresses: ['10.1.0.2', 'fd00::1'] }],
-      ...{ nextPageToken: pageToken === '' ? 'web' : '', resourceVersion: 7n },
+      nextPageToken: pageToken === '' ? 'web' : '',
+      resourceVersion: 7n,
     }),
   }
   const { stdout } = await cluster.run('network ports lan')
@@ -171,7 +180,8 @@ describe('wait', () => {
       },
     }
     expect(await cluster.run('network wait lan --gone')).toMatchObject({
-      ...{ code: 0, stdout: 'network/lan is gone\n' },
+      code: 0,
+      stdout: 'network/lan is gone\n',
     })
     expect(await cluster.run('network wait lan')).not.toMatchObject({ code: 0 })
   })

@@ -60,7 +60,10 @@ export const ports = defineVerb({
     const { first, items } = await listPages(
       (pageSize, pageToken) =>
         client.call(NetworkServiceService.listNetworkPorts, {
-          ...{ network: name, node, pageSize, pageToken },
+          network: name,
+          node,
+          pageSize,
+          pageToken,
         }),
       (page) => page.ports,
     )

@@ -90,8 +90,12 @@ export function newSpec({ physical, vlan, vni }: KindValues): NetworkSpec {
     vni: vni ?? 0,
     vlanId: isTagged && vlan !== 'auto' ? vlanOf(vlan) : 0,
     physicalNetwork: physical ?? '',
-    ...{ bridgeMappings: [], subnets: [], mtuBytes: 0 },
-    ...{ allowSpoofing: false, isolatePorts: false, sharedWithChildren: false },
+    bridgeMappings: [],
+    subnets: [],
+    mtuBytes: 0,
+    allowSpoofing: false,
+    isolatePorts: false,
+    sharedWithChildren: false,
   }
 }
 

@@ -24,7 +24,10 @@ export const update = defineVerb({
     const before = await client.call(NetworkServiceService.getNetwork, { name })
     const { meta, spec } = present(before.network, `network "${name}"`)
     const response = await client.call(NetworkServiceService.updateNetwork, {
-      ...{ name, setLabels: {}, removeLabels: [], dryRun: flags.dryRun },
+      name,
+      setLabels: {},
+      removeLabels: [],
+      dryRun: flags.dryRun,
       spec: changedSpec(present(spec, 'spec'), flags),
       expectedResourceVersion: meta?.resourceVersion ?? 0n,
     })

@@ -26,7 +26,9 @@ export async function waitForNetwork(
 ): Promise<Network> {
   const { progress, terminal, timeoutMs } = session
   const wait: Wait<Network> = {
-    ...{ subject: `network/${networkKind.id(initial)}`, initial, standing },
+    subject: `network/${networkKind.id(initial)}`,
+    initial,
+    standing,
     watch: (_, signal) => statesOf(session, initial, signal),
     ...(goal === 'ready' && { verdict }),
   }

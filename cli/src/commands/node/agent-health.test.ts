@@ -29,17 +29,21 @@ describe('a host whose agent was started anew', () => {
   const cases: [what: string, before: object, after: object, problem: string][] = [
     ['is well with all as before', replicatedVolume(), replicatedVolume(), ''],
     [
-      ...(['has not found its peer again', replicatedVolume()] as const),
-      ...([peer({ connection: 'Connecting' }), '1 of 1 volumes are not ready: data'] as const),
+      'has not found its peer again',
+      replicatedVolume(),
+      peer({ connection: 'Connecting' }),
+      '1 of 1 volumes are not ready: data',
     ],
     [
-      ...(['is being made equal', replicatedVolume()] as const),
+      'is being made equal',
+      replicatedVolume(),
       peer({ replication: 'SyncTarget', outOfSyncBytes: 2n ** 30n }),
       '1 of 1 volumes are not ready: data, 1GiB to copy',
     ],
     ['had lost that peer before', peer({ connection: 'Connecting' }), peer({ connection: '' }), ''],
     [
-      ...(['has lost its replica', sampleVolume()] as const),
+      'has lost its replica',
+      sampleVolume(),
       sampleVolume('data', { status: { replicas: [failed] } }),
       '1 of 1 volumes are not ready: data',
     ],

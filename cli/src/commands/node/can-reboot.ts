@@ -22,7 +22,8 @@ export const canReboot = defineVerb({
     })
     if (!safe)
       throw new KeelsonError('FAILED_PRECONDITION', `node ${name} is not safe to reboot now`, {
-        ...{ reason: 'breaks-redundancy', details: reasons },
+        reason: 'breaks-redundancy',
+        details: reasons,
       })
   },
 })

@@ -26,8 +26,14 @@ export function setSchedulable(
   dryRun: boolean,
 ): Promise<UpdateNodeResponse> {
   return client.call(NodeServiceService.updateNode, {
-    ...{ name, schedulable, dryRun, profile: undefined },
-    ...{ setLabels: {}, removeLabels: [], setTaints: [], removeTaints: [] },
+    name,
+    schedulable,
+    dryRun,
+    profile: undefined,
+    setLabels: {},
+    removeLabels: [],
+    setTaints: [],
+    removeTaints: [],
   })
 }
 

@@ -19,7 +19,8 @@ export const nodeDefinition: Resource<'Node'> = {
   example: 'n1',
   list: {
     examples: [
-      ...['node list', 'node list -o wide'],
+      'node list',
+      'node list -o wide',
       "node list -l 'topology.kubernetes.io/rack=a,!spare'",
     ],
   },
@@ -29,8 +30,14 @@ export const nodeDefinition: Resource<'Node'> = {
   },
   async label(client, name, { dryRun, removeLabels, setLabels }) {
     const response = await client.call(NodeServiceService.updateNode, {
-      ...{ name, dryRun, setLabels: { ...setLabels }, removeLabels: [...removeLabels] },
-      ...{ setTaints: [], removeTaints: [], profile: undefined, schedulable: undefined },
+      name,
+      dryRun,
+      setLabels: { ...setLabels },
+      removeLabels: [...removeLabels],
+      setTaints: [],
+      removeTaints: [],
+      profile: undefined,
+      schedulable: undefined,
     })
     const json = UpdateNodeResponse.toJSON(response)
     if (dryRun) return outcomeView(`node/${name}`, 'would be labelled', json)

@@ -61,8 +61,11 @@ export const drain = defineVerb({
     const drains: Drained[] = []
     for (const name of names) {
       const request = {
-        ...{ name, concurrency, dryRun },
-        ...{ planId: flags.plan, bandwidthBytesPerSecond: flags.bandwidth },
+        name,
+        concurrency,
+        dryRun,
+        planId: flags.plan,
+        bandwidthBytesPerSecond: flags.bandwidth,
       }
       const drain = await client.call(NodeServiceService.drainNode, request)
       const json = DrainNodeResponse.toJSON(drain)

@@ -62,22 +62,25 @@ describe('the comparison of a new member', () => {
   const cases: [what: string, told: Told[], endsAtSeconds: number, stderr: string][] = [
     ['is as expected', [[2, CONDITION_STATUS_TRUE, 'as expected']], 2, 'node/n1: as expected\n'],
     [
-      ...(['deviates only until tools have told the rest'] as const),
+      'deviates only until tools have told the rest',
       [
         [1, CONDITION_STATUS_FALSE, 'speed is not known'],
         [5, CONDITION_STATUS_TRUE, 'as expected'],
       ],
-      ...([5, 'node/n1: as expected\n'] as const),
+      5,
+      'node/n1: as expected\n',
     ],
     [
-      ...(['deviates for good, which is no failure'] as const),
+      'deviates for good, which is no failure',
       [[1, CONDITION_STATUS_FALSE, '8 disks, expected 10']],
-      ...([11, `warning: node/n1: 8 disks, expected 10${more}\n`] as const),
+      11,
+      `warning: node/n1: 8 disks, expected 10${more}\n`,
     ],
     [
-      ...(['does not report its hardware'] as const),
+      'does not report its hardware',
       [[1, CONDITION_STATUS_UNKNOWN, 'nothing reported yet']],
-      ...([60, `warning: node/n1: nothing reported yet${more}\n`] as const),
+      60,
+      `warning: node/n1: nothing reported yet${more}\n`,
     ],
     ['is not judged at all', [], 60, `warning: node/n1: not compared yet${more}\n`],
   ]

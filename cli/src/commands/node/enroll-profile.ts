@@ -35,8 +35,14 @@ export function checkProfile(wanted: string, member: Node | undefined): Check {
 export async function giveProfile(session: Session, name: string, profile: string): Promise<Node> {
   const client = await session.client()
   await client.call(NodeServiceService.updateNode, {
-    ...{ name, profile, dryRun: false, schedulable: undefined },
-    ...{ setLabels: {}, removeLabels: [], setTaints: [], removeTaints: [] },
+    name,
+    profile,
+    dryRun: false,
+    schedulable: undefined,
+    setLabels: {},
+    removeLabels: [],
+    setTaints: [],
+    removeTaints: [],
   })
   const { clock, signal } = session.terminal
   const { progress } = session

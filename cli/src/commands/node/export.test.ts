@@ -29,7 +29,10 @@ const report: DeepPartial<HardwareInventory> = {
         value: {
           links: [
             {
-              ...{ ...port, name: 'eno1', speedMbps: 25_000, permanentMac: 'b8:ce:f6:bb:00:10' },
+              ...port,
+              name: 'eno1',
+              speedMbps: 25_000,
+              permanentMac: 'b8:ce:f6:bb:00:10',
               neighbour: { chassisId: '44:38:39:00:00:01', systemName: 'tor-a', portId: 'swp7' },
             },
             { name: 'bond0', kind: 3, adminUp: true, mac: 'b8:ce:f6:bb:00:10' },

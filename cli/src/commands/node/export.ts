@@ -19,8 +19,18 @@ const FORMATS: Readonly<Record<string, Exporter>> = {
     inventoryRows(node.meta?.name ?? '', sections).map((row) => {
       const { address, firmware, kind, model, node, place, serial, sizeBytes, speedMbps } = row
       return {
-        ...{ node, kind, place, vendor: row.vendor, model, serial, firmware, sizeBytes, speedMbps },
-        ...{ address, switch: row.switch, switchPort: row.switchPort },
+        node,
+        kind,
+        place,
+        vendor: row.vendor,
+        model,
+        serial,
+        firmware,
+        sizeBytes,
+        speedMbps,
+        address,
+        switch: row.switch,
+        switchPort: row.switchPort,
       }
     }),
   'netbox-devices': netboxDevices,

@@ -10,11 +10,16 @@ const ago = (hours: number) => new Date(NOW_MS - hours * HOUR_MS)
 
 /** A module that was changed three hours ago, while the host was away for an hour. */
 const memory = SectionTimeline.fromPartial({
-  ...{ section: 'memory', since: ago(240), parts: { 'memory slot A2': '32 GiB' } },
+  section: 'memory',
+  since: ago(240),
+  parts: { 'memory slot A2': '32 GiB' },
   changes: [
     {
-      ...{ part: 'memory slot A2', before: '64 GiB', after: '32 GiB' },
-      ...{ lastSeenAt: ago(4), firstSeenAt: ago(3) },
+      part: 'memory slot A2',
+      before: '64 GiB',
+      after: '32 GiB',
+      lastSeenAt: ago(4),
+      firstSeenAt: ago(3),
     },
   ],
 })

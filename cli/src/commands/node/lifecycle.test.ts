@@ -71,7 +71,9 @@ describe('node drain', () => {
     )
     await cluster.run('node drain n1 --plan drain-1 --bandwidth 100MiB')
     expect(asked[1]).toMatchObject({
-      ...{ name: 'n1', planId: 'drain-1', bandwidthBytesPerSecond: 100n * 2n ** 20n },
+      name: 'n1',
+      planId: 'drain-1',
+      bandwidthBytesPerSecond: 100n * 2n ** 20n,
     })
     expect(await cluster.run('node drain n1 n2 --plan drain-1')).toMatchObject({ code: 2 })
     expect(asked).toHaveLength(2)
@@ -134,7 +136,10 @@ describe('node can-reboot', () => {
   it.each([
     [true, [], 0, 'node/n1 can be rebooted\n', ''],
     [
-      ...([false, ['volume/data has its only equal copy here'], 4, ''] as const),
+      false,
+      ['volume/data has its only equal copy here'],
+      4,
+      '',
       'error: node n1 is not safe to reboot now\n  volume/data has its only equal copy here\n',
     ],
   ] as const)('safe: %s', async (safe, reasons, code, stdout, stderr) => {
@@ -153,7 +158,8 @@ describe('node confirm-off', () => {
           asked.push({ ...request })
           return {
             node: sampleNode(),
-            ...{ releasedVolumes: ['data', 'log'], waitingVolumes: ['scratch'] },
+            releasedVolumes: ['data', 'log'],
+            waitingVolumes: ['scratch'],
             virtualMachines: [],
           }
         },
@@ -208,7 +214,9 @@ describe('node show', () => {
       nodes: { getNode: async () => ({ node }), getNodeHardware: async () => ({}) as never },
       pools: {
         listStoragePools: async () => ({
-          ...{ storagePools: [], nextPageToken: '', resourceVersion: 1n },
+          storagePools: [],
+          nextPageToken: '',
+          resourceVersion: 1n,
         }),
       },
     }
@@ -225,8 +233,12 @@ describe('node show', () => {
 
   it('says what replication can do, and its limits', async () => {
     const replication = {
-      ...{ address: '10.0.0.1', moduleVersion: '8.4.11', toolsVersion: '9.22.0' },
-      ...{ maximumReplicas: 2, quorum: false, limits: ['DRBD 8.4 connects two hosts only'] },
+      address: '10.0.0.1',
+      moduleVersion: '8.4.11',
+      toolsVersion: '9.22.0',
+      maximumReplicas: 2,
+      quorum: false,
+      limits: ['DRBD 8.4 connects two hosts only'],
     }
     expect(await showing({ replication })).toContain(
       [

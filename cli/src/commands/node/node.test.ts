@@ -25,7 +25,9 @@ beforeEach(() => {
     nodes: {
       getNode: async () => ({ node: sampleNode() }),
       listNodes: async () => ({
-        ...{ nodes: [sampleNode(), sampleNode('n2')], nextPageToken: '', resourceVersion: 1n },
+        nodes: [sampleNode(), sampleNode('n2')],
+        nextPageToken: '',
+        resourceVersion: 1n,
       }),
       async getNodeHardware(request) {
         asked.push(request)
@@ -38,7 +40,9 @@ beforeEach(() => {
     },
     pools: {
       listStoragePools: async () => ({
-        ...{ storagePools: [samplePool()], nextPageToken: '', resourceVersion: 1n },
+        storagePools: [samplePool()],
+        nextPageToken: '',
+        resourceVersion: 1n,
       }),
     },
   }
@@ -168,8 +172,13 @@ describe('hosts that should be alike', () => {
 
 describe('node label, taint, cordon, uncordon', () => {
   const none = {
-    ...{ setLabels: {}, removeLabels: [], setTaints: [], removeTaints: [] },
-    ...{ profile: undefined, schedulable: undefined, dryRun: false },
+    setLabels: {},
+    removeLabels: [],
+    setTaints: [],
+    removeTaints: [],
+    profile: undefined,
+    schedulable: undefined,
+    dryRun: false,
   }
   it.each([
     [

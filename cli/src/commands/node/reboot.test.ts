@@ -59,7 +59,9 @@ describe('node reboot', () => {
 describe('the preflight of a reboot', () => {
   const mark = { bootId: 'old', beganAt: 0, duty: 'uncordon' } as const
   const fine: Found = {
-    ...{ name: 'n1', unreachable: '', reasons: [] },
+    name: 'n1',
+    unreachable: '',
+    reasons: [],
     sight: { bootId: 'old', isOnline: true, mark: undefined, pending: '' },
   }
   const offline = { ...fine.sight, isOnline: false }
@@ -70,7 +72,8 @@ describe('the preflight of a reboot', () => {
     ['one without ssh', { unreachable: 'no key' }, ['fails no key']],
     ['one that others need', { reasons: harm }, harm.map((reason) => `fails ${reason}`)],
     [
-      ...(['one that an earlier command rebooted', { sight: { ...offline, mark } }] as const),
+      'one that an earlier command rebooted',
+      { sight: { ...offline, mark } },
       ['waits already rebooted by the previous run, but not yet recovered'],
     ],
     [

@@ -75,7 +75,9 @@ export const reboot = defineVerb({
       )
     const client = await session.client()
     const fleet = createFleet({
-      ...{ client, clock, isDraining: flags.drain },
+      client,
+      clock,
+      isDraining: flags.drain,
       restart: (node, bootId, whyNot) =>
         onHost(session, node, flags, async (host) => {
           const reasons = await whyNot()
@@ -186,7 +188,8 @@ function refuseUnfinished({ progress, terminal }: Session, runs: readonly HostRu
   if (!failure) return
   const { code, details, message, reason } = failure
   throw new KeelsonError(code, message, {
-    ...{ cause: failure.cause, details: [...details, ...rest] },
+    cause: failure.cause,
+    details: [...details, ...rest],
     ...(reason && { reason }),
   })
 }

@@ -30,8 +30,14 @@ export const taint = defineVerb({
     const setTaints = changes.filter((change) => !isRemoval(change)).map(parseTaint)
     const client = await session.client()
     const response = await client.call(NodeServiceService.updateNode, {
-      ...{ name, setTaints, removeTaints, dryRun },
-      ...{ setLabels: {}, removeLabels: [], profile: undefined, schedulable: undefined },
+      name,
+      setTaints,
+      removeTaints,
+      dryRun,
+      setLabels: {},
+      removeLabels: [],
+      profile: undefined,
+      schedulable: undefined,
     })
     const json = UpdateNodeResponse.toJSON(response)
     if (dryRun) return session.print(outcomeView(`node/${name}`, 'would be tainted', json))

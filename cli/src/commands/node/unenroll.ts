@@ -48,7 +48,8 @@ export const unenroll = defineVerb({
       const things = await taggedThings(host)
       if (things.length > 0)
         throw new KeelsonError('FAILED_PRECONDITION', `node ${name} still holds cluster data`, {
-          ...{ reason: 'in-use', details: things },
+          reason: 'in-use',
+          details: things,
         })
       if (flags.dryRun)
         return session.print(outcomeView(`node/${name}`, 'would be taken out', { name }))

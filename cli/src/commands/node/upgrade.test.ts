@@ -5,8 +5,13 @@ import { stepsToUpgrade } from './upgrade.ts'
 
 describe('an upgrade', () => {
   const found = {
-    ...{ digest: 'new', unit: '', settings: '', isRunning: true, isCurrent: true },
-    ...{ clusterId: 'c1', node: 'n1' },
+    digest: 'new',
+    unit: '',
+    settings: '',
+    isRunning: true,
+    isCurrent: true,
+    clusterId: 'c1',
+    node: 'n1',
   }
 
   const wanted = { clusterId: 'c1', digest: 'new' }

@@ -100,7 +100,8 @@ async function upgradeOne(
     const found = await surveyHost(host, [], () => terminal.clock.now())
     const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
     const steps = stepsToUpgrade(name, await findNode(client, name), found.agent, {
-      ...{ clusterId: status?.clusterId ?? '', digest: agent.digest },
+      clusterId: status?.clusterId ?? '',
+      digest: agent.digest,
     })
     if (steps.length === 0) {
       progress.note(`node/${name} has this agent already`)

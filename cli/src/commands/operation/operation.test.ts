@@ -68,7 +68,9 @@ describe('operation list and cancel', () => {
     cluster.services = {
       operations: {
         listOperations: async () => ({
-          ...{ operations: [operation], nextPageToken: '', resourceVersion: 1n },
+          operations: [operation],
+          nextPageToken: '',
+          resourceVersion: 1n,
         }),
         cancelOperation: async () => ({ operation: sampleOperation('op-1', 4) }),
       },

@@ -27,7 +27,11 @@ const DEFAULTS = [
 /** A flavor as it is written; repeated rather than joined, because flavors have commas. */
 function flavors(summary: string): Flag<readonly string[]> {
   return {
-    ...{ summary, placeholder: 'flavor', required: false, negatable: false, absent: [] },
+    summary,
+    placeholder: 'flavor',
+    required: false,
+    negatable: false,
+    absent: [],
     parse: (value, before) => [...before, value],
   }
 }

@@ -106,7 +106,10 @@ describe('placement explain volume', () => {
 
 describe('verdicts', () => {
   const many = Array.from({ length: 8 }, (_, index) => ({
-    ...{ node: `n${index}`, pool: 'nvme', chosen: index === 6, totalScore: index },
+    node: `n${index}`,
+    pool: 'nvme',
+    chosen: index === 6,
+    totalScore: index,
   }))
   const out = { node: 'n9', pool: 'nvme', rejectedBy: 'space', reason: 'full' }
   const nodes = [out, ...many]

@@ -76,7 +76,8 @@ describe('placement verify', () => {
     expect(asked).toEqual([
       {
         guarantees: [{ failureDomain: RACK, losses: 1, mode: 2 }],
-        ...{ tenant: '', full: false },
+        tenant: '',
+        full: false,
       },
     ])
   })
@@ -129,7 +130,8 @@ describe('placement verify', () => {
         { failureDomain: '', losses: 2, mode: 2 },
         { failureDomain: 'topology.kubernetes.io/zone', losses: 2, mode: 2 },
       ],
-      ...{ tenant: 't1', full: true },
+      tenant: 't1',
+      full: true,
     })
   })
 })
@@ -243,12 +245,20 @@ describe('placement what-if', () => {
     shortages: [{ resource: 'cpu_millis', where: 'rack=b', missing: 2500n }],
     moves: [
       {
-        ...{ number: 1, kind: MoveKind.MOVE_KIND_RESTART, subject: 'vm/db' },
-        ...{ fromNode: 'n1', toNode: 'n3' },
+        number: 1,
+        kind: MoveKind.MOVE_KIND_RESTART,
+        subject: 'vm/db',
+        fromNode: 'n1',
+        toNode: 'n3',
       },
       {
-        ...{ number: 2, kind: MoveKind.MOVE_KIND_ADD_REPLICA, subject: 'volume/data' },
-        ...{ toNode: 'n4', toPool: 'nvme', copiedBytes: 100n * GIB, after: [1] },
+        number: 2,
+        kind: MoveKind.MOVE_KIND_ADD_REPLICA,
+        subject: 'volume/data',
+        toNode: 'n4',
+        toPool: 'nvme',
+        copiedBytes: 100n * GIB,
+        after: [1],
       },
     ],
     moveCount: 2,

@@ -65,8 +65,13 @@ export const create = defineVerb({
     const request: CreateStoragePoolRequest = {
       name,
       spec: {
-        ...{ node, path, kind: poolKindValue(flags.kind), disks: [...disks], wipe },
-        ...{ overcommitPercent: Math.round((flags.overcommit ?? 0) * 100), cordoned: false },
+        node,
+        path,
+        kind: poolKindValue(flags.kind),
+        disks: [...disks],
+        wipe,
+        overcommitPercent: Math.round((flags.overcommit ?? 0) * 100),
+        cordoned: false,
       },
       labels: { ...flags.label },
       dryRun,

@@ -42,8 +42,13 @@ describe('pool create', () => {
       {
         name: 'local',
         spec: {
-          ...{ node: 'n1', kind: 6, path: '/srv/pool', overcommitPercent: 150 },
-          ...{ disks: [], wipe: false, cordoned: false },
+          node: 'n1',
+          kind: 6,
+          path: '/srv/pool',
+          overcommitPercent: 150,
+          disks: [],
+          wipe: false,
+          cordoned: false,
         },
         labels: { tier: 'gold' },
         dryRun: false,
@@ -57,8 +62,8 @@ describe('pool create', () => {
         .slice(0, 2)
         .map((line) => line.split(/ +/).slice(0, -1)),
     ).toEqual([
-      [...['NAME', 'NODE', 'KIND', 'PHASE', 'TOTAL', 'FREE', 'PROMISED', 'REPLICAS', 'PATH']],
-      [...['local', 'n1', 'FILE_THIN', 'Ready', '100GiB', '60GiB', '1GiB', '1', '/srv/pool']],
+      ['NAME', 'NODE', 'KIND', 'PHASE', 'TOTAL', 'FREE', 'PROMISED', 'REPLICAS', 'PATH'],
+      ['local', 'n1', 'FILE_THIN', 'Ready', '100GiB', '60GiB', '1GiB', '1', '/srv/pool'],
     ])
   })
 
@@ -77,16 +82,18 @@ describe('pool create of disks', () => {
   const GIB = 2n ** 30n
   const plans = (problem = ''): DiskPlan[] => [
     {
-      ...{
-        disk: '/dev/nvme1n1',
-        description: 'PM9A3, serial S64',
-        sizeBytes: 3_576n * GIB,
-      },
-      ...{ action: 'becomes part of group kl-fast', problem: '' },
+      disk: '/dev/nvme1n1',
+      description: 'PM9A3, serial S64',
+      sizeBytes: 3_576n * GIB,
+      action: 'becomes part of group kl-fast',
+      problem: '',
     },
     {
-      ...{ disk: '/dev/sdb', description: 'a 12 GiB ext4 disk', sizeBytes: 12n * GIB },
-      ...{ action: 'is wiped, then the same', problem },
+      disk: '/dev/sdb',
+      description: 'a 12 GiB ext4 disk',
+      sizeBytes: 12n * GIB,
+      action: 'is wiped, then the same',
+      problem,
     },
   ]
   const answering = (diskPlans: DiskPlan[]) => {
@@ -138,7 +145,9 @@ describe('pool create of disks', () => {
     answering(plans())
     const ended = await cluster.run(`${line} ${flags}`, answer === undefined ? {} : { answer })
     expect([ended.code, asked.length, ended.stderr]).toEqual([
-      ...[code, calls, expect.stringContaining(told)],
+      code,
+      calls,
+      expect.stringContaining(told),
     ])
   })
 })
@@ -208,7 +217,9 @@ describe('pool delete', () => {
       },
     }
     expect(await cluster.run('pool delete n1/local')).toEqual({
-      ...{ code: 0, stdout: 'pool/n1/local deleted\n', stderr: '' },
+      code: 0,
+      stdout: 'pool/n1/local deleted\n',
+      stderr: '',
     })
   })
 })

@@ -157,8 +157,14 @@ async function carryOut(
   { bridges, labels, pools }: Plan,
 ): Promise<void> {
   await client.call(NodeServiceService.updateNode, {
-    ...{ name, profile, setLabels: { ...labels }, removeLabels: [], dryRun: false },
-    ...{ setTaints: [], removeTaints: [], schedulable: undefined },
+    name,
+    profile,
+    setLabels: { ...labels },
+    removeLabels: [],
+    dryRun: false,
+    setTaints: [],
+    removeTaints: [],
+    schedulable: undefined,
   })
   for (const request of pools)
     await client.call(StoragePoolServiceService.createStoragePool, request)

@@ -22,7 +22,10 @@ export const create = defineVerb({
     const { labels, name, spec } = await readProfileFile(session, file)
     const client = await session.client()
     const response = await client.call(HardwareProfileServiceService.createHardwareProfile, {
-      ...{ name, dryRun, labels: { ...labels }, spec: profileSpecCodec.write(spec) },
+      name,
+      dryRun,
+      labels: { ...labels },
+      spec: profileSpecCodec.write(spec),
     })
     const outcome = dryRun ? 'would be created' : 'created'
     const json = CreateHardwareProfileResponse.toJSON(response)
@@ -42,7 +45,10 @@ export const update = defineVerb({
     const { name, spec } = await readProfileFile(session, file)
     const client = await session.client()
     const response = await client.call(HardwareProfileServiceService.updateHardwareProfile, {
-      ...{ name, dryRun, expectedResourceVersion: 0n, spec: profileSpecCodec.write(spec) },
+      name,
+      dryRun,
+      expectedResourceVersion: 0n,
+      spec: profileSpecCodec.write(spec),
     })
     const version = response.hardwareProfile?.meta?.generation
     const outcome = dryRun ? `would have version ${version}` : `has version ${version}`

@@ -32,9 +32,15 @@ export function planBridges(
     return {
       change: { sign: '+', what, before: '', after: `with ${ports.join(', ')}` },
       request: {
-        ...{ name, labels: { ...labels }, dryRun: false },
+        name,
+        labels: { ...labels },
+        dryRun: false,
         spec: {
-          ...{ node: node.meta?.name ?? '', ports, bonds: [], accessVlans: {}, trial: false },
+          node: node.meta?.name ?? '',
+          ports,
+          bonds: [],
+          accessVlans: {},
+          trial: false,
           datapath: BridgeDatapath.BRIDGE_DATAPATH_SYSTEM,
         },
       },

@@ -123,9 +123,14 @@ function planPool(
     request: {
       name,
       spec: {
-        ...{ node: node.meta?.name ?? '', path: '', kind: poolKindValue(kind), wipe: false },
+        node: node.meta?.name ?? '',
+        path: '',
+        kind: poolKindValue(kind),
+        wipe: false,
         // The uid stays with the disk, whatever the kernel calls it by then.
-        ...{ disks: free.map(({ uid }) => uid), overcommitPercent, cordoned: false },
+        disks: free.map(({ uid }) => uid),
+        overcommitPercent,
+        cordoned: false,
       },
       labels: { ...labels },
       dryRun: false,

@@ -17,7 +17,10 @@ export const router = defineNoun(
     manifest: { spec: 'completed' },
   },
   specVerbs({
-    ...{ resource: 'Router', kind: routerKind, flags: specFlags, changed: changedSpec },
+    resource: 'Router',
+    kind: routerKind,
+    flags: specFlags,
+    changed: changedSpec,
     empty: { networks: [], exit: undefined, peers: [] },
     create: {
       summary: 'create a router between networks, optionally with a NAT gateway',

@@ -9,12 +9,16 @@ const FLOATING = { virtualMachine: 'web', address: '192.0.2.9' }
 const ROUTER = Router.fromPartial({
   meta: { name: 'edge', uid: 'u', resourceVersion: 7n },
   spec: {
-    ...{ networks: ['lan'], peers: ['lab', 'office'] },
+    networks: ['lan'],
+    peers: ['lab', 'office'],
     exit: { network: 'public', floatingAddresses: [FLOATING] },
   },
   status: {
-    ...{ phase: NetworkPhase.NETWORK_PHASE_READY, exitNode: 'n1', exitAddress: '192.0.2.2' },
-    ...{ floatingAddresses: [FLOATING], connectedPeers: ['lab'] },
+    phase: NetworkPhase.NETWORK_PHASE_READY,
+    exitNode: 'n1',
+    exitAddress: '192.0.2.2',
+    floatingAddresses: [FLOATING],
+    connectedPeers: ['lab'],
   },
 })
 

@@ -61,7 +61,8 @@ export function changedSpec(spec: RouterSpec, flags: SpecValues): RouterSpec {
     return { networks, exit: undefined, peers }
   }
   return {
-    ...{ networks, peers },
+    networks,
+    peers,
     exit: {
       network: through,
       keepSources: keepSources ?? spec.exit?.keepSources ?? false,

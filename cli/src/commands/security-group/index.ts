@@ -18,8 +18,11 @@ export const securityGroup = defineNoun(
     manifest: { spec: 'completed' },
   },
   specVerbs({
-    ...{ resource: 'SecurityGroup', kind: securityGroupKind, flags: specFlags },
-    ...{ empty: { machineSelector: '', rules: [] }, changed: changedSpec },
+    resource: 'SecurityGroup',
+    kind: securityGroupKind,
+    flags: specFlags,
+    empty: { machineSelector: '', rules: [] },
+    changed: changedSpec,
     create: {
       summary: 'create a security group to filter VM traffic',
       description:

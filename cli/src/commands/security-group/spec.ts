@@ -59,7 +59,10 @@ function parseRule(value: string, direction: TrafficDirection): SecurityRule {
     throw usageError(`"${value}" must have the form tcp:443, udp:53=10.0.0.0/8, icmp or any=web`)
   const ends = peers?.split(',') ?? []
   return {
-    ...{ direction, protocol, fromPort: Number(from), toPort: Number(to) },
+    direction,
+    protocol,
+    fromPort: Number(from),
+    toPort: Number(to),
     cidrs: ends.filter(isAddress).map(withLength),
     groups: ends.filter((end) => !isAddress(end)),
   }

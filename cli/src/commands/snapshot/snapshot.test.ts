@@ -28,7 +28,8 @@ const taking = Snapshot.fromPartial({
 const taken = Snapshot.fromPartial({
   ...sampleSnapshot(),
   status: {
-    ...{ phase: 2, sizeBytes: 2n ** 30n },
+    phase: 2,
+    sizeBytes: 2n ** 30n,
     replicas: [{ node: 'n1', pool: 'local', phase: 2, method: 2, allocatedBytes: 2n ** 30n }],
   },
 })
@@ -59,7 +60,8 @@ describe('snapshot create', () => {
 
 describe('snapshots of one moment', () => {
   const moment = {
-    ...{ uid: 'm', stage: SnapshotStage.SNAPSHOT_STAGE_TAKEN },
+    uid: 'm',
+    stage: SnapshotStage.SNAPSHOT_STAGE_TAKEN,
     snapshots: ['monday-db', 'monday-log'],
     heldMs: { n1: 38n, n2: 41n },
   }
@@ -134,8 +136,14 @@ describe('snapshot restore', () => {
     )
     expect(asked).toEqual([
       {
-        ...{ snapshot: 'monday', volume: 'copy', sizeBytes: 2n ** 31n, labels: {}, dryRun: false },
-        ...{ storageClass: '', replicas: 2, tenant: '' },
+        snapshot: 'monday',
+        volume: 'copy',
+        sizeBytes: 2n ** 31n,
+        labels: {},
+        dryRun: false,
+        storageClass: '',
+        replicas: 2,
+        tenant: '',
       },
     ])
     expect(stdout).toBe('volume/copy\n')

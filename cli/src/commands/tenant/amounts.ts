@@ -109,7 +109,8 @@ export function sortsOf(all: readonly (TenantResources | undefined)[]): readonly
   const known = all.flatMap((one) => one ?? [])
   const named = GROUPS.flatMap(([group, prefix, say]) =>
     [...new Set(known.flatMap((one) => Object.keys(one[group])))].sort().map((name) => ({
-      ...{ name: `${prefix}${name}`, say },
+      name: `${prefix}${name}`,
+      say,
       read: (one: TenantResources) => one[group][name],
     })),
   )

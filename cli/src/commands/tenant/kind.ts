@@ -22,7 +22,9 @@ interface Row {
 const ROWS: readonly Column<Row>[] = [
   { title: 'RESOURCE', cell: ({ what }) => what },
   ...['MAY USE', 'USES', 'WITH CHILDREN', 'HANDED DOWN', 'LEFT'].map((title, index) => ({
-    ...{ title, right: true, cell: ({ cells }: Row) => cells[index] ?? '' },
+    title,
+    right: true,
+    cell: ({ cells }: Row) => cells[index] ?? '',
   })),
 ]
 

@@ -38,7 +38,10 @@ export const quota = defineVerb({
     const { meta, spec } = present(before.tenant, `tenant "${name}"`)
     const changed = withAmounts(spec?.quota ?? TenantResources.fromPartial({}), flags)
     const response = await client.call(TenantServiceService.updateTenant, {
-      ...{ name, setLabels: {}, removeLabels: [], dryRun: flags.dryRun },
+      name,
+      setLabels: {},
+      removeLabels: [],
+      dryRun: flags.dryRun,
       expectedResourceVersion: meta!.resourceVersion,
       spec: {
         ...spec!,

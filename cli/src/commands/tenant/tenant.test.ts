@@ -36,8 +36,12 @@ it('create hands down what the flags say', async () => {
       name: 'shop',
       spec: {
         quota: {
-          ...{ cpuMillis: 1500n, memoryBytes: 2n * GIB, storageBytes: 10n * GIB, networks: 3 },
-          ...{ classStorageBytes: { gold: GIB }, devices: { 'nvidia.com/gpu': 2n } },
+          cpuMillis: 1500n,
+          memoryBytes: 2n * GIB,
+          storageBytes: 10n * GIB,
+          networks: 3,
+          classStorageBytes: { gold: GIB },
+          devices: { 'nvidia.com/gpu': 2n },
         },
         allowedStorageClasses: ['gold'],
       },
@@ -77,8 +81,13 @@ it('show has a row for each sort of resources', async () => {
 
 it('usage is a table, for spreadsheets too', async () => {
   const row = {
-    ...{ tenant: 'shop', day: '2026-12-24', cpuHours: 48, memoryGibHours: 96.5 },
-    ...{ storageGibHours: { gold: 240, '': 24 }, snapshotGibHours: 0, deviceHours: {} },
+    tenant: 'shop',
+    day: '2026-12-24',
+    cpuHours: 48,
+    memoryGibHours: 96.5,
+    storageGibHours: { gold: 240, '': 24 },
+    snapshotGibHours: 0,
+    deviceHours: {},
   }
   cluster.services = {
     tenants: { listTenantUsage: async () => ({ usage: [row], nextPageToken: '' }) },

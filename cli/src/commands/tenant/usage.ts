@@ -51,7 +51,9 @@ function rowOf(one: TenantUsage): Row {
   const named = (values: Readonly<Record<string, number>>, title: (name: string) => string) =>
     Object.fromEntries(Object.entries(values).map(([name, value]) => [title(name), value]))
   return {
-    ...{ tenant: one.tenant, day: one.day, cpuHours: one.cpuHours },
+    tenant: one.tenant,
+    day: one.day,
+    cpuHours: one.cpuHours,
     memoryGibHours: one.memoryGibHours,
     ...named(one.storageGibHours, (name) => `storageGibHours${name && `:${name}`}`),
     snapshotGibHours: one.snapshotGibHours,

@@ -110,7 +110,10 @@ export const create = defineVerb({
   async run({ args: { name }, flags, session }) {
     const spec = await specOf(session, flags)
     const request = (machine: string): CreateVirtualMachineRequest => ({
-      ...{ name: machine, spec, dryRun: flags.dryRun, tenant: flags.tenant ?? '' },
+      name: machine,
+      spec,
+      dryRun: flags.dryRun,
+      tenant: flags.tenant ?? '',
       labels: { ...flags.label },
     })
     if (flags.count !== undefined) {
@@ -183,7 +186,9 @@ function withHardware(
   { cpuModel, firmware, tpm }: SpecValues,
 ): ComputeDemand {
   return {
-    ...{ ...compute, tpm: tpm || compute.tpm, cpuModel: cpuModel ?? compute.cpuModel },
+    ...compute,
+    tpm: tpm || compute.tpm,
+    cpuModel: cpuModel ?? compute.cpuModel,
     firmware: firmware ? FIRMWARE[firmware] : compute.firmware,
   }
 }

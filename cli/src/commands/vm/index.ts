@@ -49,7 +49,15 @@ export const vm = defineNoun(
     manifest: { spec: 'completed', makes: volumesMade },
   },
   [
-    ...[create, update, start, stop, restart, move, console, screen, top],
+    create,
+    update,
+    start,
+    stop,
+    restart,
+    move,
+    console,
+    screen,
+    top,
     readingsVerb({ kind: vmKind, example: 'web' }),
   ],
 )

@@ -27,7 +27,8 @@ const NAME = { name: argument('name of the VM', 'vm') }
 export const start = running({
   name: 'start',
   summary: 'start a VM, on its previous node if possible',
-  ...{ runPolicy: RunPolicy.RUN_POLICY_ALWAYS, action: PowerAction.POWER_ACTION_START },
+  runPolicy: RunPolicy.RUN_POLICY_ALWAYS,
+  action: PowerAction.POWER_ACTION_START,
   outcome: 'would be started',
 })
 
@@ -35,7 +36,8 @@ export const start = running({
 export const stop = running({
   name: 'stop',
   summary: 'stop a VM and release its CPUs, memory and devices; its volumes are kept',
-  ...{ runPolicy: RunPolicy.RUN_POLICY_HALTED, action: PowerAction.POWER_ACTION_STOP },
+  runPolicy: RunPolicy.RUN_POLICY_HALTED,
+  action: PowerAction.POWER_ACTION_STOP,
   outcome: 'would be stopped',
 })
 

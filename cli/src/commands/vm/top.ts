@@ -94,7 +94,8 @@ async function rowsOf(session: Session, machines: readonly VirtualMachine[]): Pr
   return machines.map(({ meta, spec, status }) => {
     const use = used.get(meta?.name ?? '')
     return {
-      ...{ name: meta?.name ?? '', node: status?.node ?? '' },
+      name: meta?.name ?? '',
+      node: status?.node ?? '',
       vcpus: spec?.compute?.vcpus ?? 0,
       memoryBytes: Number(spec?.compute?.memoryBytes ?? 0),
       ...(use && { use }),

@@ -84,7 +84,9 @@ export const update = defineVerb({
     const changesSpec =
       [cpu, file, memory].some((flag) => flag !== undefined) || lists.flat().length > 0
     const request = UpdateVirtualMachineRequest.fromPartial({
-      ...{ name, dryRun: flags.dryRun, setLabels: { ...flags.label } },
+      name,
+      dryRun: flags.dryRun,
+      setLabels: { ...flags.label },
       removeLabels: [...flags.removeLabel],
       ...(runPolicy !== undefined && { runPolicy }),
     })

@@ -100,7 +100,9 @@ describe('vm create', () => {
     await run(`${line} --network public`)
     expect(askedSpec().interfaces).toMatchObject([
       {
-        ...{ name: 'eth0', network: 'lan', ipAddresses: ['10.1.0.5'] },
+        name: 'eth0',
+        network: 'lan',
+        ipAddresses: ['10.1.0.5'],
         macAddress: '02:00:00:00:00:ab',
       },
       { name: 'eth1', network: 'public', ipAddresses: [], macAddress: '' },
@@ -261,8 +263,12 @@ describe('vm update', () => {
     await run('vm update web --label a=b --remove-label c --run-policy manual')
     expect(asked).toMatchObject([
       {
-        ...{ name: 'web', setLabels: { a: 'b' }, removeLabels: ['c'], spec: undefined },
-        ...{ runPolicy: RunPolicy.RUN_POLICY_MANUAL, expectedResourceVersion: 0n },
+        name: 'web',
+        setLabels: { a: 'b' },
+        removeLabels: ['c'],
+        spec: undefined,
+        runPolicy: RunPolicy.RUN_POLICY_MANUAL,
+        expectedResourceVersion: 0n,
       },
     ])
   })
@@ -347,7 +353,9 @@ describe('the other verbs', () => {
     cluster.services.machines = {
       getVirtualMachine: async () => ({ virtualMachine: machine }),
       listVirtualMachines: async () => ({
-        ...{ virtualMachines: [machine], nextPageToken: '', resourceVersion: 9n },
+        virtualMachines: [machine],
+        nextPageToken: '',
+        resourceVersion: 9n,
       }),
     }
     expect((await run('vm list')).stdout).toMatch(/ ADDRESS .*\n.* Always +10\.0\.0\.7 \+1 /)
@@ -368,7 +376,9 @@ describe('the other verbs', () => {
     const step = { resourceVersion: 9n, virtualMachine: machine }
     cluster.services.machines = {
       moveVirtualMachine: async () => ({
-        ...{ virtualMachine: machine, operation: 'op-1', placementReport: undefined },
+        virtualMachine: machine,
+        operation: 'op-1',
+        placementReport: undefined,
       }),
       getVirtualMachine: async () => ({
         virtualMachine: sampleMachine('web', { status: { node: 'n2' } }),
@@ -380,7 +390,10 @@ describe('the other verbs', () => {
     }
     const [createdAt, finishedAt] = [new Date(1_000), new Date(8_000)]
     const operation = Operation.fromPartial({
-      ...{ meta: { name: 'op-1', createdAt }, phase: 2, finishedAt, message: 'moved to n2' },
+      meta: { name: 'op-1', createdAt },
+      phase: 2,
+      finishedAt,
+      message: 'moved to n2',
     })
     cluster.services.operations = { getOperation: async () => ({ operation }) }
     const moved = await run('vm move web')

@@ -13,7 +13,9 @@ const { VIRTUAL_MACHINE_PHASE_RUNNING, VIRTUAL_MACHINE_PHASE_STOPPED } = Virtual
 /** Waits until something is true of a machine, and says meanwhile what its engine does. */
 function waitUntil(isReady: (machine: VirtualMachine) => boolean) {
   return waiterFor({
-    ...{ resource: 'VirtualMachine', kind: vmKind, isReady },
+    resource: 'VirtualMachine',
+    kind: vmKind,
+    isReady,
     standing(machine) {
       const { message = '', name = '' } = machine.status?.engine ?? {}
       return {

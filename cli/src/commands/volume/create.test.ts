@@ -73,9 +73,14 @@ describe('volume create', () => {
       {
         name: 'data',
         spec: {
-          ...{ sizeBytes: 1_073_741_824n, storageClass: 'gold', pool: '', replicas: 2 },
-          ...{ nodes: ['n1', 'n2'], sourceSnapshot: '' },
-          ...{ replicaRules: [], tieBreakerMode: 0 },
+          sizeBytes: 1_073_741_824n,
+          storageClass: 'gold',
+          pool: '',
+          replicas: 2,
+          nodes: ['n1', 'n2'],
+          sourceSnapshot: '',
+          replicaRules: [],
+          tieBreakerMode: 0,
         },
         labels: { app: 'db' },
         dryRun: false,
@@ -154,14 +159,17 @@ describe('volume create', () => {
     })
     const json = await run('volume create data --size 1GiB -o json')
     expect(JSON.parse(json.stderr)).toMatchObject({
-      ...{ code: 'RESOURCE_EXHAUSTED', reason: 'not-placeable' },
+      code: 'RESOURCE_EXHAUSTED',
+      reason: 'not-placeable',
       report: { subject: 'volume/data', nodes: [{ node: 'n1', rejectedBy: 'space' }] },
     })
   })
 
   it('with --dry-run it shows where the volume would go, and waits for nothing', async () => {
     const placementReport = PlacementReport.fromPartial({
-      ...{ placeable: true, summary: '1 × 1 GiB fits', closestMiss: 'n2 lacks 3 GiB' },
+      placeable: true,
+      summary: '1 × 1 GiB fits',
+      closestMiss: 'n2 lacks 3 GiB',
       nodes: [
         { node: 'n1', pool: 'local', chosen: true, totalScore: 0.75 },
         { node: 'n2', pool: 'local', rejectedBy: 'space', reason: 'needs 4 GiB, 1 GiB free' },

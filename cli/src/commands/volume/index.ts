@@ -20,6 +20,16 @@ export { waitForVolume } from './wait.ts'
 
 /** The noun. */
 export const volume = defineNoun('manage block volumes and their replicas', volumeDefinition, [
-  ...[create, watch, readingsVerb(volumeDefinition), attach, detach, resize, clone, move],
-  ...[replica, resync, verify, resolve],
+  create,
+  watch,
+  readingsVerb(volumeDefinition),
+  attach,
+  detach,
+  resize,
+  clone,
+  move,
+  replica,
+  resync,
+  verify,
+  resolve,
 ])

@@ -69,7 +69,10 @@ function linkOf(
     const text = connections.length === 1 ? (connections[0] ?? '') : each
     const lacks = differing(ends)
     return {
-      ...{ ...link, apart, line: apart ? '─╳╳─' : '─  ─', tone: apart ? 'bad' : 'warning' },
+      ...link,
+      apart,
+      line: apart ? '─╳╳─' : '─  ─',
+      tone: apart ? 'bad' : 'warning',
       text: lacks === 0 ? text : `${text}, ${size(lacks)} differ`,
     }
   }

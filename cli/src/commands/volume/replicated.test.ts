@@ -52,8 +52,14 @@ const apart = replicatedVolume(
 )
 
 const resync: Resync = {
-  ...{ volume: 'data', fromNode: 'n1', toNode: 'n2', state: 1, priority: 0 },
-  ...{ remainingBytes: left, rateBytes: 96n * MIB, expectedAt: new Date(NOW_MS + 80_000) },
+  volume: 'data',
+  fromNode: 'n1',
+  toNode: 'n2',
+  state: 1,
+  priority: 0,
+  remainingBytes: left,
+  rateBytes: 96n * MIB,
+  expectedAt: new Date(NOW_MS + 80_000),
 }
 
 async function shown(volume: Volume) {
@@ -175,7 +181,8 @@ describe('volume attach and detach', () => {
     }
     cluster.services = {
       volumes: {
-        ...{ attachVolume: change, detachVolume: change },
+        attachVolume: change,
+        detachVolume: change,
         watchVolumes: tellVolumes(
           [],
           steps.map((step) => [WATCH_TYPE_MODIFIED, step]),
@@ -288,8 +295,14 @@ describe('replicas, copies, comparisons', () => {
     [
       'volume clone data --to copy --size 30GiB --label a=b --class safe',
       {
-        ...{ volume: 'data', name: 'copy', sizeBytes: 30n * GIB, labels: { a: 'b' } },
-        ...{ storageClass: 'safe', replicas: 0, tenant: '', dryRun: false },
+        volume: 'data',
+        name: 'copy',
+        sizeBytes: 30n * GIB,
+        labels: { a: 'b' },
+        storageClass: 'safe',
+        replicas: 0,
+        tenant: '',
+        dryRun: false,
       },
       /20GiB/,
     ],

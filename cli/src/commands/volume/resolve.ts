@@ -24,7 +24,9 @@ export const resolve = defineVerb({
   async run({ args: { name }, flags: { discard, dryRun, wait }, session }) {
     const client = await session.client()
     const response = await client.call(VolumeServiceService.resolveSplitBrain, {
-      ...{ volume: name, discardNode: discard, dryRun },
+      volume: name,
+      discardNode: discard,
+      dryRun,
     })
     const asked = present(response.volume, `volume "${name}"`)
     const waits = wait && !dryRun

@@ -105,8 +105,11 @@ describe('volume list', () => {
     const { stdout } = await run('volume list --node n1 -l app=db --match v -o name')
     expect(stdout.trimEnd().split('\n')).toHaveLength(1_500)
     expect(asked[1]).toMatchObject({
-      ...{ labelSelector: 'app=db', nameFilter: 'v', node: 'n1' },
-      ...{ pageSize: 1_000, pageToken: '1000' },
+      labelSelector: 'app=db',
+      nameFilter: 'v',
+      node: 'n1',
+      pageSize: 1_000,
+      pageToken: '1000',
     })
   })
 
@@ -123,7 +126,8 @@ describe('volume list', () => {
   it('an empty list is a list', async () => {
     listing(0)
     expect(JSON.parse((await run('volume list -o json')).stdout)).toEqual({
-      ...{ volumes: [], resourceVersion: '42' },
+      volumes: [],
+      resourceVersion: '42',
     })
     expect((await run('volume list -o yaml')).stdout).toBe('volumes: []\nresourceVersion: "42"\n')
     expect(await run('volume list')).toEqual({ code: 0, stdout: '', stderr: 'no volumes\n' })
@@ -189,7 +193,9 @@ describe('a tie-breaker', () => {
     cluster.services = {
       volumes: {
         listVolumes: async () => ({
-          ...{ volumes: [voting, silent], nextPageToken: '', resourceVersion: 42n },
+          volumes: [voting, silent],
+          nextPageToken: '',
+          resourceVersion: 42n,
         }),
         getVolume: async () => ({ volume: silent }),
       },

@@ -17,7 +17,10 @@ const dash = <span class="faint">–</span>
 
 /** The list of apps. */
 export const APPS: Kind<App, ListAppsResponse, undefined> = {
-  ...{ page: 'apps', title: 'Apps', noun: 'app', command: 'app' },
+  page: 'apps',
+  title: 'Apps',
+  noun: 'app',
+  command: 'app',
   // Kubernetes tells the coordinator of no change.
   source: { method: listApps, rowsOf: ({ apps }) => apps.map(withPlace), on: [], everyMs: 5_000 },
   grammar: {
@@ -32,38 +35,53 @@ export const APPS: Kind<App, ListAppsResponse, undefined> = {
   orderBy: '-status.phase',
   columns: [
     {
-      ...{ title: 'State', width: '118px', by: '-status.phase' },
+      title: 'State',
+      width: '118px',
+      by: '-status.phase',
       cell: (app) => {
         const [tone, word] = appSaid(app)
         return <State tone={tone}>{word}</State>
       },
     },
     {
-      ...{ title: 'Name', width: 'minmax(110px, .8fr)', kind: 'strong', by: 'meta.name' },
+      title: 'Name',
+      width: 'minmax(110px, .8fr)',
+      kind: 'strong',
+      by: 'meta.name',
       cell: (app) => appNamed(app).name,
     },
     {
-      ...{ title: 'Kind', width: 'minmax(90px, .5fr)', by: 'meta.kubernetes.kind' },
+      title: 'Kind',
+      width: 'minmax(90px, .5fr)',
+      by: 'meta.kubernetes.kind',
       cell: (app) => appNamed(app).kind,
     },
     {
-      ...{ title: 'Tenant', width: 'minmax(84px, .5fr)', by: 'meta.tenant' },
+      title: 'Tenant',
+      width: 'minmax(84px, .5fr)',
+      by: 'meta.tenant',
       cell: ({ meta }) => meta.tenant ?? <span class="faint">administrator</span>,
     },
     {
-      ...{ title: 'Progress', width: 'minmax(160px, 1.6fr)', kind: 'dim' },
+      title: 'Progress',
+      width: 'minmax(160px, 1.6fr)',
+      kind: 'dim',
       cell: (app) => {
         const { message = '' } = readyOf(app) ?? {}
         return <span title={message}>{message}</span>
       },
     },
     {
-      ...{ title: 'Version', width: '78px', by: 'status.version' },
+      title: 'Version',
+      width: '78px',
+      by: 'status.version',
       cell: ({ status }) => status.version || dash,
     },
     { title: 'Disks', width: '90px', cell: ({ status }) => status.storage || dash },
     {
-      ...{ title: 'Last backup', width: '94px', by: 'status.lastBackupAt' },
+      title: 'Last backup',
+      width: '94px',
+      by: 'status.lastBackupAt',
       cell: ({ status: { lastBackupAt: time } }) =>
         time === undefined ? dash : <span title={`${moment(time)} UTC`}>{ago(time)}</span>,
     },

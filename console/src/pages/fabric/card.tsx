@@ -66,10 +66,7 @@ function Cell({ legs, of }: { readonly of: Attachment; readonly legs: readonly L
 
 function LegText({ isBad, of }: { readonly of: Leg; readonly isBad: boolean }) {
   const { at, because, link, port, speedMbps, trouble } = of
-  const known = [
-    ...[link, speedMbps && speed(speedMbps), at && `to ${at} ${port}`],
-    ...[trouble, because],
-  ]
+  const known = [link, speedMbps && speed(speedMbps), at && `to ${at} ${port}`, trouble, because]
   return (
     <span class={`leg state ${isBad ? 'bad' : 'ok'}`} title={known.filter(Boolean).join(', ')}>
       {isBad && <Glyph tone="bad" />}

@@ -3,13 +3,20 @@ import { expect, it } from 'vitest'
 import { fabricOf, type WiredHost } from './fabric.ts'
 
 const link = (name: string, at?: string, over: Partial<NetworkLink> = {}): NetworkLink => ({
-  ...{ name, kind: 'PHYSICAL', adminUp: true, carrier: true, speedMbps: 25_000, master: 'bond0' },
+  name,
+  kind: 'PHYSICAL',
+  adminUp: true,
+  carrier: true,
+  speedMbps: 25_000,
+  master: 'bond0',
   ...(at && { neighbour: { chassisId: `id-${at}`, systemName: at, portId: '7' } }),
   ...over,
 })
 const bond: NetworkLink = { name: 'bond0', kind: 'BOND' }
 const host = (name: string, ...links: readonly NetworkLink[]): WiredHost => ({
-  ...{ name, isOnline: true, links: [bond, ...links] },
+  name,
+  isOnline: true,
+  links: [bond, ...links],
   gaps: new Map([['links[b].carrier', 'it comes and goes']]),
 })
 const pair = (name: string, ...switches: readonly [string, string]) =>
@@ -17,8 +24,11 @@ const pair = (name: string, ...switches: readonly [string, string]) =>
 
 it('has switches together that bonds share, in spite of a cable in a wrong one', () => {
   const { groups, troubled, unknown } = fabricOf([
-    ...[pair('n10', 's1', 's2'), pair('n2', 's2', 's1'), pair('n3', 's3', 's4')],
-    ...[pair('n4', 's3', 's4'), pair('n5', 's1', 's3')],
+    pair('n10', 's1', 's2'),
+    pair('n2', 's2', 's1'),
+    pair('n3', 's3', 's4'),
+    pair('n4', 's3', 's4'),
+    pair('n5', 's1', 's3'),
   ])
   expect(
     groups.map(({ attachments, switches }) => [switches, attachments.map((one) => one.host)]),

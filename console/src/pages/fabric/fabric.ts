@@ -97,8 +97,11 @@ function attachmentsOf({ gaps, isOnline, links, name: host }: WiredHost): readon
 function legOf(link: NetworkLink, bond: readonly NetworkLink[], gaps: WiredHost['gaps']): Leg {
   const { name, neighbour, speedMbps } = link
   return {
-    ...{ link: name, at: neighbour?.systemName ?? neighbour?.chassisId, port: neighbour?.portId },
-    ...{ speedMbps, ...troubleOf(link, bond, gaps) },
+    link: name,
+    at: neighbour?.systemName ?? neighbour?.chassisId,
+    port: neighbour?.portId,
+    speedMbps,
+    ...troubleOf(link, bond, gaps),
   }
 }
 

@@ -62,7 +62,7 @@ export function useWiring(hosts: readonly NodeSummary[]) {
   const questions = useMemo(
     () =>
       hosts.map(({ name }, index) => (
-        <Ask key={name} node={name} state={states[index]!} {...{ everyMs, onAnswer }} />
+        <Ask key={name} node={name} state={states[index]!} everyMs={everyMs} onAnswer={onAnswer} />
       )),
     [states.join('\n')],
   )

@@ -41,7 +41,9 @@ export function ListedPage<Row extends Managed, Listed extends ListAnswer, Notes
   const always = kind.where ?? []
   const orderBy = query.get('order') ?? kind.orderBy
   const question: ListQuestion = {
-    ...{ nameFilter: filter.nameFilter, where: [...always, ...filter.where], orderBy },
+    nameFilter: filter.nameFilter,
+    where: [...always, ...filter.where],
+    orderBy,
   }
   const answer = useFirstRows(source, question)
   const all = useTotal(source, { where: always })

@@ -11,9 +11,13 @@ const dash = <span class="faint">–</span>
 
 /** The list of machines. */
 export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefined> = {
-  ...{ page: 'machines', title: 'VMs', noun: 'VM', command: 'vm' },
+  page: 'machines',
+  title: 'VMs',
+  noun: 'VM',
+  command: 'vm',
   source: {
-    ...{ method: listVirtualMachines, on: ['vm'] },
+    method: listVirtualMachines,
+    on: ['vm'],
     rowsOf: ({ virtualMachines }) => virtualMachines,
   },
   grammar: {
@@ -25,34 +29,50 @@ export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefin
       stopped: { title: 'Stopped', where: 'status.phase=Stopped' },
     },
     fields: {
-      ...{ tenant: 'meta.tenant', host: 'status.node', standby: 'status.standbyNode' },
-      ...{ volume: 'status.disks.volume', network: 'status.interfaces.network' },
+      tenant: 'meta.tenant',
+      host: 'status.node',
+      standby: 'status.standbyNode',
+      volume: 'status.disks.volume',
+      network: 'status.interfaces.network',
     },
   },
   placeholder: 'Filter: name, is:running, tenant:shop, host:sim-b-08',
   orderBy: '-status.phase',
   columns: [
     {
-      ...{ title: 'State', width: '128px', by: '-status.phase' },
+      title: 'State',
+      width: '128px',
+      by: '-status.phase',
       cell: (machine) => {
         const [tone, word] = machineSaid(machine)
         return <State tone={tone}>{word}</State>
       },
     },
     {
-      ...{ title: 'Name', width: 'minmax(150px, 1.4fr)', kind: 'strong', by: 'meta.name' },
+      title: 'Name',
+      width: 'minmax(150px, 1.4fr)',
+      kind: 'strong',
+      by: 'meta.name',
       cell: ({ meta }) => <span title={meta.name}>{meta.name}</span>,
     },
     {
-      ...{ title: 'Node', width: 'minmax(90px, .6fr)', by: 'status.node' },
+      title: 'Node',
+      width: 'minmax(90px, .6fr)',
+      by: 'status.node',
       cell: ({ status }) => status.node || dash,
     },
     {
-      ...{ title: 'CPUs', width: '50px', kind: 'num', by: '-spec.compute.vcpus' },
+      title: 'CPUs',
+      width: '50px',
+      kind: 'num',
+      by: '-spec.compute.vcpus',
       cell: ({ spec }) => count(spec.compute.vcpus),
     },
     {
-      ...{ title: 'Memory', width: '74px', kind: 'num', by: '-spec.compute.memoryBytes' },
+      title: 'Memory',
+      width: '74px',
+      kind: 'num',
+      by: '-spec.compute.memoryBytes',
       cell: ({ spec }) => (
         <span title={`${count(spec.compute.memoryBytes)} bytes`}>
           {bytes(spec.compute.memoryBytes)}
@@ -60,11 +80,15 @@ export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefin
       ),
     },
     {
-      ...{ title: 'Tenant', width: 'minmax(84px, .4fr)', by: 'meta.tenant' },
+      title: 'Tenant',
+      width: 'minmax(84px, .4fr)',
+      by: 'meta.tenant',
       cell: ({ meta }) => meta.tenant ?? <span class="faint">administrator</span>,
     },
     {
-      ...{ title: 'Addresses', width: 'minmax(130px, 1fr)', kind: 'dim' },
+      title: 'Addresses',
+      width: 'minmax(130px, 1fr)',
+      kind: 'dim',
       cell: (machine) => {
         const addresses = addressesOf(machine)
         return addresses.length > 0 ? (
@@ -75,7 +99,9 @@ export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefin
       },
     },
     {
-      ...{ title: 'Failover node', width: 'minmax(90px, .6fr)', by: 'status.standbyNode' },
+      title: 'Failover node',
+      width: 'minmax(90px, .6fr)',
+      by: 'status.standbyNode',
       cell: ({ status }) => status.standbyNode || dash,
     },
   ],

@@ -12,9 +12,13 @@ const dash = <span class="faint">–</span>
 
 /** The list of networks. */
 export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
-  ...{ page: 'networks', title: 'Networks', noun: 'network', command: 'network' },
+  page: 'networks',
+  title: 'Networks',
+  noun: 'network',
+  command: 'network',
   source: {
-    ...{ method: listNetworks, on: ['network', 'hostItem', 'node', 'vm'] },
+    method: listNetworks,
+    on: ['network', 'hostItem', 'node', 'vm'],
     rowsOf: ({ networks }) => networks,
   },
   grammar: {
@@ -24,37 +28,52 @@ export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
       shared: { title: 'Shared', where: 'spec.sharedWithChildren=true' },
     },
     fields: {
-      ...{ tenant: 'meta.tenant', host: 'status.nodes.node', physical: 'spec.physicalNetwork' },
+      tenant: 'meta.tenant',
+      host: 'status.nodes.node',
+      physical: 'spec.physicalNetwork',
     },
   },
   placeholder: 'Filter: name, is:degraded, tenant:shop, host:sim-b-08',
   orderBy: '-status.phase',
   columns: [
     {
-      ...{ title: 'State', width: '128px', by: '-status.phase' },
+      title: 'State',
+      width: '128px',
+      by: '-status.phase',
       cell: (network) => {
         const [tone, word] = networkSaid(network)
         return <State tone={tone}>{word}</State>
       },
     },
     {
-      ...{ title: 'Name', width: 'minmax(150px, 1.2fr)', kind: 'strong', by: 'meta.name' },
+      title: 'Name',
+      width: 'minmax(150px, 1.2fr)',
+      kind: 'strong',
+      by: 'meta.name',
       cell: ({ meta }) => <span title={meta.name}>{meta.name}</span>,
     },
     {
-      ...{ title: 'Segment', width: 'minmax(130px, .8fr)', by: 'spec.physicalNetwork' },
+      title: 'Segment',
+      width: 'minmax(130px, .8fr)',
+      by: 'spec.physicalNetwork',
       cell: (network) => <span title={placeOf(network)}>{placeOf(network)}</span>,
     },
     {
-      ...{ title: 'Ports', width: '58px', kind: 'num', by: '-status.portCount' },
+      title: 'Ports',
+      width: '58px',
+      kind: 'num',
+      by: '-status.portCount',
       cell: ({ status }) => count(status.portCount),
     },
     {
-      ...{ title: 'Nodes', width: '58px', kind: 'num' },
+      title: 'Nodes',
+      width: '58px',
+      kind: 'num',
       cell: ({ status }) => count(status.nodes.length),
     },
     {
-      ...{ title: 'Subnets', width: 'minmax(150px, 1fr)' },
+      title: 'Subnets',
+      width: 'minmax(150px, 1fr)',
       cell: ({ spec }) => {
         const subnets = spec.subnets.map(({ cidr }) => cidr)
         return subnets.length > 0 ? (
@@ -65,14 +84,17 @@ export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
       },
     },
     {
-      ...{ title: 'Allocated addresses', width: 'minmax(150px, 1fr)' },
+      title: 'Allocated addresses',
+      width: 'minmax(150px, 1fr)',
       cell: ({ status }) => {
         const fullest = status.subnets.toSorted((a, b) => shareOf(b) - shareOf(a))[0]
         return fullest ? <Taken of={fullest} /> : dash
       },
     },
     {
-      ...{ title: 'Tenant', width: 'minmax(84px, .4fr)', by: 'meta.tenant' },
+      title: 'Tenant',
+      width: 'minmax(84px, .4fr)',
+      by: 'meta.tenant',
       cell: ({ meta }) => meta.tenant ?? <span class="faint">administrator</span>,
     },
   ],

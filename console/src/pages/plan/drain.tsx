@@ -30,7 +30,10 @@ function Planned({ bytesPerSecond, node }: Props) {
           return `${node} is being drained.`
         }
         const moves = steps.map(({ copyBytes, subject, toNode }) => ({
-          ...{ subject, toNode, fromNode: node, copiedBytes: copyBytes },
+          subject,
+          toNode,
+          fromNode: node,
+          copiedBytes: copyBytes,
         }))
         const stays = blockers.length > 0 ? many(blockers.length, 'resource') : 'Nothing'
         return (

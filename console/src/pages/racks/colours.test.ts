@@ -3,11 +3,22 @@ import { expect, it } from 'vitest'
 import { COLOURINGS, lookOf } from './colours.ts'
 
 const host: NodeSummary = {
-  ...{ name: 'n1', phase: 'Online', schedulable: true, trouble: '', message: '', bays: [] },
-  ...{ machineCount: 1, replicaCount: 2 },
+  name: 'n1',
+  phase: 'Online',
+  schedulable: true,
+  trouble: '',
+  message: '',
+  bays: [],
+  machineCount: 1,
+  replicaCount: 2,
   use: {
-    ...{ memory: 0.5, cpu: 0.1, poolWritten: 0.85, poolPromised: 1.4 },
-    ...{ memoryBytes: 2 ** 36, poolBytes: 2 ** 40, promisableBytes: 2 ** 41 },
+    memory: 0.5,
+    cpu: 0.1,
+    poolWritten: 0.85,
+    poolPromised: 1.4,
+    memoryBytes: 2 ** 36,
+    poolBytes: 2 ** 40,
+    promisableBytes: 2 ** 41,
   },
 }
 const look = (by: string, changes: Partial<NodeSummary> = {}, lossCount?: number) => {

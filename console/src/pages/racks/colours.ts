@@ -28,7 +28,10 @@ export interface Colouring {
 
 /** A part of what there is. */
 const part = (title: string, taken: (use: NodeUse) => number, worry: number): Colouring => ({
-  ...{ title, write: percent, scale: [0, 1], ofRack: taken },
+  title,
+  write: percent,
+  scale: [0, 1],
+  ofRack: taken,
   valueOf: ({ host }) => taken(host.use),
   worry: [worry, `from ${percent(worry)}`],
 })

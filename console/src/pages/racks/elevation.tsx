@@ -54,7 +54,9 @@ export function Elevation({
       <Shelf
         key={shelf}
         {...picture}
-        {...{ isFirst, shelf, size }}
+        isFirst={isFirst}
+        shelf={shelf}
+        size={size}
         of={own}
         isSeen={seen.has(shelf)}
       />
@@ -121,7 +123,8 @@ function Shelf({
         return (
           <Rack
             key={rack.domain}
-            {...{ ...props, isEmpty }}
+            {...props}
+            isEmpty={isEmpty}
             of={rack}
             chosen={isHere ? chosen : ''}
           />
@@ -185,7 +188,11 @@ function Rack({
             {(isEmpty ? [] : nodes).map((host) => (
               <li key={host.name}>
                 <Unit
-                  {...{ by, host, isDense, rack: domain, size }}
+                  by={by}
+                  host={host}
+                  isDense={isDense}
+                  rack={domain}
+                  size={size}
                   isChosen={host.name === chosen}
                   lossCount={hostLosses?.get(host.name)}
                 />

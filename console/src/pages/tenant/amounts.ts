@@ -27,7 +27,9 @@ export const MEMORY: Resource = ['Memory', bytes, ({ memoryBytes }) => memoryByt
 /** Sizes of volumes. */
 export const STORAGE: Resource = ['Volumes', bytes, ({ storageBytes }) => storageBytes]
 const PLAIN: readonly Resource[] = [
-  ...[CPU, MEMORY, STORAGE],
+  CPU,
+  MEMORY,
+  STORAGE,
   ['Snapshots', bytes, ({ snapshotBytes }) => snapshotBytes],
   ['VMs', count, ({ virtualMachines }) => virtualMachines],
   ['Networks', count, ({ networks }) => networks],
@@ -41,8 +43,12 @@ const GROUPS = [
 /** One resource of a tenant. */
 export function amountOf({ spec, status }: Tenant, [title, shown, of]: Resource): Amount {
   return {
-    ...{ title, shown, quota: of(spec.quota), used: of(status.usedInTree) },
-    ...{ reserved: of(status.reservedForChildren), left: of(status.available) },
+    title,
+    shown,
+    quota: of(spec.quota),
+    used: of(status.usedInTree),
+    reserved: of(status.reservedForChildren),
+    left: of(status.available),
   }
 }
 

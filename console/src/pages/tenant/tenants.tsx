@@ -10,7 +10,10 @@ import { tenantSaid } from './state.ts'
 
 /** The list of tenants. In order of their names it is their tree. */
 export const TENANTS: Kind<Tenant, ListTenantsResponse, undefined> = {
-  ...{ page: 'tenants', title: 'Tenants', noun: 'tenant', command: 'tenant' },
+  page: 'tenants',
+  title: 'Tenants',
+  noun: 'tenant',
+  command: 'tenant',
   source: { method: listTenants, rowsOf: ({ tenants }) => tenants, on: ['tenant', 'volume', 'vm'] },
   grammar: {
     is: { over: { title: 'Over their quota', where: 'status.conditions.reason=QuotaLowered' } },
@@ -23,7 +26,10 @@ export const TENANTS: Kind<Tenant, ListTenantsResponse, undefined> = {
   orderBy: 'meta.name',
   columns: [
     {
-      ...{ title: 'Tenant', width: 'minmax(170px, 1.2fr)', kind: 'strong', by: 'meta.name' },
+      title: 'Tenant',
+      width: 'minmax(170px, 1.2fr)',
+      kind: 'strong',
+      by: 'meta.name',
       cell: ({ meta, status }) => (
         <span class="branch" style={{ '--depth': Math.max(0, status.ancestors.length - 1) }}>
           <span title={meta.name}>{meta.name}</span>
@@ -31,22 +37,29 @@ export const TENANTS: Kind<Tenant, ListTenantsResponse, undefined> = {
       ),
     },
     {
-      ...{ title: 'State', width: '118px' },
+      title: 'State',
+      width: '118px',
       cell: (tenant) => {
         const [tone, word] = tenantSaid(tenant)
         return <State tone={tone}>{word}</State>
       },
     },
     {
-      ...{ title: 'CPUs', width: 'minmax(150px, 1fr)', by: '-status.usedInTree.cpuMillis' },
+      title: 'CPUs',
+      width: 'minmax(150px, 1fr)',
+      by: '-status.usedInTree.cpuMillis',
       cell: (tenant) => <Use of={amountOf(tenant, CPU)} />,
     },
     {
-      ...{ title: 'Memory', width: 'minmax(150px, 1fr)', by: '-status.usedInTree.memoryBytes' },
+      title: 'Memory',
+      width: 'minmax(150px, 1fr)',
+      by: '-status.usedInTree.memoryBytes',
       cell: (tenant) => <Use of={amountOf(tenant, MEMORY)} />,
     },
     {
-      ...{ title: 'Volumes', width: 'minmax(150px, 1fr)', by: '-status.usedInTree.storageBytes' },
+      title: 'Volumes',
+      width: 'minmax(150px, 1fr)',
+      by: '-status.usedInTree.storageBytes',
       cell: (tenant) => <Use of={amountOf(tenant, STORAGE)} />,
     },
   ],

@@ -123,7 +123,8 @@ function Box({
     <g class={`${isAway ? 'away' : ''} ${isUsed ? 'primary' : ''}`}>
       <title>{replica.node}</title>
       <rect
-        {...{ width, height }}
+        width={width}
+        height={height}
         x={x - width / 2}
         y={y - height / 2}
         rx={isData ? 3 : height / 2}

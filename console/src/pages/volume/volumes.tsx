@@ -17,7 +17,10 @@ interface Notes {
 
 /** The list of volumes. */
 export const VOLUMES: Kind<Volume, ListVolumesResponse, Notes> = {
-  ...{ page: 'volumes', title: 'Volumes', noun: 'volume', command: 'volume' },
+  page: 'volumes',
+  title: 'Volumes',
+  noun: 'volume',
+  command: 'volume',
   source: { method: listVolumes, rowsOf: ({ volumes }) => volumes, on: ['volume'] },
   grammar: {
     is: {
@@ -28,7 +31,9 @@ export const VOLUMES: Kind<Volume, ListVolumesResponse, Notes> = {
       attached: { title: 'In use', where: 'status.attachments.node!=' },
     },
     fields: {
-      ...{ tenant: 'meta.tenant', host: 'status.replicas.node', class: 'spec.storageClass' },
+      tenant: 'meta.tenant',
+      host: 'status.replicas.node',
+      class: 'spec.storageClass',
       pool: 'status.replicas.pool',
     },
   },
@@ -36,21 +41,31 @@ export const VOLUMES: Kind<Volume, ListVolumesResponse, Notes> = {
   orderBy: '-status.phase',
   columns: [
     {
-      ...{ title: 'State', width: '128px', by: '-status.phase' },
+      title: 'State',
+      width: '128px',
+      by: '-status.phase',
       cell: (volume, { resyncs }) => (
         <VolumeState of={volume} resync={resyncs.get(volume.meta.name)} />
       ),
     },
     {
-      ...{ title: 'Name', width: 'minmax(150px, 1.4fr)', kind: 'strong', by: 'meta.name' },
+      title: 'Name',
+      width: 'minmax(150px, 1.4fr)',
+      kind: 'strong',
+      by: 'meta.name',
       cell: ({ meta }) => <span title={meta.name}>{meta.name}</span>,
     },
     {
-      ...{ title: 'Tenant', width: 'minmax(84px, .4fr)', by: 'meta.tenant' },
+      title: 'Tenant',
+      width: 'minmax(84px, .4fr)',
+      by: 'meta.tenant',
       cell: ({ meta }) => meta.tenant ?? <span class="faint">administrator</span>,
     },
     {
-      ...{ title: 'Size', width: '74px', kind: 'num', by: '-spec.sizeBytes' },
+      title: 'Size',
+      width: '74px',
+      kind: 'num',
+      by: '-spec.sizeBytes',
       cell: ({ spec }) => (
         <span title={`${count(spec.sizeBytes)} bytes`}>{bytes(spec.sizeBytes)}</span>
       ),
@@ -62,14 +77,17 @@ export const VOLUMES: Kind<Volume, ListVolumesResponse, Notes> = {
       cell: (volume, { resyncs }) => <Copies of={volume} isMore={resyncs.has(volume.meta.name)} />,
     },
     {
-      ...{ title: 'Nodes', width: 'minmax(190px, 1fr)', kind: 'dim' },
+      title: 'Nodes',
+      width: 'minmax(190px, 1fr)',
+      kind: 'dim',
       cell: ({ status }) => {
         const hosts = status.replicas.filter(isDiskful).map(({ node }) => node)
         return <span title={hosts.join(', ')}>{hosts.join('  ')}</span>
       },
     },
     {
-      ...{ title: 'Used by', width: 'minmax(120px, .8fr)' },
+      title: 'Used by',
+      width: 'minmax(120px, .8fr)',
       cell: ({ meta, status }, { machines }) =>
         machines.get(meta.name) ?? status.attachments?.[0]?.node ?? <span class="faint">–</span>,
     },

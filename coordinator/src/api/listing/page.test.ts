@@ -98,7 +98,9 @@ describe('a part of a list', () => {
     expect(names(page.items)).toEqual(['b', 'd'])
     expect(page.totalSize).toBe(4)
     expect(pageOf(table, request({ skip: 9, countTotal: true }), { fits })).toEqual({
-      ...{ items: [], nextPageToken: '', totalSize: 4 },
+      items: [],
+      nextPageToken: '',
+      totalSize: 4,
     })
     expect(pageOf(table, request(), { fits })).not.toHaveProperty('totalSize')
   })
@@ -115,7 +117,9 @@ describe('a part of a list', () => {
     const order = { field, isDescending: true }
     const { nextPageToken: pageToken } = pageOf(table, request({ pageSize: 1 }), { fits, order })
     expect(names(pageOf(table, request({ pageToken }), { fits, order }).items)).toEqual([
-      ...['b', 'd', 'e'],
+      'b',
+      'd',
+      'e',
     ])
     const other = { field, isDescending: false }
     const plain = pageOf(table, request({ pageSize: 1 })).nextPageToken

@@ -83,7 +83,9 @@ function sourceOf<T extends { readonly meta: ObjectMeta }>(
   if (labelSelector !== '') tests.push((row) => hasLabels(itemAt(row).meta.labels))
   if (fits) tests.push((row) => fits(itemAt(row)))
   return {
-    ...{ itemAt, column: valuesAt, count: ids.length },
+    itemAt,
+    column: valuesAt,
+    count: ids.length,
     idAt: (row) => ids[place(row)]!,
     fits: (row) => tests.every((test) => test(row)),
     isAfter: (id, other) => (isAscending ? id > other : id < other),

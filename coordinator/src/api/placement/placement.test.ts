@@ -275,7 +275,10 @@ describe('SetPolicy', () => {
   it('tells which of its guarantees do not hold for what is placed', async () => {
     const state = stateOf(FOUR, STANDING)
     const policy = {
-      ...{ scope: 'Cluster', name: '', version: 1, weights: {} },
+      scope: 'Cluster',
+      name: '',
+      version: 1,
+      weights: {},
       guarantees: [{ failureDomain: RACK, losses: 1, mode: 'Enforce' }],
     } as const
     const submit = async () => ({ record: () => ({ versions: [policy] }) })

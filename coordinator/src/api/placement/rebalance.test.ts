@@ -42,7 +42,10 @@ async function start() {
   const scene = { state, ...createStamps() }
   const store = openMemoryStore(createMemoryDisk())
   const pipeline = createPipeline({
-    ...{ store, state, checked: true, onFailure: () => undefined },
+    store,
+    state,
+    checked: true,
+    onFailure: () => undefined,
   })
   const admission = createAdmission({ clock, rng: seededRng(1) })
   await pipeline.submit(initializeCluster(scene))
@@ -50,7 +53,10 @@ async function start() {
   const schedule = (node: string, schedulable: boolean) =>
     pipeline.submit(
       admission.plain('UpdateNode', 'user/ada', {
-        ...{ node, schedulable, setLabels: {}, removeLabels: [] },
+        node,
+        schedulable,
+        setLabels: {},
+        removeLabels: [],
       }),
     )
   for (const node of ['n2', 'n3']) await schedule(node, false)
@@ -63,7 +69,8 @@ async function start() {
   for (const node of state.nodes.sortedIds())
     await pipeline.submit(
       admission.plain('RecordObserved', `node/${node}`, {
-        ...{ node, observed: faithfulReport(state, node) },
+        node,
+        observed: faithfulReport(state, node),
       }),
     )
   const term = { pipeline, admission } as unknown as Term
@@ -144,7 +151,10 @@ describe('carrying out', () => {
     const { plan } = await api.planRebalance(SPREAD, VIEWER)
     const windows = [{ startMinute: 0, endMinute: 0, bandwidthBytesPerSecond: 0n }]
     const limits = {
-      ...{ movesPerNode: 2, movesPerDomain: 2, failureDomain: '', windows },
+      movesPerNode: 2,
+      movesPerDomain: 2,
+      failureDomain: '',
+      windows,
       bandwidthBytesPerSecond: 0n,
     }
     await api.applyRebalance({ planId: plan!.id, limits, dryRun: false }, ADMIN)

@@ -86,7 +86,11 @@ export function rebalanceHandlers(
       checkLimits(limits)
       const plan = found(plans.find(planId, stamp.now), 'plan', planId)
       const { outcome, record } = await pipeline.submit({
-        ...{ type: 'ApplyRebalance', stamp, plan, limits, dryRun },
+        type: 'ApplyRebalance',
+        stamp,
+        plan,
+        limits,
+        dryRun,
       })
       if (!dryRun) plans.forget(planId)
       const begun = found(record('rebalance', outcome.name), 'rebalance', outcome.name)

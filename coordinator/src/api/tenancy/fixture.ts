@@ -71,7 +71,11 @@ export async function startCluster(): Promise<Cluster> {
   await makeTenants({ admission, pipeline })
   const layers = createLayers(clock)
   const term = {
-    ...{ admission, layers, pipeline, servingSince: 0, store },
+    admission,
+    layers,
+    pipeline,
+    servingSince: 0,
+    store,
     controllers: { status: () => [] },
     dispatcher: {
       openConsole: () => undefined,

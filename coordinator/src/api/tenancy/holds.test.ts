@@ -213,7 +213,8 @@ describe('the token of a tenant', () => {
     const { ask } = await start()
     const layer = { user: 'layer', role: 'ROLE_KUBERNETES', tenant: 'shop' }
     await expect(ask('CreateUserToken', layer)).rejects.toMatchObject({
-      ...{ code: 'INVALID_ARGUMENT', message: expect.stringContaining('is cluster-wide') },
+      code: 'INVALID_ARGUMENT',
+      message: expect.stringContaining('is cluster-wide'),
     })
   })
 

@@ -313,12 +313,18 @@ it('no answer and no refusal tells of a neighbour', async () => {
   const { ask, methods, state } = cluster
   const operation = [...state.operations.values()].find(({ meta }) => meta.tenant === 'bank')!
   const bank: Names = {
-    ...{ volume: 'vault', snapshot: 'vault-daily', machine: 'teller', tenant: 'bank' },
+    volume: 'vault',
+    snapshot: 'vault-daily',
+    machine: 'teller',
+    tenant: 'bank',
     network: 'teller-net',
     operation: operation.meta.name,
   }
   const own: Names = {
-    ...{ volume: 'cart', snapshot: 'cart-daily', machine: 'till', tenant: 'shop-web' },
+    volume: 'cart',
+    snapshot: 'cart-daily',
+    machine: 'till',
+    tenant: 'shop-web',
     network: 'till-net',
     operation: [...state.operations.values()].find(({ meta }) => meta.tenant === 'shop')!.meta.name,
   }
@@ -377,7 +383,8 @@ it('a stream tells nothing of a neighbour, not even of what goes', async () => {
     'WATCH_TYPE_DELETED',
   )
   expect(await typesOf('WatchVirtualMachines', 'virtualMachine', 'till')).toEqual([
-    ...['WATCH_TYPE_ADDED', 'WATCH_TYPE_DELETED'],
+    'WATCH_TYPE_ADDED',
+    'WATCH_TYPE_DELETED',
   ])
   expect(await outcomes.get('WatchEvents')).toContain('VirtualMachineDeleted')
 })

@@ -9,7 +9,10 @@ import { RULES } from './rules.ts'
 const TESTDATA = fileURLToPath(new URL('./testdata', import.meta.url))
 
 const limited = (role: 'admin' | 'viewer'): CallContext['identity'] => ({
-  ...{ kind: 'user', name: 'lee', role, tenant: 'shop' },
+  kind: 'user',
+  name: 'lee',
+  role,
+  tenant: 'shop',
 })
 
 it('every method has a rule for tenants, and every rule a method', () => {

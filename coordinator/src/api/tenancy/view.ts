@@ -91,7 +91,11 @@ function partOfTable<T>(table: ReadonlyTable<T>, isSeen: IsSeen<T>): ReadonlyTab
   }
   const sortedIds = () => table.sortedIds().filter(has)
   return {
-    ...{ entries, get, has, sortedIds, values },
+    entries,
+    get,
+    has,
+    sortedIds,
+    values,
     get size() {
       return sortedIds().length
     },

@@ -4,7 +4,10 @@ import { createPopulatedWorld, machineSpec } from '../../testing/index.ts'
 import { seedOf } from './seed.ts'
 
 const subnet = (cidr: string, gateway: string, dhcp?: Subnet['dhcp']): Subnet => ({
-  ...{ cidr, gateway, excludedRanges: [], ...(dhcp && { dhcp }) },
+  cidr,
+  gateway,
+  excludedRanges: [],
+  ...(dhcp && { dhcp }),
 })
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA "me"'
 const ASKS = { leaseSeconds: 0, dnsServers: [], searchDomains: [], ntpServers: [], routes: [] }
@@ -13,8 +16,15 @@ it('tells a guest who it is, and how each of its cards gets its addresses', () =
   const world = createPopulatedWorld()
   const network = (name: string, ...subnets: Subnet[]) => {
     const spec = {
-      ...{ kind: 'Geneve' as const, vni: 0, vlanId: 0, physicalNetwork: '', bridgeMappings: [] },
-      ...{ subnets, mtuBytes: 0, allowSpoofing: false, isolatePorts: false },
+      kind: 'Geneve' as const,
+      vni: 0,
+      vlanId: 0,
+      physicalNetwork: '',
+      bridgeMappings: [],
+      subnets,
+      mtuBytes: 0,
+      allowSpoofing: false,
+      isolatePorts: false,
       sharedWithChildren: false,
     }
     world.run('CreateNetwork', name, { name, labels: {}, spec })
@@ -22,7 +32,10 @@ it('tells a guest who it is, and how each of its cards gets its addresses', () =
   network('asks', subnet('10.1.0.0/24', '10.1.0.1', ASKS))
   network('fixed', subnet('10.2.0.0/24', '10.2.0.1'), subnet('fd02::/64', ''))
   const plug = (name: string, to: string) => ({
-    ...{ name, network: to, macAddress: '', ipAddresses: [] },
+    name,
+    network: to,
+    macAddress: '',
+    ipAddresses: [],
   })
   const spec = machineSpec({
     runPolicy: 'Halted',
@@ -33,7 +46,8 @@ it('tells a guest who it is, and how each of its cards gets its addresses', () =
   const machine = world.state.virtualMachines.get('web')!
   const seed = seedOf(world.state, machine)!
   expect(JSON.parse(seed['meta-data']!)).toEqual({
-    ...{ 'instance-id': machine.meta.uid, 'local-hostname': 'web' },
+    'instance-id': machine.meta.uid,
+    'local-hostname': 'web',
     'public-keys': [KEY],
   })
   expect(seed['user-data']).toBe('#cloud-config\n{}\n')
@@ -45,7 +59,11 @@ it('tells a guest who it is, and how each of its cards gets its addresses', () =
     ethernets: {
       eth0: { ...asks, 'set-name': 'eth0', mtu: 1442, dhcp4: true, dhcp6: false },
       net1: {
-        ...{ ...fixed, 'set-name': 'net1', mtu: 1442, dhcp4: false, dhcp6: false },
+        ...fixed,
+        'set-name': 'net1',
+        mtu: 1442,
+        dhcp4: false,
+        dhcp6: false,
         addresses: ['10.2.0.2/24', 'fd02::1/64'],
         gateway4: '10.2.0.1',
       },

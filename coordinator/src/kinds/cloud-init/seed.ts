@@ -57,7 +57,9 @@ function ethernetOf(
   )
   return {
     ...link,
-    ...{ mtu: network.status.mtuBytes, dhcp4: asks(4), dhcp6: asks(6) },
+    mtu: network.status.mtuBytes,
+    dhcp4: asks(4),
+    dhcp6: asks(6),
     ...(fixed.length > 0 && {
       addresses: fixed.map(({ address, cidr }) => `${address}/${cidr.split('/')[1]}`),
     }),

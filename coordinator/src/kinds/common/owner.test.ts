@@ -2,7 +2,11 @@ import { expect, it } from 'vitest'
 import { createPopulatedWorld, faithfulReport, type World } from '../../testing/index.ts'
 
 const SPEC = {
-  ...{ sizeBytes: 2 ** 30, storageClass: '', pool: '', replicas: 1, nodes: [] },
+  sizeBytes: 2 ** 30,
+  storageClass: '',
+  pool: '',
+  replicas: 1,
+  nodes: [],
   sourceSnapshot: '',
 }
 

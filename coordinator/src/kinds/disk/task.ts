@@ -34,7 +34,13 @@ export function decideStartDiskTask(
   if (periodMs === 0) return draft.decision({ name: node })
   const { now, uid: id } = stamp
   const task: DiskTask = {
-    ...{ id, node, diskUid: disk.uid, type, until: now + periodMs, phase: 'Pending', message: '' },
+    id,
+    node,
+    diskUid: disk.uid,
+    type,
+    until: now + periodMs,
+    phase: 'Pending',
+    message: '',
   }
   draft.put('diskTask', diskTaskId(task), task)
   if (type === 'Wipe') {
@@ -117,7 +123,8 @@ export function decideAdoptDisk(
     path: stablePath(disk),
     description: describeDisk(disk),
     sizeBytes: disk.sizeBytes ?? 0,
-    ...{ action: actionOf(disk, pool.spec), problem: '' },
+    action: actionOf(disk, pool.spec),
+    problem: '',
   }
   const owners = poolsOnDisk(state, node, disk)
   if (owners.includes(id)) return draft.decision({ name: id, diskPlans: [plan] })

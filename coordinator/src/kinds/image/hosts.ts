@@ -26,7 +26,8 @@ export const imageHosts: HostSide = {
   wanted: (state, node) =>
     [...state.table('image').values()].flatMap((image) => {
       const volumes = unwrittenOn(state, image, node).map((volume) => ({
-        ...{ uid: contentUidOf(volume), name: volume.meta.name },
+        uid: contentUidOf(volume),
+        name: volume.meta.name,
       }))
       const isNeeded = image.status.node === node || volumes.length > 0
       if (!isNeeded || image.status.phase === 'Deleting') return []
@@ -81,7 +82,8 @@ function recordImage(
   const isChecker = image.status.node === node
   const isReady = isChecker && sizeBytes > 0
   const status: Image['status'] = {
-    ...{ ...image.status, copies },
+    ...image.status,
+    copies,
     ...(isChecker && { phase: phase === 'Failed' ? 'Failed' : 'Pending', message }),
     ...(isReady && { phase: 'Ready', message: '', node: '', sizeBytes, format }),
   }

@@ -58,7 +58,12 @@ function createWorldWithImage(): World {
 const imageOf = (world: World) => world.state.table('image').get('debian')
 const create = (world: World, name: string, sizeBytes = 2 * GIB) => {
   const spec = {
-    ...{ sizeBytes, storageClass: '', pool: '', replicas: 1, nodes: ['n0'], sourceSnapshot: '' },
+    sizeBytes,
+    storageClass: '',
+    pool: '',
+    replicas: 1,
+    nodes: ['n0'],
+    sourceSnapshot: '',
     image: 'debian',
   }
   return world.run('CreateVolume', name, { name, labels: {}, spec })

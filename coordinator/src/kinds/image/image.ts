@@ -20,7 +20,12 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     return draft.decision({ name })
   const node = checkerOf(state)
   const status: Image['status'] = {
-    ...{ phase: 'Pending', message: '', sizeBytes: 0, format: '', node, copies: [] },
+    phase: 'Pending',
+    message: '',
+    sizeBytes: 0,
+    format: '',
+    node,
+    copies: [],
   }
   draft.put('image', name, { ...(before ?? { meta: newMeta(name, labels, stamp), spec }), status })
   draft.touchNode(node)

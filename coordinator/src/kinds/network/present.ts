@@ -27,7 +27,8 @@ export function presentNetwork(state: StateView, network: NetworkRecord): Networ
   const isNew = ill.length === nodes.length && ill.every(({ message }) => message === '')
   const phase = ill.length === 0 ? 'Ready' : isNew ? 'Pending' : 'Degraded'
   const ready: Condition = {
-    ...{ type: 'Ready', status: phase === 'Ready' ? 'True' : 'False' },
+    type: 'Ready',
+    status: phase === 'Ready' ? 'True' : 'False',
     reason: phase === 'Ready' ? 'EveryHostHasIt' : 'HostsLackIt',
     message: ill.map(({ message, node }) => `${node}: ${message || 'not yet'}`).join('; '),
     lastTransitionAt: meta.createdAt,

@@ -42,7 +42,10 @@ export function routerItem(state: StateView, router: RouterRecord, node: string)
     const addresses = network.spec.subnets.flatMap(withLength)
     const probeAddresses = ownValue(probes, name)
     return {
-      ...{ network: network.meta.uid, key: port, macAddress: macOf(key, port), addresses },
+      network: network.meta.uid,
+      key: port,
+      macAddress: macOf(key, port),
+      addresses,
       ...(probeAddresses && { probeAddresses }),
     }
   })
@@ -52,7 +55,11 @@ export function routerItem(state: StateView, router: RouterRecord, node: string)
     (peer) => state.table('router').get(peer)?.meta.uid ?? [],
   )
   const wanted = {
-    ...{ name: meta.name, key, node, interfaces, ...(exit && { exit }) },
+    name: meta.name,
+    key,
+    node,
+    interfaces,
+    ...(exit && { exit }),
     ...(balancers.length > 0 && { balancers }),
     ...(peers.length > 0 && { peers }),
   }
@@ -72,7 +79,9 @@ function exitOf(
   // Earlier releases let the external network lose its gateway; internal routing still works.
   if (!subnet) return undefined
   return {
-    ...{ node: exitNode, tunnelAddress: tunnelAddressOf(host), joinKey },
+    node: exitNode,
+    tunnelAddress: tunnelAddressOf(host),
+    joinKey,
     physical: { bridge, vlanId: network.status.vlanId },
     macAddress: macOf(key, EXIT_PORT),
     addresses: [`${exitAddress}/${lengthOf(subnet.cidr)}`],

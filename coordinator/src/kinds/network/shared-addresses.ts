@@ -12,7 +12,9 @@ export function refuseSharedAddresses(draft: Draft, router: string): void {
   const subnetsOf = (name: string) =>
     (recordOf(name)?.spec.networks ?? []).flatMap((network) =>
       (draft.get('network', network)?.spec.subnets ?? []).map(({ cidr }) => ({
-        ...{ cidr, network, range: networkOf(cidr)! },
+        cidr,
+        network,
+        range: networkOf(cidr)!,
       })),
     )
   const own = subnetsOf(router)

@@ -64,7 +64,13 @@ export function networkItem(state: StateView, network: NetworkRecord, node: stri
   const labels = state.nodes.get(node)?.meta.labels ?? {}
   const bridge = spec.kind === 'Geneve' ? undefined : bridgeTo(spec, labels)
   const wanted = {
-    ...{ name: meta.name, key, node, mtuBytes, allowSpoofing, isolatePorts, subnets },
+    name: meta.name,
+    key,
+    node,
+    mtuBytes,
+    allowSpoofing,
+    isolatePorts,
+    subnets,
     tunnelAddress: tunnelAddressOf(state.nodes.get(node)),
     ...(bridge !== undefined && { physical: { bridge, vlanId } }),
     ...(domain !== undefined && { domain }),

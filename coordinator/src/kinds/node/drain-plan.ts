@@ -169,8 +169,17 @@ export function closed(state: StateView, { node: name, pool }: Emptied): Write {
 /** For what holds no data, and what the play knows no place for. */
 export function anywhere(subject: string, fromNode: string, copiedBytes: number): Move {
   return {
-    ...{ number: 0, kind: subject.startsWith('vm/') ? 'Migrate' : 'Replica', subject, fromNode },
-    ...{ fromPool: '', toNode: '', toPool: '', copiedBytes, gain: 0, reason: '', after: [] },
+    number: 0,
+    kind: subject.startsWith('vm/') ? 'Migrate' : 'Replica',
+    subject,
+    fromNode,
+    fromPool: '',
+    toNode: '',
+    toPool: '',
+    copiedBytes,
+    gain: 0,
+    reason: '',
+    after: [],
   }
 }
 

@@ -105,8 +105,11 @@ function empty(
     ...(hasPods && { eviction: { message: '' } }),
     phase: 'Running',
     limits: {
-      ...{ movesPerNode: concurrency || DEFAULT_CONCURRENCY, movesPerDomain: NO_LIMIT },
-      ...{ failureDomain: '', bandwidthBytesPerSecond, windows: [] },
+      movesPerNode: concurrency || DEFAULT_CONCURRENCY,
+      movesPerDomain: NO_LIMIT,
+      failureDomain: '',
+      bandwidthBytesPerSecond,
+      windows: [],
     },
     owed: { bytes: 0, at: stamp.now },
   })
@@ -163,8 +166,14 @@ function movesOf(
   const status = { copiedBytes: 0, message: '' }
   return {
     plan: {
-      ...{ id: drainPlanId(emptied), objective: 'Spread', moves: [...moves, ...stay], copiedBytes },
-      ...{ imbalanceBefore: 0, imbalanceAfter: 0, resourceVersion: 0, summary: '' },
+      id: drainPlanId(emptied),
+      objective: 'Spread',
+      moves: [...moves, ...stay],
+      copiedBytes,
+      imbalanceBefore: 0,
+      imbalanceAfter: 0,
+      resourceVersion: 0,
+      summary: '',
     },
     moves: [
       ...moves.map(({ number }): MoveStatus => ({ ...status, number, phase: 'Waiting' })),

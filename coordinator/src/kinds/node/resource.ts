@@ -9,8 +9,12 @@ export const nodes = defineResource({
   noun: 'node',
   codec: nodeCodec,
   derived: [
-    ...['status.confirmedOff', 'status.desiredGeneration', 'status.appliedGeneration'],
-    ...['status.lastSeenAt', 'status.capacity.storageBytes', 'status.allocatable.storageBytes'],
+    'status.confirmedOff',
+    'status.desiredGeneration',
+    'status.appliedGeneration',
+    'status.lastSeenAt',
+    'status.capacity.storageBytes',
+    'status.allocatable.storageBytes',
   ],
   present(node, { presence, state }) {
     const { name } = node.meta

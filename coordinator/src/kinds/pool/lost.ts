@@ -123,8 +123,11 @@ function emptyReplica(draft: Draft, volume: Volume, replica: Replica): void {
   if (abortOfflineMove(draft, volume, `pool ${node}/${pool} is lost`)) return
   const left: Replica = {
     ...replica,
-    ...({ role: 'Diskless', pool: '', phase: 'Deleting' } as const),
-    ...{ sizeBytes: 0, allocatedBytes: 0 },
+    role: 'Diskless',
+    pool: '',
+    phase: 'Deleting',
+    sizeBytes: 0,
+    allocatedBytes: 0,
   }
   const others = withoutHost(draft, volume, node)
   const next = withStatus(others, { replicas: [...others.status.replicas, left] })

@@ -21,7 +21,10 @@ export const pools = defineResource({
     return ({ spec }) => node === '' || spec.node === node
   },
   derived: [
-    ...['status.promisedBytes', 'status.replicaCount', 'status.availableBytes', 'status.closed'],
+    'status.promisedBytes',
+    'status.replicaCount',
+    'status.availableBytes',
+    'status.closed',
   ],
   present(pool, { state }) {
     const sums = state.hosts.candidate(poolId(pool.spec.node, pool.meta.name))

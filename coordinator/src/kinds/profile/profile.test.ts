@@ -16,7 +16,9 @@ const adopted = [{ name: 'base', spec: BASE, uid: 'of base' }]
 
 function memory(gib: number): HardwareSection {
   const facts: MemoryFacts = {
-    ...{ installedBytes: gib * GIB, dimms: [], emptySlots: [] },
+    installedBytes: gib * GIB,
+    dimms: [],
+    emptySlots: [],
     hugePages: [{ pageBytes: GIB, total: 2 }],
   }
   const meta = { collectMs: 1, status: 'OK', gaps: [], collectedAt: 0, sha256: `${gib}` } as const
@@ -27,7 +29,11 @@ const create = (world: World, name: string, spec: HardwareProfileSpec) =>
   world.run('CreateHardwareProfile', name, { name, labels: {}, spec, adopted })
 const name = (world: World, profile: string) =>
   world.run('UpdateNode', NODE, {
-    ...{ node: NODE, setLabels: {}, removeLabels: [], profile, adopted },
+    node: NODE,
+    setLabels: {},
+    removeLabels: [],
+    profile,
+    adopted,
   })
 const report = (world: World, gib: number) =>
   world.run('RecordInventory', NODE, { node: NODE, sections: [memory(gib)] })
@@ -126,7 +132,10 @@ describe('a profile', () => {
     const read = world.state.hardwareProfiles.get('strict')!.meta.resourceVersion
     const update = (spec: HardwareProfileSpec) =>
       world.run('UpdateHardwareProfile', 'strict', {
-        ...{ name: 'strict', spec, adopted, expectedResourceVersion: read },
+        name: 'strict',
+        spec,
+        adopted,
+        expectedResourceVersion: read,
       })
     update({ extends: 'base' })
     expect(world.state.hardwareProfiles.get('strict')!.meta.generation).toBe(2)
@@ -139,7 +148,10 @@ describe('a profile', () => {
     create(world, 'user', { extends: 'roles', expect: { 'disks.data.count': 8 } })
     const update = (spec: HardwareProfileSpec) =>
       world.run('UpdateHardwareProfile', 'roles', {
-        ...{ name: 'roles', spec, adopted: [], expectedResourceVersion: 0 },
+        name: 'roles',
+        spec,
+        adopted: [],
+        expectedResourceVersion: 0,
       })
     expect(() => update({})).toThrow('profile "user" refers to roles that it does not define')
     expect(() => update({ extends: 'user' })).toThrow('extends itself')

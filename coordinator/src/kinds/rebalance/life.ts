@@ -38,8 +38,11 @@ export const rebalancing: Life<RebalanceRecord, RebalanceRecord['phase'] | 'Evic
     // Pods hold the volumes that are to move.
     Evicting: { Running: elsewhere, Paused: elsewhere, Cancelled: cancelled },
     Running: {
-      ...{ Failed: over(false), Succeeded: over(true) },
-      ...{ Pausing: elsewhere, Paused: elsewhere, Cancelled: cancelled },
+      Failed: over(false),
+      Succeeded: over(true),
+      Pausing: elsewhere,
+      Paused: elsewhere,
+      Cancelled: cancelled,
     },
     Pausing: { Paused: isAtRest, Running: elsewhere, Cancelled: cancelled },
     Paused: { Running: elsewhere, Cancelled: cancelled },

@@ -20,7 +20,11 @@ function world(places: Readonly<Record<string, readonly string[]>>): World {
   const made = createPopulatedWorld()
   for (const [name, nodes] of Object.entries(places)) {
     const spec: VolumeSpec = {
-      ...{ sizeBytes: GIB, storageClass: '', pool: '', replicas: nodes.length, nodes },
+      sizeBytes: GIB,
+      storageClass: '',
+      pool: '',
+      replicas: nodes.length,
+      nodes,
       sourceSnapshot: '',
     }
     made.run('CreateVolume', name, { name, labels: {}, spec })
@@ -35,8 +39,17 @@ function world(places: Readonly<Record<string, readonly string[]>>): World {
 
 function move(number: number, subject: string, over: Partial<Move> = {}): Move {
   return {
-    ...{ number, kind: 'Replica', subject: `volume/${subject}`, fromNode: 'n0', fromPool: 'p0' },
-    ...{ toNode: 'n2', toPool: 'p0', copiedBytes: GIB, gain: 0, reason: '', after: [] },
+    number,
+    kind: 'Replica',
+    subject: `volume/${subject}`,
+    fromNode: 'n0',
+    fromPool: 'p0',
+    toNode: 'n2',
+    toPool: 'p0',
+    copiedBytes: GIB,
+    gain: 0,
+    reason: '',
+    after: [],
     ...over,
   }
 }
@@ -49,13 +62,22 @@ function rebalance(
   return {
     operation: 'op-1',
     plan: {
-      ...{ id: 'plan-1', objective: 'Spread', moves, copiedBytes: 0, resourceVersion: 1 },
-      ...{ imbalanceBefore: 1, imbalanceAfter: 0, summary: '' },
+      id: 'plan-1',
+      objective: 'Spread',
+      moves,
+      copiedBytes: 0,
+      resourceVersion: 1,
+      imbalanceBefore: 1,
+      imbalanceAfter: 0,
+      summary: '',
     },
     phase: 'Running',
     limits: FREE,
     moves: moves.map(({ number }, index) => ({
-      ...{ number, phase: phases[index] ?? 'Waiting', copiedBytes: 0, message: '' },
+      number,
+      phase: phases[index] ?? 'Waiting',
+      copiedBytes: 0,
+      message: '',
     })),
     owed: { bytes: 0, at: NOW },
     ...over,

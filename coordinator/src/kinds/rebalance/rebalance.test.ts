@@ -205,7 +205,9 @@ function perform(cluster: Cluster, step: Action): void {
       const honest = faithfulReport(state, step.node)
       const replicas = honest.replicas.map((replica) => ({
         ...replica,
-        ...{ phase: step.phase, sizeBytes: 0, message: 'it went wrong' },
+        phase: step.phase,
+        sizeBytes: 0,
+        message: 'it went wrong',
       }))
       const observed = reportOf({ ...honest, replicas })
       return void cluster.submit('RecordObserved', { node: step.node, observed })
@@ -247,14 +249,28 @@ function planOf(state: ClusterState, { moves: draws }: Actions['apply']) {
   const moves = draws.map(({ after, position, to, volume: name }, index): Move => {
     const replica = replicaAt(state.volumes.get(name), position)
     return {
-      ...{ number: index + 1, kind: 'Replica', subject: `volume/${name}`, copiedBytes: GIB },
-      ...{ fromNode: replica?.node ?? 'n0', fromPool: 'p0', toNode: to, toPool: 'p0' },
-      ...{ gain: 0, reason: '', after: after.filter((number) => number >= 1 && number <= index) },
+      number: index + 1,
+      kind: 'Replica',
+      subject: `volume/${name}`,
+      copiedBytes: GIB,
+      fromNode: replica?.node ?? 'n0',
+      fromPool: 'p0',
+      toNode: to,
+      toPool: 'p0',
+      gain: 0,
+      reason: '',
+      after: after.filter((number) => number >= 1 && number <= index),
     }
   })
   return {
-    ...{ id: 'plan', objective: 'Spread' as const, moves, copiedBytes: moves.length * GIB },
-    ...{ imbalanceBefore: 1, imbalanceAfter: 0, summary: '', resourceVersion: 0 },
+    id: 'plan',
+    objective: 'Spread' as const,
+    moves,
+    copiedBytes: moves.length * GIB,
+    imbalanceBefore: 1,
+    imbalanceAfter: 0,
+    summary: '',
+    resourceVersion: 0,
   }
 }
 

@@ -10,11 +10,17 @@ import {
 
 const GIB = 2 ** 30
 const POLICY: PlacementPolicy = {
-  ...{ scope: 'Cluster', name: '', version: 0, weights: {} },
+  scope: 'Cluster',
+  name: '',
+  version: 0,
+  weights: {},
   guarantees: [{ failureDomain: '', losses: 1, mode: 'Enforce' }],
 }
 const NO_LIMITS = {
-  ...{ movesPerNode: 0, movesPerDomain: 0, failureDomain: '', bandwidthBytesPerSecond: 0 },
+  movesPerNode: 0,
+  movesPerDomain: 0,
+  failureDomain: '',
+  bandwidthBytesPerSecond: 0,
   windows: [],
 }
 
@@ -32,7 +38,11 @@ function createWorld(): World {
     volumeLocality: 'Required',
   })
   world.run('CreateVirtualMachine', 'web', {
-    ...{ name: 'web', labels: {}, tenant: '', volumeUids: ['uid-web-root'], spec },
+    name: 'web',
+    labels: {},
+    tenant: '',
+    volumeUids: ['uid-web-root'],
+    spec,
   })
   reportAll(world)
   return world
@@ -55,12 +65,26 @@ describe('the standby of a machine', () => {
     const free = (name: string) => replicas.every((replica) => replica.node !== name)
     const toNode = world.state.nodes.sortedIds().find(free)!
     const plan: RebalancePlan = {
-      ...{ id: 'plan', objective: 'Spread', copiedBytes: GIB, summary: '', resourceVersion: 0 },
-      ...{ imbalanceBefore: 1, imbalanceAfter: 0 },
+      id: 'plan',
+      objective: 'Spread',
+      copiedBytes: GIB,
+      summary: '',
+      resourceVersion: 0,
+      imbalanceBefore: 1,
+      imbalanceAfter: 0,
       moves: [
         {
-          ...{ number: 1, kind: 'Replica', subject: 'volume/web-root', copiedBytes: GIB, gain: 0 },
-          ...{ fromNode: standbyNode, fromPool: 'p0', toNode, toPool: 'p0', reason: '', after: [] },
+          number: 1,
+          kind: 'Replica',
+          subject: 'volume/web-root',
+          copiedBytes: GIB,
+          gain: 0,
+          fromNode: standbyNode,
+          fromPool: 'p0',
+          toNode,
+          toPool: 'p0',
+          reason: '',
+          after: [],
         },
       ],
     }
@@ -72,7 +96,8 @@ describe('the standby of a machine', () => {
     expect(hostsOf(world)).toEqual([node, toNode].sort())
     expect(world.state.rebalances.get(operation)?.phase).toBe('Done')
     expect(world.state.virtualMachines.get('web')!.status).toMatchObject({
-      ...{ node, standbyNode: toNode },
+      node,
+      standbyNode: toNode,
     })
   })
 })

@@ -76,7 +76,9 @@ function isBroken({ status }: VirtualMachine): boolean {
 
 function withoutStandby(machine: VirtualMachine, now: number): VirtualMachine {
   const broken = {
-    ...{ type: GUARANTEED, status: 'False' as const, reason: 'NoStandby' },
+    type: GUARANTEED,
+    status: 'False' as const,
+    reason: 'NoStandby',
     message: 'no node in another failure domain has failover capacity for it',
   }
   const conditions = setCondition(machine.status.conditions, broken, now)

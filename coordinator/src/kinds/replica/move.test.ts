@@ -17,7 +17,9 @@ function createWorld(node: string): World {
   const world = createPopulatedWorld()
   const spec = { sizeBytes: GIB, storageClass: '', pool: '', replicas: 2, nodes: ['n0', 'n1'] }
   world.run('CreateVolume', 'data', {
-    ...{ name: 'data', labels: {}, spec: { ...spec, sourceSnapshot: '' } },
+    name: 'data',
+    labels: {},
+    spec: { ...spec, sourceSnapshot: '' },
   })
   const volume = world.state.volumes.get('data')!
   const free = { ...volume, spec: { ...volume.spec, nodes: [] } }
@@ -26,7 +28,10 @@ function createWorld(node: string): World {
   const disks = [volumeDisk('data')]
   const machine = machineSpec({ disks, volumeLocality: 'Required' })
   world.run('CreateVirtualMachine', 'web', {
-    ...{ name: 'web', labels: {}, tenant: '', volumeUids: [] },
+    name: 'web',
+    labels: {},
+    tenant: '',
+    volumeUids: [],
     spec: { ...machine, rules: { ...machine.rules, nodes: [node] } },
   })
   const web = world.state.virtualMachines.get('web')!
@@ -69,7 +74,8 @@ describe('a replica that a machine must run beside', () => {
     report(world, 'n2')
     expect(places(world)).toEqual(['n0 Ready', 'n1 Ready', 'n2 Deleting'])
     expect(world.state.operations.get(operation)).toMatchObject({
-      ...{ phase: 'Failed', message: 'VM "web" now runs on n1 and requires the local replica' },
+      phase: 'Failed',
+      message: 'VM "web" now runs on n1 and requires the local replica',
     })
     report(world, 'n2')
     expect(places(world)).toEqual(['n0 Ready', 'n1 Ready'])

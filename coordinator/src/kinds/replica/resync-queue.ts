@@ -72,7 +72,13 @@ function copiesInto(state: StateView, volume: Volume): readonly Copy[] {
     const { node: fromNode, outOfSyncBytes: remainingBytes, replication } = source
     return [
       {
-        ...{ volume, toNode, fromNode, remainingBytes, reportedAt, priority, wholeReplicas: 0 },
+        volume,
+        toNode,
+        fromNode,
+        remainingBytes,
+        reportedAt,
+        priority,
+        wholeReplicas: 0,
         isRunning: replication === 'SyncTarget',
         isWaiting: resyncWaitingNodes.includes(toNode),
       },

@@ -153,8 +153,11 @@ describe('an offline move', () => {
       )
     await run('node uncordon n2')
     const { moves } = planMoves(world.state, {
-      ...{ objective: 'Spread' as const, budgetBytes: 0, maximumMoves: 100 },
-      ...{ labelSelector: '', seed: 1 },
+      objective: 'Spread' as const,
+      budgetBytes: 0,
+      maximumMoves: 100,
+      labelSelector: '',
+      seed: 1,
     })
     expect(moves[0]).toMatchObject({ kind: 'Replica', fromNode: 'n1', toNode: 'n2' })
   })

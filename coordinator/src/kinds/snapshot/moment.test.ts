@@ -53,7 +53,9 @@ describe('writes are held back', () => {
     expect(stage()).toBe('Holding')
     reportHold(user, 'Ready')
     expect([stage(), wanted(user), wanted(other)]).toEqual([
-      ...['Taking', ['hold Present', 's1'], ['s1']],
+      'Taking',
+      ['hold Present', 's1'],
+      ['s1'],
     ])
     report(user)
     expect(stage()).toBe('Taking')

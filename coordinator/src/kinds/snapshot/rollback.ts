@@ -144,8 +144,15 @@ export function beginAnew(draft: Draft, volume: Volume): void {
 /** The replica as it was before it was made. */
 function anew({ drbdMinor, drbdNodeId, drbdPort, node, pool, role }: Replica): Replica {
   return {
-    ...{ node, pool, role, phase: 'Pending', devicePath: '', kernelDevice: '', message: '' },
-    ...{ allocatedBytes: 0, sizeBytes: 0 },
+    node,
+    pool,
+    role,
+    phase: 'Pending',
+    devicePath: '',
+    kernelDevice: '',
+    message: '',
+    allocatedBytes: 0,
+    sizeBytes: 0,
     ...(drbdNodeId !== undefined && { drbdNodeId }),
     ...(drbdMinor !== undefined && { drbdMinor }),
     ...(drbdPort !== undefined && { drbdPort }),

@@ -26,8 +26,14 @@ export function withoutSums(
   kept: Pick<TenantStatus, 'heldBack' | 'kubernetesGrant'> = {},
 ): TenantStatus {
   return {
-    ...{ phase: 'Active', conditions: [], ancestors: [], isolationLevel: 'Network', childCount: 0 },
-    ...{ used: NO_AMOUNTS, usedInTree: NO_AMOUNTS, reservedForChildren: NO_AMOUNTS },
+    phase: 'Active',
+    conditions: [],
+    ancestors: [],
+    isolationLevel: 'Network',
+    childCount: 0,
+    used: NO_AMOUNTS,
+    usedInTree: NO_AMOUNTS,
+    reservedForChildren: NO_AMOUNTS,
     available: NO_AMOUNTS,
     ...kept,
   }

@@ -178,7 +178,10 @@ function rowOf(tenant: string, day: string, sums: Readonly<Record<string, number
   const rest = (sums.storageBytes ?? 0) - classed
   if (rest > 0) storageGibHours[''] = rest / GIB / HOUR_MS
   return {
-    ...{ tenant, day, storageGibHours, deviceHours },
+    tenant,
+    day,
+    storageGibHours,
+    deviceHours,
     cpuHours: (sums.cpuMillis ?? 0) / 1000 / HOUR_MS,
     memoryGibHours: (sums.memoryBytes ?? 0) / GIB / HOUR_MS,
     snapshotGibHours: (sums.snapshotBytes ?? 0) / GIB / HOUR_MS,

@@ -11,7 +11,12 @@ import type { CommandOf } from '../common/command.ts'
 import { checkLength, refuseField } from '../common/rules.ts'
 
 const PHASES: ReadonlySet<VirtualMachinePhase> = new Set([
-  ...(['Starting', 'Running', 'Migrating', 'Stopping', 'Stopped', 'Failed'] as const),
+  'Starting',
+  'Running',
+  'Migrating',
+  'Stopping',
+  'Stopped',
+  'Failed',
 ])
 const LONGEST_NAME = 63
 const MOST_INTERFACES = 64

@@ -156,7 +156,10 @@ describe('the spec of a machine', () => {
 describe('a change of a machine', () => {
   const change = (fields: object) =>
     updateVirtualMachineCommand(admission, 'user/ada', {
-      ...{ name: 'web', setLabels: {}, removeLabels: [], expectedResourceVersion: 0 },
+      name: 'web',
+      setLabels: {},
+      removeLabels: [],
+      expectedResourceVersion: 0,
       ...fields,
     })
 
@@ -171,7 +174,7 @@ describe('a change of a machine', () => {
 })
 
 describe('a volume', () => {
-  const volume = { ...{ sizeBytes: GIB, storageClass: '', pool: '', replicas: 1 }, nodes: [] }
+  const volume = { sizeBytes: GIB, storageClass: '', pool: '', replicas: 1, nodes: [] }
   const create = (fields: object, tenant?: string) =>
     createVolumeCommand(
       admission,
@@ -186,7 +189,8 @@ describe('a volume', () => {
     expect(said.spec).toStrictEqual(plain.spec)
     expect('tenant' in plain).toBe(false)
     expect(create({ tieBreakerMode: 'Never' }, 't1')).toMatchObject({
-      ...{ tenant: 't1', spec: { tieBreakerMode: 'Never' } },
+      tenant: 't1',
+      spec: { tieBreakerMode: 'Never' },
     })
   })
 

@@ -166,7 +166,8 @@ function placementFor(
     if (sameData(machine.spec.compute, before.spec.compute)) return undefined
     if (targetNode !== '')
       refuseMachine(
-        ...([before.meta.name, `is migrating from ${node} to ${targetNode}`] as const),
+        before.meta.name,
+        `is migrating from ${node} to ${targetNode}`,
         'change its resources after the migration',
       )
     return placeAgain(state, machine, { nodes: [node] }, explain)

@@ -22,7 +22,10 @@ function begin(capabilities: readonly string[]) {
     admitMachineSpec('win', completeMachineSpec(world.state, 'win', spec))
   const create = (spec: VirtualMachineSpec) =>
     world.run('CreateVirtualMachine', 'win', {
-      ...{ name: 'win', labels: {}, spec: complete(spec), volumeUids: ['uid-1', 'uid-2'] },
+      name: 'win',
+      labels: {},
+      spec: complete(spec),
+      volumeUids: ['uid-1', 'uid-2'],
     })
   return { complete, create, state: world.state }
 }

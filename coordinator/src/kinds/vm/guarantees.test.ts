@@ -27,11 +27,16 @@ function createCluster(): World {
   const world = createWorld()
   const capabilities = ['file', 'drbd', 'kvm']
   world.run('CreateJoinToken', 'all', {
-    ...{ id: 'all', secretSha256: 'secret', expiresAt: Number.MAX_SAFE_INTEGER, node: '' },
+    id: 'all',
+    secretSha256: 'secret',
+    expiresAt: Number.MAX_SAFE_INTEGER,
+    node: '',
   })
   for (const [index, node] of HOSTS.entries()) {
     world.run('EnrollNode', node, {
-      ...{ node, joinTokenId: 'all', joinSecretSha256: 'secret' },
+      node,
+      joinTokenId: 'all',
+      joinSecretSha256: 'secret',
       labels: { [RACK_LABEL]: RACKS[index % RACKS.length]! },
       machineKeySha256: `machine of ${node}`,
     })
@@ -66,8 +71,11 @@ const anySteps = fc.array(
     step(
       10,
       fc.record({
-        ...{ does: fc.constant('create'), gib: fc.integer({ min: 1, max: 3 }) },
-        ...{ copies: fc.nat(2), tenant, required: fc.boolean() },
+        does: fc.constant('create'),
+        gib: fc.integer({ min: 1, max: 3 }),
+        copies: fc.nat(2),
+        tenant,
+        required: fc.boolean(),
       }),
     ),
     step(4, fc.record({ does: fc.constant('move'), index: fc.nat(20) })),
@@ -119,7 +127,8 @@ function play(world: World, step: Step, number: number): void {
       break
     default:
       world.run('UpdateNode', step.host, {
-        ...{ node: step.host, removeLabels: [] },
+        node: step.host,
+        removeLabels: [],
         setLabels: step.does === 'label' ? { [RACK_LABEL]: step.rack } : {},
         ...(step.does !== 'label' && { schedulable: step.does === 'uncordon' }),
       })

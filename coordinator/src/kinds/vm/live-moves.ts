@@ -23,7 +23,8 @@ export function withLiveMoves(sort: Sort): Sort {
     return target ? [...hosts, target] : hosts
   }
   return {
-    ...{ ...sort, hostsOf },
+    ...sort,
+    hostsOf,
     toldOf(state, name, node) {
       // A document may be made before anybody has noticed that the machine went elsewhere.
       const told = hostsOf(state, name).includes(node) ? sort.toldOf(state, name, node) : undefined
@@ -45,7 +46,11 @@ export function withLiveMoves(sort: Sort): Sort {
       const { startedAt } = seen.status as Seen
       const since = startedAt === undefined ? {} : { startedAt }
       const report: EngineReport = {
-        ...{ name: LIBVIRT, phase: 'Running', node: arrived, message: '', addresses: [] },
+        name: LIBVIRT,
+        phase: 'Running',
+        node: arrived,
+        message: '',
+        addresses: [],
         ...since,
       }
       recordReport(draft, item.name, report)

@@ -8,7 +8,10 @@ const GIB = 2 ** 30
 
 /** The loss of any one host is to be survived. */
 const POLICY: PlacementPolicy = {
-  ...{ scope: 'Cluster', name: '', version: 0, weights: {} },
+  scope: 'Cluster',
+  name: '',
+  version: 0,
+  weights: {},
   guarantees: [{ failureDomain: '', losses: 1, mode: 'Enforce' }],
 }
 

@@ -130,7 +130,8 @@ const NONE: ReadonlyMap<string, string> = new Map()
 
 function refuseLive(name: string, why: string): never {
   return refuseMachine(
-    ...([name, `is running and cannot be migrated live${why}`] as const),
+    name,
+    `is running and cannot be migrated live${why}`,
     `to restart it on the target node: keelson vm move ${name} --allow-restart`,
   )
 }

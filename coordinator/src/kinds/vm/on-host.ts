@@ -31,8 +31,11 @@ const STOP_SECONDS = 120
 const SEED = { name: 'cloud-init', bus: 'Scsi', isReadOnly: true }
 
 const RESTARTS: Readonly<Record<RunPolicy, string>> = {
-  ...{ Always: 'Always', RerunOnFailure: 'OnFailure' },
-  ...{ Halted: 'Never', Manual: 'Never', Once: 'Never' },
+  Always: 'Always',
+  RerunOnFailure: 'OnFailure',
+  Halted: 'Never',
+  Manual: 'Never',
+  Once: 'Never',
 }
 
 /** Machines as things that a host carries. */
@@ -106,13 +109,21 @@ function toldOfMachine(state: StateView, name: string, node: string): Told | und
   const volumes = new Map(status.disks.map((disk) => [disk.name, disk.volume]))
   const files = seedOf(state, machine)
   const wanted = {
-    ...{ name, isRunning: isToRun(machine), restarts: RESTARTS[spec.runPolicy] },
-    ...{ vcpus, memoryBytes, cpuModel, hugepageSizeBytes, ...(firmware && { firmware }) },
+    name,
+    isRunning: isToRun(machine),
+    restarts: RESTARTS[spec.runPolicy],
+    vcpus,
+    memoryBytes,
+    cpuModel,
+    hugepageSizeBytes,
+    ...(firmware && { firmware }),
     cpuIds: numaNodes.flatMap(({ cpuIds }) => cpuIds),
     devices: devices.flatMap(({ pciAddress }) => pciAddress || []),
     disks: [
       ...spec.disks.map((disk) => ({
-        ...{ name: disk.name, volume: volumes.get(disk.name), bus: disk.bus },
+        name: disk.name,
+        volume: volumes.get(disk.name),
+        bus: disk.bus,
         isReadOnly: disk.readOnly,
       })),
       ...(files ? [{ ...SEED, volume: `cloud-init.${meta.uid}`, files }] : []),

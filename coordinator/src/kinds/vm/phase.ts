@@ -15,7 +15,10 @@ export function wantsPlace({ runPolicy }: Pick<VirtualMachineSpec, 'runPolicy'>)
 
 /** Phases in which an engine has a machine on a host. */
 export const ON_A_HOST: ReadonlySet<VirtualMachinePhase> = new Set([
-  ...(['Starting', 'Running', 'Migrating', 'Stopping'] as const),
+  'Starting',
+  'Running',
+  'Migrating',
+  'Stopping',
 ])
 
 /** Whether an engine has something of the machine on a host, so that its room there is taken. */

@@ -211,7 +211,10 @@ function withGuarantee(
 
 function placedCondition({ spec, status }: VirtualMachine) {
   const condition = (truth: ConditionStatus, reason: string, message: string) => ({
-    ...{ type: 'Placed', status: truth, reason, message },
+    type: 'Placed',
+    status: truth,
+    reason,
+    message,
   })
   if (status.node !== '') return condition('True', 'Placed', `on ${status.node}`)
   if (!wantsPlace(spec))
@@ -221,7 +224,10 @@ function placedCondition({ spec, status }: VirtualMachine) {
 
 function compliantCondition(state: StateView, machine: VirtualMachine) {
   const condition = (truth: ConditionStatus, reason: string, message: string) => ({
-    ...{ type: COMPLIANT, status: truth, reason, message },
+    type: COMPLIANT,
+    status: truth,
+    reason,
+    message,
   })
   if (machine.status.node === '') return condition('Unknown', 'NoPlace', 'the VM is not placed')
   const broken = brokenRules(state, machine)

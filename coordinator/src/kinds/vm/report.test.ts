@@ -6,7 +6,10 @@ import { decide } from '../decide.ts'
 it('a guest is where it is, whatever its rules say', () => {
   const world = createPopulatedWorld()
   const group: GroupRule = {
-    ...{ name: 'g', relation: 'Apart', failureDomain: '', strength: 'Required' },
+    name: 'g',
+    relation: 'Apart',
+    failureDomain: '',
+    strength: 'Required',
     maximumPerDomain: 1,
   }
   const spec = machineSpec({ rules: { ...NO_RULES, groups: [group] } })
@@ -21,7 +24,9 @@ it('a guest is where it is, whatever its rules say', () => {
   world.state.apply([{ kind: 'virtualMachine', id: 'a', value }], world.state.revision + 1)
   const report = { name: 'KubeVirt', phase: 'Running' as const, message: '', addresses: [] }
   const { writes } = decide(world.state, {
-    ...{ type: 'ReportVirtualMachine', stamp: world.stamp('b'), name: 'b' },
+    type: 'ReportVirtualMachine',
+    stamp: world.stamp('b'),
+    name: 'b',
     report: { ...report, node: other },
   })
   const told = writes.find(({ kind }) => kind === 'virtualMachine')?.value as VirtualMachine

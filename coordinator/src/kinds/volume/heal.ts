@@ -66,7 +66,9 @@ export function decideJudgeLostNode(
     ? `not replaced: ${why}`
     : `offline for ${minutes} min: ${countsOf(state, name)}`
   const condition = {
-    ...{ type: REPLACED, status: why ? ('False' as const) : ('True' as const), message },
+    type: REPLACED,
+    status: why ? ('False' as const) : ('True' as const),
+    message,
     reason: why ? 'ManyOffline' : 'HostGone',
   }
   const conditions = setCondition(node.status.conditions, condition, stamp.now)

@@ -44,10 +44,17 @@ function makeCopy(draft: Draft, image: Image, name: string, place: Place): strin
   putVolume(draft, {
     meta: newMeta(name, {}, draft.stamp),
     spec: {
-      ...{ sizeBytes, storageClass: '', pool, replicas: 1, nodes: [node], sourceSnapshot: '' },
+      sizeBytes,
+      storageClass: '',
+      pool,
+      replicas: 1,
+      nodes: [node],
+      sourceSnapshot: '',
     },
     status: {
-      ...{ phase: 'Pending', conditions: [], actualSizeBytes: 0 },
+      phase: 'Pending',
+      conditions: [],
+      actualSizeBytes: 0,
       replicas: newReplicas(state, [place], '', false),
     },
   })

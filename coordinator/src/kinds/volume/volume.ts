@@ -60,7 +60,10 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
 /** With the fields that a spec may leave out, so that a comparison sees them. */
 function comparable({ meta, spec }: Pick<Volume, 'meta' | 'spec'>) {
   const absent = {
-    ...{ rules: undefined, replicaRules: undefined, tieBreakerMode: undefined, image: undefined },
+    rules: undefined,
+    replicaRules: undefined,
+    tieBreakerMode: undefined,
+    image: undefined,
   }
   // Nobody asks for the snapshot by way of which an image came.
   const own = spec.image === undefined ? {} : { sourceSnapshot: '' }

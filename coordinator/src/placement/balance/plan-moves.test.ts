@@ -15,12 +15,18 @@ import { planMoves } from './plan-moves.ts'
 
 const GIB = 2 ** 30
 const NO_LIMITS = {
-  ...{ movesPerNode: 8, movesPerDomain: 8, failureDomain: '', bandwidthBytesPerSecond: 0 },
+  movesPerNode: 8,
+  movesPerDomain: 8,
+  failureDomain: '',
+  bandwidthBytesPerSecond: 0,
   windows: [],
 }
 const SPREAD = {
-  ...{ objective: 'Spread' as const, budgetBytes: 0, maximumMoves: 100 },
-  ...{ labelSelector: '', seed: 1 },
+  objective: 'Spread' as const,
+  budgetBytes: 0,
+  maximumMoves: 100,
+  labelSelector: '',
+  seed: 1,
 }
 
 function reportAll(world: World): void {

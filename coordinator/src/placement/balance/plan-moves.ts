@@ -51,7 +51,9 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
   const repairs = planRepairs(view, fleet, { budgetBytes, maximumMoves, hosts })
   const spentBytes = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
   const { after, before, moves } = planRebalance(fleet, moveRules(view), {
-    ...{ objective: objectiveOf(view, objective, loads), hosts, seed },
+    objective: objectiveOf(view, objective, loads),
+    hosts,
+    seed,
     maximumMoves: maximumMoves - repairs.length,
     evaluations: evaluationsFor(fleet.machines.size + fleet.volumes.size),
     ...(request.budgetBytes > 0 && { budgetBytes: budgetBytes - spentBytes }),
@@ -127,7 +129,11 @@ function tellMove(
     `${fromNode} has ${percent(share(fromHost))} of its ${what} in use, ${toNode} ${percent(share(toHost))}`
   if (kind === 'Replica')
     return {
-      ...{ kind, fromNode, toNode, copiedBytes, gain },
+      kind,
+      fromNode,
+      toNode,
+      copiedBytes,
+      gain,
       subject: `volume/${subject}`,
       fromPool: fleet.pools[fromPool!]!.name,
       toPool: fleet.pools[toPool!]!.name,
@@ -138,7 +144,12 @@ function tellMove(
     }
   const live = state.virtualMachines.get(subject)?.status.phase === 'Running'
   return {
-    ...{ kind: live ? 'Migrate' : 'Restart', fromNode, toNode, fromPool: '', toPool: '', gain },
+    kind: live ? 'Migrate' : 'Restart',
+    fromNode,
+    toNode,
+    fromPool: '',
+    toPool: '',
+    gain,
     subject: `vm/${subject}`,
     copiedBytes: live ? memoryBytes : 0,
     reason:

@@ -67,9 +67,17 @@ function createRepairer(view: FleetView, fleet: Fleet, hosts: Uint8Array) {
       fleet.putVolume({ ...volume, pools })
       finder.changed(toPool)
       return {
-        ...{ kind: 'Replica', subject: meta.name, why: broken.why, fromPool, toPool },
-        ...{ fromHost: poolHost[fromPool]!, toHost: poolHost[toPool]! },
-        ...{ copiedBytes: volume.sizeBytes, memoryBytes: 0, gain: 0, after: [] },
+        kind: 'Replica',
+        subject: meta.name,
+        why: broken.why,
+        fromPool,
+        toPool,
+        fromHost: poolHost[fromPool]!,
+        toHost: poolHost[toPool]!,
+        copiedBytes: volume.sizeBytes,
+        memoryBytes: 0,
+        gain: 0,
+        after: [],
       }
     }
     return undefined

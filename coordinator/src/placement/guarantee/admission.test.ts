@@ -19,8 +19,16 @@ const SIX: readonly HostLine[] = [
 
 function machine(name: string, gib: number): MachineRequest {
   return {
-    ...{ name, amounts: memory(gib), hosts: undefined, volumes: [], attached: [] },
-    ...{ locality: 'Ignored', standby: 'Any', numa: undefined, preference: undefined, seed: 1 },
+    name,
+    amounts: memory(gib),
+    hosts: undefined,
+    volumes: [],
+    attached: [],
+    locality: 'Ignored',
+    standby: 'Any',
+    numa: undefined,
+    preference: undefined,
+    seed: 1,
   }
 }
 
@@ -83,7 +91,11 @@ describe('a choice', () => {
     const request = {
       ...machine('new', 1),
       volumes: ['x', 'y'].map((name) => ({
-        ...{ name, sizeBytes: GIB, replicas: 3, pools: undefined, spread: [] },
+        name,
+        sizeBytes: GIB,
+        replicas: 3,
+        pools: undefined,
+        spread: [],
         preference: undefined,
       })),
     }

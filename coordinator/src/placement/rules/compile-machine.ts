@@ -95,7 +95,10 @@ export function compileMachine(
     ...(replicated ? [reachesReplicated(view)] : []),
   ]
   const key = JSON.stringify([
-    ...[compute, own, versionsOf(view.state, demand.networks), replicated],
+    compute,
+    own,
+    versionsOf(view.state, demand.networks),
+    replicated,
     ...parts.flatMap(({ bitsPerSecond, network }) => (bitsPerSecond > 0 ? network : [])),
   ])
   const mask = maskOf(view.hostMasks, key, standing, rules.moving, fleet.hostCount)

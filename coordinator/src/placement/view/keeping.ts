@@ -48,13 +48,20 @@ export function keepNothing(structure: Structure): Kept {
 export function keptFor(trial: StateView, kept: Kept): Kept {
   const { links, poolRows, pools } = kept
   return {
-    ...{ state: trial, fleet: kept.fleet.clone(), hostNames: kept.hostNames, poolRows },
+    state: trial,
+    fleet: kept.fleet.clone(),
+    hostNames: kept.hostNames,
+    poolRows,
     pools: Array.from(poolRows, ([id, row]) => trial.hosts.candidate(id) ?? pools[row]!),
-    ...{ nodes: [...kept.nodes], facts: [...kept.facts], capacities: [...kept.capacities] },
+    nodes: [...kept.nodes],
+    facts: [...kept.facts],
+    capacities: [...kept.capacities],
     links: { ...links, ofNetwork: new Map(links.ofNetwork) },
-    ...{ hostChanges: createRowChanges(), poolChanges: createRowChanges() },
+    hostChanges: createRowChanges(),
+    poolChanges: createRowChanges(),
     snapshotPools: new Map(kept.snapshotPools),
-    ...{ tainted: new Set(kept.tainted), bound: new Set(kept.bound) },
+    tainted: new Set(kept.tainted),
+    bound: new Set(kept.bound),
   }
 }
 

@@ -63,7 +63,8 @@ export function readStructure(state: StateView, known?: Known): Structure {
   const hosts = hostNames.map(
     (name, row): HostInput =>
       earlier(before?.fleet.hosts, row) ?? {
-        ...{ name, labels: state.nodes.get(name)?.meta.labels ?? {} },
+        name,
+        labels: state.nodes.get(name)?.meta.labels ?? {},
         ...withLinks(row, capacities[row] ?? {}),
       },
   )

@@ -68,7 +68,9 @@ function switchPorts({ bridges, links }: Wiring, name: string): readonly SwitchP
     return [
       ...wanted.ports.map((port) => ({ name: port, links: [port], balances: false })),
       ...(wanted.bonds ?? []).map((bond) => ({
-        ...{ name: bond.name, links: bond.links, balances: bond.mode !== 'ActiveBackup' },
+        name: bond.name,
+        links: bond.links,
+        balances: bond.mode !== 'ActiveBackup',
       })),
     ]
   const ports = new Map<string, string[]>()

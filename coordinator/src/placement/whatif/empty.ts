@@ -133,8 +133,10 @@ function addReplicaMove(
   return addMove(notes, {
     kind: 'Replica',
     subject: `volume/${name}`,
-    ...{ fromNode: fleet.hosts[fleet.poolHost[from]!]!.name, fromPool: fleet.pools[from]!.name },
-    ...{ toNode: fleet.hosts[fleet.poolHost[to]!]!.name, toPool: fleet.pools[to]!.name },
+    fromNode: fleet.hosts[fleet.poolHost[from]!]!.name,
+    fromPool: fleet.pools[from]!.name,
+    toNode: fleet.hosts[fleet.poolHost[to]!]!.name,
+    toPool: fleet.pools[to]!.name,
     copiedBytes: sizeBytes,
     reason,
   })

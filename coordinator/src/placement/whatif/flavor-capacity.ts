@@ -76,9 +76,16 @@ function requestOf(view: FleetView, flavor: Flavor): MachineRequest {
     wanted.type === 'Machine'
       ? wanted.request
       : {
-          ...{ name: flavor.name, amounts: [], hosts: undefined, volumes: [wanted.request] },
-          ...{ attached: [], locality: 'Required', standby: 'None', numa: undefined },
-          ...{ preference: undefined, seed: wanted.seed },
+          name: flavor.name,
+          amounts: [],
+          hosts: undefined,
+          volumes: [wanted.request],
+          attached: [],
+          locality: 'Required',
+          standby: 'None',
+          numa: undefined,
+          preference: undefined,
+          seed: wanted.seed,
         }
   return wanted.possible ? request : { ...request, hosts: new Uint8Array(view.fleet.hostCount) }
 }

@@ -207,8 +207,16 @@ export function requestFor(
     return placed ? [hostsWithData(fleet, placed, rules.votes(volume), down)] : []
   })
   return {
-    ...{ name, amounts, hosts, volumes: [], attached, locality, standby: 'None', seed: 0 },
-    ...{ numa: undefined, preference: undefined },
+    name,
+    amounts,
+    hosts,
+    volumes: [],
+    attached,
+    locality,
+    standby: 'None',
+    seed: 0,
+    numa: undefined,
+    preference: undefined,
   }
 }
 

@@ -64,11 +64,18 @@ function isOpen(pool: StoragePool, node: Node | undefined): boolean {
 function candidateOf(pool: StoragePool, nodes: Overlay['nodes']): Candidate {
   const node = nodes?.get(pool.spec.node)
   return {
-    ...{ pool, node, hash: 0, open: isOpen(pool, node), thin: isThin(pool.spec.kind) },
+    pool,
+    node,
+    hash: 0,
+    open: isOpen(pool, node),
+    thin: isThin(pool.spec.kind),
     totalBytes: pool.status.totalBytes,
     freeBytes: pool.status.freeBytes,
     overcommitPercent: pool.spec.overcommitPercent,
-    ...{ promisedBytes: 0, allocatedBytes: 0, unmadeBytes: 0, replicaCount: 0 },
+    promisedBytes: 0,
+    allocatedBytes: 0,
+    unmadeBytes: 0,
+    replicaCount: 0,
   }
 }
 

@@ -32,7 +32,9 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
   // Where room is kept for the loss of a domain, data had better not be lost with one either.
   const kept = fleet.columns.some(({ standby }) => standby)
   const apart: DomainRule = {
-    ...{ domains: fleet.lossDomains, mode: 'PreferDifferent', maximumPerDomain: 1 },
+    domains: fleet.lossDomains,
+    mode: 'PreferDifferent',
+    maximumPerDomain: 1,
   }
   const orders = new Map<Uint8Array | undefined, Order>()
   const fullness = (mask: Uint8Array | undefined, pool: number) =>

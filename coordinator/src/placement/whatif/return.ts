@@ -34,11 +34,10 @@ function bringBack(play: Play, notes: Notes): void {
       addMove(notes, {
         kind: 'Replica',
         subject: `volume/${name}`,
-        ...{
-          fromNode: fleet.hosts[fleet.poolHost[from]!]!.name,
-          fromPool: fleet.pools[from]!.name,
-        },
-        ...{ toNode: fleet.hosts[fleet.poolHost[pool]!]!.name, toPool: fleet.pools[pool]!.name },
+        fromNode: fleet.hosts[fleet.poolHost[from]!]!.name,
+        fromPool: fleet.pools[from]!.name,
+        toNode: fleet.hosts[fleet.poolHost[pool]!]!.name,
+        toPool: fleet.pools[pool]!.name,
         reason: 'the replica is back; only what changed since has to be copied',
       })
     }

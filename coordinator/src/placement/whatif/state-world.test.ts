@@ -69,7 +69,10 @@ describe('a play on the records of a cluster', () => {
   it('adds hosts of a profile and like one that exists, and uses them', () => {
     const flavor = flavorOf('big', 200)
     const add = (profile: string): WhatIfStep => ({
-      ...{ type: 'AddNodes', profile, count: 2, labels: { [RACK_LABEL]: 'd' } },
+      type: 'AddNodes',
+      profile,
+      count: 2,
+      labels: { [RACK_LABEL]: 'd' },
     })
     const place: WhatIfStep = { type: 'Place', flavor, count: 3 }
     const results = play(stateOf(FOUR), place, add('ax162'), place, add('like:n1'), failRack)
@@ -104,7 +107,11 @@ describe('a play on the records of a cluster', () => {
   it('sets a policy: its guarantee gives machines standbys', () => {
     const guarantees = [lossOfOne(RACK_LABEL)]
     const policy: PlacementPolicy = {
-      ...{ scope: 'Cluster', name: '', version: 0, weights: {}, guarantees },
+      scope: 'Cluster',
+      name: '',
+      version: 0,
+      weights: {},
+      guarantees,
     }
     const state = stateOf(FOUR, { machines: { web: ['n1', 8] } })
     const before = JSON.stringify([...state.nodes.values(), ...state.policies.values()])
@@ -179,8 +186,15 @@ describe('the capacity for a flavor', () => {
   it('of a volume with one replica is none if its host may be lost', () => {
     const flavors = [1, 2].map((replicas): Flavor => {
       const volume: VolumeDemand = {
-        ...{ sizeBytes: 100 * 2 ** 30, storageClass: '', pool: '', poolKinds: [], replicas },
-        ...{ rules: NO_RULES, replicaRules: [], tieBreakerMode: 'Auto', tenant: '' },
+        sizeBytes: 100 * 2 ** 30,
+        storageClass: '',
+        pool: '',
+        poolKinds: [],
+        replicas,
+        rules: NO_RULES,
+        replicaRules: [],
+        tieBreakerMode: 'Auto',
+        tenant: '',
       }
       return { name: `r${replicas}`, demand: { type: 'Volume', volume } }
     })

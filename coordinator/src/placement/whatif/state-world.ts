@@ -94,7 +94,8 @@ function machineRules(view: FleetView, record: VirtualMachine, share: MaskShare)
   )
   const own = view.bound.has(`vm/${name}`) || spec.compute.numaPolicy !== 'Any' || !replicated
   const networks = spec.interfaces.map(({ network, reservedBitsPerSecond: rate = 0 }) => [
-    ...[network, rate > 0],
+    network,
+    rate > 0,
   ])
   const alike = [spec.compute, spec.rules, networks, meta.tenant, reached.length > 0]
   const compiled = () =>

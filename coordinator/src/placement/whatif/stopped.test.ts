@@ -8,8 +8,11 @@ import { placedRules, worldOfView } from './state-world.ts'
 const SPREAD: Partial<PlacementRules> = {
   groups: [
     {
-      ...{ name: 'web', relation: 'Apart', strength: 'Required' },
-      ...{ failureDomain: RACK_LABEL, maximumPerDomain: 1 },
+      name: 'web',
+      relation: 'Apart',
+      strength: 'Required',
+      failureDomain: RACK_LABEL,
+      maximumPerDomain: 1,
     },
   ],
 }

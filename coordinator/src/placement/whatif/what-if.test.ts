@@ -232,7 +232,11 @@ describe('a step', () => {
     putMachine(fleet, 'huge', 16, 'n4')
     const guarantees = [lossOfOne('rack')]
     const policy: PlacementPolicy = {
-      ...{ scope: 'Cluster', name: '', version: 0, weights: {}, guarantees },
+      scope: 'Cluster',
+      name: '',
+      version: 0,
+      weights: {},
+      guarantees,
     }
     expect(play(fleet, [{ type: 'SetPolicy', policy }])).toMatchInlineSnapshot(
       '"policy of the cluster replaced, 3 VMs get a standby"',
@@ -297,7 +301,9 @@ const anyCluster = fc
     ),
     machines: fc.array(
       fc.record({
-        ...{ gib: fc.integer({ min: 1, max: 10 }), host: fc.nat(6), standby: fc.nat(20) },
+        gib: fc.integer({ min: 1, max: 10 }),
+        host: fc.nat(6),
+        standby: fc.nat(20),
         volume: fc.nat(12),
       }),
       { maxLength: 10 },
@@ -341,7 +347,9 @@ const anyStep: fc.Arbitrary<WhatIfStep> = fc.oneof(
 function contentsOf(fleet: Fleet) {
   return {
     columns: fleet.columns.map(({ capacity, standby, used }) => ({
-      ...{ capacity: [...capacity], used: [...used], reserve: [...(standby?.reserve ?? [])] },
+      capacity: [...capacity],
+      used: [...used],
+      reserve: [...(standby?.reserve ?? [])],
     })),
     pools: [[...fleet.poolCapacity], [...fleet.poolPromised]],
     machines: fleet.machines.byName(),
@@ -445,7 +453,10 @@ describe('properties', () => {
         const { results } = playPossible(fleet, [step])
         const machines = fleet.machines.copy()
         const copy = createFleet({
-          ...{ hosts: fleet.hosts, pools: fleet.pools, standbyColumns: [], lossLabel: '' },
+          hosts: fleet.hosts,
+          pools: fleet.pools,
+          standbyColumns: [],
+          lossLabel: '',
         })
         for (const machine of machines.values()) copy.putMachine(machine)
         for (const { kind, subject, toNode } of results.flatMap(({ moves }) => moves)) {

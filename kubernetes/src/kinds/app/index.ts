@@ -20,11 +20,15 @@ export function managedApp(app: ManagedApp): App {
   const { description, kind, plural, schema, shortNames } = app
   const { default: whole, properties, 'x-kubernetes-validations': rules } = schema
   const names = (what: string): Schema => ({
-    ...{ type: 'array', items: { type: 'string' }, description: `Names of ${what}.` },
+    type: 'array',
+    items: { type: 'string' },
+    description: `Names of ${what}.`,
   })
   return {
     definition: appDefinition({
-      ...{ description, shortNames, kind: appKind(kind, plural) },
+      description,
+      shortNames,
+      kind: appKind(kind, plural),
       columns: [
         { name: 'Ready', type: 'string', jsonPath: readyPath('status') },
         { name: 'Progress', type: 'string', jsonPath: '.status.progress' },
@@ -42,13 +46,15 @@ export function managedApp(app: ManagedApp): App {
         version: { type: 'string', description: 'Running version.' },
         storage: { type: 'string', description: 'Requested storage.' },
         lastBackup: {
-          ...{ type: 'string', format: 'date-time' },
+          type: 'string',
+          format: 'date-time',
           description: 'Completion time of the last successful backup.',
         },
         secrets: names("Secrets with the app's credentials"),
         services: names('Services that expose the app'),
         objects: {
-          ...{ type: 'array', description: 'Objects generated for the app.' },
+          type: 'array',
+          description: 'Objects generated for the app.',
           items: {
             type: 'object',
             properties: {

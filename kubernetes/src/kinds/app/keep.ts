@@ -55,8 +55,10 @@ export function keepApp(app: App, world: World): Controller {
     const named = [...[...rendered.objects].map(nameOf), ...spare]
     const facts = [readyFact(rendered, missing), ...notesOn(app, order), ...spareFacts(spare)]
     await report(world, kind, order, facts, {
-      ...{ objects: named, progress: rendered.progress },
-      ...{ secrets: rendered.secrets, services: rendered.services },
+      objects: named,
+      progress: rendered.progress,
+      secrets: rendered.secrets,
+      services: rendered.services,
       ...Object.fromEntries(
         Object.entries(rendered.glance).map(([field, text]) => [field, text || null]),
       ),
@@ -105,7 +107,10 @@ const NOTHING = { objects: new Map(), waiting: new Map() } as const
 
 function readyFact({ isReady, progress, waiting }: Rendered, missing: string | undefined): Fact {
   const fact = (status: Fact['status'], reason: string, message: string) => ({
-    ...{ type: 'Ready', status, reason, message },
+    type: 'Ready',
+    status,
+    reason,
+    message,
   })
   if (missing)
     return fact('False', 'OperatorMissing', `the cluster has no ${missing}: install its operator`)

@@ -97,7 +97,8 @@ function createLive(world: World): Live {
   }
 
   return {
-    ...{ kindOf, get },
+    kindOf,
+    get,
     async whole(object, namespace) {
       const kind = await kindOf(object)
       if (!kind) return undefined

@@ -23,37 +23,45 @@ type ManagedApp = AppObject & { readonly spec: { readonly file: string } }
 export const MANAGED_APPS: KubeObject & { readonly spec: object } = {
   metadata: { name: 'managedapps.keelson.io', labels: OURS },
   spec: {
-    ...{ group: 'keelson.io', scope: 'Cluster' },
+    group: 'keelson.io',
+    scope: 'Cluster',
     names: {
-      ...{ kind: KIND.kind, plural: KIND.plural, singular: 'managedapp' },
+      kind: KIND.kind,
+      plural: KIND.plural,
+      singular: 'managedapp',
       categories: ['keelson'],
     },
     versions: [
       {
-        ...{ name: 'v1alpha1', served: true, storage: true, subresources: { status: {} } },
+        name: 'v1alpha1',
+        served: true,
+        storage: true,
+        subresources: { status: {} },
         additionalPrinterColumns: [
           { name: 'Ready', type: 'string', jsonPath: '.status.conditions[0].status' },
           { name: 'Message', type: 'string', jsonPath: '.status.conditions[0].message' },
         ],
         schema: {
           openAPIV3Schema: {
-            ...{
-              type: 'object',
-              description: 'The definition of a managed app.',
-              required: ['spec'],
-            },
+            type: 'object',
+            description: 'The definition of a managed app.',
+            required: ['spec'],
             properties: {
               spec: {
-                ...{ type: 'object', description: 'The app definition.', required: ['file'] },
+                type: 'object',
+                description: 'The app definition.',
+                required: ['file'],
                 properties: {
                   file: {
-                    ...{ type: 'string', maxLength: 500_000 },
+                    type: 'string',
+                    maxLength: 500_000,
                     description: 'Definition file, in the format that "keelson app lint" accepts.',
                   },
                 },
               },
               status: {
-                ...{ type: 'object', description: 'Whether apps of this kind can be created.' },
+                type: 'object',
+                description: 'Whether apps of this kind can be created.',
                 'x-kubernetes-preserve-unknown-fields': true,
               },
             },

@@ -66,7 +66,9 @@ export async function applyAll(
     const place = kind.namespaced ? { namespace, ownerReferences: [owner] } : {}
     const tenant = kind.namespaced ? {} : { [TENANT]: namespace }
     const metadata = {
-      ...{ ...named, namespace: undefined, ...place },
+      ...named,
+      namespace: undefined,
+      ...place,
       annotations: { ...annotations, ...tenant, ...(old !== undefined && { [OLD_HASH]: old }) },
     }
     await api.apply(kind, { ...part, metadata } as KubeObject)

@@ -42,7 +42,7 @@ export async function passwordsOf(
       else
         await api.create(SECRETS, {
           metadata: { name, namespace, ownerReferences: [owner] },
-          ...{ data },
+          data,
         })
     },
   }

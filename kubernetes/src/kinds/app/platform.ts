@@ -32,6 +32,7 @@ export async function platformOf(world: World, namespace: string): Promise<Platf
   return {
     ...plain,
     ...(externalIPs && { externalIPs: externalIPs.split(/[\s,]+/).filter(Boolean) }),
-    ...{ monitoring: metrics.length > 0, tenant: Object.fromEntries(services) },
+    monitoring: metrics.length > 0,
+    tenant: Object.fromEntries(services),
   }
 }

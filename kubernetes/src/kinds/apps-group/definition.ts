@@ -76,11 +76,13 @@ const CONDITION: Schema = {
     reason: { type: 'string', description: 'Machine-readable reason.' },
     message: { type: 'string', description: 'Human-readable explanation.' },
     lastTransitionTime: {
-      ...{ type: 'string', format: 'date-time' },
+      type: 'string',
+      format: 'date-time',
       description: 'Time of the last status change.',
     },
     observedGeneration: {
-      ...{ type: 'integer', format: 'int64' },
+      type: 'integer',
+      format: 'int64',
       description: 'The metadata.generation that the condition refers to.',
     },
   },
@@ -107,23 +109,32 @@ export function appDefinition(app: AppDefinition): KubeObject & { readonly spec:
   const { columns, description, kind, rules = [], shortNames = [], spec, specRules, status } = app
   const [group] = kind.apiVersion.split('/')
   const schema: Schema = {
-    ...{ type: 'object', description, 'x-kubernetes-preserve-unknown-fields': true },
+    type: 'object',
+    description,
+    'x-kubernetes-preserve-unknown-fields': true,
     properties: {
       spec: keeping({
-        ...{ type: 'object', description: 'Desired state.', default: {} },
+        type: 'object',
+        description: 'Desired state.',
+        default: {},
         ...specRules,
         properties: spec,
       }),
       status: {
-        ...{ type: 'object', description: 'State last observed by Keelson.' },
+        type: 'object',
+        description: 'State last observed by Keelson.',
         properties: {
           ...status,
           conditions: {
-            ...{ type: 'array', description: 'Current conditions.', items: CONDITION },
-            ...{ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['type'] },
+            type: 'array',
+            description: 'Current conditions.',
+            items: CONDITION,
+            'x-kubernetes-list-type': 'map',
+            'x-kubernetes-list-map-keys': ['type'],
           },
           observedGeneration: {
-            ...{ type: 'integer', format: 'int64' },
+            type: 'integer',
+            format: 'int64',
             description: 'The metadata.generation that was last acted upon.',
           },
         },
@@ -132,7 +143,10 @@ export function appDefinition(app: AppDefinition): KubeObject & { readonly spec:
     ...(rules.length > 0 && { 'x-kubernetes-validations': rules }),
   }
   const version = {
-    ...{ name: VERSION, served: true, storage: true, subresources: { status: {} } },
+    name: VERSION,
+    served: true,
+    storage: true,
+    subresources: { status: {} },
     additionalPrinterColumns: [
       ...columns,
       { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' },
@@ -143,7 +157,9 @@ export function appDefinition(app: AppDefinition): KubeObject & { readonly spec:
   return {
     metadata: { name: `${kind.plural}.${group}`, labels: OURS },
     spec: {
-      ...{ group, scope: 'Namespaced', versions: [version] },
+      group,
+      scope: 'Namespaced',
+      versions: [version],
       names: { ...names, shortNames, categories: ['keelson'] },
     },
   }

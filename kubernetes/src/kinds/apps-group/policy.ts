@@ -24,7 +24,7 @@ export function admissionPolicy(
   const metadata = { name, labels: OURS }
   const binding = { policyName: name, validationActions: [action] }
   return [
-    { kind: POLICIES, object: { metadata, ...{ spec } } },
-    { kind: BINDINGS, object: { metadata, ...{ spec: binding } } },
+    { kind: POLICIES, object: { metadata, spec } },
+    { kind: BINDINGS, object: { metadata, spec: binding } },
   ]
 }

@@ -7,7 +7,9 @@ import type { World } from '../world.ts'
 
 /** Who serves which group. */
 const API_SERVICES: ObjectKind = {
-  ...{ apiVersion: 'apiregistration.k8s.io/v1', kind: 'APIService', plural: 'apiservices' },
+  apiVersion: 'apiregistration.k8s.io/v1',
+  kind: 'APIService',
+  plural: 'apiservices',
 }
 
 /** A group that is served. */

@@ -13,6 +13,8 @@ it('keeps the time of a fact until it changes', () => {
   expect(timeOf('True')).toBe(EARLIER)
   expect(timeOf('False')).toBe('2026-01-02T00:00:00Z')
   expect(statusOf(object, [], { size: 1 }, NOW)).toEqual({
-    ...{ conditions: [], observedGeneration: 3, size: 1 },
+    conditions: [],
+    observedGeneration: 3,
+    size: 1,
   })
 })

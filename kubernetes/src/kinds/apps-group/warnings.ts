@@ -28,7 +28,8 @@ export function fieldWarnings(definition: KubeObject): readonly Installed[] {
   const resource = { apiGroups: [group], apiVersions: ['*'], resources: [names.plural] }
   // Reading an expression takes the API server longer than twice the time for twice the length.
   const parts = notesOn(spec, 'dyn(object).spec', "'spec'", 1).map((expression, at) => ({
-    ...{ name: `part${at}`, expression },
+    name: `part${at}`,
+    expression,
   }))
   const all = parts.map(({ name }) => `variables.${name}`)
   const text = `variables.notes.substring(2).replace('\\n', ' ')`

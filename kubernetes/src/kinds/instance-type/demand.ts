@@ -41,7 +41,8 @@ export function demandOf({ cpu, gpus = [], hostDevices = [], memory }: TypeSpec)
 /** Devices by their sorts. */
 export function countDevices(resources: readonly string[]) {
   return [...new Set(resources)].map((resource) => ({
-    ...{ resource, pciId: '' },
+    resource,
+    pciId: '',
     count: resources.filter((one) => one === resource).length,
   }))
 }

@@ -6,20 +6,39 @@ import type { TypeSpec } from './demand.ts'
 
 /** "size:CPUs/memory", for series with the same sizes. */
 const USUAL = [
-  ...['nano:1/512Mi', 'micro:1/1Gi', 'small:1/2Gi', 'medium:1/4Gi', 'large:2/8Gi'],
-  ...['xlarge:4/16Gi', '2xlarge:8/32Gi', '4xlarge:16/64Gi', '8xlarge:32/128Gi'],
+  'nano:1/512Mi',
+  'micro:1/1Gi',
+  'small:1/2Gi',
+  'medium:1/4Gi',
+  'large:2/8Gi',
+  'xlarge:4/16Gi',
+  '2xlarge:8/32Gi',
+  '4xlarge:16/64Gi',
+  '8xlarge:32/128Gi',
 ]
 const WITH_MORE_CPU = [...USUAL, '2xmedium:2/4Gi']
 const COMPUTE = [
-  ...['medium:1/2Gi', 'large:2/4Gi', 'xlarge:4/8Gi'],
-  ...['2xlarge:8/16Gi', '4xlarge:16/32Gi', '8xlarge:32/64Gi'],
+  'medium:1/2Gi',
+  'large:2/4Gi',
+  'xlarge:4/8Gi',
+  '2xlarge:8/16Gi',
+  '4xlarge:16/32Gi',
+  '8xlarge:32/64Gi',
 ]
 const MEMORY = [
-  ...['large:2/16Gi', 'xlarge:4/32Gi', '2xlarge:8/64Gi', '4xlarge:16/128Gi', '8xlarge:32/256Gi'],
+  'large:2/16Gi',
+  'xlarge:4/32Gi',
+  '2xlarge:8/64Gi',
+  '4xlarge:16/128Gi',
+  '8xlarge:32/256Gi',
 ]
 const NETWORK = [
-  ...['medium:4/4Gi', 'large:4/8Gi', 'xlarge:8/16Gi'],
-  ...['2xlarge:16/32Gi', '4xlarge:32/64Gi', '8xlarge:64/128Gi'],
+  'medium:4/4Gi',
+  'large:4/8Gi',
+  'xlarge:8/16Gi',
+  '2xlarge:16/32Gi',
+  '4xlarge:32/64Gi',
+  '8xlarge:64/128Gi',
 ]
 
 interface Series {

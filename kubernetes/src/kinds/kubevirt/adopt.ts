@@ -35,7 +35,8 @@ export function adoptMachines(world: World): Controller {
     const size = type ? (await findType(api, type))?.spec : writtenSize(theirs)
     if (!size) return undefined
     return {
-      ...{ compute: demandOf(size), runPolicy: runPolicyOf(theirs.spec) },
+      compute: demandOf(size),
+      runPolicy: runPolicyOf(theirs.spec),
       // Its disks may be in use where it runs: they count when the coordinator knows where that is.
       disks: isPlaced ? disksOf(theirs, claimed()) : [],
     } satisfies DeepPartial<VirtualMachineSpec>
@@ -78,7 +79,9 @@ export function adoptMachines(world: World): Controller {
         }
         const { compute, disks } = record.spec!
         const changed = VirtualMachineSpec.fromPartial({
-          ...{ ...record.spec!, ...spec, compute: { ...compute, ...spec.compute } },
+          ...record.spec!,
+          ...spec,
+          compute: { ...compute, ...spec.compute },
           disks: spec.disks.length > 0 ? spec.disks : disks,
         })
         const expectedResourceVersion = record.meta!.resourceVersion

@@ -26,14 +26,18 @@ export interface Claiming {
 export function claimObject(volume: Volume, claiming: Claiming): KubeObject & { spec: object } {
   const { fill, name, namespace, owner, storageClass } = claiming
   const metadata = {
-    ...{ name, namespace, labels: OURS },
+    name,
+    namespace,
+    labels: OURS,
     ...(owner && { ownerReferences: owner }),
   }
   const claim = {
     // A machine that moves has its disks on two hosts for a moment; a single copy stays.
     accessModes: [isReplicated(volume) ? 'ReadWriteMany' : 'ReadWriteOnce'],
     resources: { requests: { storage: `${volume.spec!.sizeBytes / 1_024n}Ki` } },
-    ...{ storageClassName: storageClass, volumeMode: 'Block', volumeName: volume.meta!.name },
+    storageClassName: storageClass,
+    volumeMode: 'Block',
+    volumeName: volume.meta!.name,
   }
   if (!fill) return { metadata, spec: claim }
   const annotations = {

@@ -14,7 +14,9 @@ export function sizeOf(compute: ComputeDemand, sockets = 1) {
   const seesNodes = isDedicated && hasPages && compute.numaPolicy !== NumaPolicy.NUMA_POLICY_ANY
   return {
     cpu: {
-      ...{ sockets, cores: vcpus / sockets, threads: 1 },
+      sockets,
+      cores: vcpus / sockets,
+      threads: 1,
       ...(cpuModel && { model: cpuModel }),
       ...(cpuFeatures.length > 0 && { features: cpuFeatures.map((name) => ({ name })) }),
       ...(isDedicated && { dedicatedCpuPlacement: true }),
@@ -60,7 +62,8 @@ export function devicesOf({ headless, tpm }: ComputeDemand, guest: Guest) {
   return {
     disks: [...guest.disks.map((disk, index) => deviceOf(disk, index, guest)), ...cloudInit],
     interfaces: [...podNetwork(guest), ...guest.networks].map(({ macAddress, name }) => ({
-      ...{ name, bridge: {} },
+      name,
+      bridge: {},
       ...(macAddress && { macAddress }),
     })),
     ...(guest.devices.length > 0 && {
@@ -85,7 +88,8 @@ function deviceOf(disk: GuestDisk, index: number, { preference }: Guest) {
   const bus = disk.bus ?? (isOptical ? 'sata' : preference ? undefined : 'virtio')
   const device = { ...(bus && { bus }), ...(isReadOnly && { readonly: true }) }
   return {
-    ...{ name: `disk-${name}`, bootOrder: disk.bootOrder ?? index + 1 },
+    name: `disk-${name}`,
+    bootOrder: disk.bootOrder ?? index + 1,
     ...(isOptical ? { cdrom: device } : { disk: device, serial: name.slice(0, SERIAL) }),
   }
 }

@@ -12,13 +12,14 @@ const machine = VirtualMachine.fromPartial({
   status: {},
 })
 const guest: Guest = {
-  ...{ namespace: 'tenant-shop', name: 'vm-instance-web', labels: { app: 'web' }, uuid: 'id' },
-  ...{
-    devices: ['nvidia.com/T4'],
-    networks: [{ name: 'lan', network: 'lan' }],
-    cloudInit: 'user-data',
-    sshKeys: 'keys',
-  },
+  namespace: 'tenant-shop',
+  name: 'vm-instance-web',
+  labels: { app: 'web' },
+  uuid: 'id',
+  devices: ['nvidia.com/T4'],
+  networks: [{ name: 'lan', network: 'lan' }],
+  cloudInit: 'user-data',
+  sshKeys: 'keys',
   disks: [
     { name: 'root', claim: 'vm-disk-root' },
     { name: 'iso', claim: 'vm-disk-iso', isOptical: true, bootOrder: 1 },
@@ -60,18 +61,18 @@ it('writes the size out unless KubeVirt has the type', () => {
 
 it('asks for CPUs, pages and NUMA nodes of its own', () => {
   const compute = {
-    ...{
-      vcpus: 2,
-      memoryBytes: 2n ** 32n,
-      hugepageSizeBytes: 2n ** 30n,
-      isolateEmulatorThread: true,
-    },
-    ...{ cpuPolicy: CpuPolicy.CPU_POLICY_DEDICATED, numaPolicy: NumaPolicy.NUMA_POLICY_SINGLE },
+    vcpus: 2,
+    memoryBytes: 2n ** 32n,
+    hugepageSizeBytes: 2n ** 30n,
+    isolateEmulatorThread: true,
+    cpuPolicy: CpuPolicy.CPU_POLICY_DEDICATED,
+    numaPolicy: NumaPolicy.NUMA_POLICY_SINGLE,
   }
   const large = VirtualMachine.fromPartial({ ...machine, spec: { compute } })
   expect(engineMachine(large, guest, ['n1']).spec.template.spec.domain).toMatchObject({
     cpu: {
-      ...{ dedicatedCpuPlacement: true, isolateEmulatorThread: true },
+      dedicatedCpuPlacement: true,
+      isolateEmulatorThread: true,
       numa: { guestMappingPassthrough: {} },
     },
     memory: { hugepages: { pageSize: '1Gi' } },

@@ -53,7 +53,8 @@ export function engineMachine(
           ...(nodes.length > 0 && { affinity: { nodeAffinity: affinityTo(nodes) } }),
           ...(architecture && { architecture }),
           // Who drains a node waits while Keelson moves the machine to where there is room.
-          ...{ evictionStrategy: 'External', terminationGracePeriodSeconds: 30 },
+          evictionStrategy: 'External',
+          terminationGracePeriodSeconds: 30,
           domain: {
             ...(instanceType
               ? cpuModel && { cpu: { model: cpuModel } }
@@ -92,13 +93,15 @@ function affinityTo(nodes: readonly string[]) {
 function connectionsOf(guest: Guest) {
   const { cloudInit, disks, namespace, networks, sshKeys } = guest
   const volumes = disks.map(({ claim, name }) => ({
-    ...{ name: `disk-${name}`, persistentVolumeClaim: { claimName: claim } },
+    name: `disk-${name}`,
+    persistentVolumeClaim: { claimName: claim },
   }))
   return {
     networks: [
       ...podNetwork(guest).map(({ name }) => ({ name, pod: {} })),
       ...networks.map(({ name, network }) => ({
-        ...{ name, multus: { networkName: `${namespace}/${network}` } },
+        name,
+        multus: { networkName: `${namespace}/${network}` },
       })),
     ],
     volumes: [

@@ -40,7 +40,8 @@ export function planMove(
   if (open.length > 0) return { end: wrong, trouble: '' }
   const begin: Migration = {
     metadata: {
-      ...{ name: `${name}-${now.toString(36)}`, ...(namespace && { namespace }) },
+      name: `${name}-${now.toString(36)}`,
+      ...(namespace && { namespace }),
       labels: { [OF_INSTANCE]: name },
     },
     spec: { vmiName: name, addedNodeSelector: { [HOSTNAME]: target.hostname } },

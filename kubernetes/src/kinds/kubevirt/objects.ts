@@ -2,7 +2,10 @@
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 
 const kubevirt = (kind: string, plural: string): ObjectKind => ({
-  ...{ apiVersion: 'kubevirt.io/v1', kind, plural, namespaced: true },
+  apiVersion: 'kubevirt.io/v1',
+  kind,
+  plural,
+  namespaced: true,
 })
 
 /** Machines as they should be. */
@@ -16,7 +19,9 @@ export const MIGRATIONS = kubevirt(
 )
 /** Claims that are filled with something. */
 export const DATA_VOLUMES: ObjectKind = {
-  ...{ apiVersion: 'cdi.kubevirt.io/v1beta1', kind: 'DataVolume', plural: 'datavolumes' },
+  apiVersion: 'cdi.kubevirt.io/v1beta1',
+  kind: 'DataVolume',
+  plural: 'datavolumes',
   namespaced: true,
 }
 

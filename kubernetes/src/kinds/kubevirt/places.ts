@@ -33,7 +33,8 @@ export function placesIn(world: World): Places {
   const { all, hostOf, listed } = nodesIn(world)
   const nodesOf = (host: string) => [...all().keys()].filter((node) => hostOf(node) === host)
   return {
-    ...{ hostOf, listed },
+    hostOf,
+    listed,
     mustStop,
     of(machine) {
       const { node, standbyNode, targetNode } = machine.status!

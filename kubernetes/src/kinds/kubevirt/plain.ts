@@ -20,7 +20,8 @@ export function plainGuests(world: World) {
       if (!volume) return `disk "${disk.name}" has no volume`
       const [space, known] = claimOf(volume)?.split('/') ?? []
       const claiming = {
-        ...{ namespace, name: space === namespace && known ? known : volume.meta!.name },
+        namespace,
+        name: space === namespace && known ? known : volume.meta!.name,
         storageClass: volume.spec!.storageClass,
       }
       const trouble = await claim(volume, claiming).catch((error) => {

@@ -16,6 +16,8 @@ it('tells Multus which port a device is', () => {
   const { metadata, spec } = attachmentFor('web', guest, port, 'uid-eth0')
   expect(metadata).toMatchObject({ name: 'web-eth0', namespace: 'tenant-shop' })
   expect(JSON.parse(spec.config)).toMatchObject({
-    ...{ type: 'ovs', bridge: 'br-keelson', args: { cni: { ovnPort: 'uid-eth0' } } },
+    type: 'ovs',
+    bridge: 'br-keelson',
+    args: { cni: { ovnPort: 'uid-eth0' } },
   })
 })

@@ -14,8 +14,10 @@ import type { Guest, GuestNetwork } from './guest.ts'
 
 /** What Multus reads. */
 export const ATTACHMENTS: ObjectKind = {
-  ...{ apiVersion: 'k8s.cni.cncf.io/v1', kind: 'NetworkAttachmentDefinition' },
-  ...{ plural: 'network-attachment-definitions', namespaced: true },
+  apiVersion: 'k8s.cni.cncf.io/v1',
+  kind: 'NetworkAttachmentDefinition',
+  plural: 'network-attachment-definitions',
+  namespaced: true,
 }
 /** Bridge of each host that has networks of Keelson. */
 const BRIDGE = 'br-keelson'
@@ -35,7 +37,9 @@ export function attachmentFor(
   const plugin = { cniVersion: '0.4.0', name: network, type: 'ovs', bridge: BRIDGE }
   return {
     metadata: {
-      ...{ name: `${name}-${nic}`, namespace, labels: { ...OURS, [MACHINE]: machine } },
+      name: `${name}-${nic}`,
+      namespace,
+      labels: { ...OURS, [MACHINE]: machine },
       ...(owner && { ownerReferences: [owner] }),
     },
     spec: { config: JSON.stringify({ ...plugin, args: { cni: { ovnPort: port } } }) },

@@ -27,7 +27,9 @@ it.each([
   ['is scheduled', undefined, { phase: 'Scheduled' }, Phase.VIRTUAL_MACHINE_PHASE_STARTING],
   ['runs', undefined, { phase: 'Running' }, Phase.VIRTUAL_MACHINE_PHASE_RUNNING],
   [
-    ...(['moves', undefined, { phase: 'Running', migrationState: moving }] as const),
+    'moves',
+    undefined,
+    { phase: 'Running', migrationState: moving },
     Phase.VIRTUAL_MACHINE_PHASE_MIGRATING,
   ],
   [
@@ -55,8 +57,11 @@ it('tells where it runs, since when, with which addresses, and what hinders it',
     ],
   })
   expect(report(machine('Running'), running)).toEqual({
-    ...{ name: 'KubeVirt', phase: Phase.VIRTUAL_MACHINE_PHASE_RUNNING, node: 'host-of-ip-1' },
-    ...{ message: 'the disk is gone', startedAt: new Date('2026-01-02T03:04:05Z') },
+    name: 'KubeVirt',
+    phase: Phase.VIRTUAL_MACHINE_PHASE_RUNNING,
+    node: 'host-of-ip-1',
+    message: 'the disk is gone',
+    startedAt: new Date('2026-01-02T03:04:05Z'),
     addresses: [{ interface: 'default', ipAddresses: ['10.0.0.7'] }],
   })
 })

@@ -26,7 +26,9 @@ export function engineReport(
   const running = phaseTransitionTimestamps.find((one) => one.phase === 'Running')
   const startedAt = running?.phaseTransitionTimestamp
   return {
-    ...{ name: ENGINE, phase, node: nodeName ? hostOf(nodeName) : '' },
+    name: ENGINE,
+    phase,
+    node: nodeName ? hostOf(nodeName) : '',
     message: troubleOf([
       ...(instance?.status?.conditions ?? []),
       ...(machine?.status?.conditions ?? []),

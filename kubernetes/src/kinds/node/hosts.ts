@@ -7,7 +7,9 @@ import type { KubeNode } from './plan.ts'
 /** Nodes of Kubernetes. */
 export const NODES: ObjectKind = { apiVersion: 'v1', kind: 'Node', plural: 'nodes' }
 const CSI_NODES: ObjectKind = {
-  ...{ apiVersion: 'storage.k8s.io/v1', kind: 'CSINode', plural: 'csinodes' },
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'CSINode',
+  plural: 'csinodes',
 }
 
 /** The drivers on a node. */

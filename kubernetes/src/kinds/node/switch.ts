@@ -58,7 +58,8 @@ export function markSwitches(world: World): Controller {
       const label = switchChange(node, labels[SWITCH_LABEL], isUsed)
       if (label === undefined) return undefined
       await world.cluster.api.resources.updateLabels({
-        ...{ kind: 'node', name: hostName },
+        kind: 'node',
+        name: hostName,
         ...(label ? { setLabels: { [SWITCH_LABEL]: label } } : { removeLabels: [SWITCH_LABEL] }),
       })
       return undefined

@@ -16,7 +16,10 @@ const object = (name: string, volumeHandle: string, driver = 'csi.keelson.io') =
 
 it('names what only one side has, and volumes with two objects', () => {
   const objects = new Map<string, PersistentVolume>([
-    ...[object('pv-a', 'a'), object('pv-a2', 'a'), object('pv-x', 'x'), object('other', 'y', 'z')],
+    object('pv-a', 'a'),
+    object('pv-a2', 'a'),
+    object('pv-x', 'x'),
+    object('other', 'y', 'z'),
   ])
   expect(disagreements(volumes, objects).map((one) => `${one.subject}: ${one.message}`)).toEqual([
     'persistentvolume/pv-a2: volume "a" is also used by pv-a',

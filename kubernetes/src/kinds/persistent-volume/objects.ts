@@ -4,12 +4,16 @@ import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 
 /** What pods ask for storage with. */
 export const CLAIMS: ObjectKind = {
-  ...{ apiVersion: 'v1', kind: 'PersistentVolumeClaim', plural: 'persistentvolumeclaims' },
+  apiVersion: 'v1',
+  kind: 'PersistentVolumeClaim',
+  plural: 'persistentvolumeclaims',
   namespaced: true,
 }
 /** What they get. */
 export const PERSISTENT_VOLUMES: ObjectKind = {
-  ...{ apiVersion: 'v1', kind: 'PersistentVolume', plural: 'persistentvolumes' },
+  apiVersion: 'v1',
+  kind: 'PersistentVolume',
+  plural: 'persistentvolumes',
 }
 
 /** A claim. */

@@ -22,7 +22,8 @@ const object: PersistentVolume = {
   spec: {
     claimRef: { namespace: 'acme', name: 'data' },
     csi: { driver: 'csi.keelson.io', volumeHandle: 'pvc-1', fsType: 'xfs' },
-    ...{ storageClassName: 'local', volumeMode: 'Filesystem' },
+    storageClassName: 'local',
+    volumeMode: 'Filesystem',
   },
 }
 const claim = (uid: string, volumeName?: string): Claim => ({
@@ -32,7 +33,8 @@ const claim = (uid: string, volumeName?: string): Claim => ({
 
 it('writes on a volume what Kubernetes knows of it', () => {
   expect(labelChange(volume({ tier: 'gold' }), object)).toEqual({
-    ...{ setLabels: LABELS, removeLabels: [] },
+    setLabels: LABELS,
+    removeLabels: [],
   })
   expect(labelChange(volume(), object)).toBeUndefined()
   const long = { ...object.spec, claimRef: { namespace: 'acme', name: 'x'.repeat(200) } }
@@ -50,8 +52,10 @@ it('frees a volume from its claim when somebody deletes the object', () => {
 it('makes a lost object for the claim that had it, and for no other', () => {
   const lost = lostObject(volume(), claim('1', 'pvc-1'), CREATED) as PersistentVolume
   expect(lost.spec).toMatchObject({
-    ...{ capacity: { storage: '1048576Ki' }, persistentVolumeReclaimPolicy: 'Retain' },
-    ...{ claimRef: { namespace: 'acme', name: 'data', uid: '1' }, storageClassName: 'local' },
+    capacity: { storage: '1048576Ki' },
+    persistentVolumeReclaimPolicy: 'Retain',
+    claimRef: { namespace: 'acme', name: 'data', uid: '1' },
+    storageClassName: 'local',
     csi: { volumeHandle: 'pvc-1', fsType: 'xfs' },
   })
   expect(JSON.stringify(lost.spec.nodeAffinity)).toContain('"values":["n1"]')

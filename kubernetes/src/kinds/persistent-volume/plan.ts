@@ -23,7 +23,9 @@ export interface ClaimUse {
 /** Labels with which a volume gets its object as soon as the claim names the volume. */
 export function labelsOfClaimed({ name, namespace, storageClass, volumeMode }: ClaimUse) {
   return {
-    ...{ [CLAIM_NAMESPACE]: namespace, [CLAIM_NAME]: name, [MODE]: volumeMode },
+    [CLAIM_NAMESPACE]: namespace,
+    [CLAIM_NAME]: name,
+    [MODE]: volumeMode,
     ...(storageClass && { [CLASS]: storageClass }),
   }
 }
@@ -42,8 +44,11 @@ export function labelChange(volume: Volume, object: PersistentVolume): LabelChan
   const wanted: Readonly<Record<string, string | undefined>> = isLeft
     ? { [CLAIM_NAMESPACE]: undefined, [CLAIM_NAME]: undefined }
     : {
-        ...{ [CLAIM_NAMESPACE]: claimRef.namespace, [CLAIM_NAME]: claimRef.name },
-        ...{ [CLASS]: storageClassName, [FILESYSTEM]: csi?.fsType, [MODE]: volumeMode },
+        [CLAIM_NAMESPACE]: claimRef.namespace,
+        [CLAIM_NAME]: claimRef.name,
+        [CLASS]: storageClassName,
+        [FILESYSTEM]: csi?.fsType,
+        [MODE]: volumeMode,
       }
   const there = volume.meta!.labels
   const changed = Object.entries(wanted).filter(

@@ -3,12 +3,13 @@ import { type FullPod, placedPod, sumOf } from './use.ts'
 
 const GIB = 2 ** 30
 const container = (cpu: string, memory: string, restartPolicy?: string) => ({
-  ...{ resources: { requests: { cpu, memory } } },
+  resources: { requests: { cpu, memory } },
   ...(restartPolicy && { restartPolicy }),
 })
 const pod = (spec: Partial<FullPod['spec']>, phase = 'Running') =>
   placedPod({
-    ...{ metadata: { name: 'x' }, status: { phase } },
+    metadata: { name: 'x' },
+    status: { phase },
     spec: {
       nodeName: 'n1',
       containers: [container('250m', '1Gi'), container('1', '1Gi')],

@@ -68,7 +68,9 @@ export function definitionOf<T extends Resource, Name extends string>(
     properties,
   }
   const version = {
-    ...{ name: VERSION, served: true, storage: true },
+    name: VERSION,
+    served: true,
+    storage: true,
     additionalPrinterColumns: [...columns, age],
     schema: { openAPIV3Schema: { description, type: 'object', properties: { status } } },
   }
@@ -76,11 +78,11 @@ export function definitionOf<T extends Resource, Name extends string>(
   const names = { kind: kind.kind, plural: kind.plural, singular, shortNames }
   return {
     metadata: { name: `${kind.plural}.${GROUP}`, labels: OURS },
-    ...{
-      spec: {
-        ...{ group: GROUP, scope: 'Cluster', versions: [version] },
-        names: { ...names, categories: ['keelson'] },
-      },
+    spec: {
+      group: GROUP,
+      scope: 'Cluster',
+      versions: [version],
+      names: { ...names, categories: ['keelson'] },
     },
   }
 }

@@ -15,7 +15,9 @@ import {
 
 /** Where they are. */
 export const CILIUM_POLICIES: ObjectKind = {
-  ...{ apiVersion: 'cilium.io/v2', kind: 'CiliumNetworkPolicy', plural: 'ciliumnetworkpolicies' },
+  apiVersion: 'cilium.io/v2',
+  kind: 'CiliumNetworkPolicy',
+  plural: 'ciliumnetworkpolicies',
   namespaced: true,
 }
 
@@ -50,12 +52,12 @@ export function ciliumPolicies(group: SecurityGroup): readonly KubeObject[] {
       egress: [...egress.map(allowedOut).flatMap((one) => rulesFor('egress', one)), dnsFor(group)],
     }),
   }
-  return [
-    {
-      metadata: metaFor(group, group.metadata.name),
-      ...{ spec, specs: [...ownApp, ...(isOut ? [toApiServer] : [])] },
-    },
-  ]
+  const policy = {
+    metadata: metaFor(group, group.metadata.name),
+    spec,
+    specs: [...ownApp, ...(isOut ? [toApiServer] : [])],
+  }
+  return [policy]
 }
 
 /** Cilium refuses a rule that names pods and addresses together. */

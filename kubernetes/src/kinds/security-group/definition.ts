@@ -66,52 +66,66 @@ export interface SecurityGroup extends AppObject {
 const LABEL = 63
 
 const APPS: Schema = {
-  ...{ type: 'array', maxItems: 64 },
+  type: 'array',
+  maxItems: 64,
   items: {
-    ...{ type: 'object', required: ['kind', 'name'] },
+    type: 'object',
+    required: ['kind', 'name'],
     properties: {
       apiGroup: {
-        ...{ type: 'string', maxLength: LABEL },
+        type: 'string',
+        maxLength: LABEL,
         description: 'API group; defaults to the group of the managed apps.',
       },
       kind: {
-        ...{ type: 'string', maxLength: LABEL, minLength: 1 },
+        type: 'string',
+        maxLength: LABEL,
+        minLength: 1,
         description: 'Kind of the app or VM.',
       },
       name: {
-        ...{ type: 'string', maxLength: LABEL, minLength: 1 },
+        type: 'string',
+        maxLength: LABEL,
+        minLength: 1,
         description: 'Name of the app or VM.',
       },
     },
   },
 }
 const GROUPS: Schema = {
-  ...{ type: 'array', maxItems: 64 },
+  type: 'array',
+  maxItems: 64,
   items: { type: 'string', maxLength: LABEL, minLength: 1 },
 }
 const ADDRESSES: Schema = {
-  ...{ type: 'array', maxItems: 256 },
+  type: 'array',
+  maxItems: 256,
   items: {
-    ...{ type: 'string', maxLength: 64 },
+    type: 'string',
+    maxLength: 64,
     'x-kubernetes-validations': [
       { rule: 'isCIDR(self) || isIP(self)', message: 'must be a CIDR or an IP address' },
     ],
   },
 }
 const PORTS: Schema = {
-  ...{ type: 'array', maxItems: 40 },
+  type: 'array',
+  maxItems: 40,
   description: 'Ports that the rule allows; all if omitted.',
   items: {
     type: 'object',
     properties: {
       ports: {
         // Cilium takes no more.
-        ...{ type: 'array', maxItems: 40, description: 'List of ports.' },
+        type: 'array',
+        maxItems: 40,
+        description: 'List of ports.',
         items: {
           type: 'object',
           properties: {
             port: {
-              ...{ type: 'string', maxLength: 15 },
+              type: 'string',
+              maxLength: 15,
               pattern: '^([1-9][0-9]{0,4}|[a-z0-9-]*[a-z][a-z0-9-]*)?$',
               description: 'Port number as a string, or a named container port; empty for all.',
               'x-kubernetes-validations': [
@@ -122,7 +136,8 @@ const PORTS: Schema = {
               ],
             },
             protocol: {
-              ...{ type: 'string', maxLength: 4 },
+              type: 'string',
+              maxLength: 4,
               pattern: '^([Tt][Cc][Pp]|[Uu][Dd][Pp]|[Ss][Cc][Tt][Pp]|[Aa][Nn][Yy])?$',
               description: 'TCP, UDP, SCTP or ANY (the default).',
             },
@@ -133,13 +148,15 @@ const PORTS: Schema = {
   },
 }
 const DOMAINS: Schema = {
-  ...{ type: 'array', maxItems: 256 },
+  type: 'array',
+  maxItems: 256,
   items: {
     type: 'object',
     properties: {
-      matchName: { ...{ type: 'string', maxLength: 255 }, description: 'A domain.' },
+      matchName: { type: 'string', maxLength: 255, description: 'A domain.' },
       matchPattern: {
-        ...{ type: 'string', maxLength: 255 },
+        type: 'string',
+        maxLength: 255,
         description: 'Wildcard domain, such as *.example.org.',
       },
     },
@@ -186,7 +203,8 @@ export const DEFINITION = appDefinition({
   status: {
     members: { type: 'integer', description: 'Number of member pods.' },
     limits: {
-      ...{ type: 'array', items: { type: 'string' } },
+      type: 'array',
+      items: { type: 'string' },
       description: 'Directions in which the rules are enforced.',
     },
   },

@@ -35,7 +35,9 @@ const AGAIN_MS = 15_000
 const PERIOD_MS = 60_000
 
 const ENDPOINTS: ObjectKind = {
-  ...{ apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice', plural: 'endpointslices' },
+  apiVersion: 'discovery.k8s.io/v1',
+  kind: 'EndpointSlice',
+  plural: 'endpointslices',
   namespaced: true,
 }
 

@@ -22,7 +22,9 @@ const LIMITED = 'keelson.io/limited-ingress'
 
 it('marks members of a group whose policies are there', () => {
   expect(labelChange({}, DB, [group('a', ['ingress'])])).toEqual({
-    ...{ ...app, [MEMBER]: '', [LIMITED]: '' },
+    ...app,
+    [MEMBER]: '',
+    [LIMITED]: '',
   })
   expect(labelChange({}, DB, [group('a', [])])).toEqual({ ...app, [MEMBER]: '' })
   // Without policies they would be closed to everybody.
@@ -36,6 +38,7 @@ it('takes away what no group asks for, and nothing else', () => {
   const none = { [MEMBER]: null, [LIMITED]: null }
   expect(labelChange(labels, DB, [group('a', ['ingress'], '2026-01-01T00:00:00Z')])).toEqual(none)
   expect(labelChange(labels, { ...DB, name: 'other' }, [group('a', ['ingress'])])).toMatchObject({
-    ...{ ...none, 'apps.cozystack.io/application.name': 'other' },
+    ...none,
+    'apps.cozystack.io/application.name': 'other',
   })
 })

@@ -12,7 +12,8 @@ const MARK = { 'sdn.cozystack.io/securitygroup': 'true' }
 export function metaFor(group: SecurityGroup, name: string): KubeMeta {
   const { metadata } = group
   return {
-    ...{ name, ...(metadata.namespace && { namespace: metadata.namespace }) },
+    name,
+    ...(metadata.namespace && { namespace: metadata.namespace }),
     labels: { ...OURS, ...MARK, [OF_GROUP]: metadata.name },
     ownerReferences: [ownerReference(KIND, group)],
   }

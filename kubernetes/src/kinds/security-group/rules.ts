@@ -72,7 +72,8 @@ function allowed(
   return {
     pods: [...apps.map(appLabels), ...groups.map(memberLabel)],
     cidrs: addresses.map(asNetwork),
-    ...{ domains: [], ports: portsOf(toPorts) },
+    domains: [],
+    ports: portsOf(toPorts),
   }
 }
 
@@ -85,7 +86,8 @@ export function asNetwork(address: string): string {
 function portsOf(rules: readonly PortRule[]): Allowed['ports'] {
   const all = rules.map(({ ports = [] }) =>
     ports.map(({ port, protocol }) => ({
-      ...{ port: port || '0', protocol: (protocol || 'ANY').toUpperCase() },
+      port: port || '0',
+      protocol: (protocol || 'ANY').toUpperCase(),
     })),
   )
   const isOpen = all.some(

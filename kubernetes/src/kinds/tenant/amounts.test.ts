@@ -5,24 +5,40 @@ const GIB = 2n ** 30n
 
 it('knows what a Tenant asks for, and how Kubernetes is told', () => {
   const quotas = {
-    ...{ cpu: '60', memory: '128Gi', storage: '200Gi', pods: 5, 'services.loadbalancers': '2' },
-    ...{ 'nvidia.com/gpu': 1, 'ephemeral-storage': '80Gi', persistentvolumeclaims: '7' },
+    cpu: '60',
+    memory: '128Gi',
+    storage: '200Gi',
+    pods: 5,
+    'services.loadbalancers': '2',
+    'nvidia.com/gpu': 1,
+    'ephemeral-storage': '80Gi',
+    persistentvolumeclaims: '7',
     'fast.storageclass.storage.k8s.io/requests.storage': '50GB',
   }
   const wanted = resourcesOf(quotas)
   expect(wanted).toMatchObject({
-    ...{ cpuMillis: 60_000n, memoryBytes: 128n * GIB, storageBytes: 200n * GIB, volumes: 7 },
+    cpuMillis: 60_000n,
+    memoryBytes: 128n * GIB,
+    storageBytes: 200n * GIB,
+    volumes: 7,
     classStorageBytes: { fast: 50_000_000_000n },
     devices: { 'nvidia.com/gpu': 1n },
     extended: { pods: 5n, 'services.loadbalancers': 2n, 'ephemeral-storage': 80n * GIB },
   })
   const hard = hardOf(wanted)
   expect(hard).toEqual({
-    ...{ 'limits.cpu': '60', 'requests.cpu': '6', persistentvolumeclaims: '7' },
-    ...{ 'limits.memory': '128Gi', 'requests.memory': '128Gi', 'requests.storage': '200Gi' },
-    ...{ 'limits.ephemeral-storage': '80Gi', 'requests.ephemeral-storage': '2Gi' },
+    'limits.cpu': '60',
+    'requests.cpu': '6',
+    persistentvolumeclaims: '7',
+    'limits.memory': '128Gi',
+    'requests.memory': '128Gi',
+    'requests.storage': '200Gi',
+    'limits.ephemeral-storage': '80Gi',
+    'requests.ephemeral-storage': '2Gi',
     'fast.storageclass.storage.k8s.io/requests.storage': '48828125Ki',
-    ...{ 'requests.nvidia.com/gpu': '1', pods: '5', 'services.loadbalancers': '2' },
+    'requests.nvidia.com/gpu': '1',
+    pods: '5',
+    'services.loadbalancers': '2',
   })
   expect(amountsOf(hard)).toEqual(wanted)
   expect(resourcesOf(quotasOf(wanted))).toEqual(wanted)

@@ -9,7 +9,8 @@ it('sums up what claims ask for, as far as it is bounded', () => {
   const claims = [claim('1Gi', 'gold'), claim('512Mi'), claim('1Ki', 'silver')]
   const gold = 'gold.storageclass.storage.k8s.io/requests.storage'
   expect(storageOf(claims, { 'requests.storage': '0', [gold]: '5Gi' })).toEqual({
-    ...{ 'requests.storage': '1610613760', [gold]: '1073741824' },
+    'requests.storage': '1610613760',
+    [gold]: '1073741824',
   })
   expect(storageOf(claims, {})).toEqual({})
 })

@@ -28,7 +28,9 @@ export const DEFINITION = appDefinition({
   ],
   spec: {
     host: {
-      ...{ type: 'string', default: '', maxLength: 253 },
+      type: 'string',
+      default: '',
+      maxLength: 253,
       description:
         "Base domain of the tenant's services. Defaults to its name under its parent's domain, " +
         'such as x.example.org.',
@@ -39,16 +41,19 @@ export const DEFINITION = appDefinition({
     seaweedfs: service('an object storage'),
     gateway: service('a gateway of the Gateway API'),
     computeplane: {
-      ...{ type: 'boolean', default: false },
+      type: 'boolean',
+      default: false,
       description: 'Deploys a separate cluster for untrusted code.',
     },
     schedulingClass: {
-      ...{ type: 'string', default: '' },
+      type: 'string',
+      default: '',
       description:
         "SchedulingClass for the tenant's pods. The parent's class, if set, takes precedence.",
     },
     resourceQuotas: {
-      ...{ type: 'object', default: {} },
+      type: 'object',
+      default: {},
       additionalProperties: { 'x-kubernetes-int-or-string': true, pattern: QUANTITY },
       description:
         'Quota for the tenant and its descendants, such as cpu, memory, storage, pods, ' +
@@ -57,19 +62,21 @@ export const DEFINITION = appDefinition({
         'by the nearest ancestor that sets it.',
     },
     allowedStorageClasses: {
-      ...{ type: 'array', items: { type: 'string' } },
+      type: 'array',
+      items: { type: 'string' },
       description:
         'Keelson storage classes that the tenant and its descendants may use; an empty list ' +
         "inherits the parent's.",
     },
     nodeSelector: {
-      ...{ type: 'string' },
+      type: 'string',
       description:
         "Node selector for the tenant's volumes and VMs, such as pool=shop. The parent's " +
         'selector also applies.',
     },
     isolationLevel: {
-      ...{ type: 'string', enum: ISOLATION_LEVELS },
+      type: 'string',
+      enum: ISOLATION_LEVELS,
       description:
         'Isolation level. Network is the minimum. Host: VMs share no node with other tenants. ' +
         "Storage: volumes share no pool either. Inherited: the parent's level.",
@@ -80,7 +87,7 @@ export const DEFINITION = appDefinition({
       description: "Highest VM priority that the tenant's Keelson tokens may set.",
     },
     isolated: {
-      ...{ type: 'boolean' },
+      type: 'boolean',
       description: 'Does nothing: tenants are always isolated. Accepted for older manifests.',
     },
   },

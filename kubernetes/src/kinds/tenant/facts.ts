@@ -7,7 +7,9 @@ import type { Clash, Tenant } from './seat.ts'
 
 /** The tenant has all that it should have. */
 export const READY: Fact = {
-  ...{ type: 'Ready', status: 'True', reason: 'Kept' },
+  type: 'Ready',
+  status: 'True',
+  reason: 'Kept',
   message: 'can be used',
 }
 
@@ -55,9 +57,12 @@ export function notesOn({ spec }: Tenant): readonly Fact[] {
 }
 
 const REFUSALS = [
-  ...(['ALREADY_EXISTS', 'FAILED_PRECONDITION', 'INVALID_ARGUMENT', 'NOT_FOUND'] as const),
-  'RESOURCE_EXHAUSTED' as const,
-]
+  'ALREADY_EXISTS',
+  'FAILED_PRECONDITION',
+  'INVALID_ARGUMENT',
+  'NOT_FOUND',
+  'RESOURCE_EXHAUSTED',
+] as const
 
 /** What the coordinator does not accept, in its own words; raises what may heal by itself. */
 export async function refusalOf(work: Promise<unknown>): Promise<Fact | undefined> {

@@ -59,7 +59,7 @@ export function keepTenants(world: World, grant: Grant): Controller {
     const [namespace = '', name = ''] = keyFor(ROOT).split('/')
     const labels = { [tenantLabel(ROOT)]: '' }
     await api.apply(NAMESPACES, { metadata: { name: namespace, labels } })
-    await api.create(KIND, { metadata: { name, namespace }, ...{ spec: shownOf(record.spec!) } })
+    await api.create(KIND, { metadata: { name, namespace }, spec: shownOf(record.spec!) })
     return undefined
   }
 

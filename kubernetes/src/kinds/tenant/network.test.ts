@@ -5,8 +5,11 @@ import { ciliumRules, limitLabel, networkPolicies } from './network.ts'
 import type { Seat } from './seat.ts'
 
 const seat = (namespace: string): Seat => ({
-  ...{ namespace, ancestors: ancestorsOf(namespace) },
-  ...{ host: '', services: {}, schedulingClass: '' },
+  namespace,
+  ancestors: ancestorsOf(namespace),
+  host: '',
+  services: {},
+  schedulingClass: '',
 })
 
 interface Selector {

@@ -11,7 +11,9 @@ import type { Seat } from './seat.ts'
 
 /** Policies that every network of Kubernetes knows. */
 export const NETWORK_POLICIES: ObjectKind = {
-  ...{ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', plural: 'networkpolicies' },
+  apiVersion: 'networking.k8s.io/v1',
+  kind: 'NetworkPolicy',
+  plural: 'networkpolicies',
   namespaced: true,
 }
 /** There are some only where Cilium is. */
@@ -30,8 +32,11 @@ const WORLD = [
 
 /** Namespaces of the platform that tenants use directly. */
 const OPEN = [
-  ...['cozy-dashboard', 'cozy-grafana-operator', 'cozy-keycloak', 'cozy-kubevirt-cdi'],
-  ...['cozy-linstor'],
+  'cozy-dashboard',
+  'cozy-grafana-operator',
+  'cozy-keycloak',
+  'cozy-kubevirt-cdi',
+  'cozy-linstor',
 ]
 
 /** What a rule is about: who reaches a pod, or whom it reaches. */
@@ -69,7 +74,7 @@ export function networkPolicies({ ancestors, namespace }: Seat): readonly Instal
     kind: NETWORK_POLICIES,
     object: {
       metadata: { name, namespace },
-      ...{ spec: { podSelector, policyTypes: ['Ingress'], ingress: [{ from }] } },
+      spec: { podSelector, policyTypes: ['Ingress'], ingress: [{ from }] },
     },
   })
   return [
@@ -89,7 +94,8 @@ export function servedPeers({ ancestors }: Pick<Seat, 'ancestors'>): readonly ob
   if (ancestors.length === 0) return []
   const named = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ancestors }
   return [SERVICES, MONITORING].map((podSelector) => ({
-    ...{ namespaceSelector: { matchExpressions: [named] }, podSelector },
+    namespaceSelector: { matchExpressions: [named] },
+    podSelector,
   }))
 }
 

@@ -8,11 +8,17 @@ import { LEVELS, type Level, roleFor } from './roles.ts'
 import type { Seat } from './seat.ts'
 
 const ACCOUNTS: ObjectKind = {
-  ...{ apiVersion: 'v1', kind: 'ServiceAccount', plural: 'serviceaccounts', namespaced: true },
+  apiVersion: 'v1',
+  kind: 'ServiceAccount',
+  plural: 'serviceaccounts',
+  namespaced: true,
 }
 const RBAC = 'rbac.authorization.k8s.io'
 const BINDINGS: ObjectKind = {
-  ...{ apiVersion: `${RBAC}/v1`, kind: 'RoleBinding', plural: 'rolebindings', namespaced: true },
+  apiVersion: `${RBAC}/v1`,
+  kind: 'RoleBinding',
+  plural: 'rolebindings',
+  namespaced: true,
 }
 
 /** An object of a tenant. */
@@ -24,7 +30,7 @@ export interface Owned extends Installed {
 /** The objects of a tenant beside its namespace, which has a uid; in the order of making them. */
 export function ownedBy(seat: Seat, uid: string): readonly Owned[] {
   const { namespace } = seat
-  const owner = { ...{ apiVersion: 'v1', kind: NAMESPACES.kind }, name: namespace, uid }
+  const owner = { apiVersion: 'v1', kind: NAMESPACES.kind, name: namespace, uid }
   const cilium = { metadata: { name: namespace, ownerReferences: [owner] } }
   const all: readonly Owned[] = [
     ...networkPolicies(seat),
@@ -51,7 +57,8 @@ const MODULES = [
 /** Their settings are those of their own objects. One that is turned off is left to its owner. */
 function modulesOf({ namespace, services }: Seat): readonly Owned[] {
   return MODULES.filter(([name]) => services[name] === namespace).map(([name, kind, plural]) => ({
-    ...{ kind: appKind(kind, plural), isOptional: true },
+    kind: appKind(kind, plural),
+    isOptional: true,
     object: { metadata: { name, namespace } },
   }))
 }
@@ -66,5 +73,6 @@ function binding({ ancestors, namespace }: Seat, level?: Level): Installed {
   )
   const name = roleFor(level)
   const roleRef = { apiGroup: RBAC, kind: 'ClusterRole', name }
-  return { kind: BINDINGS, object: { metadata: { name, namespace }, ...{ roleRef, subjects } } }
+  const object = { metadata: { name, namespace }, roleRef, subjects }
+  return { kind: BINDINGS, object }
 }

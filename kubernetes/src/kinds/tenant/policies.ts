@@ -40,21 +40,27 @@ const PARENT_HOST = "namespaceObject.metadata.?labels[?'namespace.cozystack.io/h
 
 const GUARDS: readonly Guard[] = [
   {
-    ...{ name: 'place', resource: 'tenants', operations: ['CREATE'] },
+    name: 'place',
+    resource: 'tenants',
+    operations: ['CREATE'],
     holds: "object.metadata.namespace.startsWith('tenant-')",
     message:
       `'a Tenant must be created in the namespace of its parent, such as ${ROOT}; ' + ` +
       "object.metadata.namespace + ' is not a tenant namespace'",
   },
   {
-    ...{ name: 'length', resource: 'tenants', operations: ['CREATE'] },
+    name: 'length',
+    resource: 'tenants',
+    operations: ['CREATE'],
     holds: `size(${NAMESPACE}) <= 63`,
     message:
       `'its namespace would be ' + ${NAMESPACE} + ' with ' + string(size(${NAMESPACE})) + ` +
       "' characters, and 63 are allowed: choose a shorter name'",
   },
   {
-    ...{ name: 'host', resource: 'tenants', operations: ['CREATE', 'UPDATE'] },
+    name: 'host',
+    resource: 'tenants',
+    operations: ['CREATE', 'UPDATE'],
     only: "has(object.spec.host) && object.spec.host != ''",
     // Whoever may make namespaces runs the cluster, and knows whose domains are whose.
     holds:
@@ -66,12 +72,16 @@ const GUARDS: readonly Guard[] = [
       `${PARENT_HOST} + ': only a cluster administrator can set it'`,
   },
   {
-    ...{ name: 'root', resource: 'tenants', operations: ['DELETE'] },
+    name: 'root',
+    resource: 'tenants',
+    operations: ['DELETE'],
     holds: `oldObject.metadata.namespace != '${ROOT}' || oldObject.metadata.name != 'root'`,
     message: "'the root tenant cannot be deleted'",
   },
   {
-    ...{ name: 'read-only', resource: 'tenants', operations: ['UPDATE', 'DELETE'] },
+    name: 'read-only',
+    resource: 'tenants',
+    operations: ['UPDATE', 'DELETE'],
     only: guarded(READ_ONLY),
     // The layer says who it is; that keeps people from mistakes, not from what they may do.
     holds:
@@ -83,7 +93,9 @@ const GUARDS: readonly Guard[] = [
       `oldObject.metadata.namespace + ' ${READ_ONLY}-'`,
   },
   {
-    ...{ name: 'namespace', resource: 'namespaces', operations: ['DELETE'] },
+    name: 'namespace',
+    resource: 'namespaces',
+    operations: ['DELETE'],
     only: guarded(GUARDED),
     holds: 'false',
     message:
@@ -98,7 +110,8 @@ export const GUARD_POLICIES: readonly Installed[] = GUARDS.flatMap((guard) => {
   const apiGroups = [resource === 'tenants' ? APPS_GROUP : '']
   const rule = { apiGroups, apiVersions: ['*'], operations, resources: [resource] }
   return admissionPolicy(`keelson-tenant-${name}`, 'Deny', {
-    ...{ failurePolicy: 'Fail', matchConstraints: { resourceRules: [rule] } },
+    failurePolicy: 'Fail',
+    matchConstraints: { resourceRules: [rule] },
     ...(only && { matchConditions: [{ name: 'only', expression: only }] }),
     validations: [{ expression: holds, messageExpression: message }],
   })

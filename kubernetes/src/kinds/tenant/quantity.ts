@@ -3,9 +3,23 @@ import { KeelsonError } from '@keelson/shared/errors'
 
 /** Powers of ten, and of 1024. */
 const UNITS: Readonly<Record<string, readonly [ten: number, binary: number]>> = {
-  ...{ '': [0, 0], n: [-9, 0], u: [-6, 0], m: [-3, 0], k: [3, 0], K: [3, 0], M: [6, 0] },
-  ...{ G: [9, 0], T: [12, 0], P: [15, 0], E: [18, 0] },
-  ...{ Ki: [0, 1], Mi: [0, 2], Gi: [0, 3], Ti: [0, 4], Pi: [0, 5], Ei: [0, 6] },
+  '': [0, 0],
+  n: [-9, 0],
+  u: [-6, 0],
+  m: [-3, 0],
+  k: [3, 0],
+  K: [3, 0],
+  M: [6, 0],
+  G: [9, 0],
+  T: [12, 0],
+  P: [15, 0],
+  E: [18, 0],
+  Ki: [0, 1],
+  Mi: [0, 2],
+  Gi: [0, 3],
+  Ti: [0, 4],
+  Pi: [0, 5],
+  Ei: [0, 6],
 }
 
 /**

@@ -37,7 +37,7 @@ it('counts what the API server may allow, even before it says so', async () => {
   })
   await grant('tenant-acme')
   const quota = objects.get('ResourceQuota')!
-  objects.set('ResourceQuota', { ...quota, ...{ status: { hard: { 'requests.storage': '10' } } } })
+  objects.set('ResourceQuota', { ...quota, status: { hard: { 'requests.storage': '10' } } })
   await grant('tenant-acme')
   expect(asked).toEqual([undefined, 10n, 10n])
 })

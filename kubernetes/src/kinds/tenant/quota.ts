@@ -15,10 +15,16 @@ import { type Amounts, amountsOf, hardOf, highestOf, isSameHard } from './amount
 import { type StorageClaim, storageOf } from './claims.ts'
 
 const QUOTAS: ObjectKind = {
-  ...{ apiVersion: 'v1', kind: 'ResourceQuota', plural: 'resourcequotas', namespaced: true },
+  apiVersion: 'v1',
+  kind: 'ResourceQuota',
+  plural: 'resourcequotas',
+  namespaced: true,
 }
 const RANGES: ObjectKind = {
-  ...{ apiVersion: 'v1', kind: 'LimitRange', plural: 'limitranges', namespaced: true },
+  apiVersion: 'v1',
+  kind: 'LimitRange',
+  plural: 'limitranges',
+  namespaced: true,
 }
 const NAME = 'tenant-quota'
 /** What nobody tells goes unseen no longer than that. */
@@ -79,7 +85,7 @@ async function grant(
   const limits = defaultsFor(wanted)
   // Somebody may wait for what is given back: nothing else is done first.
   if (!isDeepStrictEqual(limits, defaultsFor(asked)))
-    await api.apply(RANGES, { metadata, ...{ spec: { limits } } })
+    await api.apply(RANGES, { metadata, spec: { limits } })
   await api.apply(QUOTAS, { metadata, spec: { hard: wanted } })
 }
 

@@ -37,10 +37,30 @@ const CHANGE = ['create', 'update', 'patch', 'delete']
  * they cost the whole tree.
  */
 const MANAGED = [
-  ...['buckets', 'clickhouses', 'ferretdb', 'foundationdbs', 'harbors', 'httpcaches', 'kafkas'],
-  ...['kuberneteses', 'mariadbs', 'mongodbs', 'mysqls', 'natses', 'openbaos', 'opensearches'],
-  ...['postgreses', 'qdrants', 'rabbitmqs', 'redises', 'tcpbalancers', 'virtualmachines'],
-  ...['virtualprivateclouds', 'vmdisks', 'vminstances', 'vpns'],
+  'buckets',
+  'clickhouses',
+  'ferretdb',
+  'foundationdbs',
+  'harbors',
+  'httpcaches',
+  'kafkas',
+  'kuberneteses',
+  'mariadbs',
+  'mongodbs',
+  'mysqls',
+  'natses',
+  'openbaos',
+  'opensearches',
+  'postgreses',
+  'qdrants',
+  'rabbitmqs',
+  'redises',
+  'tcpbalancers',
+  'virtualmachines',
+  'virtualprivateclouds',
+  'vmdisks',
+  'vminstances',
+  'vpns',
 ]
 
 /** Whether admins of a tenant order apps with this plural. */
@@ -55,8 +75,13 @@ const RULES: Readonly<Record<Level, readonly Rule[]>> = {
     {
       apiGroups: [''],
       resources: [
-        ...['endpoints', 'events', 'limitranges', 'persistentvolumeclaims', 'pods'],
-        ...['resourcequotas', 'services'],
+        'endpoints',
+        'events',
+        'limitranges',
+        'persistentvolumeclaims',
+        'pods',
+        'resourcequotas',
+        'services',
       ],
       verbs: READ,
     },
@@ -76,7 +101,9 @@ const RULES: Readonly<Record<Level, readonly Rule[]>> = {
       apiGroups: ['subresources.kubevirt.io'],
       resources: [
         'virtualmachineinstances/portforward',
-        ...['virtualmachines/restart', 'virtualmachines/start', 'virtualmachines/stop'],
+        'virtualmachines/restart',
+        'virtualmachines/start',
+        'virtualmachines/stop',
       ],
       verbs: ['get', 'update'],
     },

@@ -21,8 +21,10 @@ const at = (key: string) => tenants.get(key)!
 
 it('inherits what is not its own', () => {
   expect(seatOf(at('tenant-acme/dev'), tenants)).toEqual({
-    ...{ namespace: 'tenant-acme-dev', ancestors: ['tenant-root', 'tenant-acme'] },
-    ...{ host: 'dev.acme.example.org', schedulingClass: 'gold' },
+    namespace: 'tenant-acme-dev',
+    ancestors: ['tenant-root', 'tenant-acme'],
+    host: 'dev.acme.example.org',
+    schedulingClass: 'gold',
     services: { etcd: 'tenant-acme', ingress: 'tenant-root' },
   })
   expect(seatOf(at('tenant-root/shop'), tenants)?.host).toBe('shop.test')
@@ -32,7 +34,8 @@ it('inherits what is not its own', () => {
 it('gives a host to who had it first', () => {
   const clash = (key: string) => clashOf(at(key), seatOf(at(key), tenants)!, tenants)
   expect(clash('tenant-root/late')).toEqual({
-    ...{ host: 'acme.example.org', namespace: 'tenant-acme' },
+    host: 'acme.example.org',
+    namespace: 'tenant-acme',
   })
   for (const key of ['tenant-root/root', 'tenant-acme/dev', 'tenant-root/shop'])
     expect(clash(key)).toBe(undefined)

@@ -56,7 +56,9 @@ export function seatOf(tenant: Tenant, tenants: Tenants): Seat | undefined {
   const own = SERVICES.filter((name) => spec[name]).map((name) => [name, namespace])
   const derived = parentSeat?.host ? `${tenant.metadata.name}.${parentSeat.host}` : ''
   return {
-    ...{ namespace, ancestors: ancestorsOf(namespace), host: spec.host || derived },
+    namespace,
+    ancestors: ancestorsOf(namespace),
+    host: spec.host || derived,
     services: { ...parentSeat?.services, ...Object.fromEntries(own) },
     // What the operator gave to a tenant holds for all below it.
     schedulingClass: parentSeat?.schedulingClass || spec.schedulingClass || '',

@@ -4,7 +4,10 @@ import type { Seat } from './seat.ts'
 import { createSettler } from './settle.ts'
 
 const seat: Seat = {
-  ...{ namespace: 'tenant-acme', ancestors: ['tenant-root'], host: '', services: {} },
+  namespace: 'tenant-acme',
+  ancestors: ['tenant-root'],
+  host: '',
+  services: {},
   schedulingClass: '',
 }
 

@@ -38,7 +38,7 @@ export function showTenants({ api, cluster, objects, tell }: World): Controller 
         // Its parent's namespace comes first.
         const made = api.apply(KIND, {
           metadata: { name, namespace: parent, labels },
-          ...{ spec },
+          spec,
         })
         return (await ifFound(made)) ? undefined : SOON_MS
       }
@@ -53,7 +53,8 @@ export function showTenants({ api, cluster, objects, tell }: World): Controller 
         await ifFound(api.patch(NAMESPACES, namespace, label(GUARDED, null)))
         tell({
           object: { ...NAMESPACES, metadata: { name: namespace } },
-          ...{ type: 'Normal', reason: 'TenantGone' },
+          type: 'Normal',
+          reason: 'TenantGone',
           message:
             'its tenant was deleted in Keelson: delete this namespace if it is no longer needed',
         })

@@ -4,7 +4,9 @@ import { ISOLATION_LEVELS, shownOf, wantedOf } from './spec.ts'
 
 it.each(ISOLATION_LEVELS)('says all that is wanted, and takes it back: %s', (isolationLevel) => {
   const spec = {
-    ...{ allowedStorageClasses: ['gold'], isolationLevel, nodeSelector: 'pool=shop' },
+    allowedStorageClasses: ['gold'],
+    isolationLevel,
+    nodeSelector: 'pool=shop',
     resourceQuotas: { storage: '5Gi' },
   }
   expect(shownOf(TenantSpec.fromPartial(wantedOf(spec)))).toEqual(spec)

@@ -45,7 +45,9 @@ function levelOf(text: string): IsolationLevel {
 export function shownOf(spec: TenantSpec): HeldSpec {
   const { allowedStorageClasses, isolationLevel, nodeSelector, quota } = spec
   return {
-    ...{ allowedStorageClasses, nodeSelector, resourceQuotas: quotasOf(quota!) },
+    allowedStorageClasses,
+    nodeSelector,
+    resourceQuotas: quotasOf(quota!),
     isolationLevel: word(isolationLevelToJSON(isolationLevel), PREFIX) || INHERITED,
     ...(spec.maxPriority !== undefined && { maxPriority: spec.maxPriority }),
   }

@@ -34,16 +34,22 @@ export const SIMPLE_MACHINE_DEFINITION = appDefinition({
     ...SIZE,
     ...COMMON,
     systemDisk: {
-      ...{ type: 'object', default: {}, 'x-kubernetes-preserve-unknown-fields': true },
+      type: 'object',
+      default: {},
+      'x-kubernetes-preserve-unknown-fields': true,
       description: 'System disk.',
       properties: {
         image: {
-          ...{ type: 'string', default: 'ubuntu', maxLength: 63 },
+          type: 'string',
+          default: 'ubuntu',
+          maxLength: 63,
           description: 'Cluster image to create the disk from.',
         },
         storage: { ...QUANTITY, default: '5Gi', description: 'Disk size; can only grow.' },
         storageClass: {
-          ...{ type: 'string', default: 'replicated', maxLength: 253 },
+          type: 'string',
+          default: 'replicated',
+          maxLength: 253,
           description: 'StorageClass of the disk.',
         },
       },

@@ -98,7 +98,8 @@ export function keepDisks(world: World): Controller {
     const claimName = `${DISK_PREFIX}${name}`
     const found = findClass(disk.spec.storageClass, classes.all())
     const trouble = await claim(volume, {
-      ...{ namespace, name: claimName },
+      namespace,
+      name: claimName,
       storageClass: typeof found === 'string' ? disk.spec.storageClass : found.metadata.name,
       owner: [ownerReference(VM_DISKS, disk)],
       ...(beginning.as === 'Fill' && { fill: beginning.with }),

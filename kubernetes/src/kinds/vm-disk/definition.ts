@@ -36,7 +36,8 @@ export const QUANTITY: Schema = {
 }
 
 const NAMED: Schema = {
-  ...{ type: 'object', required: ['name'] },
+  type: 'object',
+  required: ['name'],
   properties: { name: { type: 'string', description: 'Name of the source.', maxLength: 63 } },
 }
 
@@ -98,7 +99,9 @@ export const VM_DISK_DEFINITION = appDefinition({
   ],
   spec: {
     source: {
-      ...{ type: 'object', default: {}, 'x-kubernetes-preserve-unknown-fields': true },
+      type: 'object',
+      default: {},
+      'x-kubernetes-preserve-unknown-fields': true,
       description: 'Source of the initial data; the disk is blank if omitted.',
       properties: {
         image: {
@@ -106,16 +109,21 @@ export const VM_DISK_DEFINITION = appDefinition({
           description: 'An image of the cluster: claim vm-image-NAME in namespace cozy-public.',
         },
         http: {
-          ...{ type: 'object', required: ['url'], description: 'An image to download.' },
+          type: 'object',
+          required: ['url'],
+          description: 'An image to download.',
           properties: {
             url: {
-              ...{ type: 'string', pattern: '^https?://', maxLength: 2_048 },
+              type: 'string',
+              pattern: '^https?://',
+              maxLength: 2_048,
               description: 'URL of the image.',
             },
           },
         },
         upload: {
-          ...{ type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
+          type: 'object',
+          'x-kubernetes-preserve-unknown-fields': true,
           description: 'Waits for an upload with virtctl image-upload.',
         },
         disk: { ...NAMED, description: 'A copy of another disk of the same namespace.' },
@@ -124,7 +132,9 @@ export const VM_DISK_DEFINITION = appDefinition({
     optical: { type: 'boolean', default: false, description: 'Whether it is a CD-ROM.' },
     storage: { ...QUANTITY, default: '5Gi', description: 'Disk size; can only grow.' },
     storageClass: {
-      ...{ type: 'string', default: 'replicated', maxLength: 253 },
+      type: 'string',
+      default: 'replicated',
+      maxLength: 253,
       description: 'StorageClass of the disk; empty selects the default class.',
     },
   },

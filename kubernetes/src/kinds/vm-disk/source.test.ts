@@ -40,7 +40,8 @@ it.each([
   ['an image', { image: { name: 'ubuntu' } }, { as: 'Copy', volume }],
   ['a disk', { disk: { name: 'root' } }, { as: 'Copy', volume, claim: 'tenant-shop/vm-disk-root' }],
   [
-    ...(['an image in other storage', { image: { name: 'debian-13' } }] as const),
+    'an image in other storage',
+    { image: { name: 'debian-13' } },
     {
       as: 'Fill',
       with: { pvc: { namespace: 'cozy-public', name: 'vm-default-images-debian-13' } },

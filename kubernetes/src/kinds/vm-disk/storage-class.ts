@@ -4,7 +4,9 @@ import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 
 /** Classes of Kubernetes. */
 export const CLASSES: ObjectKind = {
-  ...{ apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', plural: 'storageclasses' },
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'StorageClass',
+  plural: 'storageclasses',
 }
 
 /** A class of Kubernetes, as far as it decides about volumes. */

@@ -20,7 +20,10 @@ it('makes a disk with the first machine that asks for it', () => {
   const makerFor = (name: string, machines = new Map<string, VirtualMachine>()) =>
     makerOf(disk(name), users, machines)?.metadata.name
   expect(['root', 'disk-7', 'disk-8', 'alone'].map((name) => makerFor(name))).toEqual([
-    ...['web', 'large', undefined, undefined],
+    'web',
+    'large',
+    undefined,
+    undefined,
   ])
   // A machine that is there gets no more volumes of its own.
   const web = recordName('VMInstance', 'shop', 'web')

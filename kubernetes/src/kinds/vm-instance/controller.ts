@@ -86,7 +86,8 @@ export function keepInstances(world: World): Controller {
       await calls.createVirtualMachine({
         name: recordName(VM_INSTANCES.kind, namespace, name),
         spec: newMachine(instance, size, found, networks),
-        ...{ tenant: tenantOf(namespace), kubernetes },
+        tenant: tenantOf(namespace),
+        kubernetes,
       })
       return
     }

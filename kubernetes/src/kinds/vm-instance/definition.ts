@@ -47,7 +47,9 @@ const AMOUNT: Schema = { 'x-kubernetes-int-or-string': true }
 function named(description: string, more: Readonly<Record<string, Schema>> = {}): Schema {
   const name: Schema = { type: 'string', description: 'Name of the referenced resource.' }
   return {
-    ...{ type: 'array', default: [], description },
+    type: 'array',
+    default: [],
+    description,
     items: { ...KEPT, required: ['name'], properties: { name, ...more } },
   }
 }
@@ -55,11 +57,14 @@ function named(description: string, more: Readonly<Record<string, Schema>> = {})
 /** Fields that decide how large a machine is, and what they have to be together. */
 export const SIZE: Readonly<Record<string, Schema>> = {
   instanceType: {
-    ...{ type: 'string', default: 'u1.medium', maxLength: 253 },
+    type: 'string',
+    default: 'u1.medium',
+    maxLength: 253,
     description: 'Instance type, such as "u1.medium"; ignored if resources is set.',
   },
   resources: {
-    ...{ ...KEPT, default: {} },
+    ...KEPT,
+    default: {},
     description: 'Explicit size: set all of cpu, sockets and memory, or none.',
     properties: {
       cpu: { ...AMOUNT, description: 'Cores of each socket.' },
@@ -98,23 +103,31 @@ export const SIZE_RULES = [
 /** Fields that machines of both kinds have besides. */
 export const COMMON: Readonly<Record<string, Schema>> = {
   external: {
-    ...{ type: 'boolean', default: false },
+    type: 'boolean',
+    default: false,
     description: 'Whether the VM is exposed outside the cluster.',
   },
   externalMethod: {
-    ...{ type: 'string', default: 'PortList', enum: ['PortList', 'WholeIP'] },
+    type: 'string',
+    default: 'PortList',
+    enum: ['PortList', 'WholeIP'],
     description: 'Whether to expose selected ports or a whole IP address.',
   },
   externalPorts: {
-    ...{ type: 'array', default: [22], 'x-kubernetes-list-type': 'set' },
-    ...{ items: { type: 'integer', minimum: 1 }, description: 'Ports to expose.' },
+    type: 'array',
+    default: [22],
+    'x-kubernetes-list-type': 'set',
+    items: { type: 'integer', minimum: 1 },
+    description: 'Ports to expose.',
   },
   externalAllowICMP: {
-    ...{ type: 'boolean', default: true },
+    type: 'boolean',
+    default: true,
     description: 'Whether it answers pings from outside when only some ports are open.',
   },
   runStrategy: {
-    ...{ type: 'string', enum: ['Always', 'Halted', 'Manual', 'RerunOnFailure', 'Once'] },
+    type: 'string',
+    enum: ['Always', 'Halted', 'Manual', 'RerunOnFailure', 'Once'],
     description: 'Run strategy (default: "Always").',
   },
   running: {
@@ -122,7 +135,9 @@ export const COMMON: Readonly<Record<string, Schema>> = {
     description: 'Older form of runStrategy, accepted for compatibility.',
   },
   instanceProfile: {
-    ...{ type: 'string', default: 'ubuntu', maxLength: 253 },
+    type: 'string',
+    default: 'ubuntu',
+    maxLength: 253,
     description: 'KubeVirt preference for the guest operating system.',
   },
   gpus: named('Passthrough devices, by resource name.'),
@@ -133,12 +148,15 @@ export const COMMON: Readonly<Record<string, Schema>> = {
   subnets: named('Older name of networks, accepted for compatibility.'),
   cpuModel: { type: 'string', default: '', description: 'Guest CPU model.' },
   sshKeys: {
-    ...{ type: 'array', default: [], items: { type: 'string' } },
+    type: 'array',
+    default: [],
+    items: { type: 'string' },
     description: 'Authorized SSH public keys.',
   },
   cloudInit: { type: 'string', default: '', description: 'User data of cloud-init.' },
   cloudInitSeed: {
-    ...{ type: 'string', default: '' },
+    type: 'string',
+    default: '',
     description: 'Change this value to make cloud-init run again.',
   },
 }
@@ -163,10 +181,12 @@ export const VM_INSTANCE_DEFINITION = appDefinition({
         bus: { type: 'string', description: 'Disk bus: virtio, scsi or sata.' },
         bootOrder: { type: 'integer', minimum: 1, description: 'Boot order; 1 is tried first.' },
       }),
-      ...{ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['name'] },
+      'x-kubernetes-list-type': 'map',
+      'x-kubernetes-list-map-keys': ['name'],
     },
     firmware: {
-      ...{ ...KEPT, description: 'Boot firmware.' },
+      ...KEPT,
+      description: 'Boot firmware.',
       properties: {
         bootloader: { type: 'string', enum: ['', 'uefi', 'bios'], description: 'uefi or bios.' },
         secureBoot: { type: 'boolean', description: 'Whether UEFI Secure Boot is enabled.' },

@@ -22,8 +22,11 @@ export function guestsOfInstances({ api, objects }: World): GuestOf {
     if (typeof size === 'string') return size
     const preference = spec.instanceProfile ?? ''
     return {
-      ...{ namespace, name: fullName(instance), owner: ownerReference(VM_INSTANCES, instance) },
-      ...{ labels: selectorOf(instance), uuid: uuidOf(instance) },
+      namespace,
+      name: fullName(instance),
+      owner: ownerReference(VM_INSTANCES, instance),
+      labels: selectorOf(instance),
+      uuid: uuidOf(instance),
       ...(size.instanceType && { instanceType: size.instanceType }),
       ...((await hasPreference(api, preference)) && { preference }),
       ...(spec.cpuModel && { cpuModel: spec.cpuModel }),
@@ -31,7 +34,8 @@ export function guestsOfInstances({ api, objects }: World): GuestOf {
       sockets: size.sockets,
       devices: (spec.gpus ?? []).map((one) => one.name),
       disks: (spec.disks ?? []).map((disk) => ({
-        ...{ ...disk, claim: `${DISK_PREFIX}${disk.name}` },
+        ...disk,
+        claim: `${DISK_PREFIX}${disk.name}`,
         isOptical: disks.all().get(`${namespace}/${disk.name}`)?.spec.optical === true,
       })),
       networks: networksOf(spec).map((name) => ({ name, network: name })),

@@ -100,8 +100,10 @@ export function serviceOf(instance: VmInstance): Service {
       },
     },
     spec: {
-      ...{ type: 'LoadBalancer', externalTrafficPolicy: 'Local' },
-      ...{ allocateLoadBalancerNodePorts: false, selector },
+      type: 'LoadBalancer',
+      externalTrafficPolicy: 'Local',
+      allocateLoadBalancerNodePorts: false,
+      selector,
       ports: ports.length > 0 ? ports : [none],
     },
   }

@@ -33,7 +33,8 @@ export function newMachine(
     compute,
     runPolicy: runPolicyOf(spec),
     disks: disks.map(({ isReadOnly, make, name, volume }) => ({
-      ...{ name, readOnly: isReadOnly },
+      name,
+      readOnly: isReadOnly,
       source: make
         ? { $case: 'newVolume' as const, value: { ...make, keep: true } }
         : { $case: 'volume' as const, value: volume },

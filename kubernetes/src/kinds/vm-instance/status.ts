@@ -15,7 +15,10 @@ const STATUS: Readonly<Partial<Record<ConditionStatus, Fact['status']>>> = {
 /** What the coordinator says of a machine. `hasEngine` tells whether somebody can run it. */
 export function factsOf({ status }: VirtualMachine, hasEngine: boolean): readonly Fact[] {
   const facts = status!.conditions.map(({ message, reason, status: truth, type }) => ({
-    ...{ type, reason, message, status: STATUS[truth] ?? 'Unknown' },
+    type,
+    reason,
+    message,
+    status: STATUS[truth] ?? 'Unknown',
   }))
   if (facts.some(({ type }) => type === 'Ready')) return facts
   const why = hasEngine

@@ -14,7 +14,8 @@ const COLUMNS: readonly Column<Verdict>[] = [
   { title: 'NAMESPACE', cell: ({ namespace }) => namespace },
   { title: 'NAME', cell: ({ name }) => name },
   {
-    ...{ title: 'OUTCOME', cell: ({ outcome }) => outcome },
+    title: 'OUTCOME',
+    cell: ({ outcome }) => outcome,
     tone: (outcome) => (outcome === 'copy' ? 'warning' : 'plain'),
   },
   { title: 'MESSAGE', cell: ({ message }) => message },

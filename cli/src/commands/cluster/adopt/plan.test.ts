@@ -46,7 +46,8 @@ it('takes tenants over, and says of machines and disks what they need', () => {
     ['Postgres', 'db', 'stays', 'Flux keeps managing its release'],
   ])
   expect(verdicts[0]?.object).toEqual({
-    ...{ apiVersion: 'apps.cozystack.io/v1alpha1', kind: 'Tenant' },
+    apiVersion: 'apps.cozystack.io/v1alpha1',
+    kind: 'Tenant',
     metadata: { name: 'shop', namespace: 'tenant-root' },
     spec: { host: '', resourceQuotas: { cpu: '4', storage: '1Ti' } },
   })

@@ -119,8 +119,10 @@ function tenantVerdict(thing: Thing, { spec }: KubeObject): Verdict {
     outcome: 'taken over',
     message: quota === '' ? 'without a quota' : `with its quota: ${quota}`,
     object: {
-      ...{ apiVersion: `${GROUP}/v1alpha1`, kind: 'Tenant' },
-      ...{ metadata: { name: thing.name, namespace: thing.namespace }, spec: values },
+      apiVersion: `${GROUP}/v1alpha1`,
+      kind: 'Tenant',
+      metadata: { name: thing.name, namespace: thing.namespace },
+      spec: values,
     },
   }
 }

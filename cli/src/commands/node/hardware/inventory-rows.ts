@@ -38,8 +38,11 @@ function partsIn({ facts, name }: HardwareSection): readonly Omit<InventoryRow, 
         ...(board
           ? [
               {
-                ...{ kind: 'board' as const, place: 'board' },
-                ...{ vendor: board.vendor, model: board.name, serial: board.serial },
+                kind: 'board' as const,
+                place: 'board',
+                vendor: board.vendor,
+                model: board.name,
+                serial: board.serial,
               },
             ]
           : []),
@@ -47,31 +50,50 @@ function partsIn({ facts, name }: HardwareSection): readonly Omit<InventoryRow, 
     }
     case 'cpu':
       return facts.packages.map(({ id, microcode, modelName, vendor }) => ({
-        ...{ kind: 'processor' as const, place: `socket ${id}` },
-        ...{ vendor, model: modelName, firmware: microcode },
+        kind: 'processor' as const,
+        place: `socket ${id}`,
+        vendor,
+        model: modelName,
+        firmware: microcode,
       }))
     case 'memory':
       return facts.dimms.map(({ locator, manufacturer, partNumber, serial, sizeBytes }) => ({
-        ...{ kind: 'memory' as const, place: locator, vendor: manufacturer, model: partNumber },
-        ...{ serial, sizeBytes },
+        kind: 'memory' as const,
+        place: locator,
+        vendor: manufacturer,
+        model: partNumber,
+        serial,
+        sizeBytes,
       }))
     case 'disks':
       return facts.disks.map(({ bay, firmware, kernelName, model, serial, sizeBytes, vendor }) => ({
-        ...{ kind: 'disk' as const, place: placeOf(bay?.slot, kernelName) },
-        ...{ vendor, model, serial, firmware, sizeBytes },
+        kind: 'disk' as const,
+        place: placeOf(bay?.slot, kernelName),
+        vendor,
+        model,
+        serial,
+        firmware,
+        sizeBytes,
       }))
     case 'nics':
       return facts.links
         .filter(({ kind }) => kind === 'PHYSICAL')
         .map(({ firmware, mac, name: link, neighbour, permanentMac, speedMbps }) => ({
-          ...{ kind: 'port' as const, place: link, firmware, speedMbps },
+          kind: 'port' as const,
+          place: link,
+          firmware,
+          speedMbps,
           address: permanentMac ?? mac,
           switch: neighbour?.systemName ?? neighbour?.chassisId,
           switchPort: neighbour?.portId,
         }))
     case 'pci':
       return facts.gpus.map(({ memoryBytes, model, pciAddress, vendor }) => ({
-        ...{ kind: 'gpu' as const, place: pciAddress, vendor, model, sizeBytes: memoryBytes },
+        kind: 'gpu' as const,
+        place: pciAddress,
+        vendor,
+        model,
+        sizeBytes: memoryBytes,
       }))
     default:
       return []

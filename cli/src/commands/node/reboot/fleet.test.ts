@@ -61,7 +61,9 @@ beforeEach(() => {
     },
     volumes: {
       listVolumes: async () => ({
-        ...{ volumes: [sampleVolume()], nextPageToken: '', resourceVersion: 1n },
+        volumes: [sampleVolume()],
+        nextPageToken: '',
+        resourceVersion: 1n,
       }),
     },
   }
@@ -76,7 +78,9 @@ const duty = () => node.meta!.labels[REBOOT_LABEL]?.split('.').at(-1)
 
 function fleetOf({ isDraining = false }: { isDraining?: boolean } = {}) {
   return createFleet({
-    ...{ client, clock: systemClock, isDraining },
+    client,
+    clock: systemClock,
+    isDraining,
     async restart(name, bootId, whyNot) {
       const found = await whyNot()
       if (found.length === 0) log.push(`restart ${name} ${bootId}`)

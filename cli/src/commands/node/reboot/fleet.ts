@@ -60,7 +60,12 @@ export function createFleet({ client, clock, isDraining, restart }: FleetOptions
 
   async function update(name: string, mark: Mark | undefined, schedulable?: boolean) {
     await client.call(NodeServiceService.updateNode, {
-      ...{ name, schedulable, dryRun: false, profile: undefined, setTaints: [], removeTaints: [] },
+      name,
+      schedulable,
+      dryRun: false,
+      profile: undefined,
+      setTaints: [],
+      removeTaints: [],
       setLabels: mark ? { [REBOOT_LABEL]: formatMark(mark) } : {},
       removeLabels: mark ? [] : [REBOOT_LABEL],
     })

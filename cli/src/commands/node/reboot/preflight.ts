@@ -31,7 +31,10 @@ export function checkHosts(hosts: readonly Found[]): RebootCheck[] {
   const isGoingOn = hosts.some(({ sight }, index) => sight.mark && stages[index] !== 'done')
   return hosts.flatMap(({ name: node, reasons, sight, unreachable }, index): RebootCheck[] => {
     const check = (result: RebootCheck['result'], text: string, isHarm = false) => ({
-      ...{ node, result, text, isHarm },
+      node,
+      result,
+      text,
+      isHarm,
     })
     if (stages[index] === 'done') return [check('done', 'already rebooted by the previous run')]
     if (stages[index] !== 'waiting')

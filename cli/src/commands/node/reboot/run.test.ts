@@ -116,8 +116,12 @@ describe('a rolling reboot', () => {
     const { failure, stderr } = await run(fake)
     expect(failure).toBeUndefined()
     expect(fake.log).toEqual([
-      ...['0 cordon n1', '0 reboot n1', '80 release n1'],
-      ...['80 cordon n2', '80 reboot n2', '160 release n2'],
+      '0 cordon n1',
+      '0 reboot n1',
+      '80 release n1',
+      '80 cordon n2',
+      '80 reboot n2',
+      '160 release n2',
     ])
     expect(stderr).toBe(
       [
@@ -135,7 +139,9 @@ describe('a rolling reboot', () => {
     const { failure } = await run(fake, { maxUnavailable: 3 })
     expect(failure).toBeUndefined()
     expect(fake.log.filter((line) => line.includes('reboot'))).toEqual([
-      ...['0 reboot n1', '80 reboot n2', '160 reboot n3'],
+      '0 reboot n1',
+      '80 reboot n2',
+      '160 reboot n3',
     ])
   })
 
@@ -148,7 +154,9 @@ describe('a rolling reboot', () => {
 
   const endings: [what: string, troubles: Troubles, maxUnavailable: number, told: string[]][] = [
     [
-      ...(['does not come back', { dead: ['n2'] }, 1] as const),
+      'does not come back',
+      { dead: ['n2'] },
+      1,
       [
         'node/n2 is offline, with no progress for 10m',
         'done: n1',
@@ -157,7 +165,9 @@ describe('a rolling reboot', () => {
       ],
     ],
     [
-      ...(['does not come back while another waits', { dead: ['n1'] }, 2] as const),
+      'does not come back while another waits',
+      { dead: ['n1'] },
+      2,
       [
         'node/n1 is offline, with no progress for 10m',
         'n1 is offline; the node is cordoned; if it does not come back, check its console',
@@ -165,14 +175,18 @@ describe('a rolling reboot', () => {
       ],
     ],
     [
-      ...(['can never go', { harm: { n1: 'n1 uses volume data' } }, 1] as const),
+      'can never go',
+      { harm: { n1: 'n1 uses volume data' } },
+      1,
       [
         'node/n1 is waiting until a reboot is safe, with no progress for 10m',
         'not rebooted: n1, n2, n3',
       ],
     ],
     [
-      ...(['is asked about in vain', { silent: [20, 9_999] }, 1] as const),
+      'is asked about in vain',
+      { silent: [20, 9_999] },
+      1,
       [
         'node/n1 is offline, with no progress for 10m: no coordinator answers',
         'n1 is offline; the node is cordoned; if it does not come back, check its console',

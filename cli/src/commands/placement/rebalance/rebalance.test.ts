@@ -35,12 +35,20 @@ const PLAN = RebalancePlan.fromPartial({
   id: 'plan-1',
   moves: [
     {
-      ...{ number: 1, kind: MOVE_KIND_REPLICA, subject: 'volume/data', ...place },
-      ...{ copiedBytes: 2n * GIB, gain: 0.0123 },
+      number: 1,
+      kind: MOVE_KIND_REPLICA,
+      subject: 'volume/data',
+      ...place,
+      copiedBytes: 2n * GIB,
+      gain: 0.0123,
     },
     {
-      ...{ number: 2, kind: MOVE_KIND_RESTART, subject: 'vm/web', after: [1] },
-      ...{ fromNode: 'n4', toNode: 'n1' },
+      number: 2,
+      kind: MOVE_KIND_RESTART,
+      subject: 'vm/web',
+      after: [1],
+      fromNode: 'n4',
+      toNode: 'n1',
     },
   ],
   summary: '2 moves copying 2 GiB lower the imbalance from 0.2 to 0.1',
@@ -131,7 +139,8 @@ describe('placement rebalance apply', () => {
     expect(code).toBe(0)
     expect(stdout).toContain('vm/web is pinned by now')
     expect(asked[0]).toMatchObject({
-      ...{ planId: 'plan-1', dryRun: false },
+      planId: 'plan-1',
+      dryRun: false,
       limits: { movesPerNode: 2, movesPerDomain: 0, bandwidthBytesPerSecond: 100n * 2n ** 20n },
     })
   })
