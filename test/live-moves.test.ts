@@ -6,11 +6,11 @@
 import { type DesiredItem, NO_RULES, type ObservedItem, sameData } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
-import type { Notes } from '../agent/src/machines/notes.ts'
-import { type Journey, readMoveOrder } from '../agent/src/machines/order.ts'
-import { planMove } from '../agent/src/machines/plan-move.ts'
-import type { Power } from '../agent/src/machines/seen.ts'
-import type { MachinePlan, Situation } from '../agent/src/machines/situation.ts'
+import { type Journey, readMoveOrder } from '../agent/src/vms/assignment.ts'
+import type { Power } from '../agent/src/vms/libvirt/domain-state.ts'
+import { planMove } from '../agent/src/vms/migration/plan.ts'
+import type { MachinePlan, Situation } from '../agent/src/vms/plan-context.ts'
+import type { Notes } from '../agent/src/vms/records.ts'
 import { deriveDesiredState } from '../coordinator/src/dispatch/index.ts'
 import {
   createPopulatedWorld,

@@ -1,7 +1,7 @@
 import { SECTION_NAMES } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { fixture } from './inventory/test-trees.ts'
+import { fixture } from './hardware/test-trees.ts'
 import { runInventoryCommand } from './inventory-command.ts'
 
 async function run(...args: string[]) {

@@ -7,7 +7,7 @@ import { createLocalRunner } from '@keelson/shared/exec'
 import { SECTION_NAMES, type SectionName } from '@keelson/shared/model'
 import { systemClock } from '@keelson/shared/runtime'
 import { stringify } from 'yaml'
-import { collectInventory } from './inventory/index.ts'
+import { collectInventory } from './hardware/index.ts'
 import { formatInventory } from './inventory-table.ts'
 
 const USAGE = `usage: keelson-agent inventory [-o table|json|yaml] [--sysroot DIR] [--section NAME]...

@@ -5,7 +5,7 @@ import type { DesiredState } from '@keelson/shared/model'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { openFileLedger } from './ledger/index.ts'
 import { runPlanCommand } from './plan-command.ts'
-import { createFileDriver } from './storage/index.ts'
+import { createFileDriver } from './storage/pools/index.ts'
 
 let root: string
 beforeEach(async () => {

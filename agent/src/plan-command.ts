@@ -7,19 +7,18 @@ import { formatSize } from '@keelson/shared/model'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { openHostStorage } from './agent/index.ts'
 import type { PlanOptions } from './config/index.ts'
+import { makersOf } from './drivers/index.ts'
 import { readLedgerFile } from './ledger/index.ts'
-import { makersOf } from './makers/index.ts'
+import { type PlannedItem, planItems } from './reconcile/index.ts'
 import {
   configOf,
   createSurvey,
   isStorageStep,
   type Plan,
-  type PlannedItem,
   plan,
-  planItems,
   type Step,
   stepsOf,
-} from './reconcile/index.ts'
+} from './storage/volumes/index.ts'
 
 /** Prints the plan; changes nothing. Raises what reading the ledger raises. */
 export async function runPlanCommand(

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { fixture, tempTree } from './inventory/test-trees.ts'
+import { fixture, tempTree } from './hardware/test-trees.ts'
 import { runRecordCommand } from './record-command.ts'
 
 async function run(...args: string[]) {

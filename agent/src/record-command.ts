@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
 import { systemClock } from '@keelson/shared/runtime'
-import { recordHost } from './inventory/recording/index.ts'
+import { recordHost } from './hardware/recording/index.ts'
 
 const USAGE = `usage: keelson-agent record-fixture DIR [--redact] [--sysroot DIR]
 Records the files and tool output that "keelson-agent inventory" reads into DIR, which must be

@@ -10,7 +10,7 @@ import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Coordinator } from './coordinator.ts'
 import { createSite, send } from './coordinator-fixture.ts'
-import { startEtcd } from './store/etcd-fixture.ts'
+import { startEtcd } from './store/etcd/fixture.ts'
 
 const CLUSTER = '/keelson.v1.ClusterService'
 const CONSOLE = 'console.test'

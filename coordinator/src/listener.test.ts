@@ -7,7 +7,7 @@ import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { Coordinator } from './coordinator.ts'
 import { createSite, send } from './coordinator-fixture.ts'
-import { startEtcd } from './store/etcd-fixture.ts'
+import { startEtcd } from './store/etcd/fixture.ts'
 
 const METHODS = Object.entries(api as Readonly<Record<string, unknown>>)
   .filter(([name]) => name.endsWith('ServiceService'))

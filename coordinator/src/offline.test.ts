@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { migrate, restore } from './offline.ts'
-import { startEtcd, type TestEtcd } from './store/etcd-fixture.ts'
+import { startEtcd, type TestEtcd } from './store/etcd/fixture.ts'
 import {
   createEtcdClient,
   createMemoryStore,

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { checkForms, stateCopier } from './commit/index.ts'
 import { createClassCommand, updateReplicationSettingsCommand } from './kinds/index.ts'
 import { createRecordForms, type RecordForms } from './state/index.ts'
-import { startEtcd, type TestEtcd } from './store/etcd-fixture.ts'
+import { startEtcd, type TestEtcd } from './store/etcd/fixture.ts'
 import { createEtcdClient, findLeader, readAll, shareStore } from './store/index.ts'
 import { DEFAULT_LIMITS, startTerms, type Terms } from './terms.ts'
 

@@ -18,9 +18,9 @@ const MODULES: Readonly<Record<string, string>> = {
   kubernetes: 'kubernetes/src/main.ts',
   'health-probe': 'coordinator/src/health-probe.ts',
   worker: 'coordinator/src/aside/worker.ts',
-  'etcd-lease-thread': 'coordinator/src/store/etcd-lease-thread.ts',
+  'etcd-lease-thread': 'coordinator/src/store/etcd/lease-thread.ts',
   'port-thread': 'shared/src/port/port-thread.ts',
-  'lmdb-thread': 'coordinator/src/store/lmdb-thread.ts',
+  'lmdb-thread': 'coordinator/src/store/lmdb/thread.ts',
 }
 
 /** What works only as a file of its own. */
@@ -31,7 +31,7 @@ const FILES: Readonly<Record<string, string>> = {
 
 const AGENT: Readonly<Record<string, string>> = {
   agent: 'agent/src/main.ts',
-  'graphics-worker': 'agent/src/inventory/graphics-worker.ts',
+  'graphics-worker': 'agent/src/hardware/graphics-worker.ts',
 }
 
 /** An agent logs in nowhere, and has no use for what grpc-js loads for channelz and ORCA. */

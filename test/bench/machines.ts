@@ -7,7 +7,7 @@ import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { createTwoHosts, type MovingHost, type TwoHosts } from '@keelson/agent/machines/testing'
+import { createTwoHosts, type MovingHost, type TwoHosts } from '@keelson/agent/vms/testing'
 import type { DesiredItem } from '@keelson/shared/model'
 import {
   createAuthority,
@@ -59,7 +59,7 @@ const nothing = (): Found => ({ own: [], byHand: [] })
 
 /** Measures machines. */
 export async function benchMachines(note: Note): Promise<void> {
-  installTools(['agent/src/machines', 'test/bench/machines'])
+  installTools(['agent/src/vms', 'test/bench/machines'])
   const [starts, moves, gaps] = [nothing(), nothing(), nothing()]
   const plainMs: number[] = []
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'))

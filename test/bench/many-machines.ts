@@ -20,7 +20,7 @@ const LESS = { better: 'lower' } as const
 
 /** Measures both. */
 export async function benchManyMachines(note: Note): Promise<void> {
-  installTools(['agent/src/machines', 'test/bench/machines'])
+  installTools(['agent/src/vms', 'test/bench/machines'])
   await benchDrain(note)
   await benchRest(note)
 }

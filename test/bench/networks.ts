@@ -11,7 +11,7 @@ import {
   createTestHosts,
   type Guest,
   type TestHost,
-} from '@keelson/agent/networks/testing'
+} from '@keelson/agent/networks/ovn/testing'
 import { until } from '../programs/index.ts'
 import { installTools } from '../suites/packages.ts'
 import type { Note } from './figures.ts'
@@ -24,7 +24,7 @@ const OTHERS = Number(process.env.BENCH_HOSTS ?? 1_000)
 
 /** Measures networks. */
 export async function benchNetworks(note: Note): Promise<void> {
-  installTools(['agent/src/networks', 'test/bench/networks'])
+  installTools(['agent/src/networks/ovn', 'test/bench/networks'])
   await benchThroughput(note)
   await benchManyHosts(note)
 }

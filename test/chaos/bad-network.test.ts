@@ -2,12 +2,12 @@
 import { systemRng } from '@keelson/shared/runtime'
 import { afterAll, beforeAll } from 'vitest'
 import { storeConformance } from '../../coordinator/src/store/conformance.ts'
-import { createEtcdClient } from '../../coordinator/src/store/etcd-client.ts'
+import { createEtcdClient } from '../../coordinator/src/store/etcd/client.ts'
 import {
   openEtcdFixture,
   startEtcd,
   type TestEtcd,
-} from '../../coordinator/src/store/etcd-fixture.ts'
+} from '../../coordinator/src/store/etcd/fixture.ts'
 import { type Link, openLink } from './link.ts'
 
 let etcd: TestEtcd

@@ -4,8 +4,8 @@ import { ClusterServiceService, NodeServiceService } from '@keelson/shared/api'
 import { createCertificateSource } from '@keelson/shared/grpc'
 import { freePort } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import { enroll, renew } from '../../agent/src/identity/enrollment.ts'
-import type { Identity } from '../../agent/src/identity/index.ts'
+import { enroll, renew } from '../../agent/src/connection/identity/enrollment.ts'
+import type { Identity } from '../../agent/src/connection/identity/index.ts'
 import { access, connect, start, temporaryDirectory } from '../programs/index.ts'
 
 it('the certificate of a deleted host ends with its record', async () => {

@@ -5,7 +5,7 @@ import { systemRng } from '@keelson/shared/runtime'
 import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { createReadingHistory } from '../../coordinator/src/readings/index.ts'
-import { startEtcd, type TestEtcd } from '../../coordinator/src/store/etcd-fixture.ts'
+import { startEtcd, type TestEtcd } from '../../coordinator/src/store/etcd/fixture.ts'
 import { access, type Program, start, temporaryDirectory, until } from '../programs/index.ts'
 import { execute } from './cluster.ts'
 

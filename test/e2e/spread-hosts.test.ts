@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePort } from '@keelson/shared/testing'
 import { expect, it, onTestFinished } from 'vitest'
-import { startEtcd } from '../../coordinator/src/store/etcd-fixture.ts'
+import { startEtcd } from '../../coordinator/src/store/etcd/fixture.ts'
 import { access, start, temporaryDirectory, until } from '../programs/index.ts'
 import { execute } from './cluster.ts'
 

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process'
 import { mkdir, rm, symlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { parseInvocation } from '../../agent/src/config/index.ts'
-import { createLibvirtHost, makeGuestImage } from '../../agent/src/machines/testing/index.ts'
+import { createLibvirtHost, makeGuestImage } from '../../agent/src/vms/testing/index.ts'
 import { type EndToEnd, poolDirectory, startEndToEnd } from '../e2e/cluster.ts'
 import { temporaryDirectory, until } from '../programs/index.ts'
 

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
-import { makeGuestImage } from '../../agent/src/machines/testing/index.ts'
+import { makeGuestImage } from '../../agent/src/vms/testing/index.ts'
 import { type GuestHosts, startGuestHosts } from './hosts.ts'
 import { liveItsLife, untilPhase } from './life.ts'
 

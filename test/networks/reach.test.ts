@@ -2,7 +2,7 @@
  * Thousands of random networks: what the coordinator tells hosts is what their agents take, and by
  * it exactly those machines reach each other that a small model lets.
  */
-import { networks as room } from '@keelson/agent/networks'
+import { networks as room } from '@keelson/agent/networks/ovn'
 import { deriveDesiredState } from '@keelson/coordinator/dispatch'
 import { admitNetworkSpec, admitRouterSpec, tracePackets } from '@keelson/coordinator/kinds'
 import {

@@ -1,11 +1,12 @@
 /** What the agent of a version writes on its host, besides the ledger that a simulated host has. */
+import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { createLocalRunner } from '@keelson/shared/exec'
-import type * as records from '../../agent/src/drbd/records.ts'
-import type * as file from '../../agent/src/storage/file/index.ts'
-import type { PoolConfig } from '../../agent/src/storage/index.ts'
-import type * as tags from '../../agent/src/storage/lvm/tags.ts'
+import type * as records from '../../agent/src/storage/drbd/records.ts'
+import type * as file from '../../agent/src/storage/pools/file/index.ts'
+import type { PoolConfig } from '../../agent/src/storage/pools/index.ts'
+import type * as tags from '../../agent/src/storage/pools/lvm/tags.ts'
 
 /** Texts of files by their path below a directory, which is `DIRECTORY` in them. */
 export type Files = Readonly<Record<string, string>>
@@ -45,10 +46,15 @@ export const driverOptions = (directory: string) => ({
 
 /** Has the agent of a checkout write its files below a directory. */
 export async function writeHostFiles(checkout: string, directory: string): Promise<void> {
-  const load = (path: string) => import(join(checkout, 'agent/src', path))
-  const { createFileDriver }: typeof file = await load('storage/file/index.ts')
-  const { openRecords }: typeof records = await load('drbd/records.ts')
-  const { poolMarks, tagsOf }: typeof tags = await load('storage/lvm/tags.ts')
+  const source = join(checkout, 'agent/src')
+  const load = (path: string) => import(join(source, path))
+  // Releases up to 0.2.0 have these modules at the top level.
+  const [pools, drbd] = existsSync(join(source, 'drbd/records.ts'))
+    ? ['storage', 'drbd']
+    : ['storage/pools', 'storage/drbd']
+  const { createFileDriver }: typeof file = await load(`${pools}/file/index.ts`)
+  const { openRecords }: typeof records = await load(`${drbd}/records.ts`)
+  const { poolMarks, tagsOf }: typeof tags = await load(`${pools}/lvm/tags.ts`)
   const pool = poolIn(directory)
   await createFileDriver(driverOptions(directory)).preparePool(pool)
   await (await openRecords(join(directory, 'drbd'))).save(DEVICE)

@@ -13,11 +13,11 @@ import {
   type ObservedState,
   withDelta,
 } from '@keelson/shared/model'
-import { readBridgeSpec } from '../../agent/src/bridges/spec.ts'
-import { readImageSpec } from '../../agent/src/images/spec.ts'
 import { summarizeStored } from '../../agent/src/ledger/index.ts'
-import { readWish } from '../../agent/src/machines/fates.ts'
-import { readDocument } from '../../agent/src/networks/document.ts'
+import { readBridgeSpec } from '../../agent/src/networks/bridges/spec.ts'
+import { readDocument } from '../../agent/src/networks/ovn/desired-state.ts'
+import { readImageSpec } from '../../agent/src/storage/images/spec.ts'
+import { readWish } from '../../agent/src/vms/status.ts'
 import type { Term } from '../../coordinator/src/api/index.ts'
 import type { AgentSession } from '../../coordinator/src/dispatch/index.ts'
 import { drbdOf, faithfulReport, helloOf } from '../../coordinator/src/testing/index.ts'

@@ -1,6 +1,6 @@
 /** What must be true of a world that was mended and left alone for a while. */
 
-import type { FakeContent } from '@keelson/agent/storage'
+import type { FakeContent } from '@keelson/agent/storage/pools'
 import { checkInvariants, type StateView } from '@keelson/coordinator/state'
 import {
   contentUidOf,

@@ -1,11 +1,11 @@
 /** A simulated host: a real agent over a fake disk that outlives it. */
 
-import { simulateBridges } from '@keelson/agent/bridges'
-import type { FakeReplicationHost, FakeReplicationNetwork } from '@keelson/agent/drbd'
+import { type Session, startSession } from '@keelson/agent/connection/session'
 import { createMemoryLedger, type Ledger } from '@keelson/agent/ledger'
-import { networks } from '@keelson/agent/networks'
-import { oneByOne, type Reconciler, startReconciler } from '@keelson/agent/reconcile'
-import { type Session, startSession } from '@keelson/agent/session'
+import { simulateBridges } from '@keelson/agent/networks/bridges'
+import { networks } from '@keelson/agent/networks/ovn'
+import { oneByOne } from '@keelson/agent/reconcile'
+import type { FakeReplicationHost, FakeReplicationNetwork } from '@keelson/agent/storage/drbd'
 import {
   createFakeDisk,
   createFakeStorage,
@@ -15,8 +15,9 @@ import {
   type FakeVolume,
   rebootFakeDisk,
   writeFakeVolume,
-} from '@keelson/agent/storage'
-import type { FakeTransferNetwork } from '@keelson/agent/transfer'
+} from '@keelson/agent/storage/pools'
+import type { FakeTransferNetwork } from '@keelson/agent/storage/transfer'
+import { type Reconciler, startReconciler } from '@keelson/agent/storage/volumes'
 import type { Command } from '@keelson/coordinator/kinds'
 import { type Admission, enrollNodeCommand } from '@keelson/coordinator/kinds'
 import { KeelsonError } from '@keelson/shared/errors'

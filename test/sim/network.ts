@@ -2,7 +2,7 @@
  * The network between simulated agents and the simulated coordinator. Like TCP it keeps order and
  * loses nothing while a connection lives; what it does to people is delay, cut and refuse.
  */
-import type { SessionLink, SessionTransport } from '@keelson/agent/session'
+import type { SessionLink, SessionTransport } from '@keelson/agent/connection/session'
 import type { CurrentTerm } from '@keelson/coordinator/api'
 import type { AgentSession } from '@keelson/coordinator/dispatch'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -4,8 +4,11 @@
  * that happens follows from the seed.
  */
 
-import { createFakeReplicationNetwork, type FakeReplicationNetwork } from '@keelson/agent/drbd'
-import { createFakeTransferNetwork } from '@keelson/agent/transfer'
+import {
+  createFakeReplicationNetwork,
+  type FakeReplicationNetwork,
+} from '@keelson/agent/storage/drbd'
+import { createFakeTransferNetwork } from '@keelson/agent/storage/transfer'
 import type { CurrentTerm } from '@keelson/coordinator/api'
 import { createMemoryDisk, type MemoryDisk, openMemoryStore } from '@keelson/coordinator/store'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -14,15 +14,9 @@ type Tool = readonly [tool: string, debianPackage: string, users: readonly strin
 const AGENTS = ['agent', 'shared/src/exec', 'test/']
 const FILE_SYSTEMS = ['agent', 'coordinator/src/store', 'test/kubernetes']
 /** Tests that boot guests. */
-const GUESTS = [
-  'agent/src/inventory',
-  'agent/src/machines',
-  'agent/src/metadata',
-  'test/machines',
-  'test/bench/machines',
-]
-const OVN = ['agent/src/networks', 'agent/src/metadata', 'test/machines', 'test/networks']
-const SWITCHES = ['agent/src/bridges', 'agent/src/ovsdb', ...OVN, ...GUESTS]
+const GUESTS = ['agent/src/vms', 'test/machines', 'test/bench/machines']
+const OVN = ['agent/src/networks/ovn', 'agent/src/vms/metadata', 'test/machines', 'test/networks']
+const SWITCHES = ['agent/src/hardware', 'agent/src/networks', ...OVN, ...GUESTS]
 
 const COMMON_TOOLS: readonly Tool[] = [
   ['losetup', 'mount', AGENTS],
@@ -31,8 +25,8 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['pkill', 'procps', AGENTS],
   ['mkfs.ext4', 'e2fsprogs', ['test/e2e', WALKTHROUGHS, ...FILE_SYSTEMS]],
   ['mkfs.xfs', 'xfsprogs', FILE_SYSTEMS],
-  ['drbdadm', 'drbd-utils', ['agent/src/drbd', 'test/lab/drbd']],
-  ['qemu-img', 'qemu-utils', ['agent/src/images', ...GUESTS]],
+  ['drbdadm', 'drbd-utils', ['agent/src/storage/drbd', 'test/lab/drbd']],
+  ['qemu-img', 'qemu-utils', ['agent/src/storage/images', ...GUESTS]],
   [
     'etcd',
     'etcd-server',
@@ -62,7 +56,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['libvirtd', 'libvirt-daemon', GUESTS],
   ['virsh', 'libvirt-clients', GUESTS],
   ['qemu-system-x86_64', 'qemu-system-x86', GUESTS],
-  ['swtpm_setup', 'swtpm-tools', ['agent/src/machines']],
+  ['swtpm_setup', 'swtpm-tools', ['agent/src/vms']],
   ['syslinux', 'syslinux', GUESTS],
   ['mcopy', 'mtools', GUESTS],
 ]

@@ -18,7 +18,7 @@ const RULES = [
   { part: 'kubernetes', path: /^test\/kubernetes\//, fixture: /\bkubernetesProgram\(/ },
   {
     part: 'guests',
-    path: /^test\/machines\/|^agent\/src\/machines\/virsh\./,
+    path: /^test\/machines\/|^agent\/src\/vms\/libvirt\/virsh\./,
     fixture: /\b(createTestHost|createLibvirtHost|createTwoHosts|makeGuestImage)\(/,
   },
   {

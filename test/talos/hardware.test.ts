@@ -6,7 +6,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { collectInventory } from '@keelson/agent/inventory'
+import { collectInventory } from '@keelson/agent/hardware'
 import { runCli } from '@keelson/cli/app'
 import { createTestTerminal } from '@keelson/cli/testing'
 import { HardwareInventory } from '@keelson/shared/api'
@@ -16,7 +16,7 @@ import { systemClock } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { startTalosDouble, type TalosDouble } from './machine-api.ts'
 
-const TREE = new URL('../../agent/src/inventory/fixtures/r660-2s', import.meta.url)
+const TREE = new URL('../../agent/src/hardware/fixtures/r660-2s', import.meta.url)
 const RESOURCES_YAML = readFileSync(new URL('r660-2s.yaml', import.meta.url), 'utf8')
 
 let directory: string

@@ -1,6 +1,6 @@
 /** Who imports whom, and in which directions that is allowed. */
 import { posix } from 'node:path'
-import { codeOf, type Source } from './source.ts'
+import { codeOf, roomOf, type Source } from './source.ts'
 
 /** What a file imports. */
 export interface Import {
@@ -70,6 +70,21 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
+/** The agent's folders, lowest first. Each may import only from those before it. */
+const AGENT_LAYERS: readonly string[] = [
+  'config',
+  'ledger',
+  'reconcile',
+  'connection',
+  'storage',
+  'hardware',
+  'networks',
+  'vms',
+  'drivers',
+  'agent',
+  'sim',
+]
+
 /** Files that may do what others may not. */
 const MAY_IMPORT: readonly {
   readonly what: RegExp
@@ -100,7 +115,7 @@ const MAY_IMPORT: readonly {
 ]
 
 /** Second doors of rooms: what a pure planner may know of a room that is not pure itself. */
-const DOORS = new Set(['agent/src/storage/driver.ts'])
+const DOORS = new Set(['agent/src/storage/pools/driver.ts'])
 
 /** Why an import of the product, or of the help of its tests, is wrong; undefined if it is not. */
 export function wrongDirection({ from, specifier, target }: Import): string | undefined {
@@ -116,22 +131,32 @@ export function wrongDirection({ from, specifier, target }: Import): string | un
   if (from.workspace !== 'test' && workspace !== 'shared')
     return 'programs use shared and never each other; nobody uses test'
   // A room may have help for tests, which is no part of what it offers programs.
-  const room = from.workspace === 'test' ? rest.replace(/^(\/[a-z-]+)\/testing$/, '$1') : rest
-  return /^\/[a-z-]+$/.test(room) ? undefined : 'a package is entered by one of its rooms'
+  const room = from.workspace === 'test' ? rest.replace(/(?<=.)\/testing$/, '') : rest
+  return room === `/${roomOf(`${workspace}/src${room}/index.ts`)}`
+    ? undefined
+    : 'a package is entered by one of its rooms'
 }
 
 function wrongRelative(from: Source, target: string): string | undefined {
   if (from.workspace !== 'test' && !target.startsWith(`${from.workspace}/src/`))
     return 'a relative import stays in its workspace'
   if (from.kind !== 'product') return undefined
-  const [, , room = '', ...rest] = target.split('/')
-  if (rest.length === 0 || room === from.room) return undefined
+  const room = roomOf(target)
+  if (room === '' || room === from.room) return undefined
   if (room === 'testing') return 'the product does not use the help of its tests'
-  if (rest.at(-1) !== 'index.ts' && room !== 'gen' && !DOORS.has(target))
+  if (!target.endsWith('/index.ts') && room !== 'gen' && !DOORS.has(target))
     return 'a room is entered by its index.ts'
+  if (from.workspace === 'agent' && from.room !== '') return wrongLayer(from.room, room)
   if (from.workspace !== 'coordinator' || from.room === '') return undefined
   if (COORDINATOR[from.room]?.includes(room)) return undefined
   return `${from.room} may use ${COORDINATOR[from.room]?.join(', ') || 'no other room'}`
+}
+
+function wrongLayer(from: string, to: string): string | undefined {
+  const layerOf = (room: string) => AGENT_LAYERS.indexOf(room.split('/')[0]!)
+  const unknown = [from, to].find((room) => layerOf(room) < 0)
+  if (unknown !== undefined) return `${unknown} is not listed in AGENT_LAYERS`
+  return layerOf(to) > layerOf(from) ? `${to} is a higher layer than ${from}` : undefined
 }
 
 /** Groups of names that reach each other along the edges, each as one line "a → b → a". */
@@ -172,8 +197,9 @@ export function importEdges(imports: readonly Import[]): {
   for (const { from, target, started } of imports) {
     if (target === undefined || started) continue
     add(files, from.path, target)
-    const [workspace, , room, inside] = target.split('/')
-    const isRoom = inside !== undefined && from.room !== '' && from.room !== room
+    const [workspace] = target.split('/')
+    const room = roomOf(target)
+    const isRoom = room !== '' && from.room !== '' && from.room !== room
     // Tests, and the help of tests, look into rooms that use theirs.
     if (isRoom && from.kind === 'product')
       add(rooms, `${from.workspace}/${from.room}`, `${workspace}/${room}`)

@@ -29,7 +29,7 @@ const LONGEST_LINE = 100
 
 /** Code without time, chance or I/O: three rooms, and the planners of the agent. */
 const PURE =
-  /^coordinator\/src\/(state|kinds|placement)\/|^agent\/src\/reconcile\/(plan[\w-]*|step|view|items)\.ts$/
+  /^coordinator\/src\/(state|kinds|placement)\/|^agent\/src\/storage\/volumes\/(plan[\w-]*|step|view|observed-items)\.ts$/
 
 const IMPURE_CODE = new RegExp(
   [
@@ -76,6 +76,11 @@ export const RULES: readonly Rule[] = [
     offences: longLines,
   },
   {
+    name: 'no literal is spread: that hides its size and turns off the check for excess properties',
+    applies: ({ path }) => /\.tsx?$/.test(path),
+    offences: spreadLiterals,
+  },
+  {
     name: 'an index.ts or main.ts begins by saying what the room is for',
     applies: ({ path }) => /\/src\/(.*\/)?(index|main)\.ts$/.test(path),
     offences: ({ text }) =>
@@ -105,6 +110,30 @@ export const RULES: readonly Rule[] = [
     offences: linesOfText(MACHINES, 'names a machine'),
   },
 ]
+
+/** A literal that only begins the operand, as in `...[a, b].map(f)`, is not spread itself. */
+function spreadLiterals({ path, text }: Source): string[] {
+  // `codeOf` would take an apostrophe between JSX tags for a quote.
+  const code = path.endsWith('.tsx') ? text : codeOf(text)
+  return [...code.matchAll(/\.\.\.(\(\s*)?(?=[[{])/g)].flatMap((match) => {
+    const rest = code.slice(endOfBrackets(code, match.index + match[0].length))
+    const end = match[1]
+      ? /^\s*((as|satisfies) [^()]+)?\)\s*[,)\]}]/
+      : /^\s*([,\]}]|\)(?!\s*(=>|:)))/
+    if (!end.test(rest)) return []
+    return `${code.slice(0, match.index).split('\n').length}: write its members in place`
+  })
+}
+
+/** The index after the bracket that closes the one at `start`. */
+function endOfBrackets(code: string, start: number): number {
+  let depth = 0
+  for (let at = start; at < code.length; at++) {
+    if ('[{'.includes(code[at]!)) depth++
+    else if (']}'.includes(code[at]!) && --depth === 0) return at + 1
+  }
+  return code.length
+}
 
 function longLines({ text }: Source): string[] {
   const code = codeOf(text).split('\n')

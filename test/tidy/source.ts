@@ -43,14 +43,20 @@ function filesBelow(root: string, directory: string): string[] {
 /** A file as the rules see it. */
 export function sourceOf(path: string, text: string): Source {
   const parts = path.split('/')
-  const [workspace = '', src = '', room = ''] = parts
+  const [workspace = ''] = parts
   return {
     path,
     text,
     kind: kindOf(path),
     workspace: parts.length > 1 ? workspace : '',
-    room: src === 'src' && parts.length > 3 ? room : '',
+    room: roomOf(path),
   }
+}
+
+/** The module of a file. Three folders of the agent only group the modules inside them. */
+export function roomOf(path: string): string {
+  const grouped = /^agent\/src\/((?:connection|networks|storage)\/[^/]+)\//.exec(path)
+  return (grouped ?? /^[^/]+\/src\/([^/]+)\//.exec(path))?.[1] ?? ''
 }
 
 function kindOf(path: string): Kind {

@@ -8,15 +8,15 @@ import {
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
+import { createMemoryTransport, type MemoryPeer } from '../connection/session/index.ts'
+import { simulatedMaking } from '../drivers/index.ts'
 import { createMemoryLedger } from '../ledger/index.ts'
-import { simulatedMaking } from '../makers/index.ts'
-import { createMemoryTransport, type MemoryPeer } from '../session/index.ts'
 import {
   createFakeDisk,
   createFakeStorage,
   type FakeDisk,
   rebootFakeDisk,
-} from '../storage/index.ts'
+} from '../storage/pools/index.ts'
 import { createAgent } from './create-agent.ts'
 
 const MIB = 2 ** 20

@@ -7,15 +7,6 @@ import type { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import type { Hello, ObservedReplica } from '@keelson/shared/model'
 import { type Clock, createSteadyClock, type LoopStatus, type Rng } from '@keelson/shared/runtime'
-import { type Ledger, summarizeStored } from '../ledger/index.ts'
-import {
-  type Abilities,
-  type DiskTools,
-  type ReconcilerStatus,
-  type StartMaking,
-  type StepTools,
-  startReconciler,
-} from '../reconcile/index.ts'
 import {
   type ConnectionLimits,
   type Session,
@@ -23,7 +14,16 @@ import {
   type SessionStatus,
   type SessionTransport,
   startSession,
-} from '../session/index.ts'
+} from '../connection/session/index.ts'
+import { type Ledger, summarizeStored } from '../ledger/index.ts'
+import type { StartMaking } from '../reconcile/index.ts'
+import {
+  type Abilities,
+  type DiskTools,
+  type ReconcilerStatus,
+  type StepTools,
+  startReconciler,
+} from '../storage/volumes/index.ts'
 import { deferInventory } from './deferred-inventory.ts'
 import type { InventorySource } from './inventory-source.ts'
 

@@ -20,22 +20,24 @@ import { acquireFileLock, type CommandRunner, createLocalRunner } from '@keelson
 import type { Logger } from '@keelson/shared/logging'
 import { type Clock, createSteadyClock, type Rng } from '@keelson/shared/runtime'
 import { defaultNodeName, type RunOptions } from '../config/index.ts'
-import { openConsoles, openScreens } from '../consoles/index.ts'
-import type { NodePluginOptions } from '../csi/index.ts'
-import { createHostDisks } from '../disks/index.ts'
 import {
   createCredentials,
   createIdentityStore,
   type Identity,
   JOIN_ADVICE,
   readJoinToken,
-} from '../identity/index.ts'
-import { type InventoryWatch, startInventory } from '../inventory/index.ts'
+} from '../connection/identity/index.ts'
+import { createGrpcTransport } from '../connection/transport/index.ts'
+import { makingOf } from '../drivers/index.ts'
+import { createHostDisks } from '../hardware/disk-tools/index.ts'
+import { createSysReader, type InventoryWatch, startInventory } from '../hardware/index.ts'
 import { openFileLedger, readLedgerFile } from '../ledger/index.ts'
-import { makingOf } from '../makers/index.ts'
-import { ensureFilesystem, findHolders, installUdevRules } from '../storage/index.ts'
-import { createTlsTransport } from '../transfer/index.ts'
-import { createGrpcTransport } from '../transport/index.ts'
+import { createPortCounters } from '../networks/ovn/index.ts'
+import type { NodePluginOptions } from '../storage/csi/index.ts'
+import { ensureFilesystem, findHolders, installUdevRules } from '../storage/pools/index.ts'
+import { createTlsTransport } from '../storage/transfer/index.ts'
+import { openConsoles, openScreens } from '../vms/consoles/index.ts'
+import { createMachineUse } from '../vms/index.ts'
 import { type Agent, createAgent } from './create-agent.ts'
 import { createDyingRunner } from './dying-runner.ts'
 import { AGENT_VERSION, readHostFacts } from './facts.ts'
@@ -174,7 +176,10 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
     transport,
     inventory: (onNews) => {
       watch = startInventory({
-        libvirtUri,
+        guestUsage: {
+          ports: createPortCounters(createSysReader(sysroot), clock),
+          machines: createMachineUse(libvirtUri, clock),
+        },
         sysroot,
         clock,
         rng,
@@ -219,7 +224,7 @@ async function prepareNode(options: RunOptions, runner: CommandRunner, log: Logg
 /** Only hosts with Kubernetes load it. Without it volumes are served all the same. */
 async function serveKubelet(options: NodePluginOptions) {
   try {
-    return await (await import('../csi/index.ts')).serveNodePlugin(options)
+    return await (await import('../storage/csi/index.ts')).serveNodePlugin(options)
   } catch (error) {
     options.log.error({ err: error }, 'Kubernetes cannot ask for volumes on this host')
     return undefined

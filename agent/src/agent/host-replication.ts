@@ -7,7 +7,7 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import type { Logger } from '@keelson/shared/logging'
 import type { NodeReplication } from '@keelson/shared/model'
 import type { Clock, Rng } from '@keelson/shared/runtime'
-import { createDrbdDriver, type ReplicationDriver } from '../drbd/index.ts'
+import { createDrbdDriver, type ReplicationDriver } from '../storage/drbd/index.ts'
 
 /** What replication is opened with. */
 export interface HostReplicationOptions {

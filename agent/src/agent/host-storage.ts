@@ -10,7 +10,7 @@ import {
   createStorageByKind,
   createZfsStorage,
   type StorageDriver,
-} from '../storage/index.ts'
+} from '../storage/pools/index.ts'
 
 /** What a host's storage is opened with. */
 export interface HostStorageOptions {

@@ -1,7 +1,7 @@
 /** The agent's directory in /run. Sockets below it are private; QEMU needs the device links. */
 import { chmod } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { ifExists, makePublicDirectory } from '../storage/index.ts'
+import { ifExists, makePublicDirectory } from '../storage/pools/index.ts'
 
 /**
  * Creates `root` with mode 0755, or repairs its mode. Must run before any private subdirectory is

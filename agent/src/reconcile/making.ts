@@ -12,10 +12,9 @@ import {
   startReconcileLoop,
   type Timer,
 } from '@keelson/shared/runtime'
-import { RETRY } from './executor.ts'
+import { describeError, RETRY } from './failures.ts'
 import type { CreateMaker, Fate, MakerHost, SeenItem } from './maker.ts'
-import type { Standing } from './standing.ts'
-import { describeError } from './survey.ts'
+import type { Standing } from './volume-access.ts'
 
 /** Makes the things of some kinds. */
 export interface Making {

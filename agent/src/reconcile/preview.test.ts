@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { simulatedMakers } from '../makers/index.ts'
+import { simulatedMakers } from '../drivers/index.ts'
 import { planItems } from './preview.ts'
 
 it('says what would be done, what is wrong, and nothing of kinds that nobody makes', async () => {

@@ -1,8 +1,8 @@
 /** What makers would do: the same looks and plans as in `making.ts`, and no steps. */
 import type { DesiredItem } from '@keelson/shared/model'
+import { describeError } from './failures.ts'
 import type { CreateMaker, Fate, Maker, MakerStep } from './maker.ts'
 import { fateOf } from './making.ts'
-import { describeError } from './survey.ts'
 
 /** A thing with the step that it needs next, or with how it fares if that is none. */
 export interface PlannedItem {

@@ -1,7 +1,7 @@
 import type { ConsoleOutput, DesiredItem } from '@keelson/shared/model'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import { isPng } from '../consoles/index.ts'
+import { isPng } from '../vms/consoles/index.ts'
 import { inventConsoles } from './consoles.ts'
 
 const machine = (isRunning: boolean): DesiredItem => ({

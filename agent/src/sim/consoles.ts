@@ -1,8 +1,8 @@
 /** Consoles of machines that do not exist: they say so, and know three words. */
 import type { ConsoleInput, DesiredItem } from '@keelson/shared/model'
 import type { Clock, Timer } from '@keelson/shared/runtime'
-import { WHY_OVER } from '../consoles/index.ts'
-import type { Consoles } from '../session/index.ts'
+import type { Consoles } from '../connection/session/index.ts'
+import { WHY_OVER } from '../vms/consoles/index.ts'
 import { drawTestCard } from './test-card.ts'
 
 interface Open {

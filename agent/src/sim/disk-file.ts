@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises'
 import { deserialize, serialize } from 'node:v8'
 import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
-import { createFakeDisk, type FakeCall, type FakeDisk } from '../storage/index.ts'
+import { createFakeDisk, type FakeCall, type FakeDisk } from '../storage/pools/index.ts'
 
 const VERSION = 1
 

@@ -1,8 +1,8 @@
 /** Disks that do not exist: every bay has an LED, and wiping one that is free changes nothing. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { HardwareInventory } from '@keelson/shared/model'
-import { checkErasable } from '../disks/index.ts'
-import type { DiskTools, TaskNotes } from '../reconcile/index.ts'
+import { checkErasable } from '../hardware/disk-tools/index.ts'
+import type { DiskTools, TaskNotes } from '../storage/volumes/index.ts'
 
 /** The tools for the disks of an invented machine. */
 export function inventDiskTools({ sections }: HardwareInventory, notes: TaskNotes): DiskTools {

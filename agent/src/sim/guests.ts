@@ -3,7 +3,7 @@
  * all empty shows nothing. Only the space that volumes take is told, there are no such data.
  */
 import { isThin } from '@keelson/shared/model'
-import type { PoolInventory, StorageDriver } from '../storage/index.ts'
+import type { PoolInventory, StorageDriver } from '../storage/pools/index.ts'
 
 /** Left in a pool that runs out of space. */
 const LEFT_PART = 0.04

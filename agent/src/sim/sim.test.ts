@@ -6,13 +6,13 @@ import { createLogger } from '@keelson/shared/logging'
 import { type FactsBySection, SECTION_NAMES } from '@keelson/shared/model'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { startTestCoordinator, type TestCoordinator } from '../identity/fixture.ts'
+import { startTestCoordinator, type TestCoordinator } from '../connection/identity/fixture.ts'
 import {
   createFakeDisk,
   createFakeStorage,
   type PoolConfig,
   writeFakeVolume,
-} from '../storage/index.ts'
+} from '../storage/pools/index.ts'
 import { askControl } from './control.ts'
 import { openKeptDisk } from './disk-file.ts'
 import { withWrites } from './guests.ts'

@@ -1,5 +1,5 @@
 /** What a machine shows that does not exist: bars, as television had them, and a word on them. */
-import { encodePng } from '../consoles/index.ts'
+import { encodePng } from '../vms/consoles/index.ts'
 
 const BARS = [0xd0d0d0, 0xd0d000, 0x00d0d0, 0x00d000, 0xd000d0, 0xd00000, 0x0000d0, 0x303030]
 const WORD = [

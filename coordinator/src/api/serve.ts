@@ -17,8 +17,7 @@ import { contractOf } from '@keelson/shared/contract'
 import type { Server } from '@keelson/shared/grpc'
 import type { UserIdentity } from '@keelson/shared/pki'
 import type { Ask } from '../aside/index.ts'
-import type { ProfileLibrary } from '../kinds/index.ts'
-import { KINDS } from '../kinds/index.ts'
+import { KINDS, type ProfileLibrary } from '../kinds/index.ts'
 import { nameOf } from './access.ts'
 import {
   AGENT_SERVICE,
@@ -26,36 +25,45 @@ import {
   agentHandlers,
   enrollmentHandlers,
   forwardedHandlers,
-} from './agents.ts'
-import { appHandlers } from './apps.ts'
+} from './agents/index.ts'
+import { appHandlers, layerHandlers } from './apps/index.ts'
 import { checkChangesHandler, type Services } from './check-changes.ts'
 import { checkSpecHandler } from './check-spec.ts'
-import { type ClusterApiOptions, clusterHandlers } from './cluster.ts'
-import { consoleHandlers } from './consoles.ts'
-import { diskHandlers } from './disks.ts'
+import {
+  type ClusterApiOptions,
+  clusterHandlers,
+  eventHandlers,
+  operationHandlers,
+} from './cluster/index.ts'
 import { withDurableAbsence } from './durable.ts'
-import { eventHandlers } from './events.ts'
-import { hardwareProfileHandlers } from './hardware-profiles.ts'
 import { type Health, serveHealth } from './health.ts'
-import { type ImageApiOptions, imageFileHandlers, imageHandlers } from './images.ts'
 import { labelHandlers } from './labels.ts'
-import { layerHandlers } from './layer.ts'
 import { networkHandlers } from './networks.ts'
-import { nodeHandlers } from './nodes.ts'
-import { operationHandlers } from './operations.ts'
+import {
+  coordinatorHandlers,
+  diskHandlers,
+  hardwareProfileHandlers,
+  nodeHandlers,
+  type ReadingApiOptions,
+  readingHandlers,
+} from './nodes/index.ts'
 import { placementHandlers } from './placement/index.ts'
-import { poolHandlers } from './pools.ts'
-import { coordinatorHandlers, type ReadingApiOptions, readingHandlers } from './readings.ts'
 import { serveReflection } from './reflection.ts'
-import { replicationHandlers } from './replication.ts'
 import { resourceHandlers } from './resource.ts'
 import { withReturnedQuota } from './returned-quota.ts'
 import { isFor } from './roles.ts'
-import { snapshotHandlers } from './snapshots.ts'
+import {
+  type ImageApiOptions,
+  imageFileHandlers,
+  imageHandlers,
+  poolHandlers,
+  replicationHandlers,
+  snapshotHandlers,
+  volumeHandlers,
+} from './storage/index.ts'
 import { asSeen, heldToTenants, isForTenants } from './tenancy/index.ts'
 import { tenantHandlers } from './tenants.ts'
-import { virtualMachineHandlers } from './virtual-machines.ts'
-import { volumeHandlers } from './volumes.ts'
+import { consoleHandlers, virtualMachineHandlers } from './vms/index.ts'
 
 /** Methods of other packages are for agents and for tools. */
 const FOR_USERS = '/keelson.v1.'

@@ -15,9 +15,9 @@ import { createClusterState, RECORD_FORMS } from '../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
 import { createStamps, initializeCluster, populate } from '../testing/index.ts'
 import { withReturnedQuota } from './returned-quota.ts'
+import { volumeHandlers } from './storage/volumes.ts'
 import { tenantHandlers } from './tenants.ts'
 import type { Term } from './term.ts'
-import { volumeHandlers } from './volumes.ts'
 
 const GIB = 2n ** 30n
 const { signal } = new AbortController()

@@ -12,7 +12,6 @@ import { createReadingLog, type ReadingLog } from '../readings/index.ts'
 import type { StateView } from '../state/index.ts'
 import { type Console, createConsoles } from './consoles.ts'
 import { createDocuments } from './documents.ts'
-import { createDoor, type DoorOptions } from './door.ts'
 import type { SyncFault } from './faults.ts'
 import { createQuestions } from './questions.ts'
 import { continueReadings } from './rates.ts'
@@ -20,6 +19,7 @@ import { awaitsReport, recoverNode } from './recovery.ts'
 import { recordInventory, recordObserved } from './reports.ts'
 import { createScreens } from './screens.ts'
 import { type AgentLink, endSession, type Session, send } from './session.ts'
+import { createDoor, type DoorOptions } from './session-admission.ts'
 
 /** One session as its transport drives it. */
 export interface AgentSession {

@@ -13,7 +13,7 @@ import type {
   ScreenQuestion,
   Welcome,
 } from '../gen/model/index.ts'
-import type { HardwareSection } from './hardware.ts'
+import type { HardwareSection } from './hardware/index.ts'
 
 /** From agent to coordinator. */
 export type AgentMessage =

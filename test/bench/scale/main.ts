@@ -15,9 +15,9 @@ import {
 } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { freePort } from '@keelson/shared/testing'
-import { openEtcdStore } from '../../../coordinator/src/store/etcd.ts'
-import { campaign } from '../../../coordinator/src/store/etcd-election.ts'
-import { startEtcd } from '../../../coordinator/src/store/etcd-fixture.ts'
+import { campaign } from '../../../coordinator/src/store/etcd/election.ts'
+import { openEtcdStore } from '../../../coordinator/src/store/etcd/etcd.ts'
+import { startEtcd } from '../../../coordinator/src/store/etcd/fixture.ts'
 import {
   connect,
   type PlainClient,

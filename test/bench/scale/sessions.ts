@@ -12,7 +12,7 @@ import {
   type IncomingHttpHeaders,
 } from 'node:http2'
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
-import { createConnectionMachine } from '@keelson/agent/session'
+import { createConnectionMachine } from '@keelson/agent/connection/session'
 import { inventHardware } from '@keelson/agent/sim'
 import { helloOf, observedPool, observedReplica, reportOf } from '@keelson/coordinator/testing'
 import { AgentServiceService } from '@keelson/shared/agent-api'

@@ -6,8 +6,8 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type {
   ReplicationHarness,
   ReplicationHost,
-} from '../../../agent/src/drbd/conformance/index.ts'
-import { createDrbdDriver } from '../../../agent/src/drbd/index.ts'
+} from '../../../agent/src/storage/drbd/conformance/index.ts'
+import { createDrbdDriver } from '../../../agent/src/storage/drbd/index.ts'
 import type { Lab, LabHost } from '../index.ts'
 import { createRemoteRunner, remoteHost } from './remote.ts'
 import { openShells } from './shells.ts'

@@ -6,8 +6,8 @@ import { readdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Command, CommandRunner, LineStream } from '@keelson/shared/exec'
-import type { DrbdHost } from '../../../agent/src/drbd/index.ts'
-import { profileOf } from '../../../agent/src/drbd/versions.ts'
+import type { DrbdHost } from '../../../agent/src/storage/drbd/index.ts'
+import { profileOf } from '../../../agent/src/storage/drbd/versions.ts'
 import type { GuestShells } from './shells.ts'
 
 /** Runs tools in the guest; configurations of `stateDirectory` are there before each run. */

@@ -1,6 +1,6 @@
 /** Replication over real kernels: the suite that every replication driver passes. */
 import { afterAll, beforeAll, describe } from 'vitest'
-import { replicationDriverConformance } from '../../../agent/src/drbd/conformance/index.ts'
+import { replicationDriverConformance } from '../../../agent/src/storage/drbd/conformance/index.ts'
 import { createLabHarness } from '../drbd/harness.ts'
 import { type Lab, startLab } from '../index.ts'
 

@@ -1,6 +1,6 @@
 /** The suite of all drivers on volumes that own their space. It takes long: each one is zeroed. */
 import { afterAll, beforeAll } from 'vitest'
-import { storageDriverConformance } from '../../../agent/src/storage/conformance/index.ts'
+import { storageDriverConformance } from '../../../agent/src/storage/pools/conformance/index.ts'
 import { type Lab, startLab } from '../index.ts'
 import { openHarnesses } from '../storage/remote.ts'
 

@@ -1,7 +1,7 @@
 /** What every driver has to keep in a snapshot of a volume whose file system is mounted. */
 import { expect } from 'vitest'
-import { DATA, MIB, OTHER, SNAP } from '../../../agent/src/storage/conformance/harness.ts'
-import type { PoolConfig, StorageDriver } from '../../../agent/src/storage/index.ts'
+import { DATA, MIB, OTHER, SNAP } from '../../../agent/src/storage/pools/conformance/harness.ts'
+import type { PoolConfig, StorageDriver } from '../../../agent/src/storage/pools/index.ts'
 
 /** Runs a tool where the pool is; resolves to its output. */
 type Run = (file: string, ...args: string[]) => Promise<string>

@@ -7,7 +7,7 @@ import {
   playTransitions,
   RECORDINGS,
   type TransitionHarness,
-} from '../../../agent/src/drbd/conformance/transitions.ts'
+} from '../../../agent/src/storage/drbd/conformance/transitions.ts'
 import { openReplicationHost } from '../drbd/harness.ts'
 import { type Lab, startLab } from '../index.ts'
 import { isolate, rejoin } from './partitions.ts'

@@ -4,8 +4,8 @@
  */
 import { once } from 'node:events'
 import { createServer, type Socket } from 'node:net'
-import type { StorageHarness } from '../../../agent/src/storage/conformance/index.ts'
-import type { CallOptions, StorageDriver } from '../../../agent/src/storage/index.ts'
+import type { StorageHarness } from '../../../agent/src/storage/pools/conformance/index.ts'
+import type { CallOptions, StorageDriver } from '../../../agent/src/storage/pools/index.ts'
 import { type LabHost, OUTSIDE } from '../index.ts'
 import type { HARNESSES } from './serve.ts'
 import { join } from './wire.ts'

@@ -3,8 +3,8 @@
  * process outside that runs them. `node serve.ts ADDRESS PORT`.
  */
 import { connect } from 'node:net'
-import { createLvmHarness } from '../../../agent/src/storage/lvm/testing.ts'
-import { createZfsHarness } from '../../../agent/src/storage/zfs/testing.ts'
+import { createLvmHarness } from '../../../agent/src/storage/pools/lvm/testing.ts'
+import { createZfsHarness } from '../../../agent/src/storage/pools/zfs/testing.ts'
 import { join } from './wire.ts'
 
 /** What a host offers: a function per driver that makes a harness. */

@@ -8,7 +8,7 @@ import { defineResource } from '../kind.ts'
 import { checkBridgeUnused } from '../network/physical.ts'
 import { OWN_BRIDGE } from '../network/records.ts'
 import { admitBridgeSpec } from './admit.ts'
-import { describePorts, toldBridge } from './told.ts'
+import { describePorts, toldBridge } from './desired-item.ts'
 
 /** Linux has no longer names for devices, and a bridge is one. */
 const LONGEST_NAME = 15

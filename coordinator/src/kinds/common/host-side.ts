@@ -2,7 +2,7 @@
 import { type DesiredItem, type ObservedItem, sameData } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { Draft } from './draft.ts'
-import type { OnHostKind, OnHostStatus, Shelf } from './things.ts'
+import type { OnHostKind, OnHostStatus, Shelf } from './node-resources.ts'
 
 /** Called for a record that is left out because it cannot be processed. */
 export type OnFault = (subject: string, error: unknown) => void

@@ -6,7 +6,13 @@ import type { Labels, Stamp } from './command.ts'
 import { createDraft, type Decision } from './draft.ts'
 import { type HostSide, hostSide } from './host-side.ts'
 import { checkVersion, findNode, found, isThere, newMeta, stillDeleting } from './lookup.ts'
-import { type OnHostKind, type OnHostRules, type Shelf, type SpecOf, shelfOf } from './things.ts'
+import {
+  type OnHostKind,
+  type OnHostRules,
+  type Shelf,
+  type SpecOf,
+  shelfOf,
+} from './node-resources.ts'
 
 interface Creation<Spec> {
   readonly name: string

@@ -7,11 +7,11 @@ import { formatSize, sameData, type VirtualMachine } from '@keelson/shared/model
 import { createTrial, type StateView, type Write } from '../../state/index.ts'
 import { requireSeedRoom, seedBytes, vmsSentTo } from '../cloud-init/index.ts'
 import { itemBytes, STORAGE_ITEM_BYTES } from '../common/item-size.ts'
+import { networkItem } from '../network/desired-items.ts'
 import { groupItems } from '../network/firewall.ts'
 import { mayUse } from '../network/records.ts'
 import { routedNetworks } from '../network/routed-networks.ts'
 import { hostsOf, routerItem } from '../network/routing.ts'
-import { networkItem } from '../network/told.ts'
 
 /** A message holds 4 MiB. */
 const MAX_NODE_BYTES = 3.5 * 2 ** 20

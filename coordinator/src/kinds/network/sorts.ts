@@ -4,9 +4,9 @@ import type { Draft } from '../common/draft.ts'
 import type { HostItem } from '../common/host-item.ts'
 import type { Sort } from '../common/sort.ts'
 import { endDeletion } from './deletion.ts'
+import { toldOfNetwork, toldOfRouter } from './desired-items.ts'
 import { recordSilence } from './probing.ts'
 import { hostsOf } from './routing.ts'
-import { toldOfNetwork, toldOfRouter } from './told.ts'
 
 /** A host gets a network with its first machine there, and hears of every port in it. */
 export const networkSort: Sort = {

@@ -4,10 +4,10 @@ import type { SecurityGroup, SecurityRule, TraceStep } from '@keelson/shared/mod
 import type { StateView } from '../../state/index.ts'
 import { hostItemId } from '../common/host-item.ts'
 import { findMachine, isOnline } from '../common/lookup.ts'
-import { dealOut, type Packets } from './dealt.ts'
 import { memberOf } from './firewall.ts'
 import { routedNetworks } from './routed-networks.ts'
 import { addressOf, networkOf, overlaps, plainAddress } from './subnets.ts'
+import { dealOut, type Packets } from './trace-load-balancer.ts'
 import {
   afterDnat,
   afterSnat,

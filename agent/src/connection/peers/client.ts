@@ -1,0 +1,107 @@
+/** Asking another host, and connecting with something on it. */
+import { once } from 'node:events'
+import { IncomingMessage } from 'node:http'
+import { request as dial, type RequestOptions } from 'node:https'
+import type { Duplex } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import type { TLSSocket } from 'node:tls'
+import { type Code, KeelsonError } from '@keelson/shared/errors'
+import type { Clock } from '@keelson/shared/runtime'
+import { hostBehind, type Proof, tlsOptionsOf } from './authentication.ts'
+import { NEIGHBOUR_PORT } from './listener.ts'
+
+/** Another host of the cluster. */
+export interface Neighbour {
+  readonly node: string
+  /** Of its record: another host may have had its name before. */
+  readonly uid: string
+  readonly address: string
+  /** Default: NEIGHBOUR_PORT. */
+  readonly port?: number
+}
+
+/** What a call is made with. */
+export interface CallOptions {
+  readonly proof: Proof
+  readonly clock: Clock
+  readonly signal: AbortSignal
+}
+
+const ANSWER_MS = 30_000
+
+/**
+ * Asks a host to do what is at that path. Raises what it says, or UNAVAILABLE. `first` runs when
+ * the connection stands; nothing is asked if it raises.
+ */
+export async function ask(
+  to: Neighbour,
+  path: string,
+  options: CallOptions,
+  first?: () => Promise<void>,
+): Promise<unknown> {
+  const signal = AbortSignal.any([options.signal, AbortSignal.timeout(ANSWER_MS)])
+  const response = await send(to, { path, method: 'POST', signal }, options, first)
+  if (!(response instanceof IncomingMessage))
+    throw new KeelsonError('INTERNAL', 'the peer node sent a response instead of a stream')
+  return JSON.parse(await text(response))
+}
+
+/** A stream to what is at that path. Raises what the host says against it, or UNAVAILABLE. */
+export async function connectTo(
+  to: Neighbour,
+  path: string,
+  options: CallOptions,
+): Promise<Duplex> {
+  const headers = { connection: 'upgrade', upgrade: 'raw' }
+  const stream = await send(to, { path, headers, signal: options.signal }, options)
+  if (stream instanceof IncomingMessage)
+    throw new KeelsonError('INTERNAL', 'the peer node sent a stream instead of a response')
+  return stream
+}
+
+async function send(
+  to: Neighbour,
+  request: RequestOptions,
+  { clock, proof }: CallOptions,
+  first?: () => Promise<void>,
+): Promise<IncomingMessage | Duplex> {
+  const { address: host, node, port = NEIGHBOUR_PORT, uid } = to
+  const call = dial({
+    host,
+    port,
+    agent: false,
+    ...tlsOptionsOf(proof),
+    ...request,
+    // Who it is, is looked at below, before anything is sent.
+    rejectUnauthorized: false,
+  })
+  call.on('error', () => undefined)
+  try {
+    const [socket] = (await once(call, 'socket')) as [TLSSocket]
+    await once(socket, 'secureConnect')
+    const found = hostBehind(socket, proof, clock, (name) => (name === node ? uid : undefined))
+    if (found !== node)
+      throw new KeelsonError('UNAUTHENTICATED', `${found} answers at the address of ${node}`)
+    await first?.()
+    // What has ended meanwhile tells of nothing any more.
+    if (socket.destroyed) throw new Error('the connection has ended')
+    const answered = Promise.race([
+      once(call, 'response') as Promise<[IncomingMessage]>,
+      once(call, 'upgrade').then(([, stream, head]) => {
+        if (head.length > 0) stream.unshift(head)
+        return [stream as Duplex]
+      }),
+    ])
+    call.end()
+    const [response] = await answered
+    if (!(response instanceof IncomingMessage) || response.statusCode === 200) return response
+    const { code, message } = JSON.parse(await text(response)) as { code: Code; message: string }
+    throw new KeelsonError(code, `${node}: ${message}`)
+  } catch (error) {
+    call.destroy()
+    if (error instanceof KeelsonError) throw error
+    throw new KeelsonError('UNAVAILABLE', `${node} does not answer at ${host} port ${port}`, {
+      cause: error,
+    })
+  }
+}

@@ -1,0 +1,111 @@
+/** Where other hosts reach this one. It is open only while somebody is expected. */
+import { once } from 'node:events'
+import { createServer } from 'node:https'
+import type { Duplex } from 'node:stream'
+import type { TLSSocket } from 'node:tls'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { Clock } from '@keelson/shared/runtime'
+import { hostBehind, type Proof, tlsOptionsOf } from './authentication.ts'
+import { joinStreams, type Look } from './splice.ts'
+
+/** The port of every host; only who is expected finds it open. */
+export const NEIGHBOUR_PORT = 6092
+
+/** After this the kernel asks whether a visitor is still there. */
+const SILENT_MS = 5_000
+
+/** What a host lets others do. */
+export interface DoorOptions {
+  readonly address: string
+  /** Default: NEIGHBOUR_PORT. */
+  readonly port?: number
+  readonly proof: Proof
+  readonly clock: Clock
+  /** Uid of the record of a host that is expected; undefined for all others. */
+  readonly uidOf: (node: string) => string | undefined
+  /** Does what `node` asks for; what it raises is told. */
+  readonly answer: (node: string, path: string) => Promise<object>
+  /** Connects `node` with what is at that path; raises if it may not. */
+  readonly connect: (node: string, path: string) => Promise<Passage>
+}
+
+/** What a visitor is connected with, and who sees what he says to it. */
+export interface Passage {
+  readonly stream: Duplex
+  readonly look?: Look
+}
+
+/** An open door. */
+export interface Door {
+  /** Ends what goes through it, too. */
+  close(): Promise<void>
+}
+
+/** Opens it. Raises UNAVAILABLE if the port cannot be had. */
+export async function openDoor(options: DoorOptions): Promise<Door> {
+  const { address, clock, port = NEIGHBOUR_PORT, proof, uidOf } = options
+  const visitors = new Set<Duplex>()
+  /** Raises for whoever is not expected. */
+  const visitorOf = (socket: Duplex) => {
+    const node = hostBehind(socket as TLSSocket, proof, clock, uidOf)
+    if (uidOf(node) === undefined)
+      throw new KeelsonError('PERMISSION_DENIED', `no connection is expected from node ${node}`)
+    return node
+  }
+  const server = createServer({
+    ...tlsOptionsOf(proof),
+    requestCert: true,
+    rejectUnauthorized: true,
+    // A visitor that has gone while the network was cut would be waited for for ever.
+    keepAlive: true,
+    keepAliveInitialDelay: SILENT_MS,
+  })
+  server.on('secureConnection', (socket) => {
+    visitors.add(socket)
+    socket.once('close', () => visitors.delete(socket))
+  })
+  server.on('request', async (request, response) => {
+    const answer = await Promise.resolve()
+      .then(() => options.answer(visitorOf(request.socket), request.url ?? ''))
+      .then((body) => ({ status: 200, body }), refusalOf)
+    response.writeHead(answer.status, { 'content-type': 'application/json' })
+    response.end(JSON.stringify(answer.body))
+  })
+  server.on('upgrade', async (request, socket, head) => {
+    socket.on('error', () => undefined)
+    try {
+      const { look, stream } = await options.connect(visitorOf(socket), request.url ?? '')
+      socket.write(
+        'HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: raw\r\n\r\n',
+      )
+      if (head.length > 0) socket.unshift(head)
+      joinStreams(socket, stream, look)
+      return
+    } catch (error) {
+      const { body, status } = refusalOf(error)
+      const text = JSON.stringify(body)
+      if (socket.writable)
+        socket.end(
+          `HTTP/1.1 ${status} No\r\nContent-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`,
+        )
+    }
+    socket.end()
+  })
+  server.listen(port, address)
+  await once(server, 'listening').catch((cause) => {
+    throw new KeelsonError('UNAVAILABLE', `cannot listen at ${address} port ${port}`, { cause })
+  })
+  return {
+    async close() {
+      const closed = once(server, 'close')
+      server.close()
+      for (const one of visitors) one.destroy()
+      await closed
+    },
+  }
+}
+
+function refusalOf(error: unknown) {
+  const { code, message } = KeelsonError.from(error)
+  return { status: 409, body: { code, message } }
+}

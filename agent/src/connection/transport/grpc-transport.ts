@@ -1,0 +1,105 @@
+/** The session over gRPC: here, and nowhere else in the agent, messages are protobuf. */
+import { createHash } from 'node:crypto'
+import { AgentServiceService } from '@keelson/shared/agent-api'
+import { agentMessageCodec, coordinatorMessageCodec } from '@keelson/shared/codec'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import {
+  type CertificateSource,
+  type Channel,
+  callUnary,
+  createChannel,
+  openSession,
+} from '@keelson/shared/grpc'
+import type { KeyPairPem } from '@keelson/shared/pki'
+import type { RoomHost } from '../../reconcile/index.ts'
+import type { SessionLink, SessionTransport } from '../session/index.ts'
+
+/** What the transport shows when it connects. */
+export interface CredentialSource {
+  source(signal: AbortSignal): Promise<CertificateSource>
+  disowned(): void
+}
+
+/** What a transport needs. */
+export interface GrpcTransportOptions {
+  readonly node: string
+  /** "host:port" of the coordinators. */
+  readonly servers: readonly string[]
+  readonly credentials: CredentialSource
+}
+
+/** A transport, and how to give its connections up. */
+export interface GrpcTransport extends SessionTransport, Pick<RoomHost, 'readUpload'> {
+  close(): void
+}
+
+/** A transport to the coordinators of one cluster. */
+export function createGrpcTransport(options: GrpcTransportOptions): GrpcTransport {
+  const { credentials } = options
+  const servers = inOwnOrder(options)
+  let channel: Channel | undefined
+  let shown: KeyPairPem | undefined
+
+  /** A connection shows the certificate it was made with, so a new certificate needs a new one. */
+  function channelFor(source: CertificateSource): Channel {
+    if (channel !== undefined && shown === source.current()) return channel
+    channel?.close()
+    shown = source.current()
+    channel = createChannel({ servers, certificates: source })
+    return channel
+  }
+
+  function noted(error: unknown): unknown {
+    if (isCode(error, 'PERMISSION_DENIED')) credentials.disowned()
+    return error
+  }
+
+  async function* incoming(session: AsyncIterable<SessionResponseOf>) {
+    try {
+      for await (const response of session) {
+        // A newer coordinator may say things that this agent does not know yet.
+        if (response.message === undefined) continue
+        yield coordinatorMessageCodec.read(response, 'message')
+      }
+    } catch (error) {
+      throw noted(error)
+    }
+  }
+
+  return {
+    async connect(signal): Promise<SessionLink> {
+      const source = await credentials.source(signal)
+      try {
+        const session = await openSession(channelFor(source), AgentServiceService.session, {
+          signal,
+        })
+        return {
+          [Symbol.asyncIterator]: () => incoming(session),
+          send: (message) => session.send(agentMessageCodec.write(message)),
+          close: () => session.close(new KeelsonError('CANCELLED', 'the agent closed the session')),
+        }
+      } catch (error) {
+        throw noted(error)
+      }
+    },
+    async readUpload(sha256, offsetBytes, signal) {
+      const way = channelFor(await credentials.source(signal))
+      const request = { sha256, offsetBytes: BigInt(offsetBytes) }
+      const piece = await callUnary(way, AgentServiceService.readImageFile, request, { signal })
+      return { data: piece.data, sizeBytes: Number(piece.sizeBytes) }
+    },
+    close() {
+      channel?.close()
+      channel = undefined
+    },
+  }
+}
+
+/** Each host has its own order, whatever that of the list: hosts spread over the coordinators. */
+export function inOwnOrder({ node, servers }: Omit<GrpcTransportOptions, 'credentials'>): string[] {
+  const rankOf = (server: string) =>
+    createHash('sha256').update(`${node} ${server}`).digest().readUInt32BE()
+  return servers.toSorted((one, other) => rankOf(one) - rankOf(other))
+}
+
+type SessionResponseOf = Parameters<typeof coordinatorMessageCodec.read>[0]

@@ -1,3 +1,0 @@
-/** What can be done to the disks themselves: light their bays, destroy what is on them. */
-export * from './host-disks.ts'
-export * from './task-notes.ts'

@@ -1,5 +1,0 @@
-/** Replicated devices of this host. */
-export * from './drbd-driver.ts'
-export * from './driver.ts'
-export * from './fake.ts'
-export type { DrbdHost } from './module.ts'

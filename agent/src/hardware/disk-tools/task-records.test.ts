@@ -1,0 +1,56 @@
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createFakeClock } from '@keelson/shared/testing'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import type { TaskNote } from '../../storage/volumes/index.ts'
+import { createTaskNotes } from './task-records.ts'
+
+const note: TaskNote = { id: 'w1', until: 1_000, state: 'Done', message: '' }
+
+describe('notes on disk tasks', () => {
+  let parent: string
+  let directory: string
+  beforeEach(async () => {
+    parent = await mkdtemp(join(tmpdir(), 'keelson-task-notes-'))
+    directory = join(parent, 'disk-tasks')
+  })
+  afterEach(() => rm(parent, { recursive: true }))
+
+  it('outlive the agent until they are forgotten', async () => {
+    const clock = createFakeClock({ now: 0 })
+    expect(await createTaskNotes(directory, clock).list()).toEqual([])
+    expect(await createTaskNotes(directory, clock).read('w1')).toBeUndefined()
+    await createTaskNotes(directory, clock).write(note)
+    const notes = createTaskNotes(directory, clock)
+    expect(await notes.read('w1')).toEqual(note)
+    expect(await notes.list()).toEqual([note])
+    await notes.forget('w1')
+    await notes.forget('w1')
+    expect(await notes.list()).toEqual([])
+  })
+
+  it('count as begun when they are damaged', async () => {
+    const notes = createTaskNotes(directory, createFakeClock())
+    await notes.write(note)
+    await writeFile(join(directory, 'w1.json'), '{"id":')
+    expect(await notes.read('w1')).toMatchObject({ state: 'Begun' })
+  })
+
+  it('go a year after their time, but not while an LED may be lit', async () => {
+    const lit: TaskNote = { ...note, id: 't1', state: 'Begun', led: '/sys/led' }
+    const clock = createFakeClock({ now: 400 * 86_400_000 })
+    const notes = createTaskNotes(directory, clock)
+    await notes.write(note)
+    await notes.write(lit)
+    expect(await notes.list()).toEqual([lit])
+    expect(await readdir(directory)).toEqual(['t1.json'])
+  })
+
+  it('are never written outside their directory', async () => {
+    const notes = createTaskNotes(directory, createFakeClock())
+    await expect(notes.write({ ...note, id: '../ledger' })).rejects.toThrow(
+      'is not a valid task ID',
+    )
+  })
+})

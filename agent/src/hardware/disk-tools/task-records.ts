@@ -1,0 +1,58 @@
+/** Notes on disk tasks, a file for each, so that a damaged one speaks for no other. */
+import { mkdir, readdir, unlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
+import type { Clock } from '@keelson/shared/runtime'
+import { attempt, ifExists, readJsonFile } from '../../storage/pools/index.ts'
+import type { TaskNote, TaskNotes } from '../../storage/volumes/index.ts'
+
+/** A task this long after its time is in no document any more, and would be refused. */
+const KEPT_MS = 365 * 86_400_000
+const SUFFIX = '.json'
+
+/** Notes in a directory, which is made when it is needed. */
+export function createTaskNotes(directory: string, clock: Clock): TaskNotes {
+  function pathOf(id: string): string {
+    if (/^[\w-]+$/.test(id)) return join(directory, id + SUFFIX)
+    throw new KeelsonError('INVALID_ARGUMENT', `${JSON.stringify(id)} is not a valid task ID`)
+  }
+  async function read(id: string): Promise<TaskNote | undefined> {
+    try {
+      return await readJsonFile<TaskNote>(pathOf(id))
+    } catch (error) {
+      // What is there and cannot be understood was begun, and that is what counts.
+      if (isCode(error, 'DATA_LOSS')) return { id, until: 0, state: 'Begun', message: '' }
+      throw error
+    }
+  }
+  async function forget(id: string): Promise<void> {
+    const path = pathOf(id)
+    const gone = await attempt(`remove ${path}`, () => ifExists(unlink(path).then(() => true)))
+    if (gone) await syncDirectory(directory)
+  }
+  return {
+    read,
+    forget,
+    async write(note) {
+      const path = pathOf(note.id)
+      await attempt(`write ${path}`, async () => {
+        await mkdir(directory, { recursive: true, mode: 0o700 })
+        await writeFileDurably(path, `${JSON.stringify(note)}\n`)
+      })
+    },
+    async list() {
+      const names = await attempt(`list ${directory}`, () => ifExists(readdir(directory)))
+      const found: TaskNote[] = []
+      for (const name of names ?? []) {
+        if (name.startsWith('.') || !name.endsWith(SUFFIX)) continue
+        const note = await read(name.slice(0, -SUFFIX.length))
+        if (note === undefined) continue
+        const isOld = note.until > 0 && clock.now() - note.until > KEPT_MS
+        if (isOld && note.led === undefined) await forget(note.id)
+        else found.push(note)
+      }
+      return found
+    },
+  }
+}

@@ -1,0 +1,41 @@
+/** Usage counters that the VM and network modules contribute to a node's readings. */
+import type { Gap, HardwareReadings, MachineReadings, PortReadings } from '@keelson/shared/model'
+import type { Probe } from './health/index.ts'
+import { compact } from './sysfs/index.ts'
+
+/** What the machines of a host use. */
+export interface MachineUse {
+  readonly probe: Probe
+  /** What was read last; undefined where there is no libvirt. */
+  current(): MachineReadings | undefined
+  /** Why nothing could be read the last time. */
+  problem(): string | undefined
+}
+
+/** Counters of ports. */
+export interface PortCounters {
+  readonly probe: Probe
+  /** What was read since the last call, if anything. */
+  take(): PortReadings | undefined
+  /** Why nothing could be read the last time. */
+  problem(): string | undefined
+}
+
+/** A source that is absent contributes neither readings nor a gap. */
+export interface GuestUsage {
+  readonly ports?: PortCounters
+  readonly machines?: MachineUse
+}
+
+/** The latest counters, and a gap for each source that failed. */
+export function readGuestUsage({
+  ports,
+  machines,
+}: GuestUsage): Pick<HardwareReadings, 'ports' | 'machines' | 'gaps'> {
+  const gap = (path: string, reason: string | undefined): Gap[] =>
+    reason ? [{ path, reason }] : []
+  return {
+    ...compact({ ports: ports?.take(), machines: machines?.current() }),
+    gaps: [...gap('ports', ports?.problem()), ...gap('machines', machines?.problem())],
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * How steady links are. One that comes and goes is told of once, with a count: neither its facts
+ * nor the history of the host may change with every loss.
+ */
+import { HEALTH_LIMITS } from '@keelson/shared/hardware'
+import type { NetworkLink } from '@keelson/shared/model'
+import type { GrowthBook } from '../counter-history.ts'
+import { type SysReader, uint } from '../sysfs/index.ts'
+
+const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
+/** Who misses a cable for longer has taken it out. */
+const MISSED_MS = 7 * DAY_MS
+/** Numbers that are told: not each loss is news. */
+const COUNTS = [5, 10, 20, 50, 100, 200, 500, 1_000] as const
+
+const counterOf = (name: string) => `link ${name}`
+const carrierOf = (name: string) => `carrier of ${name}`
+/** The carrier goes and comes again: two changes are one loss. */
+const lossesWithin = (book: GrowthBook, name: string, windowMs: number) =>
+  Math.floor(book.grownWithin(counterOf(name), windowMs) / 2)
+
+/** Remembers how a link is now. */
+export function noteLink(
+  reader: SysReader,
+  book: GrowthBook,
+  { carrier, name }: NetworkLink,
+): void {
+  book.note(counterOf(name), uint(reader.text(`/sys/class/net/${name}/carrier_changes`)))
+  if (carrier) book.mark(carrierOf(name))
+}
+
+/** How often a link went away within an hour. */
+export const lossesWithinHour = (book: GrowthBook, name: string) =>
+  lossesWithin(book, name, HOUR_MS)
+
+/** Whether a link comes and goes. */
+export const isUnsteady = (book: GrowthBook, name: string) =>
+  lossesWithinHour(book, name) >= HEALTH_LIMITS.linkLossesPerHour
+
+/** How often it did so within a day, "20 times or more". */
+export function describeLosses(book: GrowthBook, name: string): string {
+  const losses = lossesWithin(book, name, DAY_MS)
+  return `${COUNTS.findLast((count) => count <= losses) ?? COUNTS[0]} times or more`
+}
+
+/** Whether a link without a carrier had one within a week. */
+export const isMissed = (book: GrowthBook, { carrier, name }: NetworkLink) =>
+  carrier === false && book.seenWithin(carrierOf(name), MISSED_MS)

@@ -1,0 +1,45 @@
+/** The verdicts on links, from what they are, and from how steady they were. */
+import { judgeLink } from '@keelson/shared/hardware'
+import type { NetworkLink, PartHealth } from '@keelson/shared/model'
+import type { GrowthBook } from '../counter-history.ts'
+import type { SysReader } from '../sysfs/index.ts'
+import { describeLosses, isMissed, isUnsteady, lossesWithinHour, noteLink } from './link-flaps.ts'
+
+/** Judges ports that are meant to work: those an administrator set down say nothing. */
+export function judgeLinks(
+  reader: SysReader,
+  links: readonly NetworkLink[],
+  book: GrowthBook,
+): PartHealth[] {
+  const ports = links.filter(({ adminUp, kind }) => kind === 'PHYSICAL' && adminUp !== false)
+  return ports.map((link) => {
+    const { master, name } = link
+    noteLink(reader, book, link)
+    const isBond = links.some((other) => other.name === master && other.kind === 'BOND')
+    const siblings = isBond
+      ? ports.filter((other) => other !== link && other.master === master)
+      : []
+    const health = judgeLink(name, {
+      link,
+      siblings,
+      lossesWithinHour: lossesWithinHour(book, name),
+    })
+    if (isUnsteady(book, name)) return withCount(health, describeLosses(book, name))
+    return health.verdict === 'OK' && isMissed(book, link) ? lost(name) : health
+  })
+}
+
+function withCount(health: PartHealth, losses: string): PartHealth {
+  const reasons = health.reasons.map((reason) =>
+    reason.code === 'link-flaps'
+      ? { ...reason, message: `it is flapping: it lost carrier ${losses} within a day` }
+      : reason,
+  )
+  return { ...health, reasons }
+}
+
+const lost = (id: string): PartHealth => ({
+  id,
+  verdict: 'WARN',
+  reasons: [{ code: 'link-down', message: 'it has lost its carrier' }],
+})

@@ -1,0 +1,127 @@
+/**
+ * What only tools tell about a host. Each is asked in a loop and at a pace of its own, so that one
+ * that hangs or is slow holds up nobody else, and what it said last is kept for the collectors.
+ */
+import type { CommandRunner } from '@keelson/shared/exec'
+import type { BmcFacts, DiskFacts, HardwareReadings, SectionName } from '@keelson/shared/model'
+import type { Clock } from '@keelson/shared/runtime'
+import type { GrowthBook } from '../counter-history.ts'
+import { type CollectContext, compact, type SysReader } from '../sysfs/index.ts'
+import { hasManagementController } from '../system/index.ts'
+import { type AdapterInfos, readAdapterInfos } from './adapter-info.ts'
+import { askBmc, type BmcAnswer } from './bmc.ts'
+import { createDiskWatch, type DiskWatch } from './disk-watch.ts'
+import { askNeighbours, type Neighbours } from './lldp.ts'
+
+/** One question to tools, asked again and again. */
+export interface Probe {
+  readonly name: string
+  readonly periodMs: number
+  /** Sections that have its answers. */
+  readonly tells: readonly SectionName[]
+  /** Asks, and keeps the answer; raises only the reason of an aborted signal. */
+  ask(signal?: AbortSignal): Promise<void>
+  /** Ends a tool that waits for the next question. */
+  close?(): void
+}
+
+/** What tools told last. */
+export interface ToolAnswers {
+  readonly probes: readonly Probe[]
+  /** Firmware of adapters; or why it is not known. */
+  adapters(): AdapterInfos
+  /** Neighbours of links; or why they are not known. */
+  neighbours(): Neighbours | string
+  readonly disks: DiskWatch
+  hasAskedBmc(): boolean
+  /** Undefined until it was asked, and where there is none. */
+  bmc(): BmcAnswer | undefined
+  /** Section "bmc"; undefined until it was asked. */
+  bmcFacts(context: CollectContext): BmcFacts | undefined
+  readings(): Pick<HardwareReadings, 'disks' | 'bmc'>
+}
+
+/** Character devices of the kernel's IPMI driver. */
+const IPMI_DEVICES = ['/dev/ipmi0', '/dev/ipmi/0', '/dev/ipmidev/0']
+const DMI_TABLE = '/sys/firmware/dmi/tables/DMI'
+
+/** Answers of the tools of one host; `disks` and `links` tell whom to ask about. */
+export function createToolAnswers(options: {
+  readonly reader: SysReader
+  readonly clock: Clock
+  readonly runner: CommandRunner
+  readonly book: GrowthBook
+  readonly disks: () => DiskFacts | undefined
+  readonly links: () => readonly string[]
+}): ToolAnswers {
+  const { clock, reader, runner } = options
+  const disks = createDiskWatch(options)
+  let adapters: AdapterInfos = 'ethtool has not been run yet'
+  let neighbours: Neighbours | string = 'lldpd has not been queried yet'
+  let bmc: { readonly at: number; readonly answer: BmcAnswer | undefined } | undefined
+  const hasBmc = () => IPMI_DEVICES.some((path) => reader.exists(path))
+
+  const probes: readonly Probe[] = [
+    {
+      name: 'network adapters',
+      periodMs: 600_000,
+      tells: ['nics'],
+      async ask(signal) {
+        const ports = options
+          .links()
+          .filter((name) => reader.exists(`/sys/class/net/${name}/device`))
+        adapters = await readAdapterInfos(runner, ports, signal)
+      },
+    },
+    {
+      name: 'neighbours of links',
+      periodMs: 60_000,
+      tells: ['nics'],
+      async ask(signal) {
+        neighbours = await askNeighbours(runner, signal)
+      },
+    },
+    {
+      name: 'state of disks',
+      periodMs: 10_000,
+      tells: ['disks', 'health'],
+      ask: (signal) => disks.ask(options.disks() ?? { disks: [] }, signal),
+    },
+    {
+      name: 'management controller',
+      periodMs: 600_000,
+      tells: ['bmc', 'health'],
+      async ask(signal) {
+        const answer = hasBmc() ? await askBmc(runner, signal) : undefined
+        bmc = { at: clock.now(), answer }
+      },
+    },
+  ]
+
+  return {
+    probes,
+    adapters: () => adapters,
+    neighbours: () => neighbours,
+    disks,
+    hasAskedBmc: () => bmc !== undefined,
+    bmc: () => bmc?.answer,
+    bmcFacts({ gap }) {
+      if (bmc === undefined) return undefined
+      for (const [path, reason] of bmc.answer?.gaps ?? []) gap(path, reason)
+      if (bmc.answer !== undefined) return bmc.answer.facts
+      const table = reader.bytes(DMI_TABLE, 4 * 2 ** 20)
+      if (table !== undefined && hasManagementController(table))
+        gap('', 'the firmware lists a BMC: load the kernel modules ipmi_si and ipmi_devintf')
+      return { present: false }
+    },
+    readings: () =>
+      compact({
+        disks: disks.readings(),
+        bmc: bmc?.answer && compact({ collectedAt: bmc.at, ...readingOf(bmc.answer) }),
+      }),
+  }
+}
+
+function readingOf({ eventLogUsedPercent, sensors }: BmcAnswer) {
+  return { sensors, eventLogUsedPercent }
+}

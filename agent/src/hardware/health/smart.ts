@@ -1,0 +1,77 @@
+/**
+ * What a disk tells of itself, through smartctl: ATA, SCSI and NVMe in one tool, and disks behind
+ * RAID controllers. Its exit status is a set of bits of which most are findings, not failures, so
+ * the answer is in its JSON alone. A sleeping disk is left asleep.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { CommandRunner } from '@keelson/shared/exec'
+import type { ControllerDisk } from '@keelson/shared/model'
+import { compact } from '../sysfs/index.ts'
+import { type DiskExceptions, exceptionsOf } from './disk-exceptions.ts'
+import { numbersOf, type SmartNumbers } from './smart-reading.ts'
+import { type Json, parseJson } from './tool-json.ts'
+
+/** What a disk told. */
+export interface SmartAnswer extends SmartNumbers, DiskExceptions {
+  readonly identity: Omit<ControllerDisk, 'uid' | 'controller' | 'device'>
+}
+
+/** Asleep: what it told before still holds. Silence: why it tells nothing. */
+export type SmartResult =
+  | { readonly kind: 'answer'; readonly answer: SmartAnswer }
+  | { readonly kind: 'asleep' }
+  | { readonly kind: 'silence'; readonly reason: string }
+
+/** No other answer has this exit status: smartctl stops at the first of its two lowest bits. */
+const ASLEEP = 3
+/** Exit statuses are findings, not failures. */
+export const EVERY_STATUS = Array.from({ length: 256 }, (_, status) => status)
+/** A disk in trouble retries for long; one that takes longer has told enough. */
+export const TIMEOUT_MS = 30_000
+
+/** Asks a disk; `device` is a path, with the type smartctl needs for one behind a controller. */
+export async function askDisk(
+  runner: CommandRunner,
+  device: { readonly path: string; readonly type?: string },
+  signal?: AbortSignal,
+): Promise<SmartResult> {
+  const type = device.type === undefined ? [] : ['-d', device.type]
+  const args = ['-j', '-x', '-n', `standby,${ASLEEP}`, ...type, device.path]
+  const options = { timeoutMs: TIMEOUT_MS, acceptExitCodes: EVERY_STATUS, signal }
+  try {
+    const { exitCode, stdout } = await runner.run({ file: 'smartctl', args, ...options })
+    return exitCode === ASLEEP ? { kind: 'asleep' } : parseSmart(stdout)
+  } catch (error) {
+    signal?.throwIfAborted()
+    return { kind: 'silence', reason: KeelsonError.from(error).message }
+  }
+}
+
+/** Reads `smartctl -j -x`. */
+export function parseSmart(output: string): SmartResult {
+  const json = parseJson(output)
+  if (json.value === undefined)
+    return { kind: 'silence', reason: 'smartctl gave no readable answer' }
+  const numbers = numbersOf(json)
+  const hasStatus = json.at('smart_status', 'passed').flag() !== undefined
+  if (!hasStatus && Object.keys(numbers.reading).length === 0) {
+    const message = json.at('smartctl', 'messages', 'string').text()
+    return { kind: 'silence', reason: message ?? 'the disk does not report its health' }
+  }
+  const answer = { ...numbers, ...exceptionsOf(json), identity: identityOf(json) }
+  return { kind: 'answer', answer }
+}
+
+/** What it says it is; a SCSI disk has the same words in every release, under other names. */
+function identityOf(json: Json): SmartAnswer['identity'] {
+  const first = (...keys: readonly string[]) =>
+    keys.map((key) => json.at(key).text()).find((text) => text !== undefined)
+  return compact({
+    vendor: first('scsi_vendor', 'vendor'),
+    // Of SCSI disks most releases write the maker into the name of the model.
+    model: first('scsi_product', 'product', 'model_name', 'scsi_model_name'),
+    serial: first('serial_number'),
+    firmware: first('firmware_version', 'scsi_revision', 'revision'),
+    sizeBytes: json.at('user_capacity', 'bytes').count(),
+  })
+}

@@ -1,0 +1,97 @@
+/** Section "health": the verdict on every part, from what the other sections and the tools told. */
+import { judgeBmc, judgeDisk, judgeMemoryModule, judgePciDevice } from '@keelson/shared/hardware'
+import type {
+  DiskFacts,
+  HealthFacts,
+  MemoryFacts,
+  MemoryModuleReading,
+  NicFacts,
+  PartHealth,
+  PciFacts,
+} from '@keelson/shared/model'
+import type { GrowthBook } from '../counter-history.ts'
+import { portLimits } from '../pci.ts'
+import { type CollectContext, compact, type SysReader } from '../sysfs/index.ts'
+import type { BmcAnswer } from './bmc.ts'
+import { type DiskWatch, silenceOf } from './disk-watch.ts'
+import { readMemoryErrors, withoutQuiet } from './edac.ts'
+import { judgeLinks } from './links.ts'
+
+/** What is known of the host's parts; a section that was not read is absent. */
+export interface KnownParts {
+  readonly disks?: DiskFacts | undefined
+  readonly nics?: NicFacts | undefined
+  readonly pci?: PciFacts | undefined
+  readonly memory?: MemoryFacts | undefined
+}
+
+/** What the verdicts follow from, besides the parts. */
+export interface HealthSources {
+  readonly book: GrowthBook
+  /** Absent where no tool may be asked. */
+  readonly disks?: DiskWatch | undefined
+  readonly bmc?: BmcAnswer | undefined
+  /** Whether the management controller is still to answer for the first time. */
+  readonly awaitsBmc: boolean
+}
+
+const DAY_MS = 24 * 3_600_000
+
+/** Judges all parts. */
+export function judgeHost(
+  { gap, reader }: CollectContext,
+  known: KnownParts,
+  sources: HealthSources,
+): HealthFacts | undefined {
+  if (known.disks === undefined && known.nics === undefined && known.pci === undefined) {
+    gap('', 'no part of this node could be read')
+    return undefined
+  }
+  const memory = readMemoryErrors(reader)
+  for (const { correctableErrors, id } of memory)
+    sources.book.note(`memory ${id}`, correctableErrors)
+  if (memory.length === 0 && known.memory?.errorCorrection?.includes('ECC'))
+    gap('memoryModules', 'the kernel counts no memory errors here: it has no EDAC driver for it')
+  // Without the gap a restart of the agent would look as if the controller's verdict had gone.
+  if (sources.awaitsBmc) gap('bmc', 'the management controller has not answered yet')
+  return compact({
+    disks: judgeDisks(known.disks, sources),
+    memoryModules: withoutQuiet(memory).map((module) => judgeModule(module, sources.book)),
+    links: judgeLinks(reader, known.nics?.links ?? [], sources.book),
+    pciDevices: judgePci(reader, known.pci),
+    bmc: sources.bmc && judgeBmc('bmc', sources.bmc),
+  })
+}
+
+function judgeDisks(facts: DiskFacts | undefined, { disks }: HealthSources): PartHealth[] {
+  const notAsked = { grown: { mediaErrors: 0, reallocatedSectors: 0, crcErrors: 0 }, wasHot: false }
+  const shown = (facts?.disks ?? []).map((disk) => {
+    const states = disk.paths.flatMap(({ state }) => state ?? [])
+    const silence = disks?.tells(disk.uid)
+      ? undefined
+      : (silenceOf(disk) ?? (disks ? undefined : 'requires smartctl, which was not run'))
+    const evidence = silence === undefined ? disks?.evidence(disk.uid, states) : undefined
+    return judgeDisk(disk.uid, evidence ?? compact({ states, silence, ...notAsked }))
+  })
+  const behind = (disks?.controllerDisks() ?? []).flatMap(({ uid }) => {
+    const evidence = disks?.evidence(uid, [])
+    return evidence ? [judgeDisk(uid, evidence)] : []
+  })
+  return [...shown, ...behind]
+}
+
+function judgeModule(module: MemoryModuleReading, book: GrowthBook): PartHealth {
+  const correctedWithinDay = book.grownWithin(`memory ${module.id}`, DAY_MS)
+  return judgeMemoryModule(module.id, { ...module, correctedWithinDay })
+}
+
+const BRIDGE_CLASS = /^0x06/
+
+function judgePci(reader: SysReader, facts: PciFacts | undefined): PartHealth[] {
+  const connected = (facts?.devices ?? []).filter(
+    (device) => device.maxLinkWidth !== undefined && !BRIDGE_CLASS.test(device.class ?? ''),
+  )
+  return connected.map((device) =>
+    judgePciDevice(device.address, { device, port: portLimits(reader, device.address) }),
+  )
+}

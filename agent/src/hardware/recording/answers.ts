@@ -1,0 +1,95 @@
+/** What disks and tools of a recorded host answered: one JSON file at the root of its tree. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { Command } from '@keelson/shared/exec'
+import type { DeviceContent, PartitionContent, ProbeResult } from '../disks/index.ts'
+import type { GpuDetails } from '../pci.ts'
+import type { Sources } from '../source-kinds.ts'
+import type { SysReader } from '../sysfs/index.ts'
+
+/** Path of the file in the tree. */
+export const ANSWERS_FILE = '/answers.json'
+
+/** How a tool ended. */
+export interface ToolAnswer {
+  /** Name and arguments. */
+  readonly command: readonly string[]
+  readonly exitCode?: number
+  readonly stdout?: string
+  /** Why it could not run, or how it failed. */
+  readonly error?: { readonly code: KeelsonError['code']; readonly message: string }
+}
+
+/** The file's content. */
+export interface Answers {
+  /** Absent if none were asked. */
+  readonly tools?: readonly ToolAnswer[]
+  /** What was found on disks, by kernel name; never the content itself. */
+  readonly disks: Readonly<Record<string, RecordedProbe>>
+  /** Details of GPUs by PCI address, or why there are none. */
+  readonly gpus?: string | Readonly<Record<string, GpuDetail>>
+}
+
+type GpuDetail = GpuDetails extends ReadonlyMap<string, infer Detail> ? Detail : never
+
+/** A result of a probe without a map in it. */
+export type RecordedProbe =
+  | { readonly problem: string }
+  | (Omit<DeviceContent, 'partitions'> & {
+      readonly partitions: Readonly<Record<string, PartitionContent>>
+    })
+
+/** A probe's result as it is recorded. */
+export function recordedProbe(result: ProbeResult): RecordedProbe {
+  if ('problem' in result) return result
+  const { partitions, ...content } = result.content
+  return { ...content, partitions: Object.fromEntries(partitions) }
+}
+
+function probeResult(recorded: RecordedProbe): ProbeResult {
+  if ('problem' in recorded) return recorded
+  const partitions = Object.entries(recorded.partitions).map(
+    ([number, content]) => [Number(number), content] as const,
+  )
+  return { content: { ...recorded, partitions: new Map(partitions) } }
+}
+
+/** The answers of a tree; undefined if it has none. Raises INVALID_ARGUMENT for a damaged file. */
+export function readAnswers(reader: SysReader): Answers | undefined {
+  const text = reader.bytes(ANSWERS_FILE, 64 * 2 ** 20)?.toString('utf8')
+  if (text === undefined) return undefined
+  try {
+    return JSON.parse(text) as Answers
+  } catch (cause) {
+    const path = reader.hostPath(ANSWERS_FILE)
+    throw new KeelsonError('INVALID_ARGUMENT', `${path} is damaged`, { cause })
+  }
+}
+
+/** Sources that say again what was recorded. */
+export function replayAnswers(answers: Answers): Omit<Sources, 'reader'> {
+  const { disks, gpus, tools } = answers
+  const runner = tools && {
+    async run({ args, file }: Command) {
+      const line = [file, ...args].join(' ')
+      const found = tools.find(({ command }) => command.join(' ') === line)
+      if (found === undefined)
+        throw new KeelsonError('FAILED_PRECONDITION', `${line} was not recorded`)
+      const { error, exitCode = 0, stdout = '' } = found
+      if (error) throw new KeelsonError(error.code, error.message)
+      return { exitCode, stdout, stderr: '', durationMs: 0 }
+    },
+  }
+  return {
+    runner,
+    probe: {
+      async examine({ kernelName }) {
+        const recorded = disks[kernelName]
+        return recorded ? probeResult(recorded) : { problem: `/dev/${kernelName} was not recorded` }
+      },
+    },
+    askGpus:
+      gpus === undefined
+        ? undefined
+        : async () => (typeof gpus === 'string' ? gpus : new Map(Object.entries(gpus))),
+  }
+}

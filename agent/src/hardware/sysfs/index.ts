@@ -1,0 +1,17 @@
+/** Reads and parses /proc, /sys and host files below a sysroot. */
+export { hostFile, hostText } from './host-files.ts'
+export {
+  assignments,
+  byName,
+  colonLines,
+  compact,
+  filled,
+  flag,
+  numberList,
+  pciAddressOf,
+  printable,
+  sizeBytes,
+  uint,
+} from './parse.ts'
+export { createSysReader, type SysReader } from './reader.ts'
+export { type CollectContext, collectSection, type SectionCollector } from './section.ts'

@@ -1,0 +1,9 @@
+/** CPUs, memory, NUMA topology, firmware and operating system. */
+export { clockService } from './clock-sync.ts'
+export { collectCpu } from './cpu.ts'
+export { hasManagementController, memoryStructures } from './dmi-table.ts'
+export { readHugePages } from './huge-pages.ts'
+export { collectMemory } from './memory.ts'
+export { collectNuma, numaMemory, numaNodeIds } from './numa.ts'
+export { collectOs, createModuleIndex, hideSecrets } from './os.ts'
+export { collectSystem } from './system.ts'

@@ -1,8 +1,0 @@
-/**
- * A host for tests of machines, with a libvirt of its own and real guests, which are emulated where
- * there is no KVM.
- */
-export * from './guest-image.ts'
-export * from './libvirt-host.ts'
-export * from './machines-host.ts'
-export * from './two-hosts.ts'

@@ -1,0 +1,55 @@
+/** An agent's bridges on the switch of a test. */
+import type { DesiredItem } from '@keelson/shared/model'
+import { seededRng, systemClock } from '@keelson/shared/runtime'
+import { type Making, oneByOne } from '../../reconcile/index.ts'
+import { createBridgeMaker } from './driver.ts'
+import type { TestSwitch } from './switch-fixture.ts'
+
+const silent = { debug() {}, info() {}, warn() {} }
+/** Where the agents of these tests look for their coordinator. */
+export const COORDINATOR = '192.0.2.1:7443'
+
+/** Starts one that knows no more than its document. */
+export function startBridges(host: TestSwitch): Making {
+  const parts = { clock: systemClock, rng: seededRng(1) }
+  const readLinks = () => host.readLinks([COORDINATOR])
+  const { runner, socket } = host
+  const maker = (onNews: () => void) =>
+    createBridgeMaker({ ...parts, runner, socket, readLinks, clusterId: () => 'c1' }, onNews)
+  return oneByOne(maker)({ ...parts, log: silent, onChange: () => undefined })
+}
+
+/** A bridge as documents have it. */
+export function bridgeItem(
+  uid: string,
+  name: string,
+  ports: readonly unknown[],
+  rest: object = {},
+): DesiredItem {
+  const spec = { name, ports, datapath: 'Userspace', ...rest }
+  return { kind: 'bridge', uid, intent: 'Present', spec }
+}
+
+/** The same, on its way out. */
+export function gone(item: DesiredItem): DesiredItem {
+  return { ...item, intent: 'Absent' }
+}
+
+const SETTINGS = {
+  Bridge: 'name,ports,datapath_type,external_ids,other_config,fail_mode,controller',
+  Port: 'name,interfaces,tag,trunks,bond_mode,lacp,external_ids,other_config',
+  Interface: 'name,type,options,mtu_request,external_ids,other_config',
+}
+
+/** Everything that somebody has set for a bridge, its ports and their links. */
+export function settingsOf({ vsctl }: TestSwitch, name: string): string {
+  const lines = (...args: string[]) =>
+    vsctl(...args)
+      .split('\n')
+      .filter(Boolean)
+  const show = (table: keyof typeof SETTINGS, rows: readonly string[]) =>
+    vsctl(`--columns=_uuid,${SETTINGS[table]}`, 'list', table, ...rows)
+  const ports = lines('list-ports', name)
+  const links = lines('list-ifaces', name)
+  return show('Bridge', [name]) + show('Port', ports) + show('Interface', links)
+}

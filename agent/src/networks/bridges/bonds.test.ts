@@ -1,0 +1,181 @@
+import type { ObservedItem } from '@keelson/shared/model'
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import type { Making } from '../../reconcile/index.ts'
+import { bridgeItem, gone, settingsOf, startBridges } from './agent-fixture.ts'
+import { createTestSwitch, type TestSwitch } from './switch-fixture.ts'
+
+let host: TestSwitch
+let running: Making | undefined
+
+function agent(): Making {
+  running = startBridges(host)
+  return running
+}
+
+async function seen(making: Making, wanted: Partial<ObservedItem>): Promise<void> {
+  await expect.poll(() => making.observed()).toEqual([expect.objectContaining(wanted)])
+}
+
+/** Settings of a port, as ovs-vsctl writes them. */
+const port = (name: string, ...columns: string[]) =>
+  host
+    .vsctl('get', 'Port', name, ...columns)
+    .trim()
+    .split('\n')
+const linksOf = (name: string) => host.vsctl('list-ifaces', name).trim().split('\n')
+
+const bond = (over: object = {}) => ({
+  name: 'bond0',
+  links: ['eth1', 'eth2'],
+  mode: 'ActiveBackup',
+  lacp: 'Off',
+  ...over,
+})
+const withPorts = (...ports: unknown[]) => bridgeItem('u1', 'br-lan', ports)
+
+beforeAll(async () => {
+  host = await createTestSwitch()
+  await host.start('server')
+  await host.start('daemon')
+  host.vsctl('--no-wait', 'init')
+  for (const name of ['eth1', 'eth2', 'eth3']) {
+    host.ip('link', 'add', name, 'type', 'veth', 'peer', 'name', `${name}-far`)
+    host.ip('link', 'set', `${name}-far`, 'up')
+  }
+})
+afterEach(async () => {
+  await running?.stop()
+  for (const name of host.vsctl('list-br').split('\n').filter(Boolean)) host.vsctl('del-br', name)
+})
+afterAll(() => host.stop())
+
+describe('a bond', () => {
+  it('comes, changes and goes as the document says', async () => {
+    const making = agent()
+    making.offer([withPorts(bond())])
+    await seen(making, { phase: 'Ready', message: '' })
+    expect(port('bond0', 'bond_mode', 'lacp')).toEqual(['active-backup', 'off'])
+    making.offer([withPorts(bond({ mode: 'BalanceSlb', links: ['eth2', 'eth3'] }), 'eth1')])
+    await seen(making, { phase: 'Ready', message: '' })
+    expect(port('bond0', 'bond_mode')).toEqual(['balance-slb'])
+    expect(host.vsctl('list-ports', 'br-lan')).toBe('bond0\neth1\n')
+    expect(linksOf('br-lan')).toEqual(['eth1', 'eth2', 'eth3'])
+    making.offer([withPorts('eth1', 'eth2')])
+    await seen(making, { phase: 'Ready', message: '' })
+    expect(host.vsctl('list-ports', 'br-lan')).toBe('eth1\neth2\n')
+    making.offer([gone(withPorts())])
+    await seen(making, { phase: 'Absent' })
+    expect(host.vsctl('list-br')).toBe('')
+  })
+
+  it('agrees with a switch by LACP, and says so while it does not', async () => {
+    const making = agent()
+    making.offer([withPorts(bond({ mode: 'BalanceTcp', lacp: 'Active' }))])
+    const lacks = 'LACP negotiation has failed on eth1 and eth2'
+    await seen(making, { phase: 'Pending', message: `bond bond0 carries no traffic: ${lacks}` })
+    host.vsctl(
+      'add-br',
+      'tor',
+      '--',
+      'set',
+      'Bridge',
+      'tor',
+      'datapath_type=netdev',
+      '--',
+      'add-bond',
+      'tor',
+      'lag',
+      'eth1-far',
+      'eth2-far',
+      'lacp=active',
+    )
+    await seen(making, { phase: 'Ready', message: '' })
+  })
+
+  it('says which link is down or gone, and that a device takes no larger packets', async () => {
+    const making = agent()
+    // It takes no more than the link below it.
+    host.ip('link', 'add', 'eth4', 'link', 'eth3', 'type', 'macvlan')
+    const links = ['eth2', 'eth4']
+    making.offer([withPorts(bond({ links, mtuBytes: 9_000 }))])
+    host.ip('link', 'set', 'eth3', 'up')
+    const packets = 'eth4 has MTU 1500, not 9000'
+    await seen(making, { phase: 'Ready', message: packets })
+    host.ip('link', 'set', 'eth2-far', 'down')
+    await seen(making, { phase: 'Ready', message: `bond bond0: eth2 is down; ${packets}` })
+    host.ip('link', 'set', 'eth2-far', 'up')
+    making.offer([withPorts(bond({ links }))])
+    await seen(making, { phase: 'Ready', message: '' })
+    expect(host.vsctl('get', 'Interface', 'eth2', 'mtu_request')).toBe('[]\n')
+    host.ip('link', 'delete', 'eth4')
+    const error = 'port eth4 is gone: this node has no such device'
+    await seen(making, { phase: 'Failed', message: error })
+  })
+})
+
+describe('the VLAN of a port', () => {
+  it('is set and cleared for the document alone', async () => {
+    const making = agent()
+    making.offer([withPorts({ name: 'eth1', vlanId: 100 }, 'eth2')])
+    await seen(making, { phase: 'Ready' })
+    expect(port('eth1', 'tag')).toEqual(['100'])
+    host.vsctl('set', 'Port', 'eth1', 'tag=7', '--', 'set', 'Port', 'eth2', 'tag=8')
+    await expect.poll(() => port('eth1', 'tag')).toEqual(['100'])
+    making.offer([withPorts('eth1', 'eth2')])
+    await expect.poll(() => port('eth1', 'tag')).toEqual(['[]'])
+    expect(port('eth2', 'tag')).toEqual(['8'])
+  })
+})
+
+it('leaves alone what OVN has made, also when our own bridge goes', async () => {
+  const patch = (name: string, peer: string) => [
+    'set',
+    'Interface',
+    name,
+    'type=patch',
+    `options:peer=${peer}`,
+    '--',
+    'set',
+    'Port',
+    name,
+    'external_ids:ovn-localnet-port=lan',
+  ]
+  host.vsctl('set', 'Open_vSwitch', '.', 'external_ids:ovn-bridge=br-int')
+  host.vsctl(
+    'add-br',
+    'br-int',
+    '--',
+    'set',
+    'Bridge',
+    'br-int',
+    'datapath_type=netdev',
+    'fail_mode=secure',
+    '--',
+    'add-bond',
+    'br-int',
+    'uplink',
+    'eth2',
+    'eth3',
+    '--',
+    'add-port',
+    'br-int',
+    'int-lan',
+    '--',
+    ...patch('int-lan', 'lan-int'),
+  )
+  const before = settingsOf(host, 'br-int')
+  const making = agent()
+  making.offer([withPorts(bond())])
+  const owner = 'bond uplink of bridge br-int, which Keelson does not manage'
+  await seen(making, { phase: 'Failed', message: `port eth2 is in ${owner}` })
+  making.offer([withPorts('eth1')])
+  await seen(making, { phase: 'Ready' })
+  host.vsctl('add-port', 'br-lan', 'lan-int', '--', ...patch('lan-int', 'int-lan'))
+  making.offer([gone(withPorts())])
+  const message = 'bridge br-lan has ports that Keelson does not manage: lan-int'
+  await seen(making, { phase: 'Failed', message })
+  host.vsctl('del-port', 'br-lan', 'lan-int')
+  await seen(making, { phase: 'Absent' })
+  expect(settingsOf(host, 'br-int')).toBe(before)
+  expect(host.vsctl('get', 'Open_vSwitch', '.', 'external_ids:ovn-bridge')).toBe('br-int\n')
+})

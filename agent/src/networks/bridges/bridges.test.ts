@@ -1,0 +1,210 @@
+import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import type { Making } from '../../reconcile/index.ts'
+import { bridgeItem as bridge, gone, settingsOf, startBridges } from './agent-fixture.ts'
+import { createTestSwitch, type TestSwitch } from './switch-fixture.ts'
+
+let host: TestSwitch
+let running: Making | undefined
+
+function agent(): Making {
+  running = startBridges(host)
+  return running
+}
+
+async function seen(making: Making, wanted: Partial<ObservedItem>): Promise<void> {
+  await expect.poll(() => making.observed()).toEqual([expect.objectContaining(wanted)])
+}
+
+beforeAll(async () => {
+  host = await createTestSwitch()
+  await host.start('server')
+  await host.start('daemon')
+  for (const name of ['eth0', 'eth1', 'eth2', 'eth3'])
+    host.ip('link', 'add', name, 'type', 'veth', 'peer', 'name', `${name}-far`)
+  host.ip('address', 'add', '192.0.2.7/24', 'dev', 'eth0')
+  host.ip('link', 'set', 'eth0', 'up')
+  host.ip('link', 'set', 'eth0-far', 'up')
+  host.ip('route', 'add', 'default', 'via', '192.0.2.254')
+})
+afterEach(async () => {
+  await running?.stop()
+  for (const name of host.vsctl('list-br').split('\n').filter(Boolean)) host.vsctl('del-br', name)
+})
+afterAll(() => host.stop())
+
+describe('a bridge', () => {
+  const lan = bridge('u1', 'br-lan', ['eth1', 'eth2'])
+
+  it('waits for a database that nobody has set up yet', async () => {
+    const making = agent()
+    making.offer([lan])
+    const message = 'Open vSwitch has not been set up: ovs-vsctl init'
+    await seen(making, { phase: 'Pending', message })
+    host.vsctl('--no-wait', 'init')
+    await seen(making, { phase: 'Ready', message: '' })
+  })
+
+  it('is made with its marks, its links are switched on, and it goes without a trace', async () => {
+    const links = () => host.ip('-brief', 'link').match(/^\S+/gm)
+    host.vsctl('add-br', 'br-ext', '--', 'set', 'Bridge', 'br-ext', 'datapath_type=netdev')
+    const before = [host.vsctl('show'), links()]
+    const making = agent()
+    await expect.poll(() => making.kinds()).toEqual(['bridge'])
+    making.offer([lan])
+    await seen(making, { phase: 'Ready', status: { ports: [{ name: 'eth1' }, { name: 'eth2' }] } })
+    const marks = host.vsctl('get', 'Bridge', 'br-lan', 'external_ids')
+    expect(marks.trim()).toBe('{keelson-cluster=c1, keelson-uid=u1}')
+    await expect.poll(() => host.ip('link', 'show', 'eth1')).toMatch(/[<,]UP[,>]/)
+    making.offer([gone(lan)])
+    await seen(making, { phase: 'Absent' })
+    await expect.poll(() => [host.vsctl('show'), links()]).toEqual(before)
+  })
+
+  it('is put right when somebody changes it, and changed when the document does', async () => {
+    const making = agent()
+    making.offer([lan])
+    await seen(making, { phase: 'Ready' })
+    host.vsctl('del-port', 'br-lan', 'eth1')
+    await expect.poll(() => host.vsctl('list-ports', 'br-lan')).toBe('eth1\neth2\n')
+    host.vsctl('--no-wait', 'set', 'Bridge', 'br-lan', 'datapath_type=system')
+    const type = () => host.vsctl('get', 'Bridge', 'br-lan', 'datapath_type').trim()
+    await expect.poll(type).toBe('netdev')
+    host.vsctl('add-port', 'br-lan', 'eth3')
+    making.offer([bridge('u1', 'br-lan', ['eth2'])])
+    await expect.poll(() => host.vsctl('list-ports', 'br-lan')).toBe('eth2\neth3\n')
+    making.offer([gone(lan)])
+    const message = 'bridge br-lan has ports that Keelson does not manage: eth3'
+    await seen(making, { phase: 'Failed', message })
+    host.vsctl('del-port', 'br-lan', 'eth3')
+    await seen(making, { phase: 'Absent' })
+  })
+
+  it('says which link is missing, and takes it in when it comes', async () => {
+    const making = agent()
+    making.offer([bridge('u1', 'br-lan', ['eth1', 'eth9'])])
+    const error = 'could not open network device eth9 (No such device)'
+    const ports = [{ name: 'eth1' }, { name: 'eth9', error }]
+    await seen(making, { phase: 'Failed', message: `port eth9: ${error}`, status: { ports } })
+    host.ip('link', 'add', 'eth9', 'type', 'veth', 'peer', 'name', 'eth9-far')
+    await seen(making, { phase: 'Ready' })
+    host.ip('link', 'delete', 'eth9')
+  })
+
+  it('outlives the death of agent, daemon and server', async () => {
+    const first = agent()
+    first.offer([lan])
+    await seen(first, { phase: 'Ready' })
+    const before = settingsOf(host, 'br-lan')
+    await first.stop()
+    await host.kill('daemon')
+    const second = agent()
+    second.offer([lan])
+    await seen(second, { phase: 'Ready' })
+    await host.start('daemon')
+    await seen(second, { phase: 'Ready' })
+    expect(settingsOf(host, 'br-lan')).toBe(before)
+    await host.kill('server')
+    await expect.poll(() => second.kinds()).toEqual([])
+    await host.start('server')
+    await expect.poll(() => second.kinds()).toEqual(['bridge'])
+    await seen(second, { phase: 'Ready', message: '' })
+    expect(settingsOf(host, 'br-lan')).toBe(before)
+  })
+})
+
+describe('what is not ours', () => {
+  it('is named in the refusal and stays as it is, byte by byte', async () => {
+    host.vsctl(
+      'add-br',
+      'br-ext',
+      '--',
+      'set',
+      'Bridge',
+      'br-ext',
+      'datapath_type=netdev',
+      '--',
+      'add-port',
+      'br-ext',
+      'eth1',
+      'tag=7',
+      '--',
+      'add-bond',
+      'br-ext',
+      'bond0',
+      'eth2',
+      'eth3',
+    )
+    const before = settingsOf(host, 'br-ext')
+    const making = agent()
+    const cases: [DesiredItem, string][] = [
+      [bridge('u1', 'br-ext', []), 'bridge br-ext already exists and is not managed by Keelson'],
+      [
+        bridge('u2', 'br-a', ['eth1']),
+        'port eth1 is in bridge br-ext, which Keelson does not manage',
+      ],
+      [bridge('u3', 'br-b', ['eth2']), 'port eth2 is in bond bond0 of bridge br-ext'],
+      [bridge('u4', 'eth1-far', []), 'this node already has an interface named eth1-far'],
+      [bridge('u5', 'br-c', ['a b']), 'bridge refused: "a b" is not a valid interface name'],
+    ]
+    making.offer(cases.map(([item]) => item))
+    await expect
+      .poll(() => making.observed())
+      .toEqual(
+        cases.map(([{ uid }, message]) =>
+          expect.objectContaining({
+            uid,
+            phase: 'Failed',
+            message: expect.stringContaining(message),
+          }),
+        ),
+      )
+    making.offer(cases.map(([item]) => gone(item)))
+    await expect
+      .poll(() => making.observed().map(({ phase }) => phase))
+      .toEqual(cases.map(() => 'Absent'))
+    expect(settingsOf(host, 'br-ext')).toBe(before)
+  })
+
+  it('is no longer in the way as soon as somebody has removed it', async () => {
+    host.vsctl('add-br', 'br-lan')
+    const making = agent()
+    making.offer([bridge('u1', 'br-lan', [])])
+    await seen(making, { phase: 'Failed' })
+    host.vsctl('del-br', 'br-lan')
+    await seen(making, { phase: 'Ready' })
+  })
+})
+
+describe('the way to the coordinator', () => {
+  it('stays outside of bridges', async () => {
+    const making = agent()
+    making.offer([bridge('u1', 'br-lan', ['eth0'])])
+    const way = 'port eth0 carries management traffic: the route to 192.0.2.1 is eth0'
+    const message = `${way}; use --trial to move it with 192.0.2.7 and its routes, with automatic rollback`
+    await seen(making, { phase: 'Failed', message })
+    expect(host.vsctl('list-br')).toBe('')
+  })
+
+  it('is found in what the kernel tells', async () => {
+    host.ip('link', 'add', 'br-host', 'type', 'bridge')
+    host.ip('link', 'set', 'eth3', 'master', 'br-host')
+    host.ip('link', 'set', 'br-host', 'up')
+    host.ip('-6', 'address', 'add', '2001:db8::7/64', 'dev', 'br-host')
+    const links = await host.readLinks(['[2001:db8::1]:7443', 'localhost:7443'])
+    expect(links.lower.get('br-host')).toEqual(['eth3'])
+    expect(links.master.get('eth3')).toBe('br-host')
+    expect(links.addresses.get('eth0')).toEqual(['192.0.2.7'])
+    expect(links.addresses.get('br-host')).toEqual(['2001:db8::7'])
+    expect(links.coordinators).toEqual(expect.arrayContaining(['2001:db8::1', '127.0.0.1']))
+    const route = { metric: expect.any(Number), link: 'br-host' }
+    expect(links.routes).toEqual(
+      expect.arrayContaining([
+        { address: '0.0.0.0', prefixLength: 0, metric: 0, link: 'eth0' },
+        { address: '192.0.2.0', prefixLength: 24, metric: 0, link: 'eth0' },
+        { ...route, address: '2001:db8::', prefixLength: 64 },
+      ]),
+    )
+    host.ip('link', 'delete', 'br-host')
+  })
+})

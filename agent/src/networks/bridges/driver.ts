@@ -1,0 +1,151 @@
+/** Makes bridges through the database of Open vSwitch. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { CommandRunner } from '@keelson/shared/exec'
+import type { Clock, Rng } from '@keelson/shared/runtime'
+import type { Maker, MakerCall } from '../../reconcile/index.ts'
+import { openOvsDatabase } from '../ovsdb/index.ts'
+import { createCablingReader } from './cabling.ts'
+import { type HostLinks, readAddresses } from './host-links.ts'
+import { planBridge, type SeenBridge, seenBridges } from './plan-bridge.ts'
+import { checkStep, wayPortOf, withoutPort } from './port-check.ts'
+import { createSettling } from './settling.ts'
+import type { BridgeStep } from './step.ts'
+import { COLUMNS, DATABASE, readSwitch, type SwitchBridge } from './switch.ts'
+import { changeBridge, isSwitchedOn, makeBridge, removeBridge } from './transactions.ts'
+import { createTrials, seenTrial, type TrialParts } from './trial/index.ts'
+
+/** What bridges are made with. */
+export interface BridgeParts {
+  /** Socket of the database server. */
+  readonly socket: string
+  readonly readLinks: () => Promise<HostLinks>
+  readonly clusterId: () => string
+  /** Absent where nothing is carried out: then nothing is put back either. */
+  readonly trial?: Pick<TrialParts, 'path' | 'servers' | 'patienceMs'>
+  readonly runner: CommandRunner
+  readonly clock: Clock
+  readonly rng: Rng
+}
+
+/** A maker of bridges; `onNews` is called when the database says something new. */
+export function createBridgeMaker(
+  parts: BridgeParts,
+  onNews: () => void,
+): Maker<SeenBridge, BridgeStep> {
+  const { clock, clusterId, readLinks, rng, runner, socket } = parts
+  const database = openOvsDatabase({
+    path: socket,
+    name: DATABASE,
+    columns: COLUMNS,
+    clock,
+    rng,
+    onChange: onNews,
+  })
+  const readCabling = createCablingReader(runner, clock)
+  const settle = createSettling(clock)
+  const trials =
+    parts.trial &&
+    createTrials({
+      ...parts.trial,
+      runner,
+      clock,
+      rng,
+      clusterId,
+      bridges: bridgesNow,
+      transact: database.transact,
+      onBack: onNews,
+    })
+
+  function bridgesNow(): readonly SwitchBridge[] {
+    const tables = database.tables()
+    // Every bridge hangs on one row, which the service of Open vSwitch makes when it starts.
+    if (tables?.get(DATABASE)?.size) return readSwitch(tables)
+    const problem = tables
+      ? 'has not been set up: ovs-vsctl init'
+      : `is not responding at ${socket}`
+    throw new KeelsonError('UNAVAILABLE', `Open vSwitch ${problem}`)
+  }
+
+  /** Whatever leads to the coordinator is taken in by itself, after all the rest. */
+  async function change(step: BridgeStep, call: MakerCall): Promise<void> {
+    const links = await readLinks()
+    const bridges = bridgesNow()
+    const isTrial = step.type === 'Make' ? step.spec.trial : step.type === 'Change' && step.trial
+    const way = isTrial && trials ? wayPortOf(step, links, bridges) : undefined
+    const rest = way ? withoutPort(step, way.port) : step
+    if (rest !== undefined) return changeNow(rest, links, bridges)
+    const bridge = bridges.find(({ uid }) => 'uid' in step && uid === step.uid)
+    if (!way || !bridge?.uid) return
+    const others = way.port.links.filter((link) => link !== way.link)
+    const set = [{ ...way.port, links: others }]
+    checkStep({ type: 'Change', uid: bridge.uid, set, remove: [] }, links, bridges)
+    await trials?.enter({ ...way, bridge }, links, call)
+  }
+
+  /** The guards of the transaction see what changes between the check and the change. */
+  async function changeNow(
+    step: BridgeStep,
+    links: HostLinks,
+    bridges: readonly SwitchBridge[],
+  ): Promise<void> {
+    checkStep(step, links, bridges)
+    const bridge = bridges.find(({ uid }) => 'uid' in step && uid === step.uid)
+    if (step.type === 'Make') await database.transact(makeBridge(step, clusterId()))
+    // What somebody else has removed meanwhile is planned anew.
+    else if (bridge && step.type === 'Change')
+      await database.transact(changeBridge(step, bridge, clusterId()))
+    else if (bridge && step.type === 'Remove') await database.transact(removeBridge(bridge))
+  }
+
+  async function enterAgain(
+    { port, uid }: Extract<BridgeStep, { type: 'Enter' }>,
+    call: MakerCall,
+  ): Promise<void> {
+    const link = (await trials?.note())?.link
+    const bridge = bridgesNow().find((one) => one.uid === uid)
+    if (link && bridge) await trials?.enter({ bridge, port, link }, await readLinks(), call)
+  }
+
+  /** One that is gone is told last, so that it keeps no other down. */
+  async function switchOn(links: readonly string[], signal: AbortSignal): Promise<void> {
+    const { names } = await readLinks()
+    for (const link of links.filter((name) => names.includes(name))) {
+      await runner.run({
+        file: 'ip',
+        args: ['link', 'set', 'dev', link, 'up'],
+        timeoutMs: 10_000,
+        signal,
+      })
+      await database.transact(isSwitchedOn(link))
+    }
+    const gone = links.find((name) => !names.includes(name))
+    if (gone !== undefined)
+      throw new KeelsonError(
+        'FAILED_PRECONDITION',
+        `port ${gone} is gone: this node has no such device`,
+      )
+  }
+
+  return {
+    kind: 'bridge',
+    isAble: () => database.tables() !== undefined,
+    async observe(signal) {
+      await database.tried
+      const cabling = await readCabling(bridgesNow(), signal)
+      const note = await trials?.note()
+      const trial = note && seenTrial(note, await readAddresses(runner))
+      return settle(seenBridges(bridgesNow(), cabling, trial))
+    },
+    plan: planBridge,
+    async perform(step, call) {
+      if (step.type === 'SwitchOn') return switchOn(step.links, call.signal)
+      if (step.type === 'Enter') return enterAgain(step, call)
+      if (step.type === 'Leave') return trials?.leave()
+      return change(step, call)
+    },
+    async stop() {
+      await trials?.stop()
+      await database.stop()
+    },
+  }
+}

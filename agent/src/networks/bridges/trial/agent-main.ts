@@ -1,0 +1,67 @@
+/**
+ * An agent's bridges as a process of its own among the links of a test. It can be killed, or kill
+ * itself between two steps of a trial.
+ */
+import { readlinkSync } from 'node:fs'
+import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
+import { sameData } from '@keelson/shared/model'
+import { seededRng, systemClock } from '@keelson/shared/runtime'
+import { type CreateMaker, oneByOne } from '../../../reconcile/index.ts'
+import { createBridgeMaker } from '../driver.ts'
+import { readHostLinks } from '../host-links.ts'
+import type { AgentOptions, Offer, Told } from './host-fixture.ts'
+
+const options = JSON.parse(process.argv[2]!) as AgentOptions
+if (readlinkSync('/proc/self/ns/net') === options.forbiddenNamespace)
+  throw new Error('this is no place for trials: the links are those of the machine')
+
+let left = options.diesAt
+function step(): void {
+  left--
+  if (left === 0) process.kill(process.pid, 'SIGKILL')
+}
+
+const local = createLocalRunner()
+const runner: CommandRunner = {
+  run(command) {
+    if (!command.args.includes('-json')) step()
+    return local.run(command)
+  },
+}
+const log = { debug() {}, info() {}, warn() {} }
+const { links, path, patienceMs, servers, socket } = options
+const parts = { runner, clock: systemClock, rng: seededRng(1) }
+const create: CreateMaker = (onNews) => {
+  const readLinks = () => readHostLinks({ ...parts, links, tables: '/proc/self/net', servers })
+  const trial = { path, servers, patienceMs }
+  const maker = createBridgeMaker(
+    { ...parts, socket, readLinks, trial, clusterId: () => 'c1' },
+    onNews,
+  )
+  return {
+    ...maker,
+    perform(what, { onProgress, signal }) {
+      const told = (message: string) => {
+        step()
+        onProgress(message)
+      }
+      return maker.perform(what as never, { signal, onProgress: told })
+    },
+  }
+}
+const making = oneByOne(create)({ ...parts, log, onChange: () => undefined })
+let number = 0
+let said: Told | undefined
+setInterval(() => {
+  const told = { number, items: making.observed() }
+  if (said && sameData(said, told)) return
+  said = told
+  process.send?.(told)
+}, 20)
+process.on('message', (message) => {
+  const offer = message as Offer
+  number = offer.number
+  making.offer(offer.items)
+})
+process.on('SIGTERM', () => void making.stop().then(() => process.exit()))
+process.on('disconnect', () => process.exit())

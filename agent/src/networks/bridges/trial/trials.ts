@@ -1,0 +1,251 @@
+/**
+ * Takes the link that leads to the coordinator into a bridge, and puts everything back unless a
+ * coordinator answers afterwards. A trial that was interrupted is put back by the next agent.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { CommandRunner } from '@keelson/shared/exec'
+import { sameData } from '@keelson/shared/model'
+import {
+  type Clock,
+  createSteadyClock,
+  type Rng,
+  startReconcileLoop,
+} from '@keelson/shared/runtime'
+import { describeError, type MakerCall } from '../../../reconcile/index.ts'
+import type { Operation } from '../../ovsdb/index.ts'
+import { type End, endsOf, type HostLinks } from '../host-links.ts'
+import type { PortSpec } from '../spec.ts'
+import type { SwitchBridge } from '../switch.ts'
+import { letGo, takeIn } from '../transactions.ts'
+import { type LinkState, readLinkState } from './link-state.ts'
+import { carryOut, movesOf } from './move-addresses.ts'
+import { hears } from './reachability.ts'
+import { openNoteBook, type TrialNote } from './record.ts'
+
+/** What trials need. */
+export interface TrialParts {
+  /** File for what has to be put back. */
+  readonly path: string
+  /** "host:port" of the coordinators. */
+  readonly servers: readonly string[]
+  /** How long a coordinator may take to answer. */
+  readonly patienceMs: number
+  readonly runner: CommandRunner
+  readonly clock: Clock
+  readonly rng: Rng
+  readonly clusterId: () => string
+  /** Raises UNAVAILABLE when that is not known now. */
+  readonly bridges: () => readonly SwitchBridge[]
+  readonly transact: (operations: readonly Operation[]) => Promise<void>
+  /** What was interrupted has been put back. */
+  readonly onBack: () => void
+}
+
+/** What is to be taken into which bridge. */
+export interface Trial {
+  readonly bridge: SwitchBridge
+  readonly port: PortSpec
+  /** Link of the port that has the addresses. */
+  readonly link: string
+}
+
+/** The trials of a host; there is one at a time. */
+export interface Trials {
+  /** The present one, or how the last one ended. */
+  note(): Promise<TrialNote | undefined>
+  /**
+   * Resolves once a coordinator has answered over the bridge. Otherwise everything is as it was,
+   * and it raises FAILED_PRECONDITION; UNAVAILABLE if it has not begun because none answers now.
+   */
+  enter(trial: Trial, links: HostLinks, call: MakerCall): Promise<void>
+  /** Puts everything back for good. */
+  leave(): Promise<void>
+  stop(): Promise<void>
+}
+
+/** Trials in a row of what has worked once: a coordinator may boot more slowly than the host. */
+const MOST_FAILURES = 3
+/** Before a trial the answer has to come at once. */
+const BEFORE_MS = 3_000
+
+const INTERRUPTED = 'the agent was stopped during the trial'
+
+/** Trials with their note in a file; what was interrupted is put back at once. */
+export function createTrials(parts: TrialParts): Trials {
+  const { bridges, clusterId, path, patienceMs, rng, runner, servers, transact } = parts
+  const clock = createSteadyClock(parts.clock)
+  const book = openNoteBook(path)
+  let isBusy = false
+
+  /** Gives the link its own again, and lets go of it: one also if the other fails. */
+  async function putBack({ bridge, carried, link, port, uid }: TrialNote): Promise<void> {
+    const results = await Promise.allSettled([
+      carryOut(runner, movesOf(carried, bridge, link)),
+      (async () => {
+        const there = bridges().find((one) => one.uid === uid)
+        if (there) await transact(letGo(there, port.name, carried.mac))
+      })(),
+    ])
+    const failed = results.find(({ status }) => status === 'rejected')
+    if (failed) throw (failed as PromiseRejectedResult).reason
+  }
+
+  async function undo(note: TrialNote, why: string): Promise<void> {
+    await putBack(note)
+    await book.write({ ...note, state: 'Undone', why, failures: note.failures + 1 })
+  }
+
+  const loop = startReconcileLoop({
+    name: 'the way back to the coordinator',
+    clock,
+    rng,
+    periodMs: 60_000,
+    backoff: { initialMs: 200, maximumMs: 5_000 },
+    async pass() {
+      const note = await book.read()
+      if (note?.state !== 'Trying' || isBusy) return
+      await undo(note, INTERRUPTED)
+      parts.onBack()
+    },
+  })
+
+  /** What the link and the bridge have together; a host that boots may have it nowhere. */
+  async function carriedBy({ bridge, link }: Trial, before?: TrialNote): Promise<LinkState> {
+    const own = await readLinkState(runner, link)
+    if (before?.state !== 'Confirmed') return own
+    const there = await readLinkState(runner, bridge.name)
+    const both = {
+      mac: own.mac,
+      addresses: union(own.addresses, there.addresses),
+      routes: union(own.routes, there.routes),
+    }
+    if (both.addresses.length === 0) return before.carried
+    return both.routes.length > 0 ? both : { ...both, routes: before.carried.routes }
+  }
+
+  async function attempt(note: TrialNote, trial: Trial, links: HostLinks, call: MakerCall) {
+    const { bridge, link, port } = trial
+    const addresses = note.carried.addresses.map(({ address }) => address).join(', ')
+    call.onProgress(`moving ${link} into ${bridge.name} with ${addresses}`)
+    await book.write(note)
+    const owner = { uid: note.uid, clusterId: clusterId() }
+    await transact(takeIn(bridge, port, owner, note.carried.mac))
+    call.onProgress(`moving ${addresses} from ${link} to ${bridge.name}`)
+    await carryOut(runner, movesOf(note.carried, link, bridge.name))
+    call.onProgress(`${link} is in ${bridge.name} on trial: waiting for a coordinator to respond`)
+    if (await hears(() => findOthers(links), patienceMs, clock, call.signal))
+      return book.write({ ...note, state: 'Confirmed', hasWorked: true, failures: 0 })
+    const problem = `no coordinator answered within ${patienceMs / 1_000} s`
+    throw refusal(call.signal.aborted ? INTERRUPTED : problem)
+  }
+
+  /** Coordinators on other hosts: this one hears itself whatever happens to its links. */
+  async function findOthers({ addresses }: HostLinks): Promise<readonly End[]> {
+    const own = new Set([...addresses.values()].flat())
+    const ends = await endsOf(servers, clock)
+    const others = ends.filter(({ address }) => !own.has(address) && !/^(127\.|::1$)/.test(address))
+    if (ends.length > 0 && others.length === 0)
+      throw refusal('a trial needs a coordinator on another host to confirm connectivity')
+    return others
+  }
+
+  /** A lease was renewed: the link has again what the bridge has. Whether that was it. */
+  async function tidies({ bridge, link }: Trial): Promise<boolean> {
+    const own = await readLinkState(runner, link)
+    const there = await readLinkState(runner, bridge.name)
+    const known = new Set(there.addresses.map(({ address }) => address))
+    if (known.size === 0 || !own.addresses.every(({ address }) => known.has(address))) return false
+    await carryOut(runner, movesOf(own, link, bridge.name))
+    return true
+  }
+
+  /** Raises why a trial must not begin, or not now. */
+  async function check(
+    trial: Trial,
+    links: HostLinks,
+    last: TrialNote | undefined,
+    call: MakerCall,
+  ) {
+    const { bridge, link } = trial
+    const isThere = bridges().some(({ uid }) => uid === last?.uid)
+    if (last && last.uid !== bridge.uid && last.state !== 'Undone' && isThere)
+      throw refusal(`port ${link} has to wait: ${last.link} is on trial in ${last.bridge}`)
+    const before = isSame(last, trial) ? last : undefined
+    if (before && before.failures >= (before.hasWorked ? MOST_FAILURES : 1))
+      throw refusal(`port ${link} was rolled back: ${before.why}`)
+    if (!(await hears(() => findOthers(links), BEFORE_MS, clock, call.signal)))
+      throw new KeelsonError('UNAVAILABLE', `port ${link} waits until a coordinator answers`)
+  }
+
+  return {
+    note: book.read,
+    async enter(trial, links, call) {
+      const { bridge, link, port } = trial
+      if (!links.names.includes(bridge.name))
+        throw new KeelsonError('UNAVAILABLE', 'ovs-vswitchd has not applied the configuration yet')
+      const last = await book.read()
+      const before = last?.uid === bridge.uid ? last : undefined
+      // A host that boots has it in the bridge already: nobody hears it until this has ended.
+      const isIn =
+        before?.state === 'Confirmed' && bridge.ports.some(({ name }) => name === port.name)
+      if (isIn && (await tidies(trial).catch(() => false))) return
+      if (!isIn) await check(trial, links, last, call)
+      const { failures = 0, hasWorked = false } = isIn || isSame(last, trial) ? (last ?? {}) : {}
+      let note: TrialNote = {
+        uid: bridge.uid ?? '',
+        bridge: bridge.name,
+        port,
+        link,
+        failures,
+        hasWorked,
+        carried: isIn ? before.carried : await carriedBy(trial, before),
+        state: 'Trying',
+        why: '',
+      }
+      isBusy = true
+      try {
+        if (isIn) note = { ...note, carried: await carriedBy(trial, before) }
+        await attempt(note, trial, links, call)
+      } catch (error) {
+        const why = describeError(error)
+        await undo(note, why)
+        throw refusal(`port ${link} was rolled back: ${why}`)
+      } finally {
+        isBusy = false
+        loop.trigger()
+      }
+    },
+    async leave() {
+      const note = await book.read()
+      isBusy = true
+      try {
+        if (note?.state === 'Confirmed') {
+          const there = await readLinkState(runner, note.bridge).catch(() => undefined)
+          const { mac } = note.carried
+          const carried = there?.addresses.length ? { ...there, mac } : note.carried
+          // From here on whoever comes next goes on with it.
+          await book.write({ ...note, carried, state: 'Trying' })
+          await putBack({ ...note, carried })
+        }
+        await book.forget()
+      } finally {
+        isBusy = false
+        loop.trigger()
+      }
+    },
+    stop: loop.stop,
+  }
+}
+
+function refusal(message: string): KeelsonError {
+  return new KeelsonError('FAILED_PRECONDITION', message)
+}
+
+/** Whether a note is about the same trial. */
+function isSame(note: TrialNote | undefined, { bridge, port }: Trial): note is TrialNote {
+  return note !== undefined && note.uid === bridge.uid && sameData(note.port, port)
+}
+
+function union<T>(some: readonly T[], others: readonly T[]): readonly T[] {
+  return [...some, ...others.filter((other) => !some.some((one) => sameData(one, other)))]
+}

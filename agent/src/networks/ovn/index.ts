@@ -1,0 +1,30 @@
+/**
+ * Networks of tenants on this host: OVN with databases of its own on every host, filled from the
+ * document. What a host knows it needs no coordinator for, and no other host.
+ */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import type { HostRoom } from '../../reconcile/index.ts'
+
+export { METADATA_ADDRESS, metadataMacOf, metadataPortOf } from './northbound/index.ts'
+export { createPortCounters } from './port-counters.ts'
+
+import { startNetworks } from './runner.ts'
+import { simulateNetworks } from './simulated.ts'
+
+/** The kinds "network", "port", "router" and "securityGroup". */
+export const networks: HostRoom = {
+  start({ dataDirectory, networksDirectory, sysroot, ...host }) {
+    const module = join(sysroot, 'sys/module/openvswitch')
+    const parts = {
+      ...host,
+      stateDirectory: join(dataDirectory, 'networks'),
+      runDirectory: networksDirectory,
+      switchSocket: join(sysroot, 'run/openvswitch/db.sock'),
+      // The module may come later, with the package of Open vSwitch.
+      datapath: () => (existsSync(module) ? 'system' : 'netdev'),
+    }
+    return (options) => startNetworks(parts, options)
+  },
+  simulate: ({ node }) => simulateNetworks(node),
+}

@@ -1,0 +1,87 @@
+/** What OVN answers guests that ask for their address. */
+import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net'
+import type { Network } from '../desired-state.ts'
+import type { Row } from '../rows.ts'
+import type { DhcpSpec, SubnetSpec } from '../spec.ts'
+import { NAME_SERVER } from './dns.ts'
+import { METADATA_ADDRESS } from './metadata.ts'
+import { derivedMac, withoutLength } from './ports.ts'
+
+/** Next hop of what is on the same wire. */
+const ON_LINK = '0.0.0.0'
+/** Who answers in a network without a gateway. */
+const SERVER_ADDRESS = '169.254.0.1'
+
+/** A row for each subnet whose guests are told their address. */
+export function dhcpRows({ spec, uid }: Network): readonly Row[] {
+  const { key, mtuBytes, subnets } = spec
+  // The same on every host, for guests that move.
+  const server = derivedMac('dhcp', key)
+  return subnets.flatMap((subnet) => {
+    const { cidr, dhcp } = subnet
+    if (dhcp === undefined) return []
+    const options = isIPv6(withoutLength(cidr))
+      ? { server_id: server, ...names('dns_server', dhcp.dnsServers.filter(isIPv6)) }
+      : { server_mac: server, mtu: String(mtuBytes), ...versionFourOptions(subnet, dhcp, spec) }
+    const table = 'DHCP_Options'
+    return { table, uid: markOf(uid, cidr), network: uid, columns: { cidr, options } }
+  })
+}
+
+/** The mark of the row that answers one of these addresses, as a list; empty if none does. */
+export function dhcpFor(
+  { spec, uid }: Network,
+  addresses: readonly string[],
+  family: 4 | 6,
+): readonly string[] {
+  const [own] = addresses.filter((address) => isIP(address) === family)
+  const subnet = spec.subnets.find(({ cidr, dhcp }) => own && dhcp && isWithin(own, cidr))
+  return subnet ? [markOf(uid, subnet.cidr)] : []
+}
+
+function versionFourOptions(
+  { gateway }: SubnetSpec,
+  dhcp: DhcpSpec,
+  { domain, hasMetadata }: Network['spec'],
+): Record<string, string> {
+  const { leaseSeconds, ntpServers } = dhcp
+  const known = dhcp.dnsServers.filter(isIPv4)
+  const isOwn = known.length === 0 && domain !== undefined
+  const dnsServers = isOwn ? [NAME_SERVER] : known
+  const searchDomains = dhcp.searchDomains.length === 0 && domain ? [domain] : dhcp.searchDomains
+  const routes = [
+    ...dhcp.routes.filter(({ nextHop }) => isIPv4(nextHop)),
+    ...[...(isOwn ? [NAME_SERVER] : []), ...(hasMetadata ? [METADATA_ADDRESS] : [])].map(
+      (address) => ({ destination: `${address}/32`, nextHop: ON_LINK }),
+    ),
+  ]
+  // Who is told routes takes no notice of the router.
+  const way = gateway && routes.length > 0 ? [{ destination: '0.0.0.0/0', nextHop: gateway }] : []
+  const all = [...routes, ...way].flatMap(({ destination, nextHop }) => [destination, nextHop])
+  return {
+    server_id: gateway || SERVER_ADDRESS,
+    lease_time: String(leaseSeconds),
+    ...(gateway && { router: gateway }),
+    ...names('dns_server', dnsServers),
+    ...names('ntp_server', ntpServers.filter(isIPv4)),
+    ...names('classless_static_route', all),
+    ...(searchDomains.length > 0 && { domain_search_list: `"${searchDomains.join(',')}"` }),
+  }
+}
+
+function names(option: string, values: readonly string[]): Record<string, string> {
+  return values.length > 0 ? { [option]: `{${values.join(', ')}}` } : {}
+}
+
+function markOf(network: string, cidr: string): string {
+  return `${network}/${cidr}`
+}
+
+function isWithin(address: string, cidr: string): boolean {
+  const network = withoutLength(cidr)
+  if (isIP(network) !== isIP(address)) return false
+  const family = isIPv6(address) ? 'ipv6' : 'ipv4'
+  const list = new BlockList()
+  list.addSubnet(network, Number(cidr.slice(network.length + 1)), family)
+  return list.check(address, family)
+}

@@ -1,0 +1,54 @@
+/** Names of guests as rows of OVN's northbound database: each host answers its own guests. */
+import { isIPv4 } from 'node:net'
+import type { Network } from '../desired-state.ts'
+import type { Row } from '../rows.ts'
+import { derivedMac } from './ports.ts'
+
+/**
+ * Who is asked for names where no name server is known. Nobody has to be there: what guests send to
+ * port 53 is answered on its way, but they want to know where to send it.
+ */
+export const NAME_SERVER = '169.254.0.53'
+
+/** A row with the names of a network that has a domain, and a port that they are asked at. */
+export function nameRows({ ports, spec, uid }: Network): readonly Row[] {
+  const { domain, key } = spec
+  if (domain === undefined) return []
+  const records: Record<string, string> = {}
+  for (const { spec: port } of ports) {
+    // Ports are called "machine/interface".
+    const name = `${port.name.replace(/\/.*/, '')}.${domain}`.toLowerCase()
+    if (port.addresses.length === 0) continue
+    records[name] = [...(records[name]?.split(' ') ?? []), ...port.addresses].join(' ')
+    for (const address of port.addresses) records[reverseOf(address)] = name
+  }
+  const door = namePortOf(uid)
+  const addresses = [`${derivedMac('names', key)} ${NAME_SERVER}`]
+  const columns = { name: door, type: '', addresses, port_security: [], options: {} }
+  return [
+    { table: 'DNS', uid: namesOf(uid), network: uid, columns: { records } },
+    { table: 'Logical_Switch_Port', uid: door, network: uid, columns },
+  ]
+}
+
+/** Mark of the row with the names of a network. */
+export function namesOf(network: string): string {
+  return `${network}/names`
+}
+
+/** Mark of the port that names are asked at. */
+export function namePortOf(network: string): string {
+  return `${network}/name-server`
+}
+
+/** As "2.0.1.10.in-addr.arpa". */
+function reverseOf(address: string): string {
+  if (isIPv4(address)) return `${address.split('.').toReversed().join('.')}.in-addr.arpa`
+  const [head = '', tail] = address.split('::')
+  const parts = (text: string) => (text === '' ? [] : text.split(':'))
+  const [before, after] = [parts(head), parts(tail ?? '')]
+  const missing = tail === undefined ? 0 : 8 - before.length - after.length
+  const groups = [...before, ...Array.from({ length: missing }, () => '0'), ...after]
+  const digits = groups.map((group) => group.padStart(4, '0')).join('')
+  return `${[...digits].toReversed().join('.')}.ip6.arpa`
+}

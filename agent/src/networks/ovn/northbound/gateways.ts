@@ -1,0 +1,134 @@
+/**
+ * The way out of a router. One host has the exit, a router of its own that translates addresses;
+ * from all others it is reached through the join, a network with nothing but the two routers.
+ */
+import { isIPv4 } from 'node:net'
+import { chassisOf } from '../chassis.ts'
+import type { Router } from '../desired-state.ts'
+import type { ExitSpec } from '../router-spec.ts'
+import type { Row } from '../rows.ts'
+import { balancerMarks } from './load-balancers.ts'
+import {
+  derivedMac,
+  doorRow,
+  marksOf,
+  routeRows,
+  routerPortRow,
+  wireRow,
+  withoutLength,
+} from './ports.ts'
+
+/** Both ends of every join: the router's and that of its exit. Nobody else sees them. */
+const ENDS = {
+  inner: { key: 1, addresses: ['169.254.254.1/30', 'fd6b:6565:6c73::1/64'] },
+  outer: { key: 2, addresses: ['169.254.254.2/30', 'fd6b:6565:6c73::2/64'] },
+} as const
+type End = keyof typeof ENDS
+
+const EVERYWHERE = ['0.0.0.0/0', '::/0']
+
+/** The port of router or exit in their join. */
+export function joinEndRow(
+  router: string,
+  { joinKey }: ExitSpec,
+  end: End,
+  options: Readonly<Record<string, string>> = {},
+): Row {
+  const mac = derivedMac(end, joinKey)
+  return routerPortRow(`${router}/${end}`, mac, ENDS[end].addresses, { options })
+}
+
+/** Routes of a router to its exit. */
+export function exitRoutes(router: string): readonly Row[] {
+  return EVERYWHERE.flatMap((all) => routeRows(router, all, addressesOf('outer')))
+}
+
+/** Name of the exit's port in the join, wherever it is. */
+export function exitPortOf(router: string): string {
+  return `${router}/join/outer`
+}
+
+/** The join, as the host `node` has it. */
+export function joinRows(router: string, exit: ExitSpec, node: string): readonly Row[] {
+  const uid = `${router}/join`
+  const ports = [
+    doorRow(`${uid}/inner`, `${router}/inner`, ENDS.inner.key),
+    exit.node === node
+      ? doorRow(exitPortOf(router), `${router}/outer`, ENDS.outer.key)
+      : remoteExitRow(router, exit),
+  ]
+  const other_config = { 'requested-tnl-key': String(exit.joinKey), 'interconn-ts': uid }
+  const links = { ports: marksOf(ports) }
+  return [{ table: 'Logical_Switch', uid, columns: { name: uid, other_config }, links }, ...ports]
+}
+
+function remoteExitRow(router: string, { joinKey, node }: ExitSpec): Row {
+  const uid = exitPortOf(router)
+  const addresses = [[derivedMac('outer', joinKey), ...addressesOf('outer')].join(' ')]
+  const options = {
+    'requested-tnl-key': String(ENDS.outer.key),
+    'requested-chassis': chassisOf(node),
+  }
+  const columns = { name: uid, type: 'remote', addresses, options }
+  return { table: 'Logical_Switch_Port', uid, columns }
+}
+
+/** The exit itself, on the host that has it. */
+export function exitRows(
+  { interfaces, spec, uid: router }: Router,
+  exit: ExitSpec,
+): readonly Row[] {
+  const uid = `${router}/exit`
+  const [outside, street] = [`${uid}/outside`, `${uid}/street`]
+  const subnets = interfaces.flatMap(({ network }) => network.spec.subnets.map(({ cidr }) => cidr))
+  const mtuBytes = Math.min(65_535, ...interfaces.map(({ network }) => network.spec.mtuBytes))
+  const ports = [
+    // Who sends larger packets is told, instead of waiting for answers.
+    joinEndRow(router, exit, 'outer', { gateway_mtu: String(mtuBytes) }),
+    routerPortRow(outside, exit.macAddress, exit.addresses),
+  ]
+  const doors = [doorRow(`${street}/door`, outside), wireRow(`${street}/wire`, exit.physical)]
+  const routes = [
+    ...EVERYWHERE.flatMap((all) => routeRows(uid, all, exit.nextHops)),
+    ...subnets.flatMap((subnet) => routeRows(uid, subnet, addressesOf('inner'))),
+  ]
+  const nat = natRows(uid, exit, subnets)
+  const options = { chassis: chassisOf(exit.node) }
+  const links = {
+    ports: marksOf(ports),
+    static_routes: marksOf(routes),
+    nat: marksOf(nat),
+    load_balancer: balancerMarks({ spec }, ({ network }) => network === ''),
+  }
+  return [
+    { table: 'Logical_Router', uid, columns: { name: uid, options }, links },
+    {
+      table: 'Logical_Switch',
+      uid: street,
+      columns: { name: street, other_config: {} },
+      links: { ports: marksOf(doors) },
+    },
+    ...ports,
+    ...doors,
+    ...routes,
+    ...nat,
+  ]
+}
+
+function natRows(uid: string, exit: ExitSpec, subnets: readonly string[]): readonly Row[] {
+  const row = (type: string, external_ip: string, logical_ip: string): Row => ({
+    table: 'NAT',
+    uid: `${uid}/${type}/${external_ip}/${logical_ip}`,
+    columns: { type, external_ip, logical_ip },
+  })
+  const [own] = exit.addresses.map(withoutLength).filter((address) => isIPv4(address))
+  const hidden = subnets.filter((subnet) => isIPv4(withoutLength(subnet)))
+  return [
+    ...(exit.snat && own ? hidden.map((subnet) => row('snat', own, subnet)) : []),
+    ...exit.floating.map(({ inside, outside }) => row('dnat_and_snat', outside, inside)),
+  ]
+}
+
+function addressesOf(end: End): readonly string[] {
+  return ENDS[end].addresses.map(withoutLength)
+}

@@ -1,0 +1,24 @@
+/** The port at which each host answers its own guests about themselves. */
+import type { Network } from '../desired-state.ts'
+import type { Row } from '../rows.ts'
+import { derivedMac } from './ports.ts'
+
+/** Where clouds answer their guests. */
+export const METADATA_ADDRESS = '169.254.169.254'
+
+/** Uid of the port that answers in a network. */
+export function metadataPortOf(network: string): string {
+  return `${network}/metadata`
+}
+
+/** MAC address of that port in the network with this number. */
+export const metadataMacOf = (key: number): string => derivedMac('metadata', key)
+
+/** The same on every host, and packets to it never leave one. */
+export function metadataRows({ spec, uid }: Network): readonly Row[] {
+  if (!spec.hasMetadata) return []
+  const name = metadataPortOf(uid)
+  const addresses = [`${metadataMacOf(spec.key)} ${METADATA_ADDRESS}`]
+  const columns = { name, type: 'localport', addresses, port_security: [], options: {} }
+  return [{ table: 'Logical_Switch_Port', uid: name, network: uid, columns }]
+}

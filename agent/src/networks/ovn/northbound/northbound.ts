@@ -1,0 +1,183 @@
+/**
+ * Networks as rows of OVN's northbound database. Each host has a database of its own, with the same
+ * keys as on all others: a packet says by them where it belongs.
+ */
+import { type OvsTables, textsByKey, UID_KEY } from '../../ovsdb/index.ts'
+import { chassisOf } from '../chassis.ts'
+import type { Network, Port, Router, Wanted } from '../desired-state.ts'
+import type { Row } from '../rows.ts'
+import { dhcpFor, dhcpRows } from './dhcp.ts'
+import { namePortOf, nameRows, namesOf } from './dns.ts'
+import { isolationRows } from './isolation.ts'
+import { balancerMarks } from './load-balancers.ts'
+import { metadataRows } from './metadata.ts'
+import { marksOf, wireRow } from './ports.ts'
+import { doorRows, routerRows } from './routers.ts'
+import { groupRows } from './security-groups.ts'
+
+/** Name of the database. */
+export const NORTHBOUND = 'OVN_Northbound'
+/** What has to be known of it. */
+export const NORTHBOUND_COLUMNS = {
+  NB_Global: ['nb_cfg', 'hv_cfg'],
+  Logical_Switch: ['name', 'ports', 'other_config', 'load_balancer', 'dns_records', 'external_ids'],
+  Logical_Switch_Port: [
+    'name',
+    'type',
+    'addresses',
+    'port_security',
+    'options',
+    'tag',
+    'dhcpv4_options',
+    'dhcpv6_options',
+    'external_ids',
+  ],
+  Logical_Router: [
+    'name',
+    'ports',
+    'static_routes',
+    'nat',
+    'load_balancer',
+    'options',
+    'external_ids',
+  ],
+  Logical_Router_Port: [
+    'name',
+    'mac',
+    'networks',
+    'peer',
+    'ipv6_ra_configs',
+    'options',
+    'external_ids',
+  ],
+  Logical_Router_Static_Route: ['ip_prefix', 'nexthop', 'output_port', 'external_ids'],
+  Load_Balancer: [
+    'name',
+    'protocol',
+    'vips',
+    'health_check',
+    'ip_port_mappings',
+    'options',
+    'external_ids',
+  ],
+  Load_Balancer_Health_Check: ['vip', 'options', 'external_ids'],
+  DNS: ['records', 'external_ids'],
+  NAT: ['type', 'external_ip', 'logical_ip', 'external_ids'],
+  DHCP_Options: ['cidr', 'options', 'external_ids'],
+  Port_Group: ['name', 'ports', 'acls', 'external_ids'],
+  Address_Set: ['name', 'addresses', 'external_ids'],
+  ACL: ['direction', 'priority', 'match', 'action', 'external_ids'],
+} as const
+
+/** Everything that should be there on the host `node`. */
+export function northboundRows(wanted: Wanted, node: string): readonly Row[] {
+  const { groups, networks, routers } = wanted
+  return [
+    ...networks.flatMap((network) => networkRows(network, routers)),
+    ...routers.flatMap((router) => routerRows(router, node)),
+    ...groupRows(groups),
+  ]
+}
+
+/**
+ * Uids of the networks whose rows are to be as wanted. One that nobody names stays as it is until
+ * its number is that of another: then each would get packets of the other.
+ */
+export function changingNetworks(
+  tables: OvsTables,
+  { absent, networks, routers }: Wanted,
+): ReadonlySet<string> {
+  const keys = new Set(
+    [
+      ...networks.map(({ spec }) => spec.key),
+      ...routers.flatMap(({ spec }) => [spec.key, spec.exit?.joinKey]),
+    ].map(String),
+  )
+  const replaced = [...(tables.get('Logical_Switch')?.values() ?? [])]
+    .filter((row) => keys.has(textsByKey(row.other_config).get('requested-tnl-key') ?? ''))
+    .flatMap((row) => textsByKey(row.external_ids).get(UID_KEY) ?? [])
+  return new Set([...networks.map(({ uid }) => uid), ...absent, ...replaced])
+}
+
+function networkRows(network: Network, routers: readonly Router[]): readonly Row[] {
+  const { spec, uid } = network
+  const { isolatePorts, key, physical } = spec
+  // On a wire the others are found as anybody is there.
+  const ports = network.ports.filter(
+    (port) => port.isOurs || (physical === undefined && port.spec.tunnelAddress !== ''),
+  )
+  const inside = [
+    ...ports.map((port) => portRow(network, port)),
+    ...doorRows(uid, routers),
+    ...metadataRows(network),
+    ...(physical ? [{ ...wireRow(`${uid}/wire`, physical), network: uid }] : []),
+  ]
+  const other_config = {
+    'requested-tnl-key': String(key),
+    ...(physical === undefined && { 'interconn-ts': uid }),
+  }
+  const names = nameRows(network)
+  const near = nearRouters(uid, routers)
+  const links = {
+    ports: [...marksOf(inside), ...(names.length > 0 ? [namePortOf(uid)] : [])],
+    load_balancer: near.flatMap((router) => balancerMarks(router)),
+    dns_records: nearNames(network, near),
+  }
+  return [
+    {
+      table: 'Logical_Switch',
+      uid,
+      network: uid,
+      columns: { name: uid, other_config },
+      links,
+    },
+    ...inside,
+    ...names,
+    ...dhcpRows(network),
+    ...(isolatePorts ? isolationRows(network) : []),
+  ]
+}
+
+/** The router of a network, and those whose networks it reaches by that. */
+function nearRouters(uid: string, routers: readonly Router[]): readonly Omit<Router, 'peers'>[] {
+  const own = routers.find(({ interfaces }) =>
+    interfaces.some(({ network }) => network.uid === uid),
+  )
+  return own ? [own, ...own.peers] : []
+}
+
+/** Guests find by name whom they can reach. */
+function nearNames(network: Network, near: readonly Omit<Router, 'peers'>[]): readonly string[] {
+  const all = near.flatMap(({ interfaces }) => interfaces.map((one) => one.network))
+  return [network, ...all].flatMap(({ spec, uid }) =>
+    spec.domain === undefined ? [] : namesOf(uid),
+  )
+}
+
+function portRow(network: Network, { isOurs, spec, uid }: Port): Row {
+  const { addresses, key, macAddress, node } = spec
+  const { allowSpoofing, isolatePorts } = network.spec
+  const own = [macAddress, ...addresses].join(' ')
+  // Who is kept from the others is known by its MAC address.
+  const security = allowSpoofing ? (isolatePorts ? [macAddress] : []) : [own]
+  const isAnybody = security.length === 0
+  return {
+    table: 'Logical_Switch_Port',
+    uid,
+    network: network.uid,
+    columns: {
+      name: uid,
+      type: isOurs ? '' : 'remote',
+      addresses: isAnybody ? [own, 'unknown'] : [own],
+      port_security: isOurs ? security : [],
+      options: {
+        'requested-tnl-key': String(key),
+        ...(!isOurs && { 'requested-chassis': chassisOf(node) }),
+      },
+    },
+    links: {
+      dhcpv4_options: isOurs ? dhcpFor(network, addresses, 4) : [],
+      dhcpv6_options: isOurs ? dhcpFor(network, addresses, 6) : [],
+    },
+  }
+}

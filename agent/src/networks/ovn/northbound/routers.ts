@@ -1,0 +1,61 @@
+/** Routers as rows of OVN's northbound database: each host routes for its own guests. */
+
+import type { Interface, Router } from '../desired-state.ts'
+import type { Row } from '../rows.ts'
+import { exitRoutes, exitRows, joinEndRow, joinRows } from './gateways.ts'
+import { balancedAddresses, balancerRows } from './load-balancers.ts'
+import { peerRows } from './peering.ts'
+import { doorRow, marksOf, routerPortRow } from './ports.ts'
+
+/** Everything that a router needs on the host `node`, besides its ports in networks. */
+export function routerRows(router: Router, node: string): readonly Row[] {
+  const { interfaces, spec, uid } = router
+  const { exit, key } = spec
+  const links = peerRows(router)
+  const ports = [
+    ...interfaces.map((each) => interfaceRow(router, each)),
+    ...(exit ? [joinEndRow(uid, exit, 'inner')] : []),
+    ...links.ports,
+  ]
+  const routes = [...(exit ? exitRoutes(uid) : []), ...links.routes]
+  const columns = { name: uid, options: { 'requested-tnl-key': String(key) } }
+  return [
+    {
+      table: 'Logical_Router',
+      uid,
+      columns,
+      links: { ports: marksOf(ports), static_routes: marksOf(routes) },
+    },
+    ...ports,
+    ...routes,
+    ...balancerRows(router),
+    ...(exit ? joinRows(uid, exit, node) : []),
+    ...(exit?.node === node ? exitRows(router, exit) : []),
+  ]
+}
+
+/** Ports of routers in the switch of the network `uid`. */
+export function doorRows(uid: string, routers: readonly Router[]): readonly Row[] {
+  return routers.flatMap((router) =>
+    router.interfaces
+      .filter(({ network }) => network.uid === uid)
+      .map(({ spec }) => {
+        const name = nameOf(router.uid, uid)
+        return { ...doorRow(`${name}/door`, name, spec.key), network: uid }
+      }),
+  )
+}
+
+function interfaceRow(router: Router, { network, spec }: Interface): Row {
+  const { macAddress } = spec
+  const addresses = [...spec.addresses, ...balancedAddresses(router, network.uid)]
+  // Of a way out over IPv6 guests hear from nobody else. They are not to invent addresses.
+  const ipv6_ra_configs = { address_mode: 'dhcpv6_stateful', mtu: String(network.spec.mtuBytes) }
+  const hasVersionSix = addresses.some((address) => address.includes(':'))
+  const name = nameOf(router.uid, network.uid)
+  return routerPortRow(name, macAddress, addresses, hasVersionSix ? { ipv6_ra_configs } : {})
+}
+
+function nameOf(router: string, network: string): string {
+  return `${router}/${network}`
+}

@@ -1,0 +1,91 @@
+/**
+ * What passes through the ports of networks, as Open vSwitch counts it. It is asked once a minute,
+ * for two columns of one table: a copy that it keeps up to date would get all counters every five
+ * seconds.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { PortReading, PortReadings } from '@keelson/shared/model'
+import type { Clock } from '@keelson/shared/runtime'
+import { byName, type PortCounters, type SysReader } from '../../hardware/index.ts'
+import { connect, type OvsRow, textsByKey } from '../ovsdb/index.ts'
+
+/** Where the server of Open vSwitch listens. */
+const SOCKET = '/run/openvswitch/db.sock'
+const PERIOD_MS = 60_000
+/** Ours are those of machines: their uid, and the name of an interface. */
+const PORT_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}-./
+const QUESTION = {
+  op: 'select',
+  table: 'Interface',
+  where: [],
+  columns: ['external_ids', 'statistics'],
+}
+
+/** Counters of the host below the reader's root; without a switch there are none. */
+export function createPortCounters(reader: SysReader, clock: Clock): PortCounters {
+  let fresh: PortReadings | undefined
+  let problem: string | undefined
+  return {
+    probe: {
+      name: 'counters of ports',
+      periodMs: PERIOD_MS,
+      tells: [],
+      async ask(signal) {
+        problem = undefined
+        if (!reader.exists(SOCKET)) return
+        try {
+          const ports = readPorts(await askSwitch(reader.hostPath(SOCKET), clock))
+          fresh = { collectedAt: clock.now(), ports }
+        } catch (error) {
+          problem = KeelsonError.from(error).message
+        }
+        signal?.throwIfAborted()
+      },
+    },
+    take() {
+      const told = fresh
+      fresh = undefined
+      return told
+    },
+    problem: () => problem,
+  }
+}
+
+async function askSwitch(path: string, clock: Clock): Promise<readonly OvsRow[]> {
+  const nothing = () => undefined
+  const connection = await connect({ path, clock, onNotice: nothing, onEnd: nothing })
+  try {
+    const [answer] = (await connection.call('transact', ['Open_vSwitch', QUESTION])) as [
+      { readonly rows?: readonly OvsRow[] } | undefined,
+    ]
+    return answer?.rows ?? []
+  } finally {
+    connection.close()
+  }
+}
+
+/** Ports of networks among the interfaces of a switch, in order of id. */
+function readPorts(rows: readonly OvsRow[]): readonly PortReading[] {
+  return rows
+    .flatMap((row) => {
+      const id = textsByKey(row.external_ids).get('iface-id') ?? ''
+      return PORT_ID.test(id) ? countersOf(id, textsByKey(row.statistics)) : []
+    })
+    .sort((a, b) => byName(a.id, b.id))
+}
+
+/** What the switch receives is what the machine sends. */
+function countersOf(id: string, statistics: ReadonlyMap<string, unknown>): PortReading {
+  const count = (name: string) => Math.max(0, Number(statistics.get(name) ?? 0))
+  return {
+    id,
+    receivedBytes: count('tx_bytes'),
+    sentBytes: count('rx_bytes'),
+    receivedPackets: count('tx_packets'),
+    sentPackets: count('rx_packets'),
+    receivedDrops: count('tx_dropped'),
+    sentDrops: count('rx_dropped'),
+    receivedErrors: count('tx_errors'),
+    sentErrors: count('rx_errors'),
+  }
+}

@@ -1,0 +1,50 @@
+import type { DesiredItem } from '@keelson/shared/model'
+import { expect, it } from 'vitest'
+import { readDocument } from './desired-state.ts'
+import { fateOf, type Known, NOTHING_KNOWN } from './status.ts'
+import { createTenant } from './testing/index.ts'
+
+const [h1, h2] = [1, 2].map((n) => ({ node: `h${n}`, tunnelAddress: `10.77.0.${n}` }))
+const red = createTenant('red', 51)
+const network = red.network(h1!)
+const port = red.port(11, h1!)
+const leaving: DesiredItem = { ...network, intent: 'Absent', spec: {} }
+const items = (...settled: DesiredItem[]) => ({ settled: new Set(settled) })
+
+it.each<[what: string, item: DesiredItem, known: Partial<Known>, fate: object | undefined]>([
+  ['new', network, {}, { phase: 'Pending', message: 'being set up' }],
+  [
+    'new for a long time',
+    network,
+    { isLate: true },
+    { message: expect.stringContaining('journalctl') },
+  ],
+  ['there', network, items(network), { phase: 'Ready', message: '', status: {} }],
+  [
+    'without its bridge',
+    network,
+    { ...items(network), missing: new Map([[red.uid, 'br-lan']]) },
+    { phase: 'Pending', message: 'there is no bridge br-lan yet' },
+  ],
+  ['leaving', leaving, {}, { phase: 'Pending', message: 'being removed' }],
+  ['gone', leaving, items(leaving), { phase: 'Absent' }],
+  ['a port', port, items(port), { phase: 'Ready', status: { plugged: false } }],
+  [
+    'a port in use',
+    port,
+    { ...items(port), plugged: new Set([port.uid]) },
+    { status: { plugged: true } },
+  ],
+  [
+    'a port that is wrong',
+    red.port(11, h1!, { key: 0 }),
+    {},
+    { phase: 'Failed', message: 'port refused: key 0 is wrong' },
+  ],
+  ['a port of another host', red.port(12, h2!), {}, undefined],
+])('%s', (_, item, known, fate) => {
+  const document = readDocument(item.kind === 'port' ? [network, item] : [item], 'h1')
+  const told = fateOf(item, document, { ...NOTHING_KNOWN, ...known }, 'h1')
+  if (fate === undefined) expect(told).toBeUndefined()
+  else expect(told).toMatchObject(fate)
+})

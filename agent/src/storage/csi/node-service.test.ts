@@ -1,0 +1,94 @@
+/** Staging and expanding with real loop devices and mounts. */
+import { mkdir, mkdtemp, rm, statfs } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import {
+  VolumeCapability_AccessMode_Mode as Mode,
+  NodeExpandVolumeRequest,
+  NodeStageVolumeRequest,
+} from '@keelson/shared/csi-api'
+import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { before, runTool } from '../pools/file/testing.ts'
+import { unmount } from './mounts.ts'
+import { createNodeService } from './node-service.ts'
+
+const MIB = 2 ** 20
+const local = createLocalRunner()
+let directory: string
+let place: string
+let device: string
+
+beforeEach(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'keelson-csi-'))
+  place = join(directory, 'staging')
+  await mkdir(place)
+  await runTool('truncate', '--size', '640M', join(directory, 'image'))
+  device = await runTool('losetup', '--find', '--show', join(directory, 'image'))
+})
+afterEach(async () => {
+  await unmount(local, place)
+  await runTool('losetup', '--detach', device)
+  await rm(directory, { recursive: true })
+})
+
+function service(runner: CommandRunner = local): ReturnType<typeof createNodeService> {
+  const volume = { devicePath: device, message: '', phase: 'Ready', sizeBytes: 640 * MIB } as const
+  return createNodeService({ node: 'n1', runner, find: () => volume })
+}
+
+async function stage(runner?: CommandRunner): Promise<void> {
+  const request = NodeStageVolumeRequest.fromPartial({
+    volumeId: 'data',
+    stagingTargetPath: place,
+    volumeCapability: {
+      accessType: { $case: 'mount', value: { fsType: 'xfs' } },
+      accessMode: { mode: Mode.SINGLE_NODE_WRITER },
+    },
+  })
+  await service(runner).nodeStageVolume!(request, undefined as never)
+}
+
+const makeSmallXfs = (): Promise<string> => runTool('mkfs.xfs', '-q', '-d', 'size=320m', device)
+const mountedMiB = (): Promise<number> =>
+  statfs(place).then(({ blocks, bsize }) => (blocks * bsize) / MIB)
+
+it('fails each retry until the file system has grown', async () => {
+  await makeSmallXfs()
+  const failing = before('xfs_growfs', () => Promise.reject(new Error('cannot grow')))
+  await expect(stage(failing)).rejects.toThrow('cannot grow')
+  await expect(stage(failing)).rejects.toThrow('cannot grow')
+  await stage()
+  expect(await mountedMiB()).toBeGreaterThan(500)
+})
+
+it('grows a file system that was mounted just before the agent crashed', async () => {
+  await makeSmallXfs()
+  await runTool('mount', device, place)
+  await stage()
+  expect(await mountedMiB()).toBeGreaterThan(500)
+})
+
+it('does not report an expansion before the device has grown', async () => {
+  await stage()
+  const request = NodeExpandVolumeRequest.fromPartial({
+    volumeId: 'data',
+    volumePath: place,
+    capacityRange: { requiredBytes: BigInt(1024 * MIB) },
+  })
+  const expanding = service().nodeExpandVolume!(request, undefined as never)
+  await expect(expanding).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+})
+
+it('mounts its own file system on 4Kn sectors, and explains why another cannot be', async () => {
+  const moveTo4Kn = () => runTool('losetup', '--sector-size', '4096', device)
+  await stage()
+  await unmount(local, place)
+  await moveTo4Kn()
+  await stage()
+  await unmount(local, place)
+  await runTool('losetup', '--sector-size', '512', device)
+  await runTool('mkfs.xfs', '-q', '-f', '-s', 'size=512', device)
+  await moveTo4Kn()
+  await expect(stage()).rejects.toThrow('needs sectors of at most 512 bytes')
+})

@@ -1,0 +1,233 @@
+/**
+ * What a kubelet asks of its host: mount a volume once for all pods (stage), show it to each
+ * (publish), and both ways back. Work that was begun is finished, also when nobody waits for it any
+ * more: half a file system helps nobody.
+ */
+import { mkdir, open, stat, statfs } from 'node:fs/promises'
+import { NODE_SEGMENT, required, requiredName, type Use, useOf } from '@keelson/shared/csi'
+import {
+  type NodeService as Methods,
+  NodeServiceCapability_RPC_Type as Rpc,
+  VolumeUsage_Unit as Unit,
+  type VolumeUsage,
+} from '@keelson/shared/csi-api'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { CommandRunner } from '@keelson/shared/exec'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import type { ObservedReplica } from '@keelson/shared/model'
+import { createKeyedQueue } from '@keelson/shared/runtime'
+import { attempt, ifExists } from '../pools/index.ts'
+import {
+  checkSectorSize,
+  growFilesystem,
+  isMounted,
+  mount,
+  mountedAt,
+  placeOf,
+  prepareFilesystem,
+  removePlace,
+  unmount,
+} from './mounts.ts'
+
+/** A volume on this host. */
+export type LocalVolume = Pick<ObservedReplica, 'devicePath' | 'message' | 'phase' | 'sizeBytes'>
+
+/** What the service works with. */
+export interface NodeServiceOptions {
+  /** Name of this host. */
+  readonly node: string
+  readonly runner: CommandRunner
+  /** A volume of this host by its name; undefined if it has none. */
+  readonly find: (name: string) => LocalVolume | undefined
+}
+
+/** Volumes worked on at once. */
+const AT_ONCE = 8
+
+/** Makes the handlers. */
+export function createNodeService(options: NodeServiceOptions): ServiceHandlers<Methods> {
+  const { node, runner } = options
+  const { run } = createKeyedQueue(AT_ONCE)
+  const find = (name: string): LocalVolume => {
+    const volume = options.find(name)
+    if (volume) return volume
+    throw new KeelsonError('NOT_FOUND', `node "${node}" has no volume "${name}"`)
+  }
+  const capabilities = [Rpc.STAGE_UNSTAGE_VOLUME, Rpc.GET_VOLUME_STATS, Rpc.EXPAND_VOLUME]
+
+  return {
+    async nodeStageVolume({ stagingTargetPath, volumeCapability, volumeId }) {
+      const name = requiredName('volume_id', volumeId)
+      const path = required('staging_target_path', stagingTargetPath)
+      const use = useOf(volumeCapability)
+      await run(name, async () => {
+        const volume = find(name)
+        if (use.as === 'Device') deviceOf(name, volume)
+        else if (!(await isMounted(knownDeviceOf(name, volume), await existing(path))))
+          await stage(runner, deviceOf(name, volume), await existing(path), use)
+        // The agent may have crashed between mounting and growing.
+        else if (volume.phase === 'Ready' && !use.options.includes('ro'))
+          await growFilesystem(runner, volume.devicePath, await existing(path))
+      })
+      return {}
+    },
+
+    async nodeUnstageVolume({ stagingTargetPath, volumeId }) {
+      const name = requiredName('volume_id', volumeId)
+      const path = required('staging_target_path', stagingTargetPath)
+      await run(name, async () => {
+        const place = await placeOf(path)
+        if (place !== undefined) await unmount(runner, place)
+      })
+      return {}
+    },
+
+    async nodePublishVolume({ readonly, stagingTargetPath, targetPath, ...request }) {
+      const name = requiredName('volume_id', request.volumeId)
+      const target = required('target_path', targetPath)
+      const use = useOf(request.volumeCapability)
+      await run(name, async () => {
+        const volume = find(name)
+        if (use.as === 'Device')
+          return showDevice(runner, deviceOf(name, volume), await existing(target))
+        const device = knownDeviceOf(name, volume)
+        const staged = await existing(required('staging_target_path', stagingTargetPath))
+        if (!(await isMounted(device, staged)))
+          throw new KeelsonError(
+            'FAILED_PRECONDITION',
+            `volume "${name}" is not staged at ${staged} yet`,
+          )
+        await showDirectory(runner, device, staged, await existing(target), readonly)
+      })
+      return {}
+    },
+
+    async nodeUnpublishVolume({ targetPath, volumeId }) {
+      const name = requiredName('volume_id', volumeId)
+      const target = required('target_path', targetPath)
+      await run(name, async () => {
+        const place = await placeOf(target)
+        if (place === undefined) return
+        await unmount(runner, place)
+        await removePlace(place)
+      })
+      return {}
+    },
+
+    async nodeGetVolumeStats({ volumeId, volumePath }) {
+      const name = requiredName('volume_id', volumeId)
+      const path = required('volume_path', volumePath)
+      const { sizeBytes } = find(name)
+      const place = await mountPointAt(path)
+      // Nobody but its user knows how much of a device is used.
+      if ((await stat(place)).isBlockDevice())
+        return { usage: [usageOf(Unit.BYTES, { total: sizeBytes, used: 0, available: 0 })] }
+      const { bavail, bfree, blocks, bsize, ffree, files } = await statfs(place)
+      const bytes = { total: blocks, used: blocks - bfree, available: bavail }
+      const inodes = { total: files, used: files - ffree, available: ffree }
+      return { usage: [usageOf(Unit.BYTES, bytes, bsize), usageOf(Unit.INODES, inodes)] }
+    },
+
+    async nodeExpandVolume({ capacityRange, volumeId, volumePath }) {
+      const name = requiredName('volume_id', volumeId)
+      const path = required('volume_path', volumePath)
+      const volume = find(name)
+      const place = await mountPointAt(path)
+      if (volume.sizeBytes < (capacityRange?.requiredBytes ?? 0))
+        throw new KeelsonError(
+          'UNAVAILABLE',
+          `volume "${name}" has not grown on node "${node}" yet`,
+        )
+      if (!(await stat(place)).isBlockDevice())
+        await run(name, () => growFilesystem(runner, deviceOf(name, volume), place))
+      return { capacityBytes: BigInt(volume.sizeBytes) }
+    },
+
+    nodeGetCapabilities: async () => ({
+      capabilities: capabilities.map((type) => ({ type: { $case: 'rpc', value: { type } } })),
+    }),
+
+    nodeGetInfo: async () => ({
+      nodeId: node,
+      maxVolumesPerNode: 0n,
+      accessibleTopology: { segments: { [NODE_SEGMENT]: node } },
+    }),
+  }
+}
+
+/** Path of a volume's device; FAILED_PRECONDITION while it has none. */
+function deviceOf(name: string, { devicePath, message, phase }: LocalVolume): string {
+  if (phase === 'Ready' && devicePath !== '') return devicePath
+  const why = message === '' ? phase : `${phase}: ${message}`
+  throw new KeelsonError('FAILED_PRECONDITION', `volume "${name}" is ${why}`)
+}
+
+/** The same, also of one that is in trouble: what is mounted stays so, and is asked for again. */
+function knownDeviceOf(name: string, volume: LocalVolume): string {
+  return volume.devicePath || deviceOf(name, volume)
+}
+
+/** Mounts a volume for all pods of the host. */
+async function stage(
+  runner: CommandRunner,
+  device: string,
+  place: string,
+  use: Extract<Use, { readonly as: 'Directory' }>,
+): Promise<void> {
+  const filesystem = await prepareFilesystem(runner, device, use.filesystem)
+  // A restored snapshot has the UUID of its volume, and XFS mounts only one of them.
+  const options = filesystem === 'xfs' ? [...use.options, 'nouuid'] : use.options
+  const flags = options.length > 0 ? ['-o', options.join(',')] : []
+  await mount(runner, ['-t', filesystem, ...flags, device, place]).catch(async (error: unknown) => {
+    await checkSectorSize(runner, device)
+    throw error
+  })
+  if (options.includes('ro')) return
+  // It may have been restored from a smaller volume. If it cannot grow, it is not staged.
+  await growFilesystem(runner, device, place).catch(async (error: unknown) => {
+    await unmount(runner, place)
+    throw error
+  })
+}
+
+async function showDirectory(
+  runner: CommandRunner,
+  device: string,
+  staged: string,
+  place: string,
+  isReadonly: boolean,
+): Promise<void> {
+  await attempt(`make ${place}`, () => mkdir(place, { recursive: true, mode: 0o750 }))
+  if (!(await isMounted(device, place))) await mount(runner, ['--bind', staged, place])
+  if (isReadonly) await mount(runner, ['-o', 'remount,bind,ro', place])
+}
+
+/** The pod gets the device as a file of its own. */
+async function showDevice(runner: CommandRunner, device: string, place: string): Promise<void> {
+  if (await mountedAt(place)) return
+  const handle = await attempt(`make ${place}`, () => open(place, 'a', 0o600))
+  await handle.close()
+  await mount(runner, ['--bind', device, place])
+}
+
+async function existing(path: string): Promise<string> {
+  const place = await placeOf(path)
+  if (place !== undefined) return place
+  throw new KeelsonError('FAILED_PRECONDITION', `there is no directory for ${path}`)
+}
+
+async function mountPointAt(path: string): Promise<string> {
+  const place = await placeOf(path)
+  if (place !== undefined && (await ifExists(mountedAt(place)))) return place
+  throw new KeelsonError('NOT_FOUND', `no volume is mounted at ${path}`)
+}
+
+function usageOf(
+  unit: VolumeUsage['unit'],
+  counts: { readonly total: number; readonly used: number; readonly available: number },
+  scale = 1,
+): VolumeUsage {
+  const scaled = (count: number) => BigInt(count * scale)
+  const { available, total, used } = counts
+  return { unit, available: scaled(available), total: scaled(total), used: scaled(used) }
+}

@@ -1,0 +1,28 @@
+/** Bringing resources up that the kernel does not have. After a boot all of a host want that. */
+import { type Clock, createKeyedQueue } from '@keelson/shared/runtime'
+import { gatherCalls } from '../pools/index.ts'
+import type { ConfigFiles } from './config-files.ts'
+import type { DrbdTools } from './tools.ts'
+
+/** Those that wait for the tools share one run of them. */
+export function createBringUp(
+  clock: Clock,
+  tools: DrbdTools,
+  files: ConfigFiles,
+): (name: string) => Promise<void> {
+  const queue = createKeyedQueue(1)
+  return gatherCalls({
+    clock,
+    together: (take) =>
+      queue.run('tools', async () => {
+        const names = take()
+        const [first = ''] = names
+        const path = names.length === 1 ? files.pathOf(first) : await files.gather(names)
+        // Where nothing is yet the tools need not compare.
+        await tools.adm(path, ['up', ...names], { resourceCount: names.length })
+      }),
+    // The run that failed may have got half way.
+    alone: (name) =>
+      queue.run('tools', async () => void (await tools.adm(files.pathOf(name), ['adjust', name]))),
+  })
+}

@@ -1,0 +1,162 @@
+/** A replicated volume while nothing fails. */
+import { describe, expect, it } from 'vitest'
+import { expectError } from '../../pools/conformance/harness.ts'
+import {
+  findState,
+  isHealthy,
+  MIB,
+  type Pair,
+  reconcileUntil,
+  stateOf,
+  TEXT,
+  want,
+} from './harness.ts'
+
+/** First sync, roles, size, end. */
+export function describeLife(current: () => Pair): void {
+  describe('a pair of replicas', () => {
+    it('begins as equal without copying, and carries what is written to the other host', async () => {
+      const pair = current()
+      const [first, second] = pair.h.hosts
+      want(pair, 0, {}, { primary: true })
+      await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+      const state = stateOf(pair, 0)
+      expect(state).toMatchObject({ name: 'data', role: 'Primary', sizeBytes: 32 * MIB })
+      expect(state.peers).toMatchObject([{ node: second.name, role: 'Secondary' }])
+      expect(state.peers[0]?.outOfSyncBytes).toBe(0)
+      const end = state.sizeBytes - TEXT.length
+      await first.write(state, end, TEXT)
+
+      want(pair, 0, {}, { primary: false })
+      await reconcileUntil(pair, 'demoted', () => stateOf(pair, 0).role === 'Secondary')
+      want(pair, 1, {}, { primary: true })
+      await reconcileUntil(pair, 'promoted', () => stateOf(pair, 1).role === 'Primary')
+      expect(await second.read(stateOf(pair, 1), end, TEXT.length)).toBe(TEXT)
+    })
+
+    it('is copied from the host that is told to begin', async () => {
+      const pair = current()
+      want(pair, 0, {}, { firstSync: 'Full' })
+      await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+      expect(stateOf(pair, 0).role).toBe('Secondary')
+    })
+
+    it('stays without usable data until one host is told to begin', async () => {
+      const pair = current()
+      const { firstSync: _, ...replication } = pair.wanted[0].replication
+      pair.wanted[0] = { ...pair.wanted[0], replication }
+      const isConnected = () => findState(pair, 0)?.peers[0]?.connection === 'Connected'
+      await reconcileUntil(pair, 'connected', isConnected)
+      expect(stateOf(pair, 0)).toMatchObject({ disk: 'Inconsistent', role: 'Secondary' })
+      expect(pair.h.hosts[0].driver.lacks(pair.wanted[0])).toBe(undefined)
+    })
+
+    it('keeps its role, data and path when the agents restart', async () => {
+      const pair = current()
+      want(pair, 0, {}, { primary: true })
+      await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+      const before = stateOf(pair, 0)
+      for (const host of pair.h.hosts) await host.restartAgent()
+      await reconcileUntil(pair, 'known again', () => isHealthy(pair))
+      const { devicePath, kernelDevice, configHash } = before
+      expect(stateOf(pair, 0)).toMatchObject({ role: 'Primary', devicePath, kernelDevice })
+      expect(stateOf(pair, 0).configHash).toBe(configHash)
+    })
+
+    it('is not taken from whoever has it open', async () => {
+      const pair = current()
+      const [first] = pair.h.hosts
+      want(pair, 0, {}, { primary: true })
+      await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+      const release = await first.hold(stateOf(pair, 0))
+      want(pair, 0, {}, { primary: false })
+      expect(first.driver.lacks(pair.wanted[0])).toMatch(/./)
+      const inUse = { code: 'FAILED_PRECONDITION', reason: 'in-use' }
+      await expectError(first.driver.ensureResource(pair.wanted[0]), inUse)
+      await expectError(first.driver.removeResource(pair.wanted[0].uid), inUse)
+      expect(stateOf(pair, 0).role).toBe('Primary')
+      await release()
+      await reconcileUntil(pair, 'demoted', () => stateOf(pair, 0).role === 'Secondary')
+    })
+
+    it('grows in use when both disks have grown', async () => {
+      const pair = current()
+      const [first] = pair.h.hosts
+      want(pair, 0, {}, { primary: true })
+      await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+      await first.write(stateOf(pair, 0), 0, TEXT)
+      await grow(pair, 64 * MIB)
+      await reconcileUntil(pair, 'grown', () => isHealthy(pair) && isGrown(pair))
+      expect(await first.read(stateOf(pair, 0), 0, TEXT.length)).toBe(TEXT)
+      await first.write(stateOf(pair, 0), 64 * MIB - TEXT.length, TEXT)
+    })
+
+    it('grows while nobody uses it, and can be used afterwards', async () => {
+      const pair = current()
+      const [, second] = pair.h.hosts
+      await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+      await grow(pair, 64 * MIB)
+      await reconcileUntil(pair, 'grown', () => isHealthy(pair) && isGrown(pair))
+      expect(stateOf(pair, 0).role).toBe('Secondary')
+      want(pair, 1, {}, { primary: true })
+      await reconcileUntil(pair, 'promoted', () => stateOf(pair, 1).role === 'Primary')
+      await second.write(stateOf(pair, 1), 64 * MIB - TEXT.length, TEXT)
+    })
+
+    it('is let go of although it is to grow before the last growth was copied', async () => {
+      const pair = current()
+      want(pair, 0, {}, { primary: true })
+      await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+      for (const index of [0, 1] as const) want(pair, index, {}, { syncPaused: true })
+      await reconcileUntil(pair, 'paused', () => isHealthy(pair))
+      await grow(pair, 64 * MIB)
+      await reconcileUntil(pair, 'grown', () => isGrown(pair))
+      await grow(pair, 96 * MIB)
+      want(pair, 0, {}, { primary: false })
+      await reconcileUntil(pair, 'demoted', () => stateOf(pair, 0).role === 'Secondary')
+      for (const index of [0, 1] as const) want(pair, index, {}, { syncPaused: false })
+      await reconcileUntil(pair, 'grown again', () => isHealthy(pair) && isGrown(pair))
+    })
+
+    it('is gone from a host when removed there, and may be removed again', async () => {
+      const pair = current()
+      await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+      const { driver } = pair.h.hosts[1]
+      for (let times = 0; times < 2; times++) await driver.removeResource(pair.wanted[1].uid)
+      await pair.h.pause()
+      expect(findState(pair, 1)).toBe(undefined)
+      expect(stateOf(pair, 0).disk).toBe('UpToDate')
+    })
+  })
+
+  describe('held back writes', () => {
+    it('go on when told, or by themselves when the time is over', async () => {
+      const pair = current()
+      want(pair, 0, {}, { primary: true })
+      await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+      const { driver } = pair.h.hosts[0]
+      const { uid } = pair.wanted[0]
+      const isSuspended = () => stateOf(pair, 0).suspended.includes('user')
+      const lease = await driver.suspend([uid], 60_000)
+      await reconcileUntil(pair, 'suspended', isSuspended)
+      expect(await lease.resume()).toBe(true)
+      await reconcileUntil(pair, 'resumed', () => !isSuspended())
+      const short = await driver.suspend([uid], 10_000)
+      await reconcileUntil(pair, 'resumed by itself', () => !isSuspended())
+      expect(await short.resume()).toBe(false)
+    })
+  })
+}
+
+/** Gives both hosts larger disks, and wants the volume to be as large. */
+async function grow(pair: Pair, sizeBytes: number): Promise<void> {
+  for (const index of [0, 1] as const) {
+    await pair.h.hosts[index].growDisk(pair.wanted[index].disk ?? '', sizeBytes + MIB)
+    want(pair, index, { sizeBytes })
+  }
+}
+
+/** Both hosts offer the size that is wanted. */
+function isGrown(pair: Pair): boolean {
+  return ([0, 1] as const).every((i) => stateOf(pair, i).sizeBytes === pair.wanted[i].sizeBytes)
+}

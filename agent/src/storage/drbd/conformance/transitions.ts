@@ -1,0 +1,141 @@
+/**
+ * Plays recorded state transitions of DRBD 9 on three nodes. A recording in `testdata/transitions`
+ * is a list of steps (`> cut n1 n2`), each followed by the state in which the nodes settled. The
+ * lab records and checks them on a real module; the unit tests hold the simulated DRBD to them.
+ */
+import { globSync } from 'node:fs'
+import { join } from 'node:path'
+import { type DesiredReplication, isLinked } from '@keelson/shared/model'
+import type { ResourceConfig, ResourceState } from '../driver.ts'
+import { configureVolume } from '../fake/fixture.ts'
+import { MIB, type ReplicationHost } from './harness.ts'
+
+/** Paths of all recordings. */
+export const RECORDINGS: readonly string[] = globSync(
+  join(import.meta.dirname, '../testdata/transitions/*.txt'),
+).sort()
+
+/** Three nodes, named n1 to n3, without any resource. */
+export interface TransitionHarness {
+  readonly hosts: readonly ReplicationHost[]
+  /** A state counts as settled when it has not changed for this long. */
+  readonly settleMs: number
+  /** Accept whatever state the nodes settle in, instead of waiting for the recorded one. */
+  readonly isRecording: boolean
+  setLink(a: string, b: string, connected: boolean): void
+  isolate(node: string): void
+  /** Makes the node's kernel forget the resource, as a reboot does. */
+  restart(node: string): Promise<void>
+  write(node: string, state: ResourceState): Promise<void>
+  pause(): Promise<void>
+  now(): number
+}
+
+interface Run {
+  readonly harness: TransitionHarness
+  readonly configs: Map<string, ResourceConfig>
+  /** Outcome of each node's last write. */
+  readonly writes: Map<string, 'blocked' | 'done' | 'failed'>
+}
+
+const GIVE_UP_MS = 120_000
+const QUICK_TIMEOUTS = {
+  'net.timeout': '20',
+  'net.ping-int': '3',
+  'net.ping-timeout': '40',
+  'net.connect-int': '3',
+}
+
+/** Plays the steps of a recording, and returns the recording with the states that were seen. */
+export async function playTransitions(
+  harness: TransitionHarness,
+  recording: string,
+): Promise<string> {
+  const run: Run = { harness, configs: new Map(), writes: new Map() }
+  const [header = '', ...blocks] = recording.split(/^> /m)
+  const played = [header]
+  for (const block of blocks) {
+    const [step = '', ...recorded] = block.trim().split('\n')
+    await perform(run, step)
+    played.push(`${step}\n${await settle(run, recorded.join('\n'))}\n`)
+  }
+  return played.join('> ')
+}
+
+async function perform(run: Run, step: string): Promise<void> {
+  const { configs, harness, writes } = run
+  const [verb, node = '', other = ''] = step.split(' ')
+  const want = (change: Partial<DesiredReplication>): void => {
+    const config = configs.get(node)!
+    configs.set(node, { ...config, replication: { ...config.replication, ...change } })
+  }
+  switch (verb) {
+    case 'create':
+      return create(run, step.endsWith('tie-breaker') ? 1 : 0)
+    case 'attach':
+      return want({ primary: true, ...(other === '--force' && { quorumOverride: 'once' }) })
+    case 'detach':
+      return want({ primary: false })
+    case 'discard':
+      return want({ primary: false, discardChanges: true })
+    case 'cut':
+      return harness.setLink(node, other, false)
+    case 'isolate':
+      return harness.isolate(node)
+    case 'heal':
+      for (const peer of configs.keys())
+        if (peer !== node && (other === '' || other === peer)) harness.setLink(node, peer, true)
+      return
+    case 'restart':
+      return harness.restart(node)
+    case 'write':
+      writes.set(node, 'blocked')
+      harness.write(node, stateOf(run, node)!).then(
+        () => writes.set(node, 'done'),
+        () => writes.set(node, 'failed'),
+      )
+      return
+    default:
+      throw new Error(`unknown step: ${step}`)
+  }
+}
+
+async function create({ configs, harness }: Run, witnesses: number): Promise<void> {
+  const volume = { witnesses, sizeBytes: 16 * MIB, replication: { options: QUICK_TIMEOUTS } }
+  for (const config of await configureVolume(harness.hosts, volume))
+    configs.set(config.node, config)
+}
+
+/** Reconciles every node until their state has settled, and returns that state. */
+async function settle(run: Run, recorded: string): Promise<string> {
+  const { configs, harness } = run
+  const startedAt = harness.now()
+  let last = { state: '', since: startedAt }
+  while (harness.now() - startedAt < GIVE_UP_MS) {
+    for (const { driver, name } of harness.hosts)
+      await driver.ensureResource(configs.get(name)!).catch(() => undefined)
+    await harness.pause()
+    const state = harness.hosts.map(({ name }) => describeNode(run, name)).join('\n')
+    if (state !== last.state) last = { state, since: harness.now() }
+    const isSettled = harness.now() - last.since >= harness.settleMs
+    if (isSettled && (harness.isRecording || state === recorded)) break
+  }
+  return last.state
+}
+
+function stateOf({ configs, harness }: Run, node: string): ResourceState | undefined {
+  const { driver } = harness.hosts.find(({ name }) => name === node)!
+  return driver.list()?.get(configs.get(node)!.uid)
+}
+
+function describeNode(run: Run, node: string): string {
+  const state = stateOf(run, node)
+  if (state === undefined) return `${node} down`
+  const peers = state.peers.filter(isLinked).map((peer) => peer.node)
+  const words = [node, state.role, state.disk]
+  // Not simulated: a tie-breaker denies itself quorum beside data older than it has seen.
+  if (state.disk !== 'Diskless') words.push(`quorum:${state.quorum ? 'yes' : 'no'}`)
+  words.push(`peers:${peers.join() || 'none'}`)
+  if (run.writes.has(node)) words.push(`write:${run.writes.get(node)}`)
+  return words.join(' ')
+}

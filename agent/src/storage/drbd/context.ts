@@ -1,0 +1,133 @@
+/** What the parts of the driver share. */
+import type { CommandRunner } from '@keelson/shared/exec'
+import { sameData } from '@keelson/shared/model'
+import type { Clock } from '@keelson/shared/runtime'
+import type { ConfigFiles } from './config-files.ts'
+import type { ResourceConfig } from './driver.ts'
+import type { KernelResource } from './kernel-state.ts'
+import type { StepName } from './plan.ts'
+import type { RecordStore, ResourceRecord } from './records.ts'
+import { hashOf, renderResource } from './render.ts'
+import type { Attempts } from './retries.ts'
+import type { DrbdTools } from './tools.ts'
+import type { Profile } from './versions.ts'
+import type { KernelWatch } from './watch.ts'
+
+/** The driver's parts. */
+export interface DrbdContext {
+  readonly runner: CommandRunner
+  readonly clock: Clock
+  readonly profile: Profile
+  /** What `uname -n` says. */
+  readonly hostName: string
+  readonly deviceDirectory: string
+  readonly tools: DrbdTools
+  /** The tools, for what must see the file systems on a device written out and standing still. */
+  readonly toolsWhileStill: (minor: number) => Promise<DrbdTools>
+  /** Mounts and processes that keep a device open. */
+  readonly findHolders: (devicePath: string) => Promise<readonly string[]>
+  readonly files: ConfigFiles
+  readonly records: RecordStore
+  readonly watch: KernelWatch
+  readonly attempts: Attempts
+  /** Brings up a resource that the kernel does not have, together with others that wait. */
+  readonly bringUp: (name: string) => Promise<void>
+  readonly warn: (message: string) => void
+}
+
+/** One resource while something is done to it. */
+export interface Subject {
+  readonly context: DrbdContext
+  readonly config: ResourceConfig
+  readonly signal: AbortSignal | undefined
+  /** Whether the metadata was made or found since this began. */
+  hasSeenMetadata: boolean
+  record(): ResourceRecord
+  kernel(): KernelResource | undefined
+  /** Changes what is remembered; resolves when it is on disk. */
+  remember(change: Partial<ResourceRecord>): Promise<void>
+  /** Waits a little for the kernel to tell that a step has had its effect. */
+  settle(isDone: (kernel: KernelResource | undefined) => boolean): Promise<boolean>
+}
+
+/** Longest time an effect is waited for; what takes longer is seen by the next call. */
+const SETTLE_MS = 3_000
+
+/** A subject; its record is made when there is none yet. */
+export function subjectOf(
+  context: DrbdContext,
+  config: ResourceConfig,
+  signal?: AbortSignal,
+): Subject {
+  const { records, watch } = context
+  const record = () => records.get(config.uid) ?? newRecord(config)
+  const kernel = () => watch.find(config.name)
+  return {
+    context,
+    config,
+    signal,
+    hasSeenMetadata: false,
+    record,
+    kernel,
+    remember: (change) => records.save({ ...record(), ...change }),
+    settle: (isDone) => watch.until(() => isDone(kernel()), SETTLE_MS, signal),
+  }
+}
+
+/** The record of a resource of which nothing is known yet. */
+export function newRecord(config: ResourceConfig): ResourceRecord {
+  const { uid, name, minor, sizeBytes } = config
+  return {
+    uid,
+    name,
+    minor,
+    sizeBytes,
+    peers: [],
+    configHash: '',
+    hasMetadata: false,
+    wasUpToDate: false,
+    verifyToken: '',
+    discarded: false,
+    twoPrimariesUntil: 0,
+  }
+}
+
+/** Whether two hosts may be primary now; only writes that wait for all hosts allow it. */
+export function allowsTwoPrimaries(
+  { clock }: Pick<DrbdContext, 'clock'>,
+  config: ResourceConfig,
+): boolean {
+  const { twoPrimariesUntil = 0, protocol } = config.replication
+  return protocol === 'C' && twoPrimariesUntil > clock.now()
+}
+
+/** A configuration as the tools read it. */
+interface Rendered {
+  readonly text: string
+  readonly hash: string
+}
+
+/** Every event of the kernel has all resources compared with what is wanted of them. */
+const lastRendered = new WeakMap<object, Rendered & { readonly of: unknown }>()
+
+/** The configuration that is wanted now. A device never shrinks, whatever is asked for. */
+export function renderNow(context: DrbdContext, config: ResourceConfig): Rendered {
+  const { profile, hostName, records } = context
+  const sizeBytes = Math.max(config.sizeBytes, records.get(config.uid)?.sizeBytes ?? 0)
+  const twoPrimaries = allowsTwoPrimaries(context, config)
+  const of = [
+    { ...config, sizeBytes },
+    { profile, hostName, twoPrimaries },
+  ] as const
+  const last = lastRendered.get(config.replication)
+  if (last && sameData(last.of, of)) return last
+  const text = renderResource(...of)
+  const rendered = { text, hash: hashOf(text), of }
+  lastRendered.set(config.replication, rendered)
+  return rendered
+}
+
+/** Key of a resource's attempts at a step. */
+export function attemptOf(uid: string, step: StepName): string {
+  return `${uid} ${step}`
+}

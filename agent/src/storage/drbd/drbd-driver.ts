@@ -1,0 +1,252 @@
+/** The ReplicationDriver of a host with DRBD. */
+import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import type { CommandRunner } from '@keelson/shared/exec'
+import {
+  type Clock,
+  createKeyedQueue,
+  type Rng,
+  systemClock,
+  systemRng,
+  type Timer,
+} from '@keelson/shared/runtime'
+import { createStillRunner, writeOut } from '../pools/index.ts'
+import { createBringUp } from './bring-up.ts'
+import { createConfigFiles, writeHostInclude } from './config-files.ts'
+import { endTwoPrimaries, removeRecorded } from './configure.ts'
+import { allowsTwoPrimaries, attemptOf, type DrbdContext, renderNow, subjectOf } from './context.ts'
+import type { ReplicationDriver, ResourceCallOptions, ResourceConfig } from './driver.ts'
+import { backingBytes } from './metadata.ts'
+import { type DrbdHost, thisHost } from './module.ts'
+import { findLack, type Lack } from './plan.ts'
+import { openRecords } from './records.ts'
+import { takeCare } from './recovery.ts'
+import { listResources } from './resource-state.ts'
+import { createAttempts } from './retries.ts'
+import { STEPS } from './steps.ts'
+import { createSuspensions } from './suspend.ts'
+import { createDrbdTools } from './tools.ts'
+import { checkAbilities, findRefusal } from './versions.ts'
+import { watchKernel } from './watch.ts'
+
+/** What the driver needs. */
+export interface DrbdDriverOptions {
+  readonly runner: CommandRunner
+  /** Directory of configurations and records, created if missing; survives reboots. */
+  readonly stateDirectory: string
+  /** Directory of the volumes' stable device paths; the one of the storage drivers. */
+  readonly deviceDirectory: string
+  /** File that tells the tools of the host where the configurations are; none unless told. */
+  readonly hostInclude?: string
+  /** Default: the host this process runs on. */
+  readonly host?: DrbdHost
+  readonly clock?: Clock
+  readonly rng?: Rng
+  /** Told when something has changed by itself: what is lacking may be another thing now. */
+  readonly onChange?: () => void
+  readonly warn?: (message: string) => void
+}
+
+const FIRST_ACCOUNT_MS = 10_000
+const RETRY_MS = 5_000
+
+/**
+ * Loads the module and follows its events. Raises FAILED_PRECONDITION on a host without a DRBD that
+ * can be used; the message says what is missing.
+ */
+export async function createDrbdDriver(options: DrbdDriverOptions): Promise<ReplicationDriver> {
+  const { runner, stateDirectory, deviceDirectory, clock = systemClock, hostInclude } = options
+  const warn = options.warn ?? (() => undefined)
+  const host = options.host ?? thisHost(runner)
+  const profile = await host.prepare()
+  const records = await openRecords(stateDirectory)
+  const tools = createDrbdTools(runner)
+  const problem = hostInclude && (await writeHostInclude(hostInclude, stateDirectory))
+  if (problem) warn(problem)
+  const watch = watchKernel({
+    tools,
+    clock,
+    follow: (onLine) => host.follow(['events2', '--statistics'], onLine),
+    onChange() {
+      suspensions.resumeLeftOver()
+      options.onChange?.()
+    },
+    onHelper: (resource, helper) => {
+      if (helper === 'split-brain') warn(`DRBD detected a split brain of volume ${resource}`)
+    },
+    onComplete: () => suspensions.resumeLeftOver(),
+    warn,
+  })
+  const files = createConfigFiles(stateDirectory, tools)
+  const context: DrbdContext = {
+    runner,
+    clock,
+    profile,
+    get hostName() {
+      return host.name
+    },
+    deviceDirectory,
+    tools,
+    async toolsWhileStill(minor) {
+      const devices = [`/dev/drbd${minor}`]
+      if (profile.freezesOnSuspend) {
+        // The kernel's freeze cannot be interrupted, so leave it little to write.
+        await writeOut(runner, devices)
+        return tools
+      }
+      const still = await createStillRunner(runner, devices)
+      return still ? createDrbdTools(still) : tools
+    },
+    findHolders: host.findHolders,
+    files,
+    records,
+    watch,
+    attempts: createAttempts(clock, options.rng ?? systemRng),
+    bringUp: createBringUp(clock, tools, files),
+    warn,
+  }
+  const suspensions = createSuspensions(context)
+  await watch.until(() => watch.isComplete(), FIRST_ACCOUNT_MS)
+  return driverOf(context, suspensions)
+}
+
+function driverOf(
+  context: DrbdContext,
+  suspensions: ReturnType<typeof createSuspensions>,
+): ReplicationDriver {
+  const { profile, records, watch } = context
+  const queue = createKeyedQueue(Number.POSITIVE_INFINITY)
+  const sharing = watchSharing(context, queue.run)
+  const endCare = takeCare(context, queue.run)
+  return {
+    abilities: profile.abilities,
+    backingBytes: (sizeBytes) => backingBytes(profile.kind, sizeBytes),
+    list: () => (watch.isComplete() ? listResources(context) : undefined),
+    lacks(config) {
+      if (findRefusal(profile, config) !== undefined) return findRefusal(profile, config)
+      return watch.isComplete() ? lackOf(context, config)?.text : undefined
+    },
+    async ensureResource(config, call = {}) {
+      checkAbilities(profile, config)
+      // A call that failed half way may have allowed two primaries all the same.
+      await queue.run(config.uid, () => ensure(context, config, call)).finally(sharing.follow)
+    },
+    removeResource: (uid, { signal } = {}) =>
+      queue.run(uid, async () => {
+        const record = records.get(uid)
+        if (record === undefined) return
+        await awaitAccount(context, signal)
+        await removeRecorded(context, record, signal)
+      }),
+    async read(uid) {
+      const record = records.get(uid)
+      const isUp = record !== undefined && watch.find(record.name) !== undefined
+      const kernel = isUp ? await watch.read(record.name) : undefined
+      return record && listResources({ ...context, watch: { find: () => kernel } }).get(uid)
+    },
+    suspend: (uids, leaseMs) => suspensions.begin(uids, leaseMs),
+    async stop() {
+      // What it began by itself could bring up a resource that somebody takes down afterwards.
+      await Promise.all([sharing.stop(), endCare(), suspensions.end()])
+      await watch.stop()
+    },
+  }
+}
+
+function lackOf(context: DrbdContext, config: ResourceConfig): Lack | undefined {
+  return findLack({
+    config,
+    profile: context.profile,
+    configHash: renderNow(context, config).hash,
+    twoPrimaries: allowsTwoPrimaries(context, config),
+    record: context.records.get(config.uid),
+    kernel: context.watch.find(config.name),
+    isDue: (step) => context.attempts.isDue(attemptOf(config.uid, step)),
+  })
+}
+
+/** Raises ALREADY_EXISTS when the name belongs to another volume, or to a resource not of ours. */
+function checkName({ records, watch }: DrbdContext, { uid, name, provisioned }: ResourceConfig) {
+  const other = records.all().find((record) => record.name === name && record.uid !== uid)
+  if (other !== undefined)
+    throw new KeelsonError('ALREADY_EXISTS', `${name} is still the name of volume ${other.uid}`)
+  if (records.get(uid) === undefined && watch.find(name) !== undefined && !provisioned)
+    throw new KeelsonError(
+      'ALREADY_EXISTS',
+      `DRBD resource ${name} exists and is not managed by Keelson`,
+    )
+}
+
+/** Without the kernel's account a resource that is up looks as if it were not there. */
+async function awaitAccount({ watch }: DrbdContext, signal?: AbortSignal): Promise<void> {
+  if (!(await watch.until(() => watch.isComplete(), FIRST_ACCOUNT_MS, signal)))
+    throw new KeelsonError('UNAVAILABLE', 'DRBD has not reported its state yet')
+}
+
+/** Each step at most once: what has to be done again waits for the next call. */
+async function ensure(
+  context: DrbdContext,
+  config: ResourceConfig,
+  { signal }: ResourceCallOptions,
+): Promise<void> {
+  await awaitAccount(context, signal)
+  checkName(context, config)
+  const subject = subjectOf(context, config, signal)
+  const done = new Set<string>()
+  for (;;) {
+    signal?.throwIfAborted()
+    await awaitAccount(context, signal)
+    const lack = lackOf(context, config)
+    if (lack === undefined || done.has(lack.step)) return
+    done.add(lack.step)
+    await STEPS[lack.step](subject)
+  }
+}
+
+/**
+ * Ends the time of two primaries on this host, also when nobody asks any more. A module that still
+ * has two refuses, and is asked again.
+ */
+function watchSharing(
+  context: DrbdContext,
+  run: (uid: string, task: () => Promise<void>) => Promise<void>,
+) {
+  const { clock, records, warn } = context
+  let timer: Timer | undefined
+  let ending: Promise<unknown> = Promise.resolve()
+  let isStopped = false
+  const endAfter = (delayMs: number) => {
+    timer?.cancel()
+    if (isStopped) return
+    timer = clock.after(delayMs, () => {
+      ending = ending.then(endAll)
+    })
+  }
+  const follow = () => {
+    timer?.cancel()
+    const ends = records.all().flatMap(({ twoPrimariesUntil: end }) => (end > 0 ? [end] : []))
+    if (ends.length > 0) endAfter(Math.max(0, Math.min(...ends) - clock.now()))
+  }
+  const endAll = async () => {
+    const over = records.all().filter(({ twoPrimariesUntil: end }) => end > 0 && end <= clock.now())
+    let failed = false
+    for (const { uid, name } of over)
+      await run(uid, async () => {
+        const record = records.get(uid)
+        // It may have been allowed anew meanwhile.
+        if (record && record.twoPrimariesUntil <= clock.now())
+          await endTwoPrimaries(context, record)
+      }).catch((error) => {
+        failed = true
+        warn(`volume ${name} may still have two primaries: ${errorChain(error)}`)
+      })
+    if (failed) endAfter(RETRY_MS)
+    else follow()
+  }
+  follow()
+  const stop = async () => {
+    isStopped = true
+    timer?.cancel()
+    await ending
+  }
+  return { follow, stop }
+}

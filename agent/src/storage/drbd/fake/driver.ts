@@ -1,0 +1,212 @@
+/**
+ * A ReplicationDriver over the kernel of a simulated host. It plans, refuses and reports with the
+ * code of the real one; only the kernel below is simulated.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import { allowsTwoPrimaries, attemptOf, newRecord } from '../context.ts'
+import type { ReplicationDriver, ResourceConfig, ResourceState } from '../driver.ts'
+import { backingBytes } from '../metadata.ts'
+import { findLack, type Situation } from '../plan.ts'
+import type { ResourceRecord } from '../records.ts'
+import { hashOf, renderResource } from '../render.ts'
+import { listResources } from '../resource-state.ts'
+import { type Attempts, createAttempts } from '../retries.ts'
+import { requireSynced } from '../suspend.ts'
+import { checkAbilities, findRefusal } from '../versions.ts'
+import { type Fabric, groupOf, type Kernel, type Lease } from './group.ts'
+import { settle } from './settle.ts'
+import { FAKE_STEPS, type Place, takeDown } from './steps.ts'
+import { viewOf } from './view.ts'
+
+/** One call, as fault hooks see it. */
+export interface FakeReplicationCall {
+  readonly method: 'ensureResource' | 'removeResource' | 'suspend'
+  /** Of the volume; of the first one for `suspend`. */
+  readonly uid: string
+}
+
+/** Settings of a driver; an agent that starts again makes another one. */
+export interface FakeReplicationOptions {
+  /** Told soon after the host's resources have changed. */
+  readonly onChange?: () => void
+  /** Runs before each call; may wait, and fails the call by throwing. */
+  readonly beforeCall?: (call: FakeReplicationCall) => Promise<void> | void
+  /** Runs after a call's effect and before its reply: a crash between the two, by throwing. */
+  readonly afterCall?: (call: FakeReplicationCall) => Promise<void> | void
+}
+
+/** Where consumers find simulated volumes, replicated or not. */
+const DEVICES = '/dev/fake'
+
+/** A driver over `kernel`. */
+export function createFakeDriver(
+  fabric: Fabric,
+  kernel: Kernel,
+  options: FakeReplicationOptions,
+): ReplicationDriver {
+  const { onChange } = options
+  const { profile, clock, rng } = fabric
+  const attempts = createAttempts(clock, rng)
+  if (onChange) kernel.watchers.add(onChange)
+
+  async function call<R>(about: FakeReplicationCall, effect: () => R | Promise<R>): Promise<R> {
+    await options.beforeCall?.(about)
+    if (!kernel.powered) throw new KeelsonError('CANCELLED', `${kernel.node} has no power`)
+    const result = await effect()
+    await options.afterCall?.(about)
+    return result
+  }
+  return {
+    abilities: profile.abilities,
+    backingBytes: (sizeBytes) => backingBytes(profile.kind, sizeBytes),
+    list: () => listOf(fabric, kernel),
+    lacks: (config) =>
+      findRefusal(profile, config) ?? findLack(situationOf(fabric, kernel, attempts, config))?.text,
+    async ensureResource(config, { signal } = {}) {
+      signal?.throwIfAborted()
+      checkAbilities(profile, config)
+      const about = { method: 'ensureResource', uid: config.uid } as const
+      await call(about, () => ensure(fabric, kernel, attempts, config))
+    },
+    removeResource: (uid) =>
+      call({ method: 'removeResource', uid }, () => {
+        const group = groupOf(fabric, uid)
+        const member = group.members.get(kernel.node)
+        if (member) takeDown({ fabric, group }, member)
+        kernel.records.delete(uid)
+      }),
+    read: async (uid) => listOf(fabric, kernel).get(uid),
+    async suspend(uids, leaseMs) {
+      const about = { method: 'suspend', uid: uids[0] ?? '' } as const
+      const releases = await call(about, () =>
+        Promise.all(uids.map((uid) => hold(fabric, kernel, uid, leaseMs))),
+      )
+      const resume = async () => releases.map((release) => release()).every(Boolean)
+      try {
+        for (const uid of uids)
+          requireSynced(kernel.records.get(uid)!, findView(fabric, kernel, uid)!)
+      } catch (error) {
+        await resume()
+        throw error
+      }
+      return { resume }
+    },
+    async stop() {
+      if (onChange) kernel.watchers.delete(onChange)
+    },
+  }
+}
+
+/** What a driver tells of the host's resources. */
+export function listOf(fabric: Fabric, kernel: Kernel): ReadonlyMap<string, ResourceState> {
+  const records = [...kernel.records.values()]
+  const uids = new Map(records.map(({ name, uid }) => [name, uid]))
+  return listResources({
+    records: { all: () => records },
+    watch: { find: (name) => findView(fabric, kernel, uids.get(name) ?? '') },
+    deviceDirectory: DEVICES,
+  })
+}
+
+function findView(fabric: Fabric, kernel: Kernel, uid: string) {
+  const group = groupOf(fabric, uid)
+  const member = group.members.get(kernel.node)
+  return member && viewOf(fabric, group, member)
+}
+
+/** Of the last configuration that was asked about with the same wish for replication. */
+const fingerprints = new WeakMap<object, { readonly key: string; readonly hash: string }>()
+
+/** Simulations ask for it all the time, and seldom about anything new. */
+function fingerprintOf(
+  { profile }: Fabric,
+  { node: hostName }: Kernel,
+  config: ResourceConfig,
+  twoPrimaries: boolean,
+): string {
+  const { replication, ...rest } = config
+  const key = JSON.stringify([hostName, twoPrimaries, rest])
+  const known = fingerprints.get(replication)
+  if (known?.key === key) return known.hash
+  const hash = hashOf(renderResource(config, { profile, hostName, twoPrimaries }))
+  fingerprints.set(replication, { key, hash })
+  return hash
+}
+
+function situationOf(
+  fabric: Fabric,
+  kernel: Kernel,
+  attempts: Attempts,
+  config: ResourceConfig,
+): Situation {
+  const { profile, clock } = fabric
+  const record = kernel.records.get(config.uid)
+  const twoPrimaries = allowsTwoPrimaries({ clock }, config)
+  const sizeBytes = Math.max(config.sizeBytes, record?.sizeBytes ?? 0)
+  return {
+    config,
+    profile,
+    twoPrimaries,
+    record,
+    configHash: fingerprintOf(fabric, kernel, { ...config, sizeBytes }, twoPrimaries),
+    kernel: findView(fabric, kernel, config.uid),
+    isDue: (step) => attempts.isDue(attemptOf(config.uid, step)),
+  }
+}
+
+/** Each step at most once: what has to be done again waits for the next call. */
+function ensure(fabric: Fabric, kernel: Kernel, attempts: Attempts, config: ResourceConfig): void {
+  const { uid } = config
+  const done = new Set<string>()
+  for (;;) {
+    const situation = situationOf(fabric, kernel, attempts, config)
+    const step = findLack(situation)?.step
+    if (step === undefined || done.has(step)) return
+    done.add(step)
+    const place: Place = {
+      fabric,
+      kernel,
+      config,
+      situation,
+      group: groupOf(fabric, uid),
+      remember(change: Partial<ResourceRecord>) {
+        const record = kernel.records.get(uid) ?? newRecord(config)
+        kernel.records.set(uid, { ...record, ...change })
+      },
+    }
+    const key = attemptOf(uid, step)
+    if (FAKE_STEPS[step](place)) attempts.forget(key)
+    else attempts.note(key, config.replication.primary ? 15_000 : undefined)
+  }
+}
+
+/** Holds back writes on this host; resolves when those under way are done. */
+function hold(
+  fabric: Fabric,
+  kernel: Kernel,
+  uid: string,
+  leaseMs: number,
+): Promise<() => boolean> {
+  const group = groupOf(fabric, uid)
+  const member = group.members.get(kernel.node)
+  if (!member) throw new KeelsonError('NOT_FOUND', `volume ${uid} has no replicated device here`)
+  member.lease?.timer.cancel()
+  return new Promise((resolve, reject) => {
+    const lease: Lease = {
+      timer: fabric.clock.after(leaseMs, () => {
+        release()
+        reject(new KeelsonError('DEADLINE_EXCEEDED', 'writes were still under way'))
+      }),
+      drained: () => resolve(release),
+    }
+    const release = () => {
+      if (member.lease !== lease) return false
+      lease.timer.cancel()
+      member.lease = undefined
+      settle(fabric, group)
+      return true
+    }
+    member.lease = lease
+    settle(fabric, group)
+  })
+}

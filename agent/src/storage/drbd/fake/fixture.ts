@@ -1,0 +1,148 @@
+/** Simulated hosts with disks, for tests of replication. */
+import { seededRng } from '@keelson/shared/runtime'
+import { createFakeClock, type FakeClock } from '@keelson/shared/testing'
+import {
+  createFakeDisk,
+  createFakeStorage,
+  type FakeContent,
+  type PoolConfig,
+  writeFakeVolume,
+} from '../../pools/index.ts'
+import type { ReplicationHost } from '../conformance/harness.ts'
+import type { ReplicationDriver, ResourceConfig, ResourceState } from '../driver.ts'
+import {
+  createFakeReplicationNetwork,
+  type FakeReplicationHost,
+  type FakeReplicationNetwork,
+  type FakeReplicationNetworkOptions,
+} from './index.ts'
+
+const POOL: PoolConfig = { uid: 'p', name: 'p', kind: 'FILE_THIN', path: '/p', clusterId: 'c' }
+const NUL = '\0'
+
+/** A simulated host of a test. */
+export interface TestHost extends ReplicationHost {
+  readonly kernel: FakeReplicationHost
+  /** What lies on a backing device, whoever may read it. */
+  contentOf(path: string): FakeContent
+  /** A block of a backing device changes by itself. */
+  damage(path: string, offsetBytes: number): void
+}
+
+/** Hosts of a test and their time. */
+export interface TestNetwork {
+  readonly clock: FakeClock
+  readonly network: FakeReplicationNetwork
+  readonly hosts: readonly TestHost[]
+}
+
+/** `count` hosts called n1, n2, …, with empty disks. */
+export async function createTestNetwork(
+  count: number,
+  options: Partial<FakeReplicationNetworkOptions> = {},
+): Promise<TestNetwork> {
+  const clock = createFakeClock()
+  const network = createFakeReplicationNetwork({ clock, rng: seededRng(1), ...options })
+  const names = Array.from({ length: count }, (_, index) => `n${index + 1}`)
+  const hosts = await Promise.all(names.map((name) => createTestHost(clock, network, name)))
+  return { clock, network, hosts }
+}
+
+async function createTestHost(
+  clock: FakeClock,
+  network: FakeReplicationNetwork,
+  name: string,
+): Promise<TestHost> {
+  const disk = createFakeDisk({ totalBytes: 2 ** 40 })
+  const storage = createFakeStorage({ disk, clock })
+  await storage.preparePool(POOL)
+  const kernel = network.host(name, disk)
+  let driver: ReplicationDriver = kernel.createDriver()
+  const grow = (uid: string, sizeBytes: number) =>
+    storage.ensureVolume(POOL, { uid, name: uid, sizeBytes, backing: true })
+  const volumes = () => disk.pools.get(POOL.path)!.volumes
+  const uidOf = (path: string) => path.replace('/dev/fake-', '')
+  return {
+    name,
+    address: `192.0.2.${name.slice(1)}`,
+    kernel,
+    get driver() {
+      return driver
+    },
+    createDisk: async (sizeBytes) =>
+      (await grow(`d${volumes().size + 1}`, sizeBytes)).kernelDevice ?? '',
+    async growDisk(path, sizeBytes) {
+      await grow(uidOf(path), sizeBytes)
+    },
+    async restartAgent() {
+      await driver.stop()
+      driver = kernel.createDriver()
+    },
+    async write({ uid }: ResourceState, offsetBytes, text) {
+      const done = kernel.write(uid, offsetBytes, text)
+      await Promise.all([done, clock.advance(20)])
+    },
+    read: async ({ uid }, offsetBytes, lengthBytes) =>
+      (kernel.read(uid, offsetBytes) ?? '').slice(0, lengthBytes).padEnd(lengthBytes, NUL),
+    async hold({ uid }) {
+      kernel.setOpen(uid, true)
+      return async () => kernel.setOpen(uid, false)
+    },
+    contentOf: (path) => volumes().get(uidOf(path))!.content,
+    damage: (path, offsetBytes) =>
+      writeFakeVolume(volumes().get(uidOf(path))!, offsetBytes, 'damaged'),
+  }
+}
+
+/** What a test can say of a volume. */
+export interface TestVolume {
+  /** Hosts without data, after those with data. */
+  readonly witnesses?: number
+  readonly sizeBytes?: number
+  readonly replication?: Partial<ResourceConfig['replication']>
+}
+
+/** Configurations of a new volume on all hosts of a network; the first one begins. */
+export function configureVolume(
+  hosts: readonly ReplicationHost[],
+  { witnesses = 0, sizeBytes = 2 ** 30, replication }: TestVolume = {},
+): Promise<ResourceConfig[]> {
+  const members = hosts.map(({ name, address }, index) => ({
+    node: name,
+    address,
+    nodeId: index,
+    minor: 1000,
+    port: 7000,
+    role: index < hosts.length - witnesses ? ('Diskful' as const) : ('TieBreaker' as const),
+  }))
+  return Promise.all(
+    members.map(async ({ role, address, ...numbers }, index): Promise<ResourceConfig> => {
+      const host = hosts[index]!
+      const backingBytes = host.driver.backingBytes(sizeBytes)
+      return {
+        uid: 'v',
+        name: 'data',
+        ...numbers,
+        sizeBytes,
+        disk: role === 'Diskful' ? await host.createDisk(backingBytes) : undefined,
+        replication: {
+          address,
+          secret: 's',
+          protocol: 'C',
+          quorum: true,
+          onNoQuorum: 'SuspendIO',
+          options: {},
+          primary: false,
+          syncPaused: false,
+          parked: false,
+          verifyToken: '',
+          discardChanges: false,
+          useOldData: false,
+          peers: members.filter(({ node }) => node !== host.name),
+          ...(index === 0 ? { firstSync: 'Skip' } : {}),
+          ...replication,
+        },
+      }
+    }),
+  )
+}

@@ -1,0 +1,187 @@
+/**
+ * The replicas of one volume as the kernels of their hosts see them, and what can be told from
+ * that: who reaches whom, whether a majority is there, whether writes may go on.
+ */
+import { assert } from '@keelson/shared/errors'
+import type { Clock, Rng, Timer } from '@keelson/shared/runtime'
+import type { FakeDisk, FakeVolume } from '../../pools/index.ts'
+import type { ResourceConfig } from '../driver.ts'
+import type { ResourceRecord } from '../records.ts'
+import type { Profile } from '../versions.ts'
+import { type FakeMetadata, readMetadata } from './metadata.ts'
+
+/** What all simulated hosts share. */
+export interface Fabric {
+  readonly clock: Clock
+  readonly rng: Rng
+  readonly syncBytesPerSecond: number
+  readonly profile: Profile
+  readonly kernels: Map<string, Kernel>
+  readonly groups: Map<string, Group>
+  /** Pairs of hosts that do not reach each other. */
+  readonly cuts: Set<string>
+  writes: number
+}
+
+/** The kernel of one host. */
+export interface Kernel {
+  readonly node: string
+  disk: FakeDisk
+  powered: boolean
+  /** What the host remembers of its resources, by uid; kept on its disk. */
+  records: Map<string, ResourceRecord>
+  /** Told soon after the host's resources have changed. */
+  readonly watchers: Set<() => void>
+  /** Runs while there is something to tell. */
+  news: Timer | undefined
+}
+
+/** The replicas of one volume. */
+export interface Group {
+  readonly uid: string
+  /** By host; a replica is here while its host's kernel knows it. */
+  readonly members: Map<string, Member>
+  readonly links: Set<Link>
+  /** Not yet acknowledged, oldest first. */
+  readonly writes: Set<Write>
+}
+
+/** One replicated device in the kernel of its host. */
+export interface Member {
+  readonly kernel: Kernel
+  config: ResourceConfig
+  /** The attached backing device; undefined without data. */
+  volume: FakeVolume | undefined
+  /** Of a replica without data. */
+  sizeBytes: number
+  primary: boolean
+  /** Copying to and from here waits until it is told to go on. */
+  syncPaused: boolean
+  /** Somebody uses the device. */
+  open: boolean
+  /** It was demoted while open, and fails all I/O until it is closed. */
+  failsIo: boolean
+  quorum: boolean
+  /** Nodes that were reachable, directly or through others, after the last change. */
+  reachable: ReadonlySet<string>
+  lease: Lease | undefined
+  /** Hosts it has given up to connect to. */
+  readonly standAlone: Set<string>
+  /** Hosts whose data replaces its own at the next connection if they went apart. */
+  readonly discard: Set<string>
+  /** Absent hosts of which the present generation of the data knows. */
+  readonly missed: Set<string>
+}
+
+/** Writes are held back until it ends. */
+export interface Lease {
+  readonly timer: Timer
+  /** Called once nothing is on its way any more. */
+  readonly drained: () => void
+}
+
+/** A connection between two hosts for one volume. */
+export interface Link {
+  readonly ends: readonly [Member, Member]
+  /** One way; the same for all messages, so that they arrive in order. */
+  readonly travelMs: number
+  /** Whether they have shaken hands. */
+  up: boolean
+  timer: Timer | undefined
+  sync: Sync | undefined
+  /** A comparison under way, until when. */
+  verify: Timer | undefined
+}
+
+/** One replica being made equal to another. */
+export interface Sync {
+  readonly source: Member
+  readonly target: Member
+  /** Present while it is not waiting. */
+  running: { readonly since: number; readonly timer: Timer } | undefined
+}
+
+/** A write that is not acknowledged yet. */
+export interface Write {
+  readonly id: number
+  /** Where, in bytes; what differs between replicas is noted by this. */
+  readonly offset: number
+  readonly text: string
+  readonly primary: Member
+  /** Whom it was sent to, the primary included; undefined while it is held back. */
+  sent: ReadonlySet<Member> | undefined
+  /** Of these, who has not answered. */
+  readonly waiting: Set<Member>
+  /** Who has it for certain. */
+  readonly done: Set<Member>
+  /** Who has it, but the primary may not know. */
+  readonly applied: Set<Member>
+  readonly settle: (error?: Error) => void
+}
+
+/** The replicas of a volume; none so far if no host has it up. */
+export function groupOf({ groups }: Fabric, uid: string): Group {
+  return groups.get(uid) ?? { uid, members: new Map(), links: new Set(), writes: new Set() }
+}
+
+/** Metadata of an attached replica. */
+export function dataOf(member: Member): FakeMetadata | undefined {
+  return member.volume && readMetadata(member.volume)
+}
+
+/** Name of a member's host. */
+export const nodeOf = ({ kernel }: Member): string => kernel.node
+
+/** The other end of a link. */
+export function peerOf({ ends }: Link, member: Member): Member {
+  assert(ends.includes(member), 'not an end of this link')
+  return ends[0] === member ? ends[1] : ends[0]
+}
+
+/** Links of a member that are up. */
+export function linksOf(group: Group, member: Member): Link[] {
+  return [...group.links].filter(({ up, ends }) => up && ends.includes(member))
+}
+
+/** The link between two hosts, whether it is up or not. */
+export function linkBetween(group: Group, member: Member, node: string): Link | undefined {
+  for (const link of group.links)
+    if (link.ends.includes(member) && nodeOf(peerOf(link, member)) === node) return link
+  return undefined
+}
+
+/** Members that are connected to this one. */
+export function connectedTo(group: Group, member: Member): Member[] {
+  return linksOf(group, member).map((link) => peerOf(link, member))
+}
+
+/** Everybody this member reaches, also by way of others, without itself. */
+export function reachableFrom(group: Group, member: Member): Set<Member> {
+  const found = new Set([member])
+  for (const next of found) for (const peer of connectedTo(group, next)) found.add(peer)
+  found.delete(member)
+  return found
+}
+
+/** Whether a replica holds the newest data. */
+export const isUpToDate = (member: Member): boolean => dataOf(member)?.state === 'UpToDate'
+
+/** Whether a member can read and write the newest data, here or elsewhere. */
+export function reachesData(group: Group, member: Member): boolean {
+  return isUpToDate(member) || connectedTo(group, member).some(isUpToDate)
+}
+
+/** Whether both may be primary at a time. */
+export function mayShare(now: number, ...members: readonly Member[]): boolean {
+  return members.every(({ config }) => (config.replication.twoPrimariesUntil ?? 0) > now)
+}
+
+/** Why writes are held back, in DRBD's words. */
+export function suspendedBy(group: Group, member: Member): string[] {
+  const { quorum, onNoQuorum } = member.config.replication
+  const reasons: string[] = []
+  if (member.lease) reasons.push('user')
+  if (quorum && !member.quorum && onNoQuorum === 'SuspendIO') reasons.push('quorum')
+  if (member.primary && !reachesData(group, member)) reasons.push('no-data')
+  return reasons
+}

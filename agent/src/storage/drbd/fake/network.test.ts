@@ -1,0 +1,175 @@
+import { describe, expect, it } from 'vitest'
+import type { ResourceConfig } from '../driver.ts'
+import { configureVolume, createTestNetwork, type TestHost, type TestNetwork } from './fixture.ts'
+
+const GIB = 2 ** 30
+
+interface Cluster extends TestNetwork {
+  readonly configs: ResourceConfig[]
+}
+
+/** A volume that is used on n1, its replicas equal. */
+async function useVolume(count: number, witnesses: number): Promise<Cluster> {
+  const net = await createTestNetwork(count, { syncBytesPerSecond: GIB })
+  const configs = await configureVolume(net.hosts, { witnesses })
+  const cluster = { ...net, configs }
+  setPrimary(cluster, 0)
+  await pass(cluster, 3)
+  return cluster
+}
+
+function setPrimary({ configs }: Cluster, chosen: number | undefined): void {
+  configs.forEach((_, index) => {
+    change(configs, index, { primary: index === chosen })
+  })
+}
+
+function change(
+  configs: ResourceConfig[],
+  index: number,
+  replication: Partial<ResourceConfig['replication']>,
+): void {
+  const config = configs[index]!
+  configs[index] = { ...config, replication: { ...config.replication, ...replication } }
+}
+
+/** Lets hosts do what they lack, and time pass. */
+async function pass({ clock, configs, hosts }: Cluster, seconds: number): Promise<void> {
+  for (let turn = 0; turn < seconds * 4; turn++) {
+    for (const [index, { driver }] of hosts.entries())
+      await driver.ensureResource(configs[index]!).catch(() => undefined)
+    await clock.advance(250)
+  }
+}
+
+const stateOf = ({ driver }: TestHost) => driver.list()?.get('v')
+
+/** Cuts a host off from all others, or joins it again. */
+function cutOff({ hosts, network }: Cluster, name: string, connected = false): void {
+  if (!connected) network.isolate(name)
+  for (const other of hosts) if (other.name !== name) network.setLink(name, other.name, connected)
+}
+
+describe('a simulated volume of two replicas and a tie-breaker', () => {
+  it('is written on with the tie-breaker, and held back without both others', async () => {
+    const cluster = await useVolume(3, 1)
+    const { clock, hosts, network } = cluster
+    const [first, second] = hosts as [TestHost, TestHost]
+    network.setLink('n1', 'n2', false)
+    await first.write(stateOf(first)!, 0, 'a')
+    expect(stateOf(second)).toMatchObject({ disk: 'Outdated' })
+    network.setLink('n1', 'n2', true)
+    await clock.advance(1_000)
+    expect(stateOf(second)).toMatchObject({ disk: 'UpToDate' })
+    cutOff(cluster, 'n1')
+    expect(stateOf(first)).toMatchObject({ quorum: false, suspended: ['quorum'] })
+    let ended = false
+    const held = first.kernel.write('v', 4096, 'b').then(() => {
+      ended = true
+    })
+    await clock.advance(60_000)
+    expect(ended).toBe(false)
+    cutOff(cluster, 'n1', true)
+    await clock.advance(1_000)
+    await held
+    expect(second.contentOf(cluster.configs[1]!.disk!)).toEqual(
+      first.contentOf(cluster.configs[0]!.disk!),
+    )
+  })
+
+  it('is not used with old data after its host and then the newest replica are lost', async () => {
+    const cluster = await useVolume(3, 1)
+    const [first, second] = cluster.hosts as [TestHost, TestHost]
+    second.kernel.powerOff()
+    await first.write(stateOf(first)!, 0, 'new')
+    first.kernel.powerOff()
+    second.kernel.powerOn()
+    setPrimary(cluster, 1)
+    await pass(cluster, 10)
+    expect(stateOf(second)).toMatchObject({ role: 'Secondary', quorum: false })
+    first.kernel.powerOn()
+    await pass(cluster, 10)
+    expect(stateOf(second)).toMatchObject({ role: 'Primary', disk: 'UpToDate' })
+    expect(second.kernel.read('v', 0)).toBe('new')
+  })
+
+  it('is used with old data when somebody gives up the newer', async () => {
+    const cluster = await useVolume(3, 1)
+    const { configs, hosts, network } = cluster
+    const [first, second] = hosts as [TestHost, TestHost]
+    await first.write(stateOf(first)!, 0, 'old')
+    network.setLink('n1', 'n2', false)
+    await first.write(stateOf(first)!, 0, 'new')
+    first.kernel.powerOff()
+    setPrimary(cluster, 1)
+    await pass(cluster, 5)
+    expect(stateOf(second)).toMatchObject({ role: 'Secondary', disk: 'Outdated' })
+    change(configs, 1, { useOldData: true })
+    await pass(cluster, 5)
+    expect(stateOf(second)).toMatchObject({ role: 'Primary', disk: 'UpToDate' })
+    expect(second.kernel.read('v', 0)).toBe('old')
+
+    change(configs, 0, { discardChanges: true })
+    first.kernel.powerOn()
+    network.setLink('n1', 'n2', true)
+    await pass(cluster, 10)
+    expect(first.contentOf(configs[0]!.disk!)).toEqual(second.contentOf(configs[1]!.disk!))
+  })
+})
+
+describe('a simulated copy', () => {
+  it('takes as long as the data is large, and waits while it is told to', async () => {
+    const net = await createTestNetwork(2, { syncBytesPerSecond: GIB / 10 })
+    const configs = await configureVolume(net.hosts, {
+      replication: { firstSync: 'Full', quorum: false },
+    })
+    configs[1] = { ...configs[1]!, replication: without(configs[1]!) }
+    const cluster = { ...net, configs }
+    await pass(cluster, 4)
+    const [peer] = stateOf(net.hosts[0]!)!.peers
+    expect(peer).toMatchObject({ replication: 'SyncSource', disk: 'Inconsistent' })
+    expect(peer!.outOfSyncBytes).toBeGreaterThan(0.5 * GIB)
+    const setPaused = (syncPaused: boolean) => change(configs, 0, { syncPaused })
+    setPaused(true)
+    await pass(cluster, 1)
+    const left = stateOf(net.hosts[0]!)!.peers[0]!
+    expect(left.replication).toBe('PausedSyncS')
+    await pass(cluster, 30)
+    expect(stateOf(net.hosts[0]!)!.peers[0]).toEqual(left)
+    setPaused(false)
+    await pass(cluster, 10)
+    expect(stateOf(net.hosts[1]!)).toMatchObject({ disk: 'UpToDate' })
+  })
+})
+
+function without({ replication }: ResourceConfig): ResourceConfig['replication'] {
+  const { firstSync: _, ...rest } = replication
+  return rest
+}
+
+describe('what is written to a simulated volume', () => {
+  it('lies in the backing devices, and an interrupted copy is never taken for data', async () => {
+    const cluster = await useVolume(3, 0)
+    const [first, second, third] = cluster.hosts as [TestHost, TestHost, TestHost]
+    third.kernel.powerOff()
+    for (let block = 0; block < 8; block++) await first.write(stateOf(first)!, block * 4096, 'x')
+    expect(second.contentOf(cluster.configs[1]!.disk!).size).toBe(8)
+    expect(third.contentOf(cluster.configs[2]!.disk!).size).toBe(0)
+    expect(stateOf(first)!.peers.find(({ node }) => node === 'n3')).toMatchObject({
+      outOfSyncBytes: 8 * 4096,
+    })
+    third.kernel.powerOn()
+    await pass(cluster, 3)
+    expect(third.contentOf(cluster.configs[2]!.disk!).size).toBe(8)
+  })
+
+  it('is compared when asked for, and what differs is told', async () => {
+    const cluster = await useVolume(3, 0)
+    const [first] = cluster.hosts as [TestHost]
+    await first.write(stateOf(first)!, 0, 'x')
+    first.damage(cluster.configs[0]!.disk!, 0)
+    change(cluster.configs, 0, { verifyToken: 'now' })
+    await pass(cluster, 3)
+    expect(stateOf(first)!.peers.map(({ outOfSyncBytes }) => outOfSyncBytes)).toEqual([4096, 4096])
+  })
+})

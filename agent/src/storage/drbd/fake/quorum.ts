@@ -1,0 +1,77 @@
+/** Quorum of the simulated DRBD 9. `../conformance/transitions.ts` holds it to a real module. */
+import {
+  connectedTo,
+  dataOf,
+  type Group,
+  isUpToDate,
+  type Member,
+  nodeOf,
+  reachableFrom,
+} from './group.ts'
+
+/** Recomputes quorum on every node. Diskless nodes go last, because they follow their peers. */
+export function updateQuorum(group: Group): void {
+  const members = [...group.members.values()]
+  for (const member of members) if (member.volume) member.quorum = hasQuorum(group, member)
+  for (const member of members) if (!member.volume) member.quorum = hasQuorum(group, member)
+  for (const member of members) {
+    const reachable = [...reachableFrom(group, member)]
+    member.reachable = new Set(reachable.map(nodeOf))
+  }
+}
+
+/** How a node counts the members of a resource, itself included. */
+interface Votes {
+  present: number
+  /** Absent, and known to be Outdated. */
+  outdated: number
+  /** Absent since an earlier change, at which this partition kept quorum. */
+  departed: number
+  /** Absent, and possibly in a partition with quorum. */
+  unknown: number
+  diskless: number
+  missingDiskless: number
+}
+
+const majorityOf = (count: number): number => Math.floor(count / 2) + 1
+
+function hasQuorum(group: Group, member: Member): boolean {
+  if (!member.config.replication.quorum) return true
+  const peers = connectedTo(group, member)
+  if (!member.volume && peers.some((peer) => peer.quorum && isUpToDate(peer))) return true
+  const { present, outdated, departed, unknown, diskless, missingDiskless } = countVotes(
+    member,
+    peers,
+  )
+  const absent = outdated + departed + unknown
+  // Absent nodes lose their votes when none of them can be promoted.
+  const mayHaveRival = unknown > 0 || (departed > 0 && absent >= majorityOf(present + absent))
+  const voters = mayHaveRival ? present + absent : present
+  if (present >= majorityOf(voters)) return true
+  // A tie-breaker keeps quorum but never grants it: a rebooted node may have missed writes.
+  const isTie = voters > 0 && present * 2 === voters
+  return isTie && member.quorum && diskless > missingDiskless
+}
+
+function countVotes(member: Member, peers: readonly Member[]): Votes {
+  const data = dataOf(member)
+  const connected = new Set(peers.map(nodeOf))
+  const votes: Votes = {
+    present: 0,
+    outdated: 0,
+    departed: 0,
+    unknown: 0,
+    diskless: 0,
+    missingDiskless: 0,
+  }
+  votes[data ? 'present' : 'diskless']++
+  for (const { node, role } of member.config.replication.peers) {
+    if (role !== 'Diskful') votes[connected.has(node) ? 'diskless' : 'missingDiskless']++
+    else if (connected.has(node)) votes.present++
+    else if (data && !data.seen.has(node)) continue
+    else if (data?.outdated.has(node)) votes.outdated++
+    else if (member.quorum && !member.reachable.has(node)) votes.departed++
+    else votes.unknown++
+  }
+  return votes
+}

@@ -1,0 +1,193 @@
+/**
+ * After anything has changed, what follows from it is derived anew in one place: who is connected,
+ * whose data is outdated, where a majority is, what is copied, which writes go on.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  connectedTo,
+  dataOf,
+  type Fabric,
+  type Group,
+  isUpToDate,
+  type Kernel,
+  type Link,
+  linkBetween,
+  linksOf,
+  type Member,
+  mayShare,
+  nodeOf,
+  peerOf,
+  reachesData,
+  suspendedBy,
+} from './group.ts'
+import { compareGenerations } from './metadata.ts'
+import { updateQuorum } from './quorum.ts'
+import { compareEnds, stopSync, turnSyncs } from './sync.ts'
+import { advanceWrites, failWrites, outdateOthers } from './writes.ts'
+
+/** How long hosts take to find each other. */
+const HANDSHAKE_MS = 200
+const EVENT_MS = 5
+/** One way over the network, at most. */
+const TRAVEL_MS = 2
+
+/** Name of a pair of hosts. */
+export const pairOf = (a: string, b: string): string => [a, b].sort().join('|')
+
+/** Derives everything that follows from the present state of a volume. */
+export function settle(fabric: Fabric, group: Group): void {
+  const again = () => settle(fabric, group)
+  const lost = [...group.links].filter(({ ends }) => !mayConnect(fabric, group, ...ends))
+  for (const link of lost) dropLink(fabric, group, link)
+  // A replica that loses the primary asks the others, and outdates itself if they still reach it.
+  for (const end of lost.flatMap(({ ends, up }) => (up ? ends : [])))
+    if (end.primary && reachesData(group, end))
+      outdateOthers(group, end, new Set(connectedTo(group, end)))
+  const members = [...group.members.values()]
+  members.forEach((member, index) => {
+    for (const other of members.slice(index + 1))
+      if (!linkBetween(group, member, nodeOf(other)) && mayConnect(fabric, group, member, other))
+        beginLink(fabric, group, member, other)
+  })
+  updateQuorum(group)
+  while (turnSyncs(fabric, group, again) || advanceWrites(fabric, group, again));
+  noteRecovered(group)
+  for (const { kernel } of members) tell(fabric, kernel)
+  if (members.length === 0) fabric.groups.delete(group.uid)
+}
+
+/** Events reach the agent a moment later, several at once. */
+function tell({ clock }: Fabric, kernel: Kernel): void {
+  if (kernel.watchers.size === 0) return
+  kernel.news ??= clock.after(EVENT_MS, () => {
+    kernel.news = undefined
+    for (const watcher of kernel.watchers) watcher()
+  })
+}
+
+function mayConnect(fabric: Fabric, group: Group, a: Member, b: Member): boolean {
+  const [toB, toA] = [peerConfig(a, b), peerConfig(b, a)]
+  if (!toA || !toB || a.config.replication.secret !== b.config.replication.secret) return false
+  // Two hosts without data have nothing to tell each other.
+  if (toA.role !== 'Diskful' && toB.role !== 'Diskful') return false
+  if (fabric.cuts.has(pairOf(nodeOf(a), nodeOf(b)))) return false
+  if (a.standAlone.has(nodeOf(b)) || b.standAlone.has(nodeOf(a))) return false
+  if (!a.primary || !b.primary || mayShare(fabric.clock.now(), a, b)) return true
+  if (isStalePrimary(group, a, b) || isStalePrimary(group, b, a)) return true
+  // Two that were allowed to share stay connected; others do not get that far.
+  return linkBetween(group, a, nodeOf(b))?.up ?? false
+}
+
+/** Whether a suspended primary meets a peer that went on without it. */
+function isStalePrimary(group: Group, member: Member, peer: Member): boolean {
+  if (!member.primary || !suspendedBy(group, member).includes('quorum')) return false
+  if (!peer.quorum) return false
+  const [own, other] = [dataOf(member), dataOf(peer)]
+  if (own && other && ['older', 'apart'].includes(compareGenerations(own, other))) return true
+  const isReplaced = [peer, ...connectedTo(group, peer)].some(
+    (one) => one !== member && one.primary,
+  )
+  return isReplaced && member.config.replication.twoPrimariesUntil === undefined
+}
+
+/** Demotes a primary although it is open. Its pending writes fail. */
+export function forceSecondary(group: Group, member: Member): void {
+  failWrites(group, member, new KeelsonError('UNAVAILABLE', 'input/output error: forced demotion'))
+  member.primary = false
+  member.failsIo = member.open
+  member.missed.clear()
+}
+
+/** How `member` knows `other`; undefined if the two do not mean the same. */
+function peerConfig(member: Member, other: Member) {
+  const { nodeId, port } = other.config
+  return member.config.replication.peers.find(
+    (peer) => peer.node === nodeOf(other) && peer.nodeId === nodeId && peer.port === port,
+  )
+}
+
+function beginLink(fabric: Fabric, group: Group, a: Member, b: Member): void {
+  const link: Link = {
+    ends: [a, b],
+    up: false,
+    travelMs: 1 + fabric.rng.next() * TRAVEL_MS,
+    timer: undefined,
+    sync: undefined,
+    verify: undefined,
+  }
+  group.links.add(link)
+  link.timer = fabric.clock.after(fabric.rng.next() * HANDSHAKE_MS, () => {
+    link.timer = undefined
+    for (const end of link.ends)
+      if (isStalePrimary(group, end, peerOf(link, end))) forceSecondary(group, end)
+    link.up = true
+    for (const end of link.ends) {
+      const peer = peerOf(link, end)
+      if (peer.volume) dataOf(end)?.seen.add(nodeOf(peer))
+      dataOf(end)?.outdated.delete(nodeOf(peer))
+      end.missed.delete(nodeOf(peer))
+    }
+    agreeOnSize(link)
+    if (compareEnds(group, link, true) === 'refused') {
+      for (const end of link.ends) end.standAlone.add(nodeOf(peerOf(link, end)))
+    } else compareNeighbours(group, link)
+    settle(fabric, group)
+  })
+}
+
+/** A new replica takes the size of one in use; new ones begin with what both have. */
+function agreeOnSize({ ends }: Link): void {
+  const [one, other] = ends.map(dataOf)
+  if (!one || !other) return
+  const isNew = [one, other].map(({ generation }) => generation === '')
+  if (isNew[0] && isNew[1])
+    one.sizeBytes = other.sizeBytes = Math.min(one.sizeBytes, other.sizeBytes)
+  else if (isNew[0]) one.sizeBytes = other.sizeBytes
+  else if (isNew[1]) other.sizeBytes = one.sizeBytes
+}
+
+/** Who is connected to a primary now may have missed what its other peers have. */
+function compareNeighbours(group: Group, link: Link): void {
+  for (const end of link.ends)
+    for (const other of linksOf(group, end)) if (other !== link) compareEnds(group, other, false)
+}
+
+/** Ends a connection; what was on its way over it stays noted as different. */
+export function dropLink(fabric: Fabric, group: Group, link: Link): void {
+  stopSync(fabric, link)
+  link.timer?.cancel()
+  link.verify?.cancel()
+  group.links.delete(link)
+  for (const write of group.writes)
+    for (const end of link.ends) if (write.primary === end) write.waiting.delete(peerOf(link, end))
+  for (const end of link.ends) {
+    if (!end.primary) continue
+    // The others may have got different parts of what it wrote last.
+    for (const other of linksOf(group, peerOf(link, end))) compareEnds(group, other, false)
+  }
+}
+
+/** Whoever is seen with the newest data again may vote again. */
+function noteRecovered(group: Group): void {
+  for (const { ends, up } of group.links)
+    for (const [one, other] of [ends, [...ends].reverse()] as const)
+      if (up && one && other && isUpToDate(other)) dataOf(one)?.outdated.delete(nodeOf(other))
+}
+
+/** Takes a replica out of its kernel. In good order its peers learn that its data grows old. */
+export function leave(fabric: Fabric, group: Group, member: Member, orderly: boolean): void {
+  const data = dataOf(member)
+  const others = connectedTo(group, member)
+  if (orderly && fabric.profile.kind === 'Full' && data && others.some(({ primary }) => primary)) {
+    if (data.state === 'UpToDate') data.state = 'Outdated'
+    for (const other of others) dataOf(other)?.outdated.add(nodeOf(member))
+  }
+  failWrites(group, member, new KeelsonError('UNAVAILABLE', `${nodeOf(member)} has gone`))
+  for (const link of [...group.links]) if (link.ends.includes(member)) dropLink(fabric, group, link)
+  member.lease?.timer.cancel()
+  member.lease?.drained()
+  member.lease = undefined
+  if (member.volume) member.volume.inUse = false
+  group.members.delete(nodeOf(member))
+  settle(fabric, group)
+}

@@ -1,0 +1,275 @@
+/**
+ * What the tools of DRBD do to a real kernel, done to a simulated one. Which step is due is decided
+ * by the plan of the real driver.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { FakeVolume } from '../../pools/index.ts'
+import type { ResourceConfig } from '../driver.ts'
+import { dataBytes } from '../metadata.ts'
+import { findNews, mayFollow, type Situation, type StepName } from '../plan.ts'
+import { isTakenAsIs, needsForcedDemotion, overridesQuorum } from '../plan-role.ts'
+import type { ResourceRecord } from '../records.ts'
+import {
+  connectedTo,
+  dataOf,
+  type Fabric,
+  type Group,
+  type Kernel,
+  linksOf,
+  type Member,
+  mayShare,
+  nodeOf,
+  peerOf,
+  reachableFrom,
+} from './group.ts'
+import { beginGeneration, dirtBytes, dirtTowards, makeMetadata, readMetadata } from './metadata.ts'
+import { dropLink, forceSecondary, leave, settle } from './settle.ts'
+import { beginVerify, compareEnds } from './sync.ts'
+
+/** A resource while something is done to it. */
+export interface Place {
+  readonly fabric: Fabric
+  readonly kernel: Kernel
+  readonly group: Group
+  readonly config: ResourceConfig
+  readonly situation: Situation
+  remember(change: Partial<ResourceRecord>): void
+}
+
+/** Does one step; false when it had no effect and is to be tried again later. */
+export type FakeStep = (place: Place) => boolean | undefined
+
+/** Every step by name. */
+export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
+  takeDown(place) {
+    takeDown(place, memberOf(place))
+    place.remember({ configHash: '' })
+    return true
+  },
+  makeMetadata: createMetadata,
+  configure,
+  attach: configure,
+  remember({ situation, remember }) {
+    remember(findNews(situation) ?? {})
+    return true
+  },
+  demote: (place) => setPrimary(place, false),
+  yield: giveWay,
+  promote: (place) => setPrimary(place, true),
+  discard: (place) => reconnect(place, true),
+  connect: (place) => reconnect(place, mayFollow(place.situation) && isUnwritten(place)),
+  disconnect: () => true,
+  firstSync,
+  resize,
+  pauseSync: (place) => setPaused(place, true),
+  resumeSync: (place) => setPaused(place, false),
+  verify,
+}
+
+/** Takes a resource out of its kernel. Raises `in-use` while somebody has it open. */
+export function takeDown(place: Pick<Place, 'fabric' | 'group'>, member: Member): void {
+  checkClosed(place.group, member)
+  leave(place.fabric, place.group, member, true)
+}
+
+function memberOf({ group, kernel }: Place): Member {
+  return group.members.get(kernel.node)!
+}
+
+/** Whoever waits for a write has the device open. */
+function checkClosed(group: Group, member: Member): void {
+  if (!member.open && ![...group.writes].some(({ primary }) => primary === member)) return
+  const problem = `volume ${member.config.name} is held open on ${nodeOf(member)}`
+  throw new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'in-use' })
+}
+
+function createMetadata({ fabric, kernel, config, remember }: Place): boolean {
+  const volume = findDevice(kernel, config)
+  const room = dataBytes(fabric.profile.kind, volume.sizeBytes)
+  if (room < config.sizeBytes)
+    throw new KeelsonError('FAILED_PRECONDITION', `${config.disk} has room for ${room} bytes`)
+  if (config.provisioned) checkMetadata(config, volume)
+  else volume.replication = makeMetadata(config.sizeBytes)
+  remember({ hasMetadata: true })
+  return true
+}
+
+function checkMetadata({ name }: ResourceConfig, volume: FakeVolume): void {
+  if (readMetadata(volume)) return
+  throw new KeelsonError('DATA_LOSS', `the replica of volume ${name} has lost its metadata`)
+}
+
+function findDevice({ disk }: Kernel, config: ResourceConfig): FakeVolume {
+  for (const { volumes } of disk.pools.values())
+    for (const volume of volumes.values())
+      if (volume.attached && `/dev/fake-${volume.uid}` === config.disk) return volume
+  throw new KeelsonError('FAILED_PRECONDITION', `${config.disk} is not there`)
+}
+
+function configure(place: Place): boolean {
+  const { fabric, group, kernel, config, situation, remember } = place
+  const volume = config.disk === undefined ? undefined : findDevice(kernel, config)
+  if (volume) checkMetadata(config, volume)
+  let member = group.members.get(kernel.node)
+  if (member && member.config.nodeId !== config.nodeId) {
+    takeDown(place, member)
+    member = undefined
+  }
+  if (!member) {
+    member = {
+      kernel,
+      config,
+      volume: undefined,
+      sizeBytes: config.sizeBytes,
+      lease: undefined,
+      primary: false,
+      open: false,
+      quorum: false,
+      syncPaused: false,
+      standAlone: new Set(),
+      discard: new Set(),
+      missed: new Set(),
+      failsIo: false,
+      reachable: new Set(),
+    }
+    fabric.groups.set(group.uid, group)
+    group.members.set(kernel.node, member)
+  }
+  const isShared = member.primary && connectedTo(group, member).some((other) => other.primary)
+  if (isShared && !situation.twoPrimaries)
+    throw new KeelsonError('FAILED_PRECONDITION', 'two primaries are not forbidden while there are')
+  if (member.volume !== volume) {
+    // A disk that comes or goes is another state of the data: all connections begin anew.
+    for (const link of linksOf(group, member)) dropLink(fabric, group, link)
+    if (member.volume) member.volume.inUse = false
+    if (volume) volume.inUse = true
+    member.volume = volume
+  }
+  member.config = config
+  forgetPeers(member)
+  settle(fabric, group)
+  const { peers, twoPrimariesUntil = 0 } = config.replication
+  remember({
+    configHash: situation.configHash,
+    minor: config.minor,
+    twoPrimariesUntil,
+    sizeBytes: Math.max(config.sizeBytes, situation.record?.sizeBytes ?? 0),
+    peers: peers.map(({ node, nodeId }) => ({ node, nodeId })),
+  })
+  return true
+}
+
+/**
+ * Hosts that are no peers any more have no vote. What is written without them is not noted either,
+ * so one that comes back with its old data is copied as a whole.
+ */
+function forgetPeers(member: Member): void {
+  const nodes = new Set(member.config.replication.peers.map(({ node }) => node))
+  const data = dataOf(member)
+  for (const node of data?.seen ?? [])
+    if (data && !nodes.has(node)) dirtTowards(data, node).wholeBytes = data.sizeBytes
+  for (const known of [data?.seen, data?.outdated, member.missed, member.standAlone])
+    for (const node of [...(known ?? [])]) if (!nodes.has(node)) known?.delete(node)
+}
+
+function setPrimary(place: Place, primary: boolean): boolean {
+  const { fabric, group } = place
+  const member = memberOf(place)
+  if (!primary && needsForcedDemotion(place.situation)) forceSecondary(group, member)
+  else if (!primary || member.failsIo) checkClosed(group, member)
+  const others = [...reachableFrom(group, member)].filter((other) => other.primary)
+  // All who can be reached are asked, also by way of others.
+  if (primary && others.length > 0 && !mayShare(fabric.clock.now(), member, ...others)) return false
+  const data = dataOf(member)
+  if (primary && data && isTakenAsIs(place.situation)) {
+    beginGeneration(data, fabric.rng.hex(8))
+    data.state = 'UpToDate'
+  }
+  if (primary && !member.quorum && overridesQuorum(place.situation))
+    for (const { node } of member.config.replication.peers)
+      if (!member.reachable.has(node)) data?.outdated.add(node)
+  member.primary = primary
+  if (primary) member.discard.clear()
+  member.missed.clear()
+  // Whoever was cut off from this primary alone can catch up with the others now.
+  if (!primary) for (const link of group.links) if (link.up) compareEnds(group, link, false)
+  settle(fabric, group)
+  return true
+}
+
+function giveWay(place: Place): boolean {
+  return !memberOf(place).open && setPrimary(place, false)
+}
+
+function isUnwritten(place: Place): boolean {
+  const dirt = dataOf(memberOf(place))?.dirt
+  return dirt !== undefined && [...dirt.values()].every((one) => dirtBytes(one) === 0)
+}
+
+function reconnect(place: Place, discards: boolean): boolean {
+  const { fabric, group } = place
+  const member = memberOf(place)
+  if (discards && member.primary) checkClosed(group, Object.assign(member, { open: true }))
+  for (const { node } of member.config.replication.peers) {
+    member.standAlone.delete(node)
+    if (discards) member.discard.add(node)
+    else member.discard.delete(node)
+  }
+  settle(fabric, group)
+  return false
+}
+
+/** Makes this host's data the data of all; the plan has seen that none has any. */
+function firstSync(place: Place): boolean {
+  const { fabric, group, config } = place
+  const member = memberOf(place)
+  const skips = config.replication.firstSync === 'Skip' && fabric.profile.canSkipFirstSync
+  const others = connectedTo(group, member).filter(({ volume }) => volume)
+  const generation = fabric.rng.hex(8)
+  for (const equal of skips ? [member, ...others] : [member]) {
+    const data = dataOf(equal)!
+    beginGeneration(data, generation)
+    data.state = 'UpToDate'
+    data.dirt.clear()
+  }
+  for (const link of linksOf(group, member)) compareEnds(group, link, false)
+  settle(fabric, group)
+  return true
+}
+
+/** The device grows on all hosts at once, when the disks below have. */
+function resize(place: Place): boolean {
+  const { fabric, group, config } = place
+  const member = memberOf(place)
+  const all = [member, ...connectedTo(group, member)]
+  const diskful = all.filter(({ volume }) => volume)
+  const lowest = Math.min(...diskful.map((one) => one.config.nodeId))
+  if (!all.some(({ primary }) => primary) && lowest !== config.nodeId) return false
+  const roomFor = ({ volume }: Member) =>
+    volume ? dataBytes(fabric.profile.kind, volume.sizeBytes) : Number.POSITIVE_INFINITY
+  if (all.some((one) => roomFor(one) < config.sizeBytes)) return false
+  for (const one of all) {
+    one.sizeBytes = config.sizeBytes
+    const data = dataOf(one)
+    if (data) data.sizeBytes = config.sizeBytes
+  }
+  settle(fabric, group)
+  return true
+}
+
+function setPaused(place: Place, paused: boolean): boolean {
+  memberOf(place).syncPaused = paused
+  settle(place.fabric, place.group)
+  return true
+}
+
+function verify(place: Place): boolean {
+  const { fabric, group, config, remember } = place
+  const member = memberOf(place)
+  for (const link of linksOf(group, member))
+    if (peerOf(link, member).volume && !link.sync && !link.verify)
+      beginVerify(fabric, link, () => settle(fabric, group))
+  remember({ verifyToken: config.replication.verifyToken })
+  settle(fabric, group)
+  return true
+}

@@ -1,0 +1,242 @@
+/** How simulated replicas become equal: who copies from whom, what is copied, how long it takes. */
+import {
+  dataOf,
+  type Fabric,
+  type Group,
+  isUpToDate,
+  type Link,
+  linkBetween,
+  linksOf,
+  type Member,
+  nodeOf,
+  peerOf,
+  type Sync,
+  type Write,
+} from './group.ts'
+import {
+  addDirt,
+  BLOCK_BYTES,
+  compareGenerations,
+  copyContent,
+  type Dirt,
+  dirtBytes,
+  dirtTowards,
+  type FakeMetadata,
+} from './metadata.ts'
+
+/** What a handshake decides. */
+export type Verdict = 'connected' | 'refused'
+
+/**
+ * Compares the data at both ends of a link and begins to copy where it differs. `fresh` is a link
+ * that has just come up; on an older one, writes under way are no difference. Refused: both were
+ * written without the other, and nobody said whose changes are given up.
+ */
+export function compareEnds(group: Group, link: Link, fresh: boolean): Verdict {
+  const [a, b] = link.ends
+  const [dataA, dataB] = [dataOf(a), dataOf(b)]
+  if (!dataA || !dataB || link.sync?.running) return 'connected'
+  link.sync = undefined
+  const relation = compareGenerations(dataA, dataB)
+  if (relation === 'apart' || relation === 'unrelated') {
+    const victim = link.ends.find((end) => end.discard.has(nodeOf(peerOf(link, end))))
+    if (relation === 'unrelated' || !victim || victim.primary) return 'refused'
+    beginSync(link, peerOf(link, victim), victim)
+    return 'connected'
+  }
+  const differs = fresh || relation !== 'equal' || differences(group, link) > 0
+  const source = differs
+    ? chooseSource(a, b, relation === 'equal' ? undefined : relation)
+    : undefined
+  if (!source) return 'connected'
+  const target = peerOf(link, source)
+  // What somebody works with cannot be replaced beneath him.
+  if (target.primary && isUpToDate(target)) return 'refused'
+  beginSync(link, source, target)
+  return 'connected'
+}
+
+/** What differs on a link that is up, without writes that are on their way to both. */
+function differences(group: Group, { ends: [a, b] }: Link): number {
+  const [dataA, dataB] = [dataOf(a)!, dataOf(b)!]
+  if (dataA.state !== dataB.state) return 1
+  const dirt = unite(dataA, a, dataB, b)
+  for (const write of group.writes)
+    if (reaches(write, a) && reaches(write, b)) dirt.blocks.delete(write.offset)
+  return dirtBytes(dirt)
+}
+
+function unite(dataA: FakeMetadata, a: Member, dataB: FakeMetadata, b: Member): Dirt {
+  const dirt: Dirt = { wholeBytes: 0, blocks: new Set() }
+  addDirt(dirt, dataA.dirt.get(nodeOf(b)))
+  addDirt(dirt, dataB.dirt.get(nodeOf(a)))
+  return dirt
+}
+
+/** Like DRBD, prefers data that is whole to data that is newer but was being overwritten. */
+function chooseSource(
+  a: Member,
+  b: Member,
+  relation: 'newer' | 'older' | undefined,
+): Member | undefined {
+  const [dataA, dataB] = [dataOf(a)!, dataOf(b)!]
+  const [wholeA, wholeB] = [dataA, dataB].map(({ state }) => state !== 'Inconsistent')
+  if (!wholeA && !wholeB) return undefined
+  if (wholeA !== wholeB) return wholeA ? a : b
+  if (relation) return relation === 'newer' ? a : b
+  if (isUpToDate(a) !== isUpToDate(b)) return isUpToDate(a) ? a : b
+  if (a.primary !== b.primary) return a.primary ? a : b
+  // Of a write that was under way when its primary vanished, whoever has more has it all.
+  return dataB.newestWrite > dataA.newestWrite ? b : a
+}
+
+function beginSync(link: Link, source: Member, target: Member): void {
+  const [from, to] = [dataOf(source)!, dataOf(target)!]
+  const dirt = unite(from, source, to, target)
+  if (to.generation === '') dirt.wholeBytes = from.sizeBytes
+  from.dirt.set(nodeOf(target), dirt)
+  to.dirt.set(nodeOf(source), { wholeBytes: dirt.wholeBytes, blocks: new Set(dirt.blocks) })
+  if (dirtBytes(dirt) > 0) to.state = 'Inconsistent'
+  link.sync = { source, target, running: undefined }
+}
+
+/** Starts, pauses and ends copying as it has become possible. Whether anything ended. */
+export function turnSyncs(fabric: Fabric, group: Group, changed: () => void): boolean {
+  let ended = false
+  for (const link of group.links) {
+    const { sync } = link
+    if (!sync) continue
+    const bytes = dirtBytes(dataOf(sync.source)?.dirt.get(nodeOf(sync.target)))
+    if (!mayRun(group, link)) stopSync(fabric, link)
+    else if (bytes === 0) {
+      finishSync(group, link)
+      ended = true
+    } else if (!sync.running)
+      sync.running = {
+        since: fabric.clock.now(),
+        timer: fabric.clock.after((bytes / fabric.syncBytesPerSecond) * 1000, () => {
+          const dirt = dirtTowards(dataOf(sync.source)!, nodeOf(sync.target))
+          copy(group, sync, dirt)
+          spread(group, sync.source, sync.target, dirt)
+          finishSync(group, link)
+          changed()
+        }),
+      }
+  }
+  return ended
+}
+
+function copy(group: Group, { source, target }: Sync, dirt: Dirt): void {
+  const content = new Map(copyContent(source.volume!.content, target.volume!.content, dirt))
+  // A write can reach the target before it reaches the source.
+  for (const { offset, text, applied } of group.writes)
+    if (applied.has(target)) content.set(offset, text)
+  target.volume!.content = content
+}
+
+/** One copy into a replica at a time, from data that is whole, unless somebody paused it. */
+function mayRun(group: Group, link: Link): boolean {
+  const { source, target } = link.sync!
+  if (dataOf(source)!.state === 'Inconsistent') return false
+  if (link.ends.some(({ syncPaused }) => syncPaused)) return false
+  if (missesWrites(group, target)) return false
+  return !linksOf(group, target).some(
+    (other) => other !== link && other.sync?.target === target && other.sync.running,
+  )
+}
+
+/** Whether writes are under way that began before the primary and this replica were connected. */
+function missesWrites(group: Group, target: Member): boolean {
+  return [...group.writes].some(
+    ({ primary, sent }) =>
+      sent && !sent.has(target) && linkBetween(group, primary, nodeOf(target))?.up,
+  )
+}
+
+/** Interrupts copying; what was copied of a whole device need not be copied again. */
+export function stopSync(fabric: Fabric, link: Link): void {
+  const { sync } = link
+  if (!sync?.running) return
+  const left = outOfSyncBytes(fabric, link)
+  sync.running.timer.cancel()
+  sync.running = undefined
+  for (const [one, other] of [
+    [sync.source, sync.target],
+    [sync.target, sync.source],
+  ] as const) {
+    const dirt = dataOf(one)?.dirt.get(nodeOf(other))
+    if (dirt && dirt.wholeBytes > 0) dirt.wholeBytes = Math.max(BLOCK_BYTES, left)
+  }
+}
+
+/** What is left to copy over a link at this moment. */
+export function outOfSyncBytes({ clock, syncBytesPerSecond }: Fabric, link: Link): number {
+  const [a, b] = link.ends
+  const bytes = dirtBytes(dataOf(link.sync?.source ?? a)?.dirt.get(nodeOf(link.sync?.target ?? b)))
+  if (!link.sync?.running) return bytes
+  const seconds = (clock.now() - link.sync.running.since) / 1000
+  return Math.max(0, Math.round(bytes - seconds * syncBytesPerSecond))
+}
+
+/** A third replica may differ from the target in whatever was copied, and as the source does. */
+function spread(group: Group, source: Member, target: Member, copied: Dirt): void {
+  const [from, to] = [dataOf(source)!, dataOf(target)!]
+  for (const { node, role } of target.config.replication.peers) {
+    if (role !== 'Diskful' || node === nodeOf(source)) continue
+    const dirt = dirtTowards(to, node)
+    const other = linkBetween(group, source, node)
+    const third = other && peerOf(other, source)
+    if (third && other.up && !other.sync && isUpToDate(third) && isUpToDate(source)) {
+      // The third is equal to the source, and so to the target from now on.
+      for (const known of [dirt, dirtTowards(dataOf(third)!, nodeOf(target))]) {
+        known.wholeBytes = 0
+        known.blocks.clear()
+        for (const { offset, sent } of group.writes) if (sent) known.blocks.add(offset)
+      }
+    } else addDirt(dirt, copied)
+    addDirt(dirt, from.dirt.get(node))
+    // What passed the source by, the target misses from now on.
+    if (third) addDirt(dirt, dataOf(third)?.dirt.get(nodeOf(source)))
+  }
+}
+
+function finishSync(group: Group, link: Link): void {
+  const { source, target } = link.sync!
+  const [from, to] = [dataOf(source)!, dataOf(target)!]
+  to.ancestors.clear()
+  for (const ancestor of from.ancestors) to.ancestors.add(ancestor)
+  to.generation = from.generation
+  to.newestWrite = from.newestWrite
+  to.state = from.state
+  from.dirt.delete(nodeOf(target))
+  to.dirt.delete(nodeOf(source))
+  target.discard.delete(nodeOf(source))
+  link.sync = undefined
+  for (const write of group.writes)
+    if (reaches(write, source) && reaches(write, target)) noteWrite(write, source, target)
+  for (const other of linksOf(group, target)) if (other !== link) compareEnds(group, other, false)
+}
+
+/** What one end has and the other may still lack stays noted until it is acknowledged. */
+function noteWrite({ offset }: Write, source: Member, target: Member): void {
+  dirtTowards(dataOf(source)!, nodeOf(target)).blocks.add(offset)
+  dirtTowards(dataOf(target)!, nodeOf(source)).blocks.add(offset)
+}
+
+const reaches = ({ sent }: Write, member: Member): boolean => sent?.has(member) ?? false
+
+/** Reads both ends of a link and notes what differs; a later connection copies it. */
+export function beginVerify(fabric: Fabric, link: Link, changed: () => void): void {
+  const [a, b] = link.ends
+  const { sizeBytes } = dataOf(a)!
+  link.verify = fabric.clock.after((sizeBytes / fabric.syncBytesPerSecond) * 1000, () => {
+    link.verify = undefined
+    const [one, other] = [a.volume!.content, b.volume!.content]
+    for (const offset of new Set([...one.keys(), ...other.keys()]))
+      if (one.get(offset) !== other.get(offset)) {
+        dirtTowards(dataOf(a)!, nodeOf(b)).blocks.add(offset)
+        dirtTowards(dataOf(b)!, nodeOf(a)).blocks.add(offset)
+      }
+    changed()
+  })
+}

@@ -1,0 +1,82 @@
+/** A simulated kernel as the driver sees a real one. */
+import type { PeerState } from '@keelson/shared/model'
+import type { KernelPeer, KernelResource } from '../kernel-state.ts'
+import { connectedPeers } from '../render.ts'
+import {
+  dataOf,
+  type Fabric,
+  type Group,
+  type Link,
+  linkBetween,
+  type Member,
+  peerOf,
+  suspendedBy,
+} from './group.ts'
+import { dirtBytes } from './metadata.ts'
+import { outOfSyncBytes } from './sync.ts'
+
+/** What the events of the kernel would tell of a resource. */
+export function viewOf(fabric: Fabric, group: Group, member: Member): KernelResource {
+  const { config, quorum } = member
+  const isFull = fabric.profile.kind === 'Full'
+  return {
+    name: config.name,
+    role: member.primary ? 'Primary' : 'Secondary',
+    suspended: suspendedBy(group, member),
+    forcesIoFailures: member.failsIo,
+    device: {
+      minor: config.minor,
+      disk: dataOf(member)?.state ?? 'Diskless',
+      sizeBytes: dataOf(member)?.sizeBytes ?? member.sizeBytes,
+      quorum: isFull ? quorum : undefined,
+      lowerPending: 0,
+    },
+    peers: connectedPeers(config).map(({ node, nodeId, role }) => ({
+      isClient: role !== 'Diskful',
+      // The one peer of 8.4 has neither a name nor a number.
+      ...(isFull ? { nodeId, name: node } : { nodeId: 0, name: 'peer' }),
+      ...viewPeer(fabric, group, member, node),
+    })),
+  }
+}
+
+type PeerView = Omit<PeerState, 'node'> & Pick<KernelPeer, 'syncSuspended' | 'inFlight'>
+
+function viewPeer(fabric: Fabric, group: Group, member: Member, node: string): PeerView {
+  const link = linkBetween(group, member, node)
+  if (!link?.up)
+    return {
+      role: 'Unknown',
+      disk: 'DUnknown',
+      replication: 'Off',
+      inFlight: 0,
+      syncSuspended: member.syncPaused ? ['user'] : [],
+      connection: member.standAlone.has(node) ? 'StandAlone' : 'Connecting',
+      outOfSyncBytes: dirtBytes(dataOf(member)?.dirt.get(node)),
+    }
+  const peer = peerOf(link, member)
+  const sent = [...group.writes].filter(({ primary, waiting }) =>
+    [member, peer].some((end) => end === primary || waiting.has(end)),
+  )
+  return {
+    connection: 'Connected',
+    role: peer.primary ? 'Primary' : 'Secondary',
+    disk: dataOf(peer)?.state ?? 'Diskless',
+    replication: replicationOf(link, member),
+    syncSuspended: [
+      ...(member.syncPaused ? ['user'] : []),
+      ...(peer.syncPaused ? ['peer'] : []),
+      ...(link.sync && !link.sync.running ? ['dependency'] : []),
+    ],
+    outOfSyncBytes: member.volume && peer.volume ? outOfSyncBytes(fabric, link) : 0,
+    inFlight: sent.length,
+  }
+}
+
+function replicationOf({ sync, verify, ends }: Link, member: Member): string {
+  if (verify) return ends[0] === member ? 'VerifyS' : 'VerifyT'
+  if (!sync) return 'Established'
+  const isSource = sync.source === member
+  if (sync.running) return isSource ? 'SyncSource' : 'SyncTarget'
+  return isSource ? 'PausedSyncS' : 'PausedSyncT'
+}

@@ -1,0 +1,178 @@
+/**
+ * Writes to a simulated replicated device: done when every connected replica has them, held back
+ * while there is no majority.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  connectedTo,
+  dataOf,
+  type Fabric,
+  type Group,
+  isUpToDate,
+  linksOf,
+  type Member,
+  nodeOf,
+  peerOf,
+  reachableFrom,
+  suspendedBy,
+  type Write,
+} from './group.ts'
+import { beginGeneration, dirtTowards } from './metadata.ts'
+
+/** Writes on `primary`; resolves when it is acknowledged. */
+export function write(
+  fabric: Fabric,
+  group: Group,
+  { primary, offset, text }: Pick<Write, 'primary' | 'offset' | 'text'>,
+  again: () => void,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const id = ++fabric.writes
+    const item: Write = {
+      id,
+      primary,
+      offset,
+      text,
+      sent: undefined,
+      waiting: new Set(),
+      done: new Set(),
+      applied: new Set(),
+      settle(error) {
+        group.writes.delete(item)
+        if (error) reject(error)
+        else resolve()
+      },
+    }
+    group.writes.add(item)
+    again()
+  })
+}
+
+/** Fails what a host that is gone, or no longer primary, has not finished. */
+export function failWrites(group: Group, primary: Member, error: Error): void {
+  for (const item of [...group.writes]) {
+    if (item.primary !== primary) continue
+    evenOut(group, item)
+    item.settle(error)
+  }
+}
+
+/**
+ * A write whose writer is gone may be there or not, but not on one of two connected replicas alone:
+ * DRBD copies what was under way between those that stay.
+ */
+function evenOut(group: Group, item: Write): void {
+  const holder = [...item.applied].find((member) => member !== item.primary && isUpToDate(member))
+  if (holder === undefined) return
+  const others = connectedTo(group, holder).filter((one) => one !== item.primary && isUpToDate(one))
+  for (const other of others) if (!item.applied.has(other)) apply(item, other)
+  clearDirt([holder, ...others], item.offset)
+}
+
+/** Lets every write go as far as it can. Whether any has ended. */
+export function advanceWrites(fabric: Fabric, group: Group, again: () => void): boolean {
+  const before = group.writes.size
+  for (const item of [...group.writes]) {
+    const { primary } = item
+    const { onNoQuorum } = primary.config.replication
+    const suspended = suspendedBy(group, primary)
+    if (onNoQuorum === 'IOError' && !primary.quorum) {
+      evenOut(group, item)
+      item.settle(new KeelsonError('UNAVAILABLE', 'input/output error: no quorum'))
+      continue
+    }
+    if (!item.sent && suspended.length === 0) send(fabric, group, item, again)
+    // What was sent before somebody asked to hold back is finished.
+    if (item.sent && item.waiting.size === 0 && suspended.every((reason) => reason === 'user'))
+      finish(item)
+  }
+  for (const member of group.members.values())
+    if (![...group.writes].some(({ primary, sent }) => primary === member && sent))
+      member.lease?.drained()
+  return group.writes.size < before
+}
+
+function send(fabric: Fabric, group: Group, item: Write, again: () => void): void {
+  const { primary } = item
+  noteAbsent(fabric, group, primary)
+  const targets = linksOf(group, primary).filter((link) => takesWrites(peerOf(link, primary)))
+  const sent = new Set([primary, ...targets.map((link) => peerOf(link, primary))])
+  item.sent = sent
+  outdateOthers(group, primary, sent)
+  if (primary.volume) item.done.add(primary)
+  apply(item, primary)
+  for (const link of targets) {
+    const peer = peerOf(link, primary)
+    item.waiting.add(peer)
+    // Every message is lost with its connection.
+    const travel = (arrive: () => void) =>
+      fabric.clock.after(link.travelMs, () => group.links.has(link) && arrive())
+    travel(() => {
+      apply(item, peer)
+      travel(() => {
+        if (!item.waiting.delete(peer)) return
+        item.done.add(peer)
+        again()
+      })
+    })
+  }
+}
+
+/**
+ * Whoever a write passes by, and still can be told, knows from then on that its data is old: it
+ * must not be taken for the newest when the others are gone.
+ */
+export function outdateOthers(group: Group, primary: Member, targets: ReadonlySet<Member>): void {
+  const reachable = reachableFrom(group, primary)
+  for (const member of reachable) {
+    const data = dataOf(member)
+    if (targets.has(member) || !data || !isUpToDate(member)) continue
+    data.state = 'Outdated'
+    for (const witness of [primary, ...reachable]) dataOf(witness)?.outdated.add(nodeOf(member))
+  }
+}
+
+const takesWrites = (peer: Member): boolean => (dataOf(peer)?.state ?? 'Outdated') !== 'Outdated'
+
+/** A write that some replica will miss begins a generation, so that it is known to be behind. */
+function noteAbsent(fabric: Fabric, group: Group, primary: Member): void {
+  const connected = connectedTo(group, primary)
+  const present = new Set(connected.filter(takesWrites).map(nodeOf))
+  const absent = primary.config.replication.peers
+    .filter(({ node, role }) => role === 'Diskful' && !present.has(node))
+    .map(({ node }) => node)
+  if (absent.every((node) => primary.missed.has(node))) return
+  for (const node of absent) primary.missed.add(node)
+  const generation = fabric.rng.hex(8)
+  // One instant for all; a primary that dies between two of them is not simulated.
+  for (const member of [primary, ...connected])
+    if (isUpToDate(member)) beginGeneration(dataOf(member)!, generation)
+}
+
+function apply(item: Write, member: Member): void {
+  const data = dataOf(member)
+  if (!data || !member.volume) return
+  member.volume.content = new Map(member.volume.content).set(item.offset, item.text)
+  data.newestWrite = Math.max(data.newestWrite, item.id)
+  item.applied.add(member)
+  for (const { node, role } of member.config.replication.peers)
+    if (role === 'Diskful') dirtTowards(data, node).blocks.add(item.offset)
+}
+
+function finish(item: Write): void {
+  const { done, offset } = item
+  if (![...done].some(isUpToDate)) {
+    // All who had it have gone: it is sent again to whoever has the data now.
+    item.sent = undefined
+    return
+  }
+  clearDirt([...done], offset)
+  item.settle()
+}
+
+/** These have the same at this offset. */
+function clearDirt(members: readonly Member[], offset: number): void {
+  for (const member of members)
+    for (const other of members)
+      if (member !== other) dataOf(member)?.dirt.get(nodeOf(other))?.blocks.delete(offset)
+}

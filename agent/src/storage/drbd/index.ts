@@ -1,0 +1,5 @@
+/** Replicated devices of this host. */
+export * from './drbd-driver.ts'
+export * from './driver.ts'
+export * from './fake/index.ts'
+export type { DrbdHost } from './module.ts'

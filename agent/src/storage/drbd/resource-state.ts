@@ -1,0 +1,67 @@
+/** The state of our resources as the rest of the agent sees it. */
+import type { PeerState } from '@keelson/shared/model'
+import { devicePathOf } from '../pools/index.ts'
+import type { DrbdContext } from './context.ts'
+import type { ResourceState } from './driver.ts'
+import type { KernelResource } from './kernel-state.ts'
+import { findPeer } from './plan.ts'
+import type { ResourceRecord } from './records.ts'
+
+/** What a list is made from. */
+export interface ListSources {
+  readonly records: Pick<DrbdContext['records'], 'all'>
+  readonly watch: Pick<DrbdContext['watch'], 'find'>
+  readonly deviceDirectory: string
+}
+
+const GIVEN_UP: Omit<PeerState, 'node'> = {
+  connection: 'StandAlone',
+  role: 'Unknown',
+  disk: 'DUnknown',
+  replication: 'Off',
+  outOfSyncBytes: 0,
+}
+
+/** Every resource that has a record, by uid; one that is down is `Unconfigured`. */
+export function listResources(sources: ListSources): ReadonlyMap<string, ResourceState> {
+  const { records, watch, deviceDirectory } = sources
+  const states = records.all().map((record) => {
+    const devicePath = devicePathOf(deviceDirectory, record.name)
+    return [record.uid, stateOf(record, watch.find(record.name), devicePath)] as const
+  })
+  return new Map(states)
+}
+
+function stateOf(
+  record: ResourceRecord,
+  kernel: KernelResource | undefined,
+  devicePath: string,
+): ResourceState {
+  const { uid, name, minor, configHash, verifyToken } = record
+  const device = kernel?.device
+  return {
+    uid,
+    name,
+    minor,
+    configHash,
+    verifyToken,
+    devicePath,
+    kernelDevice: `/dev/drbd${minor}`,
+    sizeBytes: device?.sizeBytes ?? record.sizeBytes,
+    role: kernel?.role ?? 'Secondary',
+    disk: device?.disk ?? 'Unconfigured',
+    suspended: kernel?.suspended ?? [],
+    ...(device?.quorum === undefined ? {} : { quorum: device.quorum }),
+    peers: kernel === undefined ? [] : peersOf(record, kernel),
+  }
+}
+
+/** Hosts of the configuration. One the kernel has forgotten is one it has given up to reach. */
+function peersOf(record: ResourceRecord, kernel: KernelResource): PeerState[] {
+  return record.peers.map(({ node, nodeId }) => {
+    const peer = findPeer(kernel, nodeId)
+    if (peer === undefined) return { node, ...GIVEN_UP }
+    const { connection, role, disk, replication, outOfSyncBytes } = peer
+    return { node, connection, role, disk, replication, outOfSyncBytes }
+  })
+}

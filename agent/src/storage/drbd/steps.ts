@@ -1,0 +1,197 @@
+/** What brings a replicated device closer to what is wanted, one step at a time. */
+import { KeelsonError } from '@keelson/shared/errors'
+import { isLinked } from '@keelson/shared/model'
+import { ensureDeviceLink } from '../pools/index.ts'
+import { adjust } from './adjust.ts'
+import { configure, takeDown } from './configure.ts'
+import { attemptOf, type Subject } from './context.ts'
+import { requireClosed, rethrowWithHolders } from './in-use.ts'
+import { makeMetadata } from './make-metadata.ts'
+import { setSyncPaused, verify } from './peer-steps.ts'
+import { findNews, mayFollow, type Situation, type StepName } from './plan.ts'
+import { isTakenAsIs, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
+import { checkPort } from './port.ts'
+
+/** Does one step; resolves when its effect is seen, or when others have to do their part first. */
+export type Step = (subject: Subject) => Promise<void>
+
+/** Connections of a host that is in use are wanted back soon. */
+const CONNECT_IN_USE_MS = 15_000
+
+/** Every step by name. */
+export const STEPS: Readonly<Record<StepName, Step>> = {
+  takeDown,
+  makeMetadata,
+  configure,
+  attach: (subject) => patiently(subject, 'attach', () => attach(subject)),
+  remember: (subject) => subject.remember(findNews(situationOf(subject)) ?? {}),
+  demote,
+  yield: (subject) => patiently(subject, 'yield', () => giveWay(subject)),
+  discard: (subject) => patiently(subject, 'discard', () => discard(subject)),
+  async disconnect(subject) {
+    await adm(subject, 'disconnect')
+    await subject.settle((kernel) => isStandingAlone(kernel))
+  },
+  connect: (subject) => patiently(subject, 'connect', () => connect(subject)),
+  firstSync,
+  resize: (subject) => patiently(subject, 'resize', () => resize(subject)),
+  promote: (subject) => patiently(subject, 'promote', () => promote(subject)),
+  pauseSync: (subject) => setSyncPaused(subject, true),
+  resumeSync: (subject) => setSyncPaused(subject, false),
+  verify: (subject) => patiently(subject, 'verify', () => verify(subject)),
+}
+
+type Kernel = ReturnType<Subject['kernel']>
+
+const isStandingAlone = (kernel: Kernel) =>
+  !!kernel?.peers.every((peer) => peer.connection === 'StandAlone')
+
+/** Runs a step whose next try is due later each time; one that succeeds is forgotten. */
+async function patiently(
+  subject: Subject,
+  step: StepName,
+  action: () => Promise<boolean>,
+): Promise<void> {
+  const { attempts } = subject.context
+  const key = attemptOf(subject.config.uid, step)
+  const isInUse = subject.config.replication.primary
+  attempts.note(key, isInUse ? CONNECT_IN_USE_MS : undefined)
+  // A step that fails is the caller's to try again, and stays lacking so that the error is seen.
+  const hadEffect = await action().catch((error) => {
+    attempts.forget(key)
+    throw error
+  })
+  if (hadEffect) attempts.forget(key)
+}
+
+function adm({ context, config, signal }: Subject, command: string, ...options: string[]) {
+  const args = options.length === 0 ? [command] : ['--', ...options, command]
+  return context.tools.adm(context.files.pathOf(config.name), [...args, config.name], { signal })
+}
+
+async function attach(subject: Subject): Promise<boolean> {
+  await configure(subject)
+  return subject.settle((kernel) => kernel?.device?.disk !== 'Diskless')
+}
+
+async function demote(subject: Subject): Promise<void> {
+  const { config, context, signal } = subject
+  if (needsForcedDemotion(situationOf(subject))) {
+    context.warn(`forcing volume ${config.name} to Secondary: its pending I/O will fail`)
+    await context.tools.setup(['secondary', config.name, '--force=yes'], { signal })
+  } else {
+    await requireClosed(context, config)
+    await adm(subject, 'secondary').catch((error) => rethrowWithHolders(config, error))
+  }
+  await subject.settle((kernel) => kernel?.role === 'Secondary')
+}
+
+/** Whoever has the device open is who uses it, and stays. */
+async function giveWay(subject: Subject): Promise<boolean> {
+  try {
+    await demote(subject)
+    return true
+  } catch (error) {
+    if (error instanceof KeelsonError && error.reason === 'in-use') return false
+    throw error
+  }
+}
+
+async function promote(subject: Subject): Promise<boolean> {
+  const situation = situationOf(subject)
+  const force = isTakenAsIs(situation) || overridesQuorum(situation) ? ['--force'] : []
+  await adm(subject, 'primary', ...force).catch((error) =>
+    rethrowWithHolders(subject.config, error),
+  )
+  await linkDevice(subject)
+  return subject.settle((kernel) => kernel?.role === 'Primary')
+}
+
+/** Points the path that consumers know to the device. */
+async function linkDevice({ context, config }: Subject): Promise<void> {
+  await ensureDeviceLink(context.deviceDirectory, config, `/dev/drbd${config.minor}`)
+}
+
+async function connect(subject: Subject): Promise<boolean> {
+  const { config, context, kernel, record } = subject
+  // One that has given up all its connections does not listen any more.
+  if (isStandingAlone(kernel())) await checkPort(config)
+  if (mayFollow({ config, kernel: kernel(), record: record() }) && (await isUnwritten(subject)))
+    return discard(subject)
+  // Connects what is not connected, and leaves the others as they are.
+  await adjust(context, config.name, subject.signal)
+  // A connection that is refused again ends within a moment of having been made.
+  return subject.settle((kernel) => !!kernel?.peers.length && kernel.peers.every(isLinked))
+}
+
+/** Whether nothing differs from the one peer; events do not tell once they stand alone. */
+async function isUnwritten({ config, context, signal }: Subject): Promise<boolean> {
+  const now = await context.tools.setup(['events2', '--now', '--statistics', config.name], {
+    signal,
+  })
+  return now.match(/(?<= out-of-sync:)\d+/g)?.join() === '0'
+}
+
+/** Gives up what was written here since the hosts went apart. */
+async function discard(subject: Subject): Promise<boolean> {
+  const { config, kernel } = subject
+  if (kernel()?.role === 'Primary') {
+    const problem = `volume ${config.name} is in use on this node, so its changes cannot be discarded`
+    throw new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'in-use' })
+  }
+  if (!isStandingAlone(kernel())) {
+    await adm(subject, 'disconnect')
+    await subject.settle(isStandingAlone)
+  }
+  await adm(subject, 'connect', '--discard-my-data')
+  return subject.settle((state) => !!state?.peers.some((peer) => peer.replication !== 'Off'))
+}
+
+/** Makes this host's data the data of all. */
+async function firstSync(subject: Subject): Promise<void> {
+  const { context, config, signal } = subject
+  const { firstSync: wanted, primary, peers } = config.replication
+  const isAlone = !peers.some((peer) => peer.role === 'Diskful')
+  if (wanted === 'Skip' && context.profile.canSkipFirstSync && !isAlone) {
+    const args = ['new-current-uuid', '--clear-bitmap', String(config.minor)]
+    await context.tools.setup(args, { signal })
+  } else {
+    await adm(subject, 'primary', '--force')
+    if (!primary) await adm(subject, 'secondary')
+  }
+  await subject.settle((kernel) => kernel?.device?.disk === 'UpToDate')
+}
+
+/**
+ * Grows the device as far as all backing devices have grown. DRBD wants a primary for it, which the
+ * host with data and the lowest number is for a moment when nobody else is.
+ */
+async function resize(subject: Subject): Promise<boolean> {
+  const { context, config, kernel, signal } = subject
+  const isUsed = [kernel()?.role, ...(kernel()?.peers ?? []).map((peer) => peer.role)]
+  const needsPrimary = !isUsed.includes('Primary')
+  const others = config.replication.peers.filter(({ role }) => role === 'Diskful')
+  const lowest = Math.min(config.nodeId, ...others.map(({ nodeId }) => nodeId))
+  if (needsPrimary && lowest !== config.nodeId) return false
+  if (needsPrimary) await adm(subject, 'primary')
+  try {
+    const size = `--size=${config.sizeBytes / 1024}k`
+    await context.tools.setup(['resize', String(config.minor), size], { signal })
+  } finally {
+    if (needsPrimary) await adm(subject, 'secondary')
+  }
+  await context.watch.refresh()
+  return subject.settle((state) => (state?.device?.sizeBytes ?? 0) >= config.sizeBytes)
+}
+
+function situationOf({ context, config, record, kernel }: Subject): Situation {
+  return {
+    config,
+    profile: context.profile,
+    configHash: record().configHash,
+    twoPrimaries: false,
+    record: record(),
+    kernel: kernel(),
+    isDue: () => true,
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * Snapshots. A reflink is a point in time because the kernel holds the file's lock over it. A copy
+ * takes a while; it is a point in time only if nobody wrote meanwhile, which the write counters of
+ * the loop device prove, because every write to the volume goes through that device. File systems
+ * on it are written out before, and a writer that never rests has to wait for a short copy.
+ */
+import { chmod } from 'node:fs/promises'
+import { KeelsonError } from '@keelson/shared/errors'
+import { checkSnapshot, checkUid, missingSnapshot, sameSnapshot } from '../checks.ts'
+import type { CallOptions, PoolConfig, SnapshotConfig, SnapshotState } from '../driver.ts'
+import { createStillRunner, writeOut } from '../fs-freeze.ts'
+import { readRoom } from './capacity.ts'
+import type { FileContext } from './context.ts'
+import { copySparsely, makeImage, readImage, reflink } from './image.ts'
+import {
+  countWrites,
+  describeWrites,
+  flushDevice,
+  type LoopDevice,
+  readWriteCounters,
+} from './loop.ts'
+import { snapshotFileName } from './names.ts'
+import { openPoolDirectory, type PoolDirectory } from './pool-directory.ts'
+import { readCapabilities } from './pool-state.ts'
+import { findSnapshot } from './snapshot-store.ts'
+import { makeRoom, moveToTrash, withSpace } from './trash.ts'
+import { findVolume, findVolumeLoops, type VolumeImage } from './volume-store.ts'
+
+const COPY_TRIES = 3
+
+/** See StorageDriver.createSnapshot. */
+export async function createSnapshot(
+  context: FileContext,
+  pool: PoolConfig,
+  snapshot: SnapshotConfig,
+  options: CallOptions,
+): Promise<SnapshotState> {
+  options.signal?.throwIfAborted()
+  checkSnapshot(snapshot)
+  const directory = await openPoolDirectory(pool)
+  const existing = await findSnapshot(pool, directory, snapshot.uid)
+  if (existing !== undefined) return sameSnapshot(existing.state, snapshot)
+  const volume = await findVolume(pool, directory, snapshot.volumeUid)
+  if (volume === undefined) {
+    const problem = `volume ${snapshot.volumeUid} is not in pool ${pool.name}`
+    throw new KeelsonError('NOT_FOUND', problem)
+  }
+  await makeSnapshot(context, pool, directory, snapshot, volume, options)
+  const made = await findSnapshot(pool, directory, snapshot.uid)
+  if (made !== undefined) return made.state
+  throw new KeelsonError('DATA_LOSS', `snapshot ${snapshot.name} was removed outside Keelson`)
+}
+
+async function makeSnapshot(
+  context: FileContext,
+  pool: PoolConfig,
+  directory: PoolDirectory,
+  snapshot: SnapshotConfig,
+  volume: VolumeImage,
+  options: CallOptions,
+): Promise<void> {
+  const { supportsReflink } = await readCapabilities(context, directory)
+  const method = supportsReflink ? 'Reflink' : 'Copy'
+  const { uid, name, volumeUid } = snapshot
+  const fileName = snapshotFileName({ uid, name, volumeUid, method })
+  const loops = await findVolumeLoops(context, directory, volumeUid)
+  const state = await readRoom(context, pool, directory)
+  const what = `snapshot ${name}`
+  const make = (fill: (path: string) => Promise<void>) =>
+    makeImage(context, directory, 'snapshots', fileName, async (path) => {
+      await fill(path)
+      await chmod(path, 0o400)
+      context.step('snapshot filled')
+    })
+  if (method === 'Reflink')
+    return make(async (path) => {
+      for (const loop of loops) await flushDevice(loop)
+      const still = await createStillRunner(context.runner, pathsOf(loops))
+      await reflink(volume.path, path, still)
+      // What is shared takes no space until it is rewritten, which a FILE pool must have room for.
+      const shared = pool.kind === 'FILE' ? ((await readImage(path))?.allocatedBytes ?? 0) : 0
+      await makeRoom(context, pool, directory, { what, neededBytes: shared, state })
+    })
+  // How much of a preallocated file was ever written shows only while it is copied.
+  const neededBytes = pool.kind === 'FILE' ? 0 : volume.allocatedBytes
+  await withSpace(context, pool, directory, { what, neededBytes, state }, () =>
+    make((path) => copyUnwritten(context, volume, loops, path, options)),
+  )
+}
+
+const pathsOf = (loops: readonly LoopDevice[]) => loops.map(({ path }) => path)
+
+/** Copies a volume at a moment when nobody writes it, or says that there was no such moment. */
+async function copyUnwritten(
+  context: FileContext,
+  volume: VolumeImage,
+  loops: readonly LoopDevice[],
+  path: string,
+  options: CallOptions,
+): Promise<void> {
+  const seen: string[] = []
+  for (const loop of loops) await countWrites(loop)
+  for (let tries = 1; tries <= COPY_TRIES; tries++) {
+    const still = tries === COPY_TRIES && (await createStillRunner(context.runner, pathsOf(loops)))
+    if (still) return copySparsely({ ...context, runner: still }, volume.path, path, options)
+    await writeOut(context.runner, pathsOf(loops))
+    for (const loop of loops) await flushDevice(loop)
+    const before = loops.map(readWriteCounters)
+    await copySparsely(context, volume.path, path, options)
+    context.step('snapshot copied')
+    const after = loops.map(readWriteCounters)
+    const written = loops.flatMap((loop, i) => describeWrites(loop, before[i], after[i]))
+    if (written.length === 0) return
+    seen.push(...written.map((text) => `try ${tries}: ${text}`))
+  }
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `volume ${volume.name} was written during each of ${COPY_TRIES} tries to copy it`,
+    {
+      reason: 'in-use',
+      details: [
+        ...seen,
+        'unmount it or stop its writers, or keep the pool on xfs or btrfs, which need no copy',
+      ],
+    },
+  )
+}
+
+/** See StorageDriver.readSnapshot. */
+export async function readSnapshot(
+  _: FileContext,
+  pool: PoolConfig,
+  uid: string,
+  read: (path: string) => Promise<void>,
+): Promise<void> {
+  const snapshot = await findSnapshot(pool, await openPoolDirectory(pool), uid)
+  if (snapshot === undefined) throw missingSnapshot(pool, uid)
+  await read(snapshot.path)
+}
+
+/** See StorageDriver.removeSnapshot. */
+export async function removeSnapshot(
+  context: FileContext,
+  pool: PoolConfig,
+  uid: string,
+  options: CallOptions,
+): Promise<void> {
+  options.signal?.throwIfAborted()
+  checkUid('snapshot', uid)
+  const directory = await openPoolDirectory(pool)
+  const snapshot = await findSnapshot(pool, directory, uid)
+  if (snapshot !== undefined) await moveToTrash(context, directory, 'snapshot', snapshot.fileName)
+}

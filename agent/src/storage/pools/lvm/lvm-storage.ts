@@ -1,0 +1,57 @@
+/**
+ * The LVM and LVM_THIN driver: a pool is a volume group, or a thin pool in one; a volume is a
+ * logical volume. Tags say what is ours, and nothing without them is ever changed.
+ */
+import { createKeyedQueue } from '@keelson/shared/runtime'
+import type { StorageDriver } from '../driver.ts'
+import { type DriverOptions, driverContext, driverOf } from '../driver-base.ts'
+import { CHANGING, runLvmTool } from './command.ts'
+import type { LvmContext } from './context.ts'
+import { lvmConfiguration } from './filter.ts'
+import { createFilterReader, readGroup } from './group.ts'
+import { createGroupReadings } from './group-readings.ts'
+import { listPool, preparePool, removePool } from './pools.ts'
+import type { LogicalVolume } from './report.ts'
+import { createSnapshot, readSnapshot, removeSnapshot } from './snapshots.ts'
+import { reclaim } from './trash.ts'
+import { ensureVolume, removeVolume } from './volumes.ts'
+
+/** A driver of this host's LVM and LVM_THIN pools: lvm2 2.03, and thin-provisioning-tools. */
+export function createLvmStorage(options: DriverOptions): StorageDriver {
+  return driverOf(createContext(options), {
+    preparePool,
+    removePool,
+    listPool,
+    ensureVolume,
+    removeVolume,
+    createSnapshot,
+    readSnapshot,
+    removeSnapshot,
+    reclaim,
+  })
+}
+
+function createContext(options: DriverOptions): LvmContext {
+  const { runner } = options
+  const hostFilter = createFilterReader(runner)
+  const queue = createKeyedQueue(Number.POSITIVE_INFINITY)
+  const run = async (line: readonly string[], signal?: AbortSignal) => {
+    signal?.throwIfAborted()
+    await runLvmTool(runner, lvmConfiguration(await hostFilter()), line, CHANGING)
+  }
+  const shared = driverContext(options)
+  const readings = createGroupReadings(shared.clock, (name) => readGroup(runner, hostFilter, name))
+  const changeGroup = <T>(group: string, work: () => Promise<T>, adds?: LogicalVolume) =>
+    queue.run(group, () => readings.whileChanging(group, work, adds))
+  return {
+    ...shared,
+    hostFilter,
+    readGroup: readings.read,
+    recentGroup: readings.recent,
+    change: (group, line, call) => changeGroup(group, () => run(line, call?.signal), call?.adds),
+    changeTogether: (group, work) => changeGroup(group, () => work(run)),
+    busy: new Set(),
+    activating: new Map(),
+    readers: new Map(),
+  }
+}

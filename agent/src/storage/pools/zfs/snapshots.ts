@@ -1,0 +1,123 @@
+/** Snapshots: ZFS keeps the blocks of a moment, so one costs only what is rewritten later. */
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import { isThin } from '@keelson/shared/model'
+import { checkSnapshot, checkUid, missingSnapshot, sameSnapshot } from '../checks.ts'
+import {
+  type CallOptions,
+  type PoolConfig,
+  SCRATCH_PREFIX,
+  type SnapshotConfig,
+  type SnapshotState,
+} from '../driver.ts'
+import { createStillRunner } from '../fs-freeze.ts'
+import { runZfsTool } from './command.ts'
+import type { Contents, StoredSnapshot } from './contents.ts'
+import type { ZfsContext } from './context.ts'
+import { createVolume } from './create.ts'
+import { readKernelDevice, waitForDevice } from './device.ts'
+import { PROPERTIES, trashSnapshotName } from './names.ts'
+import { openPool } from './open-pool.ts'
+import { withSpace } from './trash.ts'
+import { describeSnapshot, sizeOf } from './volume-state.ts'
+import { removeVolume } from './volumes.ts'
+
+const RENAME_TRIES = 3
+
+/** See StorageDriver.createSnapshot. */
+export async function createSnapshot(
+  context: ZfsContext,
+  pool: PoolConfig,
+  snapshot: SnapshotConfig,
+  options: CallOptions,
+): Promise<SnapshotState> {
+  options.signal?.throwIfAborted()
+  checkSnapshot(snapshot)
+  const contents = await openPool(context, pool)
+  const existing = findSnapshot(contents, snapshot.uid)
+  if (existing !== undefined) return sameSnapshot(describeSnapshot(existing), snapshot)
+  const volume = contents.volumes.find((volume) => volume.uid === snapshot.volumeUid)
+  if (volume === undefined) {
+    const problem = `volume ${snapshot.volumeUid} is not in pool ${pool.name}`
+    throw new KeelsonError('NOT_FOUND', problem)
+  }
+  const { dataset } = volume
+  const marks = [
+    `${PROPERTIES.snapshot}=${snapshot.uid}`,
+    `${PROPERTIES.name}=${snapshot.name}`,
+    `${PROPERTIES.volume}=${snapshot.volumeUid}`,
+    `${PROPERTIES.size}=${sizeOf(dataset)}`,
+    `${PROPERTIES.created}=${context.clock.now()}`,
+  ].flatMap((property) => ['-o', property])
+  // A volume that owns its space must be able to rewrite every block the snapshot keeps.
+  const neededBytes = isThin(pool.kind) ? 0 : dataset.referencedBytes
+  const device = await readKernelDevice(dataset.name)
+  const still = await createStillRunner(context.runner, device === undefined ? [] : [device])
+  await withSpace(context, pool, contents, { what: `snapshot ${snapshot.name}`, neededBytes }, () =>
+    runZfsTool(
+      still ?? context.runner,
+      'zfs',
+      ['snapshot', ...marks, `${dataset.name}@${snapshot.uid}`],
+      options,
+    ),
+  )
+  context.step('snapshot created')
+  const made = findSnapshot(await openPool(context, pool), snapshot.uid)
+  if (made !== undefined) return describeSnapshot(made)
+  throw new KeelsonError('DATA_LOSS', `snapshot ${snapshot.name} was removed outside Keelson`)
+}
+
+function findSnapshot(contents: Contents, uid: string): StoredSnapshot | undefined {
+  return contents.snapshots.find((snapshot) => snapshot.uid === uid)
+}
+
+/** See StorageDriver.readSnapshot. A ZFS snapshot has no device, so a temporary clone is read. */
+export async function readSnapshot(
+  context: ZfsContext,
+  pool: PoolConfig,
+  uid: string,
+  read: (path: string) => Promise<void>,
+): Promise<void> {
+  const contents = await openPool(context, pool)
+  const snapshot = findSnapshot(contents, uid)
+  if (snapshot === undefined) throw missingSnapshot(pool, uid)
+  const cloneUid = `${SCRATCH_PREFIX}${uid}`
+  const findClone = ({ volumes }: Contents) => volumes.find((one) => one.uid === cloneUid)
+  if (!findClone(contents)) {
+    const { sizeBytes } = describeSnapshot(snapshot)
+    const clone = { uid: cloneUid, name: cloneUid, sizeBytes, sourceSnapshotUid: uid }
+    // The clone is never written, so it needs no reservation in a thick pool either.
+    await createVolume(context, { ...pool, kind: 'ZFS_THIN' }, contents, clone, {})
+  }
+  try {
+    const clone = findClone(await openPool(context, pool))
+    if (clone === undefined) throw missingSnapshot(pool, uid)
+    await read(await waitForDevice(context, clone.dataset, undefined))
+  } finally {
+    await removeVolume(context, pool, cloneUid, {})
+  }
+}
+
+/** See StorageDriver.removeSnapshot. */
+export async function removeSnapshot(
+  context: ZfsContext,
+  pool: PoolConfig,
+  uid: string,
+  options: CallOptions,
+): Promise<void> {
+  checkUid('snapshot', uid)
+  for (let tries = 1; ; tries++) {
+    options.signal?.throwIfAborted()
+    const snapshot = findSnapshot(await openPool(context, pool), uid)
+    if (snapshot === undefined) return
+    const { name, guid } = snapshot.dataset
+    const trash = `${name.split('@')[0]}@${trashSnapshotName(context.clock.now(), guid)}`
+    try {
+      await runZfsTool(context.runner, 'zfs', ['rename', name, trash])
+      context.step('snapshot in trash')
+      return
+    } catch (error) {
+      // Emptying the trash may have moved the snapshot to another volume.
+      if (!isCode(error, 'NOT_FOUND') || tries === RENAME_TRIES) throw error
+    }
+  }
+}

@@ -1,0 +1,41 @@
+/**
+ * The ZFS and ZFS_THIN driver: a pool is a dataset of ours in a zpool, a volume a ZFS volume below
+ * it. Snapshots and clones share blocks. A zpool is either taken as it is, or made of disks and
+ * destroyed with the pool.
+ */
+import { createKeyedQueue } from '@keelson/shared/runtime'
+import type { CallOptions, PoolConfig, StorageDriver } from '../driver.ts'
+import { type DriverOptions, driverContext, driverOf } from '../driver-base.ts'
+import { shareCalls } from '../share-calls.ts'
+import type { ZfsContext } from './context.ts'
+import { listTree } from './listing.ts'
+import { listPool, preparePool, removePool } from './pools.ts'
+import { createSnapshot, readSnapshot, removeSnapshot } from './snapshots.ts'
+import { emptyTrash } from './trash.ts'
+import { ensureVolume, removeVolume } from './volumes.ts'
+
+/** A driver of this host's ZFS and ZFS_THIN pools: OpenZFS 2.1 or later. */
+export function createZfsStorage(options: DriverOptions): StorageDriver {
+  const context: ZfsContext = {
+    ...driverContext(options),
+    listTree: shareCalls((name) => listTree(options.runner, name)),
+    trashQueue: createKeyedQueue(Number.POSITIVE_INFINITY),
+    knownDevices: new Map(),
+    capacities: new Map(),
+  }
+  return driverOf(context, {
+    preparePool,
+    removePool,
+    listPool,
+    ensureVolume,
+    removeVolume,
+    createSnapshot,
+    readSnapshot,
+    removeSnapshot,
+    reclaim,
+  })
+}
+
+async function reclaim(context: ZfsContext, pool: PoolConfig, call: CallOptions) {
+  return emptyTrash(context, pool, context.clock.now() - context.trashHoldMs, call.signal)
+}

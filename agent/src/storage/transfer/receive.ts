@@ -1,0 +1,89 @@
+/** The target's side of a transfer: fill a volume, then snapshot it if a snapshot was sent. */
+import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
+import { type DesiredTransfer, isThin, TRANSFER_TIMEOUT_MS } from '@keelson/shared/model'
+import { type Clock, sleep } from '@keelson/shared/runtime'
+import type {
+  CallOptions,
+  CopyProgress,
+  PoolConfig,
+  SnapshotConfig,
+  SnapshotState,
+  StorageDriver,
+  VolumeConfig,
+  VolumeState,
+} from '../pools/index.ts'
+import type { TransferTransport } from './transport.ts'
+
+const RETRY_MS = 1_000
+/** A copy that breaks off more often than this is not going to finish. */
+const MAXIMUM_INTERRUPTIONS = 20
+
+/** One snapshot or volume to receive. */
+export interface ReceiveRequest {
+  readonly transfer: DesiredTransfer
+  readonly pool: PoolConfig
+  /** The volume to fill: the one that moves, or a scratch volume. */
+  readonly volume: VolumeConfig
+  /** Absent when the volume's own data is received. */
+  readonly snapshot?: SnapshotConfig
+}
+
+/** Dependencies of `receive`. */
+export interface ReceiveTools {
+  readonly driver: StorageDriver
+  readonly transport: TransferTransport
+  readonly clock: Clock
+}
+
+/** Receives one item. A snapshot is created only from verified data, so it is never partial. */
+export async function receive(
+  { clock, driver, transport }: ReceiveTools,
+  { pool, snapshot, transfer, volume: config }: ReceiveRequest,
+  options: CallOptions,
+): Promise<{ readonly volume: VolumeState; readonly snapshot?: SnapshotState }> {
+  const { signal } = options
+  let volume = await driver.ensureVolume(pool, config, { signal })
+  if (volume.kernelDevice === undefined)
+    throw new KeelsonError('UNAVAILABLE', `volume ${config.name} has no device`)
+  const request = {
+    transfer,
+    uid: snapshot?.uid ?? config.uid,
+    device: volume.kernelDevice,
+    isThin: isThin(pool.kind),
+    async grow(sizeBytes: number) {
+      volume = await driver.ensureVolume(pool, { ...config, sizeBytes }, { signal })
+    },
+  }
+  await withReconnects(clock, options, (call) => transport.pull(request, call))
+  if (!snapshot) return { volume }
+  return { volume, snapshot: await driver.createSnapshot(pool, snapshot, { signal }) }
+}
+
+/** Retries while the source is unreachable, and reports the reason as progress. */
+async function withReconnects(
+  clock: Clock,
+  { onProgress, signal }: CallOptions,
+  pull: (options: CallOptions) => Promise<void>,
+): Promise<void> {
+  let progress: CopyProgress = { copiedBytes: 0, totalBytes: 0 }
+  let progressAt = clock.now()
+  let interruptions = 0
+  const report = (next: CopyProgress) => {
+    progress = next
+    progressAt = clock.now()
+    onProgress?.(next)
+  }
+  for (;;) {
+    const before = progress
+    try {
+      return await pull({ signal, onProgress: report })
+    } catch (error) {
+      if (progress !== before) interruptions++
+      const hasTimedOut = clock.now() - progressAt >= TRANSFER_TIMEOUT_MS
+      if (hasTimedOut || interruptions > MAXIMUM_INTERRUPTIONS) throw error
+      if (!isCode(error, 'UNAVAILABLE')) throw error
+      onProgress?.({ ...progress, note: `retrying: ${errorChain(error)}` })
+    }
+    await sleep(clock, RETRY_MS, signal)
+  }
+}

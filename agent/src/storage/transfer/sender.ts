@@ -1,0 +1,73 @@
+/** The source's side of one transfer. */
+import { constants, type FileHandle, open } from 'node:fs/promises'
+import { type Duplex, duplexPair } from 'node:stream'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { DesiredTransfer } from '@keelson/shared/model'
+import { describeHolders, errnoOf, findHolders } from '../pools/index.ts'
+import { openBlockDevice } from './block-device.ts'
+import { sendBlocks } from './block-sync.ts'
+import { type Frames, framesOn } from './frames.ts'
+import type { TransferSource } from './transport.ts'
+
+/** Serves the snapshots and the volume of a transfer, on one connection at a time. */
+export interface Sender {
+  readonly transfer: DesiredTransfer
+  /** Replaces the current connection. Raises PERMISSION_DENIED for data outside the transfer. */
+  connect(uid: string): Duplex
+  /** Disconnects and releases the volume. */
+  close(): Promise<void>
+}
+
+/** Creates a sender. It claims the volume from the first connection until it is closed. */
+export function createSender(transfer: DesiredTransfer, source: TransferSource): Sender {
+  const { replicated, snapshotSizesBytes, snapshotUids, volumeUid } = transfer
+  let claim: FileHandle | undefined
+  let connection: Duplex | undefined
+  let sending = Promise.resolve()
+
+  async function send(frames: Frames, uid: string): Promise<void> {
+    if (volumeUid !== undefined)
+      claim ??= await claimDevice(source.volumeDevice(volumeUid), transfer.source.node)
+    const sendFrom = async (path: string) => {
+      await using device = await openBlockDevice(path, 'read')
+      const dataBytes = replicated ? snapshotSizesBytes[snapshotUids.indexOf(uid)] : undefined
+      await sendBlocks(frames, device, dataBytes ?? (await device.sizeBytes()))
+    }
+    if (uid === volumeUid) await sendFrom(source.volumeDevice(uid))
+    else await source.readSnapshot(uid, sendFrom)
+  }
+
+  return {
+    transfer,
+    connect(uid) {
+      if (uid !== volumeUid && !snapshotUids.includes(uid))
+        throw new KeelsonError('PERMISSION_DENIED', `${uid} is not part of transfer ${transfer.id}`)
+      connection?.destroy()
+      const [outer, inner] = duplexPair()
+      outer.once('close', () => inner.destroy())
+      connection = outer
+      const frames = framesOn(inner, transfer.target.node)
+      sending = sending.then(() => send(frames, uid)).catch(frames.sendError)
+      return outer
+    },
+    async close() {
+      connection?.destroy()
+      await sending
+      await claim?.close()
+    },
+  }
+}
+
+/** Opens a device exclusively, which prevents mounts. Raises FAILED_PRECONDITION if in use. */
+async function claimDevice(device: string, node: string): Promise<FileHandle> {
+  const inUse = (holders: readonly string[]) =>
+    new KeelsonError('FAILED_PRECONDITION', `the volume is in use on ${node}: ${holders[0]}`)
+  // QEMU and most other programs open a device without claiming it.
+  const holders = await findHolders(device)
+  if (holders.length > 0) throw inUse(holders)
+  try {
+    return await open(device, constants.O_RDONLY | constants.O_EXCL)
+  } catch (error) {
+    throw errnoOf(error) === 'EBUSY' ? inUse(await describeHolders(device)) : error
+  }
+}

@@ -1,0 +1,115 @@
+/** Transfers over mutual TLS. A node listens only while it is the source of a transfer. */
+import type { Socket } from 'node:net'
+import { addAbortSignal } from 'node:stream'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import type { CommandRunner } from '@keelson/shared/exec'
+import type { Clock } from '@keelson/shared/runtime'
+import { connectTo, type Door, openDoor, type Proof } from '../../connection/peers/index.ts'
+import type { CallOptions } from '../pools/index.ts'
+import { openBlockDevice } from './block-device.ts'
+import { receiveBlocks } from './block-sync.ts'
+import { framesOn } from './frames.ts'
+import { createSender, type Sender } from './sender.ts'
+import type { PullRequest, TransferTransport } from './transport.ts'
+
+const TRANSFER_PORT = 6093
+/** The target reconnects after this long without traffic. */
+const STALL_MS = 60_000
+
+/** Dependencies of the transport. */
+export interface TlsTransportOptions {
+  /** IP address to listen on. */
+  readonly address: string
+  /** This node's current certificate and key. */
+  readonly proof: () => Promise<Proof>
+  readonly runner: CommandRunner
+  readonly clock: Clock
+  readonly warn: (error: unknown) => void
+}
+
+/** Creates the transport of a real node. */
+export function createTlsTransport(options: TlsTransportOptions): TransferTransport {
+  const { address, clock, warn } = options
+  const senders = new Map<string, Sender>()
+  let listener: Door | undefined
+  let updating = Promise.resolve()
+
+  async function updateListener(): Promise<void> {
+    if (senders.size === 0) {
+      await listener?.close()
+      listener = undefined
+      return
+    }
+    listener ??= await openDoor({
+      address,
+      port: TRANSFER_PORT,
+      proof: await options.proof(),
+      clock,
+      uidOf: (node) =>
+        [...senders.values()].find(({ transfer }) => transfer.target.node === node)?.transfer.target
+          .uid,
+      answer: () => Promise.reject(new KeelsonError('UNIMPLEMENTED', 'transfers are streams')),
+      async connect(node, path) {
+        const [, id = '', uid = ''] = /^\/transfers\/([^/]+)\/([^/]+)$/.exec(path) ?? []
+        const sender = senders.get(id)
+        if (sender?.transfer.target.node !== node)
+          throw new KeelsonError('PERMISSION_DENIED', `there is no transfer ${id} to node ${node}`)
+        return { stream: sender.connect(uid) }
+      },
+    })
+  }
+
+  return {
+    serve(transfers, source) {
+      if (transfers.length === 0 && senders.size === 0) return
+      for (const [id, sender] of senders) {
+        if (transfers.some((transfer) => transfer.id === id)) continue
+        senders.delete(id)
+        sender.close().catch(warn)
+      }
+      for (const transfer of transfers)
+        if (!senders.has(transfer.id)) senders.set(transfer.id, createSender(transfer, source))
+      updating = updating.then(updateListener).catch(warn)
+    },
+    pull: (request, call) => pull(options, request, call),
+    async stop() {
+      const closed = [...senders.values()].map((sender) => sender.close())
+      senders.clear()
+      await Promise.all([...closed, updating.then(updateListener)])
+    },
+  }
+}
+
+async function pull(
+  { clock, proof, runner }: TlsTransportOptions,
+  { device: path, grow, isThin, transfer, uid }: PullRequest,
+  { onProgress, signal = AbortSignal.any([]) }: CallOptions,
+): Promise<void> {
+  await using device = await openBlockDevice(path, 'write')
+  const source = { ...transfer.source, port: TRANSFER_PORT }
+  const call = { proof: await proof(), clock, signal }
+  const stream = await connectTo(source, `/transfers/${transfer.id}/${uid}`, call).catch(
+    (cause) => {
+      if (!isCode(cause, 'PERMISSION_DENIED')) throw cause
+      // The source may get its desired state later than the target.
+      throw new KeelsonError('UNAVAILABLE', 'the source has not accepted the transfer', { cause })
+    },
+  )
+  const frames = framesOn(stream, source.node)
+  const socket = addAbortSignal(signal, stream as Socket)
+  socket.setNoDelay().setTimeout(STALL_MS, () => socket.destroy())
+
+  async function discard(offsetBytes: number, lengthBytes: number): Promise<void> {
+    if (!isThin) return
+    const args = ['--force', '--offset', `${offsetBytes}`, '--length', `${lengthBytes}`, path]
+    // A device without discard support gets zeros written instead.
+    await runner.run({ file: 'blkdiscard', args, timeoutMs: STALL_MS }).catch(() => undefined)
+  }
+
+  try {
+    const isMutable = uid === transfer.volumeUid
+    await receiveBlocks(frames, device, { discard, grow, isMutable, onProgress })
+  } finally {
+    socket.destroy()
+  }
+}

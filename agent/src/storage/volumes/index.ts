@@ -1,0 +1,13 @@
+/** Reconciles pools, replicas and snapshots: the pure planner, its executor and their loop. */
+export * from './disk-tasks.ts'
+export * from './executor.ts'
+export * from './io-suspension.ts'
+export * from './observed-items.ts'
+export * from './perform.ts'
+export * from './plan.ts'
+export * from './plan-context.ts'
+export * from './pool-scanner.ts'
+export * from './reconciler.ts'
+export * from './step.ts'
+export * from './view.ts'
+export * from './volume-access.ts'

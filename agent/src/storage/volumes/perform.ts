@@ -1,0 +1,99 @@
+/** A step as a call of a driver. No choices are made here. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { Filesystem } from '@keelson/shared/model'
+import { type Clock, systemClock } from '@keelson/shared/runtime'
+import type { ReplicationDriver } from '../drbd/index.ts'
+import type {
+  CallOptions,
+  PoolState,
+  SnapshotState,
+  StorageDriver,
+  VolumeState,
+} from '../pools/driver.ts'
+import { receive, type TransferTransport } from '../transfer/index.ts'
+import { isStorageStep, type ResourceStep, type Step, type StorageStep } from './step.ts'
+
+/** What a step brought about, as far as the driver says. */
+export interface StepResult {
+  readonly pool?: PoolState
+  readonly volume?: VolumeState
+  readonly snapshot?: SnapshotState
+  readonly filesystem?: Filesystem
+}
+
+/** What steps are carried out with. */
+export interface StepTools {
+  readonly driver: StorageDriver
+  /** Absent where the agent does not support transfers. */
+  readonly transfers?: TransferTransport | undefined
+  readonly clock?: Clock
+  /** Absent where the agent drives no DRBD. */
+  readonly replication?: ReplicationDriver | undefined
+  /**
+   * Makes a file system on a device without one; the same one there counts as made. Absent where
+   * volumes are not real devices.
+   */
+  readonly makeFilesystem?:
+    | ((device: string, filesystem: Filesystem, options: CallOptions) => Promise<void>)
+    | undefined
+}
+
+/** Performs a step. Raises what the driver raises. */
+export function performStep(
+  tools: StepTools,
+  step: Step,
+  options: CallOptions,
+): Promise<StepResult> {
+  return isStorageStep(step)
+    ? performStorageStep(tools, step, options)
+    : performResourceStep(tools, step, options)
+}
+
+async function performStorageStep(
+  { clock = systemClock, driver, transfers }: StepTools,
+  step: StorageStep,
+  options: CallOptions,
+): Promise<StepResult> {
+  const { pool } = step
+  switch (step.type) {
+    case 'PreparePool':
+      return { pool: await driver.preparePool(pool, options) }
+    case 'RemovePool':
+      await driver.removePool(pool, { ...options, lost: step.lost })
+      return {}
+    case 'EnsureReplica':
+      return { volume: await driver.ensureVolume(pool, step.volume, options) }
+    case 'RemoveReplica':
+      await driver.removeVolume(pool, step.volumeUid, options)
+      return {}
+    case 'CreateSnapshot':
+      return { snapshot: await driver.createSnapshot(pool, step.snapshot, options) }
+    case 'Receive':
+      if (!transfers)
+        throw new KeelsonError('FAILED_PRECONDITION', 'this agent does not support transfers')
+      return receive({ clock, driver, transport: transfers }, step, options)
+    case 'RemoveSnapshot':
+      await driver.removeSnapshot(pool, step.snapshotUid, options)
+      return {}
+    case 'Reclaim':
+      await driver.reclaim(pool, options)
+      return {}
+  }
+}
+
+async function performResourceStep(
+  { replication, makeFilesystem }: StepTools,
+  step: ResourceStep,
+  options: CallOptions,
+): Promise<StepResult> {
+  if (step.type === 'MakeFilesystem') {
+    await makeFilesystem?.(step.device, step.filesystem, options)
+    if (step.resource) await replication?.ensureResource(step.resource, options)
+    return { filesystem: step.filesystem }
+  }
+  if (replication === undefined)
+    throw new KeelsonError('FAILED_PRECONDITION', 'this agent has no DRBD support')
+  if (step.type === 'EnsureResource') await replication.ensureResource(step.resource, options)
+  else await replication.removeResource(step.uid, options)
+  return {}
+}

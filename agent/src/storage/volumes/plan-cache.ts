@@ -1,0 +1,42 @@
+/** Replicas with which nothing is to do are not planned anew for each change of another one. */
+import type { DesiredReplica, ObservedReplica } from '@keelson/shared/model'
+import type { VolumeState } from '../pools/driver.ts'
+import type { PlanContext, Planned } from './plan-context.ts'
+import { planReplica } from './plan-replica.ts'
+import { volumeTransfer } from './plan-transfer.ts'
+
+/** Plans of replicas at rest, with all that they were made of besides the replica. */
+export type AtRest = WeakMap<
+  DesiredReplica,
+  {
+    readonly volume: VolumeState
+    readonly filesystem: string | undefined
+    readonly planned: Planned<ObservedReplica>
+  }
+>
+
+/** Gives what `planReplica` would. */
+export function planUnlessAtRest(
+  context: PlanContext,
+  wanted: DesiredReplica,
+  atRest: AtRest,
+): Planned<ObservedReplica> {
+  const { drbdNodeId, intent, poolUid, replication, volumeUid } = wanted
+  const view = context.view.get(poolUid)
+  // What is replicated also depends on the kernel, and on the time.
+  const isPlain =
+    intent === 'Present' &&
+    drbdNodeId === undefined &&
+    !replication &&
+    !volumeTransfer(context.desired, volumeUid) &&
+    context.pool(poolUid) !== undefined
+  const isSeen = isPlain && view?.kind === 'Listed' && view.listing.uncertain.size === 0
+  const volume = isSeen ? view.listing.volumes.get(volumeUid) : undefined
+  if (!volume) return planReplica(context, wanted)
+  const filesystem = context.filesystems.get(volumeUid)
+  const known = atRest.get(wanted)
+  if (known?.volume === volume && known.filesystem === filesystem) return known.planned
+  const planned = planReplica(context, wanted)
+  if (!planned.step) atRest.set(wanted, { volume, filesystem, planned })
+  return planned
+}

@@ -1,0 +1,194 @@
+/** What to do about one replica. See `plan.ts` for the rules. */
+import type { DesiredReplica, ObservedReplica } from '@keelson/shared/model'
+import { alignUp, formatSize, VOLUME_ALIGNMENT_BYTES } from '@keelson/shared/model'
+import type { PoolConfig, VolumeConfig, VolumeState } from '../pools/driver.ts'
+import {
+  keyOf,
+  only,
+  type PlanContext,
+  type Planned,
+  type PlanPool,
+  placeOf,
+} from './plan-context.ts'
+import { withFilesystem } from './plan-filesystem.ts'
+import {
+  asLargeAsPossible,
+  backingOf,
+  isReplicated,
+  planResource,
+  planResourceRemoval,
+  type Replicated,
+  withoutBacking,
+} from './plan-resource.ts'
+import { planMovingReplica } from './plan-transfer.ts'
+import type { EnsureReplica } from './step.ts'
+import type { PoolListing } from './view.ts'
+
+/** Plans one replica. */
+export function planReplica(
+  context: PlanContext,
+  wanted: DesiredReplica,
+): Planned<ObservedReplica> {
+  const removing = wanted.intent === 'Absent'
+  const refusal = removing ? undefined : refusalOf(context, wanted)
+  if (refusal !== undefined) return only(wanted, 'Failed', refusal)
+  if (removing) {
+    const first = planResourceRemoval(context, wanted)
+    if (first !== undefined) return first
+  }
+  if (!removing && isReplicated(wanted)) return planReplicated(context, wanted)
+  // Without replication a witness has nothing to do: it is there as soon as it is wanted.
+  if (wanted.role !== 'Diskful') return only(wanted, removing ? 'Absent' : 'Ready', '')
+  const place = placeOf(context, keyOf(wanted), wanted)
+  if ('phase' in place) {
+    const { phase, message, ...doubt } = place
+    return { ...only(wanted, phase, message), ...doubt }
+  }
+  const { pool, listing } = place
+  if (removing) return planRemoval(wanted, pool.config, listing)
+  const moving = planMovingReplica(context, wanted, pool.config, listing)
+  if (moving) return moving
+  const planned = planPresence(context, wanted, pool, listing)
+  return withFilesystem(context, wanted, planned, planned.observed.devicePath)
+}
+
+/** The backing device first, then the replicated device on it. */
+function planReplicated(context: PlanContext, wanted: Replicated): Planned<ObservedReplica> {
+  const { replication } = context
+  if (wanted.role !== 'Diskful' || replication === undefined)
+    return planResource(context, wanted, undefined)
+  const place = placeOf(context, keyOf(wanted), wanted)
+  if ('phase' in place) {
+    const { phase, message, ...doubt } = place
+    return withoutBacking(context, wanted, { ...only(wanted, phase, message), ...doubt })
+  }
+  const { pool, listing } = place
+  const volume = listing.volumes.get(wanted.volumeUid)
+  const possible = volume ? asLargeAsPossible(wanted, replication) : wanted
+  const backing = planPresence(context, backingOf(possible, replication), pool, listing)
+  if (volume?.ready !== true) {
+    // What is there of it is not the volume yet, so no path and no size is told.
+    const { phase, message } = backing.observed
+    const { item, step } = backing
+    const planned = { ...only(wanted, phase, message), item, ...(step && { step }) }
+    return withoutBacking(context, wanted, planned)
+  }
+  const planned = planResource(context, possible, volume)
+  return backing.step ? { ...planned, step: backing.step } : planned
+}
+
+/** Why this host cannot have the replica at all; saying so beats data that is not replicated. */
+function refusalOf(
+  { abilities, replication }: PlanContext,
+  wanted: DesiredReplica,
+): string | undefined {
+  const needed = wanted.role === 'Diskless' ? replication !== undefined : abilities.replication
+  if (wanted.role !== 'Diskful' && !needed)
+    return `this agent cannot serve ${wanted.role} replicas: it has no DRBD support`
+  if (wanted.drbdNodeId !== undefined && !abilities.replication)
+    return 'this agent cannot replicate: it has no DRBD support'
+  return undefined
+}
+
+function planRemoval(
+  wanted: DesiredReplica,
+  pool: PoolConfig,
+  listing: PoolListing,
+): Planned<ObservedReplica> {
+  const uid = wanted.volumeUid
+  if (!listing.volumes.has(uid) && !listing.missing.has(uid)) return only(wanted, 'Absent', '')
+  const item = keyOf(wanted)
+  const reason = 'its removal was requested'
+  return {
+    ...only(wanted, 'Pending', 'being removed'),
+    step: { type: 'RemoveReplica', item, pool, volumeUid: uid, reason },
+  }
+}
+
+function planPresence(
+  context: PlanContext,
+  wanted: DesiredReplica,
+  { config: pool, leaving }: PlanPool,
+  listing: PoolListing,
+): Planned<ObservedReplica> {
+  const volume = listing.volumes.get(wanted.volumeUid)
+  if (volume !== undefined) {
+    const planned = planExisting(wanted, pool, volume)
+    if (wanted.provisioned) return planned
+    const made = { kind: 'Replica', uid: volume.uid, poolUid: wanted.poolUid } as const
+    return { ...planned, ...only(wanted, 'Pending', makingOf(wanted)), made }
+  }
+  if (wanted.provisioned || listing.missing.has(wanted.volumeUid))
+    return only(wanted, 'Failed', lossOf(wanted, pool, listing))
+  if (leaving) return only(wanted, 'Failed', `its pool ${pool.name} is being removed`)
+  const source = wanted.sourceSnapshotUid
+  if (source !== '' && !listing.snapshots.has(source)) {
+    // One that was taken already and is not here is lost, and nobody takes it again.
+    const expected = context.desired.snapshots.some(
+      ({ uid, intent, provisioned }) => uid === source && intent === 'Present' && !provisioned,
+    )
+    return expected
+      ? only(wanted, 'Pending', `waiting for snapshot ${source}`)
+      : only(wanted, 'Failed', `snapshot ${source} is not on this node`)
+  }
+  return {
+    ...only(wanted, 'Pending', makingOf(wanted)),
+    step: ensure(wanted, pool, 'it does not exist yet', true),
+  }
+}
+
+/** Said until it is recorded as made, so that recording it is no news of its own. */
+function makingOf({ sourceSnapshotUid }: DesiredReplica): string {
+  return sourceSnapshotUid === '' ? 'being created' : 'being restored'
+}
+
+function planExisting(
+  wanted: DesiredReplica,
+  pool: PoolConfig,
+  volume: VolumeState,
+): Planned<ObservedReplica> {
+  const { devicePath, kernelDevice = '', sizeBytes, allocatedBytes } = volume
+  const base = { ...only(wanted, 'Ready', ''), item: keyOf(wanted) }
+  const seen = { ...base.observed, devicePath, kernelDevice, sizeBytes, allocatedBytes }
+  if (!volume.ready)
+    return {
+      ...base,
+      observed: { ...seen, phase: 'Pending', message: 'being attached' },
+      step: ensure(wanted, pool, 'it is not attached', false),
+    }
+  const wantedBytes = alignUp(wanted.sizeBytes, VOLUME_ALIGNMENT_BYTES)
+  if (sizeBytes < wantedBytes) {
+    // It can be used as it is, so it stays Ready; its size says how far growing is.
+    const reason = `it has ${formatSize(sizeBytes)}, but ${formatSize(wantedBytes)} is requested`
+    return {
+      ...base,
+      observed: { ...seen, message: `growing to ${formatSize(wantedBytes)}` },
+      step: ensure(wanted, pool, reason, false),
+    }
+  }
+  const observed = { ...seen, message: volume.warnings.join('; ') }
+  if (volume.repair === undefined) return { ...base, observed }
+  return { ...base, observed, step: ensure(wanted, pool, volume.repair, false) }
+}
+
+function ensure(
+  wanted: DesiredReplica,
+  pool: PoolConfig,
+  reason: string,
+  creates: boolean,
+): EnsureReplica {
+  const { volumeUid: uid, volume: name, sizeBytes, sourceSnapshotUid } = wanted
+  const fromSnapshot = creates && sourceSnapshotUid !== '' && { sourceSnapshotUid }
+  // What was listed must not be made anew either, should it vanish before the step gets to it.
+  const backing = isReplicated(wanted) && { backing: true }
+  const kept = { provisioned: !creates, ...fromSnapshot, ...backing }
+  const volume: VolumeConfig = { uid, name, sizeBytes, ...kept }
+  return { type: 'EnsureReplica', item: keyOf(wanted), pool, volume, creates, reason }
+}
+
+/** The data is gone: says so, and where the driver still sees a trace of it. */
+function lossOf(wanted: DesiredReplica, pool: PoolConfig, listing: PoolListing): string {
+  const traces = listing.orphans.filter((orphan) => orphan.includes(wanted.volumeUid))
+  const loss = `the data of volume ${wanted.volume} is gone from pool ${pool.name}; it is not created again`
+  return [loss, ...traces.map((trace) => `found: ${trace}`)].join('; ')
+}

@@ -1,0 +1,266 @@
+/**
+ * From what the host should be and what it is, to what to do: a pure function, so that every rule
+ * about data can be read and tested here. The rules:
+ *
+ * - Absence means nothing. Only an item whose intent is Absent is removed; what no document names
+ *   is reported as an orphan and left alone. The agent's own scratch volumes are the exception.
+ * - An item is Absent only when the host was looked at and it was not there.
+ * - What was there once is never made anew: a volume whose data is missing is Failed, not empty.
+ * - Nothing is Ready before the document on this host's disk says that it was made.
+ * - Nothing is planned for a pool that cannot be seen, except making it visible.
+ */
+import type {
+  DesiredPool,
+  DesiredState,
+  ObservedPool,
+  ObservedReplica,
+  ObservedSnapshot,
+} from '@keelson/shared/model'
+import type { MadeItem } from '../../ledger/index.ts'
+import { type PoolConfig, SCRATCH_PREFIX } from '../pools/driver.ts'
+import { type AtRest, planUnlessAtRest } from './plan-cache.ts'
+import type { Abilities, PlanContext, Planned, PlanPool, ReplicationView } from './plan-context.ts'
+import { planSnapshot } from './plan-snapshot.ts'
+import { planScratchRemoval } from './plan-transfer.ts'
+import { NO_ROOM, roomOf } from './pool-capacity.ts'
+import type { ItemKey, Reclaim, RemoveReplica, Step } from './step.ts'
+import type { HostView, PoolListing, PoolView } from './view.ts'
+
+/** A plan for the whole host. */
+export interface Plan {
+  readonly generation: number
+  readonly pools: readonly Planned<ObservedPool>[]
+  readonly replicas: readonly Planned<ObservedReplica>[]
+  readonly snapshots: readonly Planned<ObservedSnapshot>[]
+  readonly reclaims: readonly (Reclaim | RemoveReplica)[]
+}
+
+/** What a plan may take into account besides documents and pools. */
+export interface PlanInputs {
+  /** Uids of pools whose trash is to be looked at. */
+  readonly reclaimDue?: ReadonlySet<string>
+  readonly replication?: ReplicationView | undefined
+  /** File systems known to be on volumes that were to get one, by uid. */
+  readonly filesystems?: ReadonlyMap<string, string>
+  /** Ids of the transfers whose volume was received. */
+  readonly received?: ReadonlySet<string>
+  /** Kept from plan to plan, it saves time and changes nothing. */
+  readonly atRest?: AtRest
+}
+
+/** Plans the host. */
+export function plan(
+  desired: DesiredState,
+  view: HostView,
+  abilities: Abilities,
+  inputs: PlanInputs = {},
+): Plan {
+  const {
+    atRest = new WeakMap(),
+    reclaimDue = new Set(),
+    replication,
+    filesystems = new Map(),
+    received = new Set(),
+  } = inputs
+  const pools = new Map(
+    desired.pools.map((pool): [string, PlanPool] => {
+      const { intent, uid } = pool
+      const leaving = intent === 'Absent'
+      return [uid, { config: configOf(desired, pool), view: view.get(uid), leaving }]
+    }),
+  )
+  const context: PlanContext = {
+    desired,
+    view,
+    abilities,
+    replication: replication && listedOnce(replication),
+    filesystems,
+    received,
+    pool: (uid) => pools.get(uid),
+  }
+  return {
+    generation: desired.generation,
+    pools: desired.pools.map((pool) => planPool(context, pool)),
+    replicas: desired.replicas.map((replica) => planUnlessAtRest(context, replica, atRest)),
+    snapshots: desired.snapshots.map((snapshot) => planSnapshot(context, snapshot)),
+    reclaims: desired.pools.flatMap((pool) => [
+      ...planScratchRemoval(context, pool.uid),
+      ...planReclaim(context, pool, reclaimDue),
+    ]),
+  }
+}
+
+/** Every replica of a plan asks for the list, and a long one takes time to make. */
+function listedOnce(replication: ReplicationView): ReplicationView {
+  const resources = replication.list()
+  return {
+    list: () => resources,
+    lacks: (config) => replication.lacks(config),
+    backingBytes: (sizeBytes) => replication.backingBytes(sizeBytes),
+  }
+}
+
+/** What is there and is to be recorded before it is reported. */
+export function madeBy({ replicas, snapshots }: Plan): MadeItem[] {
+  return [...replicas, ...snapshots].filter(({ made }) => made).map(({ made }) => made!)
+}
+
+/**
+ * The steps of a plan in the order to start them: removals first, because they give space back;
+ * then what brings existing volumes to their users; what makes new things last.
+ */
+export function stepsOf({ pools, replicas, snapshots, reclaims }: Plan): Step[] {
+  const steps = [...pools, ...replicas, ...snapshots]
+    .filter(({ step }) => step)
+    .map(({ step }) => step!)
+  const inOrder = [...steps, ...reclaims].map((step, index) => ({
+    step,
+    index,
+    rank: rankOf(step),
+  }))
+  inOrder.sort((a, b) => a.rank - b.rank || a.index - b.index)
+  return inOrder.map(({ step }) => step)
+}
+
+function rankOf(step: Step): number {
+  switch (step.type) {
+    case 'RemoveResource':
+    case 'RemoveSnapshot':
+      return 0
+    case 'RemoveReplica':
+      return 1
+    case 'RemovePool':
+      return 2
+    case 'PreparePool':
+      return 3
+    case 'EnsureReplica':
+      return step.creates ? 5 : 4
+    case 'EnsureResource':
+    case 'MakeFilesystem':
+      return 4
+    case 'CreateSnapshot':
+    case 'Receive':
+      return 6
+    case 'Reclaim':
+      return 7
+  }
+}
+
+/** A pool as the driver wants it. */
+export function configOf(desired: DesiredState, pool: DesiredPool): PoolConfig {
+  const { intent: _, ...config } = pool
+  return { ...config, clusterId: desired.clusterId }
+}
+
+function planPool(context: PlanContext, wanted: DesiredPool): Planned<ObservedPool> {
+  const { desired, view, abilities } = context
+  const item: ItemKey = `pool/${wanted.uid}`
+  const config = configOf(desired, wanted)
+  const seen = view.get(wanted.uid)
+  const report = (phase: ObservedPool['phase'], message: string): ObservedPool => ({
+    uid: wanted.uid,
+    phase,
+    message,
+    ...(seen?.kind === 'Listed' ? roomOf(view, seen.listing) : NO_ROOM),
+    orphans: seen?.kind === 'Listed' ? orphansOf(desired, wanted, seen.listing) : [],
+  })
+  // One that this host could never make can be removed all the same.
+  if (!abilities.poolKinds.has(wanted.kind) && wanted.intent !== 'Absent')
+    return { item, observed: report('Failed', whyNot(abilities, wanted.kind)) }
+  if (seen === undefined) return { item, observed: report('Pending', 'not checked yet') }
+  if (wanted.intent === 'Absent') return planPoolRemoval(context, wanted, seen, report)
+  if (seen.kind === 'Listed') {
+    const { repair, warnings } = seen.listing.state
+    const observed = report('Ready', warnings.join('; '))
+    if (repair === undefined) return { item, observed }
+    return { item, observed, step: { type: 'PreparePool', item, pool: config, reason: repair } }
+  }
+  const state = seen.kind === 'Unlisted' ? seen.state : 'New'
+  const problem = seen.kind === 'Unlisted' ? seen.problem : 'it was removed'
+  const reason = state === 'New' ? 'it is not in its place yet' : problem
+  if (state === 'Silent') return { item, observed: report('Failed', reason) }
+  return {
+    item,
+    observed: state === 'Lost' ? report('Failed', reason) : report('Pending', 'being prepared'),
+    step: { type: 'PreparePool', item, pool: config, reason },
+  }
+}
+
+function whyNot({ missing }: Abilities, kind: string): string {
+  const lack = missing?.get(kind)
+  return `this node does not support ${kind} pools${lack ? `: ${lack}` : ''}`
+}
+
+function planPoolRemoval(
+  { desired }: PlanContext,
+  wanted: DesiredPool,
+  seen: PoolView,
+  report: (phase: ObservedPool['phase'], message: string) => ObservedPool,
+): Planned<ObservedPool> {
+  const item: ItemKey = `pool/${wanted.uid}`
+  if (seen.kind === 'Removed') return { item, observed: report('Absent', '') }
+  const named = [...desired.replicas, ...desired.snapshots].filter(
+    ({ poolUid }) => poolUid === wanted.uid,
+  ).length
+  if (seen.kind === 'Unlisted' && seen.state === 'Silent')
+    return { item, observed: report('Pending', `cannot be removed: ${seen.problem}`) }
+  const held = seen.kind === 'Listed' ? heldIn(seen.listing) : 0
+  if (held > 0) {
+    const waiting = named > 0
+    const whose = waiting ? 'waiting for' : 'holds, and no document names,'
+    const message = `${whose} ${held} volume(s) and snapshot(s)`
+    return { item, observed: report(waiting ? 'Pending' : 'Failed', message) }
+  }
+  return {
+    item,
+    observed: report('Pending', 'being removed'),
+    step: {
+      type: 'RemovePool',
+      item,
+      pool: configOf(desired, wanted),
+      lost: named === 0,
+      reason: 'its removal was requested',
+    },
+  }
+}
+
+function heldIn(listing: PoolListing): number {
+  return listing.volumes.size + listing.missing.size + listing.snapshots.size
+}
+
+/** Everything in the pool that no document names. */
+function orphansOf(desired: DesiredState, pool: DesiredPool, listing: PoolListing): string[] {
+  const here = ({ poolUid }: { readonly poolUid: string }) => poolUid === pool.uid
+  const own = desired.replicas.filter(here)
+  const listed = own.filter(({ volumeUid }) => listing.volumes.has(volumeUid)).length
+  const isAllNamed = listed === listing.volumes.size && listing.missing.size === 0
+  const replicas = new Set(isAllNamed ? [] : own.map(({ volumeUid }) => volumeUid))
+  const snapshots = new Set(desired.snapshots.filter(here).map(({ uid }) => uid))
+  const unknown = (
+    kind: string,
+    items: Iterable<{ uid: string; name: string }>,
+    known: Set<string>,
+  ) =>
+    [...items]
+      .filter(({ uid }) => !known.has(uid) && !uid.startsWith(SCRATCH_PREFIX))
+      .map(({ uid, name }) => `${kind} ${name} (${uid})`)
+  return [
+    ...(isAllNamed ? [] : unknown('volume', listing.volumes.values(), replicas)),
+    ...unknown('snapshot', listing.snapshots.values(), snapshots),
+    ...[...listing.missing]
+      .filter((uid) => !replicas.has(uid))
+      .map((uid) => `lost volume (${uid})`),
+    ...listing.orphans,
+  ]
+}
+
+function planReclaim(
+  { desired, view }: PlanContext,
+  pool: DesiredPool,
+  due: ReadonlySet<string>,
+): Reclaim[] {
+  if (!due.has(pool.uid) || pool.intent === 'Absent') return []
+  if (view.get(pool.uid)?.kind !== 'Listed') return []
+  const config = configOf(desired, pool)
+  return [{ type: 'Reclaim', item: `reclaim/${pool.uid}`, pool: config, reason: 'cleanup is due' }]
+}

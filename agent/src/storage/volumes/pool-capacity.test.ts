@@ -1,0 +1,52 @@
+import { expect, it } from 'vitest'
+import type { PoolState } from '../pools/driver.ts'
+import { MIB, roomyPool, volume } from './fixture.ts'
+import { roomOf } from './pool-capacity.ts'
+import type { PoolListing } from './view.ts'
+
+function listing(state: Partial<PoolState>, ...sizes: readonly number[]): PoolListing {
+  const volumes = new Map(
+    sizes.map((size, index) => [`v${index}`, volume(`v${index}`, { sizeBytes: size * MIB })]),
+  )
+  const rest = { snapshots: new Map(), missing: new Set<string>(), orphans: [] }
+  const known = { everSeen: new Set<string>(), uncertain: new Set<never>() }
+  return { state: { ...roomyPool, ...state }, volumes, ...rest, ...known }
+}
+
+function rooms(...listings: readonly PoolListing[]) {
+  const view = new Map(
+    listings.map((one, index) => [`p${index}`, { kind: 'Listed' as const, listing: one }]),
+  )
+  return listings.map((one) => {
+    const { freeBytes, totalBytes } = roomOf(view, one)
+    return [totalBytes / MIB, freeBytes / MIB]
+  })
+}
+
+it('of pools on different file systems is all that each has', () => {
+  expect(rooms(listing({ sharedSpace: 'a' }), listing({ sharedSpace: 'b' }))).toEqual([
+    [1024, 512],
+    [1024, 512],
+  ])
+  expect(rooms(listing({}), listing({}))).toEqual([
+    [1024, 512],
+    [1024, 512],
+  ])
+})
+
+it('of pools on one file system is counted once', () => {
+  const sharedSpace = 'a'
+  expect(rooms(listing({ sharedSpace }, 300, 100), listing({ sharedSpace }))).toEqual([
+    [400 + 312, 256],
+    [312, 256],
+  ])
+})
+
+it('tells of the pool what it knows besides', () => {
+  const metadata = { totalBytes: 8, freeBytes: 4 }
+  expect(roomOf(new Map(), listing({ metadata, unzeroed: true }))).toMatchObject({
+    metadataTotalBytes: 8,
+    metadataFreeBytes: 4,
+    unzeroed: true,
+  })
+})

@@ -1,0 +1,217 @@
+/**
+ * Looks at the pools and keeps what was seen. Listing is cheap but not free, so a pool is listed
+ * when nothing is known, when a step on it failed, and every few seconds; in between the results of
+ * steps bring the picture up to date. A pool that does not answer holds nobody else up.
+ */
+
+import type { Clock } from '@keelson/shared/runtime'
+import { describeError } from '../../reconcile/index.ts'
+import type {
+  PoolConfig,
+  PoolInventory,
+  SnapshotState,
+  StorageDriver,
+  VolumeState,
+} from '../pools/driver.ts'
+import type { StepOutcome } from './executor.ts'
+import type { ItemKey, StorageStep } from './step.ts'
+import { waitAtMost } from './timeout.ts'
+import type { HostView, PoolListing, PoolView } from './view.ts'
+
+/** Sees to it that there is a view of the host. */
+export interface Survey {
+  /**
+   * Looks at the pools that need it; resolves when they have answered, or had time enough: to false
+   * if there was nothing to look at or to forget.
+   */
+  refresh(pools: readonly PoolConfig[]): Promise<boolean>
+  view(): HostView
+  /** Takes in what a step brought about. */
+  settled(step: StorageStep, outcome: StepOutcome): void
+  /** Whether a pool has so little room that it has to be looked at after `LOW_AGE_MS`. */
+  hasLow(): boolean
+  /** Whether `refresh` would look at the pool for more than its age. */
+  isDoubtful(uid: string): boolean
+}
+
+/** What a survey needs. */
+export interface SurveyOptions {
+  readonly driver: StorageDriver
+  readonly clock: Clock
+  /** Whether steps are at work. Looking would slow them down, and see half of what they do. */
+  readonly isBusy?: () => boolean
+  /** A pool answered after it was given up. */
+  readonly onLateAnswer: () => void
+}
+
+/** Older listings are made anew. */
+const MAXIMUM_AGE_MS = 10_000
+/** The same of pools with little room: volumes in them depend on it, and new ones are refused. */
+export const LOW_AGE_MS = 3_000
+/** Part of a pool below which its free space is little. */
+const LOW = 0.2
+/** The same while steps are at work, whose results keep the listing up to date. */
+const BUSY_AGE_MS = 60_000
+/** A pool that has not answered by then is reported as not answering. */
+const PATIENCE_MS = 10_000
+
+interface MutableListing extends PoolListing {
+  readonly volumes: Map<string, VolumeState>
+  readonly snapshots: Map<string, SnapshotState>
+  readonly missing: Set<string>
+}
+
+/** What is known of one pool. */
+interface PoolRecord {
+  view: PoolView | undefined
+  listing: MutableListing | undefined
+  /** Something happened that the listing does not tell. */
+  doubtful: boolean
+  listedAt: number
+  look: { readonly startedAt: number; readonly answer: Promise<void>; late: boolean } | undefined
+  /** Changes since the look under way began; its answer may not have them. */
+  since: ((listing: MutableListing) => void)[]
+  readonly everSeen: Set<string>
+  readonly uncertain: Set<ItemKey>
+}
+
+function isLow({ view }: PoolRecord): boolean {
+  if (view?.kind !== 'Listed') return false
+  const { freeBytes, totalBytes } = view.listing.state
+  return freeBytes < LOW * totalBytes
+}
+
+/** A survey that has seen nothing. */
+export function createSurvey(options: SurveyOptions): Survey {
+  const { clock, driver, isBusy = () => false, onLateAnswer } = options
+  const records = new Map<string, PoolRecord>()
+
+  function recordOf(uid: string): PoolRecord {
+    let record = records.get(uid)
+    if (record === undefined) {
+      record = newRecord()
+      records.set(uid, record)
+    }
+    return record
+  }
+
+  function needsLook(record: PoolRecord): boolean {
+    if (record.view?.kind === 'Removed' || record.look !== undefined) return false
+    if (record.doubtful) return true
+    const maximumMs = isBusy() ? BUSY_AGE_MS : isLow(record) ? LOW_AGE_MS : MAXIMUM_AGE_MS
+    return clock.now() - record.listedAt >= maximumMs
+  }
+
+  async function look(pool: PoolConfig, record: PoolRecord): Promise<void> {
+    record.doubtful = false
+    record.since = []
+    const uncertainBefore = [...record.uncertain]
+    try {
+      const inventory = await driver.listPool(pool)
+      for (const item of uncertainBefore) record.uncertain.delete(item)
+      const listing = listingOf(inventory, record)
+      for (const change of record.since) change(listing)
+      for (const uid of listing.snapshots.keys()) record.everSeen.add(uid)
+      record.listing = listing
+      record.view = { kind: 'Listed', listing }
+    } catch (error) {
+      const state = record.listing === undefined ? 'New' : 'Lost'
+      record.view = { kind: 'Unlisted', problem: describeError(error), state }
+    }
+    record.listedAt = clock.now()
+  }
+
+  /** Begins a look, or goes on waiting for the one under way. */
+  async function answered(pool: PoolConfig, record: PoolRecord): Promise<void> {
+    if (needsLook(record)) {
+      const current = { startedAt: clock.now(), late: false, answer: Promise.resolve() }
+      record.look = current
+      current.answer = look(pool, record).finally(() => {
+        record.look = undefined
+        if (current.late) onLateAnswer()
+      })
+    }
+    const { look: current } = record
+    if (current === undefined || current.late) return
+    await waitAtMost(clock, current.startedAt + PATIENCE_MS - clock.now(), current.answer)
+    if (record.look !== current) return
+    current.late = true
+    const problem = `pool ${pool.name} has not answered for ${PATIENCE_MS / 1_000} s`
+    record.view = { kind: 'Unlisted', problem, state: 'Silent' }
+  }
+
+  return {
+    async refresh(pools) {
+      const named = new Set(pools.map(({ uid }) => uid))
+      const gone = [...records.keys()].filter((uid) => !named.has(uid))
+      for (const uid of gone) records.delete(uid)
+      const isDue = [...named].map(recordOf).some((record) => record.look || needsLook(record))
+      await Promise.all(pools.map((pool) => answered(pool, recordOf(pool.uid))))
+      return isDue || gone.length > 0
+    },
+    view() {
+      const seen = [...records].flatMap(([uid, { view }]) => (view ? [[uid, view] as const] : []))
+      return new Map(seen)
+    },
+    hasLow: () => [...records.values()].some(isLow),
+    settled(step, outcome) {
+      const record = records.get(step.pool.uid)
+      if (record === undefined) return
+      if (!outcome.ok) {
+        record.uncertain.add(step.item)
+        record.doubtful = true
+        return
+      }
+      if (step.type === 'RemovePool') record.view = { kind: 'Removed' }
+      if (step.type === 'PreparePool' || step.type === 'Reclaim') record.doubtful = true
+      const change = (listing: MutableListing) => applyTo(listing, step, outcome.result)
+      if (record.look) record.since.push(change)
+      if (record.listing) change(record.listing)
+      const taken = outcome.result.snapshot
+      if (taken) record.everSeen.add(taken.uid)
+    },
+    isDoubtful: (uid) => records.get(uid)?.doubtful ?? false,
+  }
+}
+
+function newRecord(): PoolRecord {
+  return {
+    view: undefined,
+    listing: undefined,
+    doubtful: true,
+    listedAt: 0,
+    look: undefined,
+    since: [],
+    everSeen: new Set(),
+    uncertain: new Set(),
+  }
+}
+
+function listingOf(inventory: PoolInventory, record: PoolRecord): MutableListing {
+  return {
+    state: inventory.state,
+    volumes: new Map(inventory.volumes.map((volume) => [volume.uid, volume])),
+    snapshots: new Map(inventory.snapshots.map((snapshot) => [snapshot.uid, snapshot])),
+    missing: new Set(inventory.missingVolumes),
+    orphans: inventory.orphans,
+    everSeen: record.everSeen,
+    uncertain: record.uncertain,
+  }
+}
+
+function applyTo(
+  listing: MutableListing,
+  step: StorageStep,
+  { volume, snapshot }: { readonly volume?: VolumeState; readonly snapshot?: SnapshotState },
+): void {
+  if (volume) {
+    listing.volumes.set(volume.uid, volume)
+    listing.missing.delete(volume.uid)
+  }
+  if (snapshot) listing.snapshots.set(snapshot.uid, snapshot)
+  if (step.type === 'RemoveReplica') {
+    listing.volumes.delete(step.volumeUid)
+    listing.missing.delete(step.volumeUid)
+  }
+  if (step.type === 'RemoveSnapshot') listing.snapshots.delete(step.snapshotUid)
+}

@@ -1,0 +1,386 @@
+/**
+ * Makes the host what its document says: looks, plans, starts steps, and reports what is. There is
+ * no order to give it beyond "look again"; the document and the disks say everything.
+ */
+import type { KeelsonError } from '@keelson/shared/errors'
+import type { Logger } from '@keelson/shared/logging'
+import type {
+  DesiredState,
+  ObservedPool,
+  ObservedReplica,
+  ObservedSnapshot,
+} from '@keelson/shared/model'
+import { formatSize } from '@keelson/shared/model'
+import {
+  type Clock,
+  createSteadyClock,
+  type LoopStatus,
+  type Rng,
+  startReconcileLoop,
+  type Timer,
+} from '@keelson/shared/runtime'
+import type { MadeItem } from '../../ledger/index.ts'
+import { describeError, type StartMaking, startMaking } from '../../reconcile/index.ts'
+import { createDiskTasks, type DiskTools, NO_DISK_TOOLS } from './disk-tasks.ts'
+import { createExecutor, type Executor, type StepOutcome } from './executor.ts'
+import { createHolder } from './io-suspension.ts'
+import { createItemBook, type ItemBook } from './observed-items.ts'
+import { performStep, type StepTools } from './perform.ts'
+import { configOf, madeBy, type Plan, plan, stepsOf } from './plan.ts'
+import type { AtRest } from './plan-cache.ts'
+import type { Abilities, Planned } from './plan-context.ts'
+import { createSurvey, LOW_AGE_MS } from './pool-scanner.ts'
+import { performQuietly, suspendQuietly } from './quiesce.ts'
+import { createRecorder } from './recorder.ts'
+import { type ItemKey, isMaking, isStorageStep, type Step } from './step.ts'
+import { createTransferSource } from './transfer-source.ts'
+import { findApart, standingsOf } from './volume-access.ts'
+
+/** What a reconciler needs. */
+export interface ReconcilerOptions extends StepTools {
+  readonly abilities: Abilities
+  /** Absent where nothing can be done to disks. */
+  readonly disks?: DiskTools | undefined
+  /** What makes the things of other kinds. */
+  readonly makers?: readonly StartMaking[] | undefined
+  /** The document to carry out, read anew with each pass; undefined touches nothing. */
+  readonly desired: () => DesiredState | undefined
+  /** Whether a coordinator is there and has told that document; absent for always. */
+  readonly isCurrent?: () => boolean
+  /** Marks items `provisioned` in the document, on the disk when the promise resolves. */
+  readonly recordMade: (items: readonly MadeItem[]) => Promise<void>
+  readonly clock: Clock
+  readonly rng: Rng
+  readonly log: Pick<Logger, 'debug' | 'info' | 'warn' | 'error'>
+  /** What is observed has changed. */
+  readonly onChange: () => void
+  /** Longest time between two looks at the host; 15 s unless told. */
+  readonly periodMs?: number
+}
+
+/** What a reconciler is doing, for `debug` output. */
+export interface ReconcilerStatus {
+  readonly loop: LoopStatus
+  readonly running: readonly string[]
+  readonly failed: readonly string[]
+}
+
+/** A running reconciler. */
+export interface Reconciler {
+  /** There is a new document, or another reason to look again. */
+  trigger(): void
+  /** Replication tells that something has changed: plans anew without looking at the pools. */
+  replan(): void
+  /** The items of the host; undefined until it was looked at. */
+  observed(): ItemBook | undefined
+  /** Kinds of items that can be made on this host at this moment. */
+  itemKinds(): readonly string[]
+  /** Whether the pools have been read and no storage step is running or about to be planned. */
+  isIdle(): boolean
+  status(): ReconcilerStatus
+  /** Aborts what is under way. Volumes stay as they are, attached and in use. */
+  stop(): Promise<void>
+}
+
+/** How often the trash of a pool is looked at. */
+const RECLAIM_MS = 60_000
+
+/** Starts to reconcile; the first pass begins at once. */
+export function startReconciler(options: ReconcilerOptions): Reconciler {
+  const { abilities, driver, isCurrent = () => true, log, replication, rng } = options
+  // What failed before the host's clock was set back is not to wait for that long.
+  const clock = createSteadyClock(options.clock)
+  const book = createItemBook()
+  const filesystems = new Map<string, string>()
+  const received = new Set<string>()
+  const atRest: AtRest = new WeakMap()
+  const reclaimedAt = new Map<string, number>()
+  let lookedOnce = false
+  let isStopped = false
+  let isSurveying = false
+  let isOfferCurrent = false
+  let retry: Timer | undefined
+  let soon: Timer | undefined
+  let again: Timer | undefined
+
+  const cluster = {
+    isHeard: () => isOfferCurrent && isCurrent(),
+    standings: () => standingsOf(options.desired(), book.replicas),
+    findApart: (volumes: readonly string[], node: string) =>
+      findApart(options.desired(), replication, volumes, node),
+  }
+  const makingOptions = { clock, cluster, rng, log, onChange: replanSoon }
+  const making = startMaking(options.makers ?? [], makingOptions)
+  const quiet = { quiesce: making.quiesce, desired: options.desired }
+  const survey = createSurvey({
+    driver,
+    clock,
+    isBusy: () => executor.status().running.length > 0,
+    onLateAnswer: () => loop.trigger(),
+  })
+  const executor = createExecutor({
+    clock,
+    rng,
+    perform: (step, call) =>
+      performQuietly(step, () => performStep({ ...options, clock }, step, call), quiet),
+    onSettled,
+    onProgress: replan,
+  })
+  const transferSource = createTransferSource({
+    desired: options.desired,
+    driver,
+    executor,
+    survey,
+  })
+  const recorder = createRecorder({
+    clock,
+    rng,
+    log,
+    recordMade: options.recordMade,
+    onSettled: replanSoon,
+  })
+
+  const holder = createHolder({
+    replication: replication && suspendQuietly(replication, quiet),
+    inherited: options.desired()?.holds,
+    clock,
+    onChange: replan,
+  })
+  const diskTasks = createDiskTasks({
+    tools: options.disks ?? NO_DISK_TOOLS,
+    // The coordinator says until when.
+    clock: options.clock,
+    log,
+    onChange: replanSoon,
+  })
+
+  function onSettled(step: Step, outcome: StepOutcome): void {
+    if (step.type === 'Reclaim') reclaimedAt.set(step.pool.uid, clock.now())
+    logOutcome(step, outcome)
+    if (step.type === 'MakeFilesystem' && outcome.ok) filesystems.set(step.uid, step.filesystem)
+    if (step.type === 'Receive' && !step.snapshot && outcome.ok) received.add(step.transfer.id)
+    if (isStorageStep(step)) {
+      survey.settled(step, outcome)
+      if (survey.isDoubtful(step.pool.uid)) loop.trigger()
+    }
+    replanSoon()
+  }
+
+  /** A plan is for the whole host, so what ends together is followed by one. */
+  function replanSoon(): void {
+    soon ??= clock.after(0, replan)
+  }
+
+  function logOutcome(step: Step, outcome: StepOutcome): void {
+    const pool = isStorageStep(step) ? step.pool.name : undefined
+    const fields = { step: step.type, item: step.item, pool, reason: step.reason }
+    if (outcome.ok) log[step.type === 'Reclaim' ? 'debug' : 'info'](fields, 'step done')
+    else if (outcome.cancelled) log.info(fields, 'step cancelled')
+    else log.warn({ ...fields, err: outcome.error }, 'step failed')
+  }
+
+  /** Plans with what is known, starts what can start, and reports. */
+  function replan(): void {
+    soon?.cancel()
+    soon = undefined
+    const desired = options.desired()
+    // Networks do not wait for pools.
+    making.offer(desired?.items ?? [])
+    isOfferCurrent = isCurrent()
+    if (!lookedOnce) return
+    if (desired === undefined) {
+      report(undefined, 0)
+      return
+    }
+    holder.offer(desired.holds ?? [])
+    diskTasks.offer(desired.diskTasks ?? [])
+    const outgoing = desired.transfers?.filter(({ source }) => source.node === desired.node)
+    if (!isStopped) options.transfers?.serve(outgoing ?? [], transferSource)
+    const planned = plan(desired, survey.view(), abilities, {
+      reclaimDue: reclaimDue(desired),
+      atRest,
+      filesystems,
+      received,
+      replication,
+    })
+    cancelUnwanted(desired, executor)
+    const uncertain = [...planned.pools, ...planned.replicas, ...planned.snapshots]
+      .filter((item) => item.uncertain)
+      .map(({ item }) => item)
+    executor.offer(stepsOf(planned), new Set(uncertain))
+    recorder.offer(madeBy(planned))
+    scheduleRetry()
+    const applied = executor.untried() === 0 ? planned.generation : book.appliedGeneration
+    report(planned, applied)
+  }
+
+  function report(planned: Plan | undefined, appliedGeneration: number): void {
+    const seen = { executor, unrecorded: recorder.failure() }
+    const shown = {
+      appliedGeneration,
+      pools: (planned?.pools ?? []).map((item) => show(item, seen, book.pools)),
+      replicas: (planned?.replicas ?? []).map((item) =>
+        withProgress(
+          whileConnecting(show(item, seen, book.replicas), item, executor),
+          item,
+          executor,
+        ),
+      ),
+      snapshots: (planned?.snapshots ?? []).map((item) =>
+        withProgress(show(item, seen, book.snapshots), item, executor),
+      ),
+      holds: planned ? holder.observed() : [],
+      diskTasks: planned ? diskTasks.observed() : [],
+      items: making.observed(),
+    }
+    if (!book.update(shown)) return
+    making.notice()
+    options.onChange()
+  }
+
+  function reclaimDue(desired: DesiredState): ReadonlySet<string> {
+    const isDue = (uid: string) => {
+      const last = reclaimedAt.get(uid)
+      return last === undefined || clock.now() - last >= RECLAIM_MS
+    }
+    return new Set(desired.pools.map(({ uid }) => uid).filter(isDue))
+  }
+
+  function scheduleRetry(): void {
+    retry?.cancel()
+    const waits = [executor.nextRetryAt(), recorder.nextRetryAt()].flatMap((retryAt) =>
+      retryAt !== undefined && retryAt > clock.now() ? retryAt - clock.now() : [],
+    )
+    if (waits.length > 0) retry = clock.after(Math.min(...waits), replan)
+  }
+
+  const loop = startReconcileLoop({
+    name: 'reconcile',
+    clock,
+    rng,
+    periodMs: options.periodMs ?? 15_000,
+    onError: (error: KeelsonError) => log.error({ err: error }, 'reconciling failed'),
+    async pass(signal) {
+      const desired = options.desired()
+      // A new document is carried out with what is known; looking at the pools can take a while.
+      replan()
+      const pools = (desired?.pools ?? []).map((pool) => configOf(desired!, pool))
+      isSurveying = true
+      const hasLooked = await survey.refresh(pools)
+      isSurveying = false
+      if (signal.aborted) return
+      const first = !lookedOnce
+      lookedOnce = true
+      if (first || hasLooked) replan()
+      again?.cancel()
+      if (survey.hasLow()) again = clock.after(LOW_AGE_MS, () => loop.trigger())
+      if (first) options.onChange()
+    },
+  })
+
+  return {
+    trigger: loop.trigger,
+    replan,
+    observed: () => (lookedOnce ? book : undefined),
+    itemKinds: making.kinds,
+    isIdle: () => lookedOnce && !soon && !isSurveying && executor.status().running.length === 0,
+    status() {
+      const { running, failed } = executor.status()
+      return {
+        loop: loop.status(),
+        running: running.map(({ step }) => `${step.type} ${step.item}`),
+        failed: failed.map(({ step, error }) => `${step.type} ${step.item}: ${error.message}`),
+      }
+    },
+    async stop() {
+      isStopped = true
+      retry?.cancel()
+      soon?.cancel()
+      again?.cancel()
+      const parts = [loop, executor, recorder, holder, diskTasks, making, options.transfers]
+      await Promise.all(parts.map((part) => part?.stop()))
+    },
+  }
+}
+
+/** Stops making what is to go. */
+function cancelUnwanted(desired: DesiredState, executor: Executor): void {
+  const leaving: ItemKey[] = [
+    ...absent(desired.pools).map(({ uid }): ItemKey => `pool/${uid}`),
+    ...absent(desired.replicas).map(({ volumeUid }): ItemKey => `replica/${volumeUid}`),
+    ...absent(desired.snapshots).map(({ uid }): ItemKey => `snapshot/${uid}`),
+  ]
+  for (const item of leaving) {
+    const running = executor.running(item)
+    if (running && isMaking(running.step)) executor.cancel(item, 'its removal was requested')
+  }
+}
+
+function absent<T extends { readonly intent: string }>(items: readonly T[]): readonly T[] {
+  return items.filter(({ intent }) => intent === 'Absent')
+}
+
+type Reported = ObservedPool | ObservedReplica | ObservedSnapshot
+
+/** The item as planned, with what its step and the record of it have come to. */
+function show<T extends Reported>(
+  { item, observed, step, uncertain, made }: Planned<T>,
+  { executor, unrecorded }: { executor: Executor; unrecorded: KeelsonError | undefined },
+  before: ReadonlyMap<string, T>,
+): T {
+  const running = executor.running(item)
+  if (!(step || uncertain || made || running)) return observed
+  const uid = item.slice(item.indexOf('/') + 1)
+  if (uncertain) return before.get(uid) ?? observed
+  // Never confirm that something is gone while it may still be in the making.
+  if (step === undefined && running && observed.phase === 'Absent')
+    return { ...observed, phase: 'Pending', message: 'being stopped' }
+  // A device has no disk for the moment between being made and getting one.
+  const isNews = observed.phase === 'Failed' && before.get(uid)?.phase !== 'Failed'
+  if (isNews && running?.step.type === 'EnsureResource')
+    return { ...observed, phase: 'Pending', message: 'being set up' }
+  const failure = step && executor.failure(step)
+  if (failure === undefined) {
+    if (!made || !unrecorded) return observed
+    return { ...observed, message: `made, but not recorded: ${describeError(unrecorded)}` }
+  }
+  const phase = observed.phase === 'Ready' ? 'Ready' : 'Failed'
+  const port = failure.error.reason === 'port-taken' && portOf(failure.step)
+  const message = describeError(failure.error)
+  return { ...observed, phase, message, ...(port && { takenPort: port }) }
+}
+
+function portOf(step: Step): number | undefined {
+  return step.type === 'EnsureResource' ? step.resource.port : undefined
+}
+
+/** The kernel learns of peers one after the other: until then nobody has been given up. */
+function whileConnecting(
+  shown: ObservedReplica,
+  { item }: Planned<ObservedReplica>,
+  executor: Executor,
+): ObservedReplica {
+  const { replication } = shown
+  const step = executor.running(item)?.step
+  if (!replication || step?.type !== 'EnsureResource') return shown
+  const peers = replication.peers.map((peer) =>
+    peer.connection === 'StandAlone' ? { ...peer, connection: 'Connecting' } : peer,
+  )
+  // The first sync promotes the device briefly, which an attach must not mistake for its own work.
+  const { firstSync, primary } = step.resource.replication
+  const isSeeding = firstSync !== undefined && !primary && replication.role === 'Primary'
+  const phase = isSeeding && shown.phase === 'Ready' ? 'Pending' : shown.phase
+  return { ...shown, phase, replication: { ...replication, peers } }
+}
+
+function withProgress<T extends ObservedReplica | ObservedSnapshot>(
+  shown: T,
+  { item }: Planned<T>,
+  executor: Executor,
+): T {
+  const progress = executor.running(item)?.progress
+  if (progress === undefined || shown.phase !== 'Pending') return shown
+  const { copiedBytes, note, totalBytes } = progress
+  const message = note ?? `copied ${formatSize(copiedBytes)} of ${formatSize(totalBytes)}`
+  return { ...shown, message, copiedBytes }
+}

@@ -1,0 +1,196 @@
+/**
+ * The steps a plan consists of. A step is a value: what to do, to which item, and why. It carries
+ * the whole wish of the moment it was planned, never a difference, so that repeating it is safe.
+ */
+import type { Filesystem } from '@keelson/shared/model'
+import type { ResourceConfig } from '../drbd/index.ts'
+import type { PoolConfig, SnapshotConfig, VolumeConfig } from '../pools/driver.ts'
+import type { ReceiveRequest } from '../transfer/index.ts'
+
+/** Names an item of the host: "pool/<uid>", "replica/<uid>", "snapshot/<uid>", "reclaim/<uid>". */
+export type ItemKey = `${'pool' | 'replica' | 'snapshot' | 'reclaim'}/${string}`
+
+/** What every step has. */
+interface AnyStep {
+  readonly item: ItemKey
+  /** Why, as words that follow the step's name: "it is not attached". */
+  readonly reason: string
+}
+
+/** What a step on storage has. */
+interface StepHead extends AnyStep {
+  readonly pool: PoolConfig
+}
+
+/** Makes a pool usable. */
+export interface PreparePool extends StepHead {
+  readonly type: 'PreparePool'
+}
+
+/** Takes an empty pool away. */
+export interface RemovePool extends StepHead {
+  readonly type: 'RemovePool'
+  /** Nothing is known to be in it, so it may be forgotten if it has vanished. */
+  readonly lost: boolean
+}
+
+/** Creates, grows or attaches a replica. */
+export interface EnsureReplica extends StepHead {
+  readonly type: 'EnsureReplica'
+  readonly volume: VolumeConfig
+  /** Whether it does not exist yet. */
+  readonly creates: boolean
+}
+
+/** Removes a replica. */
+export interface RemoveReplica extends StepHead {
+  readonly type: 'RemoveReplica'
+  readonly volumeUid: string
+}
+
+/** Takes a snapshot. */
+export interface CreateSnapshot extends StepHead {
+  readonly type: 'CreateSnapshot'
+  readonly snapshot: SnapshotConfig
+}
+
+/** Copies a snapshot or a volume from another node. */
+export interface Receive extends StepHead, ReceiveRequest {
+  readonly type: 'Receive'
+}
+
+/** Removes a snapshot. */
+export interface RemoveSnapshot extends StepHead {
+  readonly type: 'RemoveSnapshot'
+  readonly snapshotUid: string
+  readonly volumeUid: string
+}
+
+/** Destroys what was removed long enough ago. */
+export interface Reclaim extends StepHead {
+  readonly type: 'Reclaim'
+}
+
+/** Brings a replicated device to what it should be. */
+export interface EnsureResource extends AnyStep {
+  readonly type: 'EnsureResource'
+  readonly resource: ResourceConfig
+}
+
+/** Takes a replicated device down. */
+export interface RemoveResource extends AnyStep {
+  readonly type: 'RemoveResource'
+  /** Uid of the volume. */
+  readonly uid: string
+}
+
+/** Makes a file system on an empty volume; finding the right one there counts as done. */
+export interface MakeFilesystem extends AnyStep {
+  readonly type: 'MakeFilesystem'
+  /** Uid of the volume. */
+  readonly uid: string
+  readonly device: string
+  readonly filesystem: Filesystem
+  /** How the replicated device is to be afterwards: it was in use only for this. */
+  readonly resource?: ResourceConfig
+}
+
+/** A step on a replicated device. */
+export type ResourceStep = EnsureResource | RemoveResource | MakeFilesystem
+
+/** A step on a pool or on something in it. */
+export type StorageStep =
+  | PreparePool
+  | RemovePool
+  | EnsureReplica
+  | RemoveReplica
+  | CreateSnapshot
+  | Receive
+  | RemoveSnapshot
+  | Reclaim
+
+/** One step. */
+export type Step = StorageStep | ResourceStep
+
+/** Whether the step works on a pool. */
+export function isStorageStep(step: Step): step is StorageStep {
+  return 'pool' in step
+}
+
+/** What a step must not share with another running one. */
+export interface StepLocks {
+  /** The pool it works in; undefined for none. */
+  readonly poolUid: string | undefined
+  /** A step on a whole pool has the pool for itself; others share it. */
+  readonly poolExclusive: boolean
+  readonly keys: readonly string[]
+}
+
+/** Locks of a step: one volume with its snapshots, and the snapshot that is being copied from. */
+export function locksOf(step: Step): StepLocks {
+  const poolUid = isStorageStep(step) ? step.pool.uid : undefined
+  const poolExclusive = step.type === 'PreparePool' || step.type === 'RemovePool'
+  return { poolUid, poolExclusive, keys: keysOf(step) }
+}
+
+function keysOf(step: Step): readonly string[] {
+  switch (step.type) {
+    case 'PreparePool':
+    case 'RemovePool':
+      return []
+    case 'EnsureReplica': {
+      const source = step.creates ? step.volume.sourceSnapshotUid : undefined
+      const keys = [`volume/${step.volume.uid}`]
+      return source ? [...keys, `snapshot/${source}`] : keys
+    }
+    case 'RemoveReplica':
+      return [`volume/${step.volumeUid}`]
+    case 'CreateSnapshot': {
+      const { uid, volumeUid } = step.snapshot
+      return [`volume/${volumeUid}`, `snapshot/${uid}`]
+    }
+    case 'Receive':
+      return [`volume/${step.volume.uid}`]
+    case 'RemoveSnapshot':
+      return [`volume/${step.volumeUid}`, `snapshot/${step.snapshotUid}`]
+    case 'Reclaim':
+      return [`reclaim/${step.pool.uid}`]
+    case 'EnsureResource':
+      return [`volume/${step.resource.uid}`]
+    case 'RemoveResource':
+    case 'MakeFilesystem':
+      return [`volume/${step.uid}`]
+  }
+}
+
+/**
+ * Steps of one lane do not hold up those of another. `Copy` may copy the data of a whole volume,
+ * and hence take hours. `Return` brings back what is there already, which the drivers do for many
+ * at once. `Transfer` copies from other nodes. `Work` is everything else.
+ */
+export type Lane = 'Copy' | 'Return' | 'Transfer' | 'Work'
+
+/** The lane of a step. */
+export function laneOf(step: Step): Lane {
+  if (step.type === 'CreateSnapshot') return 'Copy'
+  if (step.type === 'Receive') return 'Transfer'
+  if (step.type === 'EnsureResource') return step.resource.provisioned ? 'Return' : 'Work'
+  if (step.type !== 'EnsureReplica') return 'Work'
+  if (!step.creates) return 'Return'
+  return step.volume.sourceSnapshotUid === undefined ? 'Work' : 'Copy'
+}
+
+/** Whether the step makes or keeps something, and so is pointless once the item is to go. */
+export function isMaking(step: Step): boolean {
+  return !['RemovePool', 'RemoveReplica', 'RemoveSnapshot', 'RemoveResource', 'Reclaim'].includes(
+    step.type,
+  )
+}
+
+/**
+ * The wish of a step as text: the same for a repetition, another when something else is wanted. A
+ * replicated device gets one thing after the other from the same wish, so there the reason counts.
+ */
+export function wishOf(step: Step): string {
+  return JSON.stringify(step.type === 'EnsureResource' ? step : { ...step, reason: '' })
+}

@@ -1,0 +1,39 @@
+/** Gives outgoing transfers access to this node's snapshots and volumes. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { DesiredState } from '@keelson/shared/model'
+import type { StorageDriver } from '../pools/driver.ts'
+import type { TransferSource } from '../transfer/index.ts'
+import type { Executor } from './executor.ts'
+import { configOf } from './plan.ts'
+import type { Survey } from './pool-scanner.ts'
+
+/** The parts of the reconciler that a transfer source reads. */
+export interface TransferSourceParts {
+  readonly desired: () => DesiredState | undefined
+  readonly driver: StorageDriver
+  readonly executor: Executor
+  readonly survey: Survey
+}
+
+/** Creates the source for all transfers of a node. */
+export function createTransferSource(parts: TransferSourceParts): TransferSource {
+  const { driver, executor, survey } = parts
+  return {
+    volumeDevice(uid) {
+      const replica = parts.desired()?.replicas.find(({ volumeUid }) => volumeUid === uid)
+      const view = replica && survey.view().get(replica.poolUid)
+      const volume = view?.kind === 'Listed' ? view.listing.volumes.get(uid) : undefined
+      if (volume?.kernelDevice === undefined || volume.ready || executor.running(`replica/${uid}`))
+        throw new KeelsonError('UNAVAILABLE', 'the source has not taken the volume offline yet')
+      return volume.kernelDevice
+    },
+    async readSnapshot(uid, read) {
+      const desired = parts.desired()
+      const snapshot = desired?.snapshots.find((one) => one.uid === uid)
+      const pool = desired?.pools.find((one) => one.uid === snapshot?.poolUid)
+      if (!desired || !pool || survey.view().get(pool.uid)?.kind !== 'Listed')
+        throw new KeelsonError('UNAVAILABLE', 'the source pool is not available')
+      await driver.readSnapshot(configOf(desired, pool), uid, read)
+    },
+  }
+}

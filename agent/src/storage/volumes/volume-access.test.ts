@@ -1,0 +1,31 @@
+import type { DesiredState, ObservedReplica } from '@keelson/shared/model'
+import { expect, it } from 'vitest'
+import { findApart, standingsOf } from './volume-access.ts'
+
+const peers = [{ node: 'n2' }, { node: 'n3' }]
+const linked = (node: string) => ({ node, connection: 'Connected', replication: 'Established' })
+
+it.each([
+  ['has no other hosts', undefined, undefined, 'Given'],
+  ['is not up', { peers, quorum: true }, undefined, 'Unknown'],
+  ['has a majority', { peers, quorum: true }, { quorum: true, peers: [linked('n2')] }, 'Given'],
+  ['has none', { peers, quorum: true }, { quorum: false, peers: [] }, 'Refused'],
+  ['needs none and misses a host', { peers }, { quorum: true, peers: [linked('n2')] }, 'Unknown'],
+  ['needs none and hears all', { peers }, { peers: [linked('n2'), linked('n3')] }, 'Given'],
+])('a volume that %s', (_, wanted, seen, consent) => {
+  const replica = { volume: 'root', volumeUid: 'a', intent: 'Present', replication: wanted }
+  const observed = new Map([['a', { replication: seen } as unknown as ObservedReplica]])
+  const standings = standingsOf({ replicas: [replica] } as unknown as DesiredState, observed)
+  expect(standings.get('root')?.consent).toBe(consent)
+})
+
+it('asks the kernel anew whether writes reach a host', async () => {
+  const replicas = [{ volume: 'local' }, { volume: 'root', volumeUid: 'a', replication: { peers } }]
+  const seen = [linked('n2'), { ...linked('n3'), connection: 'Connecting' }]
+  const driver = { read: async () => ({ peers: seen }) as never }
+  const apart = (volumes: readonly string[], node: string) =>
+    findApart({ replicas } as unknown as DesiredState, driver, volumes, node)
+  expect(await apart(['local', 'root'], 'n3')).toBe('root')
+  expect(await apart(['local', 'root'], 'n2')).toBeUndefined()
+  expect(await apart(['local'], 'n3')).toBeUndefined()
+})

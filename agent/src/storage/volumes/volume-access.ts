@@ -1,0 +1,49 @@
+/** What users of volumes on this host have to know of them. */
+
+import {
+  type DesiredReplica,
+  type DesiredState,
+  isLinked,
+  type ObservedReplica,
+} from '@keelson/shared/model'
+import type { Consent, Standing } from '../../reconcile/index.ts'
+import type { ReplicationDriver } from '../drbd/index.ts'
+
+/** The volumes of a document by name; `observed` is by uid. */
+export function standingsOf(
+  desired: DesiredState | undefined,
+  observed: ReadonlyMap<string, ObservedReplica>,
+): ReadonlyMap<string, Standing> {
+  const present = desired?.replicas.filter(({ intent }) => intent === 'Present') ?? []
+  return new Map(
+    present.map((wanted) => {
+      const seen = observed.get(wanted.volumeUid)
+      const isUsable = wanted.replication
+        ? seen?.replication?.role === 'Primary'
+        : seen?.phase === 'Ready'
+      const consent = consentOf(wanted, seen)
+      return [wanted.volume, { consent, isUsable, sizeBytes: seen?.sizeBytes ?? 0 }]
+    }),
+  )
+}
+
+function consentOf({ replication }: DesiredReplica, seen: ObservedReplica | undefined): Consent {
+  if (!replication) return 'Given'
+  const { peers = [], quorum } = seen?.replication ?? {}
+  if (replication.quorum && quorum !== undefined) return quorum ? 'Given' : 'Refused'
+  const linked = new Set(peers.filter(isLinked).map(({ node }) => node))
+  return replication.peers.every(({ node }) => linked.has(node)) ? 'Given' : 'Unknown'
+}
+
+/** A replicated one of `volumes` that is not connected to `node`, as the kernel says now. */
+export async function findApart(
+  desired: DesiredState | undefined,
+  driver: Pick<ReplicationDriver, 'read'> | undefined,
+  volumes: readonly string[],
+  node: string,
+): Promise<string | undefined> {
+  const asked = desired?.replicas.filter((one) => one.replication && volumes.includes(one.volume))
+  const seen = await Promise.all((asked ?? []).map(({ volumeUid }) => driver?.read(volumeUid)))
+  const reaches = (at: number) => seen[at]?.peers.some((one) => one.node === node && isLinked(one))
+  return asked?.find((_, at) => !reaches(at))?.volume
+}

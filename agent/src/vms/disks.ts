@@ -1,0 +1,79 @@
+/** Disks of a machine that runs: plugged in, told that they have grown, unplugged. Pure. */
+import { join } from 'node:path'
+import {
+  type DomainHost,
+  escapeXml,
+  renderDisk,
+  type SeenDisk,
+  type SeenMachine,
+  targetsOf,
+} from './libvirt/index.ts'
+import type { DiskSpec } from './spec.ts'
+
+/** Something to be done to a disk while its machine runs. */
+export type DiskStep =
+  | { readonly type: 'Plug' | 'Unplug'; readonly device: string; readonly xml: string }
+  | { readonly type: 'Resize'; readonly target: string; readonly sizeBytes: number }
+
+/** What disks need. */
+export interface DiskPlan {
+  readonly step?: DiskStep
+  /** What is waited for; "" for nothing. */
+  readonly waitsFor: string
+  /** A disk differs that can be changed at the next start only. */
+  readonly isForStart: boolean
+}
+
+/** Plans the next step of the disks. `volumes` has the sizes of those that can be used. */
+export function planDisks(
+  wanted: readonly DiskSpec[],
+  seen: readonly SeenDisk[],
+  volumes: ReadonlyMap<string, number>,
+  host: DomainHost,
+): DiskPlan {
+  const targets = targetsOf(wanted, seen, host)
+  const deviceOf = ({ volume }: DiskSpec) => join(host.deviceDirectory, volume)
+  const plan = { waitsFor: '', isForStart: false }
+  for (const [index, disk] of wanted.entries()) {
+    const device = deviceOf(disk)
+    const sizeBytes = volumes.get(disk.volume)
+    const own = seen.find((one) => one.device === device)
+    if (own) {
+      const isGrown = !disk.isReadOnly && (own.sizeBytes ?? Number.NaN) < (sizeBytes ?? 0)
+      if (isGrown)
+        return { ...plan, step: { type: 'Resize', target: own.target, sizeBytes: sizeBytes! } }
+    } else if (disk.bus === 'Sata') plan.isForStart = true
+    else if (sizeBytes === undefined) plan.waitsFor = `waits for volume ${disk.volume}`
+    else {
+      const xml = renderDisk(disk, targets[index]!, host)
+      return { ...plan, step: { type: 'Plug', device, xml } }
+    }
+  }
+  // Without a device are CDs: a seed, and one that was taken out.
+  const devices = new Set(['', ...wanted.map(deviceOf)])
+  for (const { bus, device, target } of seen) {
+    if (devices.has(device)) continue
+    const place = `<source dev='${escapeXml(device)}'/><target dev='${target}' bus='${bus}'/>`
+    const xml = `<disk type='block' device='disk'>${place}</disk>`
+    if (bus !== 'sata') return { ...plan, step: { type: 'Unplug', device, xml } }
+    plan.isForStart = true
+  }
+  return plan
+}
+
+/** What a machine waits for that is paused because a disk could not be written. */
+export function faultOf(
+  { disks, faults }: SeenMachine,
+  wanted: readonly DiskSpec[],
+  { deviceDirectory }: DomainHost,
+): string {
+  const words = disks.flatMap(({ device, target }) => {
+    const fault = faults.get(target)
+    const disk = wanted.find(({ volume }) => join(deviceDirectory, volume) === device)
+    const isFull = fault === 'no space'
+    return fault === undefined
+      ? []
+      : `disk ${disk?.name ?? target} ${isFull ? 'is full' : 'cannot be read or written'}`
+  })
+  return `${words.join(', ') || 'a disk cannot be written'}: paused until this is fixed`
+}

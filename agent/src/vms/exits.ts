@@ -1,0 +1,47 @@
+/** Machines that have ended by themselves: why, and whether they start again. Pure. */
+
+import type { End } from './libvirt/index.ts'
+import type { Notes } from './records.ts'
+import type { MachineSpec } from './spec.ts'
+
+/** How a machine has ended, in words. */
+export interface EndNote {
+  readonly type: 'NoteEnd'
+  readonly why: string
+  /** It did not end as guests do that have done their work. */
+  readonly isFailure: boolean
+}
+
+const WORDS: Readonly<Record<End, string>> = {
+  Unknown: 'stopped while libvirt was unavailable',
+  ShutDown: 'shut down by the guest',
+  Destroyed: 'powered off outside Keelson',
+  Crashed: 'crashed',
+  Failed: 'crashed while it started',
+  Moved: 'migrated to another node outside Keelson',
+}
+const FIRST_PAUSE_MS = 1_000
+const LONGEST_PAUSE_MS = 300_000
+/** Who has run this long begins anew with short pauses. */
+export const LONG_RUN_MS = 600_000
+
+/** What is written down of an end. */
+export function endOf(end: End): EndNote {
+  return { type: 'NoteEnd', why: WORDS[end], isFailure: end !== 'ShutDown' }
+}
+
+/** How long a machine waits that has ended this often in a row. */
+export function restartPauseMs(ends: number): number {
+  return Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** Math.min(ends - 1, 20))
+}
+
+/** How a machine fares that does not start again; undefined if it does. */
+export function staysOff(
+  restarts: MachineSpec['restarts'],
+  { isFailure, why }: NonNullable<Notes['ended']>,
+) {
+  if (restarts === 'Always' || (restarts === 'OnFailure' && isFailure)) return undefined
+  return isFailure
+    ? ({ phase: 'Failed', state: 'Failed', message: why } as const)
+    : ({ phase: 'Ready', state: 'Stopped', message: why } as const)
+}

@@ -1,0 +1,118 @@
+/**
+ * What the TPM and the UEFI of a machine remember. libvirt has it in files of the host, and takes
+ * it along with a guest that moves; for a start elsewhere it is kept on a volume. That has two
+ * places which are written by turns, so that a loss of power leaves one of them whole.
+ */
+import { createHash } from 'node:crypto'
+import { type FileHandle, open, readFile, stat } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { KeelsonError } from '@keelson/shared/errors'
+import { writeFileDurably } from '@keelson/shared/exec'
+import { makePublicDirectory } from '../storage/pools/index.ts'
+
+/** The memories of the machines of a host. */
+export interface Firmware {
+  /** Differs when one of a machine's files was written. */
+  stampOf(uid: string): Promise<string>
+  /** Writes the files of a machine to its volume. */
+  save(uid: string, volume: string): Promise<void>
+  /** Makes them what the volume has, unless they are as new. DATA_LOSS if that is damaged. */
+  restore(uid: string, volume: string): Promise<void>
+}
+
+/** Where things are on a host. */
+export interface FirmwareHost {
+  readonly node: string
+  /** libvirt's own: /var/lib/libvirt. */
+  readonly libvirtDirectory: string
+  readonly deviceDirectory: string
+}
+
+interface Saved {
+  /** One more with each writing. */
+  readonly sequence: number
+  /** The host that wrote it. */
+  readonly node: string
+  /** In base64, by their kinds. */
+  readonly files: Readonly<Record<string, string>>
+}
+
+const PLACE_BYTES = 2 ** 21
+const MARK = 'keelson-firmware-1'
+const HEAD = new RegExp(`^${MARK} (\\d+) ([\\da-f]{64})\n`)
+
+/** The memories on a host. */
+export function openFirmware({ deviceDirectory, libvirtDirectory, node }: FirmwareHost): Firmware {
+  const pathsOf = (uid: string) =>
+    Object.entries({
+      tpm: join(libvirtDirectory, 'swtpm', uid, 'tpm2/tpm2-00.permall'),
+      uefi: join(libvirtDirectory, 'qemu/nvram', `${uid}_VARS.fd`),
+    })
+  return {
+    async stampOf(uid) {
+      const stamps = pathsOf(uid).map(([, path]) => orNothing(stat(path, { bigint: true })))
+      return (await Promise.all(stamps)).map((found) => found?.mtimeNs).join()
+    },
+    async save(uid, volume) {
+      await using device = await open(join(deviceDirectory, volume), 'r+')
+      const before = await readNewest(device, volume)
+      const files = { ...before?.files }
+      for (const [kind, path] of pathsOf(uid)) {
+        const content = await orNothing(readFile(path, 'base64'))
+        if (content !== undefined) files[kind] = content
+      }
+      const sequence = (before?.sequence ?? -1) + 1
+      const body = JSON.stringify({ sequence, node, files } satisfies Saved)
+      const all = Buffer.from(`${MARK} ${Buffer.byteLength(body)} ${sumOf(body)}\n${body}`)
+      if (all.length > PLACE_BYTES)
+        throw new KeelsonError(
+          'RESOURCE_EXHAUSTED',
+          `the TPM and UEFI state needs ${all.length} bytes, but volume ${volume} holds only ${PLACE_BYTES}`,
+        )
+      await device.write(all, 0, all.length, (sequence % 2) * PLACE_BYTES)
+      await device.sync()
+    },
+    async restore(uid, volume) {
+      await using device = await open(join(deviceDirectory, volume), 'r')
+      const saved = await readNewest(device, volume)
+      for (const [kind, path] of pathsOf(uid)) {
+        const content = saved?.files[kind]
+        // What this host has written last may have changed here since, and nowhere else.
+        if (!content || (saved.node === node && (await orNothing(stat(path))))) continue
+        await makePublicDirectory(dirname(path))
+        await writeFileDurably(path, Buffer.from(content, 'base64'))
+      }
+    },
+  }
+}
+
+/** Undefined for a volume that was never written whole. */
+async function readNewest(device: FileHandle, volume: string): Promise<Saved | undefined> {
+  const places = await Promise.all([0, 1].map((place) => readPlace(device, place)))
+  const whole = places.filter((one) => typeof one === 'object')
+  if (whole.length > 0 || places[1] === 'Empty')
+    return whole.sort((a, b) => b.sequence - a.sequence)[0]
+  throw new KeelsonError('DATA_LOSS', `the TPM and UEFI state on volume ${volume} is damaged`, {
+    details: ['it is not recreated, because the guest would lose access to its sealed keys'],
+  })
+}
+
+async function readPlace(device: FileHandle, place: number): Promise<Saved | 'Empty' | 'Damaged'> {
+  const buffer = Buffer.alloc(PLACE_BYTES)
+  await device.read(buffer, 0, PLACE_BYTES, place * PLACE_BYTES)
+  const [head, length, sum] = HEAD.exec(buffer.toString('latin1', 0, 128)) ?? []
+  if (head === undefined) return 'Empty'
+  const body = buffer.toString('utf8', head.length, head.length + Number(length))
+  return sumOf(body) === sum ? JSON.parse(body) : 'Damaged'
+}
+
+function sumOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex')
+}
+
+function orNothing<T>(reading: Promise<T>): Promise<T | undefined> {
+  return reading.catch((error) => {
+    if (error.code !== 'ENOENT') throw error
+    return undefined
+  })
+}

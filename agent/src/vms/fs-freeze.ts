@@ -1,0 +1,72 @@
+/**
+ * File systems of guests, held still by their guest agents while a snapshot is taken. That they are
+ * is written down first: whoever finds the note and holds nothing lets them go on.
+ */
+import { type Clock, sleep } from '@keelson/shared/runtime'
+import type { MakingOptions } from '../reconcile/index.ts'
+import type { Libvirt } from './libvirt/index.ts'
+import type { Notebook } from './records.ts'
+
+/** What the freezer needs. */
+export interface FreezerOptions extends Pick<MakingOptions, 'log'> {
+  readonly libvirt: Libvirt
+  readonly notebook: Notebook
+  readonly clock: Clock
+  readonly signal: AbortSignal
+  /** Does something to a machine while nobody else does. */
+  readonly run: <T>(uid: string, task: () => Promise<T>) => Promise<T>
+  /** A machine is to be looked at: its plan lets it go on. */
+  readonly onNews: (uid: string) => void
+}
+
+/** Holds guests still. */
+export interface Freezer {
+  /** Holds them until the function that it returns is called; never raises. */
+  hold(uids: readonly string[]): Promise<() => void>
+  holds(uid: string): boolean
+}
+
+/** How long a snapshot waits for a guest; after that it is as after a loss of power. */
+const ANSWER_MS = 10_000
+/** Longest time that a guest stands still once it does. */
+const STILL_MS = 15_000
+
+/** A freezer that holds nobody. */
+export function createFreezer(options: FreezerOptions): Freezer {
+  const { clock, libvirt, log, notebook, onNews, run, signal } = options
+  const holders = new Set<ReadonlySet<string>>()
+  const holds = (uid: string) => [...holders].some((uids) => uids.has(uid))
+
+  async function freeze(uid: string): Promise<void> {
+    const [seen, notes] = await Promise.all([libvirt.look(uid, signal), notebook.read(uid)])
+    // The host that it leaves for would not know that it stands still.
+    if (seen?.power.is !== 'Running' || !seen.hasAgent || notes.leaving) return
+    if (notes.isFrozen || !holds(uid)) return
+    await notebook.write(uid, { ...notes, isFrozen: true })
+    await libvirt.call(signal, 'domfsfreeze', uid)
+  }
+
+  return {
+    holds,
+    async hold(machines) {
+      const uids = new Set(machines)
+      holders.add(uids)
+      const frozen = machines.map((uid) =>
+        run(uid, () => freeze(uid)).catch((err) =>
+          log.warn({ item: uid, err }, 'a guest does not hold its file systems for a snapshot'),
+        ),
+      )
+      const waiting = new AbortController()
+      const late = sleep(clock, ANSWER_MS, waiting.signal).catch(() => undefined)
+      await Promise.race([Promise.all(frozen), late])
+      waiting.abort()
+      const release = () => {
+        timer.cancel()
+        holders.delete(uids)
+        for (const uid of uids) onNews(uid)
+      }
+      const timer = clock.after(STILL_MS, release)
+      return release
+    },
+  }
+}

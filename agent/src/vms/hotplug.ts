@@ -1,0 +1,56 @@
+/** Processors, memory and network cards of a machine that runs. Pure. */
+
+import {
+  aliasOf,
+  type DomainHost,
+  escapeXml,
+  renderInterface,
+  renderMemory,
+  type SeenCard,
+  type SeenMachine,
+} from './libvirt/index.ts'
+import type { InterfaceSpec, MachineSpec } from './spec.ts'
+
+/** Something that a guest gets or loses while it runs. */
+export type HardwareStep =
+  | { readonly type: 'AddProcessors'; readonly vcpus: number }
+  | { readonly type: 'AddMemory'; readonly xml: string }
+  | { readonly type: 'PlugCard'; readonly card: InterfaceSpec; readonly xml: string }
+  | { readonly type: 'UnplugCard'; readonly card: SeenCard; readonly xml: string }
+
+/** Linux takes memory in blocks of this size, and leaves what is less. */
+const BLOCK_BYTES = 2 ** 27
+
+/** The next step, if there is one. Nothing but cards is taken from a guest: it need not let go. */
+export function planHardware(
+  wanted: MachineSpec,
+  { cards, size }: SeenMachine,
+  { kernelBridges }: DomainHost,
+): HardwareStep | undefined {
+  const { interfaces, memoryBytes, vcpus } = wanted
+  if (vcpus > size.vcpus && vcpus <= size.mostVcpus) return { type: 'AddProcessors', vcpus }
+  const moreBytes = memoryBytes - size.memoryBytes
+  if (moreBytes > 0 && moreBytes % BLOCK_BYTES === 0 && memoryBytes <= size.mostMemoryBytes)
+    return { type: 'AddMemory', xml: renderMemory(moreBytes) }
+  const old = cards.find((card) => !interfaces.some((one) => isSame(one, card)))
+  if (old) {
+    const mac = `<mac address='${escapeXml(old.macAddress)}'/>`
+    const source = old.type === 'bridge' ? "<source bridge='any'/>" : ''
+    return {
+      type: 'UnplugCard',
+      card: old,
+      xml: `<interface type='${old.type}'>${mac}${source}</interface>`,
+    }
+  }
+  const card = interfaces.find((one) => !cards.some((seen) => isSame(one, seen)))
+  return card && { type: 'PlugCard', card, xml: renderInterface(card, kernelBridges) }
+}
+
+/** Whether a guest has the processors and the memory that it is to have. */
+export function hasItsSize({ memoryBytes, vcpus }: MachineSpec, { size }: SeenMachine): boolean {
+  return size.vcpus === vcpus && size.memoryBytes === memoryBytes
+}
+
+function isSame(wanted: InterfaceSpec, { alias, macAddress }: SeenCard): boolean {
+  return alias === '' ? macAddress === wanted.macAddress.toLowerCase() : alias === aliasOf(wanted)
+}

@@ -1,0 +1,80 @@
+/** What running guests need and libvirt tells nothing of: their rank, and a look at their TPM. */
+import type { Clock, Timer } from '@keelson/shared/runtime'
+import type { Firmware } from './firmware.ts'
+import { scoresOf, setScore } from './oom.ts'
+import type { Notebook } from './records.ts'
+import { type Claimant, specOf } from './run-permission.ts'
+import type { MachineStatus } from './status.ts'
+
+/** What tending needs. */
+export interface TendingOptions {
+  readonly notebook: Notebook
+  readonly firmware: Firmware
+  readonly clock: Clock
+  readonly sysroot: string
+  readonly onNews: (uid: string) => void
+}
+
+/** Tends the guests of a host. */
+export interface Tending {
+  /** Guests may have come or gone. */
+  follow(): Promise<void>
+  stop(): void
+}
+
+/** What a TPM was told so shortly before its host is lost is not known elsewhere. */
+const FIRMWARE_MS = 1_000
+
+/** Tends `machines`, which are by uid. */
+export function createTending(
+  machines: ReadonlyMap<string, Claimant>,
+  { clock, firmware, notebook, onNews, sysroot }: TendingOptions,
+): Tending {
+  /** What the kernel was told, by process. */
+  let scores = new Map<number, number>()
+  let timer: Timer | undefined
+  let isStopped = false
+
+  const running = () =>
+    [...machines].flatMap(([uid, { fate, wish }]) => {
+      const spec = specOf(wish)
+      return spec && (fate?.status as MachineStatus)?.state === 'Running' ? { ...spec, uid } : []
+    })
+
+  async function rank(): Promise<void> {
+    const guests = running()
+    const byPriority = scoresOf(guests.map(({ priority = 0 }) => priority))
+    const next = new Map<number, number>()
+    for (const { priority = 0, uid } of guests) {
+      const { pid } = await notebook.read(uid)
+      if (pid !== undefined) next.set(pid, byPriority.get(priority)!)
+    }
+    for (const [pid, score] of next)
+      if (scores.get(pid) !== score) await setScore(pid, score, sysroot)
+    scores = next
+  }
+
+  function watchFirmware(): void {
+    const keepers = running().filter(({ firmwareVolume }) => firmwareVolume !== undefined)
+    if (timer || isStopped || keepers.length === 0) return
+    timer = clock.after(FIRMWARE_MS, async () => {
+      for (const { uid } of keepers) {
+        const stamp = await firmware.stampOf(uid).catch(() => undefined)
+        if (stamp !== (await notebook.read(uid)).firmware?.stamp) onNews(uid)
+      }
+      timer = undefined
+      watchFirmware()
+    })
+  }
+
+  return {
+    async follow() {
+      watchFirmware()
+      await rank()
+    },
+    stop() {
+      isStopped = true
+      timer?.cancel()
+    },
+  }
+}

@@ -1,0 +1,23 @@
+/**
+ * Machines on this host, run by libvirt and QEMU. What the document says of them needs no
+ * coordinator: after a boot they start, and they outlive the agent and libvirtd.
+ */
+import { join } from 'node:path'
+import type { HostRoom } from '../reconcile/index.ts'
+import { startMachines } from './runner.ts'
+import { simulateMachines } from './simulated.ts'
+
+export { createMachineUse } from './usage.ts'
+
+/** The kind "machine". */
+export const machines: HostRoom = {
+  start({ dataDirectory, machinesDirectory, ...host }) {
+    const notesDirectory = join(dataDirectory, 'machines')
+    const switchSocket = join(host.sysroot, 'run/openvswitch/db.sock')
+    const places = { notesDirectory, switchSocket, identityDirectory: dataDirectory }
+    const libvirtDirectory = join(host.sysroot, 'var/lib/libvirt')
+    const parts = { ...host, ...places, libvirtDirectory, runDirectory: machinesDirectory }
+    return (options) => startMachines(parts, options)
+  },
+  simulate: () => simulateMachines,
+}

@@ -1,0 +1,176 @@
+/** libvirt through virsh: a call that hangs can be ended, and nothing is linked to its library. */
+import { mkdir, unlink, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { KeelsonError } from '@keelson/shared/errors'
+import { followLines, type LineStream } from '@keelson/shared/exec'
+import type { Clock } from '@keelson/shared/runtime'
+import {
+  type Power,
+  powerOf,
+  readAddresses,
+  readMachine,
+  readStats,
+  type SeenMachine,
+} from './domain-state.ts'
+import { openVirsh } from './virsh.ts'
+
+/** The daemon of a host. Each call raises UNAVAILABLE when it does not answer. */
+export interface Libvirt {
+  /** How guests are run; raises if there is no QEMU for machines as ours. */
+  virtualization(signal: AbortSignal): Promise<'kvm' | 'qemu'>
+  /** What every machine does, also those of others, by name. */
+  states(signal: AbortSignal): Promise<ReadonlyMap<string, Power>>
+  /** Looks at one machine; undefined if there is none of this name. */
+  look(name: string, signal: AbortSignal): Promise<SeenMachine | undefined>
+  /** Addresses by MAC address, from the guest agent; none if it does not answer. */
+  addresses(name: string, signal: AbortSignal): Promise<ReadonlyMap<string, readonly string[]>>
+  /** Asks the guest to shut down, as far as it hears. */
+  askToStop(name: string, signal: AbortSignal): Promise<void>
+  /** Runs a command of virsh; raises what libvirt says against it. */
+  call(signal: AbortSignal, ...args: readonly string[]): Promise<void>
+  /** The same with XML, which comes last but for `options`. */
+  give(
+    signal: AbortSignal,
+    xml: string,
+    command: readonly string[],
+    options?: readonly string[],
+  ): Promise<void>
+  /**
+   * Moves a machine that runs to the libvirt behind a socket of this host. It waits there, and is
+   * gone here; if this raises it may be on either side. Unless `isLive` it stands still meanwhile.
+   */
+  move(name: string, socket: string, isLive: boolean, signal: AbortSignal): Promise<void>
+  /**
+   * How much of its memory has been copied; undefined if it is not on its way. Allows a longer
+   * pause to a move that gets no further.
+   */
+  moveProgress(name: string, signal: AbortSignal): Promise<Progress | undefined>
+  /** Has it stay. */
+  abortMove(name: string): Promise<void>
+  /** Hands over the name of each machine that something happens to. */
+  follow(onNews: (name: string) => void): Promise<LineStream>
+  /** Ends what waits for further calls. */
+  close(): void
+}
+
+/** Memory of a machine that is on its way. */
+export interface Progress {
+  readonly doneBytes: number
+  readonly totalBytes: number
+}
+
+const TIMEOUT_MS = 60_000
+const MOVE_MS = 24 * 3_600_000
+const MOVE = [
+  '--p2p',
+  '--tunnelled',
+  '--suspend',
+  '--persistent',
+  '--undefinesource',
+  '--abort-on-error',
+]
+/** A guest that writes faster than the network is slowed down, and gets there at last. */
+const LIVE = ['--live', '--auto-converge']
+/**
+ * A guest stands still for the last of its memory: for what can be copied in so long. One that
+ * still writes too fast for that after some rounds gets QEMU's usual time.
+ */
+const PAUSE = { firstMs: 100, rounds: 5, laterMs: 300 }
+const pauseOf = (name: string, ms: number) => ['migrate-setmaxdowntime', name, String(ms)]
+/** A guest agent that hangs is not waited for. */
+const GUEST_TIMEOUT_MS = 5_000
+
+/** The libvirt at `uri`; `directory` is for files that virsh reads. */
+export function openLibvirt(uri: string, directory: string, clock: Clock): Libvirt {
+  const { close, run } = openVirsh(uri, clock)
+  let files = 0
+  const virsh = (
+    signal: AbortSignal | undefined,
+    args: readonly string[],
+    timeoutMs = TIMEOUT_MS,
+  ) => run([args], timeoutMs, signal)
+
+  /** For details that only QEMU has; empty if it hangs, as it may on a suspended disk. */
+  const askQemu = (signal: AbortSignal, args: readonly string[]): Promise<string> =>
+    virsh(signal, args, GUEST_TIMEOUT_MS).catch((error: KeelsonError) => {
+      if (error.code !== 'DEADLINE_EXCEEDED') throw error
+      return ''
+    })
+
+  async function look(name: string, signal: AbortSignal): Promise<SeenMachine> {
+    const commands = [
+      ['domstats', '--raw', '--state', name],
+      ['dumpxml', name],
+      ['dumpxml', '--inactive', name],
+    ]
+    const text = await run(commands, TIMEOUT_MS, signal)
+    const [state = '', live = '', defined = ''] = text.split(/^<domain /m)
+    const statsOf = (numbers: string) => readStats(numbers).get(name) ?? new Map()
+    const power = powerOf(statsOf(state))
+    const pausedBy = power.is === 'Paused' ? power.by : undefined
+    // Of a copy whose old host has gone silent, libvirt would wait 30 s for the sizes of disks.
+    const disks =
+      pausedBy === 'Libvirt'
+        ? ''
+        : await askQemu(signal, ['domstats', '--raw', '--nowait', '--block', name])
+    const errors = pausedBy === 'Disk' ? await askQemu(signal, ['domblkerror', name]) : ''
+    return readMachine(new Map([...statsOf(state), ...statsOf(disks)]), live, defined, errors)
+  }
+
+  return {
+    close,
+    async virtualization(signal) {
+      const text = await virsh(signal, ['domcapabilities', '--machine', 'q35'])
+      return text.includes('<domain>kvm</domain>') ? 'kvm' : 'qemu'
+    },
+    async states(signal) {
+      const all = readStats(await virsh(signal, ['domstats', '--raw', '--state']))
+      return new Map([...all].map(([name, stats]) => [name, powerOf(stats)]))
+    },
+    look: (name, signal) =>
+      look(name, signal).catch((error: KeelsonError) => {
+        if (error.code !== 'NOT_FOUND') throw error
+        return undefined
+      }),
+    async addresses(name, signal) {
+      const args = ['guestinfo', name, '--interface']
+      return readAddresses(await virsh(signal, args, GUEST_TIMEOUT_MS).catch(() => ''))
+    },
+    async askToStop(name, signal) {
+      await virsh(signal, ['shutdown', name], GUEST_TIMEOUT_MS).catch(() => undefined)
+    },
+    async call(signal, ...args) {
+      await virsh(signal, args)
+    },
+    async give(signal, xml, command, options = []) {
+      await mkdir(directory, { recursive: true, mode: 0o700 })
+      const file = join(directory, `${files++}.xml`)
+      await writeFile(file, xml, { mode: 0o600 })
+      await virsh(signal, [...command, file, ...options]).finally(() => unlink(file))
+    },
+    async move(name, socket, isLive, signal) {
+      const to = `qemu+unix:///system?socket=${encodeURIComponent(socket)}`
+      const migrate = ['migrate', name, to, ...MOVE, ...(isLive ? LIVE : [])]
+      await run([pauseOf(name, PAUSE.firstMs), migrate], MOVE_MS, signal)
+    },
+    async moveProgress(name, signal) {
+      const text = await virsh(signal, ['domjobinfo', name, '--rawstats'], GUEST_TIMEOUT_MS)
+      const numberOf = (key: string) => Number(new RegExp(`\\b${key}: (\\d+)`).exec(text)?.[1])
+      const [totalBytes, leftBytes] = [numberOf('memory_total'), numberOf('memory_remaining')]
+      if (numberOf('memory_iteration') >= PAUSE.rounds)
+        await virsh(signal, pauseOf(name, PAUSE.laterMs), GUEST_TIMEOUT_MS)
+      return totalBytes > 0 ? { totalBytes, doneBytes: totalBytes - leftBytes } : undefined
+    },
+    async abortMove(name) {
+      await virsh(undefined, ['domjobabort', name])
+    },
+    follow: (onNews) =>
+      followLines(
+        { file: 'virsh', args: ['-q', '-c', uri, 'event', '--all', '--loop'] },
+        (line) => {
+          const name = / for domain '?([^':\s]+)/.exec(line)?.[1]
+          if (name !== undefined) onNews(name)
+        },
+      ),
+  }
+}

@@ -1,0 +1,185 @@
+/** What libvirt says of a machine, read from what virsh prints. */
+import type { DomainDisk, Mark } from './domain-xml.ts'
+
+/** Why a machine is in its state, as far as libvirt knows. */
+export type Power =
+  | { readonly is: 'Running' }
+  /** The guest has suspended itself. */
+  | { readonly is: 'Asleep' }
+  | { readonly is: 'Paused'; readonly by: 'Disk' | 'Person' | 'Libvirt' }
+  | { readonly is: 'Off'; readonly why: End }
+
+/** How a machine ended; "Unknown" once libvirtd has started anew. */
+export type End = 'Unknown' | 'ShutDown' | 'Destroyed' | 'Crashed' | 'Failed' | 'Moved'
+
+/** A disk, with its size while the machine is on. */
+export interface SeenDisk extends DomainDisk {
+  /** In libvirt's words, such as "virtio". */
+  readonly bus: string
+  /** As the guest sees it. */
+  readonly sizeBytes: number | undefined
+}
+
+/** A network card. */
+export interface SeenCard {
+  /** In libvirt's words: "bridge" for one that it has plugged in by itself. */
+  readonly type: string
+  readonly macAddress: string
+  /** Empty for those of agents that gave none. */
+  readonly alias: string
+  readonly link: string
+}
+
+/** Processors and memory that a guest has, and can get while it runs. */
+export interface SeenSize {
+  readonly vcpus: number
+  readonly mostVcpus: number
+  readonly memoryBytes: number
+  /** Its memory if it cannot get more. */
+  readonly mostMemoryBytes: number
+}
+
+/** A machine that libvirt has. */
+export interface SeenMachine {
+  readonly power: Power
+  /** Of its definition, which the next start takes; undefined for machines of others. */
+  readonly mark: Mark | undefined
+  /** `compute` of what runs, or of the definition while it is off. */
+  readonly compute: string | undefined
+  /** Of what runs, or of the definition while it is off. */
+  readonly disks: readonly SeenDisk[]
+  /** The same. */
+  readonly cards: readonly SeenCard[]
+  readonly size: SeenSize
+  /** What is wrong with disks that paused it, by target. */
+  readonly faults: ReadonlyMap<string, string>
+  /** Links that Open vSwitch was told of. */
+  readonly links: readonly string[]
+  /** A guest agent answers. */
+  readonly hasAgent: boolean
+  /** It runs without KVM. */
+  readonly isEmulated: boolean
+}
+
+/** Numbers of libvirt's virDomainState and of the reasons that belong to them. */
+const STATE = { paused: 3, off: 5, crashed: 6, asleep: 7 }
+const ENDS: Readonly<Record<number, End>> = {
+  1: 'ShutDown',
+  2: 'Destroyed',
+  3: 'Crashed',
+  4: 'Moved',
+  5: 'Destroyed',
+  6: 'Failed',
+}
+const PAUSED_BY: Readonly<Record<number, 'Disk' | 'Person'>> = { 1: 'Person', 5: 'Disk' }
+
+/** Splits what `domstats --raw` prints into the numbers and texts of each machine, by name. */
+export function readStats(text: string): ReadonlyMap<string, ReadonlyMap<string, string>> {
+  const [, ...parts] = text.split(/^Domain: /m)
+  return new Map(
+    parts.map((part) => {
+      const [name = '', ...lines] = part.split('\n')
+      const pairs = lines.map((line) => line.trim().split(/=(.*)/, 2) as [string, string])
+      return [name.replace(/^'(.*)'$/, '$1'), new Map(pairs)]
+    }),
+  )
+}
+
+/** What a machine does, by its numbers. */
+export function powerOf(stats: ReadonlyMap<string, string>): Power {
+  const [state, reason] = [Number(stats.get('state.state')), Number(stats.get('state.reason'))]
+  if (state === STATE.off) return { is: 'Off', why: ENDS[reason] ?? 'Unknown' }
+  if (state === STATE.asleep) return { is: 'Asleep' }
+  if (state === STATE.paused || state === STATE.crashed)
+    return { is: 'Paused', by: PAUSED_BY[reason] ?? 'Libvirt' }
+  return { is: 'Running' }
+}
+
+/**
+ * Reads one machine: its numbers, what runs of it, what is defined, which differ at times, and what
+ * `domblkerror` says.
+ */
+export function readMachine(
+  stats: ReadonlyMap<string, string>,
+  live: string,
+  defined: string,
+  errors: string,
+): SeenMachine {
+  const sizes = new Map<string | undefined, number>()
+  for (let index = 0; stats.has(`block.${index}.name`); index++) {
+    const capacity = Number(stats.get(`block.${index}.capacity`))
+    if (capacity > 0) sizes.set(stats.get(`block.${index}.name`), capacity)
+  }
+  const disks = [...live.matchAll(/<disk [\s\S]*?<\/disk>/g)].map(([element]): SeenDisk => {
+    const [, target = '', bus = ''] = /<target dev='([^']*)' bus='([^']*)'/.exec(element) ?? []
+    const device = unescapeXml(/<source dev='([^']*)'/.exec(element)?.[1] ?? '')
+    return { device, target, bus, sizeBytes: sizes.get(target) }
+  })
+  const cards = cardsOf(live)
+  const plugged = [...cards, ...cardsOf(defined)].filter(({ type }) => type === 'ethernet')
+  return {
+    power: powerOf(stats),
+    mark: markOf(defined),
+    compute: markOf(live)?.compute,
+    disks,
+    faults: new Map(errors.split('\n').map((line) => line.split(': ', 2) as [string, string])),
+    cards,
+    size: sizeOf(live),
+    links: [...new Set(plugged.map(({ link }) => link))],
+    isEmulated: live.startsWith("type='qemu'"),
+    hasAgent: /name='org\.qemu\.guest_agent\.0' state='connected'/.test(live),
+  }
+}
+
+function cardsOf(xml: string): readonly SeenCard[] {
+  return [...xml.matchAll(/<interface type='(\w+)'[\s\S]*?<\/interface>/g)].map(([card, type]) => {
+    const field = (pattern: RegExp) => pattern.exec(card)?.[1] ?? ''
+    return {
+      type: type!,
+      macAddress: field(/<mac address='([^']*)'/),
+      alias: field(/<alias name='(ua-[^']*)'/),
+      link: field(/<target dev='([^']*)'/),
+    }
+  })
+}
+
+function sizeOf(xml: string): SeenSize {
+  const number = (pattern: RegExp) => Number(pattern.exec(xml)?.[1] ?? 0)
+  const mostVcpus = number(/<vcpu [^>]*>(\d+)</)
+  const memoryBytes = 1_024 * number(/<memory unit='KiB'>(\d+)</)
+  const hasSlot = number(/<maxMemory slots='(\d+)'/) >= xml.split("<memory model='dimm'").length
+  return {
+    vcpus: number(/<vcpu [^>]*current='(\d+)'/) || mostVcpus,
+    mostVcpus,
+    memoryBytes,
+    mostMemoryBytes: hasSlot ? 1_024 * number(/<maxMemory [^>]*>(\d+)</) : memoryBytes,
+  }
+}
+
+function markOf(xml: string): Mark | undefined {
+  const mark = /<keelson:machine [^>]*>/.exec(xml)?.[0]
+  if (mark === undefined) return undefined
+  const field = (name: string) => new RegExp(` ${name}=["']([^"']*)`).exec(mark)?.[1] ?? ''
+  const stopSeconds = Number(field('stop-seconds'))
+  return { definition: field('definition'), compute: field('compute'), stopSeconds }
+}
+
+function unescapeXml(text: string): string {
+  const characters = { lt: '<', gt: '>', apos: "'", quot: '"', amp: '&' }
+  return text.replace(/&(lt|gt|apos|quot|amp);/g, (_, name) => characters[name as 'lt'])
+}
+
+/** Addresses by MAC address, from what `guestinfo --interface` prints. */
+export function readAddresses(text: string): ReadonlyMap<string, readonly string[]> {
+  const fields = new Map(
+    text.split('\n').map((line) => line.split(/\s*: (.*)/, 2) as [string, string]),
+  )
+  const found = new Map<string, string[]>()
+  for (let card = 0; fields.has(`if.${card}.name`); card++) {
+    const addresses: string[] = []
+    for (let index = 0; fields.has(`if.${card}.addr.${index}.addr`); index++)
+      addresses.push(fields.get(`if.${card}.addr.${index}.addr`)!)
+    found.set(fields.get(`if.${card}.hwaddr`)?.toLowerCase() ?? '', addresses)
+  }
+  return found
+}

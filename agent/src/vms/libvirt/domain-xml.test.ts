@@ -1,0 +1,51 @@
+import { expect, it } from 'vitest'
+import { readMachineSpec } from '../spec.ts'
+import { renderDomain } from './domain-xml.ts'
+
+const uid = '00000000-0000-4000-8000-000000000001'
+const machine = {
+  name: 'web',
+  isRunning: true,
+  restarts: 'Always',
+  vcpus: 1,
+  memoryBytes: 2 ** 27,
+  cpuModel: 'host-model',
+  hugepageSizeBytes: 0,
+  cpuIds: [],
+  devices: [],
+  interfaces: [],
+  disks: [{ name: 'root', volume: 'root', bus: 'Virtio', isReadOnly: false }],
+  stopSeconds: 1,
+}
+const host = {
+  deviceDirectory: '/run/volumes',
+  consoleDirectory: '/run/machines',
+  virtualization: 'kvm' as const,
+  kernelBridges: new Set<string>(),
+}
+const render = (change: object) => {
+  const { mark, xml } = renderDomain(uid, readMachineSpec({ ...machine, ...change }), [], host)
+  return { mark, os: /<os.*<\/os>/.exec(xml)?.[0], xml }
+}
+
+it('starts from BIOS, from UEFI, or from UEFI that knows who signed the system', () => {
+  const type = "<type arch='x86_64' machine='q35'>hvm</type>"
+  const features = (enabled: string) =>
+    `<firmware><feature enabled='${enabled}' name='secure-boot'/>` +
+    `<feature enabled='${enabled}' name='enrolled-keys'/></firmware>`
+  expect(render({}).os).toBe(`<os>${type}</os>`)
+  expect(render({ firmware: 'Uefi' }).os).toBe(`<os firmware='efi'>${type}${features('no')}</os>`)
+  expect(render({ firmware: 'UefiSecureBoot' }).os).toContain(features('yes'))
+  expect(() => render({ firmware: 'Coreboot' })).toThrow('firmware "Coreboot" is wrong')
+})
+
+it('has its seed as a CD, which is no reason to define it anew', () => {
+  const seed = { name: 'cloud-init', volume: `cloud-init.${uid}`, bus: 'Scsi', isReadOnly: true }
+  const withSeed = (text: string) =>
+    render({ disks: [...machine.disks, { ...seed, files: { 'user-data': text } }] })
+  const { mark, xml } = withSeed('one')
+  expect(xml).toContain(`file='/run/volumes/.seeds/cloud-init.${uid}' startupPolicy='requisite'`)
+  expect(xml).not.toContain("boot order='2'")
+  expect(withSeed('two').mark).toEqual(mark)
+  expect(() => withSeed(5 as never)).toThrow('disks[1].files')
+})

@@ -1,0 +1,110 @@
+/**
+ * A door into a network: a network namespace of its own, as tenants have the same addresses, with a
+ * link to the bridge that guests are plugged into.
+ */
+import { createHash } from 'node:crypto'
+import type { Server } from 'node:net'
+import { type CommandRunner, findTool, listenWithin, type Place } from '@keelson/shared/exec'
+import { METADATA_ADDRESS, metadataMacOf, metadataPortOf } from '../../networks/ovn/index.ts'
+import type { AskedNetwork } from './guests.ts'
+
+/** The host that has them. */
+export interface DoorHost {
+  readonly node: string
+  readonly runner: CommandRunner
+  /** Of the daemons of its networks: no two agents on a machine share it. */
+  readonly directory: string
+  readonly switchSocket: string
+  /** Packets are forwarded by Open vSwitch itself, not by the kernel. */
+  readonly isUserspace: () => boolean
+  /** Command that opens a port and hands it over. */
+  readonly helper: readonly string[]
+}
+
+/** A door that is there. */
+export interface Door {
+  listen(place: Place): Promise<Server>
+  /** When its namespace was made: who listens in another one is not heard here. */
+  readonly made: string
+}
+
+/** What has to be known of a network. */
+type About = Pick<AskedNetwork, 'key' | 'subnets'>
+
+/** The doors of a host. */
+export interface Doors {
+  /** Takes away what is not for one of these networks. */
+  keepOnly(networks: readonly string[], signal: AbortSignal): Promise<void>
+  /** Makes the door to a network, or what lacks of it. */
+  make(network: string, about: About, signal: AbortSignal): Promise<Door>
+}
+
+const TIMEOUT_MS = 15_000
+const NAMESPACES = '/run/netns'
+
+const digest = (text: string, length: number) =>
+  createHash('sha256').update(text).digest('hex').slice(0, length)
+
+/** Doors as they are on the host. */
+export function openDoors(host: DoorHost): Doors {
+  const prefix = `keelson-${digest(host.directory, 4)}-`
+  const nameOf = (network: string) => `${prefix}${digest(network, 6)}`
+  const linkOf = (name: string) => `md${name.replaceAll('-', '').slice(-10)}`
+
+  async function run(signal: AbortSignal, file: string, ...args: string[]): Promise<string> {
+    const { stdout } = await host.runner.run({ file, args, timeoutMs: TIMEOUT_MS, signal })
+    return stdout
+  }
+
+  const change = (signal: AbortSignal, ...args: string[]) =>
+    run(signal, 'ovs-vsctl', `--db=unix:${host.switchSocket}`, '--timeout=10', '--no-wait', ...args)
+
+  async function list(signal: AbortSignal): Promise<readonly string[]> {
+    if (!(await findTool('ip'))) return []
+    const names = (await run(signal, 'ip', 'netns', 'list')).split('\n')
+    return names.map((line) => line.replace(/ .*/, '')).filter((name) => name.startsWith(prefix))
+  }
+
+  /** A link with both its ends, or nothing. */
+  async function connect(name: string, signal: AbortSignal): Promise<void> {
+    const link = linkOf(name)
+    const peer = ['type', 'veth', 'peer', 'name', 'eth0', 'netns', name]
+    await run(signal, 'ip', 'link', 'add', link, ...peer)
+    await run(signal, 'ip', 'link', 'set', link, 'up')
+    // Open vSwitch does not finish checksums that were left to the hardware.
+    if (host.isUserspace())
+      await run(signal, 'ip', 'netns', 'exec', name, 'ethtool', '-K', 'eth0', 'tx', 'off')
+    const own = ['address', 'add', `${METADATA_ADDRESS}/32`, 'dev', 'eth0']
+    await run(signal, 'ip', '-n', name, ...own)
+  }
+
+  return {
+    async keepOnly(networks, signal) {
+      const wanted = new Set(networks.map(nameOf))
+      for (const name of await list(signal)) {
+        if (wanted.has(name)) continue
+        await change(signal, '--if-exists', 'del-port', linkOf(name))
+        await run(signal, 'ip', 'netns', 'delete', name)
+      }
+    },
+    async make(network, { key, subnets }, signal) {
+      const name = nameOf(network)
+      const link = linkOf(name)
+      if (!(await list(signal)).includes(name)) await run(signal, 'ip', 'netns', 'add', name)
+      const links = await run(signal, 'ip', '-n', name, '-o', 'link', 'show')
+      if (!links.includes('eth0@')) await connect(name, signal)
+      const mac = metadataMacOf(key)
+      await run(signal, 'ip', '-n', name, 'link', 'set', 'eth0', 'address', mac, 'up')
+      for (const subnet of subnets)
+        await run(signal, 'ip', '-n', name, 'route', 'replace', subnet, 'dev', 'eth0')
+      const id = `external_ids:iface-id=${JSON.stringify(metadataPortOf(network))}`
+      const plug = ['--may-exist', 'add-port', 'br-keelson', link]
+      await change(signal, ...plug, '--', 'set', 'Interface', link, id)
+      const made = await run(signal, 'stat', '--format=%i %w', `${NAMESPACES}/${name}`)
+      return {
+        made,
+        listen: (place) => listenWithin(name, place, host.helper),
+      }
+    },
+  }
+}

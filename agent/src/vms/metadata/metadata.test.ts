@@ -1,0 +1,104 @@
+import { join } from 'node:path'
+import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
+import type { DesiredItem } from '@keelson/shared/model'
+import { seededRng, systemClock } from '@keelson/shared/runtime'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import {
+  createTenant,
+  createTestHosts,
+  type Guest,
+  type TestHosts,
+} from '../../networks/ovn/testing/index.ts'
+import type { Making } from '../../reconcile/index.ts'
+import { startMetadata } from './metadata.ts'
+
+/** Two tenants with the same addresses. */
+const [red, blue] = [createTenant('red', 51), createTenant('blue', 52)]
+const KEY = 'ssh-ed25519 AAAA somebody'
+const FILES = {
+  'meta-data': JSON.stringify({ 'instance-id': 'i-1', 'public-keys': [KEY] }),
+  'user-data': '#cloud-config\n{}\n',
+}
+
+describe('guests ask who they are', () => {
+  let world: TestHosts
+  let making: Making
+  let [first, second]: readonly Guest[] = []
+  let items: readonly DesiredItem[]
+
+  beforeAll(async () => {
+    world = await createTestHosts(1)
+    const [host] = world.hosts
+    items = [
+      ...[red, blue].flatMap((tenant) => [
+        tenant.network(host!, { hasMetadata: true }),
+        tenant.port(11, host!),
+      ]),
+      {
+        kind: 'machine',
+        uid: 'm',
+        intent: 'Present',
+        spec: { name: 'red-11', disks: [{}, { files: FILES }] },
+      },
+    ]
+    await world.want(() => items.filter(({ kind }) => kind !== 'machine'))
+    const { directory, switchSocket, pid } = {
+      directory: host!.runDirectory,
+      switchSocket: host!.switchSocket,
+      pid: host!.vswitch.pid,
+    }
+    const local = createLocalRunner()
+    // The test is not in the network of the host.
+    const runner: CommandRunner = {
+      ...local,
+      run: ({ args = [], file, ...rest }) =>
+        local.run({ ...rest, file: 'nsenter', args: ['--net', `--target=${pid}`, file, ...args] }),
+    }
+    const helper = [process.execPath, join(import.meta.dirname, '../../main.ts'), 'hand-over']
+    making = startMetadata(
+      { node: host!.node, runner, directory, switchSocket, helper, isUserspace: () => true },
+      {
+        clock: systemClock,
+        rng: seededRng(1),
+        onChange: () => undefined,
+        log: { debug() {}, info() {}, warn() {} },
+      },
+    )
+    making.offer(items)
+    ;[first, second] = await Promise.all([red.plug(11, host!), blue.plug(11, host!)])
+    for (const guest of [first!, second!])
+      await guest.run('ip', 'route', 'add', '169.254.169.254', 'dev', 'eth0')
+  })
+  afterAll(async () => {
+    await making.stop()
+    await world.stop()
+  })
+
+  const ask = (guest: Guest, path: string, ...more: string[]) =>
+    guest
+      .run('timeout', '2', 'busybox', 'wget', '-qO-', ...more, `http://169.254.169.254/${path}`)
+      .catch(() => 'nothing')
+
+  it('each is told about itself, though both have one address', async () => {
+    await expect.poll(() => ask(first!, 'latest/meta-data/hostname')).toBe('red-11')
+    await expect.poll(() => ask(second!, 'latest/meta-data/hostname')).toBe('blue-11')
+    expect(await ask(first!, 'latest/meta-data/public-keys/0/openssh-key')).toBe(KEY)
+    expect(await ask(first!, 'user-data')).toBe(FILES['user-data'])
+    expect(await ask(second!, 'user-data')).toBe('nothing')
+  })
+
+  it('who asks for somebody else is told nothing', async () => {
+    const forwarded = ['--header', 'X-Forwarded-For: 10.1.0.9']
+    expect(await ask(first!, 'user-data', ...forwarded)).toBe('nothing')
+  })
+
+  it('nothing is left when nobody may ask any more', async () => {
+    making.offer([])
+    await expect.poll(() => first!.run('ip', 'netns', 'list')).not.toContain('keelson-')
+  })
+
+  it('who is told its address is told the way, too', async () => {
+    const { staticroutes } = await first!.askDhcp()
+    expect(staticroutes).toContain('169.254.169.254/32 0.0.0.0')
+  })
+})

@@ -1,0 +1,82 @@
+/** Answers the guests of this host in every network that wants it. */
+
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Server } from 'node:net'
+import type { DesiredItem } from '@keelson/shared/model'
+import { startReconcileLoop } from '@keelson/shared/runtime'
+import { METADATA_ADDRESS } from '../../networks/ovn/index.ts'
+import type { Making, MakingOptions } from '../../reconcile/index.ts'
+import { serveGuests } from './connections.ts'
+import { type Door, type DoorHost, openDoors } from './endpoints.ts'
+import { type AskedNetwork, askedNetworks } from './guests.ts'
+import { answerTo } from './responses.ts'
+
+const PERIOD_MS = 15_000
+const BACKOFF = { initialMs: 500, maximumMs: 30_000 }
+
+/** Starts to answer on a real host. */
+export function startMetadata(host: DoorHost, { clock, log, rng }: MakingOptions): Making {
+  const doors = openDoors(host)
+  const open = new Map<string, { readonly door: Door; readonly server: Server }>()
+  let networks: ReadonlyMap<string, AskedNetwork> = new Map()
+  /** Nothing is left of those that nobody asks in any more. */
+  let isTidy = false
+
+  function close(uid: string): void {
+    open.get(uid)?.server.close()
+    open.delete(uid)
+  }
+
+  const loop = startReconcileLoop({
+    name: 'metadata',
+    clock,
+    rng,
+    periodMs: PERIOD_MS,
+    backoff: BACKOFF,
+    async pass(signal) {
+      if (networks.size === 0 && isTidy) return
+      for (const uid of open.keys()) if (!networks.has(uid)) close(uid)
+      await doors.keepOnly([...networks.keys()], signal)
+      isTidy = networks.size === 0
+      for (const [uid, network] of networks) {
+        const door = await doors.make(uid, network, signal)
+        const before = open.get(uid)
+        if (before?.door.made === door.made) continue
+        close(uid)
+        const server = await door.listen({ address: METADATA_ADDRESS, port: 80 })
+        serveGuests(server, clock, (request, response) =>
+          respond(request, response, networks.get(uid)?.guests),
+        )
+        open.set(uid, { door, server })
+        log.info({ network: uid }, 'guests are answered')
+      }
+    },
+    onError: (error) => log.warn({ err: error }, 'guests are not answered'),
+  })
+
+  return {
+    offer(items: readonly DesiredItem[]) {
+      networks = askedNetworks(items, host.node)
+      loop.trigger()
+    },
+    observed: () => [],
+    kinds: () => [],
+    async stop() {
+      await loop.stop()
+      for (const uid of [...open.keys()]) close(uid)
+    },
+  }
+}
+
+function respond(
+  { headers, method, socket, url = '/' }: IncomingMessage,
+  response: ServerResponse,
+  guests: AskedNetwork['guests'] = new Map(),
+): void {
+  const guest = guests.get((socket.remoteAddress ?? '').replace(/^::ffff:/, ''))
+  // Who asks for somebody else, as a proxy in a guest does, is not the guest.
+  const isItself = method === 'GET' && headers['x-forwarded-for'] === undefined
+  const answer = guest && isItself ? answerTo(guest, url) : undefined
+  response.writeHead(answer === undefined ? 404 : 200, { 'content-type': 'text/plain' })
+  response.end(answer)
+}

@@ -1,0 +1,231 @@
+/**
+ * Guests that come from other hosts. Only a host whose machine is announced here gets through, and
+ * no further than to the libvirt of this one, while it brings that machine. A guest that is whole
+ * waits until its old host has said that nothing is left of it there.
+ */
+import { constants } from 'node:fs'
+import { access, mkdir, open } from 'node:fs/promises'
+import { createConnection } from 'node:net'
+import { join } from 'node:path'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { Clock } from '@keelson/shared/runtime'
+import { type Door, openDoor, type Passage, type Proof } from '../../connection/peers/index.ts'
+import type { MoveOrder, Readiness } from '../assignment.ts'
+import { type Libvirt, linkOf } from '../libvirt/index.ts'
+import { findKernelBridges, type Plugs } from '../ports.ts'
+import { type Notebook, readBootId } from '../records.ts'
+import { type MachineSpec, volumesOf } from '../spec.ts'
+import { readSizes } from '../volumes.ts'
+import { createGate } from './rpc-filter.ts'
+
+/** What arrivals need. */
+export interface ArrivalsOptions {
+  readonly libvirt: Libvirt
+  readonly libvirtUri: string
+  readonly notebook: Notebook
+  readonly plugs: Plugs
+  readonly clock: Clock
+  readonly deviceDirectory: string
+  readonly consoleDirectory: string
+  readonly sysroot: string
+  readonly proof: () => Promise<Proof>
+  /** Does something to a machine while nobody else does. */
+  readonly run: <T>(uid: string, task: () => Promise<T>) => Promise<T>
+  readonly onNews: (uid: string) => void
+  readonly warn: (error: unknown) => void
+}
+
+/** A machine that is to come. */
+export interface Expected {
+  readonly uid: string
+  readonly spec: MachineSpec
+  readonly order: Extract<MoveOrder, { role: 'Arrives' }>
+}
+
+/** Everybody who comes to a host. */
+export interface Arrivals {
+  /** All that are to come now. */
+  expect(machines: readonly Expected[]): void
+  /** Whether another host copies its guest to this one, or may still have a word to say of it. */
+  isComing(uid: string): boolean
+  /** Whether it is copied at this moment; the end of that is news. */
+  isCopied(uid: string): boolean
+  stop(): Promise<void>
+}
+
+interface Guest extends Expected {
+  /** It was announced, and is not any more. */
+  isOver: boolean
+  ways: number
+  /** When the last of them ended, in epoch milliseconds. */
+  quietSince: number
+}
+
+/** The old host has so long to speak again, as after a restart of its agent. */
+const WORD_MS = 15_000
+/** What libvirt listens at, where the daemon is one, and where it is many. */
+const SOCKETS = ['/run/libvirt/libvirt-sock', '/run/libvirt/virtqemud-sock']
+
+/** Arrivals at this host. */
+export function createArrivals(options: ArrivalsOptions): Arrivals {
+  const { clock, libvirt, notebook, onNews, plugs, proof, run, sysroot, warn } = options
+  const guests = new Map<string, Guest>()
+  const signal = new AbortController()
+  let door: Promise<Door | undefined> = Promise.resolve(undefined)
+  let address = ''
+
+  const isComing = (uid: string) => {
+    const guest = guests.get(uid)
+    return guest !== undefined && (guest.ways > 0 || clock.now() < guest.quietSince + WORD_MS)
+  }
+
+  /** The guest that `node` speaks of, and what it says of it. */
+  function guestOf(node: string, path: string): readonly [Guest, string] {
+    const [, uid = '', word = ''] = /^\/machines\/([\da-f-]{36})\/(\w+)$/.exec(path) ?? []
+    const guest = guests.get(uid)
+    if (guest?.order.peer.node === node) return [guest, word]
+    throw new KeelsonError('PERMISSION_DENIED', 'the target node does not expect this VM yet')
+  }
+
+  /** Has everything ready that the guest finds here. */
+  async function makeReady({ order, spec, uid }: Guest): Promise<Readiness> {
+    const [seen, notes] = await Promise.all([libvirt.look(uid, signal.signal), notebook.read(uid)])
+    if (notes.arrival?.takenAt !== undefined)
+      throw new KeelsonError('ALREADY_EXISTS', 'the VM is already running on the target node')
+    if (clock.now() >= (order.until ?? Number.POSITIVE_INFINITY))
+      throw new KeelsonError(
+        'UNAVAILABLE',
+        "the VM's volumes may no longer be used on the target node",
+      )
+    // What is left of an earlier try is older than the guest by now.
+    if (seen && seen.power.is !== 'Off') await libvirt.call(signal.signal, 'destroy', uid)
+    for (const { isReadOnly, volume } of spec.disks) {
+      const mode = isReadOnly ? constants.O_RDONLY : constants.O_RDWR
+      const file = await open(join(options.deviceDirectory, volume), mode).catch(({ code }) => {
+        throw new KeelsonError('UNAVAILABLE', `waits for volume ${volume} (${code})`)
+      })
+      await file.close()
+    }
+    await mkdir(options.consoleDirectory, { recursive: true, mode: 0o700 })
+    const bridges = await findKernelBridges(spec.interfaces, sysroot)
+    const own = spec.interfaces.filter(({ bridge }) => !bridges.has(bridge))
+    await plugs.plug(own, signal.signal)
+    await notebook.write(uid, { arrival: { from: order.peer.node }, links: own.map(linkOf) })
+    return { sizesBytes: Object.fromEntries(await readSizes(volumesOf(spec), options)) }
+  }
+
+  /** From now on the guest is this host's. It stands still until then: nothing is asked twice. */
+  async function take({ order, spec, uid }: Guest): Promise<undefined> {
+    const before = await notebook.read(uid)
+    if (!before.arrival) throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
+    if (before.arrival.takenAt !== undefined) return
+    const { startedAt = clock.now() } = order
+    const { starts = 0 } = spec
+    const arrival = { ...before.arrival, takenAt: clock.now() }
+    const bootId = await readBootId(sysroot)
+    await notebook.write(uid, { ...before, bootId, startedAt, starts, ends: 0, arrival })
+    await libvirt.call(signal.signal, 'resume', uid).catch(async (error) => {
+      const seen = await libvirt.look(uid, signal.signal)
+      // One that is there is resumed like every machine that has arrived.
+      if (seen && seen.power.is !== 'Off') return warn(error)
+      await notebook.write(uid, before)
+      throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
+    })
+  }
+
+  /** Asked by a host that may have said its word before, and would not say it now. */
+  async function taken({ uid }: Guest): Promise<undefined> {
+    if ((await notebook.read(uid)).arrival?.takenAt === undefined)
+      throw new KeelsonError('NOT_FOUND', 'the VM is not running on the target node')
+  }
+
+  async function connect(guest: Guest): Promise<Passage> {
+    const { arrival } = await notebook.read(guest.uid)
+    if (guest.isOver || arrival?.takenAt !== undefined)
+      throw new KeelsonError('FAILED_PRECONDITION', 'the incoming migration was cancelled')
+    const socket = createConnection(await socketOf(options.libvirtUri))
+    guest.ways++
+    socket.on('error', warn).once('close', () => {
+      guest.ways--
+      guest.quietSince = clock.now()
+      onNews(guest.uid)
+    })
+    return { stream: socket, look: createGate() }
+  }
+
+  async function setDoor(next: string): Promise<void> {
+    if (next === address) return
+    address = next
+    const before = door
+    door = before
+      .then((open) => open?.close())
+      .then(async () => {
+        if (next === '') return undefined
+        return openDoor({
+          address: next,
+          proof: await proof(),
+          clock,
+          uidOf: (node) =>
+            [...guests.values()].find(({ order }) => order.peer.node === node)?.order.peer.uid,
+          async answer(node, path) {
+            const [guest, word] = guestOf(node, path)
+            const words: Record<string, (guest: Guest) => Promise<object | undefined>> = {
+              expect: makeReady,
+              take,
+              taken,
+            }
+            const act = words[word]
+            if (!act) throw new KeelsonError('UNIMPLEMENTED', `unknown migration request "${word}"`)
+            const answer = await run(guest.uid, () => act(guest))
+            onNews(guest.uid)
+            return answer ?? {}
+          },
+          connect: async (node, path) => connect(guestOf(node, path)[0]),
+        })
+      })
+      .catch((error) => {
+        warn(error)
+        address = ''
+        return undefined
+      })
+  }
+
+  return {
+    isComing,
+    isCopied: (uid) => (guests.get(uid)?.ways ?? 0) > 0,
+    expect(machines) {
+      const named = new Set(machines.map(({ uid }) => uid))
+      for (const [uid, guest] of guests) {
+        guest.isOver = !named.has(uid)
+        if (guest.isOver && !isComing(uid)) guests.delete(uid)
+      }
+      for (const one of machines) {
+        // Ways that are open count themselves in this very record.
+        const guest = guests.get(one.uid) ?? { ways: 0, quietSince: 0 }
+        guests.set(one.uid, Object.assign(guest, one, { isOver: false }))
+      }
+      void setDoor([...guests.values()][0]?.order.address ?? '')
+    },
+    async stop() {
+      signal.abort(new KeelsonError('CANCELLED', 'the agent is stopping'))
+      guests.clear()
+      await setDoor('')
+      await door
+    },
+  }
+}
+
+/** Where the libvirt behind an address listens. */
+async function socketOf(uri: string): Promise<string> {
+  const told = new URL(uri).searchParams.get('socket')
+  if (told) return told
+  for (const path of SOCKETS)
+    if (
+      await access(path).then(
+        () => true,
+        () => false,
+      )
+    )
+      return path
+  throw new KeelsonError('UNAVAILABLE', `libvirt is not listening on any of ${SOCKETS.join(', ')}`)
+}

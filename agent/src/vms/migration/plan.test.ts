@@ -1,0 +1,117 @@
+import { describe, expect, it } from 'vitest'
+import { type MoveOrder, readMoveOrder } from '../assignment.ts'
+import type { Power } from '../libvirt/domain-state.ts'
+import type { Situation } from '../plan-context.ts'
+import { planMove } from './plan.ts'
+
+const NOW = 1_000_000
+const peer = { node: 'n2', uid: 'uid-n2', address: '192.0.2.2' }
+const mark = { definition: 'd', compute: 'c', stopSeconds: 1 }
+const wanted = {} as NonNullable<Situation['wanted']>
+const leaves: MoveOrder = { role: 'Leaves', peer, id: 'op-1' }
+const arrives: MoveOrder = { role: 'Arrives', peer, address: '192.0.2.1' }
+const waits: MoveOrder = { role: 'Waits', peer }
+const on: Power = { is: 'Running' }
+const paused: Power = { is: 'Paused', by: 'Person' }
+const moved: Power = { is: 'Off', why: 'Moved' }
+const crashed: Power = { is: 'Off', why: 'Crashed' }
+const copy = { arrival: { from: 'n2' } }
+const taken = { arrival: { from: 'n2', takenAt: NOW - 5_000 } }
+const left = { leaving: peer }
+const journey = (is: NonNullable<Situation['journey']>['is']) => ({ journey: { is, message: is } })
+
+type Case = [
+  what: string,
+  power: Power | undefined,
+  rest: Partial<Situation>,
+  does: string | undefined,
+]
+
+/** The step that is next, or how the machine fares if there is none. */
+function plan(power: Power | undefined, rest: Partial<Situation>) {
+  const links = { disks: [], faults: new Map(), links: [], hasAgent: false, isEmulated: false }
+  const seen = power && { power, mark, compute: 'c', ...links }
+  const situation = { wanted, seen, notes: {}, now: NOW, isComing: false, ...rest }
+  const next = planMove(situation as Situation)
+  return next?.step?.type ?? next?.state
+}
+describe('the old host', () => {
+  it.each<Case>([
+    ['sends its guest', on, { order: leaves }, 'Depart'],
+    ['says how far it is', on, { order: leaves, ...journey('UnderWay') }, 'Migrating'],
+    ['says why it stays', on, { order: leaves, ...journey('GivenUp') }, 'Running'],
+    ['starts none', undefined, { order: leaves }, 'Stopped'],
+    ['starts none that has ended', crashed, { order: leaves }, 'Stopped'],
+    ['gives its word', undefined, { order: leaves, notes: left }, 'Depart'],
+    ['gives it for one that libvirt keeps', moved, { order: leaves, notes: left }, 'Depart'],
+    ['gives it when called back too late', undefined, { order: waits, notes: left }, 'Depart'],
+    [
+      'gives it for one whose end libvirt has missed',
+      crashed,
+      { order: leaves, notes: { ...left, hasLeft: true } },
+      'Depart',
+    ],
+    ['gives none for one that crashed', crashed, { order: leaves, notes: left }, 'Stopped'],
+    ['waits for the other host', crashed, { order: waits }, 'Starting'],
+    ['waits for one that it never had', undefined, { order: waits }, 'Starting'],
+    [
+      'waits for it also if that says to have nothing',
+      undefined,
+      { order: waits, notes: left, ...journey('Lost') },
+      'Starting',
+    ],
+    ['keeps one that was called back', on, { order: waits }, undefined],
+    ['starts again once it may', undefined, { notes: left }, 'Forget'],
+    [
+      'has it run on if libvirt did not',
+      { is: 'Paused', by: 'Libvirt' },
+      { notes: left },
+      'Resume',
+    ],
+  ])('%s', (_, power, rest, expected) => {
+    expect(plan(power, rest)).toBe(expected)
+  })
+})
+
+describe('the new host', () => {
+  it.each<Case>([
+    ['starts none', undefined, { order: arrives }, 'Arriving'],
+    ['leaves a copy alone', paused, { order: arrives, notes: copy }, 'Arriving'],
+    [
+      'drops a copy in time',
+      paused,
+      { order: { ...arrives, until: NOW }, notes: copy },
+      'SwitchOff',
+    ],
+    ['has its guest go on', paused, { order: arrives, notes: taken }, 'TakeOver'],
+    ['says that it runs', on, { order: arrives, notes: taken }, 'Running'],
+    ['never runs a copy', paused, { notes: copy }, 'SwitchOff'],
+    ['takes nothing that runs for a copy', on, { notes: copy }, undefined],
+    ['drops a copy', paused, { wanted: undefined, notes: copy }, 'SwitchOff'],
+    ['lets a word come', paused, { wanted: undefined, notes: copy, isComing: true }, 'Arriving'],
+    ['keeps one that came too late', on, { wanted: undefined, notes: taken }, 'Running'],
+    ['forgets how it came', on, { notes: taken }, 'NoteStart'],
+  ])('%s', (_, power, rest, expected) => {
+    expect(plan(power, rest)).toBe(expected)
+  })
+})
+
+it('leaves machines alone that stay where they are', () => {
+  expect([plan(on, {}), plan(crashed, {}), plan(undefined, {})]).toEqual([
+    undefined,
+    undefined,
+    undefined,
+  ])
+})
+
+it('refuses orders that it cannot read', () => {
+  expect(readMoveOrder({})).toBe(undefined)
+  expect(readMoveOrder({ move: leaves })).toEqual(leaves)
+  for (const move of [
+    null,
+    {},
+    { role: 'Leaves' },
+    { ...leaves, peer: { ...peer, address: 'n2;' } },
+  ])
+    expect(() => readMoveOrder({ move })).toThrow(/move .* is wrong/)
+})

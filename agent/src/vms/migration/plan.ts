@@ -1,0 +1,100 @@
+/**
+ * What a host does with a guest that changes hosts. Pure. One host alone may run it: the old one
+ * until its libvirt has nothing of the guest any more and it has said so, the new one after that.
+ * Whatever the new one has before is a copy, which is thrown away if that word does not come.
+ */
+
+import type { SeenMachine } from '../libvirt/index.ts'
+import type { MachinePlan, Situation } from '../plan-context.ts'
+import type { Notes } from '../records.ts'
+
+/** A coordinator has so long to learn of a guest that arrived while it was called back. */
+const TAKEN_MS = 600_000
+const LOOK_AGAIN_MS = 2_000
+
+/** Plans for a machine that changes hosts, or has; undefined if the move asks for nothing. */
+export function planMove(situation: Situation): MachinePlan | undefined {
+  const { notes, order, seen, wanted } = situation
+  if (seen && !seen.mark) return undefined
+  if (notes.arrival) {
+    const plan = notes.arrival.takenAt === undefined ? planCopy(situation) : planTaken(situation)
+    if (plan) return plan
+  }
+  if (!wanted) {
+    const isOver = !seen && Object.keys(notes).length > 0
+    return isOver ? { ...say('Stopping', ''), step: { type: 'Forget' } } : undefined
+  }
+  if (order?.role === 'Arrives') return say('Arriving', `migrating from ${order.peer.node}`)
+  return planLeaving(situation)
+}
+
+/** There may be a copy of a guest that another host still has. */
+function planCopy({ isComing, notes, now, order, seen }: Situation): MachinePlan | undefined {
+  const until = order?.role === 'Arrives' ? (order.until ?? Number.POSITIVE_INFINITY) : undefined
+  if (until === undefined ? isComing : now < until)
+    return {
+      ...say('Arriving', `migrating from ${notes.arrival?.from}`),
+      nextAt: until ?? now + LOOK_AGAIN_MS,
+    }
+  // One that runs was started here since, and its agent has not noted that yet.
+  if (seen?.power.is !== 'Paused') return undefined
+  return { ...say('Stopping', 'removing an unused migration copy'), step: { type: 'SwitchOff' } }
+}
+
+/** The guest is this host's, and not every document may know that yet. */
+function planTaken(situation: Situation): MachinePlan | undefined {
+  const { isDeleted, notes, now, order, seen, wanted } = situation
+  const power = seen?.power.is
+  if (power === 'Paused') return { ...say('Arriving', ''), step: { type: 'TakeOver' } }
+  const running: MachinePlan = { phase: 'Ready', state: 'Running', message: '' }
+  if (order?.role === 'Arrives') return running
+  const isOn = power !== undefined && power !== 'Off'
+  if (wanted) return isOn ? { ...running, step: { type: 'NoteStart' } } : undefined
+  const nextAt = (notes.arrival?.takenAt ?? 0) + TAKEN_MS
+  if (!isOn || isDeleted || now >= nextAt) return undefined
+  return { ...running, message: `migrated from ${notes.arrival?.from}`, nextAt }
+}
+
+function planLeaving({ isHeld, journey, notes, order, seen }: Situation): MachinePlan | undefined {
+  const { leaving } = notes
+  if (journey?.is === 'UnderWay') return moving(journey.message)
+  if (seen && seen.power.is !== 'Off') {
+    const { power } = seen
+    if (power.is === 'Paused' && power.by === 'Libvirt' && leaving)
+      return { ...moving('resuming on the source node'), step: { type: 'Resume' } }
+    if (!order) return leaving && { ...say('Running', ''), step: { type: 'NoteStart' } }
+    if (order.role !== 'Leaves' || power.is !== 'Running') return undefined
+    const { id, peer } = order
+    if (journey?.is === 'GivenUp')
+      return { phase: 'Ready', state: 'Running', message: journey.message, gaveUp: id }
+    if (isHeld) return moving('waits for a snapshot')
+    return { ...moving(`migrating to ${peer.node}`), step: { type: 'Depart', peer, id } }
+  }
+  const hasLeft = leaving !== undefined && isAway(seen, notes)
+  if (!order) return hasLeft ? { ...say('Starting', ''), step: { type: 'Forget' } } : undefined
+  // A whole guest is on the other host, and waits for a word.
+  if (hasLeft && journey?.is === 'Arrived')
+    return { ...moving(journey.message), movedTo: leaving.node }
+  const id = order.role === 'Leaves' ? order.id : ''
+  if (hasLeft && journey?.is !== 'Lost')
+    return {
+      ...moving(`left for ${leaving.node}`),
+      step: { type: 'Depart', peer: leaving, id },
+    }
+  if (order.role === 'Leaves')
+    return { phase: 'Ready', state: 'Stopped', message: 'stopped before the migration finished' }
+  return say('Starting', `waiting for ${order.peer.node} to release the VM`)
+}
+
+/** Whether its guest has left this host: libvirt forgets such machines, sooner or later. */
+export function isAway(seen: SeenMachine | undefined, { hasLeft = false }: Notes): boolean {
+  return seen === undefined || (seen.power.is === 'Off' && (seen.power.why === 'Moved' || hasLeft))
+}
+
+function moving(message: string): MachinePlan {
+  return { phase: 'Ready', state: 'Migrating', message }
+}
+
+function say(state: MachinePlan['state'], message: string): MachinePlan {
+  return { phase: 'Pending', state, message }
+}

@@ -1,0 +1,29 @@
+/** The way of a guest's memory: a socket for the libvirt of this host, which leads to another's. */
+import { once } from 'node:events'
+import { chmod, mkdir, rm } from 'node:fs/promises'
+import { createServer, type Server } from 'node:net'
+import { dirname } from 'node:path'
+import type { Duplex } from 'node:stream'
+import { joinStreams } from '../../connection/peers/index.ts'
+import { hearFinish } from './rpc-filter.ts'
+
+/** Listens at `path`. `onFinish` is told when the other libvirt says that it has the guest. */
+export async function openWay(
+  path: string,
+  connect: () => Promise<Duplex>,
+  onFinish: () => void,
+): Promise<Server> {
+  const way = createServer(async (socket) => {
+    socket.on('error', () => undefined)
+    try {
+      joinStreams(await connect(), socket, hearFinish(onFinish))
+    } catch {
+      socket.destroy()
+    }
+  })
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 })
+  await rm(path, { force: true })
+  await once(way.listen(path), 'listening')
+  await chmod(path, 0o600)
+  return way
+}

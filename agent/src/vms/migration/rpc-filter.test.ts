@@ -1,0 +1,42 @@
+import { expect, it } from 'vitest'
+import { createGate, hearFinish } from './rpc-filter.ts'
+
+const LIBVIRT = 0x20008086
+
+function message(program: number, procedure: number, body = '', type = 0, status = 0): Buffer {
+  const head = Buffer.alloc(28)
+  const numbers = [28 + body.length, program, 1, procedure, type, 7, status]
+  for (const [index, number] of numbers.entries()) head.writeUInt32BE(number, 4 * index)
+  return Buffer.concat([head, Buffer.from(body)])
+}
+
+it.each([1, 7, 28, 1_000])('lets only a machine through, in pieces of %i bytes', (pieceBytes) => {
+  const gate = createGate()
+  const pass = (...messages: readonly Buffer[]) => {
+    const all = Buffer.concat(messages)
+    for (let at = 0; at < all.length; at += pieceBytes) gate(all.subarray(at, at + pieceBytes))
+  }
+  const other = message(LIBVIRT, 10)
+  // What looks like a call within the memory of a guest is none.
+  pass(message(LIBVIRT, 66), message(LIBVIRT, 304, other.toString('ascii')), message(0x6b656570, 1))
+  expect(() => pass(message(LIBVIRT, 304, 'memory'), other)).toThrow(
+    'libvirt call 10 of program 20008086 is not part of a migration',
+  )
+})
+
+it.each([
+  ['another program', message(0x20008087, 1), /is not part of a migration/],
+  ['no message', Buffer.alloc(28), /invalid libvirt message length: 0 bytes/],
+])('stops %s', (_, wrong, why) => {
+  expect(() => createGate()(wrong)).toThrow(why)
+})
+
+it.each([
+  ['that it has the guest', message(LIBVIRT, 306, 'domain', 1), 1],
+  ['that it has not', message(LIBVIRT, 306, 'error', 1, 1), 0],
+  ['that it is ready for one', message(LIBVIRT, 304, '', 1), 0],
+])('hears the other libvirt say %s', (_, reply, times) => {
+  let heard = 0
+  hearFinish(() => heard++)(reply)
+  expect(heard).toBe(times)
+})

@@ -1,0 +1,80 @@
+/**
+ * What the libvirts of two hosts say to each other. Whoever speaks freely with one owns its host,
+ * so only the calls that bring a machine get through.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { Look } from '../../connection/peers/index.ts'
+
+/** A message begins with its length, program, version, procedure, type, number and outcome. */
+const HEAD_BYTES = 28
+const LIBVIRT = 0x20008086
+const KEEPALIVE = 0x6b656570
+
+/** Numbers of libvirt's protocol, which never change. */
+const FINISH = 306
+const CALLS: ReadonlySet<number> = new Set([
+  // Opening a connection, what the other side can do, and closing it.
+  1,
+  2,
+  60,
+  66,
+  360,
+  361,
+  // A machine comes, with its memory as a stream of this call, and has come.
+  304,
+  FINISH,
+])
+const REPLY = 1
+const OK = 0
+
+interface Head {
+  readonly program: number
+  readonly procedure: number
+  readonly isSuccess: boolean
+}
+
+/** Raises PERMISSION_DENIED at the first call that brings no machine, before it is whole. */
+export function createGate(): Look {
+  return followHeads(({ procedure, program }) => {
+    if (program === KEEPALIVE || (program === LIBVIRT && CALLS.has(procedure))) return
+    const call = `call ${procedure} of program ${program.toString(16)}`
+    throw new KeelsonError('PERMISSION_DENIED', `libvirt ${call} is not part of a migration`)
+  })
+}
+
+/** Tells when the other libvirt answers that it has the whole guest. */
+export function hearFinish(onFinish: () => void): Look {
+  return followHeads(({ isSuccess, procedure, program }) => {
+    if (program === LIBVIRT && procedure === FINISH && isSuccess) onFinish()
+  })
+}
+
+function followHeads(onHead: (head: Head) => void): Look {
+  const head = Buffer.alloc(HEAD_BYTES)
+  let filledBytes = 0
+  /** Bytes of the message that are still to come after its head. */
+  let leftBytes = 0
+  return (chunk) => {
+    for (let at = 0; at < chunk.length; ) {
+      const skippedBytes = Math.min(leftBytes, chunk.length - at)
+      leftBytes -= skippedBytes
+      const copiedBytes = chunk.copy(head, filledBytes, at + skippedBytes)
+      at += skippedBytes + copiedBytes
+      filledBytes += copiedBytes
+      if (filledBytes < HEAD_BYTES) return
+      filledBytes = 0
+      const word = (index: number) => head.readUInt32BE(4 * index)
+      leftBytes = word(0) - HEAD_BYTES
+      if (leftBytes < 0)
+        throw new KeelsonError(
+          'PERMISSION_DENIED',
+          `invalid libvirt message length: ${word(0)} bytes`,
+        )
+      onHead({
+        program: word(1),
+        procedure: word(3),
+        isSuccess: word(4) === REPLY && word(6) === OK,
+      })
+    }
+  }
+}

@@ -1,0 +1,169 @@
+/** Carries out the steps of a machine. It makes no choices, and may be repeated. */
+import { mkdir, rm } from 'node:fs/promises'
+import { basename } from 'node:path'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { CommandRunner } from '@keelson/shared/exec'
+import { type Clock, sleep } from '@keelson/shared/runtime'
+import { seedPath } from './cloud-init/index.ts'
+import { faultOf } from './disks.ts'
+import { LONG_RUN_MS } from './exits.ts'
+import type { Firmware } from './firmware.ts'
+import type { Libvirt, Power } from './libvirt/index.ts'
+import type { Departures } from './migration/index.ts'
+import { wasKilledForMemory } from './oom.ts'
+import type { MachineStep, Situation } from './plan-context.ts'
+import type { Plugs } from './ports.ts'
+import { findProcess } from './process.ts'
+import type { Notebook, Notes } from './records.ts'
+import type { InterfaceSpec } from './spec.ts'
+import { whyClosed } from './volumes.ts'
+
+/** What steps are carried out with. */
+export interface PerformOptions {
+  readonly libvirt: Libvirt
+  readonly notebook: Notebook
+  readonly clock: Clock
+  readonly plugs: Plugs
+  readonly departures: Departures
+  readonly firmware: Firmware
+  readonly runner: CommandRunner
+  /** Root of the host's files; "/" but for tests. */
+  readonly sysroot: string
+}
+
+/** A guest that still cannot write is paused again within this time. */
+const RESUME_MS = 500
+
+/** Carries out a step of the plan for `situation`. Raises what is against it. */
+export async function performStep(
+  step: MachineStep,
+  { bootId, firmwareStamp = '', host, notes, right, seen, uid, wanted }: Situation,
+  { clock, departures, firmware, libvirt, notebook, plugs, runner, sysroot }: PerformOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const note = (next: Notes) => notebook.write(uid, next)
+  const noteStart = async (startedAt: number, starts = wanted?.starts ?? 0) => {
+    const pid = await findProcess(uid, sysroot)
+    return note({ bootId, startedAt, starts, ends: notes.ends ?? 0, ...(pid && { pid }) })
+  }
+  /** What a guest has written to its TPM last, unless it may have gone on elsewhere since. */
+  const saveFirmware = async () => {
+    const { stamp, volume } = notes.firmware ?? {}
+    const isOwn = notes.bootId === bootId && !notes.leaving && right?.consent !== 'Refused'
+    if (!volume || !isOwn || stamp === (await firmware.stampOf(uid))) return
+    const disk = { volume, isReadOnly: false }
+    if ((await whyClosed(disk, host.deviceDirectory)) === undefined)
+      await firmware.save(uid, volume)
+  }
+  const isOurs = ({ bridge }: InterfaceSpec) => !host.kernelBridges.has(bridge)
+  /** What counts is the state: libvirt also refuses what it has just done. */
+  const power = (command: 'start' | 'destroy', result: Power['is']) =>
+    libvirt.call(signal, command, uid).catch(async (error) => {
+      const after = await libvirt.look(uid, signal)
+      if (after?.power.is !== result) throw error
+    })
+  const now = clock.now()
+  switch (step.type) {
+    case 'Define':
+      return libvirt.give(signal, step.xml, ['define'])
+    case 'Undefine': {
+      const extras = ['--managed-save', '--snapshots-metadata', '--checkpoints-metadata', '--nvram']
+      await saveFirmware()
+      await plugs.unplug(seen?.links ?? [], signal)
+      await libvirt.call(signal, 'undefine', uid, ...extras)
+      // Users write passwords into what the guest was told.
+      await rm(seedPath(host.deviceDirectory, `cloud-init.${uid}`), { force: true })
+      return notebook.remove(uid)
+    }
+    case 'Start': {
+      for (const disk of wanted?.disks ?? []) {
+        const why = await whyClosed(disk, host.deviceDirectory)
+        const message = `waits for volume ${disk.volume}, which cannot be used: ${why}`
+        if (why !== undefined) throw new KeelsonError('UNAVAILABLE', message)
+      }
+      await mkdir(host.consoleDirectory, { recursive: true, mode: 0o700 })
+      if (wanted?.firmwareVolume) await firmware.restore(uid, wanted.firmwareVolume)
+      await plugs.plug((wanted?.interfaces ?? []).filter(isOurs), signal)
+      await power('start', 'Running')
+      return noteStart(clock.now())
+    }
+    case 'AskToStop':
+      // Written first: a guest that cannot even be asked is switched off in time all the same.
+      await note({ ...notes, asked: { firstAt: notes.asked?.firstAt ?? now, lastAt: now } })
+      return libvirt.askToStop(uid, signal)
+    case 'SwitchOff':
+      return power('destroy', 'Off')
+    case 'Abandon':
+      await note({ ...notes, ended: { at: now, why: step.why, isFailure: true } })
+      return power('destroy', 'Off')
+    case 'Thaw':
+      await libvirt.call(signal, 'domfsthaw', uid).catch((error) => {
+        // A guest that has started anew has no agent at first, and holds nothing.
+        if (seen?.hasAgent) throw error
+      })
+      return note({ ...notes, isFrozen: false })
+    case 'SaveFirmware': {
+      const volume = wanted!.firmwareVolume!
+      await firmware.save(uid, volume)
+      return note({ ...notes, firmware: { volume, stamp: firmwareStamp } })
+    }
+    case 'Forget':
+      await saveFirmware()
+      await plugs.unplug(seen?.links ?? notes.links ?? [], signal)
+      return notebook.remove(uid)
+    case 'NoteStart': {
+      const isSame = notes.bootId === bootId && notes.ended === undefined
+      const isKnown = isSame && notes.startedAt !== undefined
+      return isKnown ? noteStart(notes.startedAt, notes.starts ?? 0) : noteStart(now)
+    }
+    case 'NoteEnd': {
+      const { isFailure } = step
+      const ranLong = now - (notes.startedAt ?? now) > LONG_RUN_MS
+      const ends = ranLong ? 1 : (notes.ends ?? 0) + 1
+      const isKilled = isFailure && notes.pid && (await wasKilledForMemory(notes.pid, runner))
+      const why = isKilled ? 'out of memory: killed by the kernel' : step.why
+      return note({ ...notes, ends, ended: { at: now, why, isFailure } })
+    }
+    case 'Depart':
+      return departures.begin(uid, step.peer, step.id)
+    case 'TakeOver':
+      return libvirt.call(signal, 'resume', uid)
+    case 'Resume': {
+      await libvirt.call(signal, 'resume', uid)
+      await sleep(clock, RESUME_MS, signal)
+      const after = await libvirt.look(uid, signal)
+      if (after?.power.is !== 'Paused') return
+      throw new KeelsonError('UNAVAILABLE', faultOf(after, wanted?.disks ?? [], host))
+    }
+    case 'Plug':
+    case 'AddMemory':
+      return libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
+    case 'Unplug': {
+      await libvirt.give(signal, step.xml, ['detach-device', uid], ['--live'])
+      // libvirt calls it done although a guest that is starting up has not heard of it.
+      const after = await libvirt.look(uid, signal)
+      if (!after?.disks.some(({ device }) => device === step.device)) return
+      const message = `the guest has not released ${basename(step.device)} yet`
+      throw new KeelsonError('UNAVAILABLE', message)
+    }
+    case 'Resize':
+      return libvirt.call(signal, 'blockresize', uid, step.target, `${step.sizeBytes}B`)
+    case 'AddProcessors':
+      return libvirt.call(signal, 'setvcpus', uid, String(step.vcpus), '--live')
+    case 'PlugCard':
+      await plugs.plug([step.card].filter(isOurs), signal)
+      return libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
+    case 'UnplugCard': {
+      const { link, macAddress, type } = step.card
+      // First: what is not to reach a network any more does not, whatever the guest does.
+      if (type === 'ethernet') await plugs.unplug([link], signal)
+      await libvirt.give(signal, step.xml, ['detach-device', uid], ['--live'])
+      const after = await libvirt.look(uid, signal)
+      if (!after?.cards.some((card) => card.macAddress === macAddress)) return
+      throw new KeelsonError(
+        'UNAVAILABLE',
+        `the guest has not released interface ${macAddress} yet`,
+      )
+    }
+  }
+}

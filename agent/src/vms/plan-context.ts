@@ -1,0 +1,97 @@
+/** What the plans for a machine are made of, and what they say. */
+import type { ItemPhase } from '@keelson/shared/model'
+import type { Neighbour } from '../connection/peers/index.ts'
+import type { Consent } from '../reconcile/index.ts'
+import type { Journey, MoveOrder } from './assignment.ts'
+import type { DiskStep } from './disks.ts'
+import type { HardwareStep } from './hotplug.ts'
+import type { DomainHost, SeenMachine } from './libvirt/index.ts'
+import type { Notes } from './records.ts'
+import type { MachineSpec } from './spec.ts'
+
+/** What speaks for and against a machine running here. */
+export interface Right {
+  /** A coordinator is there, and what is wanted is what it says. */
+  readonly isHeard: boolean
+  /** The worst that the hosts of its volumes say, and of which volume. */
+  readonly consent: Consent
+  readonly volume: string
+  /** Since when they refuse, in epoch milliseconds; undefined while they do not. */
+  readonly refusedSince?: number | undefined
+  /** A machine that is to start before it, by name. */
+  readonly after?: string | undefined
+}
+
+/** What a machine does, as the coordinator is told. */
+export type MachineState =
+  | 'Starting'
+  | 'Running'
+  | 'Migrating'
+  /** Its guest is still another host's. */
+  | 'Arriving'
+  | 'Stopping'
+  | 'Stopped'
+  | 'Failed'
+
+/** Everything that a plan depends on. */
+export interface Situation {
+  readonly uid: string
+  /** Undefined if it is to go. */
+  readonly wanted: MachineSpec | undefined
+  /** It is to go from all hosts. */
+  readonly isDeleted?: boolean | undefined
+  /** Undefined if it stays where it is. */
+  readonly order?: MoveOrder | undefined
+  /** Undefined unless it is on its way to another host, or was since it was told to be. */
+  readonly journey?: Journey | undefined
+  /** Another host copies its guest to this one, or has just done so. */
+  readonly isComing?: boolean
+  /** Undefined if libvirt has no such machine. */
+  readonly seen: SeenMachine | undefined
+  readonly notes: Notes
+  /** The current boot of the host. */
+  readonly bootId: string
+  /** Epoch milliseconds. */
+  readonly now: number
+  /** Sizes of the volumes' devices, by name; a volume that cannot be used now is not in it. */
+  readonly volumes: ReadonlyMap<string, number>
+  readonly host: DomainHost
+  /** Undefined where nothing is against it. */
+  readonly right?: Right | undefined
+  /** A snapshot wants its file systems still. */
+  readonly isHeld?: boolean
+  /** Differs when its TPM or UEFI has written; undefined if no volume keeps that. */
+  readonly firmwareStamp?: string | undefined
+}
+
+/** Something to be done. Each may be repeated. */
+export type MachineStep =
+  | { readonly type: 'Define'; readonly xml: string }
+  | { readonly type: 'Start' | 'AskToStop' | 'SwitchOff' | 'Undefine' | 'Resume' | 'Forget' }
+  | { readonly type: 'Thaw' | 'SaveFirmware' }
+  /** It is switched off, because this host has lost the right to it. */
+  | { readonly type: 'Abandon'; readonly why: string }
+  | DiskStep
+  | HardwareStep
+  /** It goes to another host, which takes its time. */
+  | { readonly type: 'Depart'; readonly peer: Neighbour; readonly id: string }
+  /** It has come from one, and goes on here. */
+  | { readonly type: 'TakeOver' }
+  /** It runs, or has ended by itself; both are written down. */
+  | { readonly type: 'NoteStart' }
+  | { readonly type: 'NoteEnd'; readonly why: string; readonly isFailure: boolean }
+
+/** What a plan says. */
+export interface MachinePlan {
+  readonly phase: ItemPhase
+  readonly state: MachineState
+  readonly message: string
+  /** The host that has taken its guest over. */
+  readonly movedTo?: string
+  /** The move that has failed, by its id. */
+  readonly gaveUp?: string
+  /** Undefined if there is nothing to do now. */
+  readonly step?: MachineStep
+  /** When it may need something although nothing has changed; undefined for never. */
+  readonly nextAt?: number
+}

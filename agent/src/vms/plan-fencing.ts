@@ -1,0 +1,44 @@
+/**
+ * Whether this host may run a machine by what it knows alone. Pure. A document says what held when
+ * it came: while no coordinator is heard, the other hosts of its volumes are asked in its place.
+ */
+import type { MachinePlan, Right, Situation } from './plan-context.ts'
+
+/** So long a guest outlives the loss of its majority. Coordinators wait twice as long. */
+export const WATCHDOG_MS = 30_000
+const LOOK_AGAIN_MS = 1_000
+
+/** Why a fenced VM has ended. */
+export const FENCED: string = `self-fenced after ${WATCHDOG_MS / 1_000} s without coordinator and quorum`
+
+/** Whether a VM must be killed, because the cluster may be about to restart it elsewhere. */
+export function mustFence(right: Right | undefined, now: number): boolean {
+  if (right?.refusedSince === undefined || right.isHeard) return false
+  return now >= right.refusedSince + WATCHDOG_MS
+}
+
+/** Reports a VM that will be fenced, and has libvirt destroy one that watchdog.ts has missed. */
+export function planWatchdog({ now, right, seen }: Situation): MachinePlan | undefined {
+  if (right?.refusedSince === undefined || !seen?.mark || seen.power.is === 'Off') return undefined
+  const message = `volume ${right.volume} has no quorum on the VM's node`
+  const plan = { phase: 'Pending', state: 'Running', message } as const
+  if (right.isHeard) return undefined
+  if (!mustFence(right, now)) return { ...plan, nextAt: now + LOOK_AGAIN_MS }
+  return { ...plan, step: { type: 'Abandon', why: FENCED } }
+}
+
+/** How a machine waits that is off and may not start yet; undefined if it may. */
+export function planWait({ bootId, notes, now, right }: Situation): MachinePlan | undefined {
+  const message = right && whyNotYet(right, notes.bootId !== bootId)
+  if (message === undefined) return undefined
+  return { phase: 'Pending', state: 'Starting', message, nextAt: now + LOOK_AGAIN_MS }
+}
+
+function whyNotYet({ after, consent, isHeard, volume }: Right, isFirst: boolean) {
+  if (consent === 'Refused') return `waiting for volume ${volume} to have quorum on the VM's node`
+  if (!isFirst) return undefined
+  // While this host was off, somebody may have said so and had it started elsewhere.
+  if (consent === 'Unknown' && !isHeard)
+    return `may have failed over: waiting for a coordinator or the peers of volume ${volume}`
+  return after && `starts after ${after}, whose priority is higher`
+}

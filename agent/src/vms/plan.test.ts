@@ -1,0 +1,199 @@
+import { describe, expect, it } from 'vitest'
+import type { End, Power } from './libvirt/domain-state.ts'
+import { renderDomain } from './libvirt/domain-xml.ts'
+import { scoresOf, tellsOfKill } from './oom.ts'
+import { planMachine, planThaw } from './plan.ts'
+import type { Situation } from './plan-context.ts'
+import { planWatchdog } from './plan-fencing.ts'
+import type { Notes } from './records.ts'
+import { type MachineSpec, readMachineSpec } from './spec.ts'
+
+const uid = '00000000-0000-4000-8000-000000000001'
+const spec: MachineSpec = {
+  name: 'web',
+  isRunning: true,
+  restarts: 'Always',
+  vcpus: 1,
+  memoryBytes: 2 ** 27,
+  cpuModel: 'host-model',
+  hugepageSizeBytes: 0,
+  cpuIds: [],
+  devices: [],
+  interfaces: [],
+  disks: [],
+  stopSeconds: 30,
+}
+const host = {
+  deviceDirectory: '/run/volumes',
+  consoleDirectory: '/run/machines',
+  virtualization: 'kvm' as const,
+  kernelBridges: new Set<string>(),
+}
+const NOW = 1_000_000
+
+/** The plan for a machine that libvirt has as it should be. */
+function plan(
+  power: Power,
+  notes: Notes,
+  change: Partial<MachineSpec> = {},
+  more: Partial<Situation> = {},
+) {
+  const wanted = { ...spec, ...change }
+  const { mark } = renderDomain(uid, wanted, [], host)
+  const { compute } = mark
+  const size = { vcpus: 1, mostVcpus: 4, memoryBytes: 2 ** 27, mostMemoryBytes: 2 ** 29 }
+  const devices = {
+    disks: [],
+    cards: [],
+    faults: new Map(),
+    links: [],
+    hasAgent: false,
+    isEmulated: false,
+  }
+  const seen = { power, mark, compute, size, ...devices }
+  const situation: Situation = {
+    uid,
+    wanted,
+    seen,
+    notes,
+    bootId: 'boot-2',
+    now: NOW,
+    volumes: new Map(),
+    host,
+    ...more,
+  }
+  return planWatchdog(situation) ?? planThaw(situation) ?? planMachine(situation)
+}
+const off = (why: End): Power => ({ is: 'Off', why })
+const ended = (why: string, isFailure: boolean, ends = 1): Notes => ({
+  bootId: 'boot-2',
+  startedAt: 1,
+  ends,
+  ended: { at: NOW - 3_000, why, isFailure },
+})
+
+describe('a machine that has ended', () => {
+  it.each([
+    ['Always', false, { step: { type: 'Start' } }],
+    ['OnFailure', false, { phase: 'Ready', state: 'Stopped', message: 'why' }],
+    ['OnFailure', true, { step: { type: 'Start' } }],
+    ['Never', false, { phase: 'Ready', state: 'Stopped', message: 'why' }],
+    ['Never', true, { phase: 'Failed', state: 'Failed', message: 'why' }],
+  ] as const)('with restarts %s, and a failure: %s', (restarts, isFailure, expected) => {
+    const { step, ...fate } = plan(off('Unknown'), ended('why', isFailure), { restarts })
+    expect({ ...fate, step }).toMatchObject(expected)
+    expect(step === undefined).toBe(!('step' in expected))
+  })
+
+  it('starts again after pauses that grow', () => {
+    const message = 'crashed, 4 times in a row: starts again after a pause of 8 s'
+    const expected = { phase: 'Pending', state: 'Starting', message, nextAt: NOW + 5_000 }
+    expect(plan(off('Crashed'), ended('crashed', true, 4))).toEqual(expected)
+    expect(plan(off('Crashed'), ended('crashed', true, 99)).nextAt).toBe(NOW + 297_000)
+  })
+
+  it('has its end written down first', () => {
+    const notes = { bootId: 'boot-2', startedAt: 1 }
+    const step = { type: 'NoteEnd', why: 'shut down by the guest', isFailure: false }
+    expect(plan(off('ShutDown'), notes).step).toEqual(step)
+  })
+
+  it('starts at once if it ended with its host, or was asked to', () => {
+    const never = { restarts: 'Never' } as const
+    const before = { ...ended('shut down by the guest', false), bootId: 'boot-1' }
+    const asked = { bootId: 'boot-2', startedAt: 1, asked: { firstAt: 2, lastAt: 2 } }
+    for (const notes of [{}, before, asked])
+      expect(plan(off('ShutDown'), notes, never).step).toEqual({ type: 'Start' })
+  })
+})
+
+it('asks a guest to shut down until its time is over', () => {
+  const stop = (firstAt: number, lastAt: number) =>
+    plan({ is: 'Running' }, { asked: { firstAt, lastAt } }, { isRunning: false })
+  expect(stop(NOW - 5_000, NOW - 5_000)).toMatchObject({ nextAt: NOW + 5_000 })
+  expect(stop(NOW - 15_000, NOW - 10_000).step).toEqual({ type: 'AskToStop' })
+  expect(stop(NOW - 30_000, NOW - 1_000).step).toEqual({ type: 'SwitchOff' })
+})
+
+const ON: Power = { is: 'Running' }
+const STARTED: Notes = { bootId: 'boot-2', startedAt: 1, starts: 2 }
+
+it('makes way for a start that was asked for since, also where it would stay off', () => {
+  const steps = (starts: number) => [
+    plan(ON, STARTED, { starts }).step?.type,
+    plan(off('Unknown'), { ...ended('why', false), starts: 2 }, { starts, restarts: 'Never' }).step
+      ?.type,
+  ]
+  expect(steps(3)).toEqual(['AskToStop', 'Start'])
+  // The second is what a coordinator says that knows of no starts.
+  for (const starts of [2, 0]) expect(steps(starts)).toEqual([undefined, undefined])
+})
+
+it.each([
+  [{ vcpus: 4 }, 'AddProcessors'],
+  [{ vcpus: 5 }, undefined],
+  [{ memoryBytes: 2 ** 29 }, 'AddMemory'],
+  [{ memoryBytes: 2 ** 27 + 2 ** 20 }, undefined],
+  [{ memoryBytes: 2 ** 30 }, undefined],
+  [{ memoryBytes: 2 ** 26 }, undefined],
+])('gets %j while it runs by the step %s', (change, type) => {
+  const { message, step } = plan(ON, STARTED, change)
+  expect([step?.type, message.includes('at the next start')]).toEqual([type, type === undefined])
+})
+
+describe('the right to a machine', () => {
+  const alone = { isHeard: false, consent: 'Unknown', volume: 'root' } as const
+  const refused = { ...alone, consent: 'Refused', refusedSince: NOW - 30_000 } as const
+
+  it.each([
+    [alone, 'boot-1', 'may have failed over'],
+    [alone, 'boot-2', ''],
+    [{ ...alone, isHeard: true }, 'boot-1', ''],
+    [{ ...alone, consent: 'Given' }, 'boot-1', ''],
+    [{ ...alone, consent: 'Given', after: 'db' }, 'boot-1', 'starts after db'],
+    [{ ...refused, isHeard: true }, 'boot-2', 'waiting for volume root to have quorum'],
+  ] as const)('%j, last run in %s: waits with "%s"', (right, bootId, why) => {
+    const { message, step } = plan(off('Unknown'), { bootId }, {}, { right })
+    expect([message.slice(0, why.length), step?.type]).toEqual([why, why ? undefined : 'Start'])
+  })
+
+  it.each([
+    [refused, 'Abandon'],
+    [{ ...refused, refusedSince: NOW - 29_999 }, undefined],
+    [{ ...refused, isHeard: true }, undefined],
+    [alone, undefined],
+  ] as const)('%j does this to its guest: %s', (right, type) => {
+    expect(plan(ON, STARTED, {}, { right }).step?.type).toBe(type)
+  })
+
+  it('does not wait for a guest to shut down that cannot write', () => {
+    const right = { ...refused, isHeard: true }
+    expect(plan(ON, STARTED, { isRunning: false }, { right }).step?.type).toBe('SwitchOff')
+  })
+})
+
+it('lets a guest go on that nobody holds still any more', () => {
+  const frozen = { ...STARTED, isFrozen: true }
+  const steps = [true, false].map((isHeld) => plan(ON, frozen, {}, { isHeld }).step?.type)
+  expect(steps).toEqual([undefined, 'Thaw'])
+})
+
+it('has the lowest priority killed first, and every guest before the agent', () => {
+  expect([...scoresOf([0, 1_000_000, -3, 0])].flat()).toEqual([1_000_000, 100, 0, 550, -3, 1_000])
+  expect([...scoresOf([0])]).toEqual([[0, 100]])
+})
+
+it('knows from the log of the kernel who was killed for memory', () => {
+  const log = '[ 9.1] Out of memory: Killed process 41 (qemu-system-x86) total-vm:1kB, UID:0'
+  expect([tellsOfKill(log, 41), tellsOfKill(log, 4)]).toEqual([true, false])
+  expect(tellsOfKill(log.replace('Out', 'Memory cgroup out'), 41)).toBe(true)
+})
+
+it.each([
+  [{ disks: [{ name: 'a', volume: '../a', bus: 'Virtio', isReadOnly: true }] }, 'disks[0].volume'],
+  [{ devices: ["0000:3b:00.1'/>"] }, 'devices ["0000:3b:00.1\'/>"]'],
+  [{ restarts: 'Sometimes' }, 'restarts "Sometimes"'],
+  [{ name: undefined }, 'name is missing'],
+])('refuses %j', (change, problem) => {
+  expect(() => readMachineSpec({ ...spec, ...change })).toThrow(problem)
+})

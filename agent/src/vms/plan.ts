@@ -1,0 +1,132 @@
+/** The next step of a machine towards what is wanted, and how it fares. Pure. */
+import { faultOf, planDisks } from './disks.ts'
+import { endOf, restartPauseMs, staysOff } from './exits.ts'
+import { hasItsSize, planHardware } from './hotplug.ts'
+import { renderDomain, type SeenMachine } from './libvirt/index.ts'
+import type { MachinePlan, MachineState, Situation } from './plan-context.ts'
+import { planWait } from './plan-fencing.ts'
+import { type MachineSpec, volumesOf } from './spec.ts'
+
+/** A guest that is starting up does not hear that it is asked. */
+const ASK_AGAIN_MS = 10_000
+const GONE: MachinePlan = { phase: 'Absent', state: 'Stopped', message: '' }
+
+/** Plans the next step of a machine. */
+export function planMachine(situation: Situation): MachinePlan {
+  const { host, seen, uid, wanted } = situation
+  const isForeign = seen !== undefined && seen.mark === undefined
+  if (wanted === undefined) {
+    if (seen === undefined || isForeign) return GONE
+    if (seen.power.is !== 'Off') return planStop(situation, seen.mark?.stopSeconds ?? 0)
+    return { ...pending('Stopping', ''), step: { type: 'Undefine' } }
+  }
+  if (isForeign) {
+    const message =
+      'libvirt has a domain with this UUID that Keelson does not manage; it is left alone'
+    return { phase: 'Failed', state: 'Failed', message }
+  }
+  const { mark, xml } = renderDomain(uid, wanted, seen?.disks ?? [], host)
+  if (seen?.mark?.definition !== mark.definition) {
+    const state = seen && seen.power.is !== 'Off' ? 'Running' : 'Starting'
+    return { ...pending(wanted.isRunning ? state : 'Stopped', ''), step: { type: 'Define', xml } }
+  }
+  if (seen.power.is === 'Off')
+    return wanted.isRunning ? planStart(situation, wanted, seen) : planRest(situation)
+  if (!wanted.isRunning || isOfEarlierStart(situation))
+    return planStop(situation, wanted.stopSeconds)
+  return planRun(situation, wanted, seen, mark.compute)
+}
+
+/** Lets a guest go on that nobody holds any more; before all else, for it hears nothing else. */
+export function planThaw({ isHeld, notes, seen }: Situation): MachinePlan | undefined {
+  if (!notes.isFrozen || isHeld || seen?.power.is !== 'Running') return undefined
+  return { phase: 'Ready', state: 'Running', message: '', step: { type: 'Thaw' } }
+}
+
+/** Whether somebody has asked for a start since the one that is noted. */
+function isOfEarlierStart({ bootId, notes, wanted }: Situation): boolean {
+  const isNoted = notes.startedAt !== undefined && notes.bootId === bootId
+  return isNoted && (wanted?.starts ?? 0) > (notes.starts ?? 0)
+}
+
+/** It is on and should not be. */
+function planStop({ notes, now, right }: Situation, stopSeconds: number): MachinePlan {
+  const { asked } = notes
+  const plan = pending('Stopping', 'asked to shut down')
+  // It could not write what it has.
+  if (right?.consent === 'Refused') return { ...plan, message: '', step: { type: 'SwitchOff' } }
+  if (asked === undefined) return { ...plan, step: { type: 'AskToStop' } }
+  const endsAt = asked.firstAt + stopSeconds * 1_000
+  if (now >= endsAt) {
+    const message = `did not shut down within ${stopSeconds} s: switched off`
+    return { ...plan, message, step: { type: 'SwitchOff' } }
+  }
+  const againAt = asked.lastAt + ASK_AGAIN_MS
+  if (now >= againAt) return { ...plan, step: { type: 'AskToStop' } }
+  return { ...plan, nextAt: Math.min(endsAt, againAt) }
+}
+
+/** It is off, as it should be. */
+function planRest({ notes }: Situation): MachinePlan {
+  const plan: MachinePlan = { phase: 'Ready', state: 'Stopped', message: '' }
+  return Object.keys(notes).length > 0 ? { ...plan, step: { type: 'Forget' } } : plan
+}
+
+/** It is off and should run. */
+function planStart(situation: Situation, wanted: MachineSpec, seen: SeenMachine): MachinePlan {
+  const { bootId, notes, now, volumes } = situation
+  const starting = pending('Starting', '')
+  // What ended with its host, or because it was asked to, has not ended by itself.
+  const isOwnEnd = notes.bootId === bootId && !notes.asked && !isOfEarlierStart(situation)
+  if (isOwnEnd && notes.startedAt !== undefined && seen.power.is === 'Off') {
+    const { ended } = notes
+    if (ended === undefined) return { ...starting, step: endOf(seen.power.why) }
+    const stay = staysOff(wanted.restarts, ended)
+    if (stay) return stay
+    const againAt = ended.at + restartPauseMs(notes.ends ?? 1)
+    const times = (notes.ends ?? 1) > 1 ? `, ${notes.ends} times in a row` : ''
+    const seconds = restartPauseMs(notes.ends ?? 1) / 1_000
+    const message = `${ended.why}${times}: starts again after a pause of ${seconds} s`
+    if (now < againAt) return { ...starting, message, nextAt: againAt }
+  }
+  const missing = volumesOf(wanted).find((volume) => !volumes.has(volume))
+  if (missing) return { ...starting, message: `waits for volume ${missing}` }
+  return planWait(situation) ?? { ...starting, step: { type: 'Start' } }
+}
+
+/** It is on, as it should be. */
+function planRun(
+  situation: Situation,
+  wanted: MachineSpec,
+  seen: SeenMachine,
+  compute: string,
+): MachinePlan {
+  const { bootId, firmwareStamp, host, notes, now, volumes } = situation
+  const running: MachinePlan = { phase: 'Ready', state: 'Running', message: '' }
+  const isNoted = notes.startedAt !== undefined && notes.bootId === bootId && !notes.ended
+  const wasAsked = notes.asked && now >= notes.asked.firstAt + wanted.stopSeconds * 1_000
+  if (!isNoted || wasAsked) return { ...running, step: { type: 'NoteStart' } }
+  const { power } = seen
+  if (power.is === 'Paused' && power.by === 'Person')
+    return pending('Running', 'paused outside Keelson')
+  if (power.is === 'Paused' && power.by === 'Disk')
+    return { ...pending('Running', faultOf(seen, wanted.disks, host)), step: { type: 'Resume' } }
+  if (firmwareStamp !== undefined && firmwareStamp !== notes.firmware?.stamp)
+    return { ...running, step: { type: 'SaveFirmware' } }
+  const { isForStart, waitsFor, ...disks } = planDisks(wanted.disks, seen.disks, volumes, host)
+  const step = disks.step ?? planHardware(wanted, seen, host)
+  if (step) return { ...running, step }
+  if (waitsFor !== '') return pending('Running', waitsFor)
+  const remarks = [
+    seen.compute === compute && hasItsSize(wanted, seen) && !isForStart
+      ? ''
+      : 'pending changes take effect at the next start',
+    power.is === 'Asleep' ? 'the guest has suspended itself' : '',
+    host.virtualization === 'kvm' ? '' : 'emulated, which is slow: its node offers no KVM',
+  ]
+  return { ...running, message: remarks.filter((remark) => remark !== '').join('; ') }
+}
+
+function pending(state: MachineState, message: string): MachinePlan {
+  return { phase: 'Pending', state, message }
+}

@@ -1,0 +1,70 @@
+/**
+ * Plugs the links of machines into bridges of Open vSwitch. A link is announced there before
+ * libvirt makes it, and taken in as soon as it appears: also again, when the switch starts anew.
+ */
+import { access } from 'node:fs/promises'
+import { join } from 'node:path'
+import { KeelsonError } from '@keelson/shared/errors'
+import { type CommandRunner, findTool } from '@keelson/shared/exec'
+import { linkOf } from './libvirt/index.ts'
+import type { InterfaceSpec } from './spec.ts'
+
+/** The switch of a host. */
+export interface Plugs {
+  /** Plugs in what libvirt does not; raises UNAVAILABLE while there is no such bridge. */
+  plug(interfaces: readonly InterfaceSpec[], signal: AbortSignal): Promise<void>
+  /** Takes links out, if they are there. */
+  unplug(links: readonly string[], signal: AbortSignal): Promise<void>
+}
+
+const TIMEOUT_MS = 15_000
+
+/** The Open vSwitch whose database listens at `socket`. */
+export function openPlugs(runner: CommandRunner, socket: string): Plugs {
+  async function change(commands: readonly string[][], signal: AbortSignal): Promise<void> {
+    if (commands.length === 0) return
+    const options = [`--db=unix:${socket}`, '--timeout=10', '--no-wait']
+    const args = [...options, ...commands.flatMap((command) => ['--', ...command])]
+    const command = { file: 'ovs-vsctl', args, timeoutMs: TIMEOUT_MS, signal }
+    const { exitCode, stderr } = await runner.run({ ...command, acceptExitCodes: [0, 1] })
+    if (exitCode !== 0) throw new KeelsonError('UNAVAILABLE', stderr.trim())
+  }
+  return {
+    plug(interfaces, signal) {
+      const commands = interfaces.flatMap((one) => {
+        const link = linkOf(one)
+        const id = `external_ids:iface-id=${JSON.stringify(one.port)}`
+        return [
+          ['--if-exists', 'del-port', link],
+          ['add-port', one.bridge, link],
+          ...(one.port === '' ? [] : [['set', 'Interface', link, id]]),
+        ]
+      })
+      return change(commands, signal)
+    },
+    async unplug(links, signal) {
+      if (links.length === 0 || !(await findTool('ovs-vsctl'))) return
+      await change(
+        links.map((link) => ['--if-exists', 'del-port', link]),
+        signal,
+      )
+    },
+  }
+}
+
+/** Which of these bridges are the kernel's own; libvirt plugs into them by itself. */
+export async function findKernelBridges(
+  interfaces: readonly InterfaceSpec[],
+  sysroot: string,
+): Promise<ReadonlySet<string>> {
+  const names = [...new Set(interfaces.map(({ bridge }) => bridge))]
+  const isOwn = await Promise.all(
+    names.map((name) =>
+      access(join(sysroot, 'sys/class/net', name, 'bridge')).then(
+        () => true,
+        () => false,
+      ),
+    ),
+  )
+  return new Set(names.filter((_, index) => isOwn[index]))
+}

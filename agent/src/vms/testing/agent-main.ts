@@ -1,0 +1,62 @@
+/**
+ * The agent's room for machines as a process of its own, which tests can kill. It takes documents
+ * as messages, and tells in messages what it reports.
+ */
+import { createLocalRunner } from '@keelson/shared/exec'
+import { createLogger } from '@keelson/shared/logging'
+import { sameData } from '@keelson/shared/model'
+import { seededRng, systemClock } from '@keelson/shared/runtime'
+import type { Surroundings } from '../../reconcile/index.ts'
+import { isProcessOf } from '../process.ts'
+import { openNotebook } from '../records.ts'
+import { type MachinesHost, startMachines } from '../runner.ts'
+import type { Document, Told } from './agent.ts'
+
+const host = JSON.parse(process.argv[2]!) as Omit<MachinesHost, 'runner'>
+const level = process.env.KEELSON_LOG_LEVEL === 'debug' ? 'debug' : 'silent'
+const log = createLogger({ process: 'agent', level })
+let document: Document | undefined
+/** Number of the newest document that is in force. */
+let number = 0
+let said: Told | undefined
+let release: (() => void) | undefined
+
+const cluster: Surroundings = {
+  isHeard: () => document?.isHeard ?? false,
+  async findApart(volumes) {
+    const { apart = [], apartOnceGone = [], items = [] } = document ?? {}
+    const uid = items[0]?.uid ?? ''
+    const { pid } = await openNotebook(host.notesDirectory).read(uid)
+    const isGone = pid !== undefined && !(await isProcessOf(uid, pid, host.sysroot))
+    return volumes.find((name) => apart.includes(name) || (isGone && apartOnceGone.includes(name)))
+  },
+  standings() {
+    const usual = { consent: 'Given', isUsable: true, sizeBytes: 0 } as const
+    const all = Object.entries(document?.standings ?? {})
+    return new Map(all.map(([name, standing]) => [name, { ...usual, ...standing }]))
+  },
+}
+const making = startMachines(
+  { ...host, runner: createLocalRunner() },
+  { clock: systemClock, rng: seededRng(1), log, cluster, onChange: () => setImmediate(tell) },
+)
+
+function tell(): void {
+  const told = { document: number, observed: making.observed(), kinds: making.kinds() }
+  if (said && sameData(said, told)) return
+  said = told
+  log.debug({ ...told }, 'told')
+  process.send?.(told)
+}
+
+setInterval(tell, 200)
+process.on('message', async (message: Document) => {
+  document = message
+  making.offer(message.items)
+  making.notice?.()
+  release?.()
+  release = message.still.length > 0 ? await making.quiesce?.(message.still) : undefined
+  number = Math.max(number, message.number)
+  tell()
+})
+process.on('disconnect', () => process.exit())

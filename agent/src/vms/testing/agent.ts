@@ -1,0 +1,78 @@
+/** The agent's room for machines as a process that tests can kill, and the cluster around it. */
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { toolPath } from '@keelson/shared/exec'
+import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
+import type { Standing } from '../../reconcile/index.ts'
+import type { MachinesHost } from '../runner.ts'
+
+/** All that an agent is told, each time. */
+export interface Document {
+  readonly number: number
+  readonly items: readonly DesiredItem[]
+  readonly isHeard: boolean
+  /** By volume; those that are not in it have nothing against anything. */
+  readonly standings: Readonly<Record<string, Partial<Standing>>>
+  /** Volumes whose writes reach no other host. */
+  readonly apart?: readonly string[]
+  /** The same, from when a guest that leaves has ended here. */
+  readonly apartOnceGone?: readonly string[]
+  /** Volumes of which a snapshot is being taken. */
+  readonly still: readonly string[]
+}
+
+/** What an agent tells. */
+export interface Told {
+  /** Number of the newest document that it has. */
+  readonly document: number
+  readonly observed: readonly ObservedItem[]
+  readonly kinds: readonly string[]
+}
+
+/** An agent, which starts when it is told something. */
+export interface TestAgent {
+  /** Gives it these items. */
+  want(...items: readonly DesiredItem[]): void
+  /** Changes what it is told; all else stays. */
+  tell(change: Partial<Omit<Document, 'number'>>): void
+  /** What it says of a machine since it has the newest document. */
+  told(uid: string): ObservedItem | undefined
+  kinds(): readonly string[]
+  /** As `kill -9`; the next one is started with `change`. */
+  killAgent(change?: Partial<MachinesHost>): Promise<void>
+}
+
+/** The agent of a host. */
+export function createTestAgent(first: Omit<MachinesHost, 'runner'>): TestAgent {
+  let host = first
+  let agent: ChildProcess | undefined
+  let document: Document = { number: 0, items: [], isHeard: true, standings: {}, still: [] }
+  let said: Told | undefined
+  const tell: TestAgent['tell'] = (change) => {
+    const standings = { ...document.standings, ...change.standings }
+    document = { ...document, ...change, standings, number: document.number + 1 }
+    agent ??= fork(join(import.meta.dirname, 'agent-main.ts'), [JSON.stringify(host)], {
+      execArgv: [],
+      env: { ...process.env, PATH: toolPath() },
+    }).on('message', (message) => {
+      said = message as Told
+    })
+    agent.send(document)
+  }
+  return {
+    tell,
+    want: (...items) => tell({ items }),
+    told: (uid) =>
+      said?.document === document.number ? said.observed.find((one) => one.uid === uid) : undefined,
+    kinds: () => said?.kinds ?? [],
+    async killAgent(change) {
+      host = { ...host, ...change }
+      const ended = agent && once(agent, 'exit')
+      agent?.kill('SIGKILL')
+      await ended
+      agent = undefined
+      said = undefined
+    },
+  }
+}

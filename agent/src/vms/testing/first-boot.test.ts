@@ -1,0 +1,101 @@
+import { execFileSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readFileSync, statSync } from 'node:fs'
+import { createServer, type Server } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createLocalRunner, toolPath } from '@keelson/shared/exec'
+import { createLogger } from '@keelson/shared/logging'
+import { seededRng, systemClock } from '@keelson/shared/runtime'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import type { Making } from '../../reconcile/index.ts'
+import { startImages } from '../../storage/images/index.ts'
+import { seedPath } from '../cloud-init/index.ts'
+import { createTestHost, makeGuestImage, type TestHost } from './index.ts'
+
+const MIB = 2 ** 20
+const uid = '00000000-0000-4000-8000-000000000001'
+const copy = { uid: '00000000-0000-4000-8000-000000000002', name: 'image-00000001-00000002' }
+let directory: string
+let host: TestHost
+let images: Making
+let server: Server
+let content: Buffer
+
+beforeAll(async () => {
+  directory = mkdtempSync(join(tmpdir(), 'keelson-first-boot-'))
+  host = await createTestHost(directory)
+  const place = join(directory, 'image')
+  mkdirSync(place)
+  const path = join(place, 'guest.qcow2')
+  const args = ['convert', '-O', 'qcow2', makeGuestImage(place), path]
+  execFileSync('qemu-img', args, { env: { ...process.env, PATH: toolPath() } })
+  content = readFileSync(path)
+  server = createServer((_, response) => response.end(content)).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  images = startImages({
+    runner: createLocalRunner(),
+    dataDirectory: directory,
+    deviceDirectory: join(directory, 'devices'),
+    readUpload: () => Promise.reject(new Error('nothing was uploaded')),
+  })({
+    clock: systemClock,
+    rng: seededRng(1),
+    onChange: () => undefined,
+    log: createLogger({ process: 'agent', level: 'silent' }),
+  })
+})
+afterAll(async () => {
+  await images.stop()
+  server.close()
+  await host.stop()
+})
+
+function machine(userData: string) {
+  const disk = { bus: 'Virtio', isReadOnly: true }
+  const files = { 'meta-data': '{"local-hostname": "web"}\n', 'user-data': userData }
+  const seed = { ...disk, name: 'cloud-init', volume: `cloud-init.${uid}`, bus: 'Scsi', files }
+  const spec = {
+    name: 'web',
+    isRunning: true,
+    restarts: 'Always',
+    vcpus: 1,
+    memoryBytes: 128 * MIB,
+    cpuModel: 'qemu64',
+    hugepageSizeBytes: 0,
+    cpuIds: [],
+    devices: [],
+    interfaces: [],
+    disks: [{ ...disk, name: 'root', volume: copy.name }, seed],
+    stopSeconds: 1,
+  }
+  return { kind: 'machine', uid, intent: 'Present', spec } as const
+}
+
+it('a guest begins as an image from a web server, and does what it is told first', async () => {
+  host.makeVolume(copy.name, { sizeBytes: 32 * MIB })
+  const sha256 = createHash('sha256').update(content).digest('hex')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/guest.qcow2`
+  const image = { kind: 'image', uid, intent: 'Present', spec: { url, sha256, volumes: [copy] } }
+  images.offer([image as never])
+  const written = { sizeBytes: 32 * MIB, format: 'qcow2', written: [copy.uid] }
+  await expect.poll(() => images.observed()).toMatchObject([{ phase: 'Ready', status: written }])
+
+  const padding = '#'.repeat(30_000)
+  host.want(machine(`#!/bin/sh\n${padding}\necho "$(hostname) was told" >/answer\n`))
+  await expect.poll(() => host.told(uid)).toMatchObject({ phase: 'Ready' })
+  const answer = () => host.ask(uid, 'cat /answer')
+  await expect.poll(answer).toBe('web was told')
+  const path = seedPath(join(directory, 'devices'), `cloud-init.${uid}`)
+  const modes = [path, join(path, '..')].map((one) => statSync(one).mode & 0o777)
+  expect(modes).toEqual([0o600, 0o711])
+  const before = readFileSync(path)
+
+  // Told something else, the guest goes on with what it has until it starts again.
+  host.want(machine('#!/bin/sh\n'))
+  await expect.poll(() => host.told(uid)).toMatchObject({ phase: 'Ready' })
+  expect(host.told(uid)?.message).not.toContain('at the next start')
+  expect(readFileSync(path)).toEqual(before)
+})

@@ -1,0 +1,182 @@
+/**
+ * Two hosts for tests of machines that change hosts: each has a libvirt, an agent that can be
+ * killed and a certificate; both reach the same volumes, as over DRBD. The guest counts on a disk,
+ * so that two that run, or one that goes on from an earlier moment, show from outside.
+ */
+import { execFileSync } from 'node:child_process'
+import {
+  closeSync,
+  copyFileSync,
+  mkdirSync,
+  openSync,
+  readSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { toolPath } from '@keelson/shared/exec'
+import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
+import {
+  createAuthority,
+  createSigningRequest,
+  loadAuthority,
+  signAgentCertificate,
+} from '@keelson/shared/pki'
+import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { createIdentityStore } from '../../connection/identity/index.ts'
+import type { Neighbour } from '../../connection/peers/index.ts'
+import { createTestSwitch, type TestSwitch } from '../../networks/bridges/switch-fixture.ts'
+import { createTestAgent, type TestAgent } from './agent.ts'
+import { makeGuestImage } from './guest-image.ts'
+import { createLibvirtHost, type LibvirtHost } from './libvirt-host.ts'
+
+/** One of the hosts. */
+export interface MovingHost {
+  readonly place: Neighbour
+  readonly libvirt: LibvirtHost
+  /** Has the bridge br0. */
+  readonly vswitch: TestSwitch
+  /** Gives the agent a document, and starts it if it does not run. */
+  want(...items: readonly DesiredItem[]): void
+  readonly tell: TestAgent['tell']
+  /** What the agent says of the machine since it has the newest document. */
+  told(): ObservedItem | undefined
+  readonly killAgent: TestAgent['killAgent']
+  /** Starts libvirt and the agent again if they have ended; it still has its document. */
+  revive(): void
+  /** What libvirt says of the machine; empty if it has none. */
+  state(): string
+}
+
+/** Both, and what the guest does. */
+export interface TwoHosts {
+  readonly hosts: readonly [MovingHost, MovingHost]
+  /** How far the guest has counted. */
+  counted(): number
+  /** The longest time without a new number since the last call, in milliseconds. */
+  longestGapMs(): number
+  /** Numbers that came after a higher one: two guests write, or one that is old. */
+  readonly setbacks: readonly string[]
+  stop(): Promise<void>
+}
+
+const CLUSTER = 'cluster-1'
+const LOOK_MS = 4
+
+/** Makes both; `directory` is theirs. */
+export async function createTwoHosts(directory: string, uid: string): Promise<TwoHosts> {
+  const place = (...names: string[]) => join(directory, ...names)
+  const env = { ...process.env, PATH: toolPath() }
+  for (const name of ['image', 'devices', 'n1', 'n2']) mkdirSync(place(name), { recursive: true })
+  copyFileSync(makeGuestImage(place('image')), place('boot'))
+  writeFileSync(place('data'), '')
+  truncateSync(place('data'), 2 ** 20)
+  const loops = ['boot', 'data'].map((name) => {
+    const args = ['--find', '--show', place(name)]
+    const device = execFileSync('losetup', args, { env, encoding: 'utf8' }).trim()
+    symlinkSync(device, place('devices', name))
+    return device
+  })
+  const options = { clock: systemClock, rng: systemRng }
+  const authority = await loadAuthority(
+    await createAuthority({ name: 'test', ...options }),
+    options,
+  )
+  const subnet = `127.${1 + (process.pid % 250)}.${(process.pid >> 8) % 250}`
+
+  async function createHost(node: string, number: number): Promise<MovingHost> {
+    const root = place(node)
+    const { csrPem, privateKeyPem } = createSigningRequest(node)
+    const request = { nodeName: node, nodeUid: `uid-${node}`, clusterId: CLUSTER }
+    await createIdentityStore(root, systemRng).save({
+      node,
+      clusterId: CLUSTER,
+      joinTokenId: '',
+      privateKeyPem,
+      authorityPem: authority.certificatePem,
+      certificatePem: await signAgentCertificate(authority, csrPem, request),
+    })
+    const vswitch = await createTestSwitch()
+    await vswitch.start('server')
+    vswitch.vsctl('--no-wait', 'init')
+    await vswitch.start('daemon')
+    vswitch.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
+    const libvirt = await createLibvirtHost(join(root, 'libvirt'), vswitch.pid)
+    const agent = createTestAgent({
+      node,
+      libvirtDirectory: join(root, 'libvirt/lib'),
+      sysroot: '/',
+      libvirtUri: libvirt.uri,
+      deviceDirectory: place('devices'),
+      notesDirectory: join(root, 'notes'),
+      runDirectory: join(root, 'run'),
+      switchSocket: vswitch.socket,
+      identityDirectory: root,
+      isEmulatorSound: true,
+    })
+    return {
+      libvirt,
+      vswitch,
+      want: agent.want,
+      tell: agent.tell,
+      killAgent: agent.killAgent,
+      place: { node, uid: `uid-${node}`, address: `${subnet}.${number}` },
+      told: () => agent.told(uid),
+      revive() {
+        try {
+          libvirt.virsh('version')
+        } catch {
+          libvirt.startDaemon()
+        }
+        agent.tell({})
+      },
+      state() {
+        try {
+          return libvirt.virsh('domstate', uid, '--reason').trim()
+        } catch {
+          return ''
+        }
+      },
+    }
+  }
+
+  const hosts = [await createHost('n1', 1), await createHost('n2', 2)] as const
+  const [data, line] = [openSync(place('data'), 'r'), Buffer.alloc(32)]
+  const counted = () => {
+    readSync(data, line, { position: 0 })
+    return Number(line.toString().split('\n', 1)[0]!.replaceAll('\0', ''))
+  }
+  const setbacks: string[] = []
+  let [last, since, gapMs] = [0, Date.now(), 0]
+  const watch = setInterval(() => {
+    const now = counted()
+    if (now < last) setbacks.push(`${now} after ${last}`)
+    if (now === last) return
+    gapMs = Math.max(gapMs, Date.now() - since)
+    last = now
+    since = Date.now()
+  }, LOOK_MS)
+  return {
+    counted,
+    hosts,
+    setbacks,
+    longestGapMs() {
+      const longest = gapMs
+      gapMs = 0
+      return longest
+    },
+    async stop() {
+      clearInterval(watch)
+      closeSync(data)
+      for (const host of hosts) {
+        await host.killAgent()
+        await host.libvirt.stop()
+        await host.vswitch.stop()
+      }
+      for (const device of loops) execFileSync('losetup', ['--detach', device], { env })
+      rmSync(directory, { recursive: true })
+    },
+  }
+}

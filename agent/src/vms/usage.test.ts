@@ -1,0 +1,102 @@
+import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createLocalRunner } from '@keelson/shared/exec'
+import { systemClock } from '@keelson/shared/runtime'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { createCollector } from '../hardware/collector.ts'
+import { createLibvirtHost, type LibvirtHost } from './testing/index.ts'
+import { createMachineUse, readMachines } from './usage.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'keelson-use-'))
+const runner = createLocalRunner({ clock: systemClock })
+const UID = '0b5c4f6e-0d8e-4c36-9d35-6a4f2f7a1c11'
+const DISK = join(directory, 'disk')
+let host: LibvirtHost
+
+/** A guest without a system: its firmware looks for one on the disk. */
+const machine = (name: string) => `<domain type='qemu'><name>${name}</name>
+  <memory unit='MiB'>64</memory><vcpu>1</vcpu><os><type arch='x86_64' machine='q35'>hvm</type></os>
+  <devices><disk type='file' device='disk'><driver name='qemu' type='raw'/><source file='${DISK}'/>
+  <target dev='vda' bus='virtio'/><shareable/></disk></devices></domain>`
+
+beforeAll(async () => {
+  writeFileSync(DISK, '')
+  truncateSync(DISK, 2 ** 20)
+  host = await createLibvirtHost(directory, process.pid)
+  for (const name of [UID, 'of-somebody-else']) host.define(machine(name))
+})
+afterAll(async () => {
+  await host.stop()
+  rmSync(directory, { recursive: true, force: true })
+})
+
+it('tells of machines of ours that run', async () => {
+  const use = createMachineUse(host.uri, systemClock)
+  onTestFinished(use.probe.close!)
+  await use.probe.ask()
+  expect(use.current()?.machines).toEqual([])
+  for (const name of [UID, 'of-somebody-else']) host.virsh('start', name)
+  const [seen] = await expect
+    .poll(async () => {
+      await use.probe.ask()
+      return use.current()?.machines.filter(({ diskReads }) => diskReads > 0)
+    })
+    .toHaveLength(1)
+    .then(() => use.current()!.machines)
+  expect(seen).toMatchObject({ uid: UID, diskWrites: 0, receivedBytes: 0 })
+  expect(seen!.cpuSeconds).toBeGreaterThan(0)
+  expect(seen!.memoryBytes).toBeGreaterThan(2 ** 20)
+  // No driver in the guest tells what it does with its memory.
+  expect(seen!.guestMemoryBytes).toBeUndefined()
+  const collector = createCollector({
+    sysroot: directory,
+    clock: systemClock,
+    runner,
+    guestUsage: { machines: createMachineUse(host.uri, systemClock) },
+  })
+  const probe = collector.probes.find(({ name }) => name === use.probe.name)!
+  onTestFinished(probe.close!)
+  await probe.ask()
+  expect(collector.readings('n1').machines?.machines).toMatchObject([{ uid: UID }])
+  host.killDaemon()
+  await use.probe.ask()
+  expect(use.current()).toBeUndefined()
+  expect(use.problem()).toMatch(/connect|socket|end of file/i)
+})
+
+it('adds up disks and interfaces, and leaves caches out', () => {
+  const lines = [
+    'state.state=1',
+    'cpu.time=90500000000',
+    'balloon.rss=2048',
+    'balloon.available=1000',
+    'balloon.usable=600',
+    'block.count=2',
+    'net.count=2',
+    'block.0.rd.bytes=10',
+    'block.1.rd.bytes=5',
+    'block.0.wr.reqs=3',
+    'block.1.wr.reqs=4',
+    'net.0.rx.bytes=7',
+    'net.1.rx.bytes=1',
+    'net.1.tx.bytes=2',
+    'block.0.path=/dev/a=b',
+  ]
+  const text = `Domain: '${UID}'\n  ${lines.join('\n  ')}\n\nDomain: 'other'\n  state.state=1\n`
+  expect(readMachines("Domain: 'by-hand'\n  state.state=1\n").foreignMachines).toBe('by-hand')
+  expect(readMachines(text).machines).toEqual([
+    {
+      uid: UID,
+      cpuSeconds: 90.5,
+      memoryBytes: 2_097_152,
+      guestMemoryBytes: 409_600,
+      diskReadBytes: 15,
+      diskWrittenBytes: 0,
+      diskReads: 0,
+      diskWrites: 7,
+      receivedBytes: 8,
+      sentBytes: 2,
+    },
+  ])
+})

@@ -1,0 +1,86 @@
+/** What machines use, as libvirt counts it: one call for all of them. */
+import { KeelsonError } from '@keelson/shared/errors'
+import { findTool } from '@keelson/shared/exec'
+import type { MachineReading, MachineReadings } from '@keelson/shared/model'
+import type { Clock } from '@keelson/shared/runtime'
+import { compact, type MachineUse } from '../hardware/index.ts'
+import { openVirsh, readStats } from './libvirt/index.ts'
+
+const PERIOD_MS = 15_000
+const TIMEOUT_MS = 10_000
+const GROUPS = ['--state', '--cpu-total', '--balloon', '--block', '--interface']
+/** With --nowait one machine that is busy does not hold up the numbers of all others. */
+const COMMAND = ['domstats', '--raw', '--nowait', ...GROUPS]
+/** Ours are called by their uids. */
+const UID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
+/** The number of libvirt's state "running". */
+const RUNNING = '1'
+/** Machines of others that are named. */
+const MOST_FOREIGN = 20
+const LONGEST_NAME = 63
+const KIB = 1_024
+
+/** The use of machines that the libvirt at `uri` runs. */
+export function createMachineUse(uri: string, clock: Clock): MachineUse {
+  const virsh = openVirsh(uri, clock)
+  let latest: MachineReadings | undefined
+  let problem: string | undefined
+  return {
+    probe: {
+      name: 'use of VMs',
+      periodMs: PERIOD_MS,
+      tells: [],
+      close: virsh.close,
+      async ask(signal) {
+        latest = undefined
+        problem = undefined
+        if ((await findTool('virsh')) === undefined) return
+        try {
+          const text = await virsh.run([COMMAND], TIMEOUT_MS, signal)
+          latest = { collectedAt: clock.now(), ...readMachines(text) }
+        } catch (error) {
+          signal?.throwIfAborted()
+          problem = KeelsonError.from(error).message
+        }
+      },
+    },
+    current: () => latest,
+    problem: () => problem,
+  }
+}
+
+/** The machines that run, from what `domstats --raw` prints. */
+export function readMachines(text: string): Omit<MachineReadings, 'collectedAt'> {
+  const running = [...readStats(text)].filter(([, stats]) => stats.get('state.state') === RUNNING)
+  const foreign = running.flatMap(([name]) => (UID.test(name) ? [] : name.slice(0, LONGEST_NAME)))
+  return {
+    machines: running.flatMap(([uid, stats]) => (UID.test(uid) ? readMachine(uid, stats) : [])),
+    ...(foreign.length > 0 && { foreignMachines: foreign.slice(0, MOST_FOREIGN).join(', ') }),
+  }
+}
+
+function readMachine(uid: string, stats: ReadonlyMap<string, string>): MachineReading {
+  const number = (key: string) => Number(stats.get(key) ?? 0)
+  /** Over all disks, or all interfaces. */
+  const sum = (kind: string, field: string) => {
+    let total = 0
+    for (let index = 0; index < number(`${kind}.count`); index++)
+      total += number(`${kind}.${index}.${field}`)
+    return total
+  }
+  // What the guest has, less what it could give away: caches are not in use.
+  const isTold = stats.has('balloon.available') && stats.has('balloon.usable')
+  const usedKib = number('balloon.available') - number('balloon.usable')
+  return compact({
+    uid,
+    cpuSeconds: number('cpu.time') / 1e9,
+    memoryBytes: number('balloon.rss') * KIB,
+    guestMemoryBytes: isTold ? usedKib * KIB : undefined,
+    diskReadBytes: sum('block', 'rd.bytes'),
+    diskWrittenBytes: sum('block', 'wr.bytes'),
+    diskReads: sum('block', 'rd.reqs'),
+    diskWrites: sum('block', 'wr.reqs'),
+    receivedBytes: sum('net', 'rx.bytes'),
+    sentBytes: sum('net', 'tx.bytes'),
+  })
+}

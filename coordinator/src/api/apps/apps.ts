@@ -1,0 +1,110 @@
+/**
+ * AppService. Here is decided who may ask what; the Kubernetes layer answers, and what can be
+ * ordered is for the API server of Kubernetes to say.
+ */
+import { AppServiceService, type GetAppRequest } from '@keelson/shared/api'
+import { appCodec } from '@keelson/shared/codec'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { CallContext, ServiceHandlers, UnaryMethod } from '@keelson/shared/grpc'
+import type { App } from '@keelson/shared/model'
+import type { Clock } from '@keelson/shared/runtime'
+import type { CommandOf } from '../../kinds/index.ts'
+import { admin, reader } from '../access.ts'
+import { changing } from '../changing.ts'
+import { choiceOf, pageOf } from '../listing/index.ts'
+import type { CurrentTerm } from '../term.ts'
+import { createAppList } from './app-list.ts'
+import { askLayer } from './kubernetes-layer.ts'
+
+/** A message has room for more than that; Kubernetes has not. */
+const LARGEST_SPEC_CHARACTERS = 1_000_000
+
+type Service = ServiceHandlers<typeof AppServiceService>
+type Named = Pick<GetAppRequest, 'kind' | 'name' | 'namespace'>
+const nameIn = ({ kind, name }: Named) => `${kind} ${name}`
+
+/** AppService. */
+export function appHandlers(current: CurrentTerm, clock: Clock): Service {
+  const list = createAppList(clock)
+  const passed =
+    <Request, Response>(method: UnaryMethod<Request, Response>) =>
+    async (request: Request, context: CallContext) => {
+      reader(context)
+      return askLayer(current(), method, request, context)
+    }
+  return {
+    listAppKinds: passed(AppServiceService.listAppKinds),
+    getAppKind: passed(AppServiceService.getAppKind),
+    listBundleComponents: passed(AppServiceService.listBundleComponents),
+    async listApps(request, context) {
+      reader(context)
+      const apps = await list.read(current(), context)
+      const listed = { message: 'App', codec: appCodec, seen: same, isDerived: () => false }
+      const { items, ...page } = pageOf(apps, request, choiceOf<App>(listed, request))
+      return { ...page, apps: items.map(appCodec.write) }
+    },
+    ...toldHandlers(current, list.forget),
+  }
+}
+
+const same = (app: App) => app
+
+/** Calls that leave an event. */
+function toldHandlers(
+  current: CurrentTerm,
+  forget: () => void,
+): Pick<Service, 'applyApp' | 'deleteApp' | 'getApp' | 'getAppSecret'> {
+  async function tell(
+    context: CallContext,
+    { kind, name, namespace }: Named,
+    reason: CommandOf<'RecordAppDeed'>['reason'],
+    message: string,
+  ): Promise<void> {
+    forget()
+    const subject = `app/${namespace}/${kind}/${name}`
+    await changing(current, context).submit('RecordAppDeed', { subject, reason, message })
+  }
+
+  return {
+    async getApp(request, context) {
+      if (request.withSpec) admin(context)
+      else reader(context)
+      const response = await askLayer(current(), AppServiceService.getApp, request, context)
+      if (request.withSpec)
+        await tell(context, request, 'AppSecretRead', `The spec of ${nameIn(request)} was shown`)
+      return response
+    },
+
+    async applyApp(request, context) {
+      admin(context)
+      const { dryRun, expectedGeneration, spec } = request
+      if (spec.length > LARGEST_SPEC_CHARACTERS)
+        throw new KeelsonError(
+          'INVALID_ARGUMENT',
+          `spec has ${spec.length} characters, at most ${LARGEST_SPEC_CHARACTERS} are possible`,
+        )
+      const response = await askLayer(current(), AppServiceService.applyApp, request, context)
+      const isNew = expectedGeneration === 0n
+      const message = `${nameIn(request)} was ${isNew ? 'ordered' : 'changed'}`
+      if (!dryRun) await tell(context, request, isNew ? 'AppOrdered' : 'AppChanged', message)
+      return response
+    },
+
+    async deleteApp(request, context) {
+      admin(context)
+      const response = await askLayer(current(), AppServiceService.deleteApp, request, context)
+      if (!request.dryRun)
+        await tell(context, request, 'AppDeleted', `${nameIn(request)} is deleted with its disks`)
+      return response
+    },
+
+    async getAppSecret(request, context) {
+      admin(context)
+      const response = await askLayer(current(), AppServiceService.getAppSecret, request, context)
+      // Nobody sees a secret of which nobody could find out later.
+      const message = `Secret ${request.secret} of ${nameIn(request)} was shown`
+      await tell(context, request, 'AppSecretRead', message)
+      return response
+    },
+  }
+}

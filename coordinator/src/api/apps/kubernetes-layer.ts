@@ -1,0 +1,41 @@
+/** The Kubernetes layer: the call by which it answers, and questions to it. */
+import type { LayerServiceService } from '@keelson/shared/api'
+import type { CallContext, ServiceHandlers, UnaryMethod } from '@keelson/shared/grpc'
+import { admin, nameOf } from '../access.ts'
+import { tenantOf } from '../tenancy/index.ts'
+import type { CurrentTerm, Term } from '../term.ts'
+
+/** LayerService. */
+export function layerHandlers(current: CurrentTerm): ServiceHandlers<typeof LayerServiceService> {
+  return {
+    async answerQuestions(stream, context) {
+      admin(context)
+      const layer = current().layers.accept({
+        offer: ({ id, request, ...question }) =>
+          stream.offer({ ...question, id: BigInt(id), request: Buffer.from(request) }),
+        close: (error) => stream.close(error),
+      })
+      try {
+        for await (const { id, result } of stream)
+          layer.answered({ id: Number(id), ...(result && { [result.$case]: result.value }) })
+      } finally {
+        layer.ended()
+      }
+    },
+  }
+}
+
+/** Passes a call on; the layer is told which tenant limits whoever makes it. */
+export async function askLayer<Request, Response>(
+  { layers }: Pick<Term, 'layers'>,
+  method: UnaryMethod<Request, Response>,
+  request: Request,
+  context: CallContext,
+): Promise<Response> {
+  const response = await layers.ask({
+    method: nameOf(method.path),
+    request: method.requestSerialize(request),
+    tenant: tenantOf(context) ?? '',
+  })
+  return method.responseDeserialize(Buffer.from(response))
+}

@@ -1,0 +1,56 @@
+/** Tells that something has changed, for those who then ask for what they show. */
+import type { ClusterServiceService } from '@keelson/shared/api'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { type Clock, sleep } from '@keelson/shared/runtime'
+import type { RecordKind } from '../../state/index.ts'
+import { reader } from '../access.ts'
+import type { CurrentTerm } from '../term.ts'
+
+/** Changes that come closer together are one: nobody reads a list that moves faster. */
+const TOGETHER_MS = 250
+
+/** Kinds that are called otherwise in subjects of events. */
+const WORDS: Readonly<Partial<Record<RecordKind, string>>> = { virtualMachine: 'vm' }
+
+/** The handler of ClusterService for changes. */
+export function changeHandlers(
+  current: CurrentTerm,
+  clock: Clock,
+): Pick<ServiceHandlers<typeof ClusterServiceService>, 'watchChanges'> {
+  return {
+    async *watchChanges(_request, context) {
+      reader(context)
+      const { pipeline } = current(context)
+      const over = new AbortController()
+      const signal = AbortSignal.any([context.signal, over.signal])
+      let { revision } = pipeline.state
+      const kinds = new Set<string>()
+      let news = Promise.withResolvers<boolean>()
+      const collect = async () => {
+        for await (const commit of pipeline.feed.follow(revision, signal)) {
+          if (commit.changes.length === 0) continue
+          revision = commit.revision
+          for (const { kind } of commit.changes) kinds.add(WORDS[kind] ?? kind)
+          news.resolve(true)
+        }
+      }
+      await pipeline.settled()
+      yield { resourceVersion: BigInt(revision), kinds: [] }
+      const ended = collect().then(() => false)
+      // Whoever waits for news hears of it; nobody may be waiting at that moment.
+      ended.catch(() => undefined)
+      try {
+        while (await Promise.race([news.promise, ended])) {
+          await sleep(clock, TOGETHER_MS, signal).catch(() => undefined)
+          if (signal.aborted) return
+          news = Promise.withResolvers()
+          const changed = [...kinds].sort()
+          kinds.clear()
+          yield { resourceVersion: BigInt(revision), kinds: changed }
+        }
+      } finally {
+        over.abort()
+      }
+    },
+  }
+}

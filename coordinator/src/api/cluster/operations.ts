@@ -1,0 +1,21 @@
+import type { OperationServiceService } from '@keelson/shared/api'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { operations } from '../../kinds/index.ts'
+import { changing } from '../changing.ts'
+import { left, resourceHandlers } from '../resource.ts'
+import type { CurrentTerm } from '../term.ts'
+
+/** OperationService. */
+export function operationHandlers(
+  current: CurrentTerm,
+): ServiceHandlers<typeof OperationServiceService> {
+  return {
+    ...resourceHandlers(current, operations),
+
+    async cancelOperation({ dryRun, name }, context) {
+      const { submit, term } = changing(current, context)
+      const committed = await submit('CancelOperation', { name, dryRun })
+      return { operation: left(term, operations, name, committed) }
+    },
+  }
+}

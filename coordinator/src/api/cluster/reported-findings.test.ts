@@ -1,0 +1,19 @@
+import { createFakeClock } from '@keelson/shared/testing'
+import { expect, it } from 'vitest'
+import { createReported } from './reported-findings.ts'
+
+const violation = (subject: string) => ({ rule: 'agrees', subject, message: 'is missing' })
+
+it('knows what each system said last, until it has been silent for long', async () => {
+  const clock = createFakeClock()
+  const reported = createReported(clock)
+  const subjects = () => reported.all().map(({ subject }) => subject)
+  reported.take('one', [violation('a'), violation('b')])
+  reported.take('other', [violation('c')])
+  reported.take('one', [violation('b')])
+  expect(subjects()).toEqual(['b', 'c'])
+  await clock.advance(200_000)
+  reported.take('other', [violation('d')])
+  await clock.advance(100_000)
+  expect(subjects()).toEqual(['d'])
+})

@@ -1,0 +1,138 @@
+/**
+ * The part of ClusterService for browsers: who somebody is, and how a browser becomes them. A code
+ * lives in this coordinator's memory alone; it is exchanged for a session token, which ends with
+ * the token that asked for the code.
+ */
+
+import type { ClusterServiceService } from '@keelson/shared/api'
+import { roleCodec } from '@keelson/shared/codec'
+import { KeelsonError } from '@keelson/shared/errors'
+import { bearerToken, type CallContext, type ServiceHandlers } from '@keelson/shared/grpc'
+import { sessionCookie } from '@keelson/shared/http'
+import type { UserToken } from '@keelson/shared/model'
+import { createUserToken, parseUserToken, type UserIdentity } from '@keelson/shared/pki'
+import type { Clock, Rng } from '@keelson/shared/runtime'
+import { createUserTokenCommand } from '../../kinds/index.ts'
+import { reader } from '../access.ts'
+import type { CurrentTerm, Term } from '../term.ts'
+
+/** What signing in needs. */
+export interface SignInOptions {
+  readonly current: CurrentTerm
+  readonly clock: Clock
+  readonly rng: Rng
+  /** The user behind a token; raises UNAUTHENTICATED. */
+  readonly userOf: (token: string) => UserIdentity
+  /** Names of the methods that a user may call. */
+  readonly methodsOf: (user: UserIdentity) => readonly string[]
+}
+
+type SignInHandlers = Pick<
+  ServiceHandlers<typeof ClusterServiceService>,
+  'getIdentity' | 'createSignInCode' | 'signIn' | 'signOut'
+>
+
+const CODE_MS = 60_000
+const CODE_BYTES = 32
+/** Unused codes per token. */
+const MAX_CODES = 32
+const SESSION_MS = 12 * 3_600_000
+
+/** The handlers of ClusterService for browsers. */
+export function signInHandlers(options: SignInOptions): SignInHandlers {
+  const { clock, current, methodsOf, rng, userOf } = options
+  const codes = new Map<string, { readonly token: string; readonly expiresAt: number }>()
+
+  function forgetOld(): void {
+    for (const [code, { expiresAt }] of codes) if (expiresAt <= clock.now()) codes.delete(code)
+  }
+
+  /** A code works once, also when what follows fails. */
+  function takeCode(code: string): string {
+    forgetOld()
+    const found = codes.get(code)
+    codes.delete(code)
+    if (found) return found.token
+    throw new KeelsonError(
+      'UNAUTHENTICATED',
+      'the sign-in link has expired or was already used; run: keelson console',
+    )
+  }
+
+  /** The record of a token that may start a browser session. */
+  function parentOf(token: string): UserToken {
+    userOf(token)
+    const record = current().pipeline.state.userTokens.get(parseUserToken(token).id)!
+    if (record.parentId === undefined) return record
+    throw new KeelsonError('PERMISSION_DENIED', 'a browser session cannot start another session', {
+      details: ['sign in with a user token, or run: keelson console'],
+    })
+  }
+
+  return {
+    async getIdentity(_request, context) {
+      const user = userIn(context)
+      const { name, role, tenant } = user
+      return {
+        user: name,
+        role: roleCodec.write(role),
+        tenant,
+        methods: [...methodsOf(user)],
+      }
+    },
+
+    async createSignInCode(_request, context) {
+      reader(context)
+      const token = tokenIn(context)
+      const { id } = parentOf(token)
+      forgetOld()
+      if ([...codes.values()].filter((one) => one.token === token).length >= MAX_CODES)
+        throw new KeelsonError(
+          'RESOURCE_EXHAUSTED',
+          `token ${id} has ${MAX_CODES} unused sign-in codes; use one, or wait a minute`,
+        )
+      const code = rng.hex(CODE_BYTES)
+      const expiresAt = clock.now() + CODE_MS
+      codes.set(code, { token, expiresAt })
+      return { code, expiresAt: new Date(expiresAt) }
+    },
+
+    async signIn({ code, token }, context) {
+      const term = current()
+      const parent = parentOf(code === '' ? token : takeCode(code))
+      const { role, tenant = '', user } = parent
+      const now = clock.now()
+      const expiresAt = Math.min(now + SESSION_MS, parent.expiresAt ?? Infinity)
+      const issued = createUserToken(rng)
+      const request = { user, role, tenant, validForMs: SESSION_MS }
+      const command = createUserTokenCommand(term.admission, `user/${user}`, issued, request)
+      await term.pipeline.submit({ ...command, expiresAt, parentId: parent.id })
+      const seconds = Math.ceil((expiresAt - now) / 1_000)
+      context.tell('set-cookie', sessionCookie(clusterOf(term), issued.text, seconds))
+      return { expiresAt: new Date(expiresAt) }
+    },
+
+    async signOut(_request, context) {
+      const { name } = userIn(context)
+      const term = current()
+      const { id } = parseUserToken(tokenIn(context))
+      context.tell('set-cookie', sessionCookie(clusterOf(term), '', 0))
+      const { admission, pipeline } = term
+      await pipeline.submit(admission.plain('DeleteUserToken', `user/${name}`, { id }))
+      return {}
+    },
+  }
+}
+
+function tokenIn(context: CallContext): string {
+  return bearerToken(context.header('authorization')) ?? ''
+}
+
+function userIn(context: CallContext): UserIdentity {
+  reader(context)
+  return context.identity as UserIdentity
+}
+
+function clusterOf({ pipeline }: Term): string {
+  return pipeline.state.cluster.get('info')?.clusterId ?? ''
+}

@@ -1,0 +1,95 @@
+/** The part of ClusterService for tokens: of hosts that join, and of users. */
+import type { ClusterServiceService } from '@keelson/shared/api'
+import { joinTokenCodec, roleCodec, userTokenCodec } from '@keelson/shared/codec'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import type { JoinToken, UserToken } from '@keelson/shared/model'
+import { createJoinToken, createUserToken } from '@keelson/shared/pki'
+import type { Rng } from '@keelson/shared/runtime'
+import { createJoinTokenCommand, createUserTokenCommand } from '../../kinds/index.ts'
+import type { ReadonlyTable } from '../../state/index.ts'
+import { admin } from '../access.ts'
+import { changing } from '../changing.ts'
+import type { CurrentTerm } from '../term.ts'
+
+/** What tokens are made with. */
+export interface TokenApiOptions {
+  readonly current: CurrentTerm
+  readonly rng: Rng
+  readonly caFingerprint: string
+}
+
+const DEFAULT_JOIN_TOKEN_SECONDS = 3600
+
+/** The handlers of ClusterService for tokens. */
+export function tokenHandlers({
+  caFingerprint,
+  current,
+  rng,
+}: TokenApiOptions): ServiceHandlers<typeof ClusterServiceService> {
+  return {
+    async createJoinToken(request, context) {
+      const { actor, term } = changing(current, context)
+      const { admission, pipeline } = term
+      const token = createJoinToken(rng, caFingerprint)
+      const validForMs = (request.validForSeconds || DEFAULT_JOIN_TOKEN_SECONDS) * 1000
+      const { record } = await pipeline.submit(
+        createJoinTokenCommand(admission, actor, token, { ...request, validForMs }),
+      )
+      return { token: token.text, joinToken: publicJoinToken(record('joinToken', token.id)!) }
+    },
+
+    async listJoinTokens(_request, context) {
+      admin(context)
+      const { pipeline } = current()
+      const joinTokens = inOrder(pipeline.state.joinTokens).map(publicJoinToken)
+      await pipeline.settled()
+      return { joinTokens }
+    },
+
+    async deleteJoinToken({ id }, context) {
+      await changing(current, context).submit('DeleteJoinToken', { id })
+      return {}
+    },
+
+    async createUserToken(request, context) {
+      const { actor, term } = changing(current, context)
+      const { admission, pipeline } = term
+      const token = createUserToken(rng)
+      const { record } = await pipeline.submit(
+        createUserTokenCommand(admission, actor, token, {
+          user: request.user,
+          role: roleCodec.read(request.role, 'role'),
+          validForMs: request.validForSeconds * 1000,
+          tenant: request.tenant,
+        }),
+      )
+      return { token: token.text, userToken: publicUserToken(record('userToken', token.id)!) }
+    },
+
+    async listUserTokens(_request, context) {
+      admin(context)
+      const { pipeline } = current()
+      const userTokens = inOrder(pipeline.state.userTokens).map(publicUserToken)
+      await pipeline.settled()
+      return { userTokens }
+    },
+
+    async deleteUserToken({ id }, context) {
+      await changing(current, context).submit('DeleteUserToken', { id })
+      return {}
+    },
+  }
+}
+
+function inOrder<T>(table: ReadonlyTable<T>): T[] {
+  return table.sortedIds().map((id) => table.get(id)!)
+}
+
+/** The hash of a secret never leaves the coordinator: the codec has no field for it. */
+function publicJoinToken(token: JoinToken) {
+  return joinTokenCodec.write(token)
+}
+
+function publicUserToken(token: UserToken) {
+  return userTokenCodec.write(token)
+}

@@ -1,0 +1,187 @@
+import { type DiskServiceService, DiskTaskPhase } from '@keelson/shared/api'
+import { diskCodec } from '@keelson/shared/codec'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { closureOf, type Disk, type PhysicalDisk } from '@keelson/shared/model'
+import type { Clock } from '@keelson/shared/runtime'
+import {
+  diskHealthOf,
+  disksOf,
+  findDisk,
+  findNode,
+  found,
+  poolsOnDisk,
+  tasksOf,
+  whyNotPull,
+} from '../../kinds/index.ts'
+import { reader } from '../access.ts'
+import { changing } from '../changing.ts'
+import { busyVolumes } from '../in-use.ts'
+import { decodeToken, encodeToken, pageSize } from '../listing/index.ts'
+import { drainAnswer } from '../present.ts'
+import type { CurrentTerm, Term } from '../term.ts'
+
+const DAY_SECONDS = 24 * 3_600
+/** A host that does not answer by then does not erase the disk any more. */
+const WIPE_MS = 120_000
+
+const PHASES = {
+  Pending: DiskTaskPhase.DISK_TASK_PHASE_PENDING,
+  Done: DiskTaskPhase.DISK_TASK_PHASE_DONE,
+  Failed: DiskTaskPhase.DISK_TASK_PHASE_FAILED,
+} as const
+
+/** DiskService. */
+export function diskHandlers(
+  current: CurrentTerm,
+  clock: Clock,
+): ServiceHandlers<typeof DiskServiceService> {
+  const shown = (term: Term, node: string, { uid }: PhysicalDisk) =>
+    diskCodec.write(
+      found(
+        [...disksIn(term, node, clock.now())].find(({ disk }) => disk.uid === uid),
+        'disk',
+        uid,
+      ),
+    )
+
+  return {
+    async listDisks({ node, pageSize: asked, pageToken }, context) {
+      reader(context)
+      const term = current(context)
+      const { state } = term.pipeline
+      if (node !== '') findNode(state, node)
+      const limit = pageSize(asked)
+      const last = pageToken === '' ? '' : decodeToken(pageToken)
+      const [lastNode = ''] = last.split('/')
+      const disks: Disk[] = []
+      const nodes = node === '' ? state.nodes.sortedIds() : [node]
+      for (const name of nodes.filter((one) => one >= lastNode)) {
+        const inside = [...disksIn(term, name, clock.now())]
+        // What was on the page before may be gone by now; then the host begins anew.
+        const at = inside.findIndex(({ disk }) => `${name}/${disk.uid}` === last)
+        disks.push(...inside.slice(at + 1))
+        if (disks.length > limit) break
+      }
+      await term.pipeline.settled()
+      const page = disks.slice(0, limit)
+      const end = page.at(-1)
+      const more = disks.length > limit && end !== undefined
+      return {
+        disks: page.map(diskCodec.write),
+        nextPageToken: more ? encodeToken(`${end.node}/${end.disk.uid}`) : '',
+      }
+    },
+
+    ...taskHandlers(current, shown),
+
+    async drainDisk({ concurrency, disk, dryRun, node }, context) {
+      const { submit } = changing(current, context)
+      const pool = poolOf(current(), node, disk)
+      const busy = await busyVolumes(current(), node)
+      const { outcome } = await submit('DrainPool', { node, pool, busy, concurrency, dryRun })
+      return { pool, ...drainAnswer(outcome, dryRun) }
+    },
+
+    async restoreDisk({ disk, dryRun, node }, context) {
+      const { submit } = changing(current, context)
+      const pool = poolOf(current(), node, disk)
+      await submit('RestorePool', { node, pool, dryRun })
+      return {}
+    },
+
+    async adoptDisk({ disk, dryRun, node, pool }, context) {
+      const { submit, term } = changing(current, context)
+      const { diskPlans: [plan] = [] } = (await submit('AdoptDisk', { node, disk, pool, dryRun }))
+        .outcome
+      const found = findDisk(term.pipeline.state, node, disk)
+      return { disk: shown(term, node, found), action: plan?.action ?? '' }
+    },
+  }
+}
+
+/** What the host does to a disk once. */
+function taskHandlers(
+  current: CurrentTerm,
+  shown: (term: Term, node: string, disk: PhysicalDisk) => ReturnType<typeof diskCodec.write>,
+): ServiceHandlers<typeof DiskServiceService> {
+  return {
+    async locateDisk({ disk, node, periodSeconds }, context) {
+      const { submit, term } = changing(current, context)
+      if (periodSeconds > DAY_SECONDS)
+        throw new KeelsonError(
+          'INVALID_ARGUMENT',
+          `period_seconds is ${periodSeconds}: the locate LED can stay on for at most a day (${DAY_SECONDS} s)`,
+        )
+      const task = { node, disk, task: 'Locate', periodMs: periodSeconds * 1_000 } as const
+      const { diskTask = '' } = (await submit('StartDiskTask', task)).outcome
+      const found = findDisk(term.pipeline.state, node, disk)
+      return { task: diskTask, disk: shown(term, node, found) }
+    },
+
+    async wipeDisk({ disk, dryRun, node }, context) {
+      const { submit, term } = changing(current, context)
+      const task = { node, disk, task: 'Wipe', periodMs: WIPE_MS, dryRun } as const
+      const { diskTask = '' } = (await submit('StartDiskTask', task)).outcome
+      const found = findDisk(term.pipeline.state, node, disk)
+      return { task: dryRun ? '' : diskTask, disk: shown(term, node, found) }
+    },
+
+    async getDiskTask({ node, task }, context) {
+      reader(context)
+      const { pipeline } = current(context)
+      const { message, phase } = found(
+        tasksOf(pipeline.state, node).find(({ id }) => id === task),
+        'disk task',
+        task,
+      )
+      await pipeline.settled()
+      return { phase: PHASES[phase], message }
+    },
+  }
+}
+
+/** The one pool on a disk, by its name on the host; FAILED_PRECONDITION for none or several. */
+function poolOf({ pipeline: { state } }: Term, node: string, asked: string): string {
+  const disk = findDisk(state, node, asked)
+  const pools = poolsOnDisk(state, node, disk)
+  const [pool] = pools
+  if (pool !== undefined && pools.length === 1) return pool.slice(node.length + 1)
+  const problem = pool === undefined ? 'is not part of a pool' : `is part of ${pools.join(' and ')}`
+  throw new KeelsonError('FAILED_PRECONDITION', `disk ${disk.kernelName} of ${node} ${problem}`, {
+    details: pool === undefined ? [] : ['move their volumes individually: keelson volume move'],
+  })
+}
+
+/** The disks of a host with all that is known of them. */
+function* disksIn(
+  { dispatcher, pipeline: { state } }: Term,
+  node: string,
+  now: number,
+): Generator<Disk> {
+  const health = diskHealthOf(state, node)
+  const presence = dispatcher.presence(node)
+  const readings = presence?.connected ? (presence.readings?.disks ?? []) : []
+  const lit = tasksOf(state, node).filter(
+    ({ phase, type, until }) => type === 'Locate' && phase === 'Done' && until > now,
+  )
+  for (const disk of disksOf(state, node) ?? []) {
+    const { uid } = disk
+    const [pool = ''] = poolsOnDisk(state, node, disk)
+    const known = state.pools.get(pool)
+    const poolClosed = known && closureOf(known)
+    const verdict = health.get(uid)
+    const reading = readings.find((one) => one.uid === uid)
+    const light = lit.find(({ diskUid }) => diskUid === uid)
+    yield {
+      node,
+      disk,
+      pool: pool.slice(node.length + 1),
+      pullBlockers: whyNotPull(state, node, disk),
+      ...(poolClosed !== undefined && { poolClosed }),
+      ...(verdict && { health: verdict }),
+      ...(reading && { reading }),
+      ...(light && { locateUntil: light.until }),
+    }
+  }
+}

@@ -1,0 +1,84 @@
+import type { HardwareProfileServiceService } from '@keelson/shared/api'
+import { hardwareProfileCodec, int64 } from '@keelson/shared/codec'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { checkLabels, checkName, type HardwareProfile } from '@keelson/shared/model'
+import { checkProfileSpec } from '@keelson/shared/profiles'
+import { adoptedProfiles, found, hardwareProfiles, type ProfileLibrary } from '../../kinds/index.ts'
+import { reader } from '../access.ts'
+import { changing } from '../changing.ts'
+import { left, resourceHandlers } from '../resource.ts'
+import type { CurrentTerm } from '../term.ts'
+
+/** HardwareProfileService; what is only in the library shows as if it had just been created. */
+export function hardwareProfileHandlers(
+  current: CurrentTerm,
+  library: ProfileLibrary,
+): ServiceHandlers<typeof HardwareProfileServiceService> {
+  const common = resourceHandlers(current, hardwareProfiles)
+  return {
+    ...common,
+
+    async createHardwareProfile(request, context) {
+      const { submit, term } = changing(current, context)
+      const spec = await checkProfileSpec(request.spec)
+      const { dryRun, name } = request
+      const committed = await submit('CreateHardwareProfile', {
+        dryRun,
+        spec,
+        name: checkName('profile', name),
+        labels: checkLabels(request.labels),
+        adopted: adoptedProfiles(term.admission, library, spec.extends),
+      })
+      return { hardwareProfile: left(term, hardwareProfiles, name, committed) }
+    },
+
+    async updateHardwareProfile(request, context) {
+      const { submit, term } = changing(current, context)
+      const spec = await checkProfileSpec(request.spec)
+      const { dryRun, name } = request
+      const expected = int64.read(request.expectedResourceVersion, 'expected_resource_version')
+      const committed = await submit('UpdateHardwareProfile', {
+        dryRun,
+        name,
+        spec,
+        expectedResourceVersion: expected,
+        adopted: adoptedProfiles(term.admission, library, spec.extends),
+      })
+      return { hardwareProfile: left(term, hardwareProfiles, name, committed) }
+    },
+
+    async listHardwareProfiles(request, context) {
+      reader(context)
+      const { state } = current(context).pipeline
+      const others =
+        request.pageToken === '' && request.skip === 0
+          ? [...library.keys()].filter((name) => !state.hardwareProfiles.has(name)).sort()
+          : []
+      return {
+        ...(await common.listHardwareProfiles!(request, context)),
+        library: others.map((name) => hardwareProfileCodec.write(fromLibrary(library, name)!)),
+      }
+    },
+
+    async getHardwareProfile({ name }, context) {
+      reader(context)
+      const { pipeline } = current(context)
+      const known = pipeline.state.hardwareProfiles.get(name) ?? fromLibrary(library, name)
+      const profile = found(known, 'hardware profile', name)
+      await pipeline.settled()
+      return { hardwareProfile: hardwareProfileCodec.write(profile) }
+    },
+
+    async deleteHardwareProfile({ dryRun, name }, context) {
+      await changing(current, context).submit('DeleteHardwareProfile', { dryRun, name })
+      return {}
+    },
+  }
+}
+
+/** A profile that nobody created: it has a name and no history. */
+function fromLibrary(library: ProfileLibrary, name: string): HardwareProfile | undefined {
+  const spec = library.get(name)
+  const meta = { name, uid: '', labels: {}, generation: 0, resourceVersion: 0, createdAt: 0 }
+  return spec && { meta, spec }
+}

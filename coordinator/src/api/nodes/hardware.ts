@@ -1,0 +1,69 @@
+/** The part of NodeService that tells of hardware: what it is and was, and what it reads now. */
+import type { NodeServiceService } from '@keelson/shared/api'
+import {
+  hardwareReadingsCodec,
+  hardwareSectionCodec,
+  optionalTime,
+  sectionTimelineCodec,
+} from '@keelson/shared/codec'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { knownParts } from '@keelson/shared/model'
+import { findNode } from '../../kinds/index.ts'
+import type { StateView } from '../../state/index.ts'
+import { reader } from '../access.ts'
+import type { CurrentTerm } from '../term.ts'
+
+type HardwareHandlers = Pick<
+  ServiceHandlers<typeof NodeServiceService>,
+  'getNodeHardware' | 'getHardwareHistory'
+>
+
+/** The handlers of NodeService for hardware. */
+export function hardwareHandlers(current: CurrentTerm): HardwareHandlers {
+  return {
+    async getNodeHardware({ node, sections }, context) {
+      reader(context)
+      const { pipeline, dispatcher } = current(context)
+      const { state } = pipeline
+      const stored = sectionIds(state, node, sections).map((id) => state.inventory.get(id)!)
+      await pipeline.settled()
+      const presence = dispatcher.presence(node)
+      const readings = presence?.connected ? presence.readings : undefined
+      const times = stored.map(({ meta }) => meta.collectedAt)
+      return {
+        hardware: {
+          node,
+          collectedAt: times.length > 0 ? new Date(Math.max(...times)) : undefined,
+          sections: stored.map(hardwareSectionCodec.write),
+        },
+        readings: readings && hardwareReadingsCodec.write(readings),
+      }
+    },
+
+    async getHardwareHistory({ node, sections, since }, context) {
+      reader(context)
+      const { pipeline } = current(context)
+      const { state } = pipeline
+      const from = optionalTime.read(since, 'since') ?? 0
+      const timelines = sectionIds(state, node, sections).flatMap((id) => {
+        const [section, history] = [state.inventory.get(id)!, state.hardwareHistory.get(id)]
+        if (!history) return []
+        return {
+          section: section.name,
+          since: history.since,
+          parts: Object.fromEntries(knownParts(section, history)),
+          changes: history.changes.filter(({ firstSeenAt }) => firstSeenAt > from),
+        }
+      })
+      await pipeline.settled()
+      return { sections: timelines.map(sectionTimelineCodec.write) }
+    },
+  }
+}
+
+/** Ids of a host's sections, or of some; NOT_FOUND if there is no such host. */
+function sectionIds(state: StateView, node: string, names: readonly string[]): readonly string[] {
+  findNode(state, node)
+  const ids = state.inventory.idsWithPrefix(`${node}/`)
+  return names.length === 0 ? ids : ids.filter((id) => names.includes(id.slice(node.length + 1)))
+}

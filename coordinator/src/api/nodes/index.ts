@@ -1,0 +1,5 @@
+/** Services for nodes, their hardware and their metrics. */
+export { diskHandlers } from './disks.ts'
+export { hardwareProfileHandlers } from './hardware-profiles.ts'
+export { nodeHandlers } from './nodes.ts'
+export { coordinatorHandlers, type ReadingApiOptions, readingHandlers } from './readings.ts'

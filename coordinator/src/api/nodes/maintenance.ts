@@ -1,0 +1,64 @@
+/** Questions about maintenance that has not begun. */
+import { setImmediate } from 'node:timers/promises'
+import type { NodeServiceService } from '@keelson/shared/api'
+import { int64 } from '@keelson/shared/codec'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { parseSelector } from '@keelson/shared/model'
+import { type MaintenanceStep, planMaintenance } from '../../kinds/index.ts'
+import type { StateView } from '../../state/index.ts'
+import { reader } from '../access.ts'
+import type { CurrentTerm } from '../term.ts'
+
+type Handlers = Required<ServiceHandlers<typeof NodeServiceService>>
+
+/** Most hosts in one plan: more are another day's work. */
+const MAXIMUM_HOSTS = 200
+
+/** PlanMaintenance. */
+export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planMaintenance'> {
+  return {
+    async planMaintenance({ drain, labelSelector, maxUnavailable, names }, context) {
+      reader(context)
+      // Never what was last known: somebody switches hosts off because of the answer.
+      const { admission, pipeline } = current()
+      const selected = labelSelector === '' ? [] : selectedBy(pipeline.state, labelSelector)
+      const nodes = [...new Set([...names, ...selected])]
+      if (nodes.length === 0)
+        throw new KeelsonError(
+          'INVALID_ARGUMENT',
+          'no node is selected; specify node names or a selector',
+        )
+      if (nodes.length > MAXIMUM_HOSTS)
+        throw new KeelsonError(
+          'INVALID_ARGUMENT',
+          `${nodes.length} nodes are selected, but a maintenance plan covers at most ${MAXIMUM_HOSTS}`,
+        )
+      const wish = { nodes, isDrain: drain, maximumAway: maxUnavailable || 1 }
+      const steps = []
+      for (const step of planMaintenance(pipeline.state, admission.stamp('reader'), wish)) {
+        if (step) steps.push(shown(step))
+        // Hosts are heard meanwhile.
+        await setImmediate()
+        context.signal.throwIfAborted()
+      }
+      await pipeline.settled()
+      return { steps }
+    },
+  }
+}
+
+function selectedBy(state: StateView, labelSelector: string): string[] {
+  const selects = parseSelector(labelSelector)
+  return state.nodes.sortedIds().filter((name) => selects(state.nodes.get(name)!.meta.labels))
+}
+
+function shown({ copiedBytes, durationMs, exposedVolumes, nodes, reasons }: MaintenanceStep) {
+  return {
+    nodes: [...nodes],
+    reasons: [...reasons],
+    exposedVolumes: [...exposedVolumes],
+    copyBytes: int64.write(copiedBytes),
+    ...(durationMs !== undefined && { durationMs: int64.write(Math.round(durationMs)) }),
+  }
+}

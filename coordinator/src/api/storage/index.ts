@@ -1,0 +1,6 @@
+/** Services for pools, volumes, snapshots, replication and images. */
+export { type ImageApiOptions, imageFileHandlers, imageHandlers } from './images.ts'
+export { poolHandlers } from './pools.ts'
+export { replicationHandlers } from './replication.ts'
+export { snapshotHandlers } from './snapshots.ts'
+export { volumeHandlers } from './volumes.ts'

@@ -1,0 +1,48 @@
+import type { ReplicationServiceService } from '@keelson/shared/api'
+import { int64, optional, replicationSettingsCodec, resyncCodec } from '@keelson/shared/codec'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { replicationSettings, updateReplicationSettingsCommand } from '../../kinds/index.ts'
+import { reader } from '../access.ts'
+import { changing } from '../changing.ts'
+import type { CurrentTerm } from '../term.ts'
+
+/** ReplicationService. */
+export function replicationHandlers(
+  current: CurrentTerm,
+): ServiceHandlers<typeof ReplicationServiceService> {
+  return {
+    async getReplicationSettings(_request, context) {
+      reader(context)
+      const { pipeline } = current(context)
+      const settings = replicationSettingsCodec.write(replicationSettings(pipeline.state))
+      await pipeline.settled()
+      return { settings }
+    },
+
+    async updateReplicationSettings({ dryRun, healAfterMs, ...others }, context) {
+      const { actor, term } = changing(current, context)
+      const change = { ...others, healAfterMs: optional(int64).read(healAfterMs, 'heal_after_ms') }
+      const command = updateReplicationSettingsCommand(term.admission, actor, {
+        dryRun,
+        settings: change,
+      })
+      const { record } = await term.pipeline.submit(command)
+      const settings = record('settings', 'replication') ?? replicationSettings(term.pipeline.state)
+      return { settings: replicationSettingsCodec.write(settings) }
+    },
+
+    async listResyncs(_request, context) {
+      reader(context)
+      const { controllers, pipeline } = current(context)
+      const resyncs = controllers.resyncs()
+      await pipeline.settled()
+      const remainingBytes = resyncs.reduce((sum, copy) => sum + copy.remainingBytes, 0)
+      return { resyncs: resyncs.map(resyncCodec.write), remainingBytes: BigInt(remainingBytes) }
+    },
+
+    async updateResync({ dryRun, paused, priority, volume }, context) {
+      await changing(current, context).submit('UpdateResync', { volume, paused, priority, dryRun })
+      return {}
+    },
+  }
+}

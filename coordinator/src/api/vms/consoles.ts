@@ -1,0 +1,116 @@
+/** ConsoleService. Whoever may change a machine may sit down at it. */
+import { randomUUID } from 'node:crypto'
+import type { ConsoleServiceService } from '@keelson/shared/api'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
+import type { VirtualMachine } from '@keelson/shared/model'
+import type { Console } from '../../dispatch/index.ts'
+import { findMachine, ON_A_HOST } from '../../kinds/index.ts'
+import { admin } from '../access.ts'
+import type { CurrentTerm, Term } from '../term.ts'
+
+const MOST_INPUT_BYTES = 65_536
+
+/** ConsoleService. */
+export function consoleHandlers(
+  current: CurrentTerm,
+): ServiceHandlers<typeof ConsoleServiceService> {
+  /** With the name of who has opened it. */
+  const open = new Map<string, { readonly console: Console; readonly user: string }>()
+  return {
+    async *openConsole({ virtualMachine }, context) {
+      const user = admin(context)
+      const id = randomUUID()
+      try {
+        for await (const console of consolesOf(current(context), virtualMachine, context)) {
+          const isFirst = !open.has(id)
+          open.set(id, { console, user })
+          if (isFirst) yield { console: id, output: Buffer.alloc(0) }
+          for await (const output of console.output(context.signal))
+            yield { console: '', output: Buffer.from(output) }
+        }
+      } finally {
+        open.delete(id)
+      }
+    },
+    async writeConsole({ console: id, input }, context) {
+      const user = admin(context)
+      if (input.length > MOST_INPUT_BYTES)
+        throw new KeelsonError(
+          'INVALID_ARGUMENT',
+          `input: ${input.length} bytes are more than ${MOST_INPUT_BYTES}`,
+        )
+      const known = open.get(id)
+      if (known?.user !== user)
+        throw new KeelsonError('NOT_FOUND', 'the console session is closed; open a new one')
+      known.console.write(input)
+      return {}
+    },
+    async captureScreen({ virtualMachine }, context) {
+      admin(context)
+      const { dispatcher, pipeline } = current(context)
+      const machine = findMachine(pipeline.state, virtualMachine)
+      const png = await dispatcher.captureScreen(hostOf(machine), machine.meta.uid)
+      return { png: Buffer.from(png) }
+    },
+  }
+}
+
+/** The console of a machine on its host, and on each that it goes on to while it runs. */
+async function* consolesOf(
+  { dispatcher, pipeline }: Term,
+  name: string,
+  { signal }: CallContext,
+): AsyncGenerator<Console> {
+  const machine = findMachine(pipeline.state, name)
+  const { uid } = machine.meta
+  let node = hostOf(machine)
+  while (node !== '') {
+    const console = dispatcher.openConsole(node, uid)
+    if (!console)
+      throw new KeelsonError(
+        'FAILED_PRECONDITION',
+        `the node of VM "${name}" does not offer consoles: they require libvirt on the node`,
+      )
+    yield console
+    node = await hostAfter(pipeline, { name, uid, node }, signal)
+  }
+}
+
+/** Where a machine runs on that has ended on a host; "" if it has stopped. */
+async function hostAfter(
+  { feed, state }: Term['pipeline'],
+  { name, node, uid }: { readonly name: string; readonly node: string; readonly uid: string },
+  signal: AbortSignal,
+): Promise<string> {
+  const look = () => {
+    const machine = state.virtualMachines.get(name)
+    if (machine?.meta.uid !== uid || !ON_A_HOST.has(machine.status.phase)) return ''
+    if (nodeOf(machine) !== node) return nodeOf(machine)
+    // On its way: the other host has not said yet that it is there.
+    return machine.status.targetNode === '' ? '' : undefined
+  }
+  const found = look()
+  if (found !== undefined) return found
+  for await (const _ of feed.follow(state.revision, signal)) {
+    const next = look()
+    if (next !== undefined) return next
+  }
+  return ''
+}
+
+const nodeOf = ({ status }: VirtualMachine) => status.engine?.node || status.node
+
+/** The host that has it; raises FAILED_PRECONDITION if none can have it now. */
+function hostOf(machine: VirtualMachine): string {
+  const { meta, status } = machine
+  if (status.engine?.name === 'KubeVirt')
+    throw new KeelsonError('FAILED_PRECONDITION', `VM "${meta.name}" is run by KubeVirt`, {
+      details: ['use "virtctl console" or "virtctl vnc"'],
+    })
+  if (nodeOf(machine) !== '' && ON_A_HOST.has(status.phase)) return nodeOf(machine)
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `VM "${meta.name}" is ${status.phase}: the console is available only while it is running`,
+  )
+}

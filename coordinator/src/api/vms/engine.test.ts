@@ -1,0 +1,89 @@
+import { beforeEach, expect, it } from 'vitest'
+import { untoldOf } from '../../kinds/index.ts'
+import { RECORD_FORMS } from '../../state/index.ts'
+import { replicatingHello } from '../../testing/index.ts'
+import { type Cluster, startCluster } from '../tenancy/fixture.ts'
+
+let cluster: Cluster
+
+const SPEC = { compute: { vcpus: 1, memoryBytes: 2 ** 30 }, rules: { nodes: ['n0'] } }
+
+const createVm = (name: string, fields: object = {}) =>
+  cluster.ask('CreateVirtualMachine', { name, spec: SPEC, ...fields })
+const goesToAgent = (name: string): boolean =>
+  untoldOf(cluster.state, [{ kind: 'machine', name }]).length > 0
+
+function reportRunning(name: string, engine: string): Promise<object> {
+  const phase = 'VIRTUAL_MACHINE_PHASE_RUNNING'
+  const report = { name: engine, phase, node: 'n0', startedAt: '2026-01-01T00:00:00Z' }
+  return cluster.ask('ReportVirtualMachine', { name, report })
+}
+
+beforeEach(async () => {
+  cluster = await startCluster()
+  const { admission, pipeline } = cluster.term
+  const plain = replicatingHello('n0', 0)
+  const hello = { ...plain, capabilities: [...plain.capabilities, 'machine', 'tpm'] }
+  await pipeline.submit(admission.plain('RecordHello', 'node/n0', { hello, address: '' }))
+  await cluster.ask('CreateUserToken', { user: 'layer', role: 'ROLE_KUBERNETES' })
+})
+
+it.each([
+  ['auto', undefined, 'libvirt'],
+  ['auto', false, 'libvirt'],
+  ['auto', true, 'KubeVirt'],
+  ['libvirt', true, 'libvirt'],
+  ['kubevirt', false, 'KubeVirt'],
+])('setting %s, KubeVirt installed: %s, new VMs run on %s', async (setting, installed, engine) => {
+  if (installed !== undefined) await cluster.ask('ReportKubeVirt', { installed })
+  expect(await cluster.ask('SetVmEngine', { setting })).toMatchObject({ status: { engine } })
+  await createVm('web')
+  expect(goesToAgent('web')).toBe(engine === 'libvirt')
+})
+
+it('a dry run, an unknown setting and a repeated report write nothing', async () => {
+  await cluster.ask('ReportKubeVirt', { installed: true })
+  const { revision } = cluster.state
+  const tried = await cluster.ask('SetVmEngine', { setting: 'libvirt', dryRun: true })
+  expect(tried).toMatchObject({ status: { engine: 'libvirt' } })
+  await expect(cluster.ask('SetVmEngine', { setting: 'xen' })).rejects.toThrow('must be one of')
+  await cluster.ask('ReportKubeVirt', { installed: true })
+  expect(cluster.state.revision).toBe(revision)
+})
+
+it('a VM stays with libvirt, also while no agent reports it', async () => {
+  await createVm('web')
+  await reportRunning('web', 'libvirt')
+  await cluster.ask('ReportKubeVirt', { installed: true })
+  await expect(reportRunning('web', 'KubeVirt')).rejects.toThrow('belongs to libvirt')
+  await cluster.ask('ReportVirtualMachine', { name: 'web', gone: true })
+  await expect(reportRunning('web', 'KubeVirt')).rejects.toThrow('belongs to libvirt')
+  expect(goesToAgent('web')).toBe(true)
+})
+
+it('a cluster whose older layer runs VMs stays with KubeVirt', async () => {
+  await createVm('old')
+  await reportRunning('old', 'KubeVirt')
+  await createVm('new')
+  expect(goesToAgent('new')).toBe(false)
+  await cluster.ask('SetVmEngine', { setting: 'libvirt' })
+  expect([goesToAgent('old'), goesToAgent('new')]).toEqual([false, true])
+})
+
+it('a VMInstance is for KubeVirt whatever the setting, and gets no firmware disk', async () => {
+  await cluster.ask('SetVmEngine', { setting: 'libvirt' })
+  const kubernetes = { kind: 'VMInstance', namespace: 'tenant-shop', name: 'web', uid: 'u' }
+  await createVm('web', { kubernetes, spec: { ...SPEC, compute: { ...SPEC.compute, tpm: true } } })
+  expect(goesToAgent('web')).toBe(false)
+  expect(cluster.state.volumes.size).toBe(0)
+  await reportRunning('web', 'KubeVirt')
+})
+
+it('the setting cannot be stored while a coordinator of 0.2.0 may lead, but the report can', async () => {
+  const encode = () =>
+    RECORD_FORMS.encode({ kind: 'cluster', value: cluster.state.cluster.get('info') }, 13)
+  await cluster.ask('ReportKubeVirt', { installed: true })
+  expect(encode).not.toThrow()
+  await cluster.ask('SetVmEngine', { setting: 'libvirt' })
+  expect(encode).toThrow('VM engine setting')
+})

@@ -1,0 +1,36 @@
+/** The methods of VirtualMachineService that concern the choice of engine. */
+import type { VirtualMachineServiceService } from '@keelson/shared/api'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { findMachine } from '../../kinds/index.ts'
+import { engineOf, vmEngineStatus } from '../../state/index.ts'
+import { reader } from '../access.ts'
+import { changing } from '../changing.ts'
+import type { CurrentTerm } from '../term.ts'
+
+/** The handlers. */
+export function vmEngineHandlers(
+  current: CurrentTerm,
+): ServiceHandlers<typeof VirtualMachineServiceService> {
+  return {
+    async getVmEngine({ virtualMachine: name }, context) {
+      reader(context)
+      const { pipeline } = current(context)
+      const { state } = pipeline
+      const status = vmEngineStatus(state)
+      const engine = name === '' ? status.engine : engineOf(state, findMachine(state, name))
+      await pipeline.settled()
+      return { status: { ...status, engine } }
+    },
+
+    async setVmEngine(request, context) {
+      const { submit, term } = changing(current, context)
+      const { record } = await submit('SetVmEngine', request)
+      return { status: vmEngineStatus(term.pipeline.state, record('cluster', 'info')) }
+    },
+
+    async reportKubeVirt(request, context) {
+      await changing(current, context).submit('ReportKubeVirt', request)
+      return {}
+    },
+  }
+}

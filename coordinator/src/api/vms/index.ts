@@ -1,0 +1,3 @@
+/** Services for VMs and their consoles. */
+export { consoleHandlers } from './consoles.ts'
+export { virtualMachineHandlers } from './virtual-machines.ts'

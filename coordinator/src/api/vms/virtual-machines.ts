@@ -1,0 +1,245 @@
+import type {
+  BatchCreateVirtualMachineResult,
+  CreateVirtualMachineRequest,
+  KubernetesObject,
+  UpdateVirtualMachineRequest,
+  VirtualMachineServiceService,
+} from '@keelson/shared/api'
+import {
+  engineReportCodec,
+  int64,
+  kubernetesObjectCodec,
+  placementReportCodec,
+  powerActionCodec,
+  required,
+  runPolicyCodec,
+  virtualMachineSpecCodec,
+} from '@keelson/shared/codec'
+import { CODES, KeelsonError } from '@keelson/shared/errors'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import type { PlacementReport } from '@keelson/shared/model'
+import type { Committed } from '../../commit/index.ts'
+import {
+  type CommandOf,
+  completeMachineSpec,
+  createVirtualMachineCommand,
+  findMachine,
+  notPlaceable,
+  planVirtualMachines,
+  reportVirtualMachineCommand,
+  updateVirtualMachineCommand,
+  virtualMachines,
+} from '../../kinds/index.ts'
+import { nodeOfUnmanaged } from '../../state/index.ts'
+import { changing } from '../changing.ts'
+import { left, resourceHandlers, shown } from '../resource.ts'
+import type { CurrentTerm, Term } from '../term.ts'
+import { vmEngineHandlers } from './engine.ts'
+
+/** Most creations in one batch. */
+const LARGEST_BATCH = 256
+
+/** VirtualMachineService. */
+export function virtualMachineHandlers(
+  current: CurrentTerm,
+): ServiceHandlers<typeof VirtualMachineServiceService> {
+  return {
+    ...resourceHandlers(current, virtualMachines),
+    ...vmEngineHandlers(current),
+
+    async createVirtualMachine(request, context) {
+      const { actor, term } = changing(current, context)
+      const committed = await term.pipeline.submit(creation(term, actor, request))
+      return {
+        virtualMachine: left(term, virtualMachines, request.name, committed),
+        placementReport: reportOf(committed),
+      }
+    },
+
+    async batchCreateVirtualMachines({ requests }, context) {
+      const { actor, term } = changing(current, context)
+      checkBatch(requests)
+      return { results: await createTogether(term, actor, requests) }
+    },
+
+    async updateVirtualMachine(request, context) {
+      const { actor, term } = changing(current, context)
+      const committed = await term.pipeline.submit(change(term, actor, request))
+      return {
+        virtualMachine: left(term, virtualMachines, request.name, committed),
+        placementReport: reportOf(committed),
+      }
+    },
+
+    async powerVirtualMachine({ action, dryRun, name, seenStarts }, context) {
+      const { submit, term } = changing(current, context)
+      const committed = await submit('PowerVirtualMachine', {
+        name,
+        dryRun,
+        action: powerActionCodec.read(action, 'action'),
+        ...(seenStarts !== undefined && { seenStarts }),
+      })
+      return { virtualMachine: left(term, virtualMachines, name, committed) }
+    },
+
+    async moveVirtualMachine(request, context) {
+      const { submit, term } = changing(current, context)
+      const committed = await submit('MoveVirtualMachine', request)
+      const { operation = '' } = committed.outcome
+      return {
+        virtualMachine: left(term, virtualMachines, request.name, committed),
+        operation: request.dryRun ? '' : operation,
+        placementReport: reportOf(committed),
+      }
+    },
+
+    async deleteVirtualMachine(request, context) {
+      const { actor, term } = changing(current, context)
+      const { name } = request
+      const { nodes, virtualMachines: managed } = term.pipeline.state
+      if (request.force && !managed.has(name) && nodeOfUnmanaged(nodes, name)) {
+        const fields = { uid: name, dryRun: request.dryRun }
+        await term.pipeline.submit(term.admission.plain('DeleteUnmanagedVm', actor, fields))
+        return { virtualMachine: undefined, deletedVolumes: [] }
+      }
+      const { meta, ...before } = findMachine(term.pipeline.state, name)
+      const command = term.admission.plain('DeleteVirtualMachine', actor, request)
+      const { outcome, record } = await term.pipeline.submit(command)
+      // One that nobody runs has no record any more.
+      const deleting = record('virtualMachine', name) ?? {
+        ...before,
+        meta: { deletionRequestedAt: command.stamp.now, ...meta },
+        status: { ...before.status, phase: 'Deleting' as const },
+      }
+      return {
+        virtualMachine: shown(term, virtualMachines, deleting),
+        deletedVolumes: [...(outcome.volumes ?? [])],
+      }
+    },
+
+    async reportVirtualMachine({ gone, name, report }, context) {
+      const { actor, term } = changing(current, context)
+      const told = gone ? undefined : required(engineReportCodec).read(report, 'report')
+      await term.pipeline.submit(reportVirtualMachineCommand(term.admission, actor, name, told))
+      return {}
+    },
+  }
+}
+
+function creation(
+  { admission, pipeline }: Term,
+  actor: string,
+  request: CreateVirtualMachineRequest,
+): CommandOf<'CreateVirtualMachine'> {
+  const asked = required(virtualMachineSpecCodec).read(request.spec, 'spec')
+  const spec = completeMachineSpec(pipeline.state, request.name, asked, {
+    tenant: request.tenant,
+    ...originOf(request),
+  })
+  return createVirtualMachineCommand(admission, actor, { ...request, ...originOf(request) }, spec)
+}
+
+/** The object of Kubernetes that a request names. */
+function originOf({ kubernetes }: { readonly kubernetes?: KubernetesObject | undefined }) {
+  return kubernetes && { kubernetes: kubernetesObjectCodec.read(kubernetes, 'kubernetes') }
+}
+
+function change(
+  { admission, pipeline }: Term,
+  actor: string,
+  request: UpdateVirtualMachineRequest,
+): CommandOf<'UpdateVirtualMachine'> {
+  const { dryRun, name, removeLabels, runPolicy, setLabels, spec } = request
+  const asked = spec && virtualMachineSpecCodec.read(spec, 'spec')
+  return updateVirtualMachineCommand(admission, actor, {
+    name,
+    setLabels,
+    removeLabels,
+    dryRun,
+    expectedResourceVersion: int64.read(
+      request.expectedResourceVersion,
+      'expected_resource_version',
+    ),
+    ...(asked && { spec: completeMachineSpec(pipeline.state, name, asked) }),
+    ...(runPolicy !== undefined && { runPolicy: runPolicyCodec.read(runPolicy, 'run_policy') }),
+    ...originOf(request),
+  })
+}
+
+function checkBatch(requests: readonly CreateVirtualMachineRequest[]): void {
+  if (requests.length > LARGEST_BATCH)
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `${requests.length} VMs in one batch, at most ${LARGEST_BATCH} are possible`,
+    )
+  if (new Set(requests.map(({ dryRun }) => dryRun)).size > 1)
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      'requests: dry_run must be the same for all requests in a batch',
+    )
+}
+
+/**
+ * Plans all as one problem and creates each where it was planned. Nothing comes between the plan
+ * and the decisions, so they hold; each checks its part again all the same.
+ */
+function createTogether(
+  term: Term,
+  actor: string,
+  requests: readonly CreateVirtualMachineRequest[],
+): Promise<BatchCreateVirtualMachineResult[]> {
+  const made = requests.map((request) => attempt(() => creation(term, actor, request)))
+  const valid = made.flatMap((one) => (one instanceof KeelsonError ? [] : one))
+  const plans = planVirtualMachines(term.pipeline.state, valid)
+  const planOf = new Map(valid.map((command, index) => [command, plans[index]]))
+  return Promise.all(
+    made.map(async (command) => {
+      try {
+        if (command instanceof KeelsonError) throw command
+        return await createPlanned(term, command, planOf.get(command))
+      } catch (error) {
+        return refused(KeelsonError.from(error))
+      }
+    }),
+  )
+}
+
+async function createPlanned(
+  term: Term,
+  command: CommandOf<'CreateVirtualMachine'>,
+  plan: ReturnType<typeof planVirtualMachines>[number],
+): Promise<BatchCreateVirtualMachineResult> {
+  if (plan?.node === '') throw notPlaceable(plan.report)
+  const committed = await term.pipeline.submit({ ...command, ...(plan && { plan }) })
+  const { node } = committed.record('virtualMachine', command.name)?.status ?? {}
+  // The decision looked at the planned hosts only; the plan says why it was these.
+  const report = plan?.node === node ? plan?.report : committed.outcome.report
+  return {
+    virtualMachine: left(term, virtualMachines, command.name, committed),
+    code: 0,
+    message: '',
+    placementReport: report && placementReportCodec.write(report),
+  }
+}
+
+function attempt<T>(make: () => T): T | KeelsonError {
+  try {
+    return make()
+  } catch (error) {
+    return KeelsonError.from(error)
+  }
+}
+
+function refused({ code, message, report }: KeelsonError): BatchCreateVirtualMachineResult {
+  return {
+    virtualMachine: undefined,
+    code: CODES[code],
+    message,
+    placementReport:
+      report === undefined ? undefined : placementReportCodec.write(report as PlacementReport),
+  }
+}
+
+function reportOf({ outcome: { report } }: Committed) {
+  return report && placementReportCodec.write(report)
+}

@@ -1,0 +1,45 @@
+/** Which coordinators there are: each keeps a record in etcd that goes when it does. */
+import { KVService, LeaseService } from '@keelson/shared/etcd-api'
+import type { CoordinatorMember } from '@keelson/shared/model'
+import { type Clock, sleep } from '@keelson/shared/runtime'
+import type { EtcdClient } from './client.ts'
+import { endOf, putStep, rangeRequest } from './transactions.ts'
+
+const INTERVAL_MS = 3_000
+const LEASE_SECONDS = 10n
+
+const prefixOf = ({ prefix }: EtcdClient) => `${prefix}/coordinators/`
+
+/** Tells of a coordinator until `signal` aborts. What fails is tried again. */
+export async function announce(
+  client: EtcdClient,
+  clock: Clock,
+  describe: () => CoordinatorMember,
+  signal: AbortSignal,
+): Promise<void> {
+  let lease = 0n
+  while (!signal.aborted) {
+    try {
+      // The lease before ends by itself: a new one costs no more than renewing it.
+      const { ID } = await client.call(LeaseService.leaseGrant, { TTL: LEASE_SECONDS, ID: 0n })
+      const record = describe()
+      const key = Buffer.from(prefixOf(client) + record.address)
+      const value = Buffer.from(JSON.stringify(record))
+      const success = [putStep(key, value, ID)]
+      await client.call(KVService.txn, { compare: [], success, failure: [] })
+      lease = ID
+    } catch {
+      // Others see it as gone until a later round works.
+    }
+    await sleep(clock, INTERVAL_MS, signal).catch(() => undefined)
+  }
+  await client.call(LeaseService.leaseRevoke, { ID: lease }).catch(() => undefined)
+}
+
+/** All coordinators that are there, by address. */
+export async function listCoordinators(client: EtcdClient): Promise<readonly CoordinatorMember[]> {
+  const prefix = prefixOf(client)
+  const range = rangeRequest(prefix, { rangeEnd: endOf(prefix) })
+  const { kvs } = await client.call(KVService.range, range)
+  return kvs.map(({ value }) => JSON.parse(value.toString('utf8')) as CoordinatorMember)
+}

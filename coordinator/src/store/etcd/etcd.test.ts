@@ -1,0 +1,220 @@
+import { LeaseService } from '@keelson/shared/etcd-api'
+import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { createFakeClock } from '@keelson/shared/testing'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { storeConformance } from '../conformance.ts'
+import type { Store, Transaction } from '../store.ts'
+import { createEtcdClient, type EtcdClient } from './client.ts'
+import { campaign, findLeader } from './election.ts'
+import { openEtcdStore } from './etcd.ts'
+import { openEtcdFixture, startEtcd, type TestEtcd } from './fixture.ts'
+import { shareStore } from './leader-store.ts'
+import { startLeaseThread } from './lease.ts'
+import { createLeaseLength } from './lease-length.ts'
+import type { Copier } from './replica.ts'
+
+let etcd: TestEtcd
+let clients: EtcdClient[] = []
+let count = 0
+beforeAll(async () => {
+  etcd = await startEtcd()
+})
+afterAll(async () => {
+  for (const client of clients) client.close()
+  clients = []
+  await etcd[Symbol.asyncDispose]()
+})
+
+const parts = { clock: systemClock, rng: systemRng }
+async function connect(prefix = `/test-${++count}`): Promise<EtcdClient> {
+  const client = await createEtcdClient({ endpoints: [etcd.endpoint], prefix })
+  clients.push(client)
+  return client
+}
+
+storeConformance('the etcd engine', async () => openEtcdFixture(await connect()))
+
+const put = (key: string, value = 'x'): Transaction => ({
+  guards: [],
+  operations: [{ type: 'put', key, value }],
+})
+
+describe('two clusters in one etcd', () => {
+  it('count their revisions for themselves', async () => {
+    const [one, other] = [
+      await openEtcdStore(await connect(), parts),
+      await openEtcdStore(await connect(), parts),
+    ]
+    await one.commit(put('a'))
+    await other.commit(put('a'))
+    const commits = Array.from({ length: 20 }, (_, index) => one.commit(put(`k${index}`)))
+    expect(await Promise.all(commits)).toEqual(Array.from({ length: 20 }, (_, index) => index + 2))
+    expect(await other.commit(put('b'))).toBe(2)
+  })
+})
+
+describe('a cluster that two coordinators write to', () => {
+  it('obeys the one that came last, and the other one stops', async () => {
+    const client = await connect()
+    const first = await openEtcdStore(client, parts)
+    await first.commit(put('a', 'first'))
+    const second = await openEtcdStore(client, parts)
+    await second.commit(put('a', 'second'))
+    const late = first.commit(put('a', 'late'))
+    await expect(late).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+    await expect(first.commit(put('b'))).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+    expect((await second.get('a'))?.value).toBe('second')
+    expect(await second.get('b')).toBeUndefined()
+  })
+})
+
+describe('a coordinator that stands by', () => {
+  const { signal } = new AbortController()
+  const copier: Copier<Map<string, string | undefined>> = {
+    async load(pages) {
+      const copy = new Map<string, string>()
+      for await (const { records } of pages)
+        for (const { key, value } of records) copy.set(key, value)
+      return copy
+    },
+    follow(copy, changes) {
+      for (const { key, value } of changes) copy.set(key, value)
+    },
+  }
+  const lead = (client: EtcdClient, name: string) =>
+    shareStore(client, { ...parts, copier, name, version: '1.0.0' }).lead(signal)
+
+  it('has all records at hand when it takes over', async () => {
+    const client = await connect()
+    const { store: first } = await lead(client, 'one')
+    await first.commit(put('a', 'old'))
+    await first.commit(put('b'))
+    const next = lead(client, 'two')
+    const coordinators = async () => (await first.status()).coordinators
+    const standby = { address: 'two', version: '1.0.0', revision: 2 }
+    await expect.poll(coordinators).toMatchObject([{ address: 'one' }, standby])
+    await first.commit({ guards: [], operations: [{ type: 'delete', key: 'b' }] })
+    await first.commit(put('a', 'new'))
+    await first.close()
+    const { copy, store } = await next
+    await store.commit(put('c'))
+    expect([...copy!]).toEqual([
+      ['a', 'new'],
+      ['b', undefined],
+    ])
+    await store.close()
+  })
+})
+
+describe('a leader whose own thread is held up', () => {
+  it('keeps its lease by another thread', async () => {
+    const client = await connect()
+    const thread = { endpoints: [etcd.endpoint], prefix: client.prefix }
+    // Its own renewals never get through, and the other thread has time to start.
+    const mute: EtcdClient = {
+      ...client,
+      follow() {
+        throw new Error('held up')
+      },
+    }
+    const { signal } = new AbortController()
+    const leaseMs = 6_000
+    const leading = await campaign(mute, { ...parts, name: 'busy', etcd: thread, leaseMs }, signal)
+    await new Promise((resolve) => setTimeout(resolve, leaseMs + 1_000))
+    expect([leading.isHeld(), await findLeader(client)]).toEqual([true, 'busy'])
+    await leading.resign()
+  })
+
+  it('loses it when it gives no sign of life', async () => {
+    const client = await connect()
+    const { ID: lease } = await client.call(LeaseService.leaseGrant, { TTL: 600n, ID: 0n })
+    const thread = startLeaseThread({ etcd: { endpoints: [etcd.endpoint] }, lease, leaseMs: 400 })
+    const beats = setInterval(thread.beat, 50)
+    await expect.poll(thread.ageMs).toBeLessThan(60_000)
+    clearInterval(beats)
+    await expect.poll(thread.ageMs).toBeGreaterThan(2_000)
+    await thread.stop()
+  })
+})
+
+describe('a starved coordinator', () => {
+  const { signal } = new AbortController()
+
+  /** A client that records the leases it asks for, and whose first `expiring` end at once. */
+  async function starved(expiring: number) {
+    const real = await connect()
+    const seconds: bigint[] = []
+    const call: EtcdClient['call'] = async (method, request, ...rest) => {
+      const response = await real.call(method, request, ...rest)
+      if (method.path !== LeaseService.leaseGrant.path) return response
+      if (seconds.push((request as { TTL: bigint }).TTL) <= expiring)
+        await real.call(LeaseService.leaseRevoke, { ID: (response as { ID: bigint }).ID })
+      return response
+    }
+    return { client: { ...real, call }, seconds }
+  }
+
+  it('campaigns again with a longer lease when one expires before it is used', async () => {
+    const { client, seconds } = await starved(2)
+    const leading = await campaign(client, { ...parts, name: 'slow' }, signal)
+    expect(await findLeader(client)).toBe('slow')
+    expect(seconds).toEqual([2n, 4n, 8n])
+    await leading.resign()
+  })
+
+  it('asks for a longer lease for ten minutes after it has lost one', async () => {
+    const client = await connect()
+    const clock = createFakeClock()
+    const length = createLeaseLength(clock)
+    const mute: EtcdClient = {
+      ...client,
+      follow() {
+        throw new Error('held up')
+      },
+    }
+    const leading = await campaign(mute, { ...parts, clock, name: 'slow' }, signal, length)
+    await clock.advance(3_000)
+    await expect.poll(() => leading.lost.aborted).toBe(true)
+    await leading.resign()
+    expect(length.nextMs()).toBeGreaterThanOrEqual(4_000)
+    await clock.advance(600_000)
+    expect(length.nextMs()).toBe(2_000)
+  })
+})
+
+describe('an etcd that does not answer for a while', () => {
+  it('is told of when a coordinator waits for it', async () => {
+    const client = await createEtcdClient({ endpoints: ['127.0.0.1:1'] })
+    const stop = new AbortController()
+    const trouble = new Promise((onTrouble) => {
+      campaign(client, { ...parts, name: 'c', onTrouble }, stop.signal).catch(() => undefined)
+    })
+    expect(await trouble).toMatchObject({ code: 'UNAVAILABLE' })
+    stop.abort()
+    client.close()
+  })
+
+  it('delays commits, and each happens once', async () => {
+    const store = await openEtcdStore(await connect(), parts)
+    const before = await store.commit(put('a', '0'))
+    const changes = collect(store, before + 1, '40')
+    const commits: Promise<number>[] = []
+    for (let index = 1; index <= 40; index++) commits.push(store.commit(put('a', String(index))))
+    etcd.signal('SIGSTOP')
+    await new Promise((resolve) => setTimeout(resolve, 7_000))
+    etcd.signal('SIGCONT')
+    const revisions = await Promise.all(commits)
+    expect(revisions).toEqual(revisions.map((_, index) => before + 1 + index))
+    const seen = await changes
+    expect(seen).toEqual([...new Set(seen)].sort((a, b) => Number(a) - Number(b)))
+  })
+})
+
+async function collect(store: Store, from: number, last: string): Promise<(string | undefined)[]> {
+  const values: (string | undefined)[] = []
+  for await (const batch of store.watch('', from, new AbortController().signal)) {
+    values.push(...batch.map(({ value }) => value))
+    if (values.at(-1) === last) break
+  }
+  return values
+}

@@ -1,0 +1,218 @@
+/**
+ * The store of several coordinators: a few keys of an etcd cluster. Etcd keeps order, history and
+ * snapshots; this side keeps the queue of commits and finds out what became of a request whose
+ * answer was lost.
+ */
+import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
+import { KVService, type RangeResponse, type TxnRequest } from '@keelson/shared/etcd-api'
+import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
+import { createGroupCommit, type Outcome } from '../group-commit.ts'
+import { checkKey, checkPrefix, type Page, type Store, type Transaction } from '../store.ts'
+import { type EtcdClient, isPassing } from './client.ts'
+import { listMembers } from './members.ts'
+import { FIRST_ON_A_PAGE, firstSpan, MOST_ON_A_PAGE, type Span, spanAfter } from './pages.ts'
+import { compacted, findMoment, readWriter } from './revisions.ts'
+import {
+  countJoined,
+  endOf,
+  fenced,
+  layoutOf,
+  needsLook,
+  rangeRequest,
+  readStep,
+  recordOf,
+  recordRead,
+  requestOf,
+  type Writer,
+  writerOf,
+} from './transactions.ts'
+import { watchEtcd } from './watch.ts'
+
+/** What a store over etcd needs besides its client, which it does not close. */
+export interface EtcdStoreOptions {
+  readonly clock: Clock
+  readonly rng: Rng
+  /** How long a commit is tried while etcd has no leader, or is not reached; 15 s unless told. */
+  readonly patienceMs?: number
+  /** Most records on a page of `range`; as many as have 4 MiB unless told. */
+  readonly pageRecords?: number
+  /** Whether nobody else may write from now on, even before the first commit. */
+  readonly takeOver?: boolean
+}
+
+const LARGE_PAGE = { timeoutMs: 10_000 }
+const RETRY = { initialMs: 20, maximumMs: 500 }
+
+/** Opens the store that is there, or an empty one. Raises what etcd says if it cannot be read. */
+export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOptions): Promise<Store> {
+  const { clock, rng, patienceMs = 15_000, pageRecords = MOST_ON_A_PAGE } = options
+  const layout = layoutOf(client.prefix)
+  const ended = new AbortController()
+  const own = rng.hex(16)
+  let requests = 0
+  let isClosed = false
+  let compactedRevision = 0
+  let { writer } = await insist(() => readWriter(client, layout))
+  while (options.takeOver && writer.mark !== own) {
+    const next = { ...writer, version: writer.version + 1, mark: own, removed: {} }
+    const found = await send(fenced(layout, writer, next, []))
+    writer = found ?? next
+  }
+
+  const queue = createGroupCommit({
+    // Etcd keeps the history itself.
+    history: { append: () => undefined, end: (error) => ended.abort(error) },
+    revision: writer.revision,
+    gather: () => new Promise((resolve) => setImmediate(resolve)),
+    fitting: countJoined,
+    write,
+  })
+
+  async function write(group: readonly Transaction[]): Promise<readonly Outcome[]> {
+    const known = needsLook(group[0]!) ? await look(group[0]!) : undefined
+    if (known) return [known]
+    const first = writer.revision + 1
+    const { next, request } = requestOf(layout, group, writer, `${own}/${++requests}`)
+    const found = await send(request)
+    // An earlier try whose answer was lost had its effect.
+    if (found && found.mark !== next.mark) throw takenOver(client)
+    writer = next
+    return group.map((_, index) => ({ type: 'committed', revision: first + index, idle: [] }))
+  }
+
+  /** The outcome of a transaction that does not get as far as writing. */
+  async function look({ guards, operations }: Transaction): Promise<Outcome | undefined> {
+    const keys = [...guards, ...operations].map(({ key }) => Buffer.from(layout.records + key))
+    const { responses } = await insist(() =>
+      client.call(KVService.txn, { compare: [], success: keys.map(readStep), failure: [] }),
+    )
+    const records = responses.map(recordRead)
+    for (const [guard, { modRevision }] of guards.entries()) {
+      const record = records[guard]
+      const actual = record ? recordOf(record, layout).modRevision : 0
+      if (actual !== modRevision) return { type: 'conflict', guard, modRevision: actual }
+    }
+    const changes = operations.some(
+      ({ type }, index) => type === 'put' || records[guards.length + index] !== undefined,
+    )
+    return changes ? undefined : { type: 'committed', revision: writer.revision, idle: [] }
+  }
+
+  /** Sends until etcd has answered; resolves to the writer it found if that is another one. */
+  async function send(request: TxnRequest): Promise<Writer | undefined> {
+    const { responses, succeeded } = await insist(() => client.call(KVService.txn, request))
+    return succeeded ? undefined : writerOf(recordRead(responses[0]))
+  }
+
+  async function insist<T>(call: () => Promise<T>): Promise<T> {
+    const giveUpAt = clock.now() + patienceMs
+    for (let failures = 0; ; ) {
+      try {
+        return await call()
+      } catch (error) {
+        if (!isPassing(error) || clock.now() >= giveUpAt) throw error
+        await sleep(clock, backoffMs(++failures, RETRY, rng))
+      }
+    }
+  }
+
+  const rangeOf = (key: string, change: Parameters<typeof rangeRequest>[1] = {}, limits = {}) =>
+    insist(() => client.call(KVService.range, rangeRequest(key, change), limits))
+
+  function assertOpen(): void {
+    if (ended.signal.aborted) throw ended.signal.reason
+  }
+
+  return {
+    get revision() {
+      return queue.revision
+    },
+    commit: (transaction) => queue.commit(transaction),
+    async get(key) {
+      checkKey(key)
+      assertOpen()
+      const { kvs } = await rangeOf(layout.records + key)
+      return kvs[0] && recordOf(kvs[0], layout)
+    },
+    async *range(prefix): AsyncGenerator<Page> {
+      checkPrefix(prefix)
+      assertOpen()
+      const { at, writer: then } = await insist(() => readWriter(client, layout))
+      const { revision } = then
+      const read = (span: Span): Promise<RangeResponse> =>
+        rangeOf(
+          span.key,
+          { rangeEnd: Buffer.from(span.end), limit: BigInt(span.limit), revision: BigInt(at) },
+          span.limit > FIRST_ON_A_PAGE ? LARGE_PAGE : {},
+        ).catch((error) => {
+          if (isCode(error, 'OUT_OF_RANGE')) throw compacted(revision, error)
+          // Records are small, but for a few; a page of those alone is too large for one answer.
+          if (span.limit === 1 || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+          return read({ ...span, limit: Math.ceil(span.limit / 8) })
+        })
+      const whole = firstSpan(layout, prefix, pageRecords)
+      let span: Span | undefined = whole
+      for (let next = read(whole); span; ) {
+        const page: RangeResponse = await next
+        const { kvs } = page
+        assertOpen()
+        if (span === whole && kvs.length === 0) yield { revision, records: [] }
+        span = spanAfter(layout, whole, span, page, pageRecords)
+        // It comes while this page is taken in.
+        if (span) next = read(span)
+        next.catch(() => undefined)
+        // In parts: texts that wait long for their turn are moved about by the garbage collector.
+        for (let from = 0; from < kvs.length; from += FIRST_ON_A_PAGE) {
+          const part = kvs.slice(from, from + FIRST_ON_A_PAGE)
+          yield { revision, records: part.map((record) => recordOf(record, layout)) }
+        }
+      }
+    },
+    watch(prefix, fromRevision, signal) {
+      checkPrefix(prefix)
+      const options = { fromRevision, signal, layout, clock, rng }
+      return watchEtcd(client, prefix, ended.signal, options)
+    },
+    async compact(revision) {
+      assertOpen()
+      if (revision <= compactedRevision) return
+      if (revision > queue.revision)
+        throw new KeelsonError('OUT_OF_RANGE', `revision ${revision} is in the future`)
+      // What travelled with the next revision has to stay.
+      const at = (await insist(() => findMoment(client, layout, revision + 1))) - 1
+      await insist(() => client.call(KVService.compact, { revision: BigInt(at) })).catch(
+        (error) => {
+          // An earlier try whose answer was lost had its effect.
+          if (!isCode(error, 'OUT_OF_RANGE')) throw error
+        },
+      )
+      compactedRevision = revision
+    },
+    async status() {
+      // One that failed still tells why.
+      if (isClosed) assertOpen()
+      const [{ count }, members] = await Promise.all([
+        rangeOf(layout.records, { rangeEnd: endOf(layout.records), countOnly: true }),
+        listMembers(client),
+      ])
+      return {
+        engine: 'etcd',
+        location: client.location,
+        revision: queue.revision,
+        compactedRevision,
+        keys: Number(count),
+        sizeBytes: Math.max(...members.map(({ sizeBytes }) => sizeBytes)),
+        members,
+        ...(queue.failure && { failure: errorChain(queue.failure) }),
+      }
+    },
+    async close() {
+      isClosed = true
+      await queue.close()
+    },
+  }
+}
+
+function takenOver(client: EtcdClient): KeelsonError {
+  return new KeelsonError('UNAVAILABLE', `another coordinator writes to ${client.location} now`)
+}

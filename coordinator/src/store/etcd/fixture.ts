@@ -1,0 +1,107 @@
+/** A real etcd for tests: one member on this machine, gone with its process. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { MaintenanceService } from '@keelson/shared/etcd-api'
+import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { freePort } from '@keelson/shared/testing'
+import type { Fixture } from '../conformance.ts'
+import { createEtcdClient, type EtcdClient, type EtcdOptions } from './client.ts'
+import type { TlsFiles } from './credentials.ts'
+import { openEtcdStore } from './etcd.ts'
+
+/** A running member. */
+export interface TestEtcd extends AsyncDisposable {
+  /** "127.0.0.1:port". */
+  readonly endpoint: string
+  /** Sends a signal: SIGSTOP and SIGCONT make it hang for a while. */
+  signal(name: NodeJS.Signals): void
+}
+
+/** Starts an empty etcd and waits until it answers. */
+export function startEtcd(...flags: string[]): Promise<TestEtcd> {
+  return startMember('http', flags, {})
+}
+
+/** The same for one that shows a certificate, and asks for one; `own` is that of tests. */
+export function startSecureEtcd(
+  { authorityFile, certificateFile, keyFile }: Required<TlsFiles>,
+  own: TlsFiles,
+): Promise<TestEtcd> {
+  const server = ['--cert-file', certificateFile, '--key-file', keyFile]
+  const clients = ['--trusted-ca-file', authorityFile, '--client-cert-auth']
+  return startMember('https', [...server, ...clients], { tls: own })
+}
+
+async function startMember(
+  scheme: string,
+  flags: readonly string[],
+  access: Pick<EtcdOptions, 'tls'>,
+): Promise<TestEtcd> {
+  const directory = await mkdtemp(join(tmpdir(), 'keelson-etcd-'))
+  const [client, peer] = [await freePort(), await freePort()]
+  const urls = [`${scheme}://127.0.0.1:${client}`, `http://127.0.0.1:${peer}`] as const
+  const process = spawn(
+    'etcd',
+    [
+      '--data-dir',
+      directory,
+      '--log-level',
+      'error',
+      '--logger',
+      'zap',
+      '--listen-client-urls',
+      urls[0],
+      '--advertise-client-urls',
+      urls[0],
+      '--listen-peer-urls',
+      urls[1],
+      '--initial-advertise-peer-urls',
+      urls[1],
+      '--initial-cluster',
+      `default=${urls[1]}`,
+      ...flags,
+    ],
+    { stdio: 'ignore' },
+  )
+  const exited = once(process, 'exit')
+  const endpoint = `127.0.0.1:${client}`
+  const probe = await createEtcdClient({ endpoints: [endpoint], ...access })
+  const isUp = () =>
+    probe.call(MaintenanceService.status, {}).then(
+      ({ leader }) => leader !== 0n,
+      () => false,
+    )
+  while (!(await isUp())) {
+    if (process.exitCode !== null) throw new Error(`etcd ended with ${process.exitCode}`)
+    await delay(50)
+  }
+  probe.close()
+  return {
+    endpoint,
+    signal: (name) => void process.kill(name),
+    async [Symbol.asyncDispose]() {
+      process.kill('SIGKILL')
+      await exited
+      await rm(directory, { recursive: true })
+    },
+  }
+}
+
+/** The store of a client for the suite of all engines; the client stays open. */
+export async function openEtcdFixture(client: EtcdClient): Promise<Fixture> {
+  const parts = { clock: systemClock, rng: systemRng }
+  let store = await openEtcdStore(client, parts)
+  return {
+    store,
+    async reopen() {
+      await store.close()
+      store = await openEtcdStore(client, parts)
+      return store
+    },
+    dispose: () => store.close(),
+  }
+}

@@ -1,0 +1,5 @@
+/** The etcd store and leader election, for highly available coordinators. */
+export { createEtcdClient, type EtcdOptions } from './client.ts'
+export { findLeader } from './election.ts'
+export { type OwnedStore, type SharedStore, shareStore } from './leader-store.ts'
+export type { Copier } from './replica.ts'

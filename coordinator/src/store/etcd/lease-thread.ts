@@ -1,0 +1,23 @@
+/** Renews the lease of a coordinator for as long as it gives signs of life: see `lease.ts`. */
+import { setTimeout as delay } from 'node:timers/promises'
+import { workerData } from 'node:worker_threads'
+import { createEtcdClient } from './client.ts'
+import { isRenewed, type LeaseOrder, moment } from './lease.ts'
+
+/** A coordinator that is silent for so many leases is not busy: it hangs. */
+const PATIENCE = 3
+
+const { etcd, lease, leaseMs, port } = workerData as LeaseOrder
+let heardAt = performance.now()
+port.on('message', () => {
+  heardAt = performance.now()
+})
+const client = await createEtcdClient(etcd)
+const { signal } = new AbortController()
+for (;;) {
+  const sent = moment()
+  const isAlive = performance.now() - heardAt < PATIENCE * leaseMs
+  // It waits longer for an answer than the coordinator, which turns to another member meanwhile.
+  if (isAlive && (await isRenewed(client, lease, leaseMs / 2, signal))) port.postMessage(sent)
+  await delay(leaseMs / 8)
+}

@@ -1,0 +1,42 @@
+import { describe, expect, it } from 'vitest'
+import { firstSpan, type Span, spanAfter } from './pages.ts'
+import { layoutOf } from './transactions.ts'
+
+const LAYOUT = layoutOf('/k')
+
+/** Pages through sorted keys; `counted` is how many keys etcd would have gone through. */
+function readAll(keys: readonly string[], prefix: string, most: number) {
+  const first = firstSpan(LAYOUT, prefix, most)
+  const read: string[] = []
+  let counted = 0
+  for (let span: Span | undefined = first; span; ) {
+    const { end, key, limit }: Span = span
+    const within = keys.filter((one) => LAYOUT.records + one >= key && LAYOUT.records + one < end)
+    const page = within.slice(0, limit)
+    read.push(...page)
+    counted += within.length
+    const kvs = page.map((one) => ({ key: Buffer.from(LAYOUT.records + one), value: Buffer.of(1) }))
+    span = spanAfter(LAYOUT, first, span, { kvs, more: within.length > limit }, most)
+  }
+  return { read, counted }
+}
+
+describe('pages of etcd', () => {
+  const keys = ['a', 'a.', 'a/1', 'a/2', 'a/3/x', 'a0', 'ab/1', 'ab/2', 'b', 'c/', 'c/1', '~/~']
+
+  it.each(['', 'a', 'a/', 'a/3', 'ab', 'c/', 'x'])(
+    'have every record below "%s" once',
+    (prefix) => {
+      const wanted = keys.filter((key) => key.startsWith(prefix))
+      for (const most of [1, 2, 3, 5, 100]) expect(readAll(keys, prefix, most).read).toEqual(wanted)
+    },
+  )
+
+  it('do not make it count all other kinds for each of them', () => {
+    const many = [...'abcde'].flatMap((kind) =>
+      Array.from({ length: 200 }, (_, index) => `${kind}/${100 + index}`),
+    )
+    // 50,500 with one end for all pages.
+    expect(readAll(many, '', 10).counted).toBeLessThan(13_000)
+  })
+})

@@ -1,0 +1,59 @@
+import { KeelsonError } from '@keelson/shared/errors'
+import { describe, expect, it } from 'vitest'
+import type { EtcdClient } from './client.ts'
+import { findMoment } from './revisions.ts'
+import { layoutOf } from './transactions.ts'
+
+/** An etcd at revision 100 that wrote a transaction of the store with each even one. */
+function etcd(knows: (at: number) => boolean): EtcdClient {
+  const call = async (_: unknown, { revision }: { revision: bigint }) => {
+    const at = Number(revision) || 100
+    if (!knows(at)) throw new KeelsonError('OUT_OF_RANGE', `revision ${at} is not there`)
+    const value = JSON.stringify({ revision: Math.floor(at / 2), mark: '', removed: {} })
+    return { header: { revision: 100n }, kvs: [{ version: 1n, value: Buffer.from(value) }] }
+  }
+  return { call } as unknown as EtcdClient
+}
+
+describe('the revision of etcd that made one of the store', () => {
+  const find = (client: EtcdClient, revision: number) =>
+    findMoment(client, layoutOf('/keelson'), revision)
+
+  it('is found among those that are kept', async () => {
+    expect(
+      await find(
+        etcd(() => true),
+        30,
+      ),
+    ).toBe(60)
+    expect(
+      await find(
+        etcd((at) => at >= 59),
+        30,
+      ),
+    ).toBe(60)
+    expect(
+      await find(
+        etcd(() => true),
+        51,
+      ),
+    ).toBe(101)
+  })
+
+  it('is not taken for a later one when something before is gone', async () => {
+    const gone = { code: 'OUT_OF_RANGE', reason: 'compacted' }
+    await expect(
+      find(
+        etcd((at) => at >= 60),
+        30,
+      ),
+    ).rejects.toMatchObject(gone)
+  })
+
+  it('is not taken for a later one when a member is asked that does not have it yet', async () => {
+    let asked = 0
+    // The third question goes to a member that has come to 70 only.
+    const client = etcd((at) => ++asked !== 3 || at <= 70)
+    await expect(find(client, 30)).rejects.toMatchObject({ reason: 'compacted' })
+  })
+})

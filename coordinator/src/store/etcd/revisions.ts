@@ -1,0 +1,58 @@
+/** Which revision of etcd shows one of the store: the writer's record knew it at the time. */
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import { KVService } from '@keelson/shared/etcd-api'
+import type { EtcdClient } from './client.ts'
+import { type Layout, rangeRequest, type Writer, writerOf } from './transactions.ts'
+
+/** The writer's record as of one revision of etcd. */
+export interface Moment {
+  /** Etcd's revision. */
+  readonly at: number
+  readonly writer: Writer
+}
+
+/** Reads the writer's record, the newest or an older one. Raises OUT_OF_RANGE if that is gone. */
+export async function readWriter(client: EtcdClient, layout: Layout, at = 0): Promise<Moment> {
+  const request = rangeRequest(layout.writer, { revision: BigInt(at) })
+  const { header, kvs } = await client.call(KVService.range, request)
+  return { at: at || Number(header?.revision ?? 0n), writer: writerOf(kvs[0]) }
+}
+
+/**
+ * Etcd's revision that made `revision` of the store, or the next one if that is still to come.
+ * Raises OUT_OF_RANGE (reason `compacted`) when it is not kept any more.
+ */
+export async function findMoment(
+  client: EtcdClient,
+  layout: Layout,
+  revision: number,
+): Promise<number> {
+  const newest = await readWriter(client, layout)
+  if (revision > newest.writer.revision) return newest.at + 1
+  // The first moment, of those that are kept, at which the store had come so far.
+  let [from, to] = [0, newest.at]
+  while (to - from > 1) {
+    const middle = Math.floor((from + to) / 2)
+    const moment = await readWriter(client, layout, middle).catch((error) => {
+      if (!isCode(error, 'OUT_OF_RANGE')) throw error
+    })
+    if (moment !== undefined && moment.writer.revision >= revision) to = middle
+    else from = middle
+  }
+  // Only the moment before tells that nothing is missing. A member that is behind answers as if
+  // newer moments were gone, which leads the search past the one that is looked for.
+  if (from > 0) {
+    const before = await readWriter(client, layout, from).catch((cause) => {
+      if (!isCode(cause, 'OUT_OF_RANGE')) throw cause
+      throw compacted(revision, cause)
+    })
+    if (before.writer.revision >= revision) throw compacted(revision)
+  }
+  return to
+}
+
+/** The error for changes that are not kept any more. */
+export function compacted(revision: number, cause?: unknown): KeelsonError {
+  const message = `changes from revision ${revision} have been compacted`
+  return new KeelsonError('OUT_OF_RANGE', message, { reason: 'compacted', cause })
+}

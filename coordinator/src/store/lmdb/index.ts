@@ -1,0 +1,2 @@
+/** The embedded LMDB store of a single coordinator. */
+export * from './lmdb.ts'

@@ -1,0 +1,7 @@
+/** Hardware reports, health, history, profiles and readings. */
+export { SOUND } from './health.ts'
+export * from './history.ts'
+export * from './parts.ts'
+export * from './profile.ts'
+export * from './reading-values.ts'
+export * from './report.ts'

@@ -1,0 +1,78 @@
+import type { ObjectMeta, StoragePoolKind } from '../../gen/model/index.ts'
+
+/** How bad it is when a host is not as expected; `block` keeps new work away from it. */
+export type Severity = 'info' | 'warn' | 'block'
+
+/** One value of a fact: a number, a size such as "512GiB", a text with `*`, a truth. */
+export type Scalar = number | string | boolean
+
+/** What a fact should be, in full. */
+export interface Wish {
+  /** This value, or one of these. */
+  readonly is?: Scalar | readonly string[]
+  /** At least this: a number, a size, or a version. */
+  readonly min?: number | string
+  /** At most this: a number or a size. */
+  readonly max?: number | string
+  /** How far a number may be from `is`, in hundredths of it. */
+  readonly tolerancePercent?: number
+  /** Whether all devices have the same, whatever it is. */
+  readonly same?: boolean
+  /** `warn` if absent. */
+  readonly severity?: Severity
+}
+
+/** What facts should be, by their path; a plain value is short for `is`. */
+export type Wishes = Readonly<Record<string, Wish | Scalar | readonly string[]>>
+
+/** A pool that hosts of a profile get. */
+export interface ProfilePool {
+  readonly kind: Exclude<StoragePoolKind, 'FILE' | 'FILE_THIN'>
+  /** Role of the disks it is made of. */
+  readonly disks: string
+  /** 0 or absent leaves it to the coordinator. */
+  readonly overcommitPercent?: number
+  readonly labels?: Readonly<Record<string, string>>
+}
+
+/** An Open vSwitch bridge that hosts of a profile get. */
+export interface ProfileBridge {
+  /** Role of the network ports in it. */
+  readonly links: string
+  readonly labels?: Readonly<Record<string, string>>
+}
+
+/** What a host keeps for itself; the rest is for machines. */
+export interface HostReserve {
+  /** Logical CPUs. */
+  readonly cpus: number
+  /** A size such as "16GiB". */
+  readonly memory: string
+}
+
+/** What hosts of one kind should be. Meanings are in the descriptions of the published schema. */
+export interface HardwareProfileSpec {
+  readonly description?: string
+  readonly extends?: string
+  readonly disks?: Readonly<Record<string, Wishes>>
+  readonly links?: Readonly<Record<string, Wishes>>
+  readonly match?: Wishes
+  readonly expect?: Wishes
+  readonly pools?: Readonly<Record<string, ProfilePool>>
+  readonly bridges?: Readonly<Record<string, ProfileBridge>>
+  readonly labels?: Readonly<Record<string, string>>
+  readonly switchLabels?: Readonly<Record<string, string>>
+  readonly reserve?: HostReserve
+}
+
+/** A profile as it is stored; the generation counts its versions. */
+export interface HardwareProfile {
+  readonly meta: ObjectMeta
+  readonly spec: HardwareProfileSpec
+}
+
+/** Condition of a host that names a profile: whether it is as declared. */
+export const CONFORMANT = 'Conformant'
+
+/** Reason of the condition when a deviation keeps new work away. */
+export const BLOCKED = 'Blocked'

@@ -1,0 +1,65 @@
+/** Readings as plain numbers with names, for those who keep or draw them without knowing each. */
+import type { HardwareReadings } from '../../gen/model/index.ts'
+
+/** A number among the readings of a host. */
+export interface ReadingValue {
+  /** Fields from the top; the last one ends with the unit. */
+  readonly path: readonly ReadingStep[]
+  readonly value: number
+}
+
+/** One field on the way to a number. */
+export interface ReadingStep {
+  readonly field: string
+  /** Of a list: which entry, by the value of its first field. */
+  readonly key?: string
+}
+
+/** Entries of a list that count; a host with more links has mostly those of its guests. */
+const MOST_ENTRIES = 64
+
+/** Every number of the readings; yes and no are 1 and 0. */
+export function readingValues(readings: HardwareReadings): readonly ReadingValue[] {
+  const values: ReadingValue[] = []
+  walk<readonly ReadingStep[]>(readings, [], {
+    step: (above, field, key) => [...above, key === undefined ? { field } : { field, key }],
+    visit: (path, value) => values.push({ path, value }),
+  })
+  return values
+}
+
+/** The same numbers by names such as "links[eth0].carrierChanges". */
+export function eachReading(readings: HardwareReadings, visit: Walk<string>['visit']): void {
+  walk(readings, '', { step: nameBelow, visit })
+}
+
+function nameBelow(above: string, field: string, key?: string): string {
+  const name = above === '' ? field : `${above}.${field}`
+  return key === undefined ? name : `${name}[${key}]`
+}
+
+/** How a way to a number is written down, and who is told of the number. */
+interface Walk<Path> {
+  readonly step: (above: Path, field: string, key?: string) => Path
+  readonly visit: (path: Path, value: number) => void
+}
+
+function walk<Path>(readings: HardwareReadings, top: Path, { step, visit }: Walk<Path>): void {
+  function enter(fields: Readonly<Record<string, unknown>>, above: Path, skipped: string): void {
+    for (const field in fields) {
+      // When something was read is no reading.
+      if (field !== skipped && field !== 'collectedAt') take(fields[field], above, field)
+    }
+  }
+  function take(value: unknown, above: Path, field: string): void {
+    if (typeof value === 'number' || typeof value === 'boolean') visit(step(above, field), +value)
+    else if (Array.isArray(value))
+      for (const entry of value.slice(0, MOST_ENTRIES)) {
+        const [first] = Object.keys(entry)
+        if (first !== undefined) enter(entry, step(above, field, String(entry[first])), first)
+      }
+    else if (typeof value === 'object' && value !== null)
+      enter(value as never, step(above, field), '')
+  }
+  enter(readings as never, top, 'gaps')
+}

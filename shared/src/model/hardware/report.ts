@@ -1,0 +1,77 @@
+/**
+ * What a host is made of, as the rest of the project sees it. An absent key always means "not
+ * known"; where it should have been readable, the section carries a gap that says why. Facts are
+ * hashed and stored; readings move by themselves and are neither.
+ *
+ * Meanings and units of the single fields stand in proto/keelson/v1/hardware.proto.
+ */
+import type {
+  BmcFacts,
+  CpuFacts,
+  DiskFacts,
+  HealthFacts,
+  MemoryFacts,
+  NicFacts,
+  NumaFacts,
+  OsFacts,
+  PciFacts,
+  SectionMeta,
+  SystemFacts,
+} from '../../gen/model/index.ts'
+import type { SectionName } from '../words.ts'
+
+export * from './health.ts'
+export * from './readings.ts'
+
+/** Facts by name of their section. */
+export interface FactsBySection {
+  readonly system: SystemFacts
+  readonly cpu: CpuFacts
+  readonly numa: NumaFacts
+  readonly memory: MemoryFacts
+  readonly disks: DiskFacts
+  readonly nics: NicFacts
+  readonly pci: PciFacts
+  readonly os: OsFacts
+  readonly bmc: BmcFacts
+  readonly health: HealthFacts
+}
+
+/** Every section, in the order of a report. */
+export const SECTION_NAMES = [
+  'system',
+  'cpu',
+  'numa',
+  'memory',
+  'disks',
+  'nics',
+  'pci',
+  'os',
+  'bmc',
+  'health',
+] as const satisfies readonly SectionName[]
+
+/** One section; `facts` is absent when it is UNAVAILABLE. */
+export type HardwareSection = {
+  readonly [N in SectionName]: {
+    readonly name: N
+    readonly meta: SectionMeta
+    readonly facts?: FactsBySection[N]
+  }
+}[SectionName]
+
+/** The report of one host. */
+export interface HardwareInventory {
+  readonly node: string
+  readonly collectedAt: number
+  readonly sections: readonly HardwareSection[]
+}
+
+/** The facts of one section, or undefined if the report lacks them. */
+export function sectionFacts<N extends SectionName>(
+  inventory: HardwareInventory,
+  name: N,
+): FactsBySection[N] | undefined {
+  const section = inventory.sections.find((candidate) => candidate.name === name)
+  return section?.facts as FactsBySection[N] | undefined
+}

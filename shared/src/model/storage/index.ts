@@ -1,0 +1,5 @@
+/** Pools, volumes, snapshots and replication. */
+export * from './pool.ts'
+export * from './replication.ts'
+export * from './snapshot.ts'
+export * from './volume.ts'

@@ -1,0 +1,55 @@
+import type { Snapshot, SnapshotPhase, SnapshotReplica } from '../../gen/model/index.ts'
+
+/** Whether a host has reported its snapshot taken at any time: it must never take it again. */
+export function wasTaken(replica: SnapshotReplica): boolean {
+  return replica.method !== undefined
+}
+
+/** The copies of a snapshot, without those that are being transferred or deleted. */
+export function snapshotCopies({ status }: Snapshot): readonly SnapshotReplica[] {
+  return status.replicas.filter(
+    ({ phase, transferOperation }) => phase !== 'Deleting' && transferOperation === undefined,
+  )
+}
+
+/** Whether a replica in that pool can be created from a local copy of the snapshot. */
+export function hasSnapshotCopy(
+  snapshot: Snapshot,
+  place: Pick<SnapshotReplica, 'node' | 'pool'>,
+): boolean {
+  return snapshotCopies(snapshot).some(
+    ({ node, pool }) => node === place.node && pool === place.pool,
+  )
+}
+
+/** Names of snapshots that are only there for a copy that is being made; users cannot give them. */
+const HIDDEN = /^clone-[0-9a-f]{8}-[0-9a-f]{8}$/
+
+/** Name of the snapshot by way of which a volume is copied to another; says which they are. */
+export function hiddenName(fromUid: string, toUid: string): string {
+  return `clone-${fromUid.slice(0, 8)}-${toUid.slice(0, 8)}`
+}
+
+/** Whether a snapshot of that name is not for users. */
+export function isHidden(name: string): boolean {
+  return HIDDEN.test(name)
+}
+
+/** Whether a moment is still being taken, so that its volumes have to stay as they are. */
+export function isMomentOpen({ meta, status }: Snapshot): boolean {
+  if (meta.deletionRequestedAt !== undefined || !status.moment) return false
+  return status.moment.stage !== 'Taken'
+}
+
+/**
+ * The phase a snapshot has because of its replicas; one that shares a moment is usable only when
+ * that is known to be one.
+ */
+export function snapshotPhase(snapshot: Snapshot): SnapshotPhase {
+  if (snapshot.meta.deletionRequestedAt !== undefined) return 'Deleting'
+  const { moment } = snapshot.status
+  const replicas = snapshotCopies(snapshot)
+  if (replicas.some((replica) => replica.phase === 'Failed')) return 'Failed'
+  const taken = replicas.every((replica) => replica.phase === 'Ready')
+  return taken && (moment?.stage ?? 'Taken') === 'Taken' ? 'Ready' : 'Pending'
+}

@@ -1,0 +1,148 @@
+import type { DesiredTransfer } from '../../gen/model/agent.ts'
+import type * as contract from '../../gen/model/volume.ts'
+
+/** One copy or witness of a volume on one host. */
+export interface Replica extends contract.Replica {
+  /**
+   * What its host said last of its data, while it cannot tell: after a boot, or without its disk.
+   * Only for decisions; users are not told.
+   */
+  readonly lastWords?: Pick<Replica, 'replication' | 'reportedAt'>
+}
+
+/** A transfer fails when one of its nodes has been unreachable for this long. */
+export const TRANSFER_TIMEOUT_MS = 120_000
+
+/** A move with the coordinator's bookkeeping, which the API does not show. */
+export interface ReplicaMove extends contract.ReplicaMove {
+  /** Data that the agents copy without DRBD. Absent once all of it is verified. */
+  readonly transfer?: DesiredTransfer
+  /** Pool that receives the transfer. */
+  readonly transferPool?: string
+  /** Bytes of an offline volume that have been copied. */
+  readonly copiedBytes?: number
+  /** The move was requested while the volume was attached on its source node. */
+  readonly awaitsDetach?: boolean
+}
+
+/** Where a volume is and how it fares. */
+export interface VolumeStatus extends contract.VolumeStatus {
+  readonly move?: ReplicaMove
+  readonly replicas: readonly Replica[]
+}
+
+/** A block device with one or more copies of its data. */
+export interface Volume extends contract.Volume {
+  readonly status: VolumeStatus
+}
+
+/** Uid of the content its replicas have, or are to have. */
+export function contentUidOf({ meta, status }: Volume): string {
+  return status.contentUid ?? meta.uid
+}
+
+/** Whether a volume on its way back to a snapshot still has hosts that keep what is to go. */
+export function isBeingEmptied(volume: Volume): boolean {
+  const { replicas, rollback } = volume.status
+  if (!rollback || !replicas.some(({ phase }) => phase === 'Deleting')) return false
+  return (rollback.leavingUid ?? contentUidOf(volume)) === contentUidOf(volume)
+}
+
+/** Snapshot that its present content began as a copy of; empty for none. */
+export function sourceOf({ spec, status }: Volume): string {
+  return status.rollback?.snapshot ?? spec.sourceSnapshot
+}
+
+/** Volume sizes are multiples of this, so that every backing store can make exactly the size. */
+export const VOLUME_ALIGNMENT_BYTES = 4096
+
+/**
+ * Whether a host has reported the replica made at any time. It stays true: a replica that is not
+ * there at present keeps its size, and its host must not make an empty one in its place.
+ */
+export function wasMade(replica: Replica): boolean {
+  return replica.sizeBytes > 0
+}
+
+/**
+ * Whether the replica has been added by a move and does not count yet: the one it replaces is
+ * still kept.
+ */
+export function isJoining({ status }: Volume, replica: Replica): boolean {
+  const { move, replicas } = status
+  if (move?.toNode !== replica.node) return false
+  return replicas.some(({ node, phase }) => node === move.fromNode && phase !== 'Deleting')
+}
+
+/** Whether an unreplicated volume is being copied to another node, and is unusable on both. */
+export function isMovingOffline({ status: { move } }: Volume): boolean {
+  return move?.offline === true && move.transfer !== undefined
+}
+
+/** Label of a volume that the CSI driver made, with the name of its PersistentVolumeClaim. */
+const CLAIM_LABEL = 'csi.keelson.io/claim-name'
+
+/** Whether a volume backs a Kubernetes PersistentVolume. */
+export function isPersistentVolume({ meta }: Volume): boolean {
+  const isNamedByProvisioner = /^pvc-[0-9a-f-]{36}$/.test(meta.name)
+  return isNamedByProvisioner || CLAIM_LABEL in meta.labels || meta.kubernetes !== undefined
+}
+
+/** The replicas that make the volume what it is: all but one that a move has added. */
+export function countedReplicas(volume: Volume): readonly Replica[] {
+  return volume.status.replicas.filter((replica) => !isJoining(volume, replica))
+}
+
+/** The phase of a volume. While a host still has changes to give up, its replica does not count. */
+export function phaseOfVolume(volume: Volume): contract.VolumePhase {
+  const { meta, spec, status } = volume
+  const deleting = meta.deletionRequestedAt !== undefined
+  const phase = volumePhase(deleting, countedReplicas(volume), spec.replicas)
+  return phase === 'Ready' && status.discardingNode !== undefined ? 'Degraded' : phase
+}
+
+/** Whether a replica holds data. */
+export function isDiskful({ role }: Pick<Replica, 'role'>): boolean {
+  return role === 'Diskful'
+}
+
+/** Whether a replica is usable and, as far as its host knows, connected with all these others. */
+function isWhole({ phase, replication }: Replica, others: readonly Replica[]): boolean {
+  if (phase !== 'Ready') return false
+  // A device is there a moment before it knows of any connection.
+  if (replication?.peers.length === 0 && others.length > 1) return false
+  // Those that have just met again still find out what differs: WFBitMapS, WFSyncUUID, …
+  const apart =
+    replication?.peers.filter(
+      (peer) => peer.connection !== 'Connected' || peer.replication.startsWith('WF'),
+    ) ?? []
+  return !apart.some((peer) => others.some(({ node }) => node === peer.node))
+}
+
+/**
+ * The phase a volume has because of its replicas. One that lacks its tie-breaker is Degraded as if
+ * it lacked a copy: the next loss may stop it. So is one whose replicas are not connected: what is
+ * written to one is not in the others. A tie-breaker alone makes nothing usable, and a replica
+ * without data is its host's business only. `wanted` is how many copies there should be: a host
+ * that was forgotten leaves one fewer.
+ */
+export function volumePhase(
+  deleting: boolean,
+  replicas: readonly Replica[],
+  wanted = 0,
+): contract.VolumePhase {
+  if (deleting) return 'Deleting'
+  const kept = replicas.filter(({ phase, role }) => phase !== 'Deleting' && role !== 'Diskless')
+  // On its way back to a snapshot: all go, and all are made anew.
+  if (replicas.length > 0 && kept.length === 0) return 'Pending'
+  const copies = kept.filter(isDiskful)
+  const isComplete = kept.length > 0 && copies.length >= wanted
+  if (isComplete && kept.every((replica) => isWhole(replica, kept))) return 'Ready'
+  if (copies.some((replica) => replica.phase === 'Ready')) return 'Degraded'
+  return copies.some((replica) => replica.phase === 'Pending') ? 'Pending' : 'Failed'
+}
+
+/** Whether the volume of that name is a pool's copy of an image, which the coordinator manages. */
+export function isImageCopy(name: string): boolean {
+  return /^image-[0-9a-f]{8}-[0-9a-f]{8}$/.test(name)
+}
