@@ -1,20 +1,24 @@
 import type { StateView } from '../state/index.ts'
-import type { Command } from './common/command.ts'
+import type { Command, CommandOf } from './common/command.ts'
 import type { Decision } from './common/draft.ts'
 import { decideDeleteHost, decideForgetHost } from './hosts.ts'
 import type { Decisions } from './kind.ts'
 import { decideUpdateLabels } from './labels.ts'
 import { enforceLimits } from './limits/index.ts'
 import { decideRecordObserved } from './observed.ts'
+import { objectsOf, withOwners } from './ownership.ts'
 import { refuseAllocations } from './recovery/allocations.ts'
 import { KINDS } from './registry.ts'
 import { enforceIsolation } from './tenant/isolation.ts'
 import { holdToQuotas } from './tenant/quota.ts'
+import { decideDeleteTenant } from './tenant/tenant.ts'
 import { withUsageCounted } from './tenant/usage.ts'
 
 /** What concerns every kind. */
 const EVERY = {
   DeleteNode: decideDeleteHost,
+  DeleteTenant: (state: StateView, command: CommandOf<'DeleteTenant'>): Decision =>
+    decideDeleteTenant(state, command, objectsOf(state, command.name)),
   ForgetNode: decideForgetHost,
   RecordObserved: decideRecordObserved,
   UpdateLabels: decideUpdateLabels,
@@ -39,7 +43,7 @@ const DECISIONS: Decisions<Command['type']> = Object.assign(
  */
 export function decide(state: StateView, command: Command): Decision {
   // The entry is that of the command's own type, which the compiler cannot follow.
-  const decision = DECISIONS[command.type](state, command as never)
+  const decision = withOwners(state, DECISIONS[command.type](state, command as never))
   // What hosts report and controllers mend is there, whatever a quota says.
   if (command.stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine') {
     enforceIsolation(state, decision.writes)

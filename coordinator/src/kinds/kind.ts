@@ -6,6 +6,7 @@ import type { RecordKind, RecordTypes, StateView } from '../state/index.ts'
 import type { Command, CommandOf } from './common/command.ts'
 import type { Decision } from './common/draft.ts'
 import type { HostSide } from './common/host-side.ts'
+import type { Tenancy } from './common/tenancy.ts'
 
 /** How commands of some types are decided. */
 export type Decisions<T extends Command['type']> = {
@@ -17,6 +18,8 @@ export interface Kind<T extends Command['type']> {
   readonly decisions: Decisions<T>
   /** What the API lists, shows and watches; its other methods are in `api`. */
   readonly resource?: AnyResource
+  /** Makes the resource tenant-owned. Without it, tenants do not see the kind. */
+  readonly tenancy?: Tenancy
   /** What hosts are told of it, and say. */
   readonly hosts?: HostSide
 }

@@ -1,14 +1,13 @@
 /** Field rules that depend on other fields of the request, or on the tenant's limits. */
 
 import { AffinityTarget } from '@keelson/shared/api'
-import { findResource } from '../../kinds/index.ts'
+import { findResource, OWNED_KINDS } from '../../kinds/index.ts'
 import { reachingHosts } from '../../placement/index.ts'
 import { allowedClasses, defaultClassOf, maxPriorityOf } from '../../state/index.ts'
 import {
   deny,
   type FieldRule,
   isChanged,
-  isOwnedKind,
   newName,
   own,
   owns,
@@ -110,6 +109,6 @@ export const labelledObject: FieldRule = (field) => {
   const word = field.message.kind as string
   const { kind } = findResource(word)
   if (kind === 'tenant') lowerTenant({ name: field.value as string }, field.reach)
-  else if (isOwnedKind(kind)) own(kind)(field)
+  else if (OWNED_KINDS.has(kind)) own(kind)(field)
   else deny({ ...field, path: 'kind' }, `cannot change the labels of a ${word}`)
 }

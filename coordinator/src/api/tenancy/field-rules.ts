@@ -1,6 +1,7 @@
 /**
- * The tenancy rule of every request field that can hold a name, by message. Numbers and flags are
- * listed only where they grant a privilege. A missing text field is denied, and a test names it.
+ * The tenancy rule of every request field that can hold a name, by message. Tenant-owned kinds
+ * declare their references and plain fields in `tenancy`; this file adds privileged fields and the
+ * other services. A text field without a rule is denied, and a test names it.
  */
 import {
   networkSpecCodec,
@@ -21,20 +22,25 @@ import {
   withoutSnat,
 } from './conditional-rules.ts'
 import {
+  DECLARED_FIELDS,
+  DECLARED_METHODS,
+  type FieldTable,
+  hasField,
+  mergeFields,
+} from './declarations.ts'
+import {
   checkedByMethod,
+  declaredRule,
   type FieldRule,
   ifSet,
-  newName,
-  own,
   ownTenant,
   plain,
   reserved,
   see,
-  use,
 } from './references.ts'
 
 /** Rules by message name and field name. */
-export type FieldRules = Readonly<Record<string, Readonly<Record<string, FieldRule>>>>
+export type FieldRules = FieldTable<FieldRule>
 
 /** Labels, filters and paging, which mean the same in every request. */
 export const PLAIN_FIELDS: ReadonlySet<string> = new Set([
@@ -53,32 +59,26 @@ const pool = reserved('cannot choose pools', 'name a storage class instead')
 const segment = reserved('cannot choose segments or physical networks')
 const kubernetes = reserved('cannot act for the Kubernetes layer')
 
-const VOLUME_COPY = { storageClass: see, replicas: replicaCount, tenant: ownTenant, kubernetes }
+const VOLUME_COPY = { storageClass: see, replicas: replicaCount, kubernetes }
+
+const DECLARED: FieldRules = mergeFields(
+  ...Object.entries(DECLARED_FIELDS).flatMap(([message, fields]) =>
+    Object.entries(fields).map(([name, field]) => ({ [message]: { [name]: declaredRule(field) } })),
+  ),
+  ...[...DECLARED_METHODS]
+    .filter(([method]) => hasField(method, 'tenant'))
+    .map(([method, access]) => ({
+      [`${method}Request`]: { tenant: access === 'read' ? see : ownTenant },
+    })),
+)
 
 const STORAGE: FieldRules = {
-  CreateVolumeRequest: { name: newName('volume'), tenant: ownTenant, kubernetes },
-  CloneVolumeRequest: { ...VOLUME_COPY, volume: own('volume'), name: newName('volume') },
-  ResizeVolumeRequest: { name: own('volume') },
-  DeleteVolumeRequest: { name: own('volume') },
-  GetVolumeRequest: { name: see },
+  CreateVolumeRequest: { kubernetes },
+  CloneVolumeRequest: VOLUME_COPY,
   ListVolumesRequest: { node },
-  WatchVolumesRequest: { name: see },
-  VolumeSpec: {
-    // Allowed classes are enforced with the quotas, for every caller.
-    storageClass: see,
-    pool: ifSet(pool),
-    nodes: ifSet(node),
-    replicas: replicaCount,
-    sourceSnapshot: own('snapshot'),
-    image: see,
-  },
-  CreateSnapshotRequest: { name: newName('snapshot'), volume: own('volume') },
-  CreateSnapshotGroupRequest: { name: plain, volumes: snapshotGroupVolumes },
-  RestoreSnapshotRequest: { ...VOLUME_COPY, snapshot: own('snapshot'), volume: newName('volume') },
-  RollbackSnapshotRequest: { snapshot: own('snapshot') },
-  DeleteSnapshotRequest: { name: own('snapshot') },
-  GetSnapshotRequest: { name: see },
-  ListSnapshotsRequest: { volume: see },
+  VolumeSpec: { pool: ifSet(pool), nodes: ifSet(node), replicas: replicaCount },
+  CreateSnapshotGroupRequest: { volumes: snapshotGroupVolumes },
+  RestoreSnapshotRequest: VOLUME_COPY,
   GetImageRequest: { name: see },
   GetStorageClassRequest: { name: see },
 }
@@ -100,76 +100,19 @@ const PLACEMENT: FieldRules = {
 }
 
 const VMS: FieldRules = {
-  CreateVirtualMachineRequest: { name: newName('virtualMachine'), tenant: ownTenant, kubernetes },
-  UpdateVirtualMachineRequest: { name: own('virtualMachine'), kubernetes },
-  PowerVirtualMachineRequest: { name: own('virtualMachine') },
-  DeleteVirtualMachineRequest: { name: own('virtualMachine') },
-  GetVirtualMachineRequest: { name: see },
-  ListVirtualMachinesRequest: { tenant: see, node },
-  WatchVirtualMachinesRequest: { name: see },
+  CreateVirtualMachineRequest: { kubernetes },
+  UpdateVirtualMachineRequest: { kubernetes },
+  ListVirtualMachinesRequest: { node },
   VirtualMachineSpec: { priority },
-  ComputeDemand: { cpuModel: plain, cpuFeatures: plain, architecture: plain },
-  // Placement offers only the devices that an administrator has set aside for guests.
-  DeviceDemand: { resource: see, pciId: see },
-  VirtualMachineDisk: { name: plain, volume: diskVolume },
-  NewVolume: { name: newName('volume') },
-  VirtualMachineInterface: { name: plain, network: use('network'), macAddress, ipAddresses: plain },
-  CloudInit: { sshKeys: plain, userData: plain },
-  OpenConsoleRequest: { virtualMachine: own('virtualMachine') },
-  CaptureScreenRequest: { virtualMachine: own('virtualMachine') },
-  // A random id, known only to the user who opened the console.
-  WriteConsoleRequest: { console: plain },
+  VirtualMachineDisk: { volume: diskVolume },
+  VirtualMachineInterface: { macAddress },
 }
 
 const NETWORKS: FieldRules = {
-  CreateNetworkRequest: { name: newNetworkName, tenant: ownTenant },
-  UpdateNetworkRequest: { name: own('network') },
-  DeleteNetworkRequest: { name: own('network') },
-  GetNetworkRequest: { name: see },
-  ListNetworksRequest: { tenant: see },
-  ListNetworkPortsRequest: { network: own('network'), node },
-  TracePacketsRequest: { from: checkedByMethod, to: checkedByMethod },
-  NetworkSpec: {
-    vni: segment,
-    vlanId: segment,
-    physicalNetwork: segment,
-    bridgeMappings: segment,
-    domain: plain,
-  },
-  Subnet: { cidr: plain, gateway: plain, excludedRanges: plain },
-  DhcpOptions: { dnsServers: plain, searchDomains: plain, ntpServers: plain },
-  Route: { destination: plain, nextHop: plain },
-
-  CreateRouterRequest: { name: newName('router'), tenant: ownTenant },
-  UpdateRouterRequest: { name: own('router') },
-  DeleteRouterRequest: { name: own('router') },
-  GetRouterRequest: { name: see },
-  ListRoutersRequest: { tenant: see },
-  // Naming a peer has no effect until the peer's owner names this router too.
-  RouterSpec: { networks: own('network'), peers: plain },
-  RouterExit: { network: use('network'), keepSources: withoutSnat },
-  FloatingAddress: { virtualMachine: own('virtualMachine'), address: plain },
-
-  CreateLoadBalancerRequest: { name: newName('loadBalancer'), tenant: ownTenant },
-  UpdateLoadBalancerRequest: { name: own('loadBalancer') },
-  DeleteLoadBalancerRequest: { name: own('loadBalancer') },
-  GetLoadBalancerRequest: { name: see },
-  ListLoadBalancersRequest: { tenant: see },
-  // VM selectors and group names are resolved among the objects of the same owner.
-  LoadBalancerSpec: {
-    router: own('router'),
-    network: own('network'),
-    address: plain,
-    machineSelector: see,
-  },
-
-  CreateSecurityGroupRequest: { name: newName('securityGroup'), tenant: ownTenant },
-  UpdateSecurityGroupRequest: { name: own('securityGroup') },
-  DeleteSecurityGroupRequest: { name: own('securityGroup') },
-  GetSecurityGroupRequest: { name: see },
-  ListSecurityGroupsRequest: { tenant: see },
-  SecurityGroupSpec: { machineSelector: see },
-  SecurityRule: { cidrs: plain, groups: see },
+  CreateNetworkRequest: { name: newNetworkName },
+  ListNetworkPortsRequest: { node },
+  NetworkSpec: { vni: segment, vlanId: segment, physicalNetwork: segment, bridgeMappings: segment },
+  RouterExit: { keepSources: withoutSnat },
 }
 
 const APP = { kind: see, namespace: checkedByMethod, name: see }
@@ -213,15 +156,16 @@ const ANY_KIND: FieldRules = {
 }
 
 /** All rules. */
-export const FIELD_RULES: FieldRules = {
-  ...STORAGE,
-  ...PLACEMENT,
-  ...VMS,
-  ...NETWORKS,
-  ...APPS,
-  ...TENANTS,
-  ...ANY_KIND,
-}
+export const FIELD_RULES: FieldRules = mergeFields(
+  DECLARED,
+  STORAGE,
+  PLACEMENT,
+  VMS,
+  NETWORKS,
+  APPS,
+  TENANTS,
+  ANY_KIND,
+)
 
 type StoredSpec = (state: StateView, name: string) => object | undefined
 

@@ -1,7 +1,7 @@
 /** The access levels that a field of a tenant's request can require: see, use and own. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, sameData } from '@keelson/shared/model'
-import { found } from '../../kinds/index.ts'
+import { found, type NamedKind, OWNED_KINDS, ownerOf, type Reference } from '../../kinds/index.ts'
 import type { Reach } from './reach.ts'
 
 /** A decoded protobuf message. */
@@ -25,23 +25,8 @@ export interface Field {
 /** Raises if the tenant may not send this value. */
 export type FieldRule = (field: Field) => void
 
-/** Kinds that tenants own, as errors name them. */
-const NOUNS = {
-  loadBalancer: 'load-balancer',
-  network: 'network',
-  router: 'router',
-  securityGroup: 'security-group',
-  snapshot: 'snapshot',
-  virtualMachine: 'VM',
-  volume: 'volume',
-} as const
-
-/** A kind that tenants own. */
-export type OwnedKind = keyof typeof NOUNS
-
-/** Whether tenants own records of this kind. */
-export function isOwnedKind(kind: string): kind is OwnedKind {
-  return Object.hasOwn(NOUNS, kind)
+function nounOf(kind: NamedKind): string {
+  return OWNED_KINDS.get(kind)?.noun ?? kind
 }
 
 /** Raises PERMISSION_DENIED. */
@@ -79,28 +64,28 @@ export const see: FieldRule = plain
 export const checkedByMethod: FieldRule = plain
 
 /** The object belongs to the tenant's tree or is shared with it. */
-export function use(kind: OwnedKind): FieldRule {
+export function use(kind: NamedKind): FieldRule {
   return (field) => {
     for (const name of addedNames(field))
-      found(field.reach.part.table(kind).get(name), NOUNS[kind], name)
+      found(field.reach.part.table(kind).get(name), nounOf(kind), name)
   }
 }
 
-/** Whether an object belongs to the tenant's tree. Only networks can be visible and not owned. */
-export function owns({ part, tenant }: Reach, kind: OwnedKind, name: string): boolean {
+/** Whether an object belongs to the tenant's tree. */
+export function owns({ part, tenant }: Reach, kind: NamedKind, name: string): boolean {
   const record = part.table(kind).get(name)
-  return record !== undefined && (kind !== 'network' || isWithin(record.meta.tenant ?? '', tenant))
+  return record !== undefined && isWithin(ownerOf(part, kind, record), tenant)
 }
 
 /** The object belongs to the tenant's tree. */
-export function own(kind: OwnedKind): FieldRule {
+export function own(kind: NamedKind): FieldRule {
   return (field) => {
     use(kind)(field)
     for (const name of addedNames(field))
       if (!owns(field.reach, kind, name))
         deny(
           field,
-          `may use ${NOUNS[kind]} "${name}" but does not own it`,
+          `may use ${nounOf(kind)} "${name}" but does not own it`,
           'ask its owner, or create your own',
         )
   }
@@ -114,19 +99,26 @@ export const ownTenant: FieldRule = (field) => {
 }
 
 /** Raises ALREADY_EXISTS and reveals nothing about the object that has the name. */
-export function refuseTakenName(kind: OwnedKind, name: string): never {
-  throw new KeelsonError('ALREADY_EXISTS', `the ${NOUNS[kind]} name "${name}" is taken`, {
+export function refuseTakenName(kind: NamedKind, name: string): never {
+  throw new KeelsonError('ALREADY_EXISTS', `the ${nounOf(kind)} name "${name}" is taken`, {
     details: ['names are unique in the whole cluster: choose another'],
   })
 }
 
 /** The name of a new object. It may be one of the tenant's own, so that creates can be retried. */
-export function newName(kind: OwnedKind): FieldRule {
+export function newName(kind: NamedKind): FieldRule {
   return (field) => {
     const { reach } = field
     for (const name of addedNames(field))
       if (reach.whole.table(kind).has(name) && !owns(reach, kind, name)) refuseTakenName(kind, name)
   }
+}
+
+/** The rule for a field that a kind declares. */
+export function declaredRule(declared: Reference | 'plain'): FieldRule {
+  if (declared === 'plain') return plain
+  const { access, kind } = declared
+  return access === 'see' || access === 'filter' ? see : { new: newName, own, use }[access](kind)
 }
 
 /** A tenant can neither set the field nor change what an administrator has set. */

@@ -4,7 +4,9 @@
  * each request are checked by `field-rules.ts`.
  */
 import { ClusterStatus, type GetClusterStatusResponse } from '@keelson/shared/api'
+import type { MethodAccess } from '../../kinds/index.ts'
 import { newApp, ownApp } from './app-holds.ts'
+import { DECLARED_METHODS } from './declarations.ts'
 import type { Hold } from './reach.ts'
 import { lowerTenant, newTenant, ownUsage } from './tenant-holds.ts'
 import { ownPackets } from './trace.ts'
@@ -42,36 +44,17 @@ const withOwner: Hold<{ readonly tenant: string }> = (request, { tenant }) => ({
 })
 
 const held = <Request>(hold: Hold<Request>): Rule => ({ reach: 'held', hold })
-const each = (itemMethod: string): Rule => ({ reach: 'each', hold: withOwner, itemMethod })
 
-/** Rules by the name of the method. */
+function ruleFor(access: MethodAccess): Rule {
+  if (typeof access === 'object')
+    return { reach: 'each', hold: withOwner, itemMethod: access.batchOf }
+  return { read: SEEN, change: CHANGE, create: held(withOwner), closed: 'closed' as const }[access]
+}
+
+/** Rules by method name. Tenant-owned kinds declare theirs in `tenancy`. */
 export const RULES: Readonly<Record<string, Rule>> = {
-  // Volumes. Where they are used and where their data is stands with the operator.
-  CreateVolume: held(withOwner),
-  BatchCreateVolumes: each('CreateVolume'),
-  ListVolumes: SEEN,
-  GetVolume: SEEN,
-  WatchVolumes: SEEN,
-  ResizeVolume: CHANGE,
-  DeleteVolume: CHANGE,
-  CloneVolume: CHANGE,
-  MoveReplica: 'closed',
-  AttachVolume: 'closed',
-  DetachVolume: 'closed',
-  AddReplica: 'closed',
-  RemoveReplica: 'closed',
-  VerifyVolume: 'closed',
-  ResolveSplitBrain: 'closed',
-
-  // Snapshots.
-  CreateSnapshot: CHANGE,
-  CreateSnapshotGroup: CHANGE,
-  ListSnapshots: SEEN,
-  GetSnapshot: SEEN,
-  WatchSnapshots: SEEN,
-  RestoreSnapshot: CHANGE,
-  RollbackSnapshot: CHANGE,
-  DeleteSnapshot: CHANGE,
+  ...Object.fromEntries([...DECLARED_METHODS].map(([method, access]) => [method, ruleFor(access)])),
+  TracePackets: { reach: 'seen', hold: ownPackets },
 
   // Images are the operator's, for all to begin with.
   ListImages: SEEN,
@@ -80,24 +63,6 @@ export const RULES: Readonly<Record<string, Rule>> = {
   CreateImage: 'closed',
   UploadImageFile: 'closed',
   DeleteImage: 'closed',
-
-  // Machines.
-  CreateVirtualMachine: held(withOwner),
-  BatchCreateVirtualMachines: each('CreateVirtualMachine'),
-  ListVirtualMachines: SEEN,
-  GetVirtualMachine: SEEN,
-  WatchVirtualMachines: SEEN,
-  UpdateVirtualMachine: CHANGE,
-  PowerVirtualMachine: CHANGE,
-  DeleteVirtualMachine: CHANGE,
-  MoveVirtualMachine: 'closed',
-  OpenConsole: CHANGE,
-  CaptureScreen: CHANGE,
-  WriteConsole: CHANGE,
-  ReportVirtualMachine: 'closed',
-  GetVmEngine: 'closed',
-  SetVmEngine: 'closed',
-  ReportKubeVirt: 'closed',
 
   // Apps in Kubernetes. The layer is told the tenant, too, and looks by itself.
   ListAppKinds: SEEN,
@@ -219,34 +184,6 @@ export const RULES: Readonly<Record<string, Rule>> = {
   UpdateReplicationSettings: 'closed',
   ListResyncs: 'closed',
   UpdateResync: 'closed',
-
-  // Networks. Which physical ones there are, and who reaches them, is the operator's.
-  CreateNetwork: held(withOwner),
-  ListNetworks: SEEN,
-  GetNetwork: SEEN,
-  WatchNetworks: SEEN,
-  UpdateNetwork: CHANGE,
-  DeleteNetwork: CHANGE,
-  ListNetworkPorts: SEEN,
-  TracePackets: { reach: 'seen', hold: ownPackets },
-  CreateRouter: held(withOwner),
-  ListRouters: SEEN,
-  GetRouter: SEEN,
-  WatchRouters: SEEN,
-  UpdateRouter: CHANGE,
-  DeleteRouter: CHANGE,
-  CreateLoadBalancer: held(withOwner),
-  ListLoadBalancers: SEEN,
-  GetLoadBalancer: SEEN,
-  WatchLoadBalancers: SEEN,
-  UpdateLoadBalancer: CHANGE,
-  DeleteLoadBalancer: CHANGE,
-  CreateSecurityGroup: held(withOwner),
-  ListSecurityGroups: SEEN,
-  GetSecurityGroup: SEEN,
-  WatchSecurityGroups: SEEN,
-  UpdateSecurityGroup: CHANGE,
-  DeleteSecurityGroup: CHANGE,
 
   // What needs no token: a host that joins has one of its own, and the contract is public.
   Enroll: 'open',

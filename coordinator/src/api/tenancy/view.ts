@@ -5,7 +5,7 @@
 import type { CallContext } from '@keelson/shared/grpc'
 import { isWithin } from '@keelson/shared/model'
 import type { Change, Commit, Feed } from '../../commit/index.ts'
-import { mayUseNetwork, ownerOfSnapshot } from '../../kinds/index.ts'
+import { OWNED_KINDS, ownerOf } from '../../kinds/index.ts'
 import {
   RECORD_KINDS,
   type ReadonlyTable,
@@ -17,26 +17,15 @@ import type { CurrentTerm, Term } from '../term.ts'
 
 /** Says whose a record is; undefined for the operator's. */
 type Owners = {
-  readonly [K in RecordKind]?: (
-    record: RecordTypes[K],
-    id: string,
-    state: StateView,
-  ) => string | undefined
+  readonly [K in RecordKind]?: (record: RecordTypes[K], id: string) => string | undefined
 }
 
-/** Kinds that tenants own. Nobody but the operator sees a kind that is neither here nor shared. */
+/** Records about tenants and their objects. The objects' own kinds declare `tenancy` instead. */
 const OWNERS: Owners = {
   event: ({ tenant }) => tenant,
-  loadBalancer: ({ meta }) => meta.tenant,
-  network: ({ meta }) => meta.tenant,
   operation: ({ meta }) => meta.tenant,
-  router: ({ meta }) => meta.tenant,
-  securityGroup: ({ meta }) => meta.tenant,
-  snapshot: (one, _, state) => ownerOfSnapshot((kind, id) => state.table(kind).get(id), one),
   tenant: ({ meta }) => meta.name,
   tenantUsage: (_, id) => id.split('/')[0],
-  virtualMachine: ({ meta }) => meta.tenant,
-  volume: ({ meta }) => meta.tenant,
 }
 
 /**
@@ -55,11 +44,12 @@ type IsSeen<T> = (record: T, id: string) => boolean
 /** Whether a record is the tenant's, or of one below it. */
 function sees(state: StateView, tenant: string, kind: RecordKind): IsSeen<unknown> {
   if (SHARED.includes(kind)) return () => true
-  const ownerOf = OWNERS[kind]
-  if (!ownerOf) return () => false
+  const owned = OWNED_KINDS.get(kind)
+  const readOwner = owned ? (record: never) => ownerOf(state, owned.kind, record) : OWNERS[kind]
+  if (!readOwner) return () => false
   const known = new Map<string, boolean>()
   const isOwn: IsSeen<unknown> = (record, id) => {
-    const owner = ownerOf(record as never, id, state) ?? ''
+    const owner = readOwner(record as never, id) ?? ''
     const answer = known.get(owner) ?? (owner !== '' && isWithin(owner, tenant))
     known.set(owner, answer)
     return answer
@@ -71,9 +61,9 @@ function sees(state: StateView, tenant: string, kind: RecordKind): IsSeen<unknow
   if (kind === 'operation')
     return (record, id) =>
       isOwn(record, id) && ((record as RecordTypes['operation']).finishedAt ?? Infinity) >= since()
-  if (kind !== 'network') return isOwn
-  return (record, id) =>
-    isOwn(record, id) || mayUseNetwork(tenant, record as RecordTypes['network'])
+  const isSharedWith = owned?.isSharedWith
+  if (!isSharedWith) return isOwn
+  return (record, id) => isOwn(record, id) || isSharedWith(tenant, record as never)
 }
 
 /** The rows of a table that are seen. */

@@ -13,7 +13,6 @@ import {
   type Write,
 } from '../../state/index.ts'
 import type { Outcome, Stamp } from './command.ts'
-import { type ReadRecord, withOwner } from './owner.ts'
 
 /** Writes of one transaction, at most; the store takes 127 operations, the rest is for guards. */
 export const MAXIMUM_WRITES = 120
@@ -50,9 +49,6 @@ export function createDraft(state: StateView, stamp: Stamp): Draft {
     writes[before ? writes.indexOf(before) : writes.length] = { kind, id, value } as Write
   }
 
-  const lastKnown: ReadRecord = (kind, id) =>
-    (written(kind, id)?.value ?? state.table(kind).get(id)) as never
-
   return {
     state,
     stamp,
@@ -83,9 +79,7 @@ export function createDraft(state: StateView, stamp: Stamp): Draft {
     },
     decision(outcome) {
       assert(writes.length <= MAXIMUM_WRITES, `${writes.length} writes in one transaction`)
-      // Only now all is written that events and operations can be about.
-      const owned = writes.map((one) => withOwner(lastKnown, one))
-      return { writes: owned, outcome }
+      return { writes: [...writes], outcome }
     },
   }
 }

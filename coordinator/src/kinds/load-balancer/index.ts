@@ -4,6 +4,7 @@ import type { OwnedCreation, Replacement } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideCreateBalancer, decideDeleteBalancer, decideUpdateBalancer } from './balancer.ts'
 import { loadBalancers } from './resource.ts'
+import { tenancy } from './tenancy.ts'
 
 declare module '../common/command.ts' {
   interface Commands {
@@ -16,6 +17,7 @@ declare module '../common/command.ts' {
 /** The room. What hosts are told of them stands with their routers. */
 export const loadBalancer = defineKind({
   resource: loadBalancers,
+  tenancy,
   decisions: {
     CreateLoadBalancer: decideCreateBalancer,
     UpdateLoadBalancer: decideUpdateBalancer,

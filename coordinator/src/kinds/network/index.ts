@@ -4,6 +4,7 @@ import type { OwnedCreation } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideCreateNetwork, decideDeleteNetwork, decideUpdateNetwork } from './network.ts'
 import { networks } from './resource.ts'
+import { tenancy } from './tenancy.ts'
 
 export { admitNetworkSpec } from './admit.ts'
 export { networks } from './resource.ts'
@@ -27,6 +28,7 @@ declare module '../common/command.ts' {
 /** The room. */
 export const network = defineKind({
   resource: networks,
+  tenancy,
   decisions: {
     CreateNetwork: decideCreateNetwork,
     UpdateNetwork: decideUpdateNetwork,

@@ -5,6 +5,7 @@ import { defineKind } from '../kind.ts'
 import { decideMoveExits } from './exit.ts'
 import { routers } from './resource.ts'
 import { decideCreateRouter, decideDeleteRouter, decideUpdateRouter } from './router.ts'
+import { tenancy } from './tenancy.ts'
 
 declare module '../common/command.ts' {
   interface Commands {
@@ -19,6 +20,7 @@ declare module '../common/command.ts' {
 /** The room. */
 export const router = defineKind({
   resource: routers,
+  tenancy,
   decisions: {
     CreateRouter: decideCreateRouter,
     UpdateRouter: decideUpdateRouter,

@@ -4,6 +4,7 @@ import type { OwnedCreation, Replacement } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideCreateGroup, decideDeleteGroup, decideUpdateGroup } from './group.ts'
 import { securityGroups } from './resource.ts'
+import { tenancy } from './tenancy.ts'
 
 declare module '../common/command.ts' {
   interface Commands {
@@ -16,6 +17,7 @@ declare module '../common/command.ts' {
 /** The room. What hosts are told of them stands with their networks. */
 export const securityGroup = defineKind({
   resource: securityGroups,
+  tenancy,
   decisions: {
     CreateSecurityGroup: decideCreateGroup,
     UpdateSecurityGroup: decideUpdateGroup,

@@ -4,12 +4,7 @@ import type { Labels } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideGrantQuota, decideHoldBack } from './grant.ts'
 import { tenants } from './resource.ts'
-import {
-  decideCreateTenant,
-  decideDeleteTenant,
-  decideMakeTenants,
-  decideUpdateTenant,
-} from './tenant.ts'
+import { decideCreateTenant, decideMakeTenants, decideUpdateTenant } from './tenant.ts'
 import { decideRecordUsage, type MonthOfUse } from './usage.ts'
 
 declare module '../../state/records.ts' {
@@ -71,7 +66,6 @@ export const tenant = defineKind({
   decisions: {
     CreateTenant: decideCreateTenant,
     UpdateTenant: decideUpdateTenant,
-    DeleteTenant: decideDeleteTenant,
     MakeTenants: decideMakeTenants,
     GrantQuota: decideGrantQuota,
     HoldBackQuota: decideHoldBack,

@@ -1,6 +1,5 @@
 import {
   checkLabels,
-  isHidden,
   lineOfTenant,
   parentTenant,
   ROOT_TENANT,
@@ -104,8 +103,12 @@ export function decideUpdateTenant(state: StateView, command: CommandOf<'UpdateT
 
 const MOST_NAMED = 3
 
-/** Deletes a tenant that has nothing any more. */
-export function decideDeleteTenant(state: StateView, command: CommandOf<'DeleteTenant'>): Decision {
+/** Deletes a tenant, unless it has children or `owned` lists any of its objects. */
+export function decideDeleteTenant(
+  state: StateView,
+  command: CommandOf<'DeleteTenant'>,
+  owned: readonly string[],
+): Decision {
   const { force, name, stamp } = command
   if (name === ROOT_TENANT) forbid('the root tenant cannot be deleted')
   const { meta } = findTenant(state, name)
@@ -114,30 +117,11 @@ export function decideDeleteTenant(state: StateView, command: CommandOf<'DeleteT
   const children = [...state.tenancy.childrenOf(name)]
   if (children.length > 0)
     occupied(`tenant "${name}" has children: ${listed(children)}`, 'delete those first')
-  const owned = [
-    ...ownedBy(state, name, 'virtualMachine', 'vm'),
-    ...ownedBy(state, name, 'volume', 'volume'),
-    ...ownedBy(state, name, 'snapshot', 'snapshot'),
-    ...ownedBy(state, name, 'network', 'network'),
-    ...ownedBy(state, name, 'router', 'router'),
-    ...ownedBy(state, name, 'loadBalancer', 'load-balancer'),
-    ...ownedBy(state, name, 'securityGroup', 'security-group'),
-  ]
   if (owned.length > 0) occupied(`tenant "${name}" owns ${listed(owned)}`, 'delete those first')
   const draft = createDraft(state, stamp)
   draft.remove('tenant', name)
   draft.event('Normal', 'TenantDeleted', `tenant/${name}`, 'deleted')
   return draft.decision({ name })
-}
-
-type Owned =
-  | ('loadBalancer' | 'network' | 'router' | 'securityGroup')
-  | ('snapshot' | 'virtualMachine' | 'volume')
-
-function ownedBy(state: StateView, tenant: string, kind: Owned, noun: string): string[] {
-  return [...state.table(kind).values()]
-    .filter(({ meta }) => meta.tenant === tenant && !isHidden(meta.name))
-    .map(({ meta }) => `${noun}/${meta.name}`)
 }
 
 function listed(names: readonly string[]): string {

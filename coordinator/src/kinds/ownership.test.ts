@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { createPopulatedWorld, faithfulReport, type World } from '../../testing/index.ts'
+import { createPopulatedWorld, faithfulReport, type World } from '../testing/index.ts'
 
 const SPEC = {
   sizeBytes: 2 ** 30,
