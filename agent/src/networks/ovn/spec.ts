@@ -63,6 +63,8 @@ export interface PortSpec {
   readonly network: string
   /** For people. */
   readonly name: string
+  /** DNS names of its VM without the domain; absent for the VM's part of `name`. */
+  readonly hostnames?: readonly string[]
   /** Which port it is, on every host that has the network. */
   readonly key: number
   readonly macAddress: string
@@ -101,6 +103,7 @@ const NETWORK: Fields<NetworkSpec> = {
 const PORT: Fields<PortSpec> = {
   network: ANY_TEXT,
   name: ANY_TEXT,
+  hostnames: optional(listOf(DOMAIN)),
   key: PORT_KEY,
   macAddress: MAC_ADDRESS,
   addresses: listOf(address),

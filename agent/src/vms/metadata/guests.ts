@@ -28,6 +28,7 @@ interface NetworkParts {
 interface PortParts {
   readonly network: string
   readonly name: string
+  readonly hostnames?: readonly string[]
   readonly node: string
   readonly macAddress: string
   readonly addresses: readonly string[]
@@ -61,11 +62,12 @@ export function askedNetworks(
   return new Map(
     wishes.flatMap(({ spec, uid }) => {
       const own = (ports.get(uid) ?? []).flatMap(({ spec: port }) => {
-        const name = port.name.replace(/\/.*/, '')
+        const vm = port.name.replace(/\/.*/, '')
+        const name = port.hostnames?.[0]?.split('.')[0] ?? vm
         const { macAddress } = port
         return port.addresses
           .filter((address) => isIPv4(address))
-          .map((address): Guest => ({ name, address, macAddress, files: files.get(name) ?? {} }))
+          .map((address): Guest => ({ name, address, macAddress, files: files.get(vm) ?? {} }))
       })
       const guests = new Map(own.map((guest) => [guest.address, guest]))
       const subnets = spec.subnets.map(({ cidr }) => cidr).filter((cidr) => !cidr.includes(':'))

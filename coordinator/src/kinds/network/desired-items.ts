@@ -7,12 +7,14 @@ import { bridgeTo, SHARED, SWITCH_LABEL } from '../../placement/index.ts'
 import { type Plugged, type StateView, tunnelAddressOf } from '../../state/index.ts'
 import { type Told, toldWith } from '../common/sort.ts'
 import { groupItems } from './firewall.ts'
+import { portNamer } from './port-names.ts'
 import type { NetworkRecord } from './records.ts'
 import { routerItem } from './routing.ts'
 
 interface ToldOfPorts extends Pick<Told, 'items' | 'sum'> {
   /** What it was made of. */
   readonly addresses: string
+  readonly metadata: boolean
 }
 
 const ofPorts = new WeakMap<Plugged, ToldOfPorts>()
@@ -33,25 +35,35 @@ export function toldOfNetwork(state: StateView, name: string, node: string): Tol
   return { uid, items: [...own, ...ports.items], sum: `${toldWith(uid, own).sum}-${ports.sum}` }
 }
 
-function toldOfPorts(state: StateView, { meta }: NetworkRecord): ToldOfPorts {
+function toldOfPorts(
+  state: StateView,
+  { meta, spec: { metadata = false } }: NetworkRecord,
+): ToldOfPorts {
   const plugged = state.plugged.of(meta.name)
   const places = plugged.nodes.map((node) => tunnelAddressOf(state.nodes.get(node)))
   const addresses = places.join(' ')
   const known = ofPorts.get(plugged)
-  if (known?.addresses === addresses) return known
+  if (known?.addresses === addresses && known.metadata === metadata) return known
   const at = new Map(plugged.nodes.map((node, index) => [node, places[index]!]))
+  const namesOf = portNamer([...plugged.ports.values()], metadata)
   const items = [...plugged.ports.values()]
     .filter(({ node }) => node !== '')
     .map((port): DesiredItem => {
-      const { id, ipAddresses, key, macAddress, machine, node, targetNode } = port
-      const name = `${machine}/${port.interface}`
+      const { id, ipAddresses, key, macAddress, node, targetNode } = port
       const placeOf = (one: string) => ({ node: one, tunnelAddress: at.get(one)! })
       // Its packets go to both hosts until it has arrived.
       const where = { ...placeOf(node), ...(targetNode !== '' && { next: placeOf(targetNode) }) }
-      const spec = { network: meta.uid, name, key, macAddress, addresses: ipAddresses, ...where }
+      const spec = {
+        network: meta.uid,
+        ...namesOf(port),
+        key,
+        macAddress,
+        addresses: ipAddresses,
+        ...where,
+      }
       return { kind: 'port', uid: id, intent: 'Present', spec }
     })
-  const next = { addresses, ...toldWith(meta.uid, items) }
+  const next = { addresses, metadata, ...toldWith(meta.uid, items) }
   ofPorts.set(plugged, next)
   return next
 }

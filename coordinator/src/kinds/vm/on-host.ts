@@ -2,13 +2,14 @@
  * Machines that agents run, with libvirt. KubeVirt runs the others: never both, for
  * two guests would write to one disk. So whoever has a machine first keeps it.
  */
-import type {
-  EngineReport,
-  Node,
-  ObservedItem,
-  RunPolicy,
-  VirtualMachine,
-  VirtualMachineSpec,
+import {
+  type EngineReport,
+  flatName,
+  type Node,
+  type ObservedItem,
+  type RunPolicy,
+  type VirtualMachine,
+  type VirtualMachineSpec,
 } from '@keelson/shared/model'
 import { bridgeNamed } from '../../placement/index.ts'
 import { engineOf, needsLibvirt, type StateView, vmEngineStatus } from '../../state/index.ts'
@@ -106,10 +107,10 @@ function toldOfMachine(state: StateView, name: string, node: string): Told | und
   const { meta, spec, status } = machine
   const { cpuModel, firmware, memoryBytes, tpm, vcpus } = spec.compute
   const { devices = [], hugepageSizeBytes = 0, numaNodes = [] } = status.reserved ?? {}
-  const volumes = new Map(status.disks.map((disk) => [disk.name, disk.volume]))
+  const volumes = new Map(status.disks.map((disk) => [disk.name, flatName(disk.volume)]))
   const files = seedOf(state, machine)
   const wanted = {
-    name,
+    name: flatName(name),
     isRunning: isToRun(machine),
     restarts: RESTARTS[spec.runPolicy],
     vcpus,

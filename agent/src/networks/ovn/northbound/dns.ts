@@ -17,10 +17,12 @@ export function nameRows({ ports, spec, uid }: Network): readonly Row[] {
   const records: Record<string, string> = {}
   for (const { spec: port } of ports) {
     // Ports are called "machine/interface".
-    const name = `${port.name.replace(/\/.*/, '')}.${domain}`.toLowerCase()
+    const { hostnames = [port.name.replace(/\/.*/, '')] } = port
+    const names = hostnames.map((host) => `${host}.${domain}`.toLowerCase())
     if (port.addresses.length === 0) continue
-    records[name] = [...(records[name]?.split(' ') ?? []), ...port.addresses].join(' ')
-    for (const address of port.addresses) records[reverseOf(address)] = name
+    for (const name of names)
+      records[name] = [...(records[name]?.split(' ') ?? []), ...port.addresses].join(' ')
+    for (const address of port.addresses) records[reverseOf(address)] = names[0]!
   }
   const door = namePortOf(uid)
   const addresses = [`${derivedMac('names', key)} ${NAME_SERVER}`]
