@@ -406,8 +406,8 @@ describe('a picture of a screen', () => {
     expect(await answer('PNG', '')).toBe('PNG')
     await expect(answer('', 'it is off')).rejects.toThrow('it is off')
     const late = dispatcher.captureScreen('n0', 'm1')
-    const told = expect(late).rejects.toThrow('no screenshot within 10 s')
-    await clock.advance(10_000)
+    const told = expect(late).rejects.toThrow('no screenshot within 28 s')
+    await clock.advance(28_000)
     await told
   })
 })

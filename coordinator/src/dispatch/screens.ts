@@ -16,7 +16,7 @@ export interface Screens {
   answered(picture: ScreenPicture): void
 }
 
-const PATIENCE_MS = 10_000
+const PATIENCE_MS = 28_000
 
 /** Nobody has asked yet. */
 export function createScreens(clock: Clock): Screens {

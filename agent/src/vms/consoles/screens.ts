@@ -9,8 +9,8 @@ import { encodePng, isPng, readPpm } from './png.ts'
 /** Takes a picture of a machine's screen, in PNG; raises why there is none. */
 export type Capture = (machineUid: string) => Promise<Uint8Array>
 
-/** A person waits for it. */
-const TIMEOUT_MS = 8_000
+/** Under AppArmor libvirt recompiles the profile of the VM first, which is slow on a busy node. */
+const TIMEOUT_MS = 25_000
 /** It travels in one message with little else. */
 const MOST_BYTES = 3 * 2 ** 20
 
