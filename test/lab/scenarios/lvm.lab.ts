@@ -24,11 +24,6 @@ let harnesses: Awaited<ReturnType<typeof openHarnesses>>
 beforeAll(async () => {
   // The disks of a pool are files in half of the memory, and one test fills them.
   lab = await startLab({ name: 'lvm', hosts: 1, memoryMiB: 1280, disks: [] })
-  // Loop devices stand in for disks. Debian autoactivates the volume group of a disk when the disk
-  // appears, but that of a loop device after every metadata write, unless it has this property.
-  const likeDisks = 'KERNEL=="loop*", ENV{LVM_LOOP_PV_ACTIVATED}="1"\n'
-  await lab.host('n1').write('/etc/udev/rules.d/68-loop-disks.rules', likeDisks)
-  await lab.host('n1').ok('udevadm control --reload')
   harnesses = await openHarnesses(lab.host('n1'), ['dm_thin_pool', 'dm_snapshot'])
 })
 afterAll(() => lab?.[Symbol.asyncDispose]())

@@ -26,6 +26,11 @@ export async function openHarnesses(
   host: LabHost,
   modules: readonly string[],
 ): Promise<typeof HARNESSES> {
+  // Loop devices stand in for disks. Debian autoactivates the volume group of a disk when the disk
+  // appears, but that of a loop device after every metadata write, unless it has this property.
+  const likeDisks = 'KERNEL=="loop*", ENV{LVM_LOOP_PV_ACTIVATED}="1"\n'
+  await host.write('/etc/udev/rules.d/68-loop-disks.rules', likeDisks)
+  await host.ok('udevadm control --reload')
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
   const address = server.address()
