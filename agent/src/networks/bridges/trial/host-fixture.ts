@@ -98,6 +98,8 @@ export async function createTrialHost(patienceMs: number): Promise<TrialHost> {
   const host: TrialHost = {
     vswitch,
     startAgent(diesAt = 0) {
+      // Two agents would overwrite each other's reports.
+      agent?.removeAllListeners('message').kill('SIGKILL')
       told = undefined
       const main = join(import.meta.dirname, 'agent-main.ts')
       const args = [process.execPath, main, JSON.stringify({ ...options, diesAt })]

@@ -37,7 +37,7 @@ it('goes into the bridge with all it has, and comes back when it is not wanted t
   host.want([item('u1', ['eth0'], { trial: false })])
   const way = 'port eth0 carries management traffic: the route to 192.0.2.1 is eth0'
   const advice =
-    '--trial to move it with 192.0.2.7, 192.0.2.8, 2001:db8::7 and its routes, with automatic rollback'
+    'use --trial to move it with 192.0.2.7, 192.0.2.8, 2001:db8::7 and its routes, with automatic rollback'
   await seen({ phase: 'Failed', message: `${way}; ${advice}` })
   expect(host.carriedBy('eth0')).toEqual(before)
   const hop = ['nexthop', 'via', '192.0.2.3', 'dev', 'eth0']
@@ -111,6 +111,7 @@ it('comes back when no coordinator answers, and is not tried again by itself', a
 
 describe('a host that has booted', () => {
   const wanted = item('u3', ['eth0'])
+  afterAll(() => host.endAgent())
 
   /** What a boot leaves: the database of the switch, and the host's own configuration. */
   async function boot(): Promise<void> {
