@@ -2,6 +2,8 @@
  * Troubles of single records, kept until these change: of very many records few have any, and a
  * console asks again whenever something has changed.
  */
+
+import type { Condition } from '@keelson/shared/model'
 import type { ReadonlyTable } from '../state/index.ts'
 
 /** One thing with a trouble. */
@@ -69,4 +71,17 @@ function byReason(found: ReadonlyMap<string, Found>): Cases {
       else cases.set(reason, [one])
     }
   return cases
+}
+
+/** The case of a record with a condition that does not hold. */
+export function failing(
+  reason: string,
+  type: string,
+  subject: string,
+  conditions: readonly Condition[],
+): Found {
+  const condition = conditions.find((one) => one.type === type && one.status === 'False')
+  if (!condition) return []
+  const { lastTransitionAt: since, message } = condition
+  return [[reason, { subject, since, message }]]
 }

@@ -8,7 +8,7 @@ import {
   reportOf,
   untoldCarriers,
 } from '../testing/index.ts'
-import { findingsOf, type Surroundings } from './findings.ts'
+import { findingsOf, type Surroundings } from './index.ts'
 
 const DAY_MS = 24 * 3_600_000
 const well: Surroundings = { now: 0, caExpiresAt: 1_000 * DAY_MS, members: [], controllers: [] }

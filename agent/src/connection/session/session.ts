@@ -15,6 +15,7 @@ import {
 import { type Clock, createSteadyClock, type Rng, type Timer } from '@keelson/shared/runtime'
 import type { SessionContent } from './content.ts'
 import { createOutbox, type Outbox } from './outbox.ts'
+import { sendHolders, sendScreenshot } from './requests.ts'
 import {
   type ConnectionLimits,
   type ConnectionState,
@@ -149,52 +150,19 @@ export function startSession(options: SessionOptions): Session {
         held = withDelta(held, message.delta)
         await take(held)
       } else if (message.type === 'holders') {
-        void answer(link, message.id, message.volumeUids)
+        void sendHolders(options, link, message.id, message.volumeUids)
       } else if (message.type === 'console') {
         content.consoles?.take(message, (output) => link.send({ type: 'console', ...output }))
       } else if (message.type === 'screen') {
-        void show(link, message.id, message.machineUid)
+        void sendScreenshot(options, link, message.id, message.machineUid)
       } else {
         throw new KeelsonError('INTERNAL', 'the coordinator welcomed this agent twice')
       }
     }
   }
 
-  /** Documents do not wait for it. No answer says as much as that nothing is known. */
-  async function answer(link: SessionLink, id: number, uids: readonly string[]): Promise<void> {
-    try {
-      const holders = (await content.holdersOf?.(uids)) ?? []
-      await link.send({ type: 'holders', id, holders })
-    } catch (error) {
-      log.debug({ err: error }, 'question not answered')
-    }
-  }
-
-  async function show(link: SessionLink, id: number, machineUid: string): Promise<void> {
-    const none = { type: 'screen', id, png: new Uint8Array(), refusal: '' } as const
-    try {
-      const png = await content.consoles?.capture(machineUid)
-      await link.send(
-        png ? { ...none, png } : { ...none, refusal: 'screenshots are not supported on this node' },
-      )
-    } catch (error) {
-      await link.send({ ...none, refusal: errorChain(error) }).catch(() => undefined)
-    }
-  }
-
   function welcomeOf(message: CoordinatorMessage): Welcome {
-    if (message.type !== 'welcome')
-      throw new KeelsonError(
-        'INTERNAL',
-        'protocol error: the coordinator sent a message before Welcome',
-      )
-    const { welcome } = message
-    const { clusterId } = content.hello()
-    if (clusterId !== '' && clusterId !== welcome.clusterId)
-      throw new KeelsonError(
-        'FAILED_PRECONDITION',
-        `this node holds data of cluster ${clusterId}, but the coordinator belongs to ${welcome.clusterId}`,
-      )
+    const welcome = checkWelcome(message, content.hello().clusterId)
     machine.welcomed(steady.now(), welcome.heartbeatIntervalMs)
     since = clock.now()
     sessions++
@@ -288,6 +256,22 @@ export function startSession(options: SessionOptions): Session {
       end(undefined)
     },
   }
+}
+
+/** The first message must be a welcome from the cluster whose data this node holds, if any. */
+function checkWelcome(message: CoordinatorMessage, clusterId: string): Welcome {
+  if (message.type !== 'welcome')
+    throw new KeelsonError(
+      'INTERNAL',
+      'protocol error: the coordinator sent a message before Welcome',
+    )
+  const { welcome } = message
+  if (clusterId !== '' && clusterId !== welcome.clusterId)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `this node holds data of cluster ${clusterId}, but the coordinator belongs to ${welcome.clusterId}`,
+    )
+  return welcome
 }
 
 /** Codes that need a person. */

@@ -1,14 +1,11 @@
-import { mkdtemp, open, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { ClusterServiceService } from '@keelson/shared/api'
 import { clusterStatusCodec, violationCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
 import { findingsOf } from '../../findings/index.ts'
 import { checkInvariants, countByPhase, type StateView, storedForms } from '../../state/index.ts'
-import { writeBackup } from '../../store/index.ts'
 import { admin, reader } from '../access.ts'
+import { backupHandlers } from './backup.ts'
 import { changeHandlers } from './changes.ts'
 import { createReported } from './reported-findings.ts'
 import { type SignInOptions, signInHandlers } from './sign-in.ts'
@@ -25,8 +22,6 @@ export interface ClusterApiOptions extends TokenApiOptions, SignInOptions {
   /** Time from the start of the process to serving. */
   readonly startMs: () => number
 }
-
-const BACKUP_PIECE_BYTES = 512 * 1024
 
 /** ClusterService. */
 export function clusterHandlers(
@@ -91,32 +86,7 @@ export function clusterHandlers(
       return {}
     },
 
-    async *backupCluster(_request, context) {
-      const actor = admin(context)
-      const { admission, pipeline, store } = current()
-      // The file is private (0600, own directory) and goes when the client has it or is gone.
-      const directory = await mkdtemp(join(tmpdir(), 'keelson-backup-'))
-      try {
-        const info = await writeBackup(store, join(directory, 'backup'), clock)
-        await using file = await open(info.path)
-        for (;;) {
-          const { bytesRead, buffer } = await file.read({
-            buffer: Buffer.alloc(BACKUP_PIECE_BYTES),
-          })
-          if (bytesRead === 0) break
-          yield {
-            data: buffer.subarray(0, bytesRead),
-            resourceVersion: BigInt(info.clusterRevision),
-          }
-        }
-        const done = admission.plain('RecordBackup', actor, { revision: info.clusterRevision })
-        // The backup is good, also if nobody can write that down.
-        await pipeline.submit(done).catch(() => undefined)
-      } finally {
-        await rm(directory, { recursive: true, force: true })
-      }
-    },
-
+    ...backupHandlers(current, clock),
     ...tokenHandlers(options),
     ...signInHandlers(options),
     ...changeHandlers(current, clock),

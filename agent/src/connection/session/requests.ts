@@ -1,0 +1,44 @@
+/** Replies to the coordinator's requests. They never throw, and the session does not wait. */
+
+import { errorChain } from '@keelson/shared/errors'
+import type { Logger } from '@keelson/shared/logging'
+import type { SessionContent } from './content.ts'
+import type { SessionLink } from './transport.ts'
+
+interface Responder {
+  readonly content: SessionContent
+  readonly log: Pick<Logger, 'debug'>
+}
+
+/** Reports what holds these volumes open. The coordinator takes no reply as "unknown". */
+export async function sendHolders(
+  { content, log }: Responder,
+  link: SessionLink,
+  id: number,
+  uids: readonly string[],
+): Promise<void> {
+  try {
+    const holders = (await content.holdersOf?.(uids)) ?? []
+    await link.send({ type: 'holders', id, holders })
+  } catch (error) {
+    log.debug({ err: error }, 'question not answered')
+  }
+}
+
+/** Sends a VM's screenshot, or the reason why there is none. */
+export async function sendScreenshot(
+  { content }: Responder,
+  link: SessionLink,
+  id: number,
+  machineUid: string,
+): Promise<void> {
+  const none = { type: 'screen', id, png: new Uint8Array(), refusal: '' } as const
+  try {
+    const png = await content.consoles?.capture(machineUid)
+    await link.send(
+      png ? { ...none, png } : { ...none, refusal: 'screenshots are not supported on this node' },
+    )
+  } catch (error) {
+    await link.send({ ...none, refusal: errorChain(error) }).catch(() => undefined)
+  }
+}

@@ -1,0 +1,120 @@
+/** The cluster status in one sentence, and the findings that need attention. */
+
+import type { Finding, GuaranteeCheck } from '@keelson/shared/model'
+import { serverNow } from '@keelson/shared/web'
+import { to } from '../../address.ts'
+import { useLosses, useStatus } from '../../data/index.ts'
+import { duration, many } from '../../format.ts'
+import { Answered, CopyCommand, Glyph, Section, Subject } from '../../parts/index.ts'
+import { urgencyTone } from '../../words.ts'
+
+const SHOWN_FINDINGS = 6
+
+/** The answer in one sentence, with its reason, as a colleague would give it. */
+export function Verdict() {
+  const status = useStatus()
+  const racks = useLosses().value?.racks ?? []
+  const unsafe = racks.filter(({ holds }) => !holds)
+  return (
+    <header class="verdict">
+      <CopyCommand command="keelson cluster status" />
+      <Answered of={status}>
+        {({ counts, findings = [] }) => {
+          const gone = counts['volumes.failed'] ?? 0
+          const short = counts['volumes.degraded'] ?? 0
+          const offline = findings.find(({ reason }) => reason === 'HostOffline')
+          return (
+            <h1 class="said">
+              {gone > 0 ? (
+                <>
+                  <a href={`${to('volumes')}?q=is:unavailable`}>{many(gone, 'volume')}</a>{' '}
+                  unavailable.{' '}
+                </>
+              ) : (
+                'All volumes are available. '
+              )}
+              {short > 0 && (
+                <>
+                  <a href={`${to('volumes')}?q=is:short`}>{many(short, 'volume')}</a>{' '}
+                  {short === 1 ? 'lacks' : 'lack'} a replica or a tie-breaker.{' '}
+                </>
+              )}
+              {offline && (
+                <>
+                  <Subject of={offline.subjects[0] ?? ''}>{offline.summary}</Subject>
+                  {offline.since !== undefined && ` for ${duration(serverNow() - offline.since)}`}.
+                </>
+              )}
+            </h1>
+          )
+        }}
+      </Answered>
+      {unsafe.length > 0 && (
+        <p>
+          The loss of <a href={to('capacity')}>{oneOf(unsafe)}</a> would stop up to{' '}
+          {many(
+            Math.max(...unsafe.map(({ breakCount }) => breakCount)),
+            'volume or VM',
+            'volumes and VMs',
+          )}
+          .
+        </p>
+      )}
+    </header>
+  )
+}
+
+function oneOf(checks: readonly GuaranteeCheck[]): string {
+  const names = checks.map(({ domains }) => domains.join(' and '))
+  if (names.length > 3) return `any of ${names.length} racks`
+  return new Intl.ListFormat('en', { type: 'disjunction' }).format(names)
+}
+
+/** The most urgent findings. */
+export function Needs() {
+  const status = useStatus()
+  const findings = status.value?.findings ?? []
+  return (
+    <Section title="Needs attention" note={status.value && findings.length}>
+      <Answered of={status}>
+        {() =>
+          findings.length === 0 ? (
+            <p class="dim">Nothing needs attention.</p>
+          ) : (
+            findings.slice(0, SHOWN_FINDINGS).map((one) => <Needed key={one.reason} of={one} />)
+          )
+        }
+      </Answered>
+      {findings.length > SHOWN_FINDINGS && (
+        <p class="dim after">{findings.length - SHOWN_FINDINGS} more, less urgent.</p>
+      )}
+    </Section>
+  )
+}
+
+function Needed({ of }: { readonly of: Finding }) {
+  const { command, count: times, effect, since, subjects, summary, urgency } = of
+  const [subject = ''] = subjects
+  return (
+    <article class="finding">
+      <Glyph tone={urgencyTone(of)} label={urgency === 'Now' ? 'Urgent' : 'Soon'} />
+      {times === 1 ? (
+        <Subject of={subject} kind="strong">
+          {summary}
+        </Subject>
+      ) : (
+        <a class="strong" href={pageOfMany(subject)}>
+          {summary}
+        </a>
+      )}
+      <span class="faint num">{since !== undefined && duration(serverNow() - since)}</span>
+      <p class="effect">{effect}</p>
+      <CopyCommand command={command} look="icon" />
+    </article>
+  )
+}
+
+function pageOfMany(subject: string): string {
+  if (subject.startsWith('volume/')) return `${to('volumes')}?q=is:short`
+  return `${to('racks')}?by=state`
+}

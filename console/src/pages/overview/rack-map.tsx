@@ -1,0 +1,123 @@
+/** A small map of all racks and their nodes. */
+
+import type { DomainSummary, NodeSummary } from '@keelson/shared/model'
+import { to } from '../../address.ts'
+import { useRacks } from '../../data/index.ts'
+import { many, percent } from '../../format.ts'
+import { Answered, Glyph, Section } from '../../parts/index.ts'
+import { hostState, type Tone } from '../../words.ts'
+import { heat } from '../racks/index.ts'
+
+/** More racks are a map. */
+const MOST_RACKS = 6
+/** If a rack has more, hosts are cells. */
+const MOST_LINES = 16
+
+/** Hosts that stand in no rack are shown when they are in trouble, or when there are no others. */
+function shownRacks(all: readonly DomainSummary[]): readonly DomainSummary[] {
+  const named = all.filter(({ domain, troubledCount }) => domain !== '' || troubledCount > 0)
+  return named.length > 0 ? named : all
+}
+
+/** Leaves out what most names begin with: "a-01" for "sim-a-01". */
+function shortNames(hosts: readonly NodeSummary[]): (name: string) => string {
+  const [first = ''] = /^[^-]+-/.exec(hosts[0]?.name ?? '') ?? []
+  const having = hosts.filter(({ name }) => name.startsWith(first)).length
+  return (name) =>
+    having > hosts.length / 2 && name.startsWith(first) ? name.slice(first.length) : name
+}
+
+/** Nodes by rack, coloured by allocated memory or by their problem. */
+export function Picture() {
+  return (
+    <Section title="Racks" aside={<a href={`${to('racks')}?by=cpu`}>More rack views</a>}>
+      <Answered of={useRacks()}>
+        {({ domains: all }) => {
+          const domains = shownRacks(all)
+          const isTall = domains.some(({ nodes }) => nodes.length > MOST_LINES)
+          const nameOf = shortNames(domains.flatMap(({ nodes }) => nodes))
+          return domains.length > MOST_RACKS ? (
+            <div class="map">
+              {domains.map((rack) => (
+                <Cells key={rack.domain} of={rack} />
+              ))}
+            </div>
+          ) : (
+            <div class={isTall ? 'mini tall' : 'mini'}>
+              {domains.map((rack) => (
+                <div key={rack.domain}>
+                  <h3>
+                    {rack.domain || 'No rack'}
+                    <span class="dim">{percent(rack.use.memory)}</span>
+                  </h3>
+                  {isTall ? (
+                    <Cells of={rack} />
+                  ) : (
+                    <ol>
+                      {rack.nodes.map((host) => (
+                        <li key={host.name}>
+                          <HostLine of={host} name={nameOf(host.name)} />
+                        </li>
+                      ))}
+                    </ol>
+                  )}
+                </div>
+              ))}
+            </div>
+          )
+        }}
+      </Answered>
+      <p class="dim">Colours show allocated memory or node problems.</p>
+    </Section>
+  )
+}
+
+const titleOf = (host: NodeSummary) =>
+  `${host.name}: ${hostState(host)[1]}, ${percent(host.use.memory)} of its memory allocated`
+
+function HostLine({ name, of: host }: { readonly of: NodeSummary; readonly name: string }) {
+  const [tone, word] = hostState(host)
+  const memory = percent(host.use.memory)
+  return (
+    <a
+      class={tone}
+      href={to('hosts', host.name)}
+      title={titleOf(host)}
+      style={{ '--w': memory.replace(' ', '') }}
+    >
+      <Glyph tone={tone} label={word} />
+      <span>{name}</span>
+      <span>{tone === 'ok' ? memory : word}</span>
+    </a>
+  )
+}
+
+/** A column with a cell for each host; of very many hosts one for the rack. */
+function Cells({ of: rack }: { readonly of: DomainSummary }) {
+  if (rack.nodes.length === 0) {
+    const tone = rack.offlineCount > 0 ? 'bad' : rack.troubledCount > 0 ? 'warn' : 'ok'
+    const title = `${rack.domain}: ${many(rack.nodeCount, 'node')}, ${rack.troubledCount} unhealthy`
+    const href = `${to('racks')}?rack=${encodeURIComponent(rack.domain)}`
+    return <div class="cells">{cell(href, tone, title, rack.use.memory)}</div>
+  }
+  return (
+    <div class="cells" title={rack.domain}>
+      {rack.nodes.map((host) =>
+        cell(to('hosts', host.name), hostState(host)[0], titleOf(host), host.use.memory),
+      )}
+    </div>
+  )
+}
+
+/** One of very many: no component, and a label instead of text that would be laid out. */
+const cell = (href: string, tone: Tone, title: string, memory: number) => (
+  // biome-ignore lint/a11y/useAnchorContent: see above
+  <a
+    key={href}
+    href={href}
+    title={title}
+    class={tone}
+    aria-label={title}
+    style={{ '--heat-part': heat(memory) }}
+  />
+)

@@ -1,0 +1,47 @@
+/** The method of ClusterService that backs up the store. */
+
+import { mkdtemp, open, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { ClusterServiceService } from '@keelson/shared/api'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import type { Clock } from '@keelson/shared/runtime'
+import { writeBackup } from '../../store/index.ts'
+import { admin } from '../access.ts'
+import type { CurrentTerm } from '../term.ts'
+
+const BACKUP_PIECE_BYTES = 512 * 1024
+
+/** Streams a backup to an administrator, then records its time. */
+export function backupHandlers(
+  current: CurrentTerm,
+  clock: Clock,
+): Pick<ServiceHandlers<typeof ClusterServiceService>, 'backupCluster'> {
+  return {
+    async *backupCluster(_request, context) {
+      const actor = admin(context)
+      const { admission, pipeline, store } = current()
+      // The file is private (0600, own directory) and goes when the client has it or is gone.
+      const directory = await mkdtemp(join(tmpdir(), 'keelson-backup-'))
+      try {
+        const info = await writeBackup(store, join(directory, 'backup'), clock)
+        await using file = await open(info.path)
+        for (;;) {
+          const { bytesRead, buffer } = await file.read({
+            buffer: Buffer.alloc(BACKUP_PIECE_BYTES),
+          })
+          if (bytesRead === 0) break
+          yield {
+            data: buffer.subarray(0, bytesRead),
+            resourceVersion: BigInt(info.clusterRevision),
+          }
+        }
+        const done = admission.plain('RecordBackup', actor, { revision: info.clusterRevision })
+        // The backup is good, also if nobody can write that down.
+        await pipeline.submit(done).catch(() => undefined)
+      } finally {
+        await rm(directory, { recursive: true, force: true })
+      }
+    },
+  }
+}

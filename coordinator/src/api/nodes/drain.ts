@@ -1,0 +1,72 @@
+/** The methods of NodeService that drain a node. */
+
+import type { NodeServiceService } from '@keelson/shared/api'
+import { int64 } from '@keelson/shared/codec'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { type ApprovedPlan, type DrainPace, type DrainPlan, drainTime } from '../../kinds/index.ts'
+import { changing } from '../changing.ts'
+import { busyVolumes } from '../in-use.ts'
+import { createPlanBook, type Kept, type PlanBook } from '../plan-book.ts'
+import { drainAnswer } from '../present.ts'
+import type { CurrentTerm, Term } from '../term.ts'
+
+/** What a program says of pods is for people, and stays short. */
+const MAXIMUM_MESSAGE_LENGTH = 200
+
+/** A dry run keeps its plan, so that a later call can approve exactly that plan. */
+export function drainHandlers(
+  current: CurrentTerm,
+): Pick<ServiceHandlers<typeof NodeServiceService>, 'drainNode' | 'reportEviction'> {
+  const drains = createPlanBook<ShownDrain>()
+  return {
+    async drainNode({ bandwidthBytesPerSecond, concurrency, dryRun, name, planId }, context) {
+      const { submit, term } = changing(current, context)
+      const { now, uid } = term.admission.stamp('reader')
+      const approved = planId === undefined ? undefined : findDrain(drains, name, planId, now)
+      const bandwidth = int64.read(bandwidthBytesPerSecond ?? 0n, 'bandwidth_bytes_per_second')
+      const pace = { concurrency, bandwidthBytesPerSecond: bandwidth }
+      const drain = { node: name, dryRun, busy: await busyVolumes(term, name), ...pace }
+      const { outcome } = await submit('DrainNode', approved ? { ...drain, approved } : drain)
+      const answer = { ...drainAnswer(outcome, dryRun), ...timeOf(term, outcome.drain, pace) }
+      if (!dryRun || !outcome.drain) return answer
+      const plan = { ...outcome.drain, id: `drain-${uid.slice(0, 8)}`, node: name }
+      const { expiresAt, id } = approved ?? drains.keep(plan, now)
+      return { ...answer, planId: id, expiresAt: new Date(expiresAt) }
+    },
+
+    async reportEviction({ message, name, podsLeft }, context) {
+      const { submit } = changing(current, context)
+      const fields = { node: name, podsLeft, message: message.slice(0, MAXIMUM_MESSAGE_LENGTH) }
+      const { outcome } = await submit('ReportEviction', fields)
+      return { waiting: outcome.operation !== undefined }
+    },
+  }
+}
+
+/** How long a drain takes, as the answer says it. */
+function timeOf({ pipeline }: Term, drain: DrainPlan | undefined, pace: DrainPace) {
+  const { durationMs, isAssumed } = drainTime(pipeline.state, drain?.moves ?? [], pace)
+  return durationMs > 0 && { durationMs: int64.write(durationMs), durationAssumed: isAssumed }
+}
+
+/** How a host would be emptied, as it was shown. */
+interface ShownDrain extends ApprovedPlan {
+  readonly node: string
+}
+
+function findDrain(
+  drains: PlanBook<ShownDrain>,
+  node: string,
+  id: string,
+  now: number,
+): Kept<ShownDrain> {
+  const plan = drains.find(id, now)
+  if (plan?.node === node) return plan
+  const problem = plan
+    ? `plan "${id}" is for ${plan.node}`
+    : `plan "${id}" has expired or does not exist`
+  throw new KeelsonError(plan ? 'INVALID_ARGUMENT' : 'NOT_FOUND', problem, {
+    details: [`plan again: keelson node drain ${node} --dry-run`],
+  })
+}

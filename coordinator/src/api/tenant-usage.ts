@@ -1,0 +1,53 @@
+/** The method of TenantService that reports usage. */
+
+import type { TenantServiceService } from '@keelson/shared/api'
+import { tenantUsageCodec } from '@keelson/shared/codec'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { isWithin } from '@keelson/shared/model'
+import { usageRows } from '../kinds/index.ts'
+import { reader } from './access.ts'
+import { decodeToken, encodeToken, pageSize } from './listing/index.ts'
+import type { CurrentTerm } from './term.ts'
+
+const DAY = /^\d{4}-\d{2}-\d{2}$/
+const DEFAULT_ROWS = 500
+
+/** Lists usage by tenant and day, in pages. */
+export function tenantUsageHandlers(
+  current: CurrentTerm,
+): Pick<ServiceHandlers<typeof TenantServiceService>, 'listTenantUsage'> {
+  return {
+    async listTenantUsage({ fromDay, pageSize: asked, pageToken, tenant, toDay }, context) {
+      reader(context)
+      const { pipeline } = current(context)
+      for (const [name, day] of Object.entries({ from_day: fromDay, to_day: toDay }))
+        if (day !== '' && !DAY.test(day))
+          throw new KeelsonError(
+            'INVALID_ARGUMENT',
+            `${name}: "${day}" is not a date such as "2026-12-24"`,
+          )
+      const after = pageToken === '' ? '' : decodeToken(pageToken)
+      const limit = pageSize(asked, DEFAULT_ROWS)
+      const rows = []
+      let nextPageToken = ''
+      const query = {
+        fromDay,
+        toDay: toDay || '9999',
+        isMeant: (name: string) => isWithin(name, tenant),
+      }
+      for (const row of usageRows(pipeline.state, query)) {
+        const key = `${row.tenant}/${row.day}`
+        if (key <= after) continue
+        if (rows.length === limit) {
+          const last = rows.at(-1)!
+          nextPageToken = encodeToken(`${last.tenant}/${last.day}`)
+          break
+        }
+        rows.push(row)
+      }
+      await pipeline.settled()
+      return { usage: rows.map((row) => tenantUsageCodec.write(row)), nextPageToken }
+    },
+  }
+}

@@ -1,0 +1,73 @@
+/** Findings about the control plane. */
+
+import type { StateView } from '../state/index.ts'
+import type { Case } from './cases.ts'
+import type { Trouble } from './trouble.ts'
+
+/** What the state does not tell. */
+export interface Surroundings {
+  readonly now: number
+  /** When the cluster's authority ends. */
+  readonly caExpiresAt: number
+  /** Servers of the store, with what is wrong with them. */
+  readonly members: readonly { readonly endpoint: string; readonly problem: string }[]
+  /** What the coordinator does by itself, with why that fails. */
+  readonly controllers: readonly { readonly name: string; readonly lastError: string }[]
+  /** Records that cannot be exchanged with their nodes. */
+  readonly syncFaults?: readonly Case[]
+}
+
+const DAY_MS = 24 * 3_600_000
+/** Replacing an authority takes planning. */
+const AUTHORITY_MS = 90 * DAY_MS
+/** Who makes one each week is never told. */
+const BACKUP_DAYS = 7
+
+/** Unhealthy etcd members and controllers, an expiring CA and a missing backup. */
+export function clusterTroubles(state: StateView, around: Surroundings): readonly Trouble[] {
+  const { caExpiresAt, controllers, members, now } = around
+  const command = 'keelson cluster status'
+  const days = Math.floor((caExpiresAt - now) / DAY_MS)
+  const { createdAt = now, lastBackupAt } = state.cluster.get('info') ?? {}
+  const backupDays = Math.floor((now - (lastBackupAt ?? createdAt)) / DAY_MS)
+  return [
+    {
+      reason: 'StoreMemberUnwell',
+      urgency: 'Now',
+      one: 'etcd member {} is unhealthy',
+      many: '{} etcd members are unhealthy',
+      command,
+      cases: members
+        .filter(({ problem }) => problem !== '')
+        .map(({ endpoint, problem }) => ({ subject: `store/${endpoint}`, message: problem })),
+    },
+    {
+      reason: 'ControllerFails',
+      urgency: 'Soon',
+      one: 'Controller {} is failing',
+      many: '{} controllers are failing',
+      command,
+      cases: controllers
+        .filter(({ lastError }) => lastError !== '')
+        .map(({ lastError, name }) => ({ subject: `controller/${name}`, message: lastError })),
+    },
+    {
+      reason: 'AuthorityEnds',
+      urgency: 'Soon',
+      one: 'The cluster CA certificate expires',
+      many: '',
+      command,
+      effect: () => `in ${days} days; after that no node can connect`,
+      cases: caExpiresAt - now < AUTHORITY_MS ? [{ subject: 'cluster/authority' }] : [],
+    },
+    {
+      reason: 'BackupOld',
+      urgency: 'Soon',
+      one: `No backup for ${backupDays} days`,
+      many: '',
+      command: 'keelson cluster backup keelson.backup',
+      effect: () => 'without a backup, losing the store loses the cluster state',
+      cases: backupDays > BACKUP_DAYS ? [{ subject: 'cluster/backup', since: lastBackupAt }] : [],
+    },
+  ]
+}
