@@ -1,7 +1,7 @@
 /** Parts of links that machines have where they are: what a change or a lost link does to them. */
 import { formatBitRate, inOneUnit } from '@keelson/shared/bit-rate'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { NetworkReservation } from '@keelson/shared/model'
+import { type NetworkReservation, sameData } from '@keelson/shared/model'
 import { remaining, remainingAsStandby } from './choose/index.ts'
 import type { Amount, PlacedMachine } from './fleet/index.ts'
 import { linkRule } from './rules/index.ts'
@@ -36,7 +36,7 @@ export function checkLinksWhereItIs(
 ): void {
   const { fleet, links, state } = view
   const before = networkReservations(state.virtualMachines.get(machine)?.spec.interfaces ?? [])
-  if (parts.length === 0 || JSON.stringify(parts) === JSON.stringify(before)) return
+  if (parts.length === 0 || sameData(parts, before)) return
   const wanted = linkAmounts(state, fleet, links, parts)
   const placed = fleet.machines.get(machine)
   const coming = fleet.machines.get(migrationName(machine))

@@ -3,12 +3,13 @@
  * and routers, so that one more port looks at its own network only.
  */
 
-import type {
-  LoadBalancer,
-  Node,
-  Router,
-  VirtualMachine,
-  VirtualMachineInterfaceStatus,
+import {
+  type LoadBalancer,
+  type Node,
+  type Router,
+  sameData,
+  type VirtualMachine,
+  type VirtualMachineInterfaceStatus,
 } from '@keelson/shared/model'
 import type { Write } from './records.ts'
 import type { NodeRecord } from './recovery.ts'
@@ -232,7 +233,7 @@ function indexOver(below: Seating | undefined): WritableNetworkIndex {
       const was = seats.get(key) ?? []
       const is = value === undefined ? [] : SEATS[kind](value as never)
       // Machines are written whenever their engines say something, and ports are rarely others.
-      if (JSON.stringify(was) === JSON.stringify(is)) return
+      if (sameData(was, is)) return
       for (const seat of was) release(seat)
       for (const seat of is) take(seat)
       if (is.length > 0) seats.set(key, is)

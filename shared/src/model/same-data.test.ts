@@ -20,3 +20,12 @@ describe('the same data', () => {
     expect(sameData(a, b)).toBe(same)
   })
 })
+
+it.each<[unknown, unknown, boolean]>([
+  [{}, { constructor: 'a label' }, false],
+  [{ at: new Date(1) }, { at: new Date(2) }, false],
+  [{ at: new Date(1) }, { at: new Date(1) }, true],
+  [new Date(1), {}, false],
+])('sameData of %j and %j is %s in both directions', (a, b, same) => {
+  expect([sameData(a, b), sameData(b, a)]).toEqual([same, same])
+})

@@ -12,10 +12,12 @@ export function sameData(a: unknown, b: unknown): boolean {
       a.length === b.length &&
       a.every((item, index) => sameData(item, b[index]))
     )
+  if (a instanceof Date || b instanceof Date)
+    return a instanceof Date && b instanceof Date && a.getTime() === b.getTime()
   const left = a as Readonly<Record<string, unknown>>
   const right = b as Readonly<Record<string, unknown>>
   for (const key in left) if (!sameData(left[key], right[key])) return false
   // A key without a value is as good as none.
-  for (const key in right) if (right[key] !== undefined && left[key] === undefined) return false
+  for (const key in right) if (right[key] !== undefined && !Object.hasOwn(left, key)) return false
   return true
 }

@@ -125,7 +125,7 @@ function steadyReplica(before: ObservedReplica, now: ObservedReplica): ObservedR
   const movedBytes = Math.abs(outOfSyncBytes(before) - outOfSyncBytes(now))
   const part = now.sizeBytes * COPIED_PART
   if (movedBytes === 0 || movedBytes >= part || outOfSyncBytes(now) === 0) return steady
-  if (statesOf(before) !== statesOf(now) || before.phase !== now.phase) return steady
+  if (!sameData(statesOf(before), statesOf(now)) || before.phase !== now.phase) return steady
   const { message, replication } = before
   return { ...steady, message, ...(replication && { replication }) }
 }
@@ -135,9 +135,9 @@ function outOfSyncBytes({ replication }: ObservedReplica): number {
 }
 
 /** Everything about replication but the numbers. */
-function statesOf({ replication }: ObservedReplica): string {
+function statesOf({ replication }: ObservedReplica): object {
   const peers = replication?.peers.map((peer) => ({ ...peer, outOfSyncBytes: 0 }))
-  return JSON.stringify({ ...replication, peers })
+  return { ...replication, peers }
 }
 
 function steadyAllocation<

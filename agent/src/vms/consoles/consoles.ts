@@ -20,7 +20,7 @@ export interface Consoles {
 interface Open {
   readonly id: number
   readonly socket: Socket
-  end(why: string): void
+  end(why: keyof typeof WHY_OVER): void
 }
 
 /** Largest part of what a console says that goes in one message. */
@@ -30,6 +30,8 @@ export const WHY_OVER = {
   none: 'the VM has no console; check that it is running',
   stopped: 'the VM has stopped',
   taken: 'another client has taken over this console',
+  closed: 'the console was closed',
+  disconnected: 'the console client has disconnected',
 } as const
 
 /** Consoles of which the sockets are in `directory`, as "<uid>.console". */
@@ -39,29 +41,31 @@ export function openConsoles(directory: string): Consoles {
   let newest = 0
 
   function start({ id, machineUid }: ConsoleInput, tell: Tell): Open {
-    open.get(machineUid)?.end(WHY_OVER.taken)
+    open.get(machineUid)?.end('taken')
     // A uid of the document: never a path.
     const path = join(directory, `${machineUid.replaceAll('/', '')}.console`)
     const socket = createConnection({ path })
     let isOver = false
-    const end = (why: string) => {
+    const end = (why: keyof typeof WHY_OVER) => {
       if (isOver) return
       isOver = true
       if (open.get(machineUid)?.id === id) open.delete(machineUid)
       socket.destroy()
-      const stopped = why === WHY_OVER.stopped && { stopped: true }
-      void tell({ id, data: new Uint8Array(), ended: why, ...stopped }).catch(() => undefined)
+      const stopped = why === 'stopped' && { stopped: true }
+      void tell({ id, data: new Uint8Array(), ended: WHY_OVER[why], ...stopped }).catch(
+        () => undefined,
+      )
     }
     socket.on('data', (data) => {
       // A machine that prints without end has to wait, not the reports of its host.
       socket.pause()
       void tellAll(id, data, tell).then(
         () => socket.resume(),
-        () => end(WHY_OVER.stopped),
+        () => end('stopped'),
       )
     })
-    socket.on('error', () => end(WHY_OVER.none))
-    socket.on('close', () => end(WHY_OVER.stopped))
+    socket.on('error', () => end('none'))
+    socket.on('close', () => end('stopped'))
     const opened = { id, socket, end }
     open.set(machineUid, opened)
     return opened
@@ -71,7 +75,7 @@ export function openConsoles(directory: string): Consoles {
     take(input, tell) {
       const known = open.get(input.machineUid)
       if (input.closes) {
-        if (known?.id === input.id) known.end('the console was closed')
+        if (known?.id === input.id) known.end('closed')
         return
       }
       if (known?.id !== input.id && input.id <= newest) return
@@ -80,7 +84,7 @@ export function openConsoles(directory: string): Consoles {
       if (input.data.length > 0) console.socket.write(input.data)
     },
     closeAll() {
-      for (const { end } of [...open.values()]) end('the console client has disconnected')
+      for (const { end } of [...open.values()]) end('disconnected')
       newest = 0
     },
   }

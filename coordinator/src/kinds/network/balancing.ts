@@ -8,11 +8,16 @@ import { addressOf } from './subnets.ts'
 
 const DOWN = 'the VM is not running'
 
+/** A backend VM. One that runs may still fail its health checks. */
+export interface Backend extends LoadBalancerMachine {
+  readonly isRunning: boolean
+}
+
 interface Known {
   /** What it was made of: all of it is the same objects as long as nothing changes. */
   readonly basis: readonly Plugged[]
   readonly silent: RouterRecord['silent']
-  readonly machines: readonly LoadBalancerMachine[]
+  readonly machines: readonly Backend[]
 }
 
 const known = new WeakMap<LoadBalancerRecord, Known>()
@@ -21,7 +26,7 @@ const known = new WeakMap<LoadBalancerRecord, Known>()
 export function balancedMachines(
   state: StateView,
   balancer: LoadBalancerRecord,
-): readonly LoadBalancerMachine[] {
+): readonly Backend[] {
   const router = state.table('router').get(balancer.spec.router)
   const basis = (router?.spec.networks ?? []).map((name) => state.plugged.of(name))
   const before = known.get(balancer)
@@ -37,10 +42,10 @@ function findMachines(
   { meta, spec, status }: LoadBalancerRecord,
   networks: readonly Plugged[],
   silent: ReadonlySet<string>,
-): readonly LoadBalancerMachine[] {
+): readonly Backend[] {
   const isMember = memberOf({ meta, spec })
   const family = addressOf(status.address)?.family
-  const found = new Map<string, LoadBalancerMachine>()
+  const found = new Map<string, Backend>()
   for (const { ports } of networks)
     for (const port of ports.values()) {
       const address = port.ipAddresses.find((one) => addressOf(one)?.family === family)
@@ -48,7 +53,7 @@ function findMachines(
       const deaf = spec.ports.filter(({ targetPort }) => silent.has(endOf(address, targetPort)))
       const at = deaf.map(({ targetPort }) => targetPort).join(', ')
       const message = port.isUp ? at && `health check fails on ${at}` : DOWN
-      found.set(port.machine, { name: port.machine, address, message })
+      found.set(port.machine, { name: port.machine, address, message, isRunning: port.isUp })
     }
   return [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
 }
@@ -71,7 +76,7 @@ export function balancersOf(
     .filter(({ spec }) => spec.router === router.meta.name)
     .map((balancer) => {
       const { spec, status } = balancer
-      const up = balancedMachines(state, balancer).filter(({ message }) => message !== DOWN)
+      const up = balancedMachines(state, balancer).filter(({ isRunning }) => isRunning)
       const ports = spec.ports.map(({ port, protocol, targetPort }) => {
         const targets = up.map(({ address }) => endOf(address, targetPort))
         const isAsked = (end: string) => spec.unchecked || !silent.has(end)

@@ -207,7 +207,7 @@ function checkChange(state: StateView, before: NetworkRecord, spec: NetworkSpec)
   const ports = [...plugged.values()]
   const families = (one: NetworkSpec) =>
     one.subnets.map(({ cidr }) => networkOf(cidr)!.family).sort()
-  if (ports.length > 0 && `${families(spec)}` !== `${families(before.spec)}`)
+  if (ports.length > 0 && !sameData(families(spec), families(before.spec)))
     refuse(
       `the IP families of its subnets cannot change while ${ports.length} ports have addresses`,
     )

@@ -1,5 +1,5 @@
 /** What hosts report of their hardware, and what changed in it. */
-import { type HardwareSection, nextHistory } from '@keelson/shared/model'
+import { type HardwareSection, nextHistory, sameData } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
@@ -27,7 +27,7 @@ export function decideRecordInventory(
     draft.put('inventory', id, section)
     const known = state.hardwareHistory.get(id)
     const { changes, history } = nextHistory(known, [before, section], seen)
-    if (JSON.stringify(history) !== JSON.stringify(known)) draft.put('hardwareHistory', id, history)
+    if (!sameData(history, known)) draft.put('hardwareHistory', id, history)
     if (changes.length === 0) continue
     const texts = changes.map(({ after, before, part }) => `${part}: ${before} → ${after}`)
     draft.event('Normal', 'HardwareChanged', `node/${node}`, texts.join('; '))
@@ -38,5 +38,5 @@ export function decideRecordInventory(
 /** Equal facts, read equally well; when and how long it took does not matter. */
 function sameFinding({ meta: a }: HardwareSection, { meta: b }: HardwareSection): boolean {
   if (a.sha256 !== b.sha256 || a.status !== b.status) return false
-  return JSON.stringify(a.gaps) === JSON.stringify(b.gaps)
+  return sameData(a.gaps, b.gaps)
 }

@@ -1,6 +1,15 @@
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Hello, JoinToken, Node, Taint } from '@keelson/shared/model'
-import { checkLabels, checkTaints, formatTaint, setCondition } from '@keelson/shared/model'
+import {
+  checkLabels,
+  checkTaints,
+  formatTaint,
+  type Hello,
+  type JoinToken,
+  type Node,
+  sameData,
+  setCondition,
+  type Taint,
+} from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
@@ -162,7 +171,7 @@ function withHello(node: Node, hello: Hello, address: string): Node {
  * RefreshDocuments.
  */
 export function replicatesOtherwise({ status }: Node, { replication }: Hello): boolean {
-  return JSON.stringify(status.replication) !== JSON.stringify(replication)
+  return !sameData(status.replication, replication)
 }
 
 /** Gives hosts a new number for documents that changed because of others. */
@@ -203,8 +212,7 @@ function putPhase(draft: Draft, node: Node, phase: Node['status']['phase'], why:
   const { confirmedOff: _, offlineSince = draft.stamp.now, ...status } = node.status
   const silent = phase === 'Offline' && { offlineSince }
   const next = { ...node, status: { ...status, phase, conditions, ...silent } }
-  if (JSON.stringify(next) !== JSON.stringify(draft.state.nodes.get(name)))
-    draft.put('node', name, next)
+  if (!sameData(next, draft.state.nodes.get(name))) draft.put('node', name, next)
 }
 
 /** Labels, taints and scheduling. */
@@ -217,9 +225,9 @@ export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNod
   const schedulable = command.schedulable ?? node.spec.schedulable
   const taints = changedTaints(node.spec.taints ?? [], command)
   const draft = createDraft(state, stamp)
-  const tainted = !same(taints, node.spec.taints ?? [])
+  const tainted = !sameData(taints, node.spec.taints ?? [])
   const profile = namedProfile(draft, node, command)
-  const labelled = !same(labels, node.meta.labels)
+  const labelled = !sameData(labels, node.meta.labels)
   if (labelled) checkNetworkLabels(state, node, labels)
   const profiled = profile !== node.spec.profile
   if (schedulable === node.spec.schedulable && !labelled && !tainted && !profiled)
@@ -259,10 +267,6 @@ function namedProfile(
   adoptProfiles(draft, adopted)
   found(draft.get('hardwareProfile', profile), 'hardware profile', profile)
   return profile
-}
-
-function same(a: unknown, b: unknown): boolean {
-  return JSON.stringify(a) === JSON.stringify(b)
 }
 
 /** Removed by key, set by key and effect, in order of both, so that equal taints are equal. */

@@ -14,6 +14,7 @@ import {
   type NodeResources,
   parseSize,
   SOUND,
+  sameData,
   setCondition,
 } from '@keelson/shared/model'
 import { judge, type ResolvedProfile, resolveProfile } from '@keelson/shared/profiles'
@@ -113,7 +114,7 @@ function compared(state: StateView, node: Node, now: number): Node {
   const reserve = profile instanceof KeelsonError ? undefined : profile.spec.reserve
   const allocatable = reserve && leftFor(node, reserve, sections)
   const next = setCondition(conditions, { type: CONFORMANT, ...found }, now)
-  if (next === conditions && JSON.stringify(allocatable) === JSON.stringify(before)) return node
+  if (next === conditions && sameData(allocatable, before)) return node
   return {
     ...node,
     status: { ...status, conditions: next, ...(allocatable && { allocatable }) },

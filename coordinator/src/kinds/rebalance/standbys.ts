@@ -1,4 +1,4 @@
-import { type Move, setCondition, type VirtualMachine } from '@keelson/shared/model'
+import { type Move, sameData, setCondition, type VirtualMachine } from '@keelson/shared/model'
 import {
   isCovered,
   planStandbys,
@@ -54,7 +54,7 @@ export function decideAssignStandbys(
     if (broken && !isBroken(before)) without.push(name)
     const told = broken ? withoutStandby(moved, stamp.now) : moved
     const after = withTruth(state, told, stamp.now)
-    if (JSON.stringify(after) !== JSON.stringify(before)) draft.put('virtualMachine', name, after)
+    if (!sameData(after, before)) draft.put('virtualMachine', name, after)
   }
   if (without.length > 0) {
     const named = without.slice(0, MOST_NAMED).join(', ')

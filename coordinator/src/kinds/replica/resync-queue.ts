@@ -6,7 +6,7 @@
  * Of two copies goes first, in this order: what an operator has put first, what has fewer whole
  * replicas, what is going on already, what is done sooner.
  */
-import { isDiskful, type Replica, type Resync, type Volume } from '@keelson/shared/model'
+import { isDiskful, type Replica, type Resync, sameData, type Volume } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision } from '../common/draft.ts'
@@ -119,7 +119,7 @@ export function staleTurns(state: StateView): ReadonlyMap<string, readonly strin
     waiting.set(meta.name, waiting.get(meta.name) ?? [])
   for (const [name, wanted] of waiting) {
     const { resyncWaitingNodes = [] } = state.volumes.get(name)!.status
-    if (wanted.join() === resyncWaitingNodes.join()) waiting.delete(name)
+    if (sameData(wanted, resyncWaitingNodes)) waiting.delete(name)
   }
   return waiting
 }

@@ -1,4 +1,6 @@
 /** Routers that name each other: the records of both say so, and their networks do not overlap. */
+
+import { sameData } from '@keelson/shared/model'
 import type { Draft } from '../common/draft.ts'
 import type { RouterRecord } from '../network/records.ts'
 import { refuseSharedAddresses } from '../network/shared-addresses.ts'
@@ -51,7 +53,7 @@ function forgetUnnamedPeers(draft: Draft, name: string): RouterRecord {
 function put(draft: Draft, router: RouterRecord, peers: readonly string[]): void {
   const { connectedPeers: before = [], ...status } = router.status
   const connectedPeers = [...peers].sort()
-  if (`${before}` === `${connectedPeers}`) return
+  if (sameData(before, connectedPeers)) return
   const next = connectedPeers.length > 0 ? { ...status, connectedPeers } : status
   draft.put('router', router.meta.name, { ...router, status: next })
 }

@@ -61,13 +61,13 @@ function presentRouter(state: StateView, router: RouterRecord): RouterRecord {
   const own = { kind: 'router', name: meta.name } as const
   const ill = hostsOf(state, own).flatMap((node) => {
     const said = state.table('hostItem').get(hostItemId(node, own))
-    return said?.phase === 'Ready' ? [] : { node, message: said?.message || NOT_YET }
+    return said?.phase === 'Ready' ? [] : { node, message: said?.message }
   })
   const isStranded = spec.exit !== undefined && status.exitNode === ''
-  const problems = ill.map(({ message, node }) => `${node}: ${message}`)
+  const problems = ill.map(({ message, node }) => `${node}: ${message || NOT_YET}`)
   if (isStranded)
     problems.unshift(`no online node is connected to external network "${spec.exit.network}"`)
-  const isNew = !isStranded && ill.every(({ message }) => message === NOT_YET)
+  const isNew = !isStranded && ill.every(({ message }) => !message)
   const phase = problems.length === 0 ? 'Ready' : isNew ? 'Pending' : 'Degraded'
   return { ...router, status: { ...status, phase, message: problems.join('; ') } }
 }

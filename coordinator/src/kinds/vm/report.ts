@@ -1,6 +1,6 @@
 /** What an engine says about a machine becomes its record: where it runs, and how it fares. */
 
-import type { EngineReport, VirtualMachine } from '@keelson/shared/model'
+import { type EngineReport, sameData, type VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
@@ -35,7 +35,7 @@ export function recordReport(draft: Draft, name: string, report: EngineReport | 
   if (!before) return
   const after = settled(draft, withReport(before, report), before.status.engine)
   if (canGo(state, after)) endDeletion(draft, after)
-  else if (JSON.stringify(after) !== JSON.stringify(before)) {
+  else if (!sameData(after, before)) {
     draft.put('virtualMachine', name, after)
     tell(draft, before, after)
   }

@@ -1,4 +1,6 @@
 /** What a view is built on: rows of hosts and pools, columns, labels, sizes. */
+
+import { sameData } from '@keelson/shared/model'
 import type { Candidate, Change, StateView } from '../../state/index.ts'
 import { createFleet, type Fleet, type HostInput, type PoolInput } from '../fleet/index.ts'
 import { enforcedForMachines } from '../policy/index.ts'
@@ -134,7 +136,7 @@ export function keepsStructure(structure: Structure, { kind, id }: Change): bool
     case 'node': {
       const row = fleet.hostRow(id)
       const node = state.nodes.get(id)
-      if (row < 0 || !node || !equal(fleet.hosts[row]!.labels, node.meta.labels)) return false
+      if (row < 0 || !node || !sameData(fleet.hosts[row]!.labels, node.meta.labels)) return false
       return keepsColumns(structure, row)
     }
     case 'inventory': {
@@ -189,7 +191,7 @@ export function resized(structure: Structure, changes: readonly Change[]): Fleet
     if (kind !== 'node' && kind !== 'inventory') continue
     const row = fleet.hostRow(kind === 'node' ? id : hostOfSection(id))
     const now = row < 0 ? undefined : capacityNow(structure, row)
-    if (!now || equal(capacities[row] ?? {}, now)) continue
+    if (!now || sameData(capacities[row] ?? {}, now)) continue
     capacities[row] = now
     hosts ??= [...fleet.hosts]
     hosts[row] = { ...hosts[row]!, capacity: { ...hosts[row]!.capacity, ...now } }
@@ -203,7 +205,7 @@ export function resized(structure: Structure, changes: readonly Change[]): Fleet
 function keepsLinks({ hostNames, links, state }: Structure, row: number): boolean {
   const before = links.hosts[row]!
   const now = readHostWays(state, hostNames[row]!, links.mapped)
-  return now === before || JSON.stringify([...now]) === JSON.stringify([...before])
+  return now === before || sameData([...now], [...before])
 }
 
 /** A network comes and goes without machines; what its mappings say, columns are made of. */
@@ -217,10 +219,4 @@ function keepsWay({ links, state }: Structure, network: string): boolean {
 /** Host of an inventory section. */
 export function hostOfSection(id: string): string {
   return id.slice(0, id.indexOf('/'))
-}
-
-function equal<T>(a: Readonly<Record<string, T>>, b: Readonly<Record<string, T>>): boolean {
-  if (a === b) return true
-  const keys = Object.keys(a)
-  return keys.length === Object.keys(b).length && keys.every((key) => a[key] === b[key])
 }
