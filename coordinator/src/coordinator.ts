@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import type { KeelsonError } from '@keelson/shared/errors'
 import { createAuthority } from '@keelson/shared/pki'
 import { type Clock, sleep } from '@keelson/shared/runtime'
+import { offerContext, offerContextAsStandby } from './admin-context.ts'
 import { createAside } from './aside/index.ts'
 import { type Front, openFront } from './front.ts'
 import { answerFrom } from './listener.ts'
@@ -13,7 +14,6 @@ import { createReadingHistory } from './readings/index.ts'
 import type { Recall } from './recalled.ts'
 import type { StateView } from './state/index.ts'
 import { DEFAULT_LIMITS, inTerm, startTerms, type Terms } from './terms.ts'
-import { offerContext } from './users.ts'
 
 /** A coordinator that serves. */
 export interface Coordinator {
@@ -73,6 +73,7 @@ export async function startCoordinator(parts: CoordinatorParts): Promise<Coordin
       },
     )
     front = opened
+    await offerContextAsStandby(recall, starting, parts, opened)
     const started = await starting
     terms = started
     opened.health.set(started.isLeading())

@@ -1,18 +1,8 @@
-/** Users by their tokens, and the first of them. */
+/** Users by their tokens. */
 import { KeelsonError } from '@keelson/shared/errors'
-import {
-  type Authority,
-  createUserToken,
-  parseUserToken,
-  secretMatches,
-  type UserIdentity,
-} from '@keelson/shared/pki'
+import { parseUserToken, secretMatches, type UserIdentity } from '@keelson/shared/pki'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Term } from './api/index.ts'
-import { readContextToken, writeContext } from './config/index.ts'
-import { createUserTokenCommand } from './kinds/index.ts'
-import type { CoordinatorParts } from './parts.ts'
-import { addressOf } from './server-identity.ts'
 import type { StateView } from './state/index.ts'
 
 /** The user behind a token; raises UNAUTHENTICATED if there is none, or none any more. */
@@ -52,38 +42,4 @@ export function authenticateForAll(term: Term, clock: Clock, text: string): void
       'PERMISSION_DENIED',
       `the token of "${name}" is limited to tenant "${tenant}", but this request needs a cluster-wide token`,
     )
-}
-
-/** Writes the first user's context, or brings the address of an existing one up to date. */
-export async function offerContext(
-  term: Term,
-  { options, clock, rng, log }: CoordinatorParts,
-  { authority, port }: { readonly authority: Authority; readonly port: number },
-): Promise<void> {
-  const { cliContext } = options
-  if (cliContext === '') return
-  const { admission, pipeline } = term
-  let token = await readContextToken(cliContext)
-  try {
-    if (token !== undefined) authenticate(term, clock, token)
-  } catch {
-    log.warn({ path: cliContext }, 'the CLI context has a token of another cluster; replacing it')
-    token = undefined
-  }
-  if (token === undefined) {
-    const issued = createUserToken(rng)
-    await pipeline.submit(
-      createUserTokenCommand(admission, 'controller/start', issued, {
-        user: 'admin',
-        role: 'admin',
-        validForMs: 0,
-      }),
-    )
-    token = issued.text
-  }
-  await writeContext(cliContext, {
-    servers: options.servers.length > 0 ? options.servers : [addressOf(options, port, '127.0.0.1')],
-    authority: authority.certificatePem,
-    token,
-  })
 }

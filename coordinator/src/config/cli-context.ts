@@ -1,6 +1,6 @@
 /** The CLI context a coordinator writes for its first user. */
 import { existsSync } from 'node:fs'
-import { mkdir, readFile } from 'node:fs/promises'
+import { link, mkdir, readFile, unlink } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'
 import { parse, stringify } from 'yaml'
@@ -25,4 +25,17 @@ export async function writeContext(path: string, context: CliContext): Promise<v
   const file = { currentContext: 'default', contexts: [{ name: 'default', ...context }] }
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })
   await writeFileDurably(path, stringify(file), { mode: 0o600 })
+}
+
+/** Like `writeContext`, but keeps a file that exists: coordinators on one host may share it. */
+export async function createContext(path: string, context: CliContext): Promise<void> {
+  const draft = `${path}.${process.pid}`
+  await writeContext(draft, context)
+  try {
+    await link(draft, path)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+  } finally {
+    await unlink(draft)
+  }
 }
