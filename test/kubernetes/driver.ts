@@ -3,7 +3,7 @@
  * devices, and the pod of `deploy/kubernetes/csi` with its own rights. kwok plays the kubelet of
  * the host, so that nothing is mounted.
  */
-import { readFile, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { DRIVER, NODE_SEGMENT } from '@keelson/shared/csi'
@@ -12,9 +12,12 @@ import { access } from '../programs/index.ts'
 import { type Container, startContainer } from './containers.ts'
 import { type ControlPlane, startControlPlane } from './control-plane.ts'
 import { kubernetesProgram } from './programs.ts'
+import { layerKubeconfig } from './shipped-rbac.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const NAMESPACE = 'keelson-csi'
+/** One replica runs here, without a network of its own for the probes' ports. */
+const REPLICA_FLAGS = /^--(leader-|health-port|http-endpoint)/
 
 /** Both clusters. */
 export interface Driver extends AsyncDisposable {
@@ -48,10 +51,12 @@ export async function startDriver(): Promise<Driver> {
 }
 
 /** Kubernetes has no snapshots by itself. */
-export async function applySnapshotKinds({ kubectl }: ControlPlane): Promise<void> {
+export async function applySnapshotKinds({
+  kubectl,
+}: Pick<ControlPlane, 'kubectl'>): Promise<void> {
   const kinds = join(dirname(await kubernetesProgram('snapshot-controller')), 'snapshots.yaml')
   await kubectl('apply', '--filename', kinds)
-  await kubectl('wait', '--for=condition=Established', 'crd', '--all')
+  await kubectl('wait', '--for=condition=Established', 'crd', '--all', '--timeout=5m')
 }
 
 /** Makes the host a node that has the driver, as its kubelet would. */
@@ -81,9 +86,10 @@ interface Spec {
 
 /** Starts what the Deployment says, with the rights of its account; and who cares for snapshots. */
 async function startPod(
-  { directory, kubeconfig, kubectl }: ControlPlane,
+  kubernetes: ControlPlane,
   keelson: EndToEnd,
 ): Promise<Map<string, Container>> {
+  const { directory, kubeconfig, kubectl } = kubernetes
   const path = (name: string) => join(directory, name)
   const { authority, server } = await access(join(keelson.directory, 'config.yaml'))
   const user = ['--user', 'kubernetes', '--role', 'kubernetes', '-o', 'json']
@@ -94,29 +100,24 @@ async function startPod(
 
   const inNamespace = ['--namespace', NAMESPACE]
   const shown = await kubectl('get', 'deployment', '--output', 'json', ...inNamespace)
-  const { containers, serviceAccountName } = JSON.parse(shown).items[0].spec.template.spec
-  const account = JSON.parse(await readFile(kubeconfig, 'utf8'))
-  const lasting = ['--duration', '24h', ...inNamespace]
-  account.users[0].user.token = (
-    await kubectl('create', 'token', serviceAccountName, ...lasting)
-  ).trim()
-  await writeFile(path('account'), JSON.stringify(account), { mode: 0o600 })
+  const { containers } = JSON.parse(shown).items[0].spec.template.spec
+  const account = await layerKubeconfig(kubernetes)
 
   const here = (text: string) =>
     text
       .replace('/run/csi', directory)
       .replace('/etc/keelson', directory)
-      .replace('--in-cluster', `--kubeconfig=${path('account')}`)
+      .replace('--in-cluster', `--kubeconfig=${account}`)
   // Those who test have less patience than those who run clusters.
   const patience = ['--retry-interval-max=2s']
   const started = new Map<string, Container>()
   for (const { args, command, image, name } of containers as Spec[]) {
     const [, program = ''] = /([^/]+):/.exec(image) ?? []
     const own = command?.[0]?.replace('/opt/keelson/', ROOT)
-    const given = own ? [] : [`--kubeconfig=${path('account')}`, ...patience]
+    const given = own ? [] : [`--kubeconfig=${account}`, ...patience]
     const container = startContainer({
       program: own ?? (await kubernetesProgram(program)),
-      args: [...args.map(here), ...given],
+      args: [...args.filter((arg) => !REPLICA_FLAGS.test(arg)).map(here), ...given],
       environment,
       log: path(`${name}.log`),
     })

@@ -101,7 +101,8 @@ describe('the manifests together', () => {
     ] as const) {
       const { args, env } = containers.find((one) => one.name === name)
       const variables = Object.fromEntries(env.map((one: Manifest) => [one.name, one.value]))
-      expect(parse(args, variables)).toMatchObject({ command: 'run', options: { servers } })
+      const expanded = args.map((arg: string) => arg.replace('$(NAMESPACE)', 'keelson-csi'))
+      expect(parse(expanded, variables)).toMatchObject({ command: 'run', options: { servers } })
     }
   })
 

@@ -5,7 +5,8 @@ metadata:
   labels:
     app.kubernetes.io/name: keelson-kubernetes
 spec:
-  replicas: 1
+  replicas: 2
+  # Releases before 0.3.0 have no leader election, so their pod must end first.
   strategy:
     type: Recreate
   selector:
@@ -19,7 +20,16 @@ spec:
       serviceAccountName: keelson-kubernetes
       enableServiceLinks: false
       priorityClassName: system-cluster-critical
-      # Pods that flee from a lost host wait for their volumes: this one flees first.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: keelson-kubernetes
+      # Replaces a replica on a failed node sooner than the default of five minutes.
       tolerations:
         - key: node.kubernetes.io/not-ready
           operator: Exists
@@ -48,9 +58,27 @@ spec:
             - --token-file=/etc/keelson/token
             - --csi-socket=/run/csi/csi.sock
             - --in-cluster
+            - --leader-lease=$(NAMESPACE)/keelson-kubernetes
+            - --health-port=9808
           env:
             - name: KEELSON_SERVER
               value: keelson-coordinator-0.keelson-coordinator.keelson.svc:7443,keelson-coordinator-1.keelson-coordinator.keelson.svc:7443,keelson-coordinator-2.keelson-coordinator.keelson.svc:7443
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+          startupProbe:
+            httpGet: { path: /healthz, port: 9808 }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 150
+          readinessProbe:
+            httpGet: { path: /readyz, port: 9808 }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          livenessProbe:
+            httpGet: { path: /healthz, port: 9808 }
+            timeoutSeconds: 5
           securityContext: &least
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -74,6 +102,13 @@ spec:
             - --capacity-ownerref-level=-1
             - --timeout=30s
             - --retry-interval-max=30s
+            - --leader-election
+            - --leader-election-retry-period=2s
+            - --http-endpoint=:9809
+          livenessProbe:
+            httpGet: { path: /healthz/leader-election, port: 9809 }
+            timeoutSeconds: 5
+            failureThreshold: 6
           env:
             - name: NAMESPACE
               valueFrom:
@@ -92,6 +127,13 @@ spec:
             - --csi-address=/run/csi/csi.sock
             - --timeout=30s
             - --retry-interval-max=30s
+            - --leader-election
+            - --leader-election-retry-period=2s
+            - --http-endpoint=:9810
+          livenessProbe:
+            httpGet: { path: /healthz/leader-election, port: 9810 }
+            timeoutSeconds: 5
+            failureThreshold: 6
           securityContext: *least
           resources: *small
           volumeMounts: *socket
@@ -103,6 +145,13 @@ spec:
             - --handle-volume-inuse-error=false
             - --timeout=30s
             - --retry-interval-max=30s
+            - --leader-election
+            - --leader-election-retry-period=2s
+            - --http-endpoint=:9811
+          livenessProbe:
+            httpGet: { path: /healthz/leader-election, port: 9811 }
+            timeoutSeconds: 5
+            failureThreshold: 6
           securityContext: *least
           resources: *small
           volumeMounts: *socket
@@ -112,6 +161,13 @@ spec:
             - --csi-address=/run/csi/csi.sock
             - --timeout=30s
             - --retry-interval-max=30s
+            - --leader-election
+            - --leader-election-retry-period=2s
+            - --http-endpoint=:9812
+          livenessProbe:
+            httpGet: { path: /healthz/leader-election, port: 9812 }
+            timeoutSeconds: 5
+            failureThreshold: 6
           securityContext: *least
           resources: *small
           volumeMounts: *socket
@@ -123,3 +179,7 @@ spec:
           secret:
             secretName: keelson-access
             defaultMode: 0440
+            # The pod waits until the Secret has both.
+            items:
+              - { key: ca.pem, path: ca.pem }
+              - { key: token, path: token }

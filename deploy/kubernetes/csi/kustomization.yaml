@@ -10,6 +10,7 @@ resources:
   - rbac-machines.yaml
   - rbac-tenants.yaml
   - deployment.yaml
+  - disruption-budget.yaml
 images:
   - name: keelson-coordinator
     newTag: 0.3.0

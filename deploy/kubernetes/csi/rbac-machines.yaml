@@ -10,7 +10,7 @@ rules:
     verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [instancetype.kubevirt.io]
     resources: [virtualmachineclusterinstancetypes, virtualmachineclusterpreferences]
-    verbs: [get]
+    verbs: [get, list, watch]
   - apiGroups: [cdi.kubevirt.io]
     resources: [datavolumes]
     verbs: [get, create, delete]

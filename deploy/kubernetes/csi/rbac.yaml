@@ -59,7 +59,7 @@ subjects:
     name: keelson-kubernetes
     namespace: keelson-csi
 ---
-# Where room is left is written down in the namespace.
+# Storage capacity and the Leases for leader election are kept in the namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -68,6 +68,9 @@ rules:
   - apiGroups: [storage.k8s.io]
     resources: [csistoragecapacities]
     verbs: [get, list, watch, create, update, patch, delete]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [get, create, update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

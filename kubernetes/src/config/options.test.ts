@@ -30,6 +30,11 @@ it.each([
   ['run twice', 'unexpected "twice"'],
   ['run --token-file t', '--ca is missing'],
   ['run --ca c', '--token-file is missing'],
+  ['run --ca c --token-file t --leader-lease a/b', '--leader-lease needs --kubeconfig'],
+  ['run --ca c --token-file t --in-cluster --leader-lease b', 'NAMESPACE/NAME'],
+  ['run --ca c --token-file t --health-port 0', '--health-port "0" is not a port'],
+  ['bootstrap --in-cluster', '--cli-context is missing'],
+  ['bootstrap --cli-context c', 'bootstrap needs --kubeconfig'],
   ['run --bogus', '--bogus'],
 ])('refuses "%s"', (line, problem) => {
   expect(() => parse(line)).toThrow(problem)

@@ -9,6 +9,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 /** What the process was asked to do. */
 export type Invocation =
   | { readonly command: 'run'; readonly options: RunOptions }
+  | { readonly command: 'bootstrap'; readonly options: BootstrapOptions }
   | { readonly command: 'help' | 'version' }
 
 /** How the layer runs. */
@@ -28,6 +29,19 @@ export interface RunOptions {
   readonly kubeconfig: string | undefined
   /** Port on loopback where the scheduler of Kubernetes asks; undefined for none. */
   readonly schedulerPort: number | undefined
+  /** The Lease for leader election, as "namespace/name"; undefined for a single replica. */
+  readonly leaderLease: string | undefined
+  /** Port of the probes on all addresses; undefined for none. */
+  readonly healthPort: number | undefined
+  readonly logPretty: boolean
+}
+
+/** How the sidecar runs that stores tokens in Secrets. */
+export interface BootstrapOptions {
+  /** The file that a coordinator writes for `--cli-context`. */
+  readonly cliContext: string
+  /** A file, or "in-cluster". */
+  readonly kubeconfig: string
   readonly logPretty: boolean
 }
 
@@ -36,6 +50,7 @@ export const HELP = `keelson-kubernetes connects a Kubernetes cluster to Keelson
 
 Usage:
   keelson-kubernetes run --ca FILE --token-file FILE [flags]
+  keelson-kubernetes bootstrap --cli-context FILE --in-cluster
 
 Flags:
   --ca FILE               Keelson cluster CA certificate, PEM
@@ -45,9 +60,13 @@ Flags:
   --kubeconfig FILE       run the controllers for storage classes, node labels and custom resources
   --in-cluster            like --kubeconfig, but with the pod's service account
   --scheduler-port PORT   serve the scheduler extender for data locality on this loopback port
+  --leader-lease NS/NAME  run the controllers and the extender only while holding this Lease
+  --health-port PORT      serve /healthz and /readyz on this port of all addresses
+  --cli-context FILE      for bootstrap: the admin context that a coordinator writes
   --log-pretty            log readable lines instead of JSON
 
 Each node's agent serves the CSI node plugin: keelson-agent run --csi-socket PATH.
+The Helm chart runs bootstrap, which keeps valid tokens in the Secrets of the agents and the layer.
 
 Example:
   keelson-kubernetes run --server 10.0.0.1:7443 --ca /etc/keelson/ca.pem \\
@@ -63,12 +82,19 @@ export function parseInvocation(
   if (values.version) return { command: 'version' }
   const [command, unexpected] = positionals
   if (values.help || command === undefined) return { command: 'help' }
-  if (command !== 'run') throw usage(`unknown command "${command}"`)
+  if (command !== 'run' && command !== 'bootstrap') throw usage(`unknown command "${command}"`)
   if (unexpected !== undefined) throw usage(`unexpected "${unexpected}"`)
-  const fileOf = (flag: 'ca' | 'token-file') => {
+  const fileOf = (flag: 'ca' | 'cli-context' | 'token-file') => {
     const path = values[flag]
     if (path) return resolve(path)
     throw usage(`--${flag} is missing; see --help`)
+  }
+  const kubernetes = kubernetesOf(values)
+  const logPretty = values['log-pretty']
+  if (command === 'bootstrap') {
+    const { kubeconfig } = kubernetes
+    if (kubeconfig === undefined) throw usage('bootstrap needs --kubeconfig or --in-cluster')
+    return { command, options: { cliContext: fileOf('cli-context'), kubeconfig, logPretty } }
   }
   return {
     command,
@@ -77,8 +103,10 @@ export function parseInvocation(
       authorityFile: fileOf('ca'),
       tokenFile: fileOf('token-file'),
       csiSocket: resolve(values['csi-socket']),
-      ...kubernetesOf(values),
-      logPretty: values['log-pretty'],
+      ...kubernetes,
+      leaderLease: leaseOf(values['leader-lease'], kubernetes.kubeconfig),
+      healthPort: portOf('--health-port', values['health-port']),
+      logPretty,
     },
   }
 }
@@ -96,9 +124,22 @@ function kubernetesOf({
   if (port === undefined) return { kubeconfig, schedulerPort: undefined }
   if (kubeconfig === undefined)
     throw usage('--scheduler-port needs --kubeconfig or --in-cluster: claims are looked up there')
+  return { kubeconfig, schedulerPort: portOf('--scheduler-port', port) }
+}
+
+function portOf(flag: string, port: string | undefined): number | undefined {
+  if (port === undefined) return undefined
   if (!/^\d{1,5}$/.test(port) || Number(port) < 1 || Number(port) > 65_535)
-    throw usage(`--scheduler-port "${port}" is not a port from 1 to 65535`)
-  return { kubeconfig, schedulerPort: Number(port) }
+    throw usage(`${flag} "${port}" is not a port from 1 to 65535`)
+  return Number(port)
+}
+
+function leaseOf(lease: string | undefined, kubeconfig: string | undefined): string | undefined {
+  if (lease === undefined) return undefined
+  if (kubeconfig === undefined) throw usage('--leader-lease needs --kubeconfig or --in-cluster')
+  if (!/^[a-z0-9-]+\/[a-z0-9.-]+$/.test(lease))
+    throw usage(`--leader-lease "${lease}" is not of the form NAMESPACE/NAME`)
+  return lease
 }
 
 function parse(args: readonly string[]) {
@@ -114,6 +155,9 @@ function parse(args: readonly string[]) {
         'in-cluster': { type: 'boolean', default: false },
         kubeconfig: { type: 'string' },
         'scheduler-port': { type: 'string' },
+        'leader-lease': { type: 'string' },
+        'health-port': { type: 'string' },
+        'cli-context': { type: 'string' },
         'log-pretty': { type: 'boolean', default: false },
         help: { type: 'boolean', short: 'h', default: false },
         version: { type: 'boolean', default: false },

@@ -1,0 +1,29 @@
+image:
+  # Required: where keelson-coordinator and keelson-agent are, such as registry.example/keelson.
+  registry: ""
+  # Default: the chart's version.
+  tag: ""
+  # Where the CSI sidecars are.
+  sidecarRegistry: registry.k8s.io/sig-storage
+  # Names of Secrets that exist in each of keelson, keelson-agent and keelson-csi.
+  pullSecrets: []
+
+coordinator:
+  # The 1, 3 or 5 nodes that store the cluster state, by their label kubernetes.io/hostname. Default: three
+  # nodes, control plane first, or one in a smaller cluster. It cannot change after installation.
+  nodes: []
+  extraArgs: []
+
+agent:
+  kubeletDir: /var/lib/kubelet
+  extraArgs: []
+
+layer:
+  replicas: 2
+  extraArgs: []
+
+# "prometheus" or "victoria-metrics": adds the scrape configuration and alert rules for that operator.
+monitoring: ""
+
+# Platform settings, stored in the ConfigMap keelson-csi/keelson-apps.
+settings: {}
