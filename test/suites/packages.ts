@@ -17,6 +17,8 @@ const FILE_SYSTEMS = ['agent', 'coordinator/src/store', 'test/kubernetes']
 const GUESTS = ['agent/src/vms', 'test/machines', 'test/bench/machines']
 const OVN = ['agent/src/networks/ovn', 'agent/src/vms/metadata', 'test/machines', 'test/networks']
 const SWITCHES = ['agent/src/hardware', 'agent/src/networks', ...OVN, ...GUESTS]
+/** Tests on the Kubernetes node with real pods. */
+const PODS = ['test/kubernetes/node']
 
 const COMMON_TOOLS: readonly Tool[] = [
   ['losetup', 'mount', AGENTS],
@@ -51,7 +53,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['ovn-controller', 'ovn-host', OVN],
   ['iperf3', 'iperf3', ['test/bench/networks']],
   // Guests boot with it, and have no libraries.
-  ['busybox', 'busybox-static', SWITCHES],
+  ['busybox', 'busybox-static', [...SWITCHES, ...PODS]],
   ['ethtool', 'ethtool', SWITCHES],
   ['libvirtd', 'libvirt-daemon', GUESTS],
   ['virsh', 'libvirt-clients', GUESTS],
@@ -59,6 +61,16 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['swtpm_setup', 'swtpm-tools', ['agent/src/vms']],
   ['syslinux', 'syslinux', GUESTS],
   ['mcopy', 'mtools', GUESTS],
+  ['buildah', 'buildah', PODS],
+  ['conntrack', 'conntrack', PODS],
+  ['containerd', 'containerd', PODS],
+  ['crun', 'crun', PODS],
+  ['curl', 'curl', PODS],
+  ['iptables', 'iptables', PODS],
+  ['mmdebstrap', 'mmdebstrap', PODS],
+  ['openssl', 'openssl', PODS],
+  ['runc', 'runc', PODS],
+  ['/usr/lib/cni/bridge', 'containernetworking-plugins', PODS],
 ]
 
 /** The tools that the tests at `paths` start in a tier. */
