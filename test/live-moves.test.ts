@@ -3,12 +3,14 @@
  * the coordinator's decisions and the agents' plans, in any order, with everything that may fail in
  * between. What libvirt and the network do is played. SEEDS has more runs, SEED one of them.
  */
+
 import { type DesiredItem, NO_RULES, type ObservedItem, sameData } from '@keelson/shared/model'
+import { decodeItem, specField } from '@keelson/shared/node-items'
 import { seededRng } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
-import { type Journey, readMoveOrder } from '../agent/src/vms/assignment.ts'
 import type { Power } from '../agent/src/vms/libvirt/domain-state.ts'
 import { planMove } from '../agent/src/vms/migration/plan.ts'
+import type { Journey } from '../agent/src/vms/migration-state.ts'
 import type { MachinePlan, Situation } from '../agent/src/vms/plan-context.ts'
 import type { Notes } from '../agent/src/vms/records.ts'
 import { deriveDesiredState } from '../coordinator/src/dispatch/index.ts'
@@ -71,7 +73,7 @@ function play(seed: number) {
     expect(from, 'the moment from which the guest goes on').toBe(moment)
     host.domain = { power: { is: 'Running' }, moment }
   }
-  const orderOf = ({ item }: Host) => readMoveOrder(item?.spec ?? {})
+  const orderOf = ({ item }: Host) => specField('machine', item?.spec ?? {}, 'move')
   const isComing = (host: Host) =>
     hosts.some(({ trip }) => trip?.to === host && ['Copies', 'Speaks'].includes(trip.stage)) ||
     world.now() < host.quietSince + WORD_MS
@@ -108,7 +110,7 @@ function play(seed: number) {
     else if (step?.type === 'SwitchOff') host.domain = undefined
     else if (step) host.notes = {}
     if (plan) return
-    const isWanted = intent === 'Present' && (spec as { isRunning: boolean }).isRunning
+    const isWanted = intent === 'Present' && decodeItem('machine', 'spec', spec).isRunning
     if (isWanted && !isOn(host)) start(host, moment)
     // It may be killed before it has written that down.
     if (isWanted && rng.next() < 0.9) host.notes = {}

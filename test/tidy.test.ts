@@ -87,6 +87,7 @@ describe('the rules themselves', () => {
     ['an index.ts', 'coordinator/src/kinds/index.ts', "export * from './x.ts'"],
     ['every exported', decide, 'export const x = 1'],
     ['every exported', decide, '/** Doc. */\n\nexport const x = 1'],
+    ['a spec or status', decide, 'const { state } = item.status as Seen'],
     ['a markdown', 'docs/x.md', 'no title'],
     ['a markdown', 'docs/x.md', '# One\n\n# Two\n'],
     ['what is left', decide, `// TO${'DO'}: later`],

@@ -7,8 +7,8 @@ import { formatSize } from '@keelson/shared/model'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { openHostStorage } from './agent/index.ts'
 import type { PlanOptions } from './config/index.ts'
-import { makersOf } from './drivers/index.ts'
 import { readLedgerFile } from './ledger/index.ts'
+import { openBridgeDriver } from './networks/bridges/index.ts'
 import { type PlannedItem, planItems } from './reconcile/index.ts'
 import {
   configOf,
@@ -42,15 +42,11 @@ export async function runPlanCommand(
   const abilities = { poolKinds, replication: false }
   const survey = createSurvey({ driver, clock: systemClock, onLateAnswer: () => undefined })
   await survey.refresh(desired.pools.map((pool) => configOf(desired, pool)))
-  const makers = makersOf({
-    sysroot: '/',
-    servers: [],
-    runner,
-    clock: systemClock,
-    rng: systemRng,
-    clusterId: () => desired.clusterId,
-  })
-  const items = await planItems(makers, desired.items ?? [])
+  const host = { sysroot: '/', servers: [], runner, clusterId: () => desired.clusterId }
+  const context = { clock: systemClock, rng: systemRng, wake: () => undefined }
+  const items = desired.items?.some(({ kind }) => kind === 'bridge')
+    ? await planItems(openBridgeDriver(host, context), desired.items)
+    : []
   print(formatPlan(desired, plan(desired, survey.view(), abilities), items))
 }
 

@@ -2,6 +2,7 @@
  * What it costs to have machines started and moved by agents, beside the same done by hand with
  * virsh: with real guests, which are emulated where there is no KVM.
  */
+
 import { execFile } from 'node:child_process'
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -9,6 +10,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { createTwoHosts, type MovingHost, type TwoHosts } from '@keelson/agent/vms/testing'
 import type { DesiredItem } from '@keelson/shared/model'
+import { decodeItem } from '@keelson/shared/node-items'
 import {
   createAuthority,
   issueCoordinatorClient,
@@ -128,7 +130,8 @@ async function gapOf(two: TwoHosts): Promise<number> {
   return two.longestGapMs()
 }
 
-const stateOf = (host: MovingHost) => (host.told()?.status as { state?: string })?.state
+const stateOf = (host: MovingHost) =>
+  decodeItem('machine', 'status', host.told()?.status ?? {}).state
 
 async function startByAgent(two: TwoHosts): Promise<void> {
   const counts = nextNumber(two)

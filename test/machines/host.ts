@@ -6,25 +6,33 @@ import { spawn } from 'node:child_process'
 import { mkdir, rm, symlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { parseInvocation } from '../../agent/src/config/index.ts'
-import { createLibvirtHost, makeGuestImage } from '../../agent/src/vms/testing/index.ts'
+import {
+  createLibvirtHost,
+  type LibvirtHost,
+  makeGuestImage,
+} from '../../agent/src/vms/testing/index.ts'
 import { type EndToEnd, poolDirectory, startEndToEnd } from '../e2e/cluster.ts'
 import { temporaryDirectory, until } from '../programs/index.ts'
 
 /** A cluster of one host that runs machines. */
 export interface GuestCluster extends EndToEnd {
+  readonly libvirt: LibvirtHost
   /** Makes a machine of an image from a file; returns when its host says that it runs. */
   boot(name: string): Promise<void>
 }
 
 /** Starts it; its machines have no links, and its libvirt is no other's. */
-export async function startGuestCluster(agentFlags: readonly string[] = []): Promise<GuestCluster> {
+export async function startGuestCluster(
+  agentFlags: readonly string[] = [],
+  programs?: string,
+): Promise<GuestCluster> {
   const temporary = await temporaryDirectory()
   const place = (name: string) => join(temporary.path, name)
   const links = spawn('setpriv', ['--pdeathsig', 'KILL', 'unshare', '--net', 'sleep', 'infinity'])
   const libvirt = await createLibvirtHost(place('libvirt'), links.pid!)
   const flags = ['--libvirt-uri', libvirt.uri, '--device-dir', place('devices')]
   flags.push('--label', 'machine.keelson.io/emulation=true')
-  const cluster = await startEndToEnd(undefined, [...flags, ...agentFlags])
+  const cluster = await startEndToEnd(programs, [...flags, ...agentFlags])
   const consoles = await shareRun(join(cluster.directory, 'agent'), place('libvirt/run'))
   await mkdir(place('image'))
   const image = makeGuestImage(place('image'))
@@ -37,6 +45,7 @@ export async function startGuestCluster(agentFlags: readonly string[] = []): Pro
   await keelson(`pool create main --node ${cluster.node} --kind FILE_THIN --path ${pool}`)
   return {
     ...cluster,
+    libvirt,
     async boot(name) {
       await keelson(`image create guest --from ${image}`)
       await keelson(`vm create ${name} --cpu 1 --memory 128MiB --image guest`)

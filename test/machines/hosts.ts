@@ -19,7 +19,7 @@ import { systemClock as clock, createKeyedQueue, systemRng as rng } from '@keels
 import { freePort } from '@keelson/shared/testing'
 import { createSimulatedHost } from '../../agent/src/sim/index.ts'
 import { createFakeReplicationNetwork } from '../../agent/src/storage/drbd/index.ts'
-import { startMachines } from '../../agent/src/vms/runner.ts'
+import { createVmDriver } from '../../agent/src/vms/driver.ts'
 import { createLibvirtHost, type LibvirtHost } from '../../agent/src/vms/testing/index.ts'
 import { execute } from '../e2e/cluster.ts'
 import { access, start, temporaryDirectory, until } from '../programs/index.ts'
@@ -114,7 +114,7 @@ export async function startGuestHosts(count: number): Promise<GuestHosts> {
       rng,
       replication,
       log: createLogger({ process: 'agent', level: 'silent' }),
-      makers: [(options) => startMachines(machines(), options)],
+      itemDrivers: [(context) => createVmDriver(machines(), context)],
     })
     const host: GuestHost = {
       running: () => libvirt?.virsh('list', '--name', '--state-running').match(/\S+/g) ?? [],

@@ -2,7 +2,9 @@
  * Thousands of random networks: what the coordinator tells hosts is what their agents take, and by
  * it exactly those machines reach each other that a small model lets.
  */
+
 import { networks as room } from '@keelson/agent/networks/ovn'
+import { startRunner } from '@keelson/agent/reconcile'
 import { deriveDesiredState } from '@keelson/coordinator/dispatch'
 import { admitNetworkSpec, admitRouterSpec, tracePackets } from '@keelson/coordinator/kinds'
 import {
@@ -17,6 +19,7 @@ import {
 } from '@keelson/coordinator/testing'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type DesiredItem, NO_RULES, type RouterSpec } from '@keelson/shared/model'
+import { presentSpecs } from '@keelson/shared/node-items'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import fc from 'fast-check'
@@ -129,23 +132,10 @@ function perform(world: World, one: Step): void {
   }
 }
 
-interface Spec {
-  readonly key: number
-  readonly name: string
-  readonly network: string
-  readonly node: string
-  readonly interfaces: readonly { readonly network: string; readonly key: number }[]
-  readonly peers?: readonly string[]
-}
-
 /** What a host knows: by it packets leave and are taken in. */
 function knownBy(items: readonly DesiredItem[]) {
-  const specs = (kind: string) =>
-    items
-      .filter((item) => item.kind === kind && item.intent === 'Present')
-      .map(({ spec, uid }) => ({ uid, ...(spec as Spec) }))
-  const keys = new Map(specs('network').map(({ key, uid }) => [uid, key]))
-  const routers = specs('router').map(({ interfaces, peers = [], uid }) => ({
+  const keys = new Map([...presentSpecs('network', items)].map(([uid, { key }]) => [uid, key]))
+  const routers = [...presentSpecs('router', items)].map(([uid, { interfaces, peers = [] }]) => ({
     uid,
     peers,
     networks: interfaces.map((one) => keys.get(one.network)),
@@ -160,7 +150,7 @@ function knownBy(items: readonly DesiredItem[]) {
           (one === other || (one.peers.includes(other.uid) && other.peers.includes(one.uid))),
       ),
     )
-  const ports = specs('port').map((port) => ({
+  const ports = [...presentSpecs('port', items).values()].map((port) => ({
     machine: port.name.split('/')[0]!,
     node: port.node,
     /** What is written into a packet for it. */
@@ -245,7 +235,7 @@ it('hosts connect exactly the machines that may talk to each other', () => {
       HOSTS.map((node) => [node, deriveDesiredState(world.state, node).items ?? []]),
     )
     for (const [node, items] of documents) {
-      const agent = room.simulate({ node })({
+      const agent = startRunner([room.simulated!({ node, links: [] })], {
         clock: createFakeClock(),
         rng: seededRng(1),
         onChange: () => undefined,

@@ -13,11 +13,11 @@ import {
   type ObservedState,
   withDelta,
 } from '@keelson/shared/model'
+import { decodeItem } from '@keelson/shared/node-items'
 import { summarizeStored } from '../../agent/src/ledger/index.ts'
 import { readBridgeSpec } from '../../agent/src/networks/bridges/spec.ts'
 import { readDocument } from '../../agent/src/networks/ovn/desired-state.ts'
-import { readImageSpec } from '../../agent/src/storage/images/spec.ts'
-import { readWish } from '../../agent/src/vms/status.ts'
+import { readDesiredVm } from '../../agent/src/vms/spec.ts'
 import type { Term } from '../../coordinator/src/api/index.ts'
 import type { AgentSession } from '../../coordinator/src/dispatch/index.ts'
 import { drbdOf, faithfulReport, helloOf } from '../../coordinator/src/testing/index.ts'
@@ -157,14 +157,14 @@ function carryOut(item: DesiredItem, guests: Set<string>): ObservedItem {
   if (kind === 'machine') return { ...observed, status: { state: runVm(item, guests) } }
   if (kind === 'bridge') readBridgeSpec(spec)
   if (kind !== 'image') return observed
-  const written = readImageSpec(spec).volumes.map((volume) => volume.uid)
+  const written = decodeItem('image', 'spec', spec).volumes.map((volume) => volume.uid)
   return { ...observed, status: { format: 'raw', sizeBytes: 2 ** 20, written } }
 }
 
 function runVm(item: DesiredItem, guests: Set<string>): string {
-  const wish = readWish(item)
-  if (wish.refusal !== undefined) throw new Error(wish.refusal)
-  const { order, spec } = wish
+  const desired = readDesiredVm(item)
+  if (desired.refusal !== undefined) throw new Error(desired.refusal)
+  const { order, spec } = desired
   if (!spec?.isRunning && order?.role !== 'Arrives') {
     guests.delete(item.uid)
     return 'Stopped'

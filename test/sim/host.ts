@@ -4,7 +4,6 @@ import { type Session, startSession } from '@keelson/agent/connection/session'
 import { createMemoryLedger, type Ledger } from '@keelson/agent/ledger'
 import { simulateBridges } from '@keelson/agent/networks/bridges'
 import { networks } from '@keelson/agent/networks/ovn'
-import { oneByOne } from '@keelson/agent/reconcile'
 import type { FakeReplicationHost, FakeReplicationNetwork } from '@keelson/agent/storage/drbd'
 import {
   createFakeDisk,
@@ -150,7 +149,7 @@ export function createHost(options: HostOptions): SimulatedHost {
         driver,
         replication,
         transfers: options.transfers.transport(name, disk),
-        makers: [oneByOne(() => bridges), networks.simulate({ node: name })],
+        itemDrivers: [() => bridges, networks.simulated!({ node: name, links: DEVICES })],
         abilities: { replication: true, poolKinds: new Set(['FILE', 'FILE_THIN']) },
         desired: () => ledger.current(),
         async recordMade(items) {
@@ -216,7 +215,7 @@ export function createHost(options: HostOptions): SimulatedHost {
       note(`${name} rebooted`)
     },
     async bridges() {
-      const seen = [...(await bridges.observe(AbortSignal.any([]))).values()]
+      const seen = [...bridges.list().values()]
       return seen.flatMap(({ bridge }) =>
         bridge ? [[bridge.name, ...bridge.ports.map((port) => port.name)].join(' ')] : [],
       )

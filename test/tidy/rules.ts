@@ -92,6 +92,16 @@ export const RULES: readonly Rule[] = [
     offences: undocumentedExports,
   },
   {
+    name: 'a spec or status is decoded, not cast',
+    applies: (source) =>
+      isProduct(source) && /^(agent|coordinator)\/|\/node-items\//.test(source.path),
+    // The exceptions are casts of stored records, not of node items.
+    offences: linesOfCode(
+      /\b(spec|status)( \?\? \{\})?[)!]* as (?!const|never|unknown as VolumeStatus)/,
+      'use decodeItem',
+    ),
+  },
+  {
     name: 'a markdown file has exactly one title',
     applies: ({ path }) => path.endsWith('.md'),
     offences: ({ text }) => {

@@ -9,7 +9,7 @@ import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
 import { createMemoryTransport, type MemoryPeer } from '../connection/session/index.ts'
-import { simulatedMaking } from '../drivers/index.ts'
+import { simulatedDrivers } from '../drivers/index.ts'
 import { createMemoryLedger } from '../ledger/index.ts'
 import {
   createFakeDisk,
@@ -64,7 +64,7 @@ function setup(disk: FakeDisk, ledger = createMemoryLedger('n1'), reachable = tr
     ledger,
     driver: createFakeStorage({ disk, clock }),
     abilities: { poolKinds: new Set(['FILE', 'FILE_THIN']), replication: false },
-    makers: simulatedMaking({ node: 'n1', links: ['eno1', 'eno2'] }),
+    itemDrivers: simulatedDrivers({ node: 'n1', links: ['eno1', 'eno2'] }),
     transport: createMemoryTransport((next) => {
       if (!reachable) throw new Error('no coordinator')
       peer = next

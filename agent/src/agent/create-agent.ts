@@ -16,7 +16,7 @@ import {
   startSession,
 } from '../connection/session/index.ts'
 import { type Ledger, summarizeStored } from '../ledger/index.ts'
-import type { StartMaking } from '../reconcile/index.ts'
+import type { CreateDriver } from '../reconcile/index.ts'
 import {
   type Abilities,
   type DiskTools,
@@ -38,8 +38,8 @@ export interface AgentParts extends StepTools {
   readonly abilities: Abilities
   /** Absent where nothing can be done to disks. */
   readonly disks?: DiskTools | undefined
-  /** What makes the things of other kinds, see the room `makers`. */
-  readonly makers?: readonly StartMaking[]
+  /** Drivers of VMs, networks and the other node items. */
+  readonly itemDrivers?: readonly CreateDriver[]
   readonly transport: SessionTransport
   /**
    * Who uses a block device, one sentence for each use. Absent where volumes are not real devices.
@@ -98,7 +98,7 @@ export function createAgent(parts: AgentParts): Agent {
     transfers: parts.transfers,
     abilities: parts.abilities,
     disks: parts.disks,
-    makers: parts.makers,
+    itemDrivers: parts.itemDrivers,
     desired: ledger.current,
     isCurrent() {
       const status = session?.status()

@@ -28,7 +28,7 @@ import {
   readJoinToken,
 } from '../connection/identity/index.ts'
 import { createGrpcTransport } from '../connection/transport/index.ts'
-import { makingOf } from '../drivers/index.ts'
+import { realDrivers } from '../drivers/index.ts'
 import { createHostDisks } from '../hardware/disk-tools/index.ts'
 import { createSysReader, type InventoryWatch, startInventory } from '../hardware/index.ts'
 import { openFileLedger, readLedgerFile } from '../ledger/index.ts'
@@ -158,13 +158,11 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
       notesDirectory: join(dataDirectory, 'disk-tasks'),
       onWiped: () => watch?.trigger(),
     }),
-    makers: makingOf({
+    itemDrivers: realDrivers({
       node,
       sysroot,
       servers,
       runner,
-      clock,
-      rng,
       dataDirectory,
       deviceDirectory,
       libvirtUri,

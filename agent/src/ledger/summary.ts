@@ -1,13 +1,7 @@
 /** What a coordinator that was restored from a backup needs from the stored desired state. */
-import type { DesiredItem, DesiredState } from '@keelson/shared/model'
 
-interface Fields {
-  readonly name?: string
-  readonly node?: string
-  readonly key?: number
-  readonly starts?: number
-  readonly disks?: readonly { readonly volume: string }[]
-}
+import type { DesiredItem, DesiredState } from '@keelson/shared/model'
+import { type ItemPart, specField } from '@keelson/shared/node-items'
 
 /** The node's VMs with their ports, networks and diskless replicas; no secrets or user data. */
 export function summarizeStored(stored: DesiredState): DesiredState {
@@ -29,8 +23,15 @@ export function summarizeStored(stored: DesiredState): DesiredState {
 }
 
 function summarizeItem({ kind, spec }: DesiredItem, ownNode: string): object | undefined {
-  const { disks = [], key, name, node, starts = 0 }: Fields = spec
-  if (kind === 'machine') return { name, starts, volumes: disks.map(({ volume }) => volume) }
-  if (kind === 'network' || kind === 'router') return { key }
-  return kind === 'port' && node === ownNode ? spec : undefined
+  if (kind === 'machine') return summarizeVm(spec)
+  if (kind === 'network' || kind === 'router') return { key: specField(kind, spec, 'key') }
+  return kind === 'port' && specField(kind, spec, 'node') === ownNode ? spec : undefined
+}
+
+function summarizeVm(spec: object): ItemPart<'machine', 'summary'> {
+  return {
+    name: specField('machine', spec, 'name'),
+    starts: specField('machine', spec, 'starts') ?? 0,
+    volumes: specField('machine', spec, 'disks')?.map(({ volume }) => volume) ?? [],
+  }
 }

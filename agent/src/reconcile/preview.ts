@@ -1,35 +1,30 @@
-/** What makers would do: the same looks and plans as in `making.ts`, and no steps. */
+/** A dry run of an item driver, for `keelson-agent plan`. */
 import type { DesiredItem } from '@keelson/shared/model'
+import type { ItemReport } from '@keelson/shared/node-items'
+import type { ItemDriver, ItemStep } from './driver.ts'
 import { describeError } from './failures.ts'
-import type { CreateMaker, Fate, Maker, MakerStep } from './maker.ts'
-import { fateOf } from './making.ts'
 
-/** A thing with the step that it needs next, or with how it fares if that is none. */
+/** An item with its next step, or with its report if it needs none. */
 export interface PlannedItem {
   readonly wanted: DesiredItem
-  readonly next: MakerStep | Fate
+  readonly next: ItemStep | ItemReport
 }
 
-/** Plans what is wanted of the kinds of these makers; nothing is changed. */
+/** Plans the items of the driver's kind without changing the node, then closes the driver. */
 export async function planItems(
-  makers: readonly CreateMaker[],
-  wanted: readonly DesiredItem[],
+  driver: ItemDriver,
+  desired: readonly DesiredItem[],
 ): Promise<readonly PlannedItem[]> {
-  if (wanted.length === 0) return []
-  const planned = makers.map(async (create) => {
-    const maker = create(() => undefined)
-    const own = wanted.filter(({ kind }) => kind === maker.kind)
-    const items = await Promise.all(own.map((item) => planItem(maker, item)))
-    await maker.stop()
-    return items
-  })
-  return (await Promise.all(planned)).flat()
+  const own = desired.filter(({ kind }) => kind === driver.kind)
+  const planned = await Promise.all(own.map((item) => planItem(driver, item)))
+  await driver.close?.()
+  return planned
 }
 
-async function planItem(maker: Maker, wanted: DesiredItem): Promise<PlannedItem> {
+async function planItem(driver: ItemDriver, wanted: DesiredItem): Promise<PlannedItem> {
   try {
-    const seen = (await maker.observe(AbortSignal.any([]))).get(wanted.uid)
-    return { wanted, next: maker.plan(wanted, seen) ?? fateOf(wanted, seen) }
+    const { report, step } = await driver.plan(wanted, AbortSignal.any([]))
+    return { wanted, next: step ?? report ?? { phase: 'Pending', message: '', status: {} } }
   } catch (error) {
     return { wanted, next: { phase: 'Failed', message: describeError(error), status: {} } }
   }

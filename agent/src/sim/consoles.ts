@@ -1,5 +1,7 @@
 /** Consoles of machines that do not exist: they say so, and know three words. */
+
 import type { ConsoleInput, DesiredItem } from '@keelson/shared/model'
+import { specField } from '@keelson/shared/node-items'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 import type { Consoles } from '../connection/session/index.ts'
 import { WHY_OVER } from '../vms/consoles/index.ts'
@@ -28,8 +30,8 @@ export function inventConsoles(
 
   const nameOf = (uid: string): string | undefined => {
     const { spec = {}, intent } = items().find((one) => one.uid === uid) ?? {}
-    const { isRunning, name } = spec as { readonly isRunning?: boolean; readonly name?: string }
-    return intent === 'Present' && isRunning ? (name ?? uid) : undefined
+    const isRunning = intent === 'Present' && specField('machine', spec, 'isRunning')
+    return isRunning ? (specField('machine', spec, 'name') ?? uid) : undefined
   }
 
   function look(): void {

@@ -1,4 +1,5 @@
 import type { DesiredItem } from '@keelson/shared/model'
+import { MINIMAL_VM } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { inventGuestUse } from './guest-use.ts'
 
@@ -7,7 +8,21 @@ const machine = (uid: string, isRunning: boolean): DesiredItem => ({
   kind: 'machine',
   uid,
   intent: 'Present',
-  spec: { isRunning, vcpus: 4, memoryBytes: 2 ** 32, interfaces: [{ port: `${uid}-eth0` }] },
+  spec: {
+    ...MINIMAL_VM,
+    isRunning,
+    vcpus: 4,
+    memoryBytes: 2 ** 32,
+    interfaces: [
+      {
+        name: 'eth0',
+        macAddress: '02:00:00:00:00:01',
+        bridge: 'br0',
+        mtuBytes: 0,
+        port: `${uid}-eth0`,
+      },
+    ],
+  },
 })
 
 it('counters of a machine that runs only grow, and its port has what it sent', () => {

@@ -2,6 +2,7 @@
  * What machines on a host that does not exist use, and what passes through their ports: each has
  * habits of its own, and is busier and quieter in turns.
  */
+
 import { createHash } from 'node:crypto'
 import type {
   DesiredItem,
@@ -9,6 +10,7 @@ import type {
   MachineReading,
   PortReading,
 } from '@keelson/shared/model'
+import { type ItemSpec, presentSpecs } from '@keelson/shared/node-items'
 
 /** Readings of the machines among these items that should run. */
 export type GuestUse = (
@@ -16,13 +18,7 @@ export type GuestUse = (
   now: number,
 ) => Pick<HardwareReadings, 'machines' | 'ports'>
 
-/** What is needed of a machine in the document. */
-interface Guest {
-  readonly isRunning?: boolean
-  readonly vcpus?: number
-  readonly memoryBytes?: number
-  readonly interfaces?: readonly { readonly port?: string }[]
-}
+type Guest = ItemSpec<'machine'>
 
 const PORTS_MS = 60_000
 const MIB = 2 ** 20
@@ -35,10 +31,9 @@ export function inventGuestUse(): GuestUse {
   const startedAt = new Map<string, number>()
   let toldPortsAt = Number.NEGATIVE_INFINITY
   return (items, collectedAt) => {
-    const running = items.flatMap(({ intent, kind, spec, uid }) => {
-      const guest: Guest = spec
-      return kind === 'machine' && intent === 'Present' && guest.isRunning ? { guest, uid } : []
-    })
+    const running = [...presentSpecs('machine', items)].flatMap(([uid, guest]) =>
+      guest.isRunning ? { guest, uid } : [],
+    )
     const named = new Set(running.map(({ uid }) => uid))
     for (const uid of startedAt.keys()) if (!named.has(uid)) startedAt.delete(uid)
     const machines = running.map(({ guest, uid }) => {
@@ -63,7 +58,7 @@ export function inventGuestUse(): GuestUse {
 }
 
 function inventMachine(uid: string, guest: Guest, since: number, now: number): MachineReading {
-  const { memoryBytes = 0, vcpus = 1 } = guest
+  const { memoryBytes, vcpus } = guest
   const own = createHash('sha256').update(uid).digest()
   /** From 0 to 1, the same for the same machine. */
   const part = (index: number) => own.readUInt8(index) / 255
@@ -93,7 +88,7 @@ function inventMachine(uid: string, guest: Guest, since: number, now: number): M
 }
 
 /** What the machine sent and received, shared out over its ports. */
-function portsOf({ interfaces = [] }: Guest, reading: MachineReading): readonly PortReading[] {
+function portsOf({ interfaces }: Guest, reading: MachineReading): readonly PortReading[] {
   const share = (bytes: number) => Math.floor(bytes / interfaces.length)
   const [receivedBytes, sentBytes] = [share(reading.receivedBytes), share(reading.sentBytes)]
   return interfaces.flatMap(({ port: id }) =>

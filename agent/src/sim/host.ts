@@ -11,10 +11,10 @@ import { AGENT_VERSION, type Agent, createAgent } from '../agent/index.ts'
 import { createCredentials, createIdentityStore } from '../connection/identity/index.ts'
 import type { SessionTransport } from '../connection/session/index.ts'
 import { createGrpcTransport } from '../connection/transport/index.ts'
-import { simulatedMaking } from '../drivers/index.ts'
+import { simulatedDrivers } from '../drivers/index.ts'
 import { createTaskNotes } from '../hardware/disk-tools/index.ts'
 import { createMemoryLedger, openFileLedger } from '../ledger/index.ts'
-import type { StartMaking } from '../reconcile/index.ts'
+import type { CreateDriver } from '../reconcile/index.ts'
 import type { FakeReplicationNetwork } from '../storage/drbd/index.ts'
 import {
   createFakeDisk,
@@ -55,7 +55,7 @@ export interface SimulatedHostOptions extends HostName {
   /** Lets only so many hosts connect at once. */
   readonly doors: KeyedQueue
   /** What makes machines and networks; by default they are simulated, too. */
-  readonly makers?: readonly StartMaking[]
+  readonly itemDrivers?: readonly CreateDriver[]
 }
 
 /** How a simulated host is. */
@@ -208,7 +208,7 @@ async function switchOn(
     }),
     abilities: { poolKinds: new Set(['FILE', 'FILE_THIN']), replication: true },
     disks: inventDiskTools(inventory, createTaskNotes(join(directory, 'disk-tasks'), clock)),
-    makers: options.makers ?? simulatedMaking({ node: name, links: linksOf(inventory) }),
+    itemDrivers: options.itemDrivers ?? simulatedDrivers({ node: name, links: linksOf(inventory) }),
     consoles: inventConsoles(() => ledger.current()?.items ?? [], { clock, node: name }),
     transport: throughDoors(transport, options.doors, name),
     inventory(onChange) {

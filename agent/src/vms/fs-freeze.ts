@@ -3,12 +3,12 @@
  * is written down first: whoever finds the note and holds nothing lets them go on.
  */
 import { type Clock, sleep } from '@keelson/shared/runtime'
-import type { MakingOptions } from '../reconcile/index.ts'
+import type { Environment } from '../reconcile/index.ts'
 import type { Libvirt } from './libvirt/index.ts'
 import type { Notebook } from './records.ts'
 
 /** What the freezer needs. */
-export interface FreezerOptions extends Pick<MakingOptions, 'log'> {
+export interface FreezerOptions extends Pick<Environment, 'log'> {
   readonly libvirt: Libvirt
   readonly notebook: Notebook
   readonly clock: Clock

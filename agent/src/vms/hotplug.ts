@@ -1,5 +1,6 @@
 /** Processors, memory and network cards of a machine that runs. Pure. */
 
+import type { InterfaceSpec } from '@keelson/shared/node-items'
 import {
   aliasOf,
   type DomainHost,
@@ -9,7 +10,7 @@ import {
   type SeenCard,
   type SeenMachine,
 } from './libvirt/index.ts'
-import type { InterfaceSpec, MachineSpec } from './spec.ts'
+import type { MachineSpec } from './spec.ts'
 
 /** Something that a guest gets or loses while it runs. */
 export type HardwareStep =

@@ -3,8 +3,8 @@ import type { Clock, Timer } from '@keelson/shared/runtime'
 import type { Firmware } from './firmware.ts'
 import { scoresOf, setScore } from './oom.ts'
 import type { Notebook } from './records.ts'
-import { type Claimant, specOf } from './run-permission.ts'
-import type { MachineStatus } from './status.ts'
+import type { Claimant } from './run-permission.ts'
+import { specOf } from './spec.ts'
 
 /** What tending needs. */
 export interface TendingOptions {
@@ -36,9 +36,9 @@ export function createTending(
   let isStopped = false
 
   const running = () =>
-    [...machines].flatMap(([uid, { fate, wish }]) => {
-      const spec = specOf(wish)
-      return spec && (fate?.status as MachineStatus)?.state === 'Running' ? { ...spec, uid } : []
+    [...machines].flatMap(([uid, { desired, item }]) => {
+      const spec = specOf(desired)
+      return spec && item.report?.status.state === 'Running' ? { ...spec, uid } : []
     })
 
   async function rank(): Promise<void> {

@@ -3,21 +3,21 @@
  * coordinator: after a boot they start, and they outlive the agent and libvirtd.
  */
 import { join } from 'node:path'
-import type { HostRoom } from '../reconcile/index.ts'
-import { startMachines } from './runner.ts'
+import type { DriverModule } from '../reconcile/index.ts'
+import { createVmDriver } from './driver.ts'
 import { simulateMachines } from './simulated.ts'
 
 export { createMachineUse } from './usage.ts'
 
 /** The kind "machine". */
-export const machines: HostRoom = {
-  start({ dataDirectory, machinesDirectory, ...host }) {
+export const machines: DriverModule = {
+  real({ dataDirectory, machinesDirectory, ...host }) {
     const notesDirectory = join(dataDirectory, 'machines')
     const switchSocket = join(host.sysroot, 'run/openvswitch/db.sock')
     const places = { notesDirectory, switchSocket, identityDirectory: dataDirectory }
     const libvirtDirectory = join(host.sysroot, 'var/lib/libvirt')
     const parts = { ...host, ...places, libvirtDirectory, runDirectory: machinesDirectory }
-    return (options) => startMachines(parts, options)
+    return (context) => createVmDriver(parts, context)
   },
-  simulate: () => simulateMachines,
+  simulated: () => simulateMachines,
 }

@@ -1,11 +1,13 @@
 /** What the plans for a machine are made of, and what they say. */
+
 import type { ItemPhase } from '@keelson/shared/model'
+import type { MachineState, MoveOrder } from '@keelson/shared/node-items'
 import type { Neighbour } from '../connection/peers/index.ts'
 import type { Consent } from '../reconcile/index.ts'
-import type { Journey, MoveOrder } from './assignment.ts'
 import type { DiskStep } from './disks.ts'
 import type { HardwareStep } from './hotplug.ts'
 import type { DomainHost, SeenMachine } from './libvirt/index.ts'
+import type { Journey } from './migration-state.ts'
 import type { Notes } from './records.ts'
 import type { MachineSpec } from './spec.ts'
 
@@ -21,17 +23,6 @@ export interface Right {
   /** A machine that is to start before it, by name. */
   readonly after?: string | undefined
 }
-
-/** What a machine does, as the coordinator is told. */
-export type MachineState =
-  | 'Starting'
-  | 'Running'
-  | 'Migrating'
-  /** Its guest is still another host's. */
-  | 'Arriving'
-  | 'Stopping'
-  | 'Stopped'
-  | 'Failed'
 
 /** Everything that a plan depends on. */
 export interface Situation {

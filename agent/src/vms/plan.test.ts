@@ -191,7 +191,7 @@ it('knows from the log of the kernel who was killed for memory', () => {
 
 it.each([
   [{ disks: [{ name: 'a', volume: '../a', bus: 'Virtio', isReadOnly: true }] }, 'disks[0].volume'],
-  [{ devices: ["0000:3b:00.1'/>"] }, 'devices ["0000:3b:00.1\'/>"]'],
+  [{ devices: ["0000:3b:00.1'/>"] }, 'devices[0] "0000:3b:00.1\'/>"'],
   [{ restarts: 'Sometimes' }, 'restarts "Sometimes"'],
   [{ name: undefined }, 'name is missing'],
 ])('refuses %j', (change, problem) => {

@@ -1,9 +1,11 @@
 /** The next step of a machine towards what is wanted, and how it fares. Pure. */
+
+import type { MachineState } from '@keelson/shared/node-items'
 import { faultOf, planDisks } from './disks.ts'
 import { endOf, restartPauseMs, staysOff } from './exits.ts'
 import { hasItsSize, planHardware } from './hotplug.ts'
 import { renderDomain, type SeenMachine } from './libvirt/index.ts'
-import type { MachinePlan, MachineState, Situation } from './plan-context.ts'
+import type { MachinePlan, Situation } from './plan-context.ts'
 import { planWait } from './plan-fencing.ts'
 import { type MachineSpec, volumesOf } from './spec.ts'
 

@@ -6,8 +6,8 @@ import { access } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type CommandRunner, findTool } from '@keelson/shared/exec'
+import type { InterfaceSpec } from '@keelson/shared/node-items'
 import { linkOf } from './libvirt/index.ts'
-import type { InterfaceSpec } from './spec.ts'
 
 /** The switch of a host. */
 export interface Plugs {

@@ -1,14 +1,13 @@
 /** What the cluster around a host says to each of its machines, and in which order they start. */
 import type { Clock } from '@keelson/shared/runtime'
-import type { Consent, Fate, Standing, Surroundings } from '../reconcile/index.ts'
+import type { ClusterView, Consent, Standing, TrackedItem } from '../reconcile/index.ts'
 import type { Right } from './plan-context.ts'
-import { type MachineSpec, volumesOf } from './spec.ts'
-import type { MachineStatus, Wish } from './status.ts'
+import { type DesiredVm, type MachineSpec, specOf, volumesOf } from './spec.ts'
 
 /** A machine as far as it matters here. */
 export interface Claimant {
-  readonly wish: Wish
-  readonly fate: Fate | undefined
+  readonly desired: DesiredVm
+  readonly item: TrackedItem<'machine'>
 }
 
 /** The rights of the machines of a host. */
@@ -31,15 +30,15 @@ const WORST_FIRST: readonly Consent[] = ['Refused', 'Unknown']
 /** Rights of `machines`, which are by uid. */
 export function createRights(
   machines: ReadonlyMap<string, Claimant>,
-  cluster: Surroundings | undefined,
+  cluster: ClusterView | undefined,
   clock: Clock,
 ): Rights {
   const known = new Map<string, Known>()
   const orderEndsAt = clock.now() + ORDER_MS
 
-  function read(uid: string, wish: Wish, all: ReadonlyMap<string, Standing>): Known {
+  function read(uid: string, desired: DesiredVm, all: ReadonlyMap<string, Standing>): Known {
     const before = known.get(uid)
-    const spec = specOf(wish)
+    const spec = specOf(desired)
     // One that is to go still has them.
     const volumes = spec ? volumesOf(spec) : (before?.volumes ?? [])
     const saying = (consent: Consent) => volumes.find((name) => all.get(name)?.consent === consent)
@@ -55,9 +54,9 @@ export function createRights(
 
   function firstBefore({ priority = 0 }: MachineSpec): string | undefined {
     if (clock.now() >= orderEndsAt) return undefined
-    for (const { fate, wish } of machines.values()) {
-      const other = specOf(wish)
-      const isOnItsWay = !fate || (fate.status as MachineStatus).state === 'Starting'
+    for (const { item, desired } of machines.values()) {
+      const other = specOf(desired)
+      const isOnItsWay = !item.report || item.report.status.state === 'Starting'
       if (other?.isRunning && (other.priority ?? 0) > priority && isOnItsWay) return other.name
     }
     return undefined
@@ -68,8 +67,8 @@ export function createRights(
       for (const uid of known.keys()) if (!machines.has(uid)) known.delete(uid)
       if (machines.size === 0) return []
       const all = cluster?.standings() ?? new Map()
-      return [...machines].flatMap(([uid, { wish }]) => {
-        const next = read(uid, wish, all)
+      return [...machines].flatMap(([uid, { desired }]) => {
+        const next = read(uid, desired, all)
         const isNews = next.sight !== known.get(uid)?.sight
         known.set(uid, next)
         return isNews ? uid : []
@@ -77,15 +76,10 @@ export function createRights(
     },
     of(uid) {
       const own = known.get(uid)
-      const spec = specOf(machines.get(uid)?.wish)
+      const spec = specOf(machines.get(uid)?.desired)
       return (
         own && { ...own, isHeard: cluster?.isHeard() ?? true, after: spec && firstBefore(spec) }
       )
     },
   }
-}
-
-/** What a machine should be; undefined if it is to go, or that cannot be read. */
-export function specOf(wish: Wish | undefined): MachineSpec | undefined {
-  return wish?.refusal === undefined ? wish?.spec : undefined
 }

@@ -1,83 +1,87 @@
-/**
- * Machines of hosts that do not exist: what is refused is the same, guests that change hosts take a
- * moment, and all others run at once.
- */
-import type { DesiredItem } from '@keelson/shared/model'
+/** VMs on a simulated node. They are validated as on a real one, and start at once. */
+import type { ItemReport, MachineState } from '@keelson/shared/node-items'
 import type { Timer } from '@keelson/shared/runtime'
-import type { Fate, StartMaking } from '../reconcile/index.ts'
-import { specOf } from './run-permission.ts'
-import type { MachineSpec } from './spec.ts'
-import { KIND, MOVES, plainFate, readWish, TPM } from './status.ts'
+import type { BatchDriver, DriverContext } from '../reconcile/index.ts'
+import { type DesiredVm, readDesiredVm, specOf } from './spec.ts'
+import { MOVES, plainReport, TPM } from './status.ts'
 
-/** How long the memory of a guest is on its way. */
+/** Duration of a live migration. */
 const MOVE_MS = 5_000
 
-/** Has every machine do what it should. */
-export const simulateMachines: StartMaking = ({ clock, onChange }) => {
-  let wanted: ReadonlyMap<string, DesiredItem> = new Map()
-  const startedAt = new Map<string, number>()
-  /** When guests that come from other hosts are here, in epoch milliseconds. */
-  const arrivesAt = new Map<string, number>()
-  /** `starts` of their specs when they started. */
-  const starts = new Map<string, number>()
-  const timers = new Set<Timer>()
+interface Guest {
+  desired: DesiredVm
+  startedAt?: number | undefined
+  /** Set during an incoming migration. */
+  arrival?: { readonly timer: Timer; isDone: boolean } | undefined
+}
 
-  function running(uid: string, since: number, state = 'Running', message = ''): Fate {
-    startedAt.set(uid, startedAt.get(uid) ?? since)
-    const { generation } = wanted.get(uid)!.spec as MachineSpec
-    const status = { state, startedAt: startedAt.get(uid), generation, addresses: [] }
-    return { phase: 'Ready', message, status }
+/** The VM driver of a simulated node. */
+export function simulateMachines({ clock, wake }: DriverContext): BatchDriver<'machine'> {
+  const guests = new Map<string, Guest>()
+
+  function update(guest: Guest, desired: DesiredVm): void {
+    const startsBefore = specOf(guest.desired)?.starts ?? 0
+    guest.desired = desired
+    if (desired.refusal !== undefined) return
+    const { order, spec } = desired
+    const isOff = !spec?.isRunning && !order
+    if (isOff || (spec?.starts ?? 0) > startsBefore) guest.startedAt = undefined
+    if (order?.role === 'Arrives') guest.arrival ??= startArrival()
+    else {
+      guest.arrival?.timer.cancel()
+      guest.arrival = undefined
+    }
   }
 
-  function fateOf(item: DesiredItem): Fate {
-    const { uid } = item
-    const wish = readWish(item)
-    if (wish.refusal !== undefined) return plainFate('Failed', 'Failed', wish.refusal)
-    const { order, spec } = wish
+  function startArrival(): Guest['arrival'] {
+    const timer = clock.after(MOVE_MS, () => {
+      arrival.isDone = true
+      wake()
+    })
+    const arrival = { timer, isDone: false }
+    return arrival
+  }
+
+  function reportOf(guest: Guest): ItemReport<'machine'> {
+    const { arrival, desired } = guest
+    if (desired.refusal !== undefined) return plainReport('Failed', 'Failed', desired.refusal)
+    const { order, spec } = desired
+    function running(state: MachineState, message = ''): ItemReport<'machine'> {
+      guest.startedAt ??= clock.now()
+      const { startedAt } = guest
+      const generation = spec?.generation
+      return { phase: 'Ready', message, status: { state, startedAt, generation, addresses: [] } }
+    }
     if (order?.role === 'Arrives') {
-      if (clock.now() >= arrivesAt.get(uid)!) return running(uid, order.startedAt ?? clock.now())
-      return plainFate('Pending', 'Arriving', `migrating from ${order.peer.node}`)
+      if (!arrival?.isDone)
+        return plainReport('Pending', 'Arriving', `migrating from ${order.peer.node}`)
+      guest.startedAt ??= order.startedAt
+      return running('Running')
     }
-    if (!spec?.isRunning) return plainFate(spec ? 'Ready' : 'Absent', 'Stopped', '')
-    if (order?.role === 'Waits' && !startedAt.has(uid))
-      return plainFate('Pending', 'Starting', `waiting for ${order.peer.node} to release the VM`)
-    if (order?.role !== 'Leaves') return running(uid, clock.now())
-    return running(uid, clock.now(), 'Migrating', `migrating to ${order.peer.node}`)
-  }
-
-  /** Those that arrive are told of when they do. */
-  function follow(items: readonly DesiredItem[]): void {
-    for (const item of items) {
-      const wish = readWish(item)
-      const order = wish.refusal === undefined ? wish.order : undefined
-      if (order?.role !== 'Arrives') arrivesAt.delete(item.uid)
-      else if (!arrivesAt.has(item.uid)) {
-        arrivesAt.set(item.uid, clock.now() + MOVE_MS)
-        const timer = clock.after(MOVE_MS, () => {
-          timers.delete(timer)
-          onChange()
-        })
-        timers.add(timer)
-      }
-      const isOff = wish.refusal === undefined && !wish.spec?.isRunning && !order
-      const asked = specOf(wish)?.starts ?? 0
-      if (isOff || asked > (starts.get(item.uid) ?? asked)) startedAt.delete(item.uid)
-      starts.set(item.uid, asked)
-    }
+    if (!spec?.isRunning) return plainReport(spec ? 'Ready' : 'Absent', 'Stopped', '')
+    if (order?.role === 'Waits' && guest.startedAt === undefined)
+      return plainReport('Pending', 'Starting', `waiting for ${order.peer.node} to release the VM`)
+    if (order?.role !== 'Leaves') return running('Running')
+    return running('Migrating', `migrating to ${order.peer.node}`)
   }
 
   return {
-    offer(items) {
-      const own = items.filter(({ kind }) => kind === KIND)
-      const isNews = own.length > 0 || wanted.size > 0
-      wanted = new Map(own.map((item) => [item.uid, item]))
-      follow(own)
-      if (isNews) onChange()
+    mode: 'Batch',
+    name: 'machines',
+    kinds: ['machine'],
+    capabilities: () => ['machine', MOVES, TPM],
+    accept(items) {
+      for (const item of items) {
+        const desired = readDesiredVm(item)
+        const guest = guests.get(item.uid) ?? { desired }
+        update(guest, desired)
+        if (item.intent === 'Absent') guests.delete(item.uid)
+        else guests.set(item.uid, guest)
+      }
     },
-    observed: () => [...wanted].map(([uid, item]) => ({ kind: KIND, uid, ...fateOf(item) })),
-    kinds: () => [KIND, MOVES, TPM],
-    async stop() {
-      for (const timer of timers) timer.cancel()
+    report: (item) => reportOf(guests.get(item.uid) ?? { desired: readDesiredVm(item) }),
+    async close() {
+      for (const { arrival } of guests.values()) arrival?.timer.cancel()
     },
   }
 }

@@ -4,15 +4,15 @@
  * its own timer and signals the process directly.
  */
 import type { Timer } from '@keelson/shared/runtime'
-import type { MakingOptions } from '../reconcile/index.ts'
+import type { Environment } from '../reconcile/index.ts'
+import type { Machine } from './inspect.ts'
 import { FENCED, mustFence } from './plan-fencing.ts'
 import { findProcess, isProcessOf } from './process.ts'
 import type { Notebook } from './records.ts'
 import type { Rights } from './run-permission.ts'
-import type { Machine } from './worker.ts'
 
 /** What the watchdog needs. */
-export interface WatchdogOptions extends Pick<MakingOptions, 'clock' | 'log'> {
+export interface WatchdogOptions extends Pick<Environment, 'clock' | 'log'> {
   readonly rights: Pick<Rights, 'of'>
   readonly notebook: Notebook
   readonly sysroot: string

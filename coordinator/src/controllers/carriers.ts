@@ -8,12 +8,14 @@ import {
   lostExits,
   SHARED_MS,
   subjectOf,
+  TRACKED_KINDS,
+  type TrackedOnNodes,
   untoldOf,
   unwantedItems,
   volumesToAttach,
   volumesToShare,
-  waitingMachines,
 } from '../kinds/index.ts'
+import type { StateView } from '../state/index.ts'
 import { type IsolationParts, inspect, isolate, submitInBatches } from './isolation.ts'
 import { findInTurns, takeTurns } from './turns.ts'
 
@@ -22,8 +24,38 @@ const ACTOR = 'controller/carriers'
 const HOSTS_PER_COMMAND = 50
 /** Times that one pass tells hosts of what it has found. */
 const MOST_ROUNDS = 3
-/** Machines that one pass looks at although nothing has happened to them. */
-const MACHINES_PER_PASS = 200
+/** Unchanged resources of a numerous kind that one pass checks. */
+const UNCHANGED_PER_PASS = 200
+
+/** Selects the resources of one kind that a pass checks. */
+interface Selector {
+  take(): readonly Carried[]
+  /** The pass has failed, so the next one has to check the same changes. */
+  putBack(): void
+}
+
+function createSelector(
+  state: StateView,
+  { item: kind, table, waiting }: TrackedOnNodes,
+): Selector {
+  const all = (): readonly string[] => state.table(table).sortedIds()
+  const resourceOf = (name: string): Carried => ({ kind, name })
+  if (!waiting) return { take: () => all().map(resourceOf), putBack: () => undefined }
+  const changed = state.table(table).follow?.() ?? new Set<string>()
+  const inTurn = takeTurns<string>(UNCHANGED_PER_PASS)
+  for (const name of all()) changed.add(name)
+  let taken: readonly string[] = []
+  return {
+    take() {
+      taken = [...changed]
+      changed.clear()
+      return [...new Set([...taken, ...waiting(state), ...inTurn(all())])].map(resourceOf)
+    },
+    putBack() {
+      for (const name of taken) changed.add(name)
+    },
+  }
+}
 
 /**
  * Has hosts told what has changed in the networks, routers and machines that they carry, finds
@@ -38,9 +70,10 @@ export function carrierKeeper(
 ): (signal: AbortSignal) => Promise<void> {
   const { admission, clock, pipeline } = parts
   const { state } = pipeline
-  const changed = state.virtualMachines.follow?.() ?? new Set<string>()
-  const inTurn = takeTurns<string>(MACHINES_PER_PASS)
-  for (const name of state.virtualMachines.sortedIds()) changed.add(name)
+  // Numerous kinds come last, so a node gets a network before the VMs in it.
+  const selectors = TRACKED_KINDS.toSorted(
+    (a, b) => Number('waiting' in a) - Number('waiting' in b),
+  ).map((onNodes) => createSelector(state, onNodes))
 
   return async (signal) => {
     await submitInBatches(parts, lostExits(state), {
@@ -48,32 +81,23 @@ export function carrierKeeper(
       subjectOf: (name) => `router/${name}`,
       commandOf: (routers) => admission.plain('MoveRouterExits', ACTOR, { routers }),
     })
-    const machines = [...changed]
-    changed.clear()
     try {
-      const inNeed = [...machines, ...waitingMachines(state)]
-      await tellAll(new Set([...inNeed, ...inTurn(state.virtualMachines.sortedIds())]), signal)
+      await tellAll(
+        selectors.flatMap((selector) => selector.take()),
+        signal,
+      )
       await attachVolumes(signal)
     } catch (error) {
-      for (const name of machines) changed.add(name)
+      for (const selector of selectors) selector.putBack()
       throw error
     }
   }
 
-  async function tellAll(machines: ReadonlySet<string>, signal: AbortSignal): Promise<void> {
-    const all = (kind: 'network' | 'router') =>
-      state
-        .table(kind)
-        .sortedIds()
-        .map((name): Carried => ({ kind, name }))
-    const things = [...machines].map((name): Carried => ({ kind: 'machine', name }))
+  async function tellAll(resources: readonly Carried[], signal: AbortSignal): Promise<void> {
     // What hosts have been told may change what there is to tell.
     for (let round = 0; round < MOST_ROUNDS; round++) {
-      const untold = await findInTurns(
-        clock,
-        [...all('network'), ...all('router'), ...things],
-        (some) =>
-          some.flatMap((one) => inspect(parts, subjectOf(one), () => untoldOf(state, [one])) ?? []),
+      const untold = await findInTurns(clock, resources, (some) =>
+        some.flatMap((one) => inspect(parts, subjectOf(one), () => untoldOf(state, [one])) ?? []),
       )
       const carriers = [...untold, ...unwantedItems(state, parts.onSkip)]
       if (carriers.length === 0) return

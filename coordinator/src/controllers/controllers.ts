@@ -28,6 +28,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ControllerStatus } from '@keelson/shared/model'
 import { type ReconcileLoop, type Rng, startReconcileLoop } from '@keelson/shared/runtime'
+import { TRACKED_KINDS } from '../kinds/index.ts'
 import { expireAttachments } from './attachments.ts'
 import { carrierKeeper } from './carriers.ts'
 import { careForDisks } from './disks.ts'
@@ -105,13 +106,9 @@ const JUDGED_KINDS: ReadonlySet<string> = new Set(['inventory', 'hardwareProfile
 const MOVED_KINDS: ReadonlySet<string> = new Set(['rebalance', 'virtualMachine', 'volume'])
 
 /** Kinds of records that say what hosts carry. */
-const CARRIED_KINDS: ReadonlySet<string> = new Set([
-  'loadBalancer',
-  'network',
-  'router',
-  'securityGroup',
-  'virtualMachine',
-])
+const CARRIED_KINDS: ReadonlySet<string> = new Set(
+  TRACKED_KINDS.flatMap(({ dependsOn = [], table }) => [table, ...dependsOn]),
+)
 
 type CreatePass = (parts: ControllerOptions) => (signal: AbortSignal) => Promise<void>
 

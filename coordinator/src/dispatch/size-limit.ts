@@ -2,11 +2,13 @@
  * Keeps a desired state within one message. Requests are limited long before, but failover and
  * stores of earlier releases can exceed it. The largest items then give way to all others.
  */
+
 import { SessionResponse } from '@keelson/shared/api'
 import { coordinatorMessageCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import { MESSAGE_LIMIT_BYTES } from '@keelson/shared/grpc'
 import { type DesiredItem, type DesiredState, formatSize } from '@keelson/shared/model'
+import { specField } from '@keelson/shared/node-items'
 import { itemBytes, itemsBytes, type OnFault, STORAGE_ITEM_BYTES } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
 import { desiredReplicas } from './desired-state.ts'
@@ -15,10 +17,14 @@ import { desiredReplicas } from './desired-state.ts'
 const MAX_BYTES = MESSAGE_LIMIT_BYTES - 64 * 1024
 
 /** Kinds that can give way without exposing or stopping a guest, with their nouns. */
-const NOUNS: Readonly<Record<string, string>> = {
+const NOUNS = {
   machine: 'vm',
   router: 'router',
   securityGroup: 'security-group',
+} as const
+
+function canGiveWay(item: DesiredItem): item is DesiredItem & { kind: keyof typeof NOUNS } {
+  return item.intent === 'Present' && item.kind in NOUNS
 }
 
 /** `rest` is a desired state without its replicas. RESOURCE_EXHAUSTED if nothing helps. */
@@ -36,13 +42,13 @@ export function fitInMessage(state: StateView, rest: DesiredState, onFault: OnFa
     `the desired state has ${formatSize(bytes)}, more than one message holds`,
   )
   const replaced = new Map<DesiredItem, readonly DesiredItem[]>()
-  const candidates = items.filter(({ intent, kind }) => intent === 'Present' && kind in NOUNS)
+  const candidates = items.filter(canGiveWay)
   for (const item of candidates.sort((a, b) => itemBytes(b) - itemBytes(a))) {
     if (bytes <= MAX_BYTES) break
     const smaller = item.kind === 'securityGroup' ? [withoutPeers(item)] : []
     replaced.set(item, smaller)
     bytes -= itemBytes(item) - itemsBytes(smaller)
-    onFault(`${NOUNS[item.kind]}/${(item.spec as { name: string }).name}`, tooLarge)
+    onFault(`${NOUNS[item.kind]}/${specField(item.kind, item.spec, 'name')}`, tooLarge)
   }
   if (bytes > MAX_BYTES) throw tooLarge
   return { ...rest, items: items.flatMap((item) => replaced.get(item) ?? item) }
@@ -50,7 +56,7 @@ export function fitInMessage(state: StateView, rest: DesiredState, onFault: OnFa
 
 /** An omitted group would open its ports. Instead, rules with addresses match nothing. */
 function withoutPeers(group: DesiredItem): DesiredItem {
-  const { rules } = group.spec as { readonly rules: readonly object[] }
-  const closed = rules.map((rule) => ('peers' in rule ? { ...rule, peers: [] } : rule))
+  const rules = specField('securityGroup', group.spec, 'rules') ?? []
+  const closed = rules.map((rule) => (rule.peers ? { ...rule, peers: [] } : rule))
   return { ...group, spec: { ...group.spec, rules: closed } }
 }

@@ -9,7 +9,7 @@ const NEARLY = 0.9
 
 const casesOnHosts = createFinder<RecordTypes['hostItem']>(
   ({ kind, message, name, node, phase }) =>
-    phase === 'Failed' && kind !== 'machine'
+    phase === 'Failed' && (kind === 'network' || kind === 'router')
       ? [['NetworkLacking', { subject: `${kind}/${name}`, message: `${node}: ${message}` }]]
       : [],
 )

@@ -1,4 +1,5 @@
 import type { StateView } from '../state/index.ts'
+import { decideTellCarriers } from './assignments/index.ts'
 import type { Command, CommandOf } from './common/command.ts'
 import type { Decision } from './common/draft.ts'
 import { decideDeleteHost, decideForgetHost } from './hosts.ts'
@@ -21,6 +22,7 @@ const EVERY = {
     decideDeleteTenant(state, command, objectsOf(state, command.name)),
   ForgetNode: decideForgetHost,
   RecordObserved: decideRecordObserved,
+  TellCarriers: decideTellCarriers,
   UpdateLabels: decideUpdateLabels,
 }
 

@@ -5,7 +5,7 @@ import type { HardwareReadings, ObjectMeta } from '@keelson/shared/model'
 import type { RecordKind, RecordTypes, StateView } from '../state/index.ts'
 import type { Command, CommandOf } from './common/command.ts'
 import type { Decision } from './common/draft.ts'
-import type { HostSide } from './common/host-side.ts'
+import type { OnNodes } from './common/on-nodes.ts'
 import type { Tenancy } from './common/tenancy.ts'
 
 /** How commands of some types are decided. */
@@ -20,8 +20,8 @@ export interface Kind<T extends Command['type']> {
   readonly resource?: AnyResource
   /** Makes the resource tenant-owned. Without it, tenants do not see the kind. */
   readonly tenancy?: Tenancy
-  /** What hosts are told of it, and say. */
-  readonly hosts?: HostSide
+  /** What nodes are sent, and what their reports change. */
+  readonly onNodes?: OnNodes
 }
 
 /** The same value: the compiler holds it to the commands. */

@@ -11,10 +11,10 @@
  */
 import type { ObservedState } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
+import { recordItems } from './assignments/index.ts'
 import type { CommandOf } from './common/command.ts'
 import { createDraft, type Decision } from './common/draft.ts'
 import { recordDiskTask } from './disk/task.ts'
-import { recordItems } from './hosts.ts'
 import { recordPool } from './pool/report.ts'
 import { recordHold } from './snapshot/moment.ts'
 import { recordSnapshot } from './snapshot/report.ts'

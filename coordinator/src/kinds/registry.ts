@@ -2,7 +2,6 @@
 
 import { app } from './app/index.ts'
 import { bridge } from './bridge/index.ts'
-import { carried } from './carried/index.ts'
 import { storageClass } from './class/index.ts'
 import { cluster } from './cluster/index.ts'
 import { disk } from './disk/index.ts'
@@ -15,7 +14,7 @@ import { policy } from './policy/index.ts'
 import { pool } from './pool/index.ts'
 import { profile } from './profile/index.ts'
 import { rebalance } from './rebalance/index.ts'
-import { recovery } from './recovery/index.ts'
+import { recovery, withRecovery } from './recovery/index.ts'
 import { replica } from './replica/index.ts'
 import { replication } from './replication/index.ts'
 import { router } from './router/index.ts'
@@ -38,12 +37,11 @@ export const KINDS = [
   replica,
   replication,
   snapshot,
-  virtualMachine,
+  withRecovery(virtualMachine),
   policy,
   rebalance,
   operation,
   bridge,
-  carried,
   network,
   router,
   loadBalancer,

@@ -5,30 +5,27 @@
 
 import { errorChain } from '@keelson/shared/errors'
 import type { RecordKind, RecordTypes, StateView } from '../state/index.ts'
+import { RECORD_KINDS } from '../state/index.ts'
 import { admitBridgeSpec } from './bridge/admit.ts'
-import { admitLoadBalancerSpec } from './load-balancer/resource.ts'
 import { admitNetworkSpec } from './network/admit.ts'
 import { checkFloatingIps, checkRouterNetworks, storedRecords } from './network/dependents.ts'
 import { checkMtu, checkSegment } from './network/physical.ts'
-import { admitRouterSpec } from './router/resource.ts'
-import { admitSecurityGroupSpec } from './security-group/resource.ts'
+import { OWNED_KINDS } from './ownership.ts'
 import { checkIsolation, checkTenantInterfaces } from './tenant/isolation.ts'
 import { admitMachineSpec } from './vm/admit.ts'
 
 /** Throws the error that a request for this record would get today. */
 type StoredRule<K extends RecordKind> = (state: StateView, record: RecordTypes[K]) => unknown
 
+/** Beyond `resource.written.admit`, which applies to every tenant-owned kind that has it. */
 const RULES: { readonly [K in RecordKind]?: readonly StoredRule<K>[] } = {
-  loadBalancer: [(_, { spec }) => admitLoadBalancerSpec(spec)],
   network: [(_, { spec }) => admitNetworkSpec(spec), checkSegment, checkMtu],
   ovsBridge: [(_, { spec }) => admitBridgeSpec(spec)],
   router: [
-    (_, { spec }) => admitRouterSpec(spec),
     (state, router) => checkRouterNetworks(storedRecords(state), router),
     (state, router) => checkFloatingIps(storedRecords(state), router),
     (state, value) => checkIsolation(state, { kind: 'router', value }),
   ],
-  securityGroup: [(_, { spec }) => admitSecurityGroupSpec(spec)],
   virtualMachine: [
     (_, { meta, spec }) => admitMachineSpec(meta.name, spec),
     (_, vm) => checkTenantInterfaces(vm),
@@ -38,7 +35,9 @@ const RULES: { readonly [K in RecordKind]?: readonly StoredRule<K>[] } = {
 }
 
 /** Kinds of records that have rules. */
-export const VALIDATED_KINDS = Object.keys(RULES) as readonly RecordKind[]
+export const VALIDATED_KINDS: readonly RecordKind[] = RECORD_KINDS.filter(
+  (kind) => kind in RULES || OWNED_KINDS.get(kind)?.resource.written,
+).sort()
 
 /** Why a stored record would be refused today; undefined if it is valid or does not exist. */
 export function whyInvalid<K extends RecordKind>(
@@ -49,6 +48,9 @@ export function whyInvalid<K extends RecordKind>(
   const record = state.table(kind).get(id)
   if (record === undefined) return undefined
   try {
+    OWNED_KINDS.get(kind)?.resource.written?.admit(
+      (record as object as { readonly spec: object }).spec,
+    )
     for (const rule of RULES[kind] ?? []) rule(state, record)
     return undefined
   } catch (error) {

@@ -1,4 +1,5 @@
 /** What agents report, for tests that have no agent. */
+
 import type {
   DesiredItem,
   DesiredState,
@@ -10,6 +11,7 @@ import type {
   ObservedState,
   ReplicationState,
 } from '@keelson/shared/model'
+import { validFields } from '@keelson/shared/node-items'
 import { deriveDesiredState } from '../dispatch/index.ts'
 import type { StateView } from '../state/index.ts'
 import { replicationState } from './replicated.ts'
@@ -146,10 +148,7 @@ function receivedBy({ node, transfers }: DesiredState, uid: string) {
 }
 
 function fareOfMachine({ intent, spec }: DesiredItem): object {
-  const { isRunning, move } = spec as {
-    readonly isRunning: boolean
-    readonly move?: { readonly role: string }
-  }
+  const { isRunning, move } = validFields('machine', 'spec', spec)
   const isOn = intent === 'Present' && (isRunning || move?.role === 'Arrives')
   return { state: isOn ? 'Running' : 'Stopped' }
 }

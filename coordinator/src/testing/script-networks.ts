@@ -20,6 +20,7 @@
  *     group create | update web --select tier=web --rules in:tcp:80,in:any::web,out:any::10.0.0.0/8
  *     group delete web
  */
+
 import type {
   HardwareSection,
   LoadBalancerSpec,
@@ -30,14 +31,14 @@ import type {
 } from '@keelson/shared/model'
 import type { ScriptCommand } from '@keelson/shared/testing'
 import {
-  admitLoadBalancerSpec,
   admitNetworkSpec,
   admitRouterSpec,
-  admitSecurityGroupSpec,
   balancedMachines,
   lostExits,
   tracePackets,
 } from '../kinds/index.ts'
+import { admitLoadBalancerSpec } from '../kinds/load-balancer/resource.ts'
+import { admitSecurityGroupSpec } from '../kinds/security-group/resource.ts'
 import { untoldCarriers } from './carriers.ts'
 import { faithfulReport } from './report.ts'
 import { list, pairs, submit, type Verb } from './script-tools.ts'

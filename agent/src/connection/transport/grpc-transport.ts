@@ -11,7 +11,7 @@ import {
   openSession,
 } from '@keelson/shared/grpc'
 import type { KeyPairPem } from '@keelson/shared/pki'
-import type { RoomHost } from '../../reconcile/index.ts'
+import type { DriverHost } from '../../reconcile/index.ts'
 import type { SessionLink, SessionTransport } from '../session/index.ts'
 
 /** What the transport shows when it connects. */
@@ -29,7 +29,7 @@ export interface GrpcTransportOptions {
 }
 
 /** A transport, and how to give its connections up. */
-export interface GrpcTransport extends SessionTransport, Pick<RoomHost, 'readUpload'> {
+export interface GrpcTransport extends SessionTransport, Pick<DriverHost, 'readUpload'> {
   close(): void
 }
 

@@ -1,8 +1,8 @@
 /** An agent's bridges on the switch of a test. */
 import type { DesiredItem } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
-import { type Making, oneByOne } from '../../reconcile/index.ts'
-import { createBridgeMaker } from './driver.ts'
+import { type CreateDriver, type Runner, startRunner } from '../../reconcile/index.ts'
+import { createBridgeDriver } from './driver.ts'
 import type { TestSwitch } from './switch-fixture.ts'
 
 const silent = { debug() {}, info() {}, warn() {} }
@@ -10,13 +10,13 @@ const silent = { debug() {}, info() {}, warn() {} }
 export const COORDINATOR = '192.0.2.1:7443'
 
 /** Starts one that knows no more than its document. */
-export function startBridges(host: TestSwitch): Making {
+export function startBridges(host: TestSwitch): Runner {
   const parts = { clock: systemClock, rng: seededRng(1) }
   const readLinks = () => host.readLinks([COORDINATOR])
   const { runner, socket } = host
-  const maker = (onNews: () => void) =>
-    createBridgeMaker({ ...parts, runner, socket, readLinks, clusterId: () => 'c1' }, onNews)
-  return oneByOne(maker)({ ...parts, log: silent, onChange: () => undefined })
+  const driver: CreateDriver = ({ wake }) =>
+    createBridgeDriver({ ...parts, runner, socket, readLinks, clusterId: () => 'c1' }, () => wake())
+  return startRunner([driver], { ...parts, log: silent, onChange: () => undefined })
 }
 
 /** A bridge as documents have it. */

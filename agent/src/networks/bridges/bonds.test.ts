@@ -1,19 +1,19 @@
 import type { ObservedItem } from '@keelson/shared/model'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import type { Making } from '../../reconcile/index.ts'
+import type { Runner } from '../../reconcile/index.ts'
 import { bridgeItem, gone, settingsOf, startBridges } from './agent-fixture.ts'
 import { createTestSwitch, type TestSwitch } from './switch-fixture.ts'
 
 let host: TestSwitch
-let running: Making | undefined
+let running: Runner | undefined
 
-function agent(): Making {
+function agent(): Runner {
   running = startBridges(host)
   return running
 }
 
-async function seen(making: Making, wanted: Partial<ObservedItem>): Promise<void> {
-  await expect.poll(() => making.observed()).toEqual([expect.objectContaining(wanted)])
+async function seen(runner: Runner, wanted: Partial<ObservedItem>): Promise<void> {
+  await expect.poll(() => runner.observed()).toEqual([expect.objectContaining(wanted)])
 }
 
 /** Settings of a port, as ovs-vsctl writes them. */
@@ -51,28 +51,28 @@ afterAll(() => host.stop())
 
 describe('a bond', () => {
   it('comes, changes and goes as the document says', async () => {
-    const making = agent()
-    making.offer([withPorts(bond())])
-    await seen(making, { phase: 'Ready', message: '' })
+    const runner = agent()
+    runner.offer([withPorts(bond())])
+    await seen(runner, { phase: 'Ready', message: '' })
     expect(port('bond0', 'bond_mode', 'lacp')).toEqual(['active-backup', 'off'])
-    making.offer([withPorts(bond({ mode: 'BalanceSlb', links: ['eth2', 'eth3'] }), 'eth1')])
-    await seen(making, { phase: 'Ready', message: '' })
+    runner.offer([withPorts(bond({ mode: 'BalanceSlb', links: ['eth2', 'eth3'] }), 'eth1')])
+    await seen(runner, { phase: 'Ready', message: '' })
     expect(port('bond0', 'bond_mode')).toEqual(['balance-slb'])
     expect(host.vsctl('list-ports', 'br-lan')).toBe('bond0\neth1\n')
     expect(linksOf('br-lan')).toEqual(['eth1', 'eth2', 'eth3'])
-    making.offer([withPorts('eth1', 'eth2')])
-    await seen(making, { phase: 'Ready', message: '' })
+    runner.offer([withPorts('eth1', 'eth2')])
+    await seen(runner, { phase: 'Ready', message: '' })
     expect(host.vsctl('list-ports', 'br-lan')).toBe('eth1\neth2\n')
-    making.offer([gone(withPorts())])
-    await seen(making, { phase: 'Absent' })
+    runner.offer([gone(withPorts())])
+    await seen(runner, { phase: 'Absent' })
     expect(host.vsctl('list-br')).toBe('')
   })
 
   it('agrees with a switch by LACP, and says so while it does not', async () => {
-    const making = agent()
-    making.offer([withPorts(bond({ mode: 'BalanceTcp', lacp: 'Active' }))])
+    const runner = agent()
+    runner.offer([withPorts(bond({ mode: 'BalanceTcp', lacp: 'Active' }))])
     const lacks = 'LACP negotiation has failed on eth1 and eth2'
-    await seen(making, { phase: 'Pending', message: `bond bond0 carries no traffic: ${lacks}` })
+    await seen(runner, { phase: 'Pending', message: `bond bond0 carries no traffic: ${lacks}` })
     host.vsctl(
       'add-br',
       'tor',
@@ -89,39 +89,39 @@ describe('a bond', () => {
       'eth2-far',
       'lacp=active',
     )
-    await seen(making, { phase: 'Ready', message: '' })
+    await seen(runner, { phase: 'Ready', message: '' })
   })
 
   it('says which link is down or gone, and that a device takes no larger packets', async () => {
-    const making = agent()
+    const runner = agent()
     // It takes no more than the link below it.
     host.ip('link', 'add', 'eth4', 'link', 'eth3', 'type', 'macvlan')
     const links = ['eth2', 'eth4']
-    making.offer([withPorts(bond({ links, mtuBytes: 9_000 }))])
+    runner.offer([withPorts(bond({ links, mtuBytes: 9_000 }))])
     host.ip('link', 'set', 'eth3', 'up')
     const packets = 'eth4 has MTU 1500, not 9000'
-    await seen(making, { phase: 'Ready', message: packets })
+    await seen(runner, { phase: 'Ready', message: packets })
     host.ip('link', 'set', 'eth2-far', 'down')
-    await seen(making, { phase: 'Ready', message: `bond bond0: eth2 is down; ${packets}` })
+    await seen(runner, { phase: 'Ready', message: `bond bond0: eth2 is down; ${packets}` })
     host.ip('link', 'set', 'eth2-far', 'up')
-    making.offer([withPorts(bond({ links }))])
-    await seen(making, { phase: 'Ready', message: '' })
+    runner.offer([withPorts(bond({ links }))])
+    await seen(runner, { phase: 'Ready', message: '' })
     expect(host.vsctl('get', 'Interface', 'eth2', 'mtu_request')).toBe('[]\n')
     host.ip('link', 'delete', 'eth4')
     const error = 'port eth4 is gone: this node has no such device'
-    await seen(making, { phase: 'Failed', message: error })
+    await seen(runner, { phase: 'Failed', message: error })
   })
 })
 
 describe('the VLAN of a port', () => {
   it('is set and cleared for the document alone', async () => {
-    const making = agent()
-    making.offer([withPorts({ name: 'eth1', vlanId: 100 }, 'eth2')])
-    await seen(making, { phase: 'Ready' })
+    const runner = agent()
+    runner.offer([withPorts({ name: 'eth1', vlanId: 100 }, 'eth2')])
+    await seen(runner, { phase: 'Ready' })
     expect(port('eth1', 'tag')).toEqual(['100'])
     host.vsctl('set', 'Port', 'eth1', 'tag=7', '--', 'set', 'Port', 'eth2', 'tag=8')
     await expect.poll(() => port('eth1', 'tag')).toEqual(['100'])
-    making.offer([withPorts('eth1', 'eth2')])
+    runner.offer([withPorts('eth1', 'eth2')])
     await expect.poll(() => port('eth1', 'tag')).toEqual(['[]'])
     expect(port('eth2', 'tag')).toEqual(['8'])
   })
@@ -164,18 +164,18 @@ it('leaves alone what OVN has made, also when our own bridge goes', async () => 
     ...patch('int-lan', 'lan-int'),
   )
   const before = settingsOf(host, 'br-int')
-  const making = agent()
-  making.offer([withPorts(bond())])
+  const runner = agent()
+  runner.offer([withPorts(bond())])
   const owner = 'bond uplink of bridge br-int, which Keelson does not manage'
-  await seen(making, { phase: 'Failed', message: `port eth2 is in ${owner}` })
-  making.offer([withPorts('eth1')])
-  await seen(making, { phase: 'Ready' })
+  await seen(runner, { phase: 'Failed', message: `port eth2 is in ${owner}` })
+  runner.offer([withPorts('eth1')])
+  await seen(runner, { phase: 'Ready' })
   host.vsctl('add-port', 'br-lan', 'lan-int', '--', ...patch('lan-int', 'int-lan'))
-  making.offer([gone(withPorts())])
+  runner.offer([gone(withPorts())])
   const message = 'bridge br-lan has ports that Keelson does not manage: lan-int'
-  await seen(making, { phase: 'Failed', message })
+  await seen(runner, { phase: 'Failed', message })
   host.vsctl('del-port', 'br-lan', 'lan-int')
-  await seen(making, { phase: 'Absent' })
+  await seen(runner, { phase: 'Absent' })
   expect(settingsOf(host, 'br-int')).toBe(before)
   expect(host.vsctl('get', 'Open_vSwitch', '.', 'external_ids:ovn-bridge')).toBe('br-int\n')
 })

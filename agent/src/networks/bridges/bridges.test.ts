@@ -1,19 +1,19 @@
 import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import type { Making } from '../../reconcile/index.ts'
+import type { Runner } from '../../reconcile/index.ts'
 import { bridgeItem as bridge, gone, settingsOf, startBridges } from './agent-fixture.ts'
 import { createTestSwitch, type TestSwitch } from './switch-fixture.ts'
 
 let host: TestSwitch
-let running: Making | undefined
+let running: Runner | undefined
 
-function agent(): Making {
+function agent(): Runner {
   running = startBridges(host)
   return running
 }
 
-async function seen(making: Making, wanted: Partial<ObservedItem>): Promise<void> {
-  await expect.poll(() => making.observed()).toEqual([expect.objectContaining(wanted)])
+async function seen(runner: Runner, wanted: Partial<ObservedItem>): Promise<void> {
+  await expect.poll(() => runner.observed()).toEqual([expect.objectContaining(wanted)])
 }
 
 beforeAll(async () => {
@@ -37,57 +37,57 @@ describe('a bridge', () => {
   const lan = bridge('u1', 'br-lan', ['eth1', 'eth2'])
 
   it('waits for a database that nobody has set up yet', async () => {
-    const making = agent()
-    making.offer([lan])
+    const runner = agent()
+    runner.offer([lan])
     const message = 'Open vSwitch has not been set up: ovs-vsctl init'
-    await seen(making, { phase: 'Pending', message })
+    await seen(runner, { phase: 'Pending', message })
     host.vsctl('--no-wait', 'init')
-    await seen(making, { phase: 'Ready', message: '' })
+    await seen(runner, { phase: 'Ready', message: '' })
   })
 
   it('is made with its marks, its links are switched on, and it goes without a trace', async () => {
     const links = () => host.ip('-brief', 'link').match(/^\S+/gm)
     host.vsctl('add-br', 'br-ext', '--', 'set', 'Bridge', 'br-ext', 'datapath_type=netdev')
     const before = [host.vsctl('show'), links()]
-    const making = agent()
-    await expect.poll(() => making.kinds()).toEqual(['bridge'])
-    making.offer([lan])
-    await seen(making, { phase: 'Ready', status: { ports: [{ name: 'eth1' }, { name: 'eth2' }] } })
+    const runner = agent()
+    await expect.poll(() => runner.capabilities()).toEqual(['bridge'])
+    runner.offer([lan])
+    await seen(runner, { phase: 'Ready', status: { ports: [{ name: 'eth1' }, { name: 'eth2' }] } })
     const marks = host.vsctl('get', 'Bridge', 'br-lan', 'external_ids')
     expect(marks.trim()).toBe('{keelson-cluster=c1, keelson-uid=u1}')
     await expect.poll(() => host.ip('link', 'show', 'eth1')).toMatch(/[<,]UP[,>]/)
-    making.offer([gone(lan)])
-    await seen(making, { phase: 'Absent' })
+    runner.offer([gone(lan)])
+    await seen(runner, { phase: 'Absent' })
     await expect.poll(() => [host.vsctl('show'), links()]).toEqual(before)
   })
 
   it('is put right when somebody changes it, and changed when the document does', async () => {
-    const making = agent()
-    making.offer([lan])
-    await seen(making, { phase: 'Ready' })
+    const runner = agent()
+    runner.offer([lan])
+    await seen(runner, { phase: 'Ready' })
     host.vsctl('del-port', 'br-lan', 'eth1')
     await expect.poll(() => host.vsctl('list-ports', 'br-lan')).toBe('eth1\neth2\n')
     host.vsctl('--no-wait', 'set', 'Bridge', 'br-lan', 'datapath_type=system')
     const type = () => host.vsctl('get', 'Bridge', 'br-lan', 'datapath_type').trim()
     await expect.poll(type).toBe('netdev')
     host.vsctl('add-port', 'br-lan', 'eth3')
-    making.offer([bridge('u1', 'br-lan', ['eth2'])])
+    runner.offer([bridge('u1', 'br-lan', ['eth2'])])
     await expect.poll(() => host.vsctl('list-ports', 'br-lan')).toBe('eth2\neth3\n')
-    making.offer([gone(lan)])
+    runner.offer([gone(lan)])
     const message = 'bridge br-lan has ports that Keelson does not manage: eth3'
-    await seen(making, { phase: 'Failed', message })
+    await seen(runner, { phase: 'Failed', message })
     host.vsctl('del-port', 'br-lan', 'eth3')
-    await seen(making, { phase: 'Absent' })
+    await seen(runner, { phase: 'Absent' })
   })
 
   it('says which link is missing, and takes it in when it comes', async () => {
-    const making = agent()
-    making.offer([bridge('u1', 'br-lan', ['eth1', 'eth9'])])
+    const runner = agent()
+    runner.offer([bridge('u1', 'br-lan', ['eth1', 'eth9'])])
     const error = 'could not open network device eth9 (No such device)'
     const ports = [{ name: 'eth1' }, { name: 'eth9', error }]
-    await seen(making, { phase: 'Failed', message: `port eth9: ${error}`, status: { ports } })
+    await seen(runner, { phase: 'Failed', message: `port eth9: ${error}`, status: { ports } })
     host.ip('link', 'add', 'eth9', 'type', 'veth', 'peer', 'name', 'eth9-far')
-    await seen(making, { phase: 'Ready' })
+    await seen(runner, { phase: 'Ready' })
     host.ip('link', 'delete', 'eth9')
   })
 
@@ -105,9 +105,9 @@ describe('a bridge', () => {
     await seen(second, { phase: 'Ready' })
     expect(settingsOf(host, 'br-lan')).toBe(before)
     await host.kill('server')
-    await expect.poll(() => second.kinds()).toEqual([])
+    await expect.poll(() => second.capabilities()).toEqual([])
     await host.start('server')
-    await expect.poll(() => second.kinds()).toEqual(['bridge'])
+    await expect.poll(() => second.capabilities()).toEqual(['bridge'])
     await seen(second, { phase: 'Ready', message: '' })
     expect(settingsOf(host, 'br-lan')).toBe(before)
   })
@@ -136,7 +136,7 @@ describe('what is not ours', () => {
       'eth3',
     )
     const before = settingsOf(host, 'br-ext')
-    const making = agent()
+    const runner = agent()
     const cases: [DesiredItem, string][] = [
       [bridge('u1', 'br-ext', []), 'bridge br-ext already exists and is not managed by Keelson'],
       [
@@ -145,11 +145,14 @@ describe('what is not ours', () => {
       ],
       [bridge('u3', 'br-b', ['eth2']), 'port eth2 is in bond bond0 of bridge br-ext'],
       [bridge('u4', 'eth1-far', []), 'this node already has an interface named eth1-far'],
-      [bridge('u5', 'br-c', ['a b']), 'bridge refused: "a b" is not a valid interface name'],
+      [
+        bridge('u5', 'br-c', ['a b']),
+        'bridge refused: ports[0] "a b" is not a valid interface name',
+      ],
     ]
-    making.offer(cases.map(([item]) => item))
+    runner.offer(cases.map(([item]) => item))
     await expect
-      .poll(() => making.observed())
+      .poll(() => runner.observed())
       .toEqual(
         cases.map(([{ uid }, message]) =>
           expect.objectContaining({
@@ -159,30 +162,30 @@ describe('what is not ours', () => {
           }),
         ),
       )
-    making.offer(cases.map(([item]) => gone(item)))
+    runner.offer(cases.map(([item]) => gone(item)))
     await expect
-      .poll(() => making.observed().map(({ phase }) => phase))
+      .poll(() => runner.observed().map(({ phase }) => phase))
       .toEqual(cases.map(() => 'Absent'))
     expect(settingsOf(host, 'br-ext')).toBe(before)
   })
 
   it('is no longer in the way as soon as somebody has removed it', async () => {
     host.vsctl('add-br', 'br-lan')
-    const making = agent()
-    making.offer([bridge('u1', 'br-lan', [])])
-    await seen(making, { phase: 'Failed' })
+    const runner = agent()
+    runner.offer([bridge('u1', 'br-lan', [])])
+    await seen(runner, { phase: 'Failed' })
     host.vsctl('del-br', 'br-lan')
-    await seen(making, { phase: 'Ready' })
+    await seen(runner, { phase: 'Ready' })
   })
 })
 
 describe('the way to the coordinator', () => {
   it('stays outside of bridges', async () => {
-    const making = agent()
-    making.offer([bridge('u1', 'br-lan', ['eth0'])])
+    const runner = agent()
+    runner.offer([bridge('u1', 'br-lan', ['eth0'])])
     const way = 'port eth0 carries management traffic: the route to 192.0.2.1 is eth0'
     const message = `${way}; use --trial to move it with 192.0.2.7 and its routes, with automatic rollback`
-    await seen(making, { phase: 'Failed', message })
+    await seen(runner, { phase: 'Failed', message })
     expect(host.vsctl('list-br')).toBe('')
   })
 

@@ -2,11 +2,11 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock, Rng } from '@keelson/shared/runtime'
-import type { Maker, MakerCall } from '../../reconcile/index.ts'
+import type { ItemDriver, StepContext } from '../../reconcile/index.ts'
 import { openOvsDatabase } from '../ovsdb/index.ts'
 import { createCablingReader } from './cabling.ts'
 import { type HostLinks, readAddresses } from './host-links.ts'
-import { planBridge, type SeenBridge, seenBridges } from './plan-bridge.ts'
+import { planBridgeItem, seenBridges } from './plan-bridge.ts'
 import { checkStep, wayPortOf, withoutPort } from './port-check.ts'
 import { createSettling } from './settling.ts'
 import type { BridgeStep } from './step.ts'
@@ -27,11 +27,11 @@ export interface BridgeParts {
   readonly rng: Rng
 }
 
-/** A maker of bridges; `onNews` is called when the database says something new. */
-export function createBridgeMaker(
+/** The bridge driver; `onNews` is called when the database says something new. */
+export function createBridgeDriver(
   parts: BridgeParts,
   onNews: () => void,
-): Maker<SeenBridge, BridgeStep> {
+): ItemDriver<'bridge', BridgeStep> {
   const { clock, clusterId, readLinks, rng, runner, socket } = parts
   const database = openOvsDatabase({
     path: socket,
@@ -67,7 +67,7 @@ export function createBridgeMaker(
   }
 
   /** Whatever leads to the coordinator is taken in by itself, after all the rest. */
-  async function change(step: BridgeStep, call: MakerCall): Promise<void> {
+  async function change(step: BridgeStep, call: StepContext): Promise<void> {
     const links = await readLinks()
     const bridges = bridgesNow()
     const isTrial = step.type === 'Make' ? step.spec.trial : step.type === 'Change' && step.trial
@@ -99,7 +99,7 @@ export function createBridgeMaker(
 
   async function enterAgain(
     { port, uid }: Extract<BridgeStep, { type: 'Enter' }>,
-    call: MakerCall,
+    call: StepContext,
   ): Promise<void> {
     const link = (await trials?.note())?.link
     const bridge = bridgesNow().find((one) => one.uid === uid)
@@ -127,23 +127,23 @@ export function createBridgeMaker(
   }
 
   return {
+    mode: 'Item',
     kind: 'bridge',
-    isAble: () => database.tables() !== undefined,
-    async observe(signal) {
+    capabilities: () => (database.tables() ? ['bridge'] : []),
+    async plan(item, signal) {
       await database.tried
       const cabling = await readCabling(bridgesNow(), signal)
       const note = await trials?.note()
       const trial = note && seenTrial(note, await readAddresses(runner))
-      return settle(seenBridges(bridgesNow(), cabling, trial))
+      return planBridgeItem(item, settle(seenBridges(bridgesNow(), cabling, trial)))
     },
-    plan: planBridge,
     async perform(step, call) {
       if (step.type === 'SwitchOn') return switchOn(step.links, call.signal)
       if (step.type === 'Enter') return enterAgain(step, call)
       if (step.type === 'Leave') return trials?.leave()
       return change(step, call)
     },
-    async stop() {
+    async close() {
       await trials?.stop()
       await database.stop()
     },

@@ -3,8 +3,8 @@
  * rest nothing is changed.
  */
 import { join } from 'node:path'
-import type { HostKind } from '../../reconcile/index.ts'
-import { createBridgeMaker } from './driver.ts'
+import type { DriverContext, DriverHost, DriverModule, ItemDriver } from '../../reconcile/index.ts'
+import { createBridgeDriver } from './driver.ts'
 import { readHostLinks } from './host-links.ts'
 import { simulateBridges } from './simulated.ts'
 
@@ -13,19 +13,35 @@ export { simulateBridges } from './simulated.ts'
 /** How long a coordinator may take to answer over a bridge. */
 const TRIAL_MS = 60_000
 
+/** Without a data directory, the driver neither starts nor rolls back a trial. */
+type BridgeHost = Pick<DriverHost, 'clusterId' | 'runner' | 'servers' | 'sysroot'> & {
+  readonly dataDirectory?: string
+}
+
+/** Connects to the Open vSwitch of a real node. */
+export function openBridgeDriver(
+  { clusterId, dataDirectory, runner, servers, sysroot }: BridgeHost,
+  { clock, rng, wake }: Pick<DriverContext, 'clock' | 'rng' | 'wake'>,
+): ItemDriver<'bridge'> {
+  const parts = { clock, clusterId, rng, runner }
+  const links = join(sysroot, 'sys/class/net')
+  const tables = join(sysroot, 'proc/net')
+  const readLinks = () => readHostLinks({ ...parts, links, tables, servers })
+  const socket = join(sysroot, 'run/openvswitch/db.sock')
+  const trial = dataDirectory !== undefined && {
+    path: join(dataDirectory, 'bridge-trial.json'),
+    servers,
+    patienceMs: TRIAL_MS,
+  }
+  return createBridgeDriver({ ...parts, socket, readLinks, ...(trial && { trial }) }, () => wake())
+}
+
 /** The kind "bridge". */
-export const bridges: HostKind = {
-  create({ dataDirectory, servers, sysroot, ...host }, onNews) {
-    const links = join(sysroot, 'sys/class/net')
-    const tables = join(sysroot, 'proc/net')
-    const readLinks = () => readHostLinks({ links, tables, servers, ...host })
-    const socket = join(sysroot, 'run/openvswitch/db.sock')
-    const trial = dataDirectory !== undefined && {
-      path: join(dataDirectory, 'bridge-trial.json'),
-      servers,
-      patienceMs: TRIAL_MS,
-    }
-    return createBridgeMaker({ ...host, socket, readLinks, ...(trial && { trial }) }, onNews)
+export const bridges: DriverModule = {
+  real: (host) => (context) => openBridgeDriver(host, context),
+  simulated({ links }) {
+    // The bridges outlive a restart of the simulated agent.
+    const driver = simulateBridges(links)
+    return () => driver
   },
-  simulate: ({ links }) => simulateBridges(links),
 }

@@ -128,21 +128,21 @@ describe('the next step', () => {
   })
 
   it.each([
-    [{ ...spec, datapath: 'Fast' }, 'datapath "Fast" must be System or Userspace'],
-    [{ ...spec, datapath: undefined }, 'datapath undefined must be'],
-    [{ ...spec, ports: 'eth1' }, 'it has no list of ports'],
+    [
+      { ...spec, datapath: 'Fast' },
+      'datapath "Fast" is invalid: expected ("System" | "Userspace")',
+    ],
+    [{ ...spec, datapath: undefined }, 'datapath is missing'],
+    [{ ...spec, ports: 'eth1' }, 'ports "eth1" is invalid: expected Array'],
     [{ ...spec, ports: ['eth1', 7] }, '7 is not a valid interface name'],
     [{ ...spec, name: 'a-name-of-16-long' }, '"a-name-of-16-long" is not a valid interface name'],
     [{ ...spec, name: '..' }, '".." is not a valid interface name'],
     [{ ...spec, ports: ['br-lan'] }, 'br-lan cannot be a port of itself'],
     [{ ...spec, ports: ['eth1', bond] }, 'eth1 is in two of its ports'],
-    [{ ...spec, ports: [{ ...bond, links: ['eth1'] }] }, 'is not a valid bond'],
-    [{ ...spec, ports: [{ ...bond, mode: 'Fast' }] }, 'is not a valid bond'],
+    [{ ...spec, ports: [{ ...bond, links: ['eth1'] }] }, 'links needs at least two interfaces'],
+    [{ ...spec, ports: [{ ...bond, mode: 'Fast' }] }, 'ports[0].mode "Fast" is invalid'],
     [{ ...spec, ports: [{ name: 'eth1', vlanId: '7' }] }, 'vlanId "7" is not an integer'],
-    [
-      { ...spec, ports: [{ name: 'eth1', trunks: [7] }] },
-      'this agent is too old for ports with trunks',
-    ],
+    [{ ...spec, ports: [{ name: 'eth1', trunks: [7] }] }, 'ports[0].trunks needs a newer agent'],
   ])('is refused for %j', (wrong, message) => {
     expect(() => planBridge({ ...item, spec: wrong }, undefined)).toThrow(message)
   })

@@ -1,6 +1,6 @@
 /** What has to be done next, so that a bridge is as the document says. */
 import type { DesiredItem } from '@keelson/shared/model'
-import type { SeenItem } from '../../reconcile/index.ts'
+import { type FoundItem, type ItemPlan, stepOrReport } from '../../reconcile/index.ts'
 import { isAsAsked } from './port-settings.ts'
 import { type Cabling, remarksOn } from './port-warnings.ts'
 import { type Datapath, readBridgeSpec } from './spec.ts'
@@ -9,12 +9,21 @@ import type { SwitchBridge, SwitchLink, SwitchPort } from './switch.ts'
 import type { SeenTrial } from './trial/index.ts'
 
 /** A bridge of ours, as it is. */
-export interface SeenBridge extends SeenItem {
+export interface SeenBridge extends FoundItem<'bridge'> {
   /** Undefined if somebody has deleted it while the host's addresses were on it. */
   readonly bridge: SwitchBridge | undefined
   readonly trial?: SeenTrial
   /** What is wrong with it passes by itself if its links have only just been switched on. */
   readonly mayPass?: true
+}
+
+/** The plan for one item, given our bridges by UID. */
+export function planBridgeItem(
+  item: DesiredItem,
+  bridges: ReadonlyMap<string, SeenBridge>,
+): ItemPlan<'bridge', BridgeStep> {
+  const seen = bridges.get(item.uid)
+  return stepOrReport<'bridge', BridgeStep>(item, seen ?? { status: {} }, planBridge(item, seen))
 }
 
 /** The next step; undefined if none is left. Raises INVALID_ARGUMENT for a spec that is wrong. */

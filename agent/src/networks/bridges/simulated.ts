@@ -2,17 +2,22 @@
  * Simulates Open vSwitch for hosts that do not exist: the same plans and checks as on a real host,
  * over bridges in memory. No packet goes through them.
  */
-import type { Maker } from '../../reconcile/index.ts'
+import type { ItemDriver } from '../../reconcile/index.ts'
 import type { HostLinks } from './host-links.ts'
-import { planBridge, type SeenBridge, seenBridges } from './plan-bridge.ts'
+import { planBridgeItem, type SeenBridge, seenBridges } from './plan-bridge.ts'
 import { checkStep, wayPortOf, withoutPort } from './port-check.ts'
 import { askedOf, bondSettings } from './port-settings.ts'
 import type { PortSpec } from './spec.ts'
 import type { BridgeStep } from './step.ts'
 import type { SwitchBridge, SwitchLink, SwitchPort } from './switch.ts'
 
+/** A bridge driver whose bridges tests can list. */
+export interface SimulatedBridges extends ItemDriver<'bridge', BridgeStep> {
+  list(): ReadonlyMap<string, SeenBridge>
+}
+
 /** Makes bridges in memory, on a host whose first link of `names` leads to the coordinator. */
-export function simulateBridges(names: readonly string[]): Maker<SeenBridge, BridgeStep> {
+export function simulateBridges(names: readonly string[]): SimulatedBridges {
   const links = inventLinks(names)
   let bridges: readonly SwitchBridge[] = []
 
@@ -59,10 +64,11 @@ export function simulateBridges(names: readonly string[]): Maker<SeenBridge, Bri
   }
 
   return {
+    mode: 'Item',
     kind: 'bridge',
-    isAble: () => true,
-    observe: async () => seenBridges(bridges),
-    plan: planBridge,
+    capabilities: () => ['bridge'],
+    list: () => seenBridges(bridges),
+    plan: async (item) => planBridgeItem(item, seenBridges(bridges)),
     async perform(step) {
       const isTrial = step.type === 'Make' ? step.spec.trial : step.type === 'Change' && step.trial
       // Coordinators of simulated hosts always answer.
@@ -80,7 +86,6 @@ export function simulateBridges(names: readonly string[]): Maker<SeenBridge, Bri
       if (step.type === 'Change')
         bridges = bridges.map((each) => (each.uid === step.uid ? change(step, each) : each))
     },
-    stop: async () => undefined,
   }
 }
 

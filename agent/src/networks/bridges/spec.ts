@@ -1,9 +1,11 @@
-/** What the document says of a bridge. */
+/** A bridge item in the form that the planner uses. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import type { BondMode, LacpMode } from '@keelson/shared/model'
+import { type BridgePortSpec, decodeItem, type ItemSpec } from '@keelson/shared/node-items'
 
 /** The kernel's module carries the packets, or the daemon of Open vSwitch itself. */
-export type Datapath = 'System' | 'Userspace'
+export type Datapath = ItemSpec<'bridge'>['datapath']
 
 /** What a port of a bridge should be. */
 export interface PortSpec {
@@ -13,9 +15,9 @@ export interface PortSpec {
   /** Absent if it is no bond. */
   readonly bond?: { readonly mode: BondMode; readonly lacp: LacpMode }
   /** VLAN whose packets leave it without a tag; absent if it carries all, with tags. */
-  readonly vlanId?: number
+  readonly vlanId?: number | undefined
   /** Largest packet its links carry; absent leaves them as they are. */
-  readonly mtuBytes?: number
+  readonly mtuBytes?: number | undefined
 }
 
 /** What a bridge should be. */
@@ -28,54 +30,23 @@ export interface BridgeSpec {
   readonly trial?: true
 }
 
-/** As the kernel takes names of links. */
-const LINK_NAME = /^(?!\.{1,2}$)[^\s/:]{1,15}$/
-const MODES: readonly unknown[] = ['ActiveBackup', 'BalanceSlb', 'BalanceTcp']
-const LACP: readonly unknown[] = ['Off', 'Active', 'Passive']
-
-/** Reads the spec of an item. Raises INVALID_ARGUMENT for one that this agent cannot carry out. */
+/** Decodes the spec of an item. Throws INVALID_ARGUMENT if this agent cannot apply it. */
 export function readBridgeSpec(spec: object): BridgeSpec {
-  const { datapath, name, ports, trial } = spec as { readonly [K in keyof BridgeSpec]?: unknown }
-  if (datapath !== 'System' && datapath !== 'Userspace')
-    throw invalid(`datapath ${JSON.stringify(datapath)} must be System or Userspace`)
-  if (!Array.isArray(ports)) throw invalid('it has no list of ports')
-  const read = [...new Set<unknown>(ports)].map(readPort)
-  const links = read.flatMap((port) => port.links)
-  const own = linkName(name)
-  if (links.includes(own) || read.some((port) => port.name === own))
-    throw invalid(`${own} cannot be a port of itself`)
+  const { datapath, name, ports: listed, trial } = decodeItem('bridge', 'spec', spec)
+  const ports = [...new Set(listed)].map(portOf)
+  const links = ports.flatMap((port) => port.links)
+  if (links.includes(name) || ports.some((port) => port.name === name))
+    throw invalid(`${name} cannot be a port of itself`)
   const twice = links.find((link, index) => links.indexOf(link) !== index)
   if (twice !== undefined) throw invalid(`${twice} is in two of its ports`)
-  return { name: own, ports: read, datapath, ...(trial === true && { trial }) }
+  return { name, ports, datapath, ...(trial && { trial }) }
 }
 
-/** A link is its name. All else is an object, which older agents refuse rather than half of it. */
-function readPort(port: unknown): PortSpec {
-  if (typeof port !== 'object' || port === null) {
-    const name = linkName(port)
-    return { name, links: [name] }
-  }
-  const { lacp, links, mode, mtuBytes, name, vlanId, ...others } = port as Record<string, unknown>
-  const [unknown] = Object.keys(others)
-  if (unknown !== undefined) throw invalid(`this agent is too old for ports with ${unknown}`)
-  const own = linkName(name)
-  const numbers = { ...numberIn('vlanId', vlanId), ...numberIn('mtuBytes', mtuBytes) }
-  if (links === undefined) return { name: own, links: [own], ...numbers }
-  if (!Array.isArray(links) || links.length < 2 || !MODES.includes(mode) || !LACP.includes(lacp))
-    throw invalid(`${JSON.stringify(port)} is not a valid bond`)
-  const bond = { mode: mode as BondMode, lacp: lacp as LacpMode }
-  return { name: own, links: links.map(linkName), bond, ...numbers }
-}
-
-function numberIn(key: 'vlanId' | 'mtuBytes', value: unknown) {
-  if (value === undefined) return {}
-  if (Number.isInteger(value)) return { [key]: value as number }
-  throw invalid(`${key} ${JSON.stringify(value)} is not an integer`)
-}
-
-function linkName(name: unknown): string {
-  if (typeof name === 'string' && LINK_NAME.test(name)) return name
-  throw invalid(`${JSON.stringify(name)} is not a valid interface name`)
+function portOf(port: BridgePortSpec): PortSpec {
+  if (typeof port === 'string') return { name: port, links: [port] }
+  const { mtuBytes, name, vlanId } = port
+  if (!('links' in port)) return { name, links: [name], vlanId, mtuBytes }
+  return { name, links: port.links, bond: { mode: port.mode, lacp: port.lacp }, vlanId, mtuBytes }
 }
 
 function invalid(problem: string): KeelsonError {

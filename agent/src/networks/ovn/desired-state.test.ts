@@ -51,20 +51,23 @@ const physical = { bridge: 'br-lan', vlanId: 7 }
 it.each<[why: string, wrong: DesiredItem]>([
   ['it is meant for node "h2"', blue.network(h2)],
   ['tunnel key 51 is already used', blue.network(h1, { key: 51 })],
-  ['key 16777216 is wrong', blue.network(h1, { key: 2 ** 24 })],
+  ['key 16777216 is above 16777215', blue.network(h1, { key: 2 ** 24 })],
   [
-    'subnets[0].cidr "10.1.0.0/33" is wrong',
+    'subnets[0].cidr "10.1.0.0/33" is not a valid CIDR',
     blue.network(h1, { subnets: [{ cidr: '10.1.0.0/33', gateway: '' }] }),
   ],
-  ['physical.vlanId 4095 is wrong', blue.network(h1, { physical: { ...physical, vlanId: 4095 } })],
   [
-    'physical.bridge "a,b:c" is wrong',
+    'physical.vlanId 4095 is above 4094',
+    blue.network(h1, { physical: { ...physical, vlanId: 4095 } }),
+  ],
+  [
+    'physical.bridge "a,b:c" is not a valid bridge name',
     blue.network(h1, { physical: { ...physical, bridge: 'a,b:c' } }),
   ],
   ['tunnel key 11 is already used', red.port(12, h1, { key: 11 })],
-  ['macAddress "any" is wrong', red.port(12, h1, { macAddress: 'any' })],
+  ['macAddress "any" is not a valid MAC address', red.port(12, h1, { macAddress: 'any' })],
   [
-    'addresses[0] "10.1.0.1 10.1.0.2" is wrong',
+    'addresses[0] "10.1.0.1 10.1.0.2" is not a valid IP address',
     red.port(12, h1, { addresses: ['10.1.0.1 10.1.0.2'] }),
   ],
   ['its network is not on this node', blue.port(12, h1)],

@@ -1,8 +1,15 @@
 /** The networks of a host as its document wants them, with everything that is in them. */
+
 import type { DesiredItem } from '@keelson/shared/model'
-import { type GroupRuleSpec, type GroupSpec, readGroupSpec } from './group-spec.ts'
-import { type RouterInterfaceSpec, type RouterSpec, readRouterSpec } from './router-spec.ts'
-import { type NetworkSpec, type PortSpec, readNetworkSpec, readPortSpec } from './spec.ts'
+import {
+  decodeItem,
+  type GroupRuleSpec,
+  type NetworkSpec,
+  type PortSpec,
+  type RouterInterfaceSpec,
+  type RouterSpec,
+  specField,
+} from '@keelson/shared/node-items'
 
 /** A port, here or on another host. */
 export interface Port {
@@ -90,17 +97,17 @@ export function readDocument(items: readonly DesiredItem[], node: string): Wante
     if (meant !== node) throw new Error(`it is meant for node "${meant}"`)
   }
 
-  const ports = Map.groupBy(present('port'), ({ spec }) => (spec as Partial<PortSpec>).network)
+  const ports = Map.groupBy(present('port'), ({ spec }) => specField('port', spec, 'network'))
   const claimsInside = new Map<string, Claim>()
   const networks = read(present('network'), ({ spec, uid }): Network => {
-    const known = readNetworkSpec(spec)
+    const known = decodeItem('network', 'spec', spec)
     checkNode(known.node)
     claimKey(known.key, uid)
     claimEnd(known.tunnelAddress, node)
     const claimPort = claims((key, owner) => `tunnel key ${key} is already used by ${owner}`)
     claimsInside.set(uid, claimPort)
     const inside = read(ports.get(uid) ?? [], (port) => {
-      const own = readPortSpec(port.spec)
+      const own = decodeItem('port', 'spec', port.spec)
       claimPort(own.key, port.uid)
       claimEnd(own.tunnelAddress, own.node)
       if (own.next) claimEnd(own.next.tunnelAddress, own.next.node)
@@ -109,20 +116,20 @@ export function readDocument(items: readonly DesiredItem[], node: string): Wante
     })
     // Nobody else is told of what is wrong with these.
     for (const port of ports.get(uid) ?? []) {
-      const { name, node: place } = port.spec as PortSpec
       const refusal = refusals.get(port.uid)
-      if (refusal !== undefined && place !== node) unreached.set(uid, `port ${name}: ${refusal}`)
+      if (refusal === undefined || specField('port', port.spec, 'node') === node) continue
+      unreached.set(uid, `port ${specField('port', port.spec, 'name') ?? port.uid}: ${refusal}`)
     }
     return { uid, spec: known, ports: inside }
   })
   const byUid = new Map(networks.map((network) => [network.uid, network]))
   for (const { spec, uid } of present('port'))
-    if (!refusals.has(uid) && !byUid.has((spec as PortSpec).network))
+    if (!refusals.has(uid) && !byUid.has(specField('port', spec, 'network') ?? ''))
       refusals.set(uid, 'its network is not on this node')
 
   const alone = read(present('router'), (item): Omit<Router, 'peers'> => {
     const { uid } = item
-    const { exit, ...spec } = readRouterSpec(item.spec)
+    const { exit, ...spec } = decodeItem('router', 'spec', item.spec)
     checkNode(spec.node)
     claimKey(spec.key, uid)
     if (exit) claimKey(exit.joinKey, `the exit of ${uid}`)
@@ -158,9 +165,9 @@ export function readDocument(items: readonly DesiredItem[], node: string): Wante
 
   const here = new Set(networks.flatMap((network) => network.ports.flatMap(uidIfOurs)))
   const groups = present('securityGroup').map((item): Group => {
-    const { ports: members } = item.spec as Partial<GroupSpec>
-    const known = (Array.isArray(members) ? members : []).filter((port) => here.has(port))
-    const [rules = []] = read([item], ({ spec }) => readGroupSpec(spec).rules)
+    const members = specField('securityGroup', item.spec, 'ports') ?? []
+    const known = members.filter((port) => here.has(port))
+    const [rules = []] = read([item], ({ spec }) => decodeItem('securityGroup', 'spec', spec).rules)
     return { uid: item.uid, ports: known, rules }
   })
   const leaving = items.filter(({ intent, kind }) => kind === 'network' && intent === 'Absent')

@@ -4,17 +4,17 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { HostRoom } from '../../reconcile/index.ts'
+import type { DriverModule } from '../../reconcile/index.ts'
 
 export { METADATA_ADDRESS, metadataMacOf, metadataPortOf } from './northbound/index.ts'
 export { createPortCounters } from './port-counters.ts'
 
-import { startNetworks } from './runner.ts'
+import { createOvnDriver } from './driver.ts'
 import { simulateNetworks } from './simulated.ts'
 
 /** The kinds "network", "port", "router" and "securityGroup". */
-export const networks: HostRoom = {
-  start({ dataDirectory, networksDirectory, sysroot, ...host }) {
+export const networks: DriverModule = {
+  real({ dataDirectory, networksDirectory, sysroot, ...host }) {
     const module = join(sysroot, 'sys/module/openvswitch')
     const parts = {
       ...host,
@@ -24,7 +24,10 @@ export const networks: HostRoom = {
       // The module may come later, with the package of Open vSwitch.
       datapath: () => (existsSync(module) ? 'system' : 'netdev'),
     }
-    return (options) => startNetworks(parts, options)
+    return (context) => createOvnDriver(parts, context)
   },
-  simulate: ({ node }) => simulateNetworks(node),
+  simulated:
+    ({ node }) =>
+    () =>
+      simulateNetworks(node),
 }

@@ -2,9 +2,9 @@ import { execFile } from 'node:child_process'
 import { BlockList, isIPv4 } from 'node:net'
 import { promisify } from 'node:util'
 import { toolPath } from '@keelson/shared/exec'
+import type { GroupRuleSpec } from '@keelson/shared/node-items'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import type { GroupRuleSpec } from './group-spec.ts'
 import { createTenant, createTestHosts, groupItem, routerItem } from './testing/index.ts'
 
 const run = promisify(execFile)

@@ -1,5 +1,5 @@
+import type { GroupRuleSpec } from '@keelson/shared/node-items'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { GroupRuleSpec } from './group-spec.ts'
 import {
   createTenant,
   createTestHosts,
@@ -88,7 +88,7 @@ describe('the groups of a port', () => {
     await want([rule('Ingress', { protocol: 'Tcp', fromPort: 90, toPort: 80 })])
     expect(h1!.told().observed.at(-1)).toMatchObject({
       phase: 'Failed',
-      message: 'security group refused: rules[0].toPort 80 is below 90',
+      message: 'security group refused: rules[0] has toPort 80 below fromPort 90',
     })
     await expect.poll(answers).toBe('------xx')
   })

@@ -1,6 +1,6 @@
 import type { DesiredItem } from '@keelson/shared/model'
+import { type BalancerSpec, decodeItem } from '@keelson/shared/node-items'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { BalancerSpec, RouterSpec } from './router-spec.ts'
 import {
   connectBridges,
   createTenant,
@@ -35,7 +35,7 @@ function balancer(address: string, numbers: readonly number[], network = web.uid
 }
 
 function withProbes(item: DesiredItem): DesiredItem {
-  const spec = item.spec as RouterSpec
+  const spec = decodeItem('router', 'spec', item.spec)
   const interfaces = spec.interfaces.map((one, index) => ({
     ...one,
     probeAddresses: [`10.${index + 1}.0.250`, `fd00:${index + 1}::250`],
@@ -58,7 +58,7 @@ describe('what networks do for their guests, on two hosts', () => {
       balancer('192.0.2.12', members, ''),
     ]
     const farInterfaces = routerItem(72, [far], host, undefined, { peers: ['router-71'] })
-    const [own] = (farInterfaces.spec as { interfaces: object[] }).interfaces
+    const [own] = decodeItem('router', 'spec', farInterfaces.spec).interfaces
     const interfaces = [{ ...own, addresses: ['10.3.0.1/24', 'fd00:3::1/64'] }]
     return [
       web.network(host, { domain: 'shop.internal', subnets: NAMELESS }),

@@ -1,7 +1,7 @@
 import type { DesiredItem } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { readDocument } from './desired-state.ts'
-import { fateOf, type Known, NOTHING_KNOWN } from './status.ts'
+import { type Known, NOTHING_KNOWN, reportOf } from './status.ts'
 import { createTenant } from './testing/index.ts'
 
 const [h1, h2] = [1, 2].map((n) => ({ node: `h${n}`, tunnelAddress: `10.77.0.${n}` }))
@@ -39,12 +39,12 @@ it.each<[what: string, item: DesiredItem, known: Partial<Known>, fate: object | 
     'a port that is wrong',
     red.port(11, h1!, { key: 0 }),
     {},
-    { phase: 'Failed', message: 'port refused: key 0 is wrong' },
+    { phase: 'Failed', message: 'port refused: key 0 is below 1' },
   ],
   ['a port of another host', red.port(12, h2!), {}, undefined],
 ])('%s', (_, item, known, fate) => {
   const document = readDocument(item.kind === 'port' ? [network, item] : [item], 'h1')
-  const told = fateOf(item, document, { ...NOTHING_KNOWN, ...known }, 'h1')
+  const told = reportOf(item, document, { ...NOTHING_KNOWN, ...known }, 'h1')
   if (fate === undefined) expect(told).toBeUndefined()
   else expect(told).toMatchObject(fate)
 })

@@ -1,7 +1,8 @@
-/** How items fare, as the coordinator is told. */
-import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
-import type { Wanted } from './desired-state.ts'
-import type { PortSpec } from './spec.ts'
+/** The reports on networks, ports, routers and security groups. */
+
+import type { DesiredItem } from '@keelson/shared/model'
+import { type ItemReport, type ItemStatus, specField } from '@keelson/shared/node-items'
+import type { NetworkKind, Wanted } from './desired-state.ts'
 
 /** What is known of the host. */
 export interface Known {
@@ -28,31 +29,36 @@ export const NOTHING_KNOWN: Known = {
 
 const LATE = 'OVN has not applied the configuration: see journalctl -t ovn-northd -t ovn-controller'
 
-/** How an item fares; undefined for a port of another host, which that one tells. */
-export function fateOf(
+/** Undefined for a port on another node, which that node reports. */
+export function reportOf(
   item: DesiredItem,
   { refusals, unreached }: Pick<Wanted, 'refusals' | 'unreached'>,
-  { isLate, missing, plugged, settled, silent }: Known,
+  known: Known,
   node: string,
-): ObservedItem | undefined {
+): ItemReport<NetworkKind> | undefined {
   const { intent, kind, spec, uid } = item
-  const isPort = kind === 'port'
-  if (isPort && (spec as PortSpec).node !== node) return undefined
-  const ends = silent.get(uid) ?? []
-  const status = {
-    ...(isPort && intent === 'Present' && { plugged: plugged.has(uid) }),
-    ...(ends.length > 0 && { silent: ends }),
-  }
+  const { isLate, missing, settled } = known
+  if (kind === 'port' && specField('port', spec, 'node') !== node) return undefined
+  const status = kind === 'port' ? portStatus(item, known) : routerStatus(item, known)
   const refusal = refusals.get(uid) ?? unreached.get(uid)
-  if (refusal !== undefined) return { kind, uid, phase: 'Failed', message: refusal, status }
+  if (refusal !== undefined) return { phase: 'Failed', message: refusal, status }
   const bridge = missing.get(uid)
   if (bridge !== undefined) {
     const message = `there is no bridge ${bridge} yet`
-    return { kind, uid, phase: 'Pending', message, status }
+    return { phase: 'Pending', message, status }
   }
   if (!settled.has(item)) {
     const usual = intent === 'Absent' ? 'being removed' : 'being set up'
-    return { kind, uid, phase: 'Pending', message: isLate ? LATE : usual, status }
+    return { phase: 'Pending', message: isLate ? LATE : usual, status }
   }
-  return { kind, uid, phase: intent === 'Absent' ? 'Absent' : 'Ready', message: '', status }
+  return { phase: intent === 'Absent' ? 'Absent' : 'Ready', message: '', status }
+}
+
+function portStatus({ intent, uid }: DesiredItem, { plugged }: Known): ItemStatus<'port'> {
+  return intent === 'Present' ? { plugged: plugged.has(uid) } : {}
+}
+
+/** Empty for networks and security groups. */
+function routerStatus({ uid }: DesiredItem, { silent }: Known): ItemStatus<'router'> {
+  return silent.get(uid)?.length ? { silent: silent.get(uid) } : {}
 }

@@ -5,14 +5,14 @@ import { open, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
-import type { RoomHost } from '../../reconcile/index.ts'
+import type { DriverHost } from '../../reconcile/index.ts'
 import { displayUrl, openUrl } from './http.ts'
 
 /** What is to be got. */
 export interface Download {
   /** Empty for a file that the coordinator has. */
   readonly url: string
-  readonly readUpload: RoomHost['readUpload']
+  readonly readUpload: DriverHost['readUpload']
   /** SHA-256 or SHA-512 in lower-case hexadecimal. */
   readonly checksum: string
   readonly path: string

@@ -1,12 +1,12 @@
 /** Snapshots are taken while guests hold their file systems still, so that these are whole. */
 import type { DesiredState } from '@keelson/shared/model'
-import type { Making } from '../../reconcile/index.ts'
+import type { Runner } from '../../reconcile/index.ts'
 import type { ReplicationDriver } from '../drbd/index.ts'
 import type { Step } from './step.ts'
 
 /** Who is asked, and what says which volumes are meant. */
 export interface QuietOptions {
-  readonly quiesce: Required<Making>['quiesce']
+  readonly quiesce: Runner['quiesce']
   readonly desired: () => DesiredState | undefined
 }
 

@@ -20,7 +20,7 @@ import {
   type Timer,
 } from '@keelson/shared/runtime'
 import type { MadeItem } from '../../ledger/index.ts'
-import { describeError, type StartMaking, startMaking } from '../../reconcile/index.ts'
+import { type CreateDriver, describeError, startRunner } from '../../reconcile/index.ts'
 import { createDiskTasks, type DiskTools, NO_DISK_TOOLS } from './disk-tasks.ts'
 import { createExecutor, type Executor, type StepOutcome } from './executor.ts'
 import { createHolder } from './io-suspension.ts'
@@ -42,7 +42,7 @@ export interface ReconcilerOptions extends StepTools {
   /** Absent where nothing can be done to disks. */
   readonly disks?: DiskTools | undefined
   /** What makes the things of other kinds. */
-  readonly makers?: readonly StartMaking[] | undefined
+  readonly itemDrivers?: readonly CreateDriver[] | undefined
   /** The document to carry out, read anew with each pass; undefined touches nothing. */
   readonly desired: () => DesiredState | undefined
   /** Whether a coordinator is there and has told that document; absent for always. */
@@ -109,9 +109,9 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     findApart: (volumes: readonly string[], node: string) =>
       findApart(options.desired(), replication, volumes, node),
   }
-  const makingOptions = { clock, cluster, rng, log, onChange: replanSoon }
-  const making = startMaking(options.makers ?? [], makingOptions)
-  const quiet = { quiesce: making.quiesce, desired: options.desired }
+  const runnerOptions = { clock, cluster, rng, log, onChange: replanSoon }
+  const itemRunner = startRunner(options.itemDrivers ?? [], runnerOptions)
+  const quiet = { quiesce: itemRunner.quiesce, desired: options.desired }
   const survey = createSurvey({
     driver,
     clock,
@@ -185,7 +185,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     soon = undefined
     const desired = options.desired()
     // Networks do not wait for pools.
-    making.offer(desired?.items ?? [])
+    itemRunner.offer(desired?.items ?? [])
     isOfferCurrent = isCurrent()
     if (!lookedOnce) return
     if (desired === undefined) {
@@ -231,10 +231,10 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       ),
       holds: planned ? holder.observed() : [],
       diskTasks: planned ? diskTasks.observed() : [],
-      items: making.observed(),
+      items: itemRunner.observed(),
     }
     if (!book.update(shown)) return
-    making.notice()
+    itemRunner.volumesChanged()
     options.onChange()
   }
 
@@ -282,7 +282,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     trigger: loop.trigger,
     replan,
     observed: () => (lookedOnce ? book : undefined),
-    itemKinds: making.kinds,
+    itemKinds: itemRunner.capabilities,
     isIdle: () => lookedOnce && !soon && !isSurveying && executor.status().running.length === 0,
     status() {
       const { running, failed } = executor.status()
@@ -297,7 +297,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       retry?.cancel()
       soon?.cancel()
       again?.cancel()
-      const parts = [loop, executor, recorder, holder, diskTasks, making, options.transfers]
+      const parts = [loop, executor, recorder, holder, diskTasks, itemRunner, options.transfers]
       await Promise.all(parts.map((part) => part?.stop()))
     },
   }

@@ -36,7 +36,7 @@ it('starts from BIOS, from UEFI, or from UEFI that knows who signed the system',
   expect(render({}).os).toBe(`<os>${type}</os>`)
   expect(render({ firmware: 'Uefi' }).os).toBe(`<os firmware='efi'>${type}${features('no')}</os>`)
   expect(render({ firmware: 'UefiSecureBoot' }).os).toContain(features('yes'))
-  expect(() => render({ firmware: 'Coreboot' })).toThrow('firmware "Coreboot" is wrong')
+  expect(() => render({ firmware: 'Coreboot' })).toThrow('firmware "Coreboot" is invalid')
 })
 
 it('has its seed as a CD, which is no reason to define it anew', () => {

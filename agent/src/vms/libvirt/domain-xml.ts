@@ -8,8 +8,9 @@
  */
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
+import type { InterfaceSpec } from '@keelson/shared/node-items'
 import { seedPath } from '../cloud-init/index.ts'
-import type { DiskBus, DiskSpec, InterfaceSpec, MachineSpec, Seed } from '../spec.ts'
+import type { DiskBus, DiskSpec, MachineSpec, Seed } from '../spec.ts'
 
 /** What the definition of a machine takes from its host. */
 export interface DomainHost {

@@ -1,6 +1,8 @@
 /** Who may ask, as the document of the host has it. */
+
 import { isIPv4 } from 'node:net'
 import type { DesiredItem } from '@keelson/shared/model'
+import { presentSpecs, specField } from '@keelson/shared/node-items'
 
 /** A guest with what it may know. */
 export interface Guest {
@@ -20,48 +22,24 @@ export interface AskedNetwork {
   readonly guests: ReadonlyMap<string, Guest>
 }
 
-interface NetworkParts {
-  readonly key: number
-  readonly hasMetadata?: boolean
-  readonly subnets: readonly { readonly cidr: string }[]
-}
-interface PortParts {
-  readonly network: string
-  readonly name: string
-  readonly hostnames?: readonly string[]
-  readonly node: string
-  readonly macAddress: string
-  readonly addresses: readonly string[]
-}
-interface MachineParts {
-  readonly name: string
-  readonly disks: readonly { readonly files?: Guest['files'] }[]
-}
-
 /** Networks with guests on the host `node` that may ask, by uid. */
 export function askedNetworks(
   items: readonly DesiredItem[],
   node: string,
 ): ReadonlyMap<string, AskedNetwork> {
-  const present = <T>(kind: string) =>
-    items
-      .filter((item) => item.kind === kind && item.intent === 'Present')
-      .map(({ spec, uid }) => ({ uid, spec: spec as T }))
-  const wishes = present<NetworkParts>('network').filter(({ spec }) => spec.hasMetadata)
-  if (wishes.length === 0) return new Map()
+  const served = [...presentSpecs('network', items)].filter(([, spec]) => spec.hasMetadata)
+  if (served.length === 0) return new Map()
   const files = new Map(
-    present<MachineParts>('machine').map(({ spec }) => [
-      spec.name,
-      spec.disks.find((disk) => disk.files)?.files ?? {},
+    [...presentSpecs('machine', items).values()].map(({ disks, name }) => [
+      name,
+      disks.find((disk) => disk.files)?.files ?? {},
     ]),
   )
-  const ports = Map.groupBy(
-    present<PortParts>('port').filter(({ spec }) => spec.node === node),
-    ({ spec }) => spec.network,
-  )
+  const local = items.filter(({ spec }) => specField('port', spec, 'node') === node)
+  const ports = Map.groupBy(presentSpecs('port', local).values(), ({ network }) => network)
   return new Map(
-    wishes.flatMap(({ spec, uid }) => {
-      const own = (ports.get(uid) ?? []).flatMap(({ spec: port }) => {
+    served.flatMap(([uid, spec]) => {
+      const own = (ports.get(uid) ?? []).flatMap((port) => {
         const vm = port.name.replace(/\/.*/, '')
         const name = port.hostnames?.[0]?.split('.')[0] ?? vm
         const { macAddress } = port

@@ -5,20 +5,12 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { isSea } from 'node:sea'
-import type { HostRoom, Making } from '../../reconcile/index.ts'
-import { startMetadata } from './metadata.ts'
+import type { DriverModule } from '../../reconcile/index.ts'
+import { createMetadataDriver } from './metadata.ts'
 
-/** Nobody asks on hosts that do not exist. */
-const IDLE: Making = {
-  offer: () => undefined,
-  observed: () => [],
-  kinds: () => [],
-  stop: async () => undefined,
-}
-
-/** It makes nothing that the document names, and says nothing of it. */
-export const metadata: HostRoom = {
-  start: ({ networksDirectory, node, runner, sysroot }) => {
+/** Reads the items of other drivers, and reports none. */
+export const metadata: DriverModule = {
+  real: ({ networksDirectory, node, runner, sysroot }) => {
     const program = isSea() ? [process.execPath] : [process.execPath, process.argv[1]!]
     const host = {
       node,
@@ -28,7 +20,6 @@ export const metadata: HostRoom = {
       switchSocket: join(sysroot, 'run/openvswitch/db.sock'),
       isUserspace: () => !existsSync(join(sysroot, 'sys/module/openvswitch')),
     }
-    return (options) => startMetadata(host, options)
+    return (context) => createMetadataDriver(host, context)
   },
-  simulate: () => () => IDLE,
 }

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
 import type { DesiredItem } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
+import { MINIMAL_VM } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   createTenant,
@@ -9,12 +10,13 @@ import {
   type Guest,
   type TestHosts,
 } from '../../networks/ovn/testing/index.ts'
-import type { Making } from '../../reconcile/index.ts'
-import { startMetadata } from './metadata.ts'
+import { type Runner, startRunner } from '../../reconcile/index.ts'
+import { createMetadataDriver } from './metadata.ts'
 
 /** Two tenants with the same addresses. */
 const [red, blue] = [createTenant('red', 51), createTenant('blue', 52)]
 const KEY = 'ssh-ed25519 AAAA somebody'
+const DISK = { name: 'root', volume: 'root', bus: 'Scsi', isReadOnly: true }
 const FILES = {
   'meta-data': JSON.stringify({ 'instance-id': 'i-1', 'public-keys': [KEY] }),
   'user-data': '#cloud-config\n{}\n',
@@ -22,7 +24,7 @@ const FILES = {
 
 describe('guests ask who they are', () => {
   let world: TestHosts
-  let making: Making
+  let service: Runner
   let [first, second]: readonly Guest[] = []
   let items: readonly DesiredItem[]
 
@@ -38,7 +40,11 @@ describe('guests ask who they are', () => {
         kind: 'machine',
         uid: 'm',
         intent: 'Present',
-        spec: { name: 'red-11', disks: [{}, { files: FILES }] },
+        spec: {
+          ...MINIMAL_VM,
+          name: 'red-11',
+          disks: [DISK, { ...DISK, volume: 'seed', files: FILES }],
+        },
       },
     ]
     await world.want(() => items.filter(({ kind }) => kind !== 'machine'))
@@ -55,8 +61,14 @@ describe('guests ask who they are', () => {
         local.run({ ...rest, file: 'nsenter', args: ['--net', `--target=${pid}`, file, ...args] }),
     }
     const helper = [process.execPath, join(import.meta.dirname, '../../main.ts'), 'hand-over']
-    making = startMetadata(
-      { node: host!.node, runner, directory, switchSocket, helper, isUserspace: () => true },
+    service = startRunner(
+      [
+        (context) =>
+          createMetadataDriver(
+            { node: host!.node, runner, directory, switchSocket, helper, isUserspace: () => true },
+            context,
+          ),
+      ],
       {
         clock: systemClock,
         rng: seededRng(1),
@@ -64,13 +76,13 @@ describe('guests ask who they are', () => {
         log: { debug() {}, info() {}, warn() {} },
       },
     )
-    making.offer(items)
+    service.offer(items)
     ;[first, second] = await Promise.all([red.plug(11, host!), blue.plug(11, host!)])
     for (const guest of [first!, second!])
       await guest.run('ip', 'route', 'add', '169.254.169.254', 'dev', 'eth0')
   })
   afterAll(async () => {
-    await making.stop()
+    await service.stop()
     await world.stop()
   })
 
@@ -93,7 +105,7 @@ describe('guests ask who they are', () => {
   })
 
   it('nothing is left when nobody may ask any more', async () => {
-    making.offer([])
+    service.offer([])
     await expect.poll(() => first!.run('ip', 'netns', 'list')).not.toContain('keelson-')
   })
 

@@ -2,20 +2,15 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server } from 'node:net'
-import type { DesiredItem } from '@keelson/shared/model'
-import { startReconcileLoop } from '@keelson/shared/runtime'
 import { METADATA_ADDRESS } from '../../networks/ovn/index.ts'
-import type { Making, MakingOptions } from '../../reconcile/index.ts'
+import type { BatchDriver, Environment } from '../../reconcile/index.ts'
 import { serveGuests } from './connections.ts'
 import { type Door, type DoorHost, openDoors } from './endpoints.ts'
 import { type AskedNetwork, askedNetworks } from './guests.ts'
 import { answerTo } from './responses.ts'
 
-const PERIOD_MS = 15_000
-const BACKOFF = { initialMs: 500, maximumMs: 30_000 }
-
-/** Starts to answer on a real host. */
-export function startMetadata(host: DoorHost, { clock, log, rng }: MakingOptions): Making {
+/** Serves metadata on a real node. */
+export function createMetadataDriver(host: DoorHost, { clock, log }: Environment): BatchDriver {
   const doors = openDoors(host)
   const open = new Map<string, { readonly door: Door; readonly server: Server }>()
   let networks: ReadonlyMap<string, AskedNetwork> = new Map()
@@ -27,13 +22,15 @@ export function startMetadata(host: DoorHost, { clock, log, rng }: MakingOptions
     open.delete(uid)
   }
 
-  const loop = startReconcileLoop({
+  return {
+    mode: 'Batch',
     name: 'metadata',
-    clock,
-    rng,
-    periodMs: PERIOD_MS,
-    backoff: BACKOFF,
-    async pass(signal) {
+    kinds: ['network', 'port', 'machine'],
+    capabilities: () => [],
+    accept(items) {
+      networks = askedNetworks(items, host.node)
+    },
+    async apply(signal) {
       if (networks.size === 0 && isTidy) return
       for (const uid of open.keys()) if (!networks.has(uid)) close(uid)
       await doors.keepOnly([...networks.keys()], signal)
@@ -51,18 +48,7 @@ export function startMetadata(host: DoorHost, { clock, log, rng }: MakingOptions
         log.info({ network: uid }, 'guests are answered')
       }
     },
-    onError: (error) => log.warn({ err: error }, 'guests are not answered'),
-  })
-
-  return {
-    offer(items: readonly DesiredItem[]) {
-      networks = askedNetworks(items, host.node)
-      loop.trigger()
-    },
-    observed: () => [],
-    kinds: () => [],
-    async stop() {
-      await loop.stop()
+    async close() {
       for (const uid of [...open.keys()]) close(uid)
     },
   }

@@ -1,8 +1,10 @@
 /** Guests that change hosts while they run, and what is killed meanwhile: real libvirt and QEMU. */
+
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { DesiredItem } from '@keelson/shared/model'
+import { decodeItem } from '@keelson/shared/node-items'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { MachineSpec } from '../spec.ts'
 import { createTwoHosts, type MovingHost, type TwoHosts } from '../testing/index.ts'
@@ -39,7 +41,8 @@ const absent: DesiredItem = { kind: 'machine', uid, intent: 'Absent', spec: {} }
 describe('a guest', () => {
   let two: TwoHosts
   let moves = 0
-  const stateOf = (host: MovingHost) => (host.told()?.status as { state?: string })?.state
+  const stateOf = (host: MovingHost) =>
+    decodeItem('machine', 'status', host.told()?.status ?? {}).state
   const goesOn = (after = two.counted()) =>
     // One that starts anew counts on only after its boot.
     expect.poll(two.counted).toBeGreaterThan(after)

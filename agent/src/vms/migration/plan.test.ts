@@ -1,7 +1,9 @@
+import type { MoveOrder } from '@keelson/shared/node-items'
+import { MINIMAL_VM } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import { type MoveOrder, readMoveOrder } from '../assignment.ts'
 import type { Power } from '../libvirt/domain-state.ts'
 import type { Situation } from '../plan-context.ts'
+import { readMachineSpec } from '../spec.ts'
 import { planMove } from './plan.ts'
 
 const NOW = 1_000_000
@@ -105,6 +107,7 @@ it('leaves machines alone that stay where they are', () => {
 })
 
 it('refuses orders that it cannot read', () => {
+  const readMoveOrder = (fields: object) => readMachineSpec({ ...MINIMAL_VM, ...fields }).move
   expect(readMoveOrder({})).toBe(undefined)
   expect(readMoveOrder({ move: leaves })).toEqual(leaves)
   for (const move of [
@@ -113,5 +116,5 @@ it('refuses orders that it cannot read', () => {
     { role: 'Leaves' },
     { ...leaves, peer: { ...peer, address: 'n2;' } },
   ])
-    expect(() => readMoveOrder({ move })).toThrow(/move .* is wrong/)
+    expect(() => readMoveOrder({ move })).toThrow(/^VM refused: move\b/)
 })

@@ -6,10 +6,11 @@ import { createLocalRunner } from '@keelson/shared/exec'
 import { createLogger } from '@keelson/shared/logging'
 import { sameData } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
-import type { Surroundings } from '../../reconcile/index.ts'
+import { type ClusterView, startRunner } from '../../reconcile/index.ts'
+import { createVmDriver } from '../driver.ts'
 import { isProcessOf } from '../process.ts'
 import { openNotebook } from '../records.ts'
-import { type MachinesHost, startMachines } from '../runner.ts'
+import type { MachinesHost } from '../services.ts'
 import type { Document, Told } from './agent.ts'
 
 const host = JSON.parse(process.argv[2]!) as Omit<MachinesHost, 'runner'>
@@ -21,7 +22,7 @@ let number = 0
 let said: Told | undefined
 let release: (() => void) | undefined
 
-const cluster: Surroundings = {
+const cluster: ClusterView = {
   isHeard: () => document?.isHeard ?? false,
   async findApart(volumes) {
     const { apart = [], apartOnceGone = [], items = [] } = document ?? {}
@@ -36,13 +37,13 @@ const cluster: Surroundings = {
     return new Map(all.map(([name, standing]) => [name, { ...usual, ...standing }]))
   },
 }
-const making = startMachines(
-  { ...host, runner: createLocalRunner() },
+const runner = startRunner(
+  [(context) => createVmDriver({ ...host, runner: createLocalRunner() }, context)],
   { clock: systemClock, rng: seededRng(1), log, cluster, onChange: () => setImmediate(tell) },
 )
 
 function tell(): void {
-  const told = { document: number, observed: making.observed(), kinds: making.kinds() }
+  const told = { document: number, observed: runner.observed(), kinds: runner.capabilities() }
   if (said && sameData(said, told)) return
   said = told
   log.debug({ ...told }, 'told')
@@ -52,10 +53,10 @@ function tell(): void {
 setInterval(tell, 200)
 process.on('message', async (message: Document) => {
   document = message
-  making.offer(message.items)
-  making.notice?.()
+  runner.offer(message.items)
+  runner.volumesChanged()
   release?.()
-  release = message.still.length > 0 ? await making.quiesce?.(message.still) : undefined
+  release = message.still.length > 0 ? await runner.quiesce(message.still) : undefined
   number = Math.max(number, message.number)
   tell()
 })

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { toolPath } from '@keelson/shared/exec'
 import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
 import type { Standing } from '../../reconcile/index.ts'
-import type { MachinesHost } from '../runner.ts'
+import type { MachinesHost } from '../services.ts'
 
 /** All that an agent is told, each time. */
 export interface Document {

@@ -10,8 +10,8 @@ import { createLocalRunner, toolPath } from '@keelson/shared/exec'
 import { createLogger } from '@keelson/shared/logging'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { Making } from '../../reconcile/index.ts'
-import { startImages } from '../../storage/images/index.ts'
+import { type Runner, startRunner } from '../../reconcile/index.ts'
+import { createImageDriver } from '../../storage/images/index.ts'
 import { seedPath } from '../cloud-init/index.ts'
 import { createTestHost, makeGuestImage, type TestHost } from './index.ts'
 
@@ -20,7 +20,7 @@ const uid = '00000000-0000-4000-8000-000000000001'
 const copy = { uid: '00000000-0000-4000-8000-000000000002', name: 'image-00000001-00000002' }
 let directory: string
 let host: TestHost
-let images: Making
+let images: Runner
 let server: Server
 let content: Buffer
 
@@ -35,12 +35,13 @@ beforeAll(async () => {
   content = readFileSync(path)
   server = createServer((_, response) => response.end(content)).listen(0, '127.0.0.1')
   await once(server, 'listening')
-  images = startImages({
+  const node = {
     runner: createLocalRunner(),
     dataDirectory: directory,
     deviceDirectory: join(directory, 'devices'),
     readUpload: () => Promise.reject(new Error('nothing was uploaded')),
-  })({
+  }
+  images = startRunner([(context) => createImageDriver(node, context)], {
     clock: systemClock,
     rng: seededRng(1),
     onChange: () => undefined,

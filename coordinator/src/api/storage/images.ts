@@ -6,8 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Image } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import { imageHosts } from '../../kinds/image/index.ts'
-import { images } from '../../kinds/index.ts'
+import { images, imagesOn } from '../../kinds/index.ts'
 import type { Uploads } from '../../uploads/index.ts'
 import { admin, agent } from '../access.ts'
 import { resourceHandlers } from '../resource.ts'
@@ -76,9 +75,9 @@ export function imageFileHandlers({
   return {
     async readImageFile({ offsetBytes, sha256 }, context) {
       const node = agent(context)
-      const isNamed = imageHosts
-        .wanted(current().pipeline.state, node)
-        .some(({ kind, spec }) => kind === 'image' && (spec as Image['spec']).sha256 === sha256)
+      const isNamed = imagesOn(current().pipeline.state, node).some(
+        ({ spec }) => spec.sha256 === sha256,
+      )
       if (!isNamed)
         throw new KeelsonError(
           'PERMISSION_DENIED',

@@ -1,9 +1,9 @@
 /** What can be said about a bridge's spec without the state. */
+
 import type { BridgeBond, BridgeSpec } from '@keelson/shared/model'
+import { INTERFACE_NAME } from '@keelson/shared/node-items'
 import { checkLength, checkUnique, refuseField } from '../common/rules.ts'
 
-/** Linux has no longer names for devices. */
-const DEVICE = /^(?!\.{1,2}$)[^\s/:]{1,15}$/
 /** Most bonds of a bridge, and most links of a bond. */
 const MOST = 64
 const MAX_PORTS = 1_024
@@ -44,7 +44,7 @@ function admitBond(bond: BridgeBond, path: string): BridgeBond {
 
 /** Names in order, each once, so that equal wishes are equal. */
 function devices(names: readonly string[], path: string): readonly string[] {
-  const odd = names.findIndex((name) => !DEVICE.test(name))
+  const odd = names.findIndex((name) => !INTERFACE_NAME.test(name))
   if (odd >= 0) refuseField(`${path}[${odd}]`, `"${names[odd]}" is not a valid interface name`)
   return [...new Set(names)].sort()
 }

@@ -1,4 +1,5 @@
-/** Things that any host may carry, and which hosts were told to. */
+/** Which nodes have been sent which resources. */
+import type { ItemKind } from '@keelson/shared/node-items'
 
 declare module '../../state/records.ts' {
   interface RecordTypes {
@@ -7,18 +8,23 @@ declare module '../../state/records.ts' {
   }
 }
 
-/** Something that hosts may carry. */
+/** A resource, by the kind of its node item and the ID of its record. */
 export interface Carried {
-  readonly kind: 'network' | 'router' | 'machine'
+  readonly kind: ItemKind
   readonly name: string
 }
 
-/** One on a host that has it, or had it and has not said that it is gone. */
-export interface HostItem extends Carried {
+/** A resource on a node, until the node confirms its removal. */
+export interface Assignment extends Carried {
   readonly node: string
   readonly uid: string
+  /** The node is to remove it. */
   readonly isLeaving: boolean
-  /** Sum of all that the host was told. */
+}
+
+/** A stored assignment, with the node's last report. */
+export interface HostItem extends Assignment {
+  /** Checksum of the items that the node was sent. */
   readonly told: string
   /** Another host that may have it: it is not started here as long as that is so. */
   readonly heldBy?: string

@@ -29,7 +29,7 @@ function valueBytes(value: unknown): number {
   if (Array.isArray(value)) for (const member of value) bytes += framed(valueBytes(member))
   else
     for (const [key, member] of Object.entries(value))
-      bytes += framed(framed(key.length) + framed(valueBytes(member)))
+      if (member !== undefined) bytes += framed(framed(key.length) + framed(valueBytes(member)))
   return framed(bytes)
 }
 

@@ -1,4 +1,5 @@
 import type { ObservedItem, VirtualMachineDisk } from '@keelson/shared/model'
+import { decodeItem } from '@keelson/shared/node-items'
 import { expect, it } from 'vitest'
 import { partOf } from '../../api/tenancy/view.ts'
 import { deriveDesiredState } from '../../dispatch/index.ts'
@@ -27,7 +28,7 @@ function report(world: World, fails = ''): void {
   for (const node of world.state.nodes.sortedIds()) {
     const items = itemsOf(world, node).map(({ kind, spec, uid }): ObservedItem => {
       if (fails !== '') return { kind, uid, phase: 'Failed', message: fails, status: {} }
-      const { volumes } = spec as { readonly volumes: readonly { readonly uid: string }[] }
+      const { volumes } = decodeItem('image', 'spec', spec)
       const written = volumes.map((volume) => volume.uid)
       const status = { sizeBytes: 2 * GIB, format: 'qcow2', written }
       return { kind, uid, phase: 'Ready', message: '', status }

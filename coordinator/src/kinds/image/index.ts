@@ -1,12 +1,11 @@
 /** Images: disks of systems that volumes begin with. */
+
 import type { Image, ImageSpec } from '@keelson/shared/model'
 import type { Creation } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
-import { imageHosts } from './hosts.ts'
 import { decideCreateImage, decideDeleteImage } from './image.ts'
+import { onNodes } from './on-nodes.ts'
 import { images } from './resource.ts'
-
-export { imageHosts } from './hosts.ts'
 
 declare module '../../state/records.ts' {
   interface RecordTypes {
@@ -24,6 +23,6 @@ declare module '../common/command.ts' {
 /** The room. */
 export const image = defineKind({
   resource: images,
-  hosts: imageHosts,
+  onNodes,
   decisions: { CreateImage: decideCreateImage, DeleteImage: decideDeleteImage },
 })

@@ -132,7 +132,7 @@ function loadOf(state: StateView, node: string): Load {
     add(ports.size * BYTES.port)
     add(itemBytes(networkItem(state, network, node)), network.meta.tenant)
     for (const item of groupItems(state, network, node)) {
-      const group = state.table('securityGroup').get((item.spec as { name: string }).name)
+      const group = state.table('securityGroup').get(item.spec.name)
       add(itemBytes(item), group?.meta.tenant)
     }
   }

@@ -1,4 +1,5 @@
 /** Limits on the size of a spec, and on the number of objects that have no quota. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, lineOfTenant, type ObjectMeta } from '@keelson/shared/model'
 import {
@@ -9,6 +10,7 @@ import {
   type Write,
 } from '../../state/index.ts'
 import { invalid } from '../common/refuse.ts'
+import { OWNED_KINDS } from '../ownership.ts'
 
 /** Leaves space in a transaction for the status and for related records. */
 const MAX_SPEC_BYTES = 512 * 1024
@@ -31,12 +33,13 @@ function counter(plural: string, field: 'name' | 'tenant'): Counter {
   return { plural, ownerOf, count: createTally(ownerOf) }
 }
 
-const COUNTERS: Partial<Record<RecordKind, Counter>> = {
-  loadBalancer: counter('load balancers', 'tenant'),
-  router: counter('routers', 'tenant'),
-  securityGroup: counter('security groups', 'tenant'),
-  tenant: counter('tenants', 'name'),
-}
+/** Tenant quotas limit these kinds instead. */
+const WITH_QUOTA: readonly RecordKind[] = ['network', 'snapshot', 'virtualMachine', 'volume']
+
+const COUNTERS = new Map<RecordKind, Counter>([['tenant', counter('tenants', 'name')]])
+for (const { kind, resource } of OWNED_KINDS.values())
+  if (!WITH_QUOTA.includes(kind))
+    COUNTERS.set(kind, counter(`${resource.noun.replaceAll('-', ' ')}s`, 'tenant'))
 
 const specBytes = (record: Stored | undefined): number =>
   Buffer.byteLength(JSON.stringify(record?.spec ?? {}))
@@ -53,7 +56,7 @@ export function checkObjectLimits(state: StateView, { id, kind, value }: Write):
     invalid(
       `the spec of "${id}" has ${formatSize(bytes)}; the limit is ${formatSize(MAX_SPEC_BYTES)}`,
     )
-  const counted = COUNTERS[kind]
+  const counted = COUNTERS.get(kind)
   const owner = counted?.ownerOf(record)
   if (before || !counted || !owner || (counted.count(table).get(owner) ?? 0) < MAX_OBJECTS) return
   throw new KeelsonError(

@@ -1,5 +1,8 @@
 /** Which machines are behind a load balancer, and what hosts are told of it. */
+
+import { assert } from '@keelson/shared/errors'
 import type { LoadBalancerMachine } from '@keelson/shared/model'
+import type { BalancedPortSpec, BalancerSpec } from '@keelson/shared/node-items'
 import type { Plugged, StateView } from '../../state/index.ts'
 import { memberOf } from './firewall.ts'
 import { silentEnds } from './probing.ts'
@@ -68,7 +71,7 @@ export function balancersOf(
   state: StateView,
   router: RouterRecord,
   node: string,
-): readonly object[] {
+): readonly BalancerSpec[] {
   const silent = silentEnds(router, node)
   const table = state.table('loadBalancer')
   const own = table.sortedIds().map((name) => table.get(name)!)
@@ -77,7 +80,8 @@ export function balancersOf(
     .map((balancer) => {
       const { spec, status } = balancer
       const up = balancedMachines(state, balancer).filter(({ isRunning }) => isRunning)
-      const ports = spec.ports.map(({ port, protocol, targetPort }) => {
+      const ports = spec.ports.map(({ port, protocol, targetPort }): BalancedPortSpec => {
+        assert(protocol === 'Tcp' || protocol === 'Udp', 'admission allows only TCP and UDP')
         const targets = up.map(({ address }) => endOf(address, targetPort))
         const isAsked = (end: string) => spec.unchecked || !silent.has(end)
         return { protocol, port, targets: targets.filter(isAsked) }

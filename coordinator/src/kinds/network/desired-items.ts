@@ -1,44 +1,45 @@
-/**
- * What hosts are told of networks and routers. As long as nothing of it changes, all hosts with a
- * network get the same text of its ports.
- */
-import type { DesiredItem } from '@keelson/shared/model'
+/** The items of a network. Its port items are cached, because all of its nodes get the same. */
+import type { NetworkSpec, PortSpec, PresentItem, SubnetSpec } from '@keelson/shared/node-items'
 import { bridgeTo, SHARED, SWITCH_LABEL } from '../../placement/index.ts'
 import { type Plugged, type StateView, tunnelAddressOf } from '../../state/index.ts'
-import { type Told, toldWith } from '../common/sort.ts'
+import { checksumOf, type Desired } from '../common/on-nodes.ts'
 import { groupItems } from './firewall.ts'
 import { portNamer } from './port-names.ts'
 import type { NetworkRecord } from './records.ts'
-import { routerItem } from './routing.ts'
 
-interface ToldOfPorts extends Pick<Told, 'items' | 'sum'> {
+interface PortItems {
+  readonly items: readonly PresentItem<'port'>[]
+  readonly checksum: string
   /** What it was made of. */
   readonly addresses: string
   readonly metadata: boolean
 }
 
-const ofPorts = new WeakMap<Plugged, ToldOfPorts>()
+const ofPorts = new WeakMap<Plugged, PortItems>()
 
-/** What a host is told of a router. */
-export function toldOfRouter(state: StateView, name: string, node: string): Told | undefined {
-  const router = state.table('router').get(name)
-  return router && toldWith(router.meta.uid, [routerItem(state, router, node)])
-}
-
-/** What a host is told of a network with all its ports. */
-export function toldOfNetwork(state: StateView, name: string, node: string): Told | undefined {
+/** A network with its ports and the node's security groups. */
+export function desiredNetwork(
+  state: StateView,
+  name: string,
+  node: string,
+): Desired<'network'> | undefined {
   const network = state.table('network').get(name)
   if (!network) return undefined
-  const { uid } = network.meta
-  const own = [networkItem(state, network, node), ...groupItems(state, network, node)]
-  const ports = toldOfPorts(state, network)
-  return { uid, items: [...own, ...ports.items], sum: `${toldWith(uid, own).sum}-${ports.sum}` }
+  const item = networkItem(state, network, node)
+  const groups = groupItems(state, network, node)
+  const ports = portItems(state, network)
+  return {
+    uid: item.uid,
+    spec: item.spec,
+    dependents: [...groups, ...ports.items],
+    checksum: `${checksumOf([item, ...groups])}-${ports.checksum}`,
+  }
 }
 
-function toldOfPorts(
+function portItems(
   state: StateView,
   { meta, spec: { metadata = false } }: NetworkRecord,
-): ToldOfPorts {
+): PortItems {
   const plugged = state.plugged.of(meta.name)
   const places = plugged.nodes.map((node) => tunnelAddressOf(state.nodes.get(node)))
   const addresses = places.join(' ')
@@ -48,46 +49,52 @@ function toldOfPorts(
   const namesOf = portNamer([...plugged.ports.values()], metadata)
   const items = [...plugged.ports.values()]
     .filter(({ node }) => node !== '')
-    .map((port): DesiredItem => {
+    .map((port): PresentItem<'port'> => {
       const { id, ipAddresses, key, macAddress, node, targetNode } = port
       const placeOf = (one: string) => ({ node: one, tunnelAddress: at.get(one)! })
-      // Its packets go to both hosts until it has arrived.
-      const where = { ...placeOf(node), ...(targetNode !== '' && { next: placeOf(targetNode) }) }
-      const spec = {
+      const { hostnames, name } = namesOf(port)
+      const spec: PortSpec = {
         network: meta.uid,
-        ...namesOf(port),
+        name,
+        hostnames,
         key,
         macAddress,
         addresses: ipAddresses,
-        ...where,
+        ...placeOf(node),
+        next: targetNode === '' ? undefined : placeOf(targetNode),
       }
       return { kind: 'port', uid: id, intent: 'Present', spec }
     })
-  const next = { addresses, metadata, ...toldWith(meta.uid, items) }
+  const next = { addresses, metadata, items, checksum: checksumOf(items) }
   ofPorts.set(plugged, next)
   return next
 }
 
 /** The network itself, without its ports and security groups. */
-export function networkItem(state: StateView, network: NetworkRecord, node: string): DesiredItem {
+export function networkItem(
+  state: StateView,
+  network: NetworkRecord,
+  node: string,
+): PresentItem<'network'> {
   const { key, meta, spec, status } = network
   const { allowSpoofing, domain, isolatePorts, metadata, subnets } = spec
   const { mtuBytes, vlanId } = status
   const labels = state.nodes.get(node)?.meta.labels ?? {}
   const bridge = spec.kind === 'Geneve' ? undefined : bridgeTo(spec, labels)
-  const wanted = {
+  const wanted: NetworkSpec = {
     name: meta.name,
     key,
     node,
     mtuBytes,
     allowSpoofing,
     isolatePorts,
-    subnets,
+    // Naming the optional field has the compiler check it.
+    subnets: subnets.map((subnet): SubnetSpec => ({ ...subnet, dhcp: subnet.dhcp })),
     tunnelAddress: tunnelAddressOf(state.nodes.get(node)),
-    ...(bridge !== undefined && { physical: { bridge, vlanId } }),
-    ...(domain !== undefined && { domain }),
-    ...(labels[SWITCH_LABEL] === SHARED && { sharesSwitch: true }),
-    ...(metadata && { hasMetadata: true }),
+    physical: bridge === undefined ? undefined : { bridge, vlanId },
+    domain,
+    sharesSwitch: labels[SWITCH_LABEL] === SHARED || undefined,
+    hasMetadata: metadata || undefined,
   }
   return { kind: 'network', uid: meta.uid, intent: 'Present', spec: wanted }
 }

@@ -1,6 +1,7 @@
 /** Security groups as hosts are told of them: rules with addresses, for ports by their ids. */
 
-import { type DesiredItem, parseSelector, type SecurityGroup } from '@keelson/shared/model'
+import { parseSelector, type SecurityGroup } from '@keelson/shared/model'
+import type { GroupRuleSpec, PresentItem } from '@keelson/shared/node-items'
 import type { Plugged, Port, StateView } from '../../state/index.ts'
 import type { NetworkRecord } from './records.ts'
 import { routedNetworks } from './routed-networks.ts'
@@ -9,7 +10,7 @@ import { routedNetworks } from './routed-networks.ts'
 interface Firewall {
   /** What it was made of: all of it is the same objects as long as nothing changes. */
   readonly basis: readonly unknown[]
-  readonly itemsByNode: ReadonlyMap<string, readonly DesiredItem[]>
+  readonly itemsByNode: ReadonlyMap<string, readonly PresentItem<'securityGroup'>[]>
 }
 
 const firewalls = new WeakMap<Plugged, Firewall>()
@@ -31,7 +32,7 @@ export function groupItems(
   state: StateView,
   network: NetworkRecord,
   node: string,
-): readonly DesiredItem[] {
+): readonly PresentItem<'securityGroup'>[] {
   const table = state.table('securityGroup')
   const groups = table.sortedIds().map((name) => table.get(name)!)
   if (groups.length === 0) return []
@@ -53,7 +54,7 @@ function makeItems(
   network: NetworkRecord,
   plugged: Plugged,
   within: readonly Plugged[],
-): ReadonlyMap<string, readonly DesiredItem[]> {
+): ReadonlyMap<string, readonly PresentItem<'securityGroup'>[]> {
   const ports = [...plugged.ports.values()]
   const near = within.flatMap((one) => [...one.ports.values()])
   const byName = new Map(groups.map((group) => [group.meta.name, group]))
@@ -68,11 +69,11 @@ function makeItems(
       )
     return resolved.get(name)!
   }
-  const byNode = new Map<string, DesiredItem[]>()
+  const byNode = new Map<string, PresentItem<'securityGroup'>[]>()
   for (const group of groups) {
     const members = ports.filter(memberOf(group))
     if (members.length === 0) continue
-    const rules = group.spec.rules.map((rule) => {
+    const rules = group.spec.rules.map((rule): GroupRuleSpec => {
       const addresses = rule.groups.flatMap((name) => addressesOf(name, group.meta.tenant))
       const { direction, fromPort, protocol, toPort } = rule
       const isForAll = rule.cidrs.length + rule.groups.length === 0

@@ -1,8 +1,10 @@
 /** Networks of tenants: a layer 2 of its own for each, on every host that has a machine in it. */
+
 import type { NetworkSpec } from '@keelson/shared/model'
 import type { OwnedCreation } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideCreateNetwork, decideDeleteNetwork, decideUpdateNetwork } from './network.ts'
+import { onNodes } from './on-nodes.ts'
 import { networks } from './resource.ts'
 import { tenancy } from './tenancy.ts'
 
@@ -29,6 +31,7 @@ declare module '../common/command.ts' {
 export const network = defineKind({
   resource: networks,
   tenancy,
+  onNodes,
   decisions: {
     CreateNetwork: decideCreateNetwork,
     UpdateNetwork: decideUpdateNetwork,

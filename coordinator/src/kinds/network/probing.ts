@@ -1,6 +1,5 @@
 /** Whether machines answer their load balancers: where they are asked from, and what hosts say. */
 
-import type { ObservedItem } from '@keelson/shared/model'
 import type { Draft } from '../common/draft.ts'
 import type { HostItem } from '../common/host-item.ts'
 import { ownValue } from '../common/own-value.ts'
@@ -41,10 +40,13 @@ function takeAddresses(
 }
 
 /** Keeps which of its own machines a host got no answer from. */
-export function recordSilence(draft: Draft, { name, node }: HostItem, seen?: ObservedItem): void {
+export function recordSilence(
+  draft: Draft,
+  { name, node }: HostItem,
+  silent: readonly string[] = [],
+): void {
   const router = draft.get('router', name)
   if (!router) return
-  const { silent = [] } = (seen?.status ?? {}) as { readonly silent?: readonly string[] }
   const before = ownValue(router.silent, node) ?? []
   if (`${before}` === `${silent}`) return
   const { [node]: _, ...others } = router.silent ?? {}

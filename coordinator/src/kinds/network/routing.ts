@@ -1,6 +1,11 @@
 /** Routers as hosts are told of them, and which hosts that concerns. */
 
-import type { DesiredItem } from '@keelson/shared/model'
+import type {
+  ExitSpec,
+  PresentItem,
+  RouterInterfaceSpec,
+  RouterSpec,
+} from '@keelson/shared/node-items'
 import { bridgeTo } from '../../placement/index.ts'
 import { type StateView, tunnelAddressOf } from '../../state/index.ts'
 import type { Carried } from '../common/host-item.ts'
@@ -33,9 +38,13 @@ export function hostsOf(state: StateView, { kind, name }: Carried): readonly str
 }
 
 /** What a host is told of a router. */
-export function routerItem(state: StateView, router: RouterRecord, node: string): DesiredItem {
+export function routerItem(
+  state: StateView,
+  router: RouterRecord,
+  node: string,
+): PresentItem<'router'> {
   const { key, meta, ports, probes, spec } = router
-  const interfaces = spec.networks.flatMap((name) => {
+  const interfaces = spec.networks.flatMap((name): RouterInterfaceSpec | [] => {
     const network = state.table('network').get(name)
     const port = ownValue(ports, name)
     if (!network || port === undefined) return []
@@ -46,7 +55,7 @@ export function routerItem(state: StateView, router: RouterRecord, node: string)
       key: port,
       macAddress: macOf(key, port),
       addresses,
-      ...(probeAddresses && { probeAddresses }),
+      probeAddresses,
     }
   })
   const exit = exitOf(state, router)
@@ -54,14 +63,14 @@ export function routerItem(state: StateView, router: RouterRecord, node: string)
   const peers = (router.status.connectedPeers ?? []).flatMap(
     (peer) => state.table('router').get(peer)?.meta.uid ?? [],
   )
-  const wanted = {
+  const wanted: RouterSpec = {
     name: meta.name,
     key,
     node,
     interfaces,
-    ...(exit && { exit }),
-    ...(balancers.length > 0 && { balancers }),
-    ...(peers.length > 0 && { peers }),
+    exit,
+    balancers: balancers.length > 0 ? balancers : undefined,
+    peers: peers.length > 0 ? peers : undefined,
   }
   return { kind: 'router', uid: meta.uid, intent: 'Present', spec: wanted }
 }
@@ -69,7 +78,7 @@ export function routerItem(state: StateView, router: RouterRecord, node: string)
 function exitOf(
   state: StateView,
   { joinKey, key, spec, status }: RouterRecord,
-): object | undefined {
+): ExitSpec | undefined {
   const { exitAddress, exitNode, floatingAddresses } = status
   const network = spec.exit && state.table('network').get(spec.exit.network)
   const host = state.nodes.get(exitNode)

@@ -1,5 +1,7 @@
 /** Reads a node's first report after a restore. Agents of 0.2.0 report only uids and states. */
+
 import type { DesiredItem, DesiredReplica, ObjectMeta, ObservedState } from '@keelson/shared/model'
+import { type MachineState, specField, validFields } from '@keelson/shared/node-items'
 import type { ReadonlyTable, StateView } from '../../state/index.ts'
 import { type Carried, hostItemId } from '../common/host-item.ts'
 
@@ -34,13 +36,7 @@ export interface FoundOnNode {
   readonly segments: readonly number[]
 }
 
-interface StoredVm {
-  readonly name?: string
-  readonly starts?: number
-  readonly volumes?: readonly string[]
-}
-
-const CLAIMS: Readonly<Record<string, FoundVm['claim']>> = {
+const CLAIMS: Readonly<Partial<Record<MachineState, FoundVm['claim']>>> = {
   Running: 'Running',
   Arriving: 'InTransit',
   Migrating: 'InTransit',
@@ -59,12 +55,16 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
   const names = namesByUid(state.virtualMachines, uids, state.hosts.machinesOn(node))
   const ports = stored.flatMap((item) => portOf(item, networks))
   const vms = [...uids].map((uid): FoundVm => {
-    const spec: StoredVm = stored.find((item) => item.uid === uid)?.spec ?? {}
-    const status: { state?: string } = reported.find((item) => item.uid === uid)?.status ?? {}
+    const spec = validFields('machine', 'summary', stored.find((item) => item.uid === uid)?.spec)
+    const status = validFields(
+      'machine',
+      'status',
+      reported.find((item) => item.uid === uid)?.status,
+    )
     return {
       uid,
       name: names.get(uid) ?? spec.name ?? '',
-      claim: CLAIMS[status.state ?? ''] ?? 'Assigned',
+      claim: (status.state && CLAIMS[status.state]) ?? 'Assigned',
       starts: spec.starts ?? 0,
       ports: ports.filter(({ id }) => id.startsWith(`${uid}-`)),
       clients:
@@ -83,7 +83,7 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
     ],
     segments: stored
       .filter(({ kind, uid }) => kind === 'network' && !networks.has(uid))
-      .map(({ spec }) => (spec as { key: number }).key),
+      .flatMap(({ spec }) => specField('network', spec, 'key') ?? []),
   }
 }
 
@@ -91,7 +91,7 @@ function portOf(
   { kind, spec, uid }: DesiredItem,
   networks: ReadonlyMap<string, string>,
 ): FoundPort[] {
-  const { addresses, network: networkUid } = spec as FoundPort
+  const { addresses = [], network: networkUid = '' } = validFields('port', 'spec', spec)
   const network = networks.get(networkUid)
   return kind === 'port' && network !== undefined ? [{ id: uid, network, addresses }] : []
 }

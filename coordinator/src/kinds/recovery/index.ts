@@ -13,6 +13,8 @@ import { decideMarkVmMissing, decideRecoverVm, decideReleaseVm } from './vms.ts'
 export { findOnNode } from './found.ts'
 export { markRestored } from './nodes.ts'
 
+export { withRecovery } from './on-nodes.ts'
+
 declare module '../common/command.ts' {
   interface Commands {
     readonly BeginRecovery: { readonly kind: 'node' | 'virtualMachine'; readonly name: string }

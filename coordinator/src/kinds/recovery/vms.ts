@@ -2,44 +2,13 @@
 import { awaitedNodes, nodeOfUnmanaged, type StateView, type VmRecord } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
-import { type Sort, toldWith } from '../common/sort.ts'
 import { isOnHost, wantsPlace } from '../vm/phase.ts'
 import { withoutPlace, withTruth } from '../vm/place.ts'
 import { withPower } from '../vm/power.ts'
 import { moveRecord, withFoundAddresses } from './adopt.ts'
 import type { FoundVm } from './found.ts'
 import { recordOnNode } from './nodes.ts'
-import { addUnmanaged, removeUnmanaged } from './unmanaged.ts'
-
-/** An agent keeps such a VM running if it does, and does not start it. */
-const HOLD = { move: { role: 'Waits', peer: { node: 'another node' } } }
-
-/** VMs on nodes, with the hold on those that may run elsewhere. */
-export function withRecovery(sort: Sort): Sort {
-  return {
-    ...sort,
-    toldOf(state, name, node) {
-      const told = sort.toldOf(state, name, node)
-      if (!told || !state.table('virtualMachine').get(name)?.recovery) return told
-      // The order of a migration stays: it never starts a guest either.
-      return toldWith(
-        told.uid,
-        told.items.map((item) => ({ ...item, spec: { ...HOLD, ...item.spec } })),
-      )
-    },
-    seen(draft, item, seen) {
-      const { name, node, uid } = item
-      const isRunning = (seen.status as { state?: string }).state === 'Running'
-      if (isRunning && draft.get('virtualMachine', name)?.recovery)
-        recoverVm(draft, node, { uid, name, claim: 'Running', starts: 0, ports: [], clients: [] })
-      sort.seen?.(draft, item, seen)
-    },
-    gone(draft, item) {
-      removeUnmanaged(draft, item.node, item.uid)
-      sort.gone(draft, item)
-    },
-  }
-}
+import { addUnmanaged } from './unmanaged.ts'
 
 /** Records a VM that a node has. */
 export function decideRecoverVm(
@@ -51,7 +20,8 @@ export function decideRecoverVm(
   return draft.decision({ name: found.name })
 }
 
-function recoverVm(draft: Draft, node: string, found: FoundVm): void {
+/** The same, within another decision. */
+export function recoverVm(draft: Draft, node: string, found: FoundVm): void {
   const { claim, name, uid } = found
   const vm = draft.get('virtualMachine', name)
   if (vm?.meta.uid !== uid) return addUnmanaged(draft, node, found, 'it is not in the backup')

@@ -1,8 +1,10 @@
 /** Routers between networks, and out of the cluster by one host each. */
+
 import type { RouterSpec } from '@keelson/shared/model'
 import type { OwnedCreation, Replacement } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideMoveExits } from './exit.ts'
+import { onNodes } from './on-nodes.ts'
 import { routers } from './resource.ts'
 import { decideCreateRouter, decideDeleteRouter, decideUpdateRouter } from './router.ts'
 import { tenancy } from './tenancy.ts'
@@ -21,6 +23,7 @@ declare module '../common/command.ts' {
 export const router = defineKind({
   resource: routers,
   tenancy,
+  onNodes,
   decisions: {
     CreateRouter: decideCreateRouter,
     UpdateRouter: decideUpdateRouter,

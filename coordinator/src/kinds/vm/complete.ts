@@ -9,8 +9,8 @@ import { commonModel, fleetView } from '../../placement/index.ts'
 import { defaultClassOf, type StateView } from '../../state/index.ts'
 import { findVolume, type Origin } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
+import { isAgentEngine } from './agent-engine.ts'
 import { LIBVIRT } from './libvirt.ts'
-import { isAgentEngine } from './on-host.ts'
 
 /** The CPU model that stands for the newest one that all its hosts can be. */
 const BASELINE = 'baseline'

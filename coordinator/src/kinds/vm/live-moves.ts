@@ -3,73 +3,24 @@
  * the guest, the new one to let it in. Neither starts it anew meanwhile, and afterwards none does
  * before all others have let go of it or are off for certain.
  */
-import type { DesiredItem, EngineReport, ObservedItem, VirtualMachine } from '@keelson/shared/model'
+
+import type { VirtualMachine } from '@keelson/shared/model'
+import type { ItemSpec } from '@keelson/shared/node-items'
 import { type StateView, tunnelAddressOf } from '../../state/index.ts'
 import type { Draft } from '../common/draft.ts'
 import { type HostItem, hostItemId } from '../common/host-item.ts'
 import { isOnline, offWord } from '../common/lookup.ts'
-import { type Sort, toldWith } from '../common/sort.ts'
+import type { Report } from '../common/on-nodes.ts'
 import { isReplicated } from '../volume/attach.ts'
-import { LIBVIRT } from './libvirt.ts'
 import { liveTarget } from './live.ts'
 import { endMove } from './move.ts'
-import { recordReport } from './report.ts'
 
-/** Machines on hosts, with those that change hosts while they run. */
-export function withLiveMoves(sort: Sort): Sort {
-  const hostsOf: Sort['hostsOf'] = (state, name) => {
-    const hosts = sort.hostsOf(state, name)
-    const target = hosts.length > 0 && liveTarget(state, state.virtualMachines.get(name)!)
-    return target ? [...hosts, target] : hosts
-  }
-  return {
-    ...sort,
-    hostsOf,
-    toldOf(state, name, node) {
-      // A document may be made before anybody has noticed that the machine went elsewhere.
-      const told = hostsOf(state, name).includes(node) ? sort.toldOf(state, name, node) : undefined
-      const order = told && orderFor(state, state.virtualMachines.get(name)!, node)
-      if (!order) return told
-      const withOrder = (item: DesiredItem) => ({ ...item, spec: { ...item.spec, ...order } })
-      return toldWith(told.uid, told.items.map(withOrder))
-    },
-    given(draft, item) {
-      sort.given?.(draft, item)
-      rememberHolder(draft, item)
-    },
-    seen(draft, item, seen) {
-      const arrived = arrivedOn(draft, item, seen)
-      if (arrived === undefined) {
-        noteFailure(draft, item, seen)
-        return sort.seen?.(draft, item, seen)
-      }
-      const { startedAt } = seen.status as Seen
-      const since = startedAt === undefined ? {} : { startedAt }
-      const report: EngineReport = {
-        name: LIBVIRT,
-        phase: 'Running',
-        node: arrived,
-        message: '',
-        addresses: [],
-        ...since,
-      }
-      recordReport(draft, item.name, report)
-    },
-  }
-}
-
-/** What an agent says of a machine that changes hosts. */
-interface Seen {
-  readonly state?: string
-  readonly startedAt?: number
-  /** The host that has taken its guest over. */
-  readonly movedTo?: string
-  /** The move that it has given up, by its operation. */
-  readonly gaveUp?: string
-}
-
-/** What a host is told beside what the machine should be. */
-function orderFor(state: StateView, machine: VirtualMachine, node: string): object | undefined {
+/** The fields of the VM's spec that a migration or failover overrides on a node. */
+export function orderFor(
+  state: StateView,
+  machine: VirtualMachine,
+  node: string,
+): Partial<ItemSpec<'machine'>> | undefined {
   const { name } = machine.meta
   const { node: from, startedAt } = machine.status
   const to = liveTarget(state, machine)
@@ -83,8 +34,11 @@ function orderFor(state: StateView, machine: VirtualMachine, node: string): obje
   }
   if (node === to) {
     const { address } = placeOf(to)
-    const times = { startedAt, until: sharedUntil(state, machine, to) }
-    return { isRunning: false, move: { role: 'Arrives', peer: placeOf(from), address, ...times } }
+    const until = sharedUntil(state, machine, to)
+    return {
+      isRunning: false,
+      move: { role: 'Arrives', peer: placeOf(from), address, startedAt, until },
+    }
   }
   // That its guest may be there is on record before it can be.
   if (holderOf(state, { name, node }) !== to)
@@ -126,7 +80,8 @@ function holds(state: StateView, name: string, node: string): boolean {
   return item !== undefined && !item.isOutvoted && offWord(state.nodes.get(node)) === undefined
 }
 
-function rememberHolder(draft: Draft, { kind, name, node }: HostItem): void {
+/** Records which other node may still have the VM. */
+export function rememberHolder(draft: Draft, { kind, name, node }: HostItem): void {
   const { state } = draft
   const machine = draft.get('virtualMachine', name)
   const id = hostItemId(node, { kind, name })
@@ -143,9 +98,13 @@ function rememberHolder(draft: Draft, { kind, name, node }: HostItem): void {
  * The host on which a guest has arrived by what another host than its own says, or its own of
  * another. A host that comes back may still tell of one that runs elsewhere by now.
  */
-function arrivedOn(draft: Draft, { name, node }: HostItem, item: ObservedItem): string | undefined {
+export function arrivedOn(
+  draft: Draft,
+  { name, node }: HostItem,
+  item: Report<'machine'>,
+): string | undefined {
   const machine = draft.get('virtualMachine', name)
-  const { movedTo, state } = item.status as Seen
+  const { movedTo, state } = item.status
   if (!machine) return undefined
   const { node: own, targetNode } = machine.status
   if (own === node) {
@@ -158,10 +117,14 @@ function arrivedOn(draft: Draft, { name, node }: HostItem, item: ObservedItem): 
 }
 
 /** Two moves may fail with the same words, so that these do not tell that the second one has. */
-function noteFailure(draft: Draft, { name, node }: HostItem, { message, status }: ObservedItem) {
+export function noteFailure(
+  draft: Draft,
+  { name, node }: HostItem,
+  { message, status }: Report<'machine'>,
+): void {
   const machine = draft.get('virtualMachine', name)
   const operation = draft.state.runningOperation('VirtualMachineMove', `vm/${name}`)
-  const { gaveUp } = status as Seen
+  const { gaveUp } = status
   if (machine?.status.node !== node || !operation || operation.meta.name !== gaveUp) return
   draft.put('virtualMachine', name, endMove(draft, machine, 'Failed', message))
 }

@@ -11,7 +11,7 @@ import { notPlaceable } from '../common/refuse.ts'
 import { tellWarnings } from '../common/warn.ts'
 import { plugIn } from '../network/plug.ts'
 import { checkVolumeNames } from '../replica/volume.ts'
-import { checkEngine } from './on-host.ts'
+import { checkEngine } from './agent-engine.ts'
 import { wantsPlace } from './phase.ts'
 import { demandOf, NOWHERE, placeNew, withPlace } from './place.ts'
 import {

@@ -6,8 +6,8 @@ import { readlinkSync } from 'node:fs'
 import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
 import { sameData } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
-import { type CreateMaker, oneByOne } from '../../../reconcile/index.ts'
-import { createBridgeMaker } from '../driver.ts'
+import { type CreateDriver, startRunner } from '../../../reconcile/index.ts'
+import { createBridgeDriver } from '../driver.ts'
 import { readHostLinks } from '../host-links.ts'
 import type { AgentOptions, Offer, Told } from './host-fixture.ts'
 
@@ -31,29 +31,29 @@ const runner: CommandRunner = {
 const log = { debug() {}, info() {}, warn() {} }
 const { links, path, patienceMs, servers, socket } = options
 const parts = { runner, clock: systemClock, rng: seededRng(1) }
-const create: CreateMaker = (onNews) => {
+const create: CreateDriver = ({ wake }) => {
   const readLinks = () => readHostLinks({ ...parts, links, tables: '/proc/self/net', servers })
   const trial = { path, servers, patienceMs }
-  const maker = createBridgeMaker(
+  const driver = createBridgeDriver(
     { ...parts, socket, readLinks, trial, clusterId: () => 'c1' },
-    onNews,
+    () => wake(),
   )
   return {
-    ...maker,
+    ...driver,
     perform(what, { onProgress, signal }) {
       const told = (message: string) => {
         step()
         onProgress(message)
       }
-      return maker.perform(what as never, { signal, onProgress: told })
+      return driver.perform(what as never, { signal, onProgress: told })
     },
   }
 }
-const making = oneByOne(create)({ ...parts, log, onChange: () => undefined })
+const itemRunner = startRunner([create], { ...parts, log, onChange: () => undefined })
 let number = 0
 let said: Told | undefined
 setInterval(() => {
-  const told = { number, items: making.observed() }
+  const told = { number, items: itemRunner.observed() }
   if (said && sameData(said, told)) return
   said = told
   process.send?.(told)
@@ -61,7 +61,7 @@ setInterval(() => {
 process.on('message', (message) => {
   const offer = message as Offer
   number = offer.number
-  making.offer(offer.items)
+  itemRunner.offer(offer.items)
 })
-process.on('SIGTERM', () => void making.stop().then(() => process.exit()))
+process.on('SIGTERM', () => void itemRunner.stop().then(() => process.exit()))
 process.on('disconnect', () => process.exit())

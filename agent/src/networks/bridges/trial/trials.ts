@@ -11,7 +11,7 @@ import {
   type Rng,
   startReconcileLoop,
 } from '@keelson/shared/runtime'
-import { describeError, type MakerCall } from '../../../reconcile/index.ts'
+import { describeError, type StepContext } from '../../../reconcile/index.ts'
 import type { Operation } from '../../ovsdb/index.ts'
 import { type End, endsOf, type HostLinks } from '../host-links.ts'
 import type { PortSpec } from '../spec.ts'
@@ -57,7 +57,7 @@ export interface Trials {
    * Resolves once a coordinator has answered over the bridge. Otherwise everything is as it was,
    * and it raises FAILED_PRECONDITION; UNAVAILABLE if it has not begun because none answers now.
    */
-  enter(trial: Trial, links: HostLinks, call: MakerCall): Promise<void>
+  enter(trial: Trial, links: HostLinks, call: StepContext): Promise<void>
   /** Puts everything back for good. */
   leave(): Promise<void>
   stop(): Promise<void>
@@ -123,7 +123,7 @@ export function createTrials(parts: TrialParts): Trials {
     return both.routes.length > 0 ? both : { ...both, routes: before.carried.routes }
   }
 
-  async function attempt(note: TrialNote, trial: Trial, links: HostLinks, call: MakerCall) {
+  async function attempt(note: TrialNote, trial: Trial, links: HostLinks, call: StepContext) {
     const { bridge, link, port } = trial
     const addresses = note.carried.addresses.map(({ address }) => address).join(', ')
     call.onProgress(`moving ${link} into ${bridge.name} with ${addresses}`)
@@ -164,7 +164,7 @@ export function createTrials(parts: TrialParts): Trials {
     trial: Trial,
     links: HostLinks,
     last: TrialNote | undefined,
-    call: MakerCall,
+    call: StepContext,
   ) {
     const { bridge, link } = trial
     const isThere = bridges().some(({ uid }) => uid === last?.uid)

@@ -1,8 +1,8 @@
 /** What OVN answers guests that ask for their address. */
 import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net'
+import type { DhcpSpec, SubnetSpec } from '@keelson/shared/node-items'
 import type { Network } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
-import type { DhcpSpec, SubnetSpec } from '../spec.ts'
 import { NAME_SERVER } from './dns.ts'
 import { METADATA_ADDRESS } from './metadata.ts'
 import { derivedMac, withoutLength } from './ports.ts'

@@ -3,9 +3,9 @@
  * from all others it is reached through the join, a network with nothing but the two routers.
  */
 import { isIPv4 } from 'node:net'
+import type { ExitSpec } from '@keelson/shared/node-items'
 import { chassisOf } from '../chassis.ts'
 import type { Router } from '../desired-state.ts'
-import type { ExitSpec } from '../router-spec.ts'
 import type { Row } from '../rows.ts'
 import { balancerMarks } from './load-balancers.ts'
 import {

@@ -3,8 +3,8 @@
  * send; what comes from outside is dealt out where the exit is.
  */
 import { isIP, isIPv6 } from 'node:net'
+import type { BalancedPortSpec, BalancerSpec } from '@keelson/shared/node-items'
 import type { Interface, Router } from '../desired-state.ts'
-import type { BalancedPortSpec, BalancerSpec } from '../router-spec.ts'
 import type { Row } from '../rows.ts'
 import { marksOf } from './ports.ts'
 

@@ -1,7 +1,7 @@
 /** Security groups as rows of OVN's northbound database. */
 import { isIPv4 } from 'node:net'
+import type { GroupRuleSpec } from '@keelson/shared/node-items'
 import type { Group } from '../desired-state.ts'
-import type { GroupRuleSpec } from '../group-spec.ts'
 import type { Row } from '../rows.ts'
 import { marksOf, withoutLength } from './ports.ts'
 

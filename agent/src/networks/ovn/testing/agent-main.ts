@@ -2,22 +2,32 @@
  * The agent's room for networks as a process of its own, which tests can kill. It takes documents
  * as messages, and tells in messages what it reports.
  */
+
 import { createLocalRunner } from '@keelson/shared/exec'
 import { sameData } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
-import { startNetworks } from '../runner.ts'
+import { startRunner } from '../../../reconcile/index.ts'
+import { createOvnDriver } from '../driver.ts'
 import type { AgentHost, Document, Told } from './hosts.ts'
 
 const host = JSON.parse(process.argv[2]!) as AgentHost
 const log = { debug() {}, info() {}, warn() {} }
-const making = startNetworks(
-  { ...host, runner: createLocalRunner(), datapath: () => 'netdev', clusterId: () => 'c1' },
-  { clock: systemClock, rng: seededRng(1), log, onChange: () => undefined },
-)
+const parts = {
+  ...host,
+  runner: createLocalRunner(),
+  datapath: () => 'netdev',
+  clusterId: () => 'c1',
+}
+const runner = startRunner([(context) => createOvnDriver(parts, context)], {
+  clock: systemClock,
+  rng: seededRng(1),
+  log,
+  onChange: () => undefined,
+})
 let document = 0
 let said: Told | undefined
 setInterval(() => {
-  const told = { document, observed: making.observed(), kinds: making.kinds() }
+  const told = { document, observed: runner.observed(), kinds: runner.capabilities() }
   if (said && sameData(said, told)) return
   said = told
   process.send?.(told)
@@ -25,6 +35,6 @@ setInterval(() => {
 process.on('message', (message) => {
   const { items, number } = message as Document
   document = number
-  making.offer(items)
+  runner.offer(items)
 })
 process.on('disconnect', () => process.exit())

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
 import { createTestSwitch, type TestSwitch } from '../../bridges/switch-fixture.ts'
-import type { NetworksHost } from '../runner.ts'
+import type { NetworksHost } from '../driver.ts'
 import { type Guest, type GuestOptions, plugGuest } from './guests.ts'
 import { createNamespace, endProcess, type Namespace } from './namespaces.ts'
 

@@ -1,7 +1,6 @@
 /** Items about more than one network. */
 import type { DesiredItem } from '@keelson/shared/model'
-import type { GroupRuleSpec } from '../group-spec.ts'
-import type { ExitSpec, RouterSpec } from '../router-spec.ts'
+import type { ExitSpec, GroupRuleSpec, RouterSpec } from '@keelson/shared/node-items'
 import type { HostName } from './tenants.ts'
 
 /** A router between networks: the first has 10.1.0.0, the second 10.2.0.0. */

@@ -1,6 +1,6 @@
 /** Items of tenants whose networks have the same addresses. */
 import type { DesiredItem } from '@keelson/shared/model'
-import type { DhcpSpec, NetworkSpec, PortSpec } from '../spec.ts'
+import type { DhcpSpec, NetworkSpec, PortSpec } from '@keelson/shared/node-items'
 import type { Guest } from './guests.ts'
 import type { TestHost } from './hosts.ts'
 

@@ -1,10 +1,12 @@
 /** The agent's room for images as a process of its own, which tests can kill. */
+
 import { join } from 'node:path'
 import { createLocalRunner } from '@keelson/shared/exec'
 import { createLogger } from '@keelson/shared/logging'
 import type { DesiredItem } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
-import { startImages } from '../index.ts'
+import { startRunner } from '../../../reconcile/index.ts'
+import { createImageDriver } from '../index.ts'
 
 const directory = process.argv[2]!
 const host = {
@@ -13,11 +15,11 @@ const host = {
   deviceDirectory: join(directory, 'devices'),
   readUpload: () => Promise.reject(new Error('nothing was uploaded')),
 }
-const making = startImages(host)({
+const runner = startRunner([(context) => createImageDriver(host, context)], {
   clock: systemClock,
   rng: seededRng(1),
   log: createLogger({ process: 'agent', level: 'silent' }),
-  onChange: () => process.send?.(making.observed()),
+  onChange: () => process.send?.(runner.observed()),
 })
-process.on('message', (items) => making.offer(items as DesiredItem[]))
+process.on('message', (items) => runner.offer(items as DesiredItem[]))
 process.on('disconnect', () => process.exit())

@@ -1,0 +1,166 @@
+import type { BatchDriver, DriverContext } from '../../reconcile/index.ts'
+import {
+  type Operation,
+  type OvsDatabase,
+  type OvsTables,
+  openOvsDatabase,
+} from '../ovsdb/index.ts'
+import { silentEnds } from './backend-health.ts'
+import type { DaemonOptions } from './daemons.ts'
+import { KINDS, type NetworkKind, readDocument, type Wanted } from './desired-state.ts'
+import {
+  leaveSwitch,
+  missingBridges,
+  SWITCH,
+  SWITCH_COLUMNS,
+  type SwitchUser,
+  useSwitch,
+} from './host-switch.ts'
+import { changingNetworks, NORTHBOUND, northboundRows } from './northbound/index.ts'
+import { createOvn, type Databases, tablesOf } from './ovn.ts'
+import { createProgress, type Items } from './progress.ts'
+import { networksIn, rowChanges } from './rows.ts'
+import {
+  hasChassis,
+  pluggedPorts,
+  remotePorts,
+  SOUTHBOUND,
+  southboundChanges,
+} from './southbound.ts'
+import { type Known, NOTHING_KNOWN, reportOf } from './status.ts'
+
+/** What networks are made with. */
+export interface NetworksHost extends Omit<DaemonOptions, 'clock'> {
+  /** UUID of the cluster whose document is carried out; empty for none. */
+  readonly clusterId: () => string
+  /** As Open vSwitch calls it: "system" for the kernel's, "netdev" for its own. */
+  readonly datapath: () => string
+}
+
+/** Longest time between two looks at the daemons. */
+const PERIOD_MS = 5_000
+/** Large networks take OVN ten seconds. */
+const LATE_MS = 60_000
+/** The controller says when it has got as far as this number. */
+const COUNT = { op: 'mutate', table: 'NB_Global', where: [], mutations: [['nb_cfg', '+=', 1]] }
+
+/** The driver of networks, ports, routers and security groups on a real node. */
+export function createOvnDriver(
+  host: NetworksHost,
+  { clock, log, rng, wake }: DriverContext,
+): BatchDriver<NetworkKind> {
+  const { clusterId, datapath, node, runDirectory: directory, switchSocket } = host
+  const onNews = () => wake()
+  const ovn = createOvn({ ...host, clock, rng, onChange: onNews })
+  const hostSwitch = openOvsDatabase({
+    path: switchSocket,
+    name: SWITCH,
+    columns: SWITCH_COLUMNS,
+    clock,
+    rng,
+    onChange: onNews,
+  })
+  const progress = createProgress()
+  let isInstalled = false
+  /** The daemons have been started, and have not counted yet. */
+  let isFresh = false
+  let items: Items = new Set()
+  let wanted = readDocument([], node)
+  let known = NOTHING_KNOWN
+  /** How far OVN had come, and when that was last seen to be enough or more than before. */
+  let last: { readonly step: number | undefined; readonly at: number } = {
+    step: undefined,
+    at: clock.now(),
+  }
+
+  async function changeSwitch(
+    plan: (tables: OvsTables, user: SwitchUser) => readonly Operation[],
+  ): Promise<void> {
+    const user = { node, clusterId: clusterId(), directory, datapath: datapath() }
+    const operations = plan(tablesOf(hostSwitch, SWITCH), user)
+    if (operations.length > 0) await hostSwitch.transact(operations)
+  }
+
+  /** Writes what differs; returns the items that are in force. */
+  async function write(all: Items, document: Wanted, { north, south }: Databases): Promise<Items> {
+    const northTables = tablesOf(north, NORTHBOUND)
+    const changing = changingNetworks(northTables, document)
+    const above = rowChanges(northTables, northboundRows(document, node), changing)
+    const southTables = tablesOf(south, SOUTHBOUND)
+    const below = southboundChanges(southTables, remotePorts(document, node))
+    // Until the controller has introduced itself nobody waits for it.
+    const isCounted = hasChassis(southTables, node) && countsIn(north) !== undefined
+    // OVN makes the one database out of the other: what it does not say yet would be taken back.
+    if (above.length > 0) await north.transact(above)
+    if (below.operations.length > 0) await south.transact(below.operations)
+    const changes = above.length + below.operations.length
+    if (changes > 0 || (isFresh && isCounted)) {
+      await north.transact([COUNT])
+      isFresh &&= !isCounted
+      log.info({ networks: document.networks.length, changes }, 'networks written')
+    }
+    const counts = countsIn(north)
+    if (!isCounted || counts === undefined) return NOTHING_KNOWN.settled
+    if (below.isWhole) progress.wrote(counts.written, all)
+    return progress.reached(counts.carriedOut)
+  }
+
+  /** Makes the host what the document says; returns what is known of it then. */
+  async function bring(all: Items, document: Wanted, signal: AbortSignal): Promise<Known> {
+    const { networks } = document
+    if (networks.length === 0 && !(await ovn.isThere())) {
+      if (hostSwitch.tables()) await changeSwitch(leaveSwitch)
+      return { ...NOTHING_KNOWN, settled: all }
+    }
+    // What nobody names is left alone.
+    const isNamed = networks.length > 0 || [...all].some(({ intent }) => intent === 'Absent')
+    if (!isNamed) return NOTHING_KNOWN
+    await changeSwitch((tables, user) => useSwitch(tables, user, document))
+    const databases = await ovn.open(signal)
+    if (databases.isFresh) {
+      isFresh = true
+      progress.reset()
+    }
+    const settled = await write(all, document, databases)
+    const southTables = tablesOf(databases.south, SOUTHBOUND)
+    const plugged = pluggedPorts(southTables)
+    const silent = silentEnds(southTables, document.routers)
+    const isSettled = [...all].every((item) => settled.has(item))
+    const step = countsIn(databases.north)?.carriedOut
+    if (isSettled || step !== last.step) last = { step, at: clock.now() }
+    const isLate = clock.now() - last.at > LATE_MS
+    const missing = missingBridges(tablesOf(hostSwitch, SWITCH), document, node)
+    if (isSettled && networksIn(tablesOf(databases.north, NORTHBOUND)).size === 0) {
+      await ovn.remove()
+      await changeSwitch(leaveSwitch)
+    }
+    return { settled, plugged, missing, silent, isLate }
+  }
+
+  return {
+    mode: 'Batch',
+    name: 'networks',
+    kinds: KINDS,
+    periodMs: PERIOD_MS,
+    capabilities: () => (isInstalled && hostSwitch.tables() ? KINDS : []),
+    accept(desired) {
+      items = new Set(desired)
+      wanted = readDocument(desired, node)
+    },
+    async apply(signal) {
+      isInstalled = await ovn.isInstalled()
+      await hostSwitch.tried
+      known = await bring(items, wanted, signal)
+    },
+    report: (item) => reportOf(item, wanted, known, node),
+    async close() {
+      await Promise.all([ovn.stop(), hostSwitch.stop()])
+    },
+  }
+}
+
+/** How far OVN is; undefined until northd has begun to count. */
+function countsIn(north: OvsDatabase) {
+  const [row] = tablesOf(north, NORTHBOUND).get('NB_Global')?.values() ?? []
+  return row && { written: Number(row.nb_cfg), carriedOut: Number(row.hv_cfg) }
+}

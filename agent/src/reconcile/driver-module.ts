@@ -1,0 +1,43 @@
+/** What a module provides to be listed in `drivers/index.ts`. */
+import type { CommandRunner } from '@keelson/shared/exec'
+import type { CreateDriver } from './driver.ts'
+
+/** What drivers can use on a real node. */
+export interface DriverHost {
+  readonly node: string
+  /** UUID of the cluster that sent the desired state; empty for none. */
+  readonly clusterId: () => string
+  /** Root of the host's file system; "/" except in tests. */
+  readonly sysroot: string
+  /** "host:port" of the coordinators. */
+  readonly servers: readonly string[]
+  readonly runner: CommandRunner
+  /** The agent's persistent state. */
+  readonly dataDirectory: string
+  /** Sockets and PID files of the OVN daemons. */
+  readonly networksDirectory: string
+  /** Sockets of the VM consoles. */
+  readonly machinesDirectory: string
+  /** Device links of the volumes. */
+  readonly deviceDirectory: string
+  readonly libvirtUri: string
+  /** Reads a chunk of an uploaded image from the coordinator, and the size of the whole file. */
+  readonly readUpload: (
+    sha256: string,
+    offsetBytes: number,
+    signal: AbortSignal,
+  ) => Promise<{ readonly data: Uint8Array; readonly sizeBytes: number }>
+}
+
+/** A simulated node. */
+export interface SimulatedNode {
+  readonly node: string
+  /** Names of its network interfaces. */
+  readonly links: readonly string[]
+}
+
+/** The real and the simulated driver of a kind. */
+export interface DriverModule {
+  real(host: DriverHost): CreateDriver
+  simulated?(node: SimulatedNode): CreateDriver
+}

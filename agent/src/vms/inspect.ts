@@ -1,0 +1,151 @@
+import type { ItemPlan } from '../reconcile/index.ts'
+import type { Freezer } from './fs-freeze.ts'
+import type { DomainHost, Power } from './libvirt/index.ts'
+import { type Arrivals, planMove } from './migration/index.ts'
+import type { PerformOptions } from './perform.ts'
+import { planMachine, planThaw } from './plan.ts'
+import type { MachineStep, Situation } from './plan-context.ts'
+import { planWatchdog } from './plan-fencing.ts'
+import { findKernelBridges } from './ports.ts'
+import { readBootId } from './records.ts'
+import type { Claimant, Rights } from './run-permission.ts'
+import { type DesiredVm, type ValidVm, volumesOf } from './spec.ts'
+import { plainReport, reportOf } from './status.ts'
+import { readSizes } from './volumes.ts'
+
+/** What the driver remembers about a VM. */
+export interface Machine extends Claimant {
+  desired: DesiredVm
+  /** As of the last scan; undefined if libvirt has no such domain. */
+  power?: Power | undefined
+  /** When it last came from another host, in epoch milliseconds. */
+  arrivedAt?: number | undefined
+  /** libvirt has a domain with this uid that the agent did not define. */
+  isForeign?: boolean
+}
+
+/** What is the same for all machines of a host. */
+export type Places = Omit<DomainHost, 'kernelBridges'>
+
+/** What an inspection needs. */
+export interface InspectOptions extends PerformOptions {
+  readonly arrivals: Arrivals
+  readonly freezer: Freezer
+  readonly rights: Rights
+}
+
+/** A step with the situation that it was planned for. */
+export interface VmStep {
+  readonly type: MachineStep['type']
+  readonly action: MachineStep
+  readonly situation: Situation
+}
+
+/** Longest time between two looks; libvirt tells of what happens in between. */
+const LOOK_MS = 600_000
+/** The same for a guest with an agent, which tells of no new address, and for one that waits. */
+const ASK_MS = 120_000
+/** A guest agent that has just come up knows no addresses yet. */
+const ADDRESSES_MS = 5_000
+/** A guest that has just arrived is asked nothing for so long: it has its pause to make up for. */
+const SETTLE_MS = 1_000
+/** Steps after which it fares as before. */
+const QUIET: ReadonlySet<MachineStep['type']> = new Set([
+  'Define',
+  'Depart',
+  'Forget',
+  'NoteEnd',
+  'NoteStart',
+  'Plug',
+  'Resize',
+  'AddMemory',
+  'AddProcessors',
+  'PlugCard',
+  'Unplug',
+  'UnplugCard',
+  'SaveFirmware',
+  'Thaw',
+])
+
+/** Plans the next step of a VM. */
+export async function inspectVm(
+  machine: Machine,
+  places: Places,
+  options: InspectOptions,
+  signal: AbortSignal,
+): Promise<ItemPlan<'machine', VmStep>> {
+  const { desired, item, power } = machine
+  if (desired.refusal !== undefined) {
+    const state = power && power.is !== 'Off' ? 'Running' : 'Failed'
+    return { report: plainReport('Failed', state, desired.refusal) }
+  }
+  const situation = await lookAt(item.desired.uid, desired, places, options, signal)
+  const { notes, now, seen, uid } = situation
+  machine.isForeign = seen !== undefined && seen.mark === undefined
+  machine.arrivedAt = notes.arrival?.takenAt ?? machine.arrivedAt
+  const plan =
+    planWatchdog(situation) ?? planThaw(situation) ?? planMove(situation) ?? planMachine(situation)
+  if (plan.step) {
+    const step: VmStep = { type: plan.step.type, action: plan.step, situation }
+    if (QUIET.has(step.type)) return { step }
+    return { step, report: reportOf(plan, desired.spec, notes.startedAt, new Map()) }
+  }
+  const hasAgent = plan.state === 'Running' && seen?.hasAgent === true
+  // A frozen guest does not answer, so it keeps its last report.
+  if (hasAgent && notes.isFrozen && situation.isHeld) return { nextAt: now + ASK_MS }
+  // An arrival is reported before the guest agent is queried.
+  const isUnreported = notes.arrival !== undefined && item.report?.phase !== 'Ready'
+  const isNew = isUnreported || Math.abs(now - (machine.arrivedAt ?? 0)) < SETTLE_MS
+  const addresses = hasAgent && !isNew ? await options.libvirt.addresses(uid, signal) : new Map()
+  const usualMs = hasAgent || plan.phase === 'Pending' ? ASK_MS : LOOK_MS
+  const soonMs = isNew ? SETTLE_MS : ADDRESSES_MS
+  const waitMs = (hasAgent && addresses.size === 0) || lacksDiskSizes(situation) ? soonMs : usualMs
+  return {
+    report: reportOf(plan, desired.spec, notes.startedAt, addresses),
+    nextAt: Math.min(plan.nextAt ?? Number.POSITIVE_INFINITY, now + waitMs),
+  }
+}
+
+/** QEMU was too busy to report them, so a volume may have grown unnoticed. */
+function lacksDiskSizes({ seen }: Situation): boolean {
+  if (seen?.power.is !== 'Running') return false
+  return seen.disks.some(({ device, sizeBytes }) => device !== '' && sizeBytes === undefined)
+}
+
+async function lookAt(
+  uid: string,
+  { isDeleted, order, spec: wanted }: ValidVm,
+  places: Places,
+  options: InspectOptions,
+  signal: AbortSignal,
+): Promise<Situation> {
+  const { arrivals, clock, departures, firmware, libvirt, notebook, sysroot } = options
+  const { deviceDirectory } = places
+  const [seen, notes, bootId, volumes, kernelBridges, firmwareStamp] = await Promise.all([
+    libvirt.look(uid, signal),
+    notebook.read(uid),
+    readBootId(sysroot),
+    readSizes(wanted ? volumesOf(wanted) : [], { deviceDirectory, sysroot }),
+    findKernelBridges(wanted?.interfaces ?? [], sysroot),
+    wanted?.firmwareVolume && firmware.stampOf(uid),
+  ])
+  const journey = departures.journeyOf(uid, order?.role === 'Leaves' ? order.id : '')
+  const move = { order, journey, isComing: arrivals.isComing(uid) }
+  const host = { ...places, kernelBridges }
+  const now = clock.now()
+  const others = { right: options.rights.of(uid), isHeld: options.freezer.holds(uid) }
+  return {
+    uid,
+    wanted,
+    isDeleted,
+    ...move,
+    ...others,
+    firmwareStamp,
+    seen,
+    notes,
+    bootId,
+    volumes,
+    now,
+    host,
+  }
+}

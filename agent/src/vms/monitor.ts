@@ -1,0 +1,91 @@
+/** Watches libvirt: whether it can run VMs, and which domains have changed. */
+import { KeelsonError } from '@keelson/shared/errors'
+import { findTool, type LineStream } from '@keelson/shared/exec'
+import { sameData } from '@keelson/shared/model'
+import { sleep } from '@keelson/shared/runtime'
+import type { DriverContext } from '../reconcile/index.ts'
+import type { Machine } from './inspect.ts'
+import type { VmServices } from './services.ts'
+
+/** What the node offers its VMs, as of the last scan. */
+interface Hypervisor {
+  isAvailable: boolean
+  virtualization: 'kvm' | 'qemu'
+  hasTpm: boolean
+}
+
+/** Wakes the VMs whose domains change. */
+export interface LibvirtMonitor {
+  readonly hypervisor: Readonly<Hypervisor>
+  /** Lists the domains, in case an event was lost. Throws if libvirt does not respond. */
+  scan(): Promise<void>
+  /** Call it after the context's signal has aborted. */
+  stop(): Promise<void>
+}
+
+/** How often libvirt is asked for its capabilities. */
+const PROBE_MS = 60_000
+/** The pause after libvirtd has exited. */
+const RECONNECT_MS = 1_000
+const NO_VIRSH = 'virsh is not installed (Debian package libvirt-clients)'
+
+/** Subscribes to libvirt's events when the node gets its first VM. */
+export function createLibvirtMonitor(
+  machines: ReadonlyMap<string, Machine>,
+  { arrivals, departures, libvirt }: VmServices,
+  { clock, log, signal, wake }: DriverContext,
+): LibvirtMonitor {
+  const hypervisor: Hypervisor = { isAvailable: false, virtualization: 'qemu', hasTpm: false }
+  let probedAt = 0
+  let listening: Promise<void> | undefined
+  let events: LineStream | undefined
+
+  async function listen(): Promise<void> {
+    while (!signal.aborted) {
+      events = await libvirt.follow((uid) => {
+        // An inspection would wait for the migration, and prolong the guest's downtime.
+        if (!arrivals.isCopied(uid) && !departures.isCopied(uid)) wake(uid)
+      })
+      if (signal.aborted) events.stop()
+      log.debug({ err: await events.ended }, 'the libvirt event stream has ended')
+      await sleep(clock, RECONNECT_MS, signal)
+      // A restarted libvirtd may find another QEMU, and the events in between are lost.
+      probedAt = 0
+      wake()
+    }
+  }
+
+  async function scan(): Promise<void> {
+    if ((await findTool('virsh')) === undefined)
+      throw new KeelsonError('FAILED_PRECONDITION', NO_VIRSH)
+    if (machines.size > 0)
+      listening ??= listen().catch(() => {
+        listening = undefined
+      })
+    if (!hypervisor.isAvailable || clock.now() - probedAt >= PROBE_MS) {
+      hypervisor.virtualization = await libvirt.virtualization(signal)
+      hypervisor.hasTpm = (await findTool('swtpm_setup')) !== undefined
+      hypervisor.isAvailable = true
+      probedAt = clock.now()
+    }
+    if (machines.size === 0) return
+    const states = await libvirt.states(signal)
+    for (const [uid, machine] of machines) {
+      if (!sameData(machine.power, states.get(uid))) wake(uid)
+      machine.power = states.get(uid)
+    }
+  }
+
+  return {
+    hypervisor,
+    scan: () =>
+      scan().catch((error: unknown) => {
+        hypervisor.isAvailable = false
+        throw error
+      }),
+    async stop() {
+      events?.stop()
+      await listening
+    },
+  }
+}

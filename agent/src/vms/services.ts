@@ -1,0 +1,98 @@
+/** Assembles the parts that the VM driver works with. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { CommandRunner } from '@keelson/shared/exec'
+import { createIdentityStore } from '../connection/identity/index.ts'
+import type { DriverContext } from '../reconcile/index.ts'
+import { openFirmware } from './firmware.ts'
+import { createFreezer } from './fs-freeze.ts'
+import { createTending, type Tending } from './housekeeping.ts'
+import type { InspectOptions, Machine } from './inspect.ts'
+import { openLibvirt } from './libvirt/index.ts'
+import { createArrivals, createDepartures } from './migration/index.ts'
+import { openPlugs } from './ports.ts'
+import { openNotebook } from './records.ts'
+import { createRights } from './run-permission.ts'
+import { specOf, volumesOf } from './spec.ts'
+import { createWatchdog, type Watchdog } from './watchdog.ts'
+
+/** What machines are made with. */
+export interface MachinesHost {
+  /** Its name. */
+  readonly node: string
+  readonly runner: CommandRunner
+  /** Root of the host's files; "/" but for tests. */
+  readonly sysroot: string
+  /** Where virsh finds its daemon. */
+  readonly libvirtUri: string
+  /** What libvirt keeps of machines: /var/lib/libvirt. */
+  readonly libvirtDirectory: string
+  /** Socket of the database of Open vSwitch. */
+  readonly switchSocket: string
+  /** Where the devices of volumes are. */
+  readonly deviceDirectory: string
+  /** What must not be forgotten about machines. */
+  readonly notesDirectory: string
+  /** Sockets of serial consoles. */
+  readonly runDirectory: string
+  /** Where its certificate is, which other hosts know it by; without it nothing comes or leaves. */
+  readonly identityDirectory?: string
+  /** Emulated guests may run while they are copied; for tests, which see to that. */
+  readonly isEmulatorSound?: boolean
+}
+
+/** The libvirt client, live migration, fencing and the other parts of a node's VM support. */
+export interface VmServices extends InspectOptions {
+  readonly tending: Tending
+  readonly watchdog: Watchdog
+}
+
+/** `machines` is the driver's live map, by UID. */
+export function createVmServices(
+  host: MachinesHost,
+  machines: ReadonlyMap<string, Machine>,
+  { clock, cluster, exclusive, log, rng, signal, wake }: DriverContext,
+): VmServices {
+  const { deviceDirectory, libvirtUri, runDirectory, runner, sysroot } = host
+  const identity = host.identityDirectory && createIdentityStore(host.identityDirectory, rng)
+  const parts = {
+    clock,
+    log,
+    rng,
+    runner,
+    sysroot,
+    libvirt: openLibvirt(libvirtUri, runDirectory, clock),
+    notebook: openNotebook(host.notesDirectory),
+    plugs: openPlugs(runner, host.switchSocket),
+    firmware: openFirmware(host),
+    rights: createRights(machines, cluster, clock),
+    onNews: wake,
+    run: exclusive,
+    async proof() {
+      const found = identity && (await identity.load())
+      if (found) return found
+      throw new KeelsonError('FAILED_PRECONDITION', 'this node has not joined a cluster')
+    },
+  }
+  return {
+    ...parts,
+    departures: createDepartures({
+      ...parts,
+      directory: runDirectory,
+      isEmulatorSound: host.isEmulatorSound ?? false,
+      async findApart(uid, node) {
+        const spec = specOf(machines.get(uid)?.desired)
+        return spec && cluster?.findApart(volumesOf(spec), node)
+      },
+    }),
+    arrivals: createArrivals({
+      ...parts,
+      libvirtUri,
+      deviceDirectory,
+      consoleDirectory: runDirectory,
+      warn: (error) => log.warn({ err: error }, 'an incoming live migration failed'),
+    }),
+    freezer: createFreezer({ ...parts, signal }),
+    tending: createTending(machines, parts),
+    watchdog: createWatchdog(machines, parts),
+  }
+}

@@ -1,0 +1,63 @@
+import type { ObservedItem } from '@keelson/shared/model'
+import { expect, it } from 'vitest'
+import {
+  createPopulatedWorld,
+  helloOf,
+  machineSpec,
+  reportOf,
+  untoldCarriers,
+} from '../../testing/index.ts'
+
+/** A VM that its node reports as running. */
+function setup() {
+  const { run, state } = createPopulatedWorld()
+  const capabilities = ['file', 'kvm', 'machine']
+  for (const node of state.nodes.sortedIds())
+    run('RecordHello', node, { hello: helloOf(node, { capabilities }), address: '' })
+  run('CreateVirtualMachine', 'web', {
+    name: 'web',
+    labels: {},
+    spec: machineSpec({}),
+    volumeUids: [],
+  })
+  run('TellCarriers', 'nodes', { carriers: untoldCarriers(state) })
+  const vm = () => state.virtualMachines.get('web')!
+  const { node } = vm().status
+  function report(change: Partial<ObservedItem>): void {
+    const item: ObservedItem = {
+      kind: 'machine',
+      uid: vm().meta.uid,
+      phase: 'Ready',
+      message: '',
+      status: {},
+      ...change,
+    }
+    run('RecordObserved', node, { node, observed: reportOf({ items: [item] }) })
+  }
+  report({ status: { state: 'Running', newer: true } })
+  expect(vm().status.phase).toBe('Running')
+  return { report, state, vm }
+}
+
+it.each<[string, Partial<ObservedItem>]>([
+  ['an unknown kind', { kind: 'container', phase: 'Failed' }],
+  ['an unknown UID', { uid: 'other', phase: 'Failed' }],
+  ['a removal that was not requested', { phase: 'Absent' }],
+  ['an arrival that has finished', { phase: 'Pending', status: { state: 'Arriving' } }],
+])('leaves a VM as it is after a report of %s', (_, item) => {
+  const { report, vm } = setup()
+  const before = vm()
+  report(item)
+  expect(vm()).toEqual(before)
+})
+
+it('warns about an invalid status instead of storing it', () => {
+  const { report, state, vm } = setup()
+  const before = vm()
+  report({ status: { state: 'Hibernating' } })
+  expect(vm()).toEqual(before)
+  expect([...state.events.values()].at(-1)).toMatchObject({
+    reason: 'InvalidReport',
+    message: expect.stringContaining('vm/web: VM status refused: state "Hibernating" is invalid'),
+  })
+})

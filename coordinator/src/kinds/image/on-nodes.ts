@@ -1,0 +1,92 @@
+/** Images on nodes: one node verifies an image, and nodes with cache volumes write it to them. */
+
+import { contentUidOf, formatSize, type Image, sameData } from '@keelson/shared/model'
+import type { ItemSpec } from '@keelson/shared/node-items'
+import type { StateView } from '../../state/index.ts'
+import type { Draft } from '../common/draft.ts'
+import type { DirectOnNodes, Report } from '../common/on-nodes.ts'
+import { forgetCopy, unwrittenOn } from '../image-copy/index.ts'
+
+/** The images that a node has to verify or write. */
+export function imagesOn(state: StateView, node: string): readonly Image[] {
+  return [...state.table('image').values()].filter(
+    (image) =>
+      image.status.phase !== 'Deleting' &&
+      (image.status.node === node || unwrittenOn(state, image, node).length > 0),
+  )
+}
+
+/** An image is never sent as Absent: nodes expire their cached files themselves. */
+export const onNodes: DirectOnNodes<'image'> = {
+  item: 'image',
+  assignedTo: (state, node) =>
+    imagesOn(state, node).map(({ meta: { name, uid } }) => ({
+      kind: 'image',
+      name,
+      node,
+      uid,
+      isLeaving: false,
+    })),
+  desired(state, name, node) {
+    const image = state.table('image').get(name)
+    if (!image) return undefined
+    const { sha256, sha512, url } = image.spec
+    const volumes = unwrittenOn(state, image, node).map((volume) => ({
+      uid: contentUidOf(volume),
+      name: volume.meta.name,
+    }))
+    const spec: ItemSpec<'image'> = { url, sha256, sha512, volumes }
+    return { uid: image.meta.uid, spec }
+  },
+  observed(draft, { name, node }, report) {
+    const image = draft.get('image', name)
+    if (image) recordImage(draft, node, image, report)
+  },
+  forgetNode(draft, node) {
+    // Its volumes went before it.
+    for (const { status } of draft.state.table('image').values())
+      for (const { volume } of status.copies)
+        if (!draft.state.volumes.has(volume)) forgetCopy(draft, volume)
+    for (const id of draft.state.table('image').sortedIds()) {
+      const image = draft.get('image', id)
+      if (image?.status.node !== node) continue
+      const message = `node ${node} was removed while verifying the image; create the image again`
+      draft.put('image', id, { ...image, status: { ...image.status, node: '', message } })
+    }
+  },
+}
+
+function recordImage(
+  draft: Draft,
+  node: string,
+  image: Image,
+  { message, phase, status: reported }: Report<'image'>,
+): void {
+  const { format = '', sizeBytes = 0, written = [] } = reported
+  const { name } = image.meta
+  const here = new Map(
+    unwrittenOn(draft.state, image, node).map((one) => [one.meta.name, contentUidOf(one)]),
+  )
+  const copies = image.status.copies.map((copy) => {
+    const uid = here.get(copy.volume)
+    if (uid === undefined) return copy
+    const isWritten = written.includes(uid)
+    return { ...copy, written: isWritten, message: isWritten ? '' : message }
+  })
+  const isChecker = image.status.node === node
+  const isReady = isChecker && sizeBytes > 0
+  const status: Image['status'] = {
+    ...image.status,
+    copies,
+    ...(isChecker && { phase: phase === 'Failed' ? 'Failed' : 'Pending', message }),
+    ...(isReady && { phase: 'Ready', message: '', node: '', sizeBytes, format }),
+  }
+  if (sameData(status, image.status)) return
+  draft.put('image', name, { ...image, status })
+  if (isReady || copies.some((copy, index) => copy.written !== image.status.copies[index]!.written))
+    draft.touchNode(node)
+  if (status.phase === image.status.phase) return
+  if (isReady)
+    draft.event('Normal', 'ImageReady', `image/${name}`, `${format}, ${formatSize(sizeBytes)}`)
+  if (status.phase === 'Failed') draft.event('Warning', 'ImageFailed', `image/${name}`, message)
+}

@@ -1,0 +1,77 @@
+/** The spec of a VM item. */
+
+import { flatName, type RunPolicy, type VirtualMachine } from '@keelson/shared/model'
+import type { ItemSpec, VmDiskSpec } from '@keelson/shared/node-items'
+import { bridgeNamed } from '../../placement/index.ts'
+import type { StateView } from '../../state/index.ts'
+import { seedOf } from '../cloud-init/index.ts'
+import { ETHERNET_BYTES, OWN_BRIDGE } from '../network/records.ts'
+import { wantsPlace } from './phase.ts'
+
+/** How long a guest may take to shut down before it is switched off. */
+const STOP_SECONDS = 120
+
+/** The disk with what the guest is told at its first boot. */
+const SEED = { name: 'cloud-init', bus: 'Scsi', isReadOnly: true } as const
+
+const RESTARTS: Readonly<Record<RunPolicy, ItemSpec<'machine'>['restarts']>> = {
+  Always: 'Always',
+  RerunOnFailure: 'OnFailure',
+  Halted: 'Never',
+  Manual: 'Never',
+  Once: 'Never',
+}
+
+/** Whether the guest should run on its node now. */
+export function isToRun({ meta, spec, status }: VirtualMachine): boolean {
+  const isWanted = wantsPlace(spec) && (spec.runPolicy !== 'Manual' || status.poweredOn === true)
+  // One that is on its way stops here before it starts there.
+  return isWanted && status.targetNode === '' && meta.deletionRequestedAt === undefined
+}
+
+/** The VM on a node, apart from any migration. */
+export function vmSpec(
+  state: StateView,
+  machine: VirtualMachine,
+  node: string,
+): ItemSpec<'machine'> {
+  const { meta, spec, status } = machine
+  const { cpuModel, firmware, memoryBytes, tpm, vcpus } = spec.compute
+  const { devices = [], hugepageSizeBytes = 0, numaNodes = [] } = status.reserved ?? {}
+  const volumes = new Map(status.disks.map((disk) => [disk.name, flatName(disk.volume)]))
+  const files = seedOf(state, machine)
+  const seed: VmDiskSpec = { ...SEED, volume: `cloud-init.${meta.uid}`, files }
+  return {
+    name: flatName(meta.name),
+    isRunning: isToRun(machine),
+    restarts: RESTARTS[spec.runPolicy],
+    vcpus,
+    memoryBytes,
+    cpuModel,
+    hugepageSizeBytes,
+    firmware,
+    cpuIds: numaNodes.flatMap(({ cpuIds }) => cpuIds),
+    devices: devices.flatMap(({ pciAddress }) => pciAddress || []),
+    disks: [
+      ...spec.disks.map((disk) => ({
+        name: disk.name,
+        volume: volumes.get(disk.name) ?? '',
+        bus: disk.bus,
+        isReadOnly: disk.readOnly,
+      })),
+      ...(files ? [seed] : []),
+    ],
+    interfaces: status.interfaces.map((one) => {
+      const { macAddress, name: nic, network, portKey } = one
+      const own = portKey === undefined ? undefined : state.table('network').get(network)
+      const bridge = own ? OWN_BRIDGE : bridgeNamed(state, node, network)
+      const mtuBytes = own?.status.mtuBytes ?? ETHERNET_BYTES
+      return { name: nic, macAddress, bridge, port: own ? `${meta.uid}-${nic}` : '', mtuBytes }
+    }),
+    stopSeconds: STOP_SECONDS,
+    generation: meta.generation,
+    starts: status.starts,
+    priority: spec.priority || undefined,
+    hasTpm: tpm || undefined,
+  }
+}

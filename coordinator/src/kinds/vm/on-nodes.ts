@@ -1,0 +1,103 @@
+/** VMs that agents run with libvirt. */
+
+import type { ItemPart } from '@keelson/shared/node-items'
+import type { StateView } from '../../state/index.ts'
+import type { Draft } from '../common/draft.ts'
+import type { HostItem } from '../common/host-item.ts'
+import type { Report, TrackedOnNodes } from '../common/on-nodes.ts'
+import { detachFrom, isReplicated } from '../volume/attach.ts'
+import { isRunByAgent } from './agent-engine.ts'
+import { isToRun, vmSpec } from './desired-item.ts'
+import { LIBVIRT } from './libvirt.ts'
+import { liveTarget } from './live.ts'
+import { arrivedOn, noteFailure, orderFor, rememberHolder, waitingMachines } from './live-moves.ts'
+import { recordReport } from './report.ts'
+
+/** A VM is on its node, and on the target too during a live migration. */
+export const onNodes: TrackedOnNodes<'machine'> = {
+  item: 'machine',
+  table: 'virtualMachine',
+  nodesOf,
+  waiting: waitingMachines,
+  desired(state, name, node) {
+    // The assignment can be outdated, if the VM has only just moved.
+    if (!nodesOf(state, name).includes(node)) return undefined
+    const vm = state.virtualMachines.get(name)!
+    return { uid: vm.meta.uid, spec: { ...vmSpec(state, vm, node), ...orderFor(state, vm, node) } }
+  },
+  removal(state, name): ItemPart<'machine', 'removal'> {
+    const meta = state.virtualMachines.get(name)?.meta
+    return !meta || meta.deletionRequestedAt !== undefined ? { isDeleted: true } : {}
+  },
+  assigned(draft, assignment) {
+    const { name, node } = assignment
+    const vm = draft.get('virtualMachine', name)
+    if (vm && !vm.status.engine) {
+      // The node may have the VM from now on, so a deletion has to wait for it.
+      const phase = isToRun(vm) ? 'Starting' : 'Stopped'
+      recordReport(draft, name, { name: LIBVIRT, phase, node, message: '', addresses: [] })
+    }
+    rememberHolder(draft, assignment)
+  },
+  observed,
+  removed(draft, { name, node }) {
+    const vm = draft.get('virtualMachine', name)
+    for (const { volume } of vm?.status.disks ?? []) detachFrom(draft, volume, node)
+    if (!vm || (vm.status.node !== node && vm.status.node !== '')) return
+    recordReport(draft, name, undefined)
+  },
+}
+
+function nodesOf(state: StateView, name: string): readonly string[] {
+  const vm = state.virtualMachines.get(name)
+  if (!vm || vm.meta.deletionRequestedAt !== undefined) return []
+  const { node } = vm.status
+  if (node === '' || !isRunByAgent(state, vm)) return []
+  const target = liveTarget(state, vm)
+  return target ? [node, target] : [node]
+}
+
+function observed(draft: Draft, assignment: HostItem, report: Report<'machine'>): void {
+  const { name, node } = assignment
+  const { addresses = [], generation, startedAt, state } = report.status
+  const since = startedAt === undefined ? {} : { startedAt }
+  const arrived = arrivedOn(draft, assignment, report)
+  if (arrived !== undefined)
+    return recordReport(draft, name, {
+      name: LIBVIRT,
+      phase: 'Running',
+      node: arrived,
+      message: '',
+      addresses: [],
+      ...since,
+    })
+  noteFailure(draft, assignment, report)
+  // A node that comes back can report a VM that runs elsewhere by now.
+  if (draft.get('virtualMachine', name)?.status.node !== node) return
+  // The source's report of the finished migration has overtaken this one.
+  if (state === 'Arriving') return
+  const phase = state ?? (report.phase === 'Failed' ? 'Failed' : 'Starting')
+  recordReport(draft, name, {
+    name: LIBVIRT,
+    phase,
+    node: phase === 'Stopped' || phase === 'Failed' ? '' : node,
+    message: report.message,
+    addresses,
+    ...since,
+    ...(generation !== undefined && { observedGeneration: generation }),
+  })
+}
+
+/** Volumes that a host has to be given before a machine can run there. */
+export function volumesToAttach(
+  state: StateView,
+  { isLeaving, kind, name, node }: HostItem,
+): readonly string[] {
+  const machine = kind === 'machine' && !isLeaving ? state.virtualMachines.get(name) : undefined
+  if (!machine || machine.status.node !== node || !isToRun(machine)) return []
+  return machine.status.disks.flatMap(({ volume }) => {
+    const record = state.volumes.get(volume)
+    if (!record || !isReplicated(record)) return []
+    return record.status.attachments?.some((one) => one.node === node) ? [] : volume
+  })
+}

@@ -1,0 +1,49 @@
+/** An Open vSwitch bridge with its ports and bonds. */
+import * as v from 'valibot'
+import { type Infer, integer, text } from './fields.ts'
+
+/** The interface names that Linux accepts. */
+export const INTERFACE_NAME: RegExp = /^(?!\.{1,2}$)[^\s/:]{1,15}$/
+
+const interfaceName = text('interface name', INTERFACE_NAME)
+
+/** Strict, because ignoring a newer setting could connect the port to the wrong VLANs. */
+const singlePort = v.strictObject({
+  name: interfaceName,
+  /** The access VLAN; absent for a trunk. */
+  vlanId: v.optional(integer()),
+  /** Absent leaves the MTU unchanged. */
+  mtuBytes: v.optional(integer()),
+})
+
+const bond = v.strictObject({
+  ...singlePort.entries,
+  links: v.pipe(v.array(interfaceName), v.minLength(2, 'needs at least two interfaces')),
+  mode: v.picklist(['ActiveBackup', 'BalanceSlb', 'BalanceTcp']),
+  lacp: v.picklist(['Off', 'Active', 'Passive']),
+})
+
+/** A port without settings is only its name. Unlike a union, this reports the invalid field. */
+const bridgePort = v.lazy((input): typeof interfaceName | typeof singlePort | typeof bond => {
+  if (typeof input !== 'object' || input === null) return interfaceName
+  return 'links' in input ? bond : singlePort
+})
+
+const spec = v.object({
+  name: interfaceName,
+  ports: v.array(bridgePort),
+  /** Whether the kernel module or ovs-vswitchd forwards the packets. */
+  datapath: v.picklist(['System', 'Userspace']),
+  /** The interface that leads to the coordinator may be added, with automatic rollback. */
+  trial: v.optional(v.boolean()),
+})
+
+const status = v.object({
+  ports: v.optional(v.array(v.object({ name: v.string(), error: v.optional(v.string()) }))),
+})
+
+/** The item "bridge". */
+export const bridge = { noun: 'bridge', spec, status } as const
+
+/** A port or bond of a bridge item. */
+export type BridgePortSpec = Infer<typeof bridgePort>

@@ -1,0 +1,30 @@
+/**
+ * Node items: everything except storage that the coordinator asks of a node. They travel as
+ * `google.protobuf.Struct`, and one schema per kind gives both ends the type and the validator.
+ *
+ * Write an optional field as a property that may be undefined, not as a conditional spread: the
+ * compiler does not check the names in a spread, and undefined fields are not sent.
+ */
+export { type BridgePortSpec, INTERFACE_NAME } from './bridge.ts'
+export * from './decode.ts'
+export type { ImageVolume } from './image.ts'
+export type { MoveOrder } from './migration.ts'
+export type { DhcpSpec, NetworkSpec, SubnetSpec } from './network.ts'
+export type { PortSpec } from './port.ts'
+export type {
+  ItemKind,
+  ItemPart,
+  ItemReport,
+  ItemSpec,
+  ItemStatus,
+  PresentItem,
+} from './registry.ts'
+export type {
+  BalancedPortSpec,
+  BalancerSpec,
+  ExitSpec,
+  RouterInterfaceSpec,
+  RouterSpec,
+} from './router.ts'
+export type { GroupRuleSpec, GroupSpec } from './security-group.ts'
+export type { InterfaceSpec, MachineState, VmDiskSpec } from './vm.ts'

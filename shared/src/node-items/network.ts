@@ -1,0 +1,57 @@
+/** A tenant network. Its strings end up in OVN rules. */
+import * as v from 'valibot'
+import {
+  cidr,
+  datapathKey,
+  displayName,
+  domain,
+  type Infer,
+  integer,
+  ipAddress,
+  ipAddressOrEmpty,
+  nodeName,
+  physicalNetwork,
+} from './fields.ts'
+
+const dhcp = v.object({
+  leaseSeconds: integer(60, 2 ** 31),
+  dnsServers: v.array(ipAddress),
+  searchDomains: v.array(domain),
+  ntpServers: v.array(ipAddress),
+  routes: v.array(v.object({ destination: cidr, nextHop: ipAddress })),
+})
+
+const subnet = v.object({ cidr, gateway: ipAddressOrEmpty, dhcp: v.optional(dhcp) })
+
+const spec = v.object({
+  name: displayName,
+  key: datapathKey,
+  /** The node that receives this item. */
+  node: nodeName,
+  mtuBytes: integer(576, 65_535),
+  /** Guests may send from any address. */
+  allowSpoofing: v.boolean(),
+  /** Guests reach only the gateway, not each other. */
+  isolatePorts: v.boolean(),
+  subnets: v.array(subnet),
+  /** The node's own tunnel endpoint. */
+  tunnelAddress: ipAddressOrEmpty,
+  /** Absent for an overlay network. */
+  physical: v.optional(physicalNetwork),
+  /** DNS domain of the guests; absent for no DNS. */
+  domain: v.optional(domain),
+  /** Another OVN instance may use the same Open vSwitch. */
+  sharesSwitch: v.optional(v.boolean()),
+  /** Guests may use the metadata service. */
+  hasMetadata: v.optional(v.boolean()),
+})
+
+/** The item "network". */
+export const network = { noun: 'network', spec, status: v.object({}) } as const
+
+/** A network on a node. */
+export type NetworkSpec = Infer<typeof spec>
+/** An address range of a network. */
+export type SubnetSpec = Infer<typeof subnet>
+/** The DHCP options of a subnet. */
+export type DhcpSpec = Infer<typeof dhcp>

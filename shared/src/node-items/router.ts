@@ -1,0 +1,90 @@
+/** A distributed router, with its NAT gateway and load balancers. */
+import * as v from 'valibot'
+import {
+  cidr,
+  datapathKey,
+  displayName,
+  type Infer,
+  integer,
+  ipAddress,
+  ipAddressOrEmpty,
+  itemUid,
+  macAddress,
+  nodeName,
+  physicalNetwork,
+  portKey,
+  text,
+} from './fields.ts'
+
+const routerInterface = v.object({
+  network: itemUid,
+  key: portKey,
+  macAddress,
+  addresses: v.array(cidr),
+  /** Source addresses of health checks. */
+  probeAddresses: v.optional(v.array(ipAddress)),
+})
+
+const gateway = v.object({
+  /** The gateway node. */
+  node: nodeName,
+  tunnelAddress: ipAddressOrEmpty,
+  /** Key of the transit network between the router and the gateway. */
+  joinKey: datapathKey,
+  physical: physicalNetwork,
+  macAddress,
+  addresses: v.array(cidr),
+  /** Upstream routers; several share the traffic. */
+  nextHops: v.array(ipAddress),
+  /** Outbound traffic uses the gateway's first IPv4 address. */
+  snat: v.boolean(),
+  floating: v.array(v.object({ outside: ipAddress, inside: ipAddress })),
+})
+
+const balancedPort = v.object({
+  protocol: v.picklist(['Tcp', 'Udp']),
+  port: integer(1, 65_535),
+  /** Backends, such as "10.1.0.2:8080" or "[fd00::2]:8080". */
+  targets: v.array(text('backend', /^([\d.]+|\[[\da-f:.]+\]):\d+$/)),
+})
+
+const balancer = v.object({
+  uid: itemUid,
+  address: ipAddress,
+  /** UID of the network that has the address; "" for the external network. */
+  network: v.string(),
+  /** Backends that fail the health check receive no traffic. */
+  isChecked: v.boolean(),
+  ports: v.array(balancedPort),
+})
+
+const spec = v.object({
+  name: displayName,
+  key: datapathKey,
+  /** The node that receives this item. */
+  node: nodeName,
+  interfaces: v.array(routerInterface),
+  exit: v.optional(gateway),
+  balancers: v.optional(v.array(balancer)),
+  /** Peered routers. */
+  peers: v.optional(v.array(itemUid)),
+})
+
+const status = v.object({
+  /** Backends on this node that fail their health check. */
+  silent: v.optional(v.array(v.string())),
+})
+
+/** The item "router". */
+export const router = { noun: 'router', spec, status } as const
+
+/** A router, on every node that has one of its networks. */
+export type RouterSpec = Infer<typeof spec>
+/** A router's port in a network. */
+export type RouterInterfaceSpec = Infer<typeof routerInterface>
+/** A router's NAT gateway. */
+export type ExitSpec = Infer<typeof gateway>
+/** A load balancer. */
+export type BalancerSpec = Infer<typeof balancer>
+/** A port of a load balancer. */
+export type BalancedPortSpec = Infer<typeof balancedPort>

@@ -1,0 +1,116 @@
+/** A VM that libvirt runs. Its strings end up in paths and XML. */
+import * as v from 'valibot'
+import { type Infer, integer, text } from './fields.ts'
+import { moveOrder } from './migration.ts'
+
+/** XML cannot represent most control characters. */
+const label = text('name', /^\P{Cc}{1,253}$/u)
+
+/** Cloud-init data and firmware state are disks, so that an agent without them refuses the VM. */
+const disk = v.object({
+  /** The serial number that the guest sees. */
+  name: label,
+  volume: text('volume name', /^[a-z\d][a-z\d._-]{0,252}$/i),
+  /** "Firmware" is the volume for the TPM state and the UEFI variables. */
+  bus: v.picklist(['Virtio', 'Scsi', 'Sata', 'Firmware']),
+  isReadOnly: v.boolean(),
+  /** Cloud-init files by name. The node builds this disk itself. */
+  files: v.optional(v.record(text('file name', /^[a-z\d-]{1,32}$/), v.string())),
+})
+
+const networkInterface = v.object({
+  name: label,
+  macAddress: text('unicast MAC address', /^[\da-f][02468ace](:[\da-f]{2}){5}$/i),
+  bridge: text('bridge name', /^(?!\.{1,2}$)[^\s/:\p{Cc}]{1,15}$/u),
+  /** UID of its port item; "" on a plain bridge. */
+  port: text('port UID', /^[\w.:-]{0,253}$/),
+  /** 0 uses the bridge's MTU. */
+  mtuBytes: v.union([v.literal(0), integer(68, 65_535)]),
+})
+
+const spec = v.object({
+  name: label,
+  /** Whether it should run now. */
+  isRunning: v.boolean(),
+  /** Whether it restarts after it has stopped by itself. */
+  restarts: v.picklist(['Always', 'OnFailure', 'Never']),
+  vcpus: integer(1, 4096),
+  memoryBytes: integer(2 ** 20),
+  /** "host-model", or a model that libvirt knows. */
+  cpuModel: text('CPU model', /^[\w.+-]{1,64}$/),
+  /** 0 for ordinary pages. */
+  hugepageSizeBytes: v.union([v.literal(0), v.pipe(integer(4096), v.multipleOf(1024))]),
+  /** Absent for BIOS. */
+  firmware: v.optional(v.picklist(['Uefi', 'UefiSecureBoot'])),
+  /** Host CPUs to pin it to; empty for shared CPUs. */
+  cpuIds: v.array(integer(0, 65_535)),
+  /** PCI devices to pass through. */
+  devices: v.array(text('PCI address', /^([\da-f]{4,8}:)?[\da-f]{2}:[01][\da-f]\.[0-7]$/i)),
+  /** In boot order. */
+  disks: v.pipe(
+    v.array(disk),
+    v.checkItems(
+      ({ volume }, index, all) => all.findIndex((other) => other.volume === volume) === index,
+      ({ input }) => `attaches volume ${input.volume} twice`,
+    ),
+  ),
+  interfaces: v.array(networkInterface),
+  /** How long a shutdown may take before the VM is powered off. */
+  stopSeconds: integer(0, 86_400),
+  /** Generation of the VM's record, which the status reports back. */
+  generation: v.optional(integer(0)),
+  /** Number of requested starts; raising it restarts the VM. Default: 0. */
+  starts: v.optional(integer(0)),
+  /** A higher priority starts earlier after a boot and is OOM-killed later. Default: 0. */
+  priority: v.optional(integer()),
+  hasTpm: v.optional(v.boolean()),
+  move: v.optional(moveOrder),
+})
+
+/** "Arriving": the guest still runs on the migration source. */
+const state = v.picklist([
+  'Starting',
+  'Running',
+  'Migrating',
+  'Arriving',
+  'Stopping',
+  'Stopped',
+  'Failed',
+])
+
+const status = v.object({
+  state: v.optional(state),
+  /** When the running guest was started, in epoch milliseconds. */
+  startedAt: v.optional(v.number()),
+  /** The node that has taken the guest over. */
+  movedTo: v.optional(v.string()),
+  /** The `id` of the migration that has failed. */
+  gaveUp: v.optional(v.string()),
+  /** The spec's generation, once it is fully applied. */
+  generation: v.optional(integer(0)),
+  /** From the guest agent. */
+  addresses: v.optional(
+    v.array(v.object({ interface: v.string(), ipAddresses: v.array(v.string()) })),
+  ),
+})
+
+const removal = v.object({
+  /** The VM leaves all nodes, so no other node can be running it. */
+  isDeleted: v.optional(v.literal(true)),
+})
+
+const summary = v.object({
+  name: v.optional(v.string()),
+  starts: v.optional(integer(0)),
+  volumes: v.optional(v.array(v.string())),
+})
+
+/** The item "machine". */
+export const machine = { noun: 'VM', spec, status, removal, summary } as const
+
+/** A disk of a VM item. */
+export type VmDiskSpec = Infer<typeof disk>
+/** A network interface of a VM item. */
+export type InterfaceSpec = Infer<typeof networkInterface>
+/** What a VM is doing on a node. */
+export type MachineState = Infer<typeof state>
