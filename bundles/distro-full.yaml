@@ -8,8 +8,11 @@ components:
   metallb: {}
   cert-manager: {}
   snapshot-controller: {}
+  keelson: {}
   reloader: {}
   cert-manager-issuers: &optional { optional: true }
+  metrics-server: *optional
+  prometheus-operator-crds: *optional
   victoria-metrics-operator: *optional
   grafana-operator: *optional
   monitoring-agents: *optional

@@ -4,7 +4,11 @@ components:
   fluxcd-operator: {}
   fluxcd: {}
   cert-manager: {}
+  snapshot-controller: { when: 'settings["keelson-registry"] != ""' }
+  keelson: {}
   cert-manager-issuers: &optional { optional: true }
+  metrics-server: *optional
+  prometheus-operator-crds: *optional
   victoria-metrics-operator: *optional
   grafana-operator: *optional
   monitoring-agents: *optional

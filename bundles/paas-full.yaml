@@ -4,6 +4,14 @@ needs: { kubernetes: v1.31, talos: v1.10 }
 
 settings:
   root-host: { description: Base domain of the platform and its tenants. }
+  keelson-registry:
+    description: Registry with Keelson's images and chart, such as registry.example/keelson. Installs Keelson.
+    default: ""
+    pattern: (https?://|oci://)?[A-Za-z0-9.-]+(:[0-9]+)?(/[a-z0-9._-]+)*
+  default-storage-class:
+    description: Keelson StorageClass that becomes the default if the cluster has none.
+    default: replicated
+    pattern: "[a-z0-9.-]+"
   cluster-domain: { description: Domain of services within the cluster., default: cluster.local }
   ipv4-pod-cidr: { description: Pod CIDR., default: 10.244.0.0/16 }
   ipv4-pod-gateway: { description: Gateway of pods., default: 10.244.0.1 }
@@ -56,6 +64,13 @@ components:
       loadBalancer: { algorithm: maglev, serviceTopology: true }
       operator: { replicas: 1 }
       rollOutCiliumPods: true
+      $if "cilium-networkpolicy" in chosen:
+        hostFirewall: { enabled: true }
+        # With the host firewall on an IPv4 cluster, Cilium's own image drops the nodes' IPv6 traffic.
+        image:
+          repository: ghcr.io/cozystack/cozystack/cilium
+          tag: v1.6.2
+          digest: sha256:136a7dfff4d6adcd448424c2354144160028a8e96eb6558b917fd3ee6d7b39fe
       $if "kubeovn" in chosen:
         # Kube-OVN connects pods. Policies and services stay with Cilium.
         cni:
@@ -72,6 +87,11 @@ components:
         enableIPv6Masquerade: false
         enableIdentityMark: false
         devices: ovn0 genev_sys_6081
+        # Adds the nodes' NICs to `devices`.
+        forceDeviceDetection: true
+        # VMs that route send packets with other source addresses.
+        daemon: { enableSourceIPVerification: false }
+        sctp: { enabled: true }
     objects:
       - apiVersion: v1
         kind: ConfigMap
@@ -148,6 +168,7 @@ components:
     when: '"kubeovn" in chosen'
     chart: packages/system/cozy-proxy
     namespace: cozy-system
+    privileged: true
     dependsOn: [kubeovn]
   # Gives machines and pods interfaces in networks of their tenant.
   multus:
@@ -182,14 +203,32 @@ components:
     dependsOn: [cert-manager]
     values: { _cluster: { expose-ingress: '${settings["expose-ingress"]}' } }
 
+  metrics-server:
+    apis: [metrics.k8s.io]
+    address: https://kubernetes-sigs.github.io/metrics-server
+    chart: metrics-server
+    version: 3.12.2
+    namespace: cozy-monitoring
+    dependsOn: [cilium, kubeovn]
+    # Kubelets have self-signed certificates by default.
+    values: { args: [--kubelet-insecure-tls] }
+  prometheus-operator-crds:
+    apis: [monitoring.coreos.com]
+    address: https://prometheus-community.github.io/helm-charts
+    chart: prometheus-operator-crds
+    version: 25.0.0
+    namespace: cozy-victoria-metrics-operator
   victoria-metrics-operator:
     apis: [operator.victoriametrics.com]
     address: https://victoriametrics.github.io/helm-charts
     chart: victoria-metrics-operator
     version: 0.61.0
     namespace: cozy-victoria-metrics-operator
-    dependsOn: [cert-manager]
-    values: { fullnameOverride: victoria-metrics-operator }
+    dependsOn: [cert-manager, prometheus-operator-crds]
+    values:
+      fullnameOverride: victoria-metrics-operator
+      # Deletes a converted scrape together with its PodMonitor or ServiceMonitor.
+      operator: { enable_converter_ownership: true }
   grafana-operator:
     apis: [grafana.integreatly.org]
     address: oci://ghcr.io/grafana/helm-charts
@@ -203,6 +242,45 @@ components:
     namespace: cozy-monitoring
     privileged: true
     dependsOn: [victoria-metrics-operator, vertical-pod-autoscaler-crds]
+    values:
+      global: { target: tenant-root }
+      fluent-bit:
+        args: [--workdir=/fluent-bit/etc, --config=/fluent-bit/etc/conf/main.conf]
+        config:
+          extraFiles:
+            main.conf: |
+              @INCLUDE /fluent-bit/etc/conf/fluent-bit.conf
+              @INCLUDE /fluent-bit/outputs/*.conf
+        hotReload: { enabled: true, extraWatchVolumes: [outputs] }
+        extraVolumeMounts: [{ name: outputs, mountPath: /fluent-bit/outputs }]
+        extraVolumes:
+          - name: outputs
+            projected:
+              sources:
+                - configMap: { name: platform-log-outputs }
+                # Written by the Kubernetes layer.
+                - configMap: { name: tenant-log-outputs, optional: true }
+    objects:
+      - apiVersion: v1
+        kind: ConfigMap
+        metadata: { name: platform-log-outputs }
+        data:
+          empty.conf: "# The include pattern must match at least one file.\n"
+          $if "loki" in chosen:
+            loki.conf: |
+              [OUTPUT]
+                  Name loki
+                  Match kube.*
+                  Host loki.cozy-monitoring.svc
+                  Port 3100
+                  Labels namespace=$kubernetes_namespace_name, container=$kubernetes_container_name
+    patches:
+      # The root tenant's vmagent scrapes the whole cluster. A second one would duplicate each series.
+      - $if !("vmagent" in values) && values.global.target == "tenant-root":
+          - target: { kind: VMAgent, name: vmagent }
+            patch: &delete "{ $patch: delete, apiVersion: v1, kind: Any, metadata: { name: any } }"
+          - target: { kind: VerticalPodAutoscaler, name: vpa-vmagent }
+            patch: *delete
   loki:
     optional: true
     address: https://grafana.github.io/helm-charts
@@ -239,7 +317,7 @@ components:
     version: 1.0.1
     namespace: cozy-goldpinger
     privileged: true
-    dependsOn: [monitoring-agents]
+    dependsOn: [monitoring-agents, prometheus-operator-crds]
     values: { serviceMonitor: { enabled: true } }
   vertical-pod-autoscaler-crds:
     <<: *cozystack
@@ -253,7 +331,7 @@ components:
     version: 11.1.1
     namespace: cozy-vertical-pod-autoscaler
     privileged: true
-    dependsOn: [monitoring-agents, vertical-pod-autoscaler-crds]
+    dependsOn: [metrics-server, monitoring-agents, vertical-pod-autoscaler-crds]
     values: { crds: { enabled: false } }
 
   kubevirt-operator:
@@ -261,7 +339,7 @@ components:
     apis: [kubevirt.io]
     chart: packages/system/kubevirt-operator
     namespace: cozy-kubevirt
-    dependsOn: [cilium, kubeovn, victoria-metrics-operator]
+    dependsOn: [cilium, kubeovn, prometheus-operator-crds, victoria-metrics-operator]
   kubevirt:
     <<: *cozystack
     chart: packages/system/kubevirt
@@ -290,6 +368,8 @@ components:
     namespace: cozy-kubevirt-cdi
     dependsOn: [kubevirt-cdi-operator]
     values: *published
+    # Holds the golden images. The chart lets all service accounts clone from it.
+    objects: [{ apiVersion: v1, kind: Namespace, metadata: { name: cozy-public } }]
   gpu-operator:
     optional: true
     apis: [nvidia.com]
@@ -325,7 +405,7 @@ components:
     chart: mariadb-operator
     version: 25.10.2
     namespace: cozy-mariadb-operator
-    dependsOn: [cert-manager, victoria-metrics-operator]
+    dependsOn: [cert-manager, prometheus-operator-crds, victoria-metrics-operator]
     values:
       clusterName: ${settings["cluster-domain"]}
       crds: { enabled: true }
@@ -378,6 +458,10 @@ components:
     version: 2.8.0
     namespace: cozy-opensearch-operator
     dependsOn: [cilium, kubeovn]
+    values:
+      manager: { dnsBase: '${settings["cluster-domain"]}' }
+      # The chart's default image was withdrawn from gcr.io.
+      kubeRbacProxy: { image: { repository: quay.io/brancz/kube-rbac-proxy } }
   etcd-operator-crds:
     <<: *cozystack
     apis: [etcd-operator.cozystack.io]
@@ -417,6 +501,8 @@ components:
     <<: *cozystack
     apis: [kamaji.clastix.io]
     chart: packages/system/kamaji
+    # It excludes every folder named hack, and the subchart kamaji-crds reads its schemas from one.
+    ignore: [.helmignore]
     namespace: cozy-kamaji
     dependsOn: [cert-manager]
   capi-operator:
@@ -459,6 +545,24 @@ components:
     namespace: cozy-snapshot-controller
     dependsOn: [cilium, kubeovn]
     values: { webhook: { enabled: false } }
+  keelson:
+    when: settings["keelson-registry"] != ""
+    apis: [keelson.io]
+    registry: keelson-registry
+    chart: keelson
+    version: 0.3.0
+    namespace: keelson
+    stateful: true
+    dependsOn: [cilium, kubeovn, snapshot-controller]
+    values:
+      image:
+        registry: >-
+          ${settings["keelson-registry"].contains("://")
+          ? settings["keelson-registry"].split("://")[1] : settings["keelson-registry"]}
+      settings:
+        rootHost: ${settings["root-host"]}
+        clusterDomain: ${settings["cluster-domain"]}
+        defaultStorageClass: ${settings["default-storage-class"]}
   # For those who have LINSTOR. Volumes of Keelson need neither.
   piraeus-operator-crds:
     <<: *cozystack

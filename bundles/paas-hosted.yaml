@@ -5,6 +5,8 @@ components:
   fluxcd: {}
   cert-manager: {}
   cert-manager-issuers: {}
+  metrics-server: {}
+  prometheus-operator-crds: {}
   victoria-metrics-operator: {}
   grafana-operator: {}
   monitoring-agents: {}
@@ -26,6 +28,8 @@ components:
   objectstorage-controller: {}
   seaweedfs: {}
   haproxy-ingress: {}
+  snapshot-controller: { when: 'settings["keelson-registry"] != ""' }
+  keelson: {}
   velero: {}
   external-dns: {}
   external-secrets-operator: {}

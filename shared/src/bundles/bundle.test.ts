@@ -8,11 +8,10 @@ import { NOTHING } from './settings.ts'
 
 const BUNDLES = fileURLToPath(new URL('../../../bundles/', import.meta.url))
 const read = (name: string) => readFileSync(`${BUNDLES}${name}.yaml`, 'utf8')
-const wishes = { ...NOTHING, settings: { 'root-host': 'example.org' } }
+const settings = { 'root-host': 'example.org', 'keelson-registry': 'registry.example' }
 
 it.each(['distro-full', 'distro-hosted', 'paas-full', 'paas-hosted'])('%s is whole', (name) => {
   const bundle = loadBundle(name, read)
-  const settings = 'root-host' in bundle.settings ? wishes.settings : {}
   const enable = [...bundle.components.keys()]
   const chosen = choose(bundle, { ...NOTHING, enable, settings })
   expect(chosen).toHaveLength(bundle.components.size)

@@ -21,6 +21,10 @@ export interface Component {
   readonly version: string
   /** Begins with "https:" or "oci:"; one that ends with ".git" is a repository of git. */
   readonly address: string
+  /** Setting that names the user's own OCI registry, which replaces `address`. */
+  readonly registry?: string
+  /** Files of a Git chart that Flux must not see, relative to the chart. */
+  readonly ignore: readonly string[]
   readonly namespace: string
   /** Those that must work before; all are in the bundle. */
   readonly dependsOn: readonly string[]
@@ -34,6 +38,8 @@ export interface Component {
   readonly optional: boolean
   /** Whether its pods may do everything on their host. */
   readonly privileged: boolean
+  /** Whether it holds data, so that Flux must not uninstall or roll it back after a failure. */
+  readonly stateful: boolean
   /** Settings that its templates look at. */
   readonly asks: readonly string[]
   /** Whether it belongs to what was chosen, from `settings` and `chosen`. */
@@ -42,6 +48,8 @@ export interface Component {
   readonly values: Render
   /** Objects that are there before the chart. */
   readonly objects: Render
+  /** Kustomize patches for the chart's output. Their templates also see the final `values`. */
+  readonly patches: Render
 }
 
 /** A question that a bundle asks. */
@@ -49,6 +57,8 @@ export interface Setting {
   readonly description: string
   /** Without one it has to be answered. */
   readonly default?: string
+  /** Regular expression that a non-empty value must match in full. */
+  readonly pattern?: string
 }
 
 /** A platform that can be installed. */
@@ -74,10 +84,14 @@ const OPTIONAL = [
   'network',
   'optional',
   'privileged',
+  'stateful',
+  'registry',
+  'ignore',
   'when',
 ]
-const PART_KEYS = [...REQUIRED, ...OPTIONAL, 'values', 'objects']
+const PART_KEYS = [...REQUIRED, ...OPTIONAL, 'values', 'objects', 'patches']
 const TYPES = { settings: 'map<string, string>', chosen: 'list<string>' } as const
+const PATCH_TYPES = { ...TYPES, values: 'map<string, dyn>' } as const
 
 /**
  * Reads a bundle; `read` gives the text of one by its name. Raises INVALID_ARGUMENT with the place
@@ -91,7 +105,8 @@ export function loadBundle(name: string, read: (name: string) => string): Bundle
     const path = ['components', name]
     mistakes.push(...unknownKeys(part, PART_KEYS, path))
     for (const key of REQUIRED)
-      if (typeof part[key] !== 'string') mistakes.push({ path, message: `"${key}" is missing` })
+      if (typeof part[key] !== 'string' && !(key === 'address' && part.registry))
+        mistakes.push({ path, message: `"${key}" is missing` })
     for (const other of listOf(part.dependsOn))
       if (!known.has(other))
         mistakes.push({
@@ -113,6 +128,9 @@ export function loadBundle(name: string, read: (name: string) => string): Bundle
         isWanted: (scope: Scope) => when(scope) === true,
         ...(part as Pick<Component, 'address' | 'chart' | 'namespace' | 'version'>),
         dependsOn: listOf(part.dependsOn).filter((other) => other in source.components),
+        address: String(part.address ?? `oci://<${part.registry}>`),
+        ignore: listOf(part.ignore),
+        stateful: part.stateful === true,
         apis: listOf(part.apis),
         asks: settingsIn(part),
         first: part.first === true,
@@ -121,6 +139,7 @@ export function loadBundle(name: string, read: (name: string) => string): Bundle
         privileged: part.privileged === true,
         values: templates.tree(part.values ?? {}, [...path, 'values'], TYPES),
         objects: templates.tree(part.objects ?? [], [...path, 'objects'], TYPES),
+        patches: templates.tree(part.patches ?? [], [...path, 'patches'], PATCH_TYPES),
       }
       return [name, component as Component] as const
     }),
@@ -180,7 +199,9 @@ function wholeOf(content: Source, read: (name: string) => string, way: readonly 
 /** Settings that templates look at, by their names in `settings["…"]`. */
 function settingsIn(part: Source): readonly string[] {
   const named = JSON.stringify(part).matchAll(/settings\[\\"(.+?)\\"\]/g)
-  return [...new Set([...named].map(([, name = '']) => name))]
+  const names = new Set([...named].map(([, name = '']) => name))
+  if (typeof part.registry === 'string') names.add(part.registry)
+  return [...names]
 }
 
 function unknownKeys(source: Source, known: readonly string[], path: Path): Mistake[] {

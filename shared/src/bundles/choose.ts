@@ -2,6 +2,7 @@
 import { isMap, merged, type Scope } from '../apps/index.ts'
 import { KeelsonError, suggestion } from '../errors/index.ts'
 import type { Bundle, Component } from './bundle.ts'
+import { type Place, placeOf, registryPlace } from './place.ts'
 
 /** Answers of whoever installs a bundle. */
 export interface Wishes {
@@ -22,6 +23,8 @@ export interface Chosen {
   readonly dependsOn: readonly string[]
   readonly values: Scope
   readonly objects: readonly Scope[]
+  readonly patches: readonly Scope[]
+  readonly place: Place
 }
 
 /**
@@ -43,13 +46,7 @@ export function choose(
         'INVALID_ARGUMENT',
         `values for component "${name}" must be a YAML mapping`,
       )
-  refuseUnknown(Object.keys(wishes.settings), Object.keys(bundle.settings), 'setting')
-  const settings = Object.fromEntries(
-    Object.entries(bundle.settings).flatMap(([name, setting]) => {
-      const value = wishes.settings[name] ?? setting.default
-      return value === undefined ? [] : [[name, value]]
-    }),
-  )
+  const settings = settingsOf(bundle, wishes.settings)
   const wanted = wantedOf(bundle, wishes, present)
   const scope = { settings, chosen: [...wanted] }
   const parts = [...wanted].flatMap((name) => {
@@ -70,11 +67,17 @@ export function choose(
     )
   return inOrder(chosen, (name) => components.get(name)?.dependsOn ?? []).map((name): Chosen => {
     const component = components.get(name)!
-    const values = component.values({ settings, chosen })
+    const values = merged(
+      component.values({ settings, chosen }),
+      wishes.values[name] ?? {},
+    ) as Scope
+    const registry = component.registry && settings[component.registry]
     return {
       component,
       dependsOn: component.dependsOn.filter((other) => chosen.includes(other)),
-      values: merged(values, wishes.values[name] ?? {}) as Scope,
+      values,
+      place: registry ? registryPlace(registry) : placeOf(component.address, wishes.mirror),
+      patches: component.patches({ settings, chosen, values }) as readonly Scope[],
       objects: component.objects({ settings, chosen }) as readonly Scope[],
     }
   })
@@ -95,6 +98,22 @@ export function wantedOf(
   for (const { name, optional } of components.values())
     if (!optional || enable.includes(name)) want(name)
   return wanted
+}
+
+/** The given settings and the defaults of the others. */
+function settingsOf(bundle: Bundle, given: Wishes['settings']): Wishes['settings'] {
+  refuseUnknown(Object.keys(given), Object.keys(bundle.settings), 'setting')
+  const settings: Record<string, string> = {}
+  for (const [name, setting] of Object.entries(bundle.settings)) {
+    const value = given[name] ?? setting.default
+    if (value === undefined) continue
+    if (value !== '' && setting.pattern && !new RegExp(`^(?:${setting.pattern})$`).test(value))
+      throw new KeelsonError('INVALID_ARGUMENT', `invalid value "${value}" for setting ${name}`, {
+        details: [setting.description],
+      })
+    settings[name] = value
+  }
+  return settings
 }
 
 function refuseUnknown(names: readonly string[], known: readonly string[], what: string): void {

@@ -2,6 +2,7 @@
 import type { Scope } from '../apps/index.ts'
 import type { Bundle } from './bundle.ts'
 import type { Chosen } from './choose.ts'
+import type { Place } from './place.ts'
 
 /** An object of Kubernetes. */
 export interface KubeObject {
@@ -16,20 +17,20 @@ export interface KubeObject {
   readonly [field: string]: any
 }
 
-/** Where a chart is. */
-export interface Place {
-  readonly url: string
-  readonly kind: 'GitRepository' | 'HelmRepository'
-  /** Whether it speaks without encryption. */
-  readonly insecure: boolean
-}
-
 /** Label with the name of the bundle that something belongs to. */
 export const BUNDLE = 'keelson.io/bundle'
 /** Namespace of what belongs to the bundle as a whole. */
 export const HOME = 'keelson-bundle'
 
 const INTERVAL = '5m'
+/** After a failure, Flux uninstalls or rolls back the release before it tries again. */
+const REMEDIATE = { crds: 'CreateReplace', remediation: { retries: -1 } }
+/** Tries again in place, and does not adopt the objects of another installation. */
+const RETRY = {
+  crds: 'CreateReplace',
+  strategy: { name: 'RetryOnFailure', retryInterval: '1m' },
+  disableTakeOwnership: true,
+}
 
 /** What is there before any chart: namespaces, and objects that charts look for. */
 export function foundationOf(bundle: Bundle, chosen: readonly Chosen[]): readonly KubeObject[] {
@@ -58,33 +59,32 @@ export function foundationOf(bundle: Bundle, chosen: readonly Chosen[]): readonl
     ...chosen.flatMap(({ component, objects }) =>
       (objects as readonly KubeObject[]).map((object) => ({
         ...object,
-        metadata: { namespace: component.namespace, ...object.metadata, labels },
+        metadata: {
+          ...(object.kind !== 'Namespace' && { namespace: component.namespace }),
+          ...object.metadata,
+          labels,
+        },
       })),
     ),
   ]
 }
 
 /** Sources and releases, each after what it needs. */
-export function releasesOf(
-  bundle: Bundle,
-  chosen: readonly Chosen[],
-  mirror: string,
-): readonly KubeObject[] {
+export function releasesOf(bundle: Bundle, chosen: readonly Chosen[]): readonly KubeObject[] {
   const labels = { [BUNDLE]: bundle.name }
   const sources = new Map<string, KubeObject>()
   const spaces = new Map(chosen.map(({ component: { name, namespace } }) => [name, namespace]))
-  const releases = chosen.map(({ component, dependsOn, values }): KubeObject => {
+  const releases = chosen.map(({ component, dependsOn, patches, place, values }): KubeObject => {
     const { chart, name, namespace, release, version } = component
-    const place = placeOf(component.address, mirror)
     const sourceRef = { kind: place.kind, name: nameOf(component.address), namespace: HOME }
     const isGit = place.kind === 'GitRepository'
     sources.set(sourceRef.name, {
       apiVersion: 'source.toolkit.fluxcd.io/v1',
       kind: place.kind,
       metadata: { name: sourceRef.name, namespace: HOME, labels },
-      spec: isGit ? gitSpec(place, component) : helmSpec(place),
+      spec: isGit ? gitSpec(place, version, chosen) : helmSpec(place),
     })
-    const again = { crds: 'CreateReplace', remediation: { retries: -1 } }
+    const again = component.stateful ? RETRY : REMEDIATE
     return {
       apiVersion: 'helm.toolkit.fluxcd.io/v2',
       kind: 'HelmRelease',
@@ -107,6 +107,7 @@ export function releasesOf(
           dependsOn: dependsOn.map((other) => ({ name: other, namespace: spaces.get(other)! })),
         }),
         ...(Object.keys(values).length > 0 && { values }),
+        ...(patches.length > 0 && { postRenderers: [{ kustomize: { patches } }] }),
         // Passwords and the like, which no bundle has.
         valuesFrom: [{ kind: 'Secret', name: `${name}-values`, optional: true }],
       },
@@ -115,25 +116,16 @@ export function releasesOf(
   return [...sources.values(), ...releases]
 }
 
-function gitSpec({ url }: Place, { chart, version }: Chosen['component']): Scope {
-  const [top = ''] = chart.split('/')
-  return { interval: '1h', url, ref: { tag: version }, ignore: `/*\n!/${top}\n` }
+function gitSpec({ url }: Place, tag: string, chosen: readonly Chosen[]): Scope {
+  const charts = chosen.filter(({ place }) => place.url === url).map(({ component }) => component)
+  const folders = new Set(charts.map(({ chart }) => `!/${chart.split('/')[0]}`))
+  const files = charts.flatMap(({ chart, ignore }) => ignore.map((file) => `/${chart}/${file}`))
+  return { interval: '1h', url, ref: { tag }, ignore: ['/*', ...folders, ...files, ''].join('\n') }
 }
 
 function helmSpec({ insecure, url }: Place): Scope {
   const isOci = url.startsWith('oci:')
   return { interval: '1h', url, ...(isOci && { type: 'oci', ...(insecure && { insecure }) }) }
-}
-
-/** Where an address is, or its copy: "https://mirror/charts.io" for "https://charts.io". */
-export function placeOf(address: string, mirror: string): Place {
-  const kind = address.endsWith('.git') ? 'GitRepository' : 'HelmRepository'
-  const [, scheme = '', path = ''] = /^(\w+):\/\/(.+)$/.exec(address) ?? []
-  if (mirror === '') return { kind, url: address, insecure: false }
-  const [, given, host = ''] = /^(?:(\w+):\/\/)?(.+?)\/*$/.exec(mirror) ?? []
-  const insecure = given === 'http'
-  const used = scheme === 'oci' ? scheme : insecure ? 'http' : 'https'
-  return { kind, url: `${used}://${host}/${path}`, insecure }
 }
 
 function nameOf(address: string): string {
@@ -142,5 +134,5 @@ function nameOf(address: string): string {
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, '-')
     .slice(0, 63)
-    .replace(/-$/, '')
+    .replace(/^-|-$/g, '')
 }

@@ -15,7 +15,7 @@ export interface Found {
     /** Name and version of its system, "Talos (v1.13.6)". */
     readonly system: string
   }[]
-  /** API groups that definitions serve. */
+  /** API groups that CRDs and extension API servers provide. */
   readonly apis: ReadonlySet<string>
   /** What helm has installed: "namespace/name". */
   readonly installed: ReadonlySet<string>
@@ -55,6 +55,9 @@ export interface BundlePlan {
   readonly releases: readonly KubeObject[]
 }
 
+/** Name of the component that installs Keelson itself. */
+export const KEELSON_COMPONENT = 'keelson'
+
 const FLUX = 'helm.toolkit.fluxcd.io'
 /** Drivers of volumes that the components of bundles know how to work with. */
 const STORAGE = ['csi.keelson.io', 'linstor.csi.linbit.com']
@@ -90,7 +93,7 @@ export function planBundle(
     data: writeSettings(bundle.name, wishes),
   }
   const differs = (object: KubeObject) => !covers(live.get(keyOf(object)), object)
-  const releases = releasesOf(bundle, chosen, wishes.mirror)
+  const releases = releasesOf(bundle, chosen)
   const wanted = new Map(releases.map((release) => [keyOf(release), release]))
   const steps = chosen.map(({ component }): Step => {
     const { name, namespace, version } = component
@@ -105,7 +108,7 @@ export function planBundle(
   })
   const wished = wantedOf(bundle, wishes)
   return {
-    lacks: lacksOf(bundle, found, replace),
+    lacks: [...lacksOf(bundle, found, replace), ...storageLacks(bundle, chosen, found)],
     first,
     foundation: [...foundationOf(bundle, chosen), settings].filter(differs),
     releases: releases.filter(differs),
@@ -150,7 +153,7 @@ function sparesOf(found: Found, wanted: ReadonlyMap<string, KubeObject>): readon
 
 function lacksOf(
   { name, needs }: Bundle,
-  { drivers, nodes, objects, version }: Found,
+  { nodes, objects, version }: Found,
   replace: boolean,
 ): Lack[] {
   const lacks: Lack[] = []
@@ -170,12 +173,16 @@ function lacksOf(
       what: `the cluster has the bundle ${other}: --replace changes it`,
       isFatal: !replace,
     })
-  if (!drivers.some((driver) => STORAGE.includes(driver)))
-    lacks.push({
-      what: 'the Keelson CSI driver is not installed: databases wait for their disks until it is',
-      isFatal: false,
-    })
   return lacks
+}
+
+function storageLacks(bundle: Bundle, chosen: readonly Chosen[], { drivers }: Found): Lack[] {
+  if (drivers.some((driver) => STORAGE.includes(driver))) return []
+  if (chosen.some(({ component }) => component.name === KEELSON_COMPONENT)) return []
+  const setting = bundle.components.get(KEELSON_COMPONENT)?.registry
+  const hint = setting ? `; --set ${setting}=ADDRESS installs Keelson with the bundle` : ''
+  const what = `the Keelson CSI driver is not installed: databases wait for their disks until it is${hint}`
+  return [{ what, isFatal: false }]
 }
 
 /** "Kind namespace/name". */

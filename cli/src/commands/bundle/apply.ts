@@ -32,11 +32,13 @@ export const apply = defineVerb({
   summary: 'install or reconfigure a bundle',
   description:
     'Settings are stored in the cluster, so later runs need only the changed ones. Nothing is ' +
-    'removed. If Flux is missing, Helm installs it together with the CNI plugin.',
+    'removed. If Flux is missing, Helm installs it together with the CNI plugin. With the setting ' +
+    'keelson-registry, the bundle also installs Keelson from that registry.',
   args: { bundle: bundleArgument },
   flags: { ...planning, ...mutating, ...waiting },
   examples: [
     'bundle apply paas-full --kubeconfig admin.conf --set root-host=example.org',
+    'bundle apply --kubeconfig admin.conf --set keelson-registry=registry.example/keelson',
     'bundle apply --kubeconfig admin.conf --enable velero --no-wait',
     'bundle apply --kubeconfig admin.conf --values values.yaml --dry-run',
   ],

@@ -1,11 +1,12 @@
 /** Does what a plan says, and waits until the components work. */
-import { type Chosen, placeOf, statusOf } from '@keelson/shared/bundles'
+import { type Chosen, KEELSON_COMPONENT, statusOf } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import type { Kubectl } from '../../kubectl/index.ts'
 import { toYaml } from '../../output/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { FLUX_KINDS } from './cluster.ts'
+import { missingFromPlatform } from './platform.ts'
 import type { Prepared } from './prepare.ts'
 
 /** Who has the fields that bundles set. */
@@ -14,14 +15,11 @@ const PATIENCE_MS = 3_600_000
 const LOOK_MS = 2_000
 
 /** Installs and changes; what is as wanted is not touched. */
-export async function carryOut(
-  { progress }: Session,
-  { kubectl, plan, wishes }: Prepared,
-): Promise<void> {
+export async function carryOut({ progress }: Session, { kubectl, plan }: Prepared): Promise<void> {
   await kubectl.apply(plan.foundation, OWNER)
   for (const chosen of plan.first) {
     progress.show(`installing ${chosen.component.name} with Helm`)
-    await install(kubectl, chosen, wishes.mirror)
+    await install(kubectl, chosen)
   }
   if (plan.first.length > 0) {
     progress.show('waiting for Flux to start')
@@ -33,13 +31,9 @@ export async function carryOut(
   progress.clear()
 }
 
-async function install(
-  kubectl: Kubectl,
-  { component, values }: Chosen,
-  mirror: string,
-): Promise<void> {
-  const { address, chart, namespace, release, version } = component
-  const { insecure, url } = placeOf(address, mirror)
+async function install(kubectl: Kubectl, { component, place, values }: Chosen): Promise<void> {
+  const { chart, namespace, release, version } = component
+  const { insecure, url } = place
   const from = url.startsWith('oci:') ? [`${url}/${chart}`] : [chart, '--repo', url]
   const file = 'values.yaml'
   await kubectl.runOther(
@@ -71,7 +65,11 @@ export async function awaitReady(session: Session, kubectl: Kubectl): Promise<vo
   for (;;) {
     const all = statusOf(await kubectl.list(FLUX_KINDS))
     const open = all.filter(({ state }) => state !== 'ready' && state !== 'suspended')
-    if (open.length === 0) return progress.clear()
+    if (open.length === 0) {
+      const keelson = all.find(({ component }) => component === KEELSON_COMPONENT)
+      if (keelson?.state === 'ready') await awaitPlatform(session, kubectl, until)
+      return progress.clear()
+    }
     const troubles = open
       .filter(({ state }) => state === 'failed')
       .map(({ component, message }) => `${component}: ${message}`)
@@ -81,6 +79,24 @@ export async function awaitReady(session: Session, kubectl: Kubectl): Promise<vo
     if (terminal.clock.now() >= until)
       throw new KeelsonError('DEADLINE_EXCEEDED', `${open.length} components are not ready yet`, {
         details: troubles,
+      })
+    await sleep(terminal.clock, LOOK_MS, terminal.signal)
+  }
+}
+
+/** Waits for the objects that the Kubernetes layer creates after Flux has installed it. */
+async function awaitPlatform(
+  { progress, terminal }: Session,
+  kubectl: Kubectl,
+  until: number,
+): Promise<void> {
+  for (;;) {
+    const missing = await missingFromPlatform(kubectl)
+    if (!missing) return
+    progress.show(`waiting for ${missing}`)
+    if (terminal.clock.now() >= until)
+      throw new KeelsonError('DEADLINE_EXCEEDED', `timed out waiting for ${missing}`, {
+        details: ['see kubectl -n keelson-csi logs deployment/keelson-kubernetes'],
       })
     await sleep(terminal.clock, LOOK_MS, terminal.signal)
   }

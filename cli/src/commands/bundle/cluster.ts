@@ -24,10 +24,11 @@ const DEFINITIONS = 'customresourcedefinitions'
 
 /** Reads all that a plan needs. */
 export async function readCluster(kubectl: Kubectl): Promise<Found> {
-  const [version, nodes, definitions, drivers, installed, plain] = await Promise.all([
+  const [version, nodes, definitions, services, drivers, installed, plain] = await Promise.all([
     kubectl.run('version', '--output', 'json'),
     kubectl.list(['nodes']),
     namesOf(kubectl, DEFINITIONS),
+    namesOf(kubectl, 'apiservices'),
     namesOf(kubectl, 'csidrivers'),
     // Their content is nobody's business here.
     kubectl.run(
@@ -42,7 +43,7 @@ export async function readCluster(kubectl: Kubectl): Promise<Found> {
     kubectl.list(['namespaces', 'configmaps'], '--selector', 'keelson.io/bundle'),
   ])
   return {
-    apis: new Set(definitions.map((name) => name.slice(name.indexOf('.') + 1))),
+    apis: new Set([...definitions, ...services].map((name) => name.slice(name.indexOf('.') + 1))),
     version: JSON.parse(version).serverVersion.gitVersion,
     drivers,
     nodes: nodes.map(({ metadata, status }) => ({

@@ -1,10 +1,4 @@
-import {
-  type BundlePlan,
-  joined,
-  planBundle,
-  readSettings,
-  type Wishes,
-} from '@keelson/shared/bundles'
+import { type BundlePlan, joined, planBundle, readSettings } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createKubectl, type Kubectl } from '../../kubectl/index.ts'
 import { required, type Session, text, texts, toggle } from '../../verb/index.ts'
@@ -36,7 +30,6 @@ export interface PlanFlags extends WishFlags {
 
 /** All that is known before anything changes. */
 export interface Prepared {
-  readonly wishes: Wishes
   readonly plan: BundlePlan
   readonly kubectl: Kubectl
 }
@@ -65,5 +58,5 @@ export async function prepare(
     session.progress.warn(`ignoring unsupported settings: ${ignored.join(', ')}`)
   const wishes = joined(before, now)
   const plan = planBundle(bundle, wishes, await readCluster(kubectl), flags)
-  return { wishes, plan, kubectl }
+  return { plan, kubectl }
 }

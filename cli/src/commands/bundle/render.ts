@@ -16,7 +16,7 @@ export const render = defineVerb({
     const bundle = await readBundle(session, args.bundle)
     const wishes = await wishesOf(session, bundle, flags)
     const chosen = choose(bundle, wishes)
-    const objects = [...foundationOf(bundle, chosen), ...releasesOf(bundle, chosen, wishes.mirror)]
+    const objects = [...foundationOf(bundle, chosen), ...releasesOf(bundle, chosen)]
     const texts = await Promise.all(objects.map(toYaml))
     await session.print({
       json: { items: objects },

@@ -70,7 +70,7 @@ export const show = defineVerb({
 
 function jsonOf({ components, description, name, needs, settings }: Bundle): object {
   const shown = [...components.values()].map(
-    ({ isWanted: _, objects: __, values: ___, ...component }) => component,
+    ({ isWanted: _, objects: __, values: ___, patches: ____, ...component }) => component,
   )
   return { name, description, needs, settings, components: shown }
 }

@@ -1,0 +1,26 @@
+/** Locations of charts: upstream, on a mirror, or in the user's own registry. */
+
+/** Where a chart is. */
+export interface Place {
+  readonly url: string
+  readonly kind: 'GitRepository' | 'HelmRepository'
+  /** Whether it speaks without encryption. */
+  readonly insecure: boolean
+}
+
+/** Where an address is, or its copy: "https://mirror/charts.io" for "https://charts.io". */
+export function placeOf(address: string, mirror: string): Place {
+  const kind = address.endsWith('.git') ? 'GitRepository' : 'HelmRepository'
+  const [, scheme = '', path = ''] = /^(\w+):\/\/(.+)$/.exec(address) ?? []
+  if (mirror === '') return { kind, url: address, insecure: false }
+  const [, given, host = ''] = /^(?:(\w+):\/\/)?(.+?)\/*$/.exec(mirror) ?? []
+  const insecure = given === 'http'
+  const used = scheme === 'oci' ? scheme : insecure ? 'http' : 'https'
+  return { kind, url: `${used}://${host}/${path}`, insecure }
+}
+
+/** The OCI registry "host:port/path". The prefix "http://" disables TLS. */
+export function registryPlace(registry: string): Place {
+  const url = `oci://${registry.replace(/^\w+:\/\//, '')}`
+  return { kind: 'HelmRepository', url, insecure: registry.startsWith('http://') }
+}
