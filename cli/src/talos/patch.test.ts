@@ -32,3 +32,26 @@ describe('the patch of a Talos host', () => {
     ],
   ])('for %o', (role, expected) => expect(needs(role)).toEqual(expected))
 })
+
+describe('the patch for a bundle', () => {
+  const role: TalosRole = { kinds: ['LVM'], replicated: false, coordinator: false }
+
+  it('replaces the CNI plugin and kube-proxy, and prepares CDI and OpenSearch', () => {
+    const components = ['cilium', 'kubeovn', 'kubevirt-cdi', 'opensearch-operator']
+    expect(talosPatch({ ...role, components })).toMatchObject({
+      cluster: { network: { cni: { name: 'none' } }, proxy: { disabled: true } },
+      machine: {
+        kernel: { modules: [{ name: 'openvswitch' }] },
+        sysctls: { 'vm.max_map_count': '262144' },
+        files: [
+          { path: '/etc/lvm/lvm.conf' },
+          { content: expect.stringContaining('device_ownership_from_security_context = true') },
+        ],
+      },
+    })
+  })
+
+  it('keeps the network of a cluster whose bundle has no CNI plugin', () => {
+    expect(talosPatch({ ...role, components: ['cert-manager'] })).toEqual(talosPatch(role))
+  })
+})

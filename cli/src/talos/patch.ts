@@ -9,6 +9,8 @@ export interface TalosRole {
   readonly replicated: boolean
   /** It runs a coordinator. */
   readonly coordinator: boolean
+  /** Names of the bundle components that the cluster may run. */
+  readonly components?: readonly string[]
 }
 
 interface Module {
@@ -19,6 +21,7 @@ interface Module {
 /** A patch, and what no patch can bring. */
 export interface TalosPatch {
   readonly machine: Readonly<Record<string, unknown>>
+  readonly cluster?: Readonly<Record<string, unknown>>
   /** System extensions that the host's image has to have. */
   readonly extensions: readonly string[]
 }
@@ -33,8 +36,29 @@ devices {
 }
 `
 
+const LVM_FILE = {
+  path: '/etc/lvm/lvm.conf',
+  op: 'overwrite',
+  permissions: 0o644,
+  content: LVM_CONFIGURATION,
+}
+
+/** CDI's importer is not root, so it can write a block device only if it owns it. */
+const CONTAINERD_FILE = {
+  path: '/etc/cri/conf.d/20-customization.part',
+  op: 'create',
+  content: `[plugins."io.containerd.cri.v1.runtime"]
+  device_ownership_from_security_context = true
+`,
+}
+
 /** Makes the patch. Pure. */
-export function talosPatch({ kinds, replicated, coordinator }: TalosRole): TalosPatch {
+export function talosPatch({
+  kinds,
+  replicated,
+  coordinator,
+  components = [],
+}: TalosRole): TalosPatch {
   const has = (...some: readonly StoragePoolKind[]) => some.some((kind) => kinds.includes(kind))
   const isZfs = has('ZFS', 'ZFS_THIN')
   const modules: Module[] = []
@@ -43,8 +67,15 @@ export function talosPatch({ kinds, replicated, coordinator }: TalosRole): Talos
   if (replicated) modules.push({ name: 'drbd_transport_tcp' })
   if (has('LVM_THIN')) modules.push({ name: 'dm_thin_pool' })
   if (isZfs) modules.push({ name: 'zfs' })
+  if (components.includes('kubeovn')) modules.push({ name: 'openvswitch' })
+  const files: object[] = []
+  if (has('LVM', 'LVM_THIN')) files.push(LVM_FILE)
+  if (components.includes('kubevirt-cdi')) files.push(CONTAINERD_FILE)
+  const hasCilium = components.includes('cilium')
   const directories = ['/var/lib/keelson-agent']
-  if (coordinator) directories.push('/var/lib/keelson-coordinator')
+  // The chart may choose any node for a coordinator.
+  if (coordinator || components.includes('keelson'))
+    directories.push('/var/lib/keelson-coordinator')
   return {
     extensions: [...(replicated ? ['siderolabs/drbd'] : []), ...(isZfs ? ['siderolabs/zfs'] : [])],
     machine: {
@@ -57,16 +88,16 @@ export function talosPatch({ kinds, replicated, coordinator }: TalosRole): Talos
           options: ['bind', 'rshared', 'rw'],
         })),
       },
-      ...(has('LVM', 'LVM_THIN') && {
-        files: [
-          {
-            path: '/etc/lvm/lvm.conf',
-            op: 'overwrite',
-            permissions: 0o644,
-            content: LVM_CONFIGURATION,
-          },
-        ],
+      ...(files.length > 0 && { files }),
+      ...(components.includes('opensearch-operator') && {
+        sysctls: { 'vm.max_map_count': '262144' },
       }),
     },
+    ...((hasCilium || components.includes('kubeovn')) && {
+      cluster: {
+        network: { cni: { name: 'none' } },
+        ...(hasCilium && { proxy: { disabled: true } }),
+      },
+    }),
   }
 }
