@@ -7,23 +7,21 @@ description: An isolated virtual private cloud (VPC) on Kube-OVN.
 
 spec:
   subnets:
-    description: Subnets of the VPC. Traffic between them is routed.
+    description: Subnets of the VPC, as a list or as a map by name. Traffic between them is routed.
     maxItems: 64
-    x-kubernetes-list-type: map
-    x-kubernetes-list-map-keys: [name]
+    orMapByName: true
     items:
-      required: [name]
+      required: [name, cidr]
       properties:
         name:
           { type: string, maxLength: 63, minLength: 1, description: Subnet name within the VPC. }
         cidr:
           type: string
-          default: ""
           maxLength: 100
-          pattern: ^([0-9a-fA-F.:]+/[0-9]{1,3}(,[0-9a-fA-F.:]+/[0-9]{1,3})?)?$
+          pattern: ^[0-9a-fA-F.:]+/[0-9]{1,3}(,[0-9a-fA-F.:]+/[0-9]{1,3})?$
           description: CIDR such as 10.1.0.0/24, or comma-separated IPv4 and IPv6 CIDRs.
   peers:
-    description: VPCs to peer with. Each VPC must list the other.
+    description: VPCs to peer with. Each VPC must list the other, and have routes to its subnets.
     maxItems: 64
     items:
       required: [tenantNamespace, vpcName]
@@ -41,11 +39,8 @@ spec:
           {
             type: string,
             maxLength: 50,
-            description: Next hop address in one of the VPC's subnets.,
+            description: Next hop address in one of the VPC's subnets or the peer's address from the status.,
           }
-rules:
-  - rule: self.subnets.all(one, one.cidr != "")
-    message: each subnet needs a cidr
 
 values:
   id: vpc-${sha256(tenant + "/" + name).substring(0, 6)}
@@ -60,6 +55,18 @@ values:
     ${others.map(other, { "to": other, "end": id < other ? 1 : 2,
     "at": sha256(id < other ? id + other : other + id).substring(0, 4)
     .split("").map(digit, "0123456789abcdef".indexOf(digit)) })}
+  peerings:
+    - $for link in links:
+        to: ${link.to}
+        $for side, end in {"local":link.end, "remote":3 - link.end}:
+          ${side}: >-
+            169.254.${(link.at[0] * 16 + link.at[1]) % 160 + 1}.${
+            link.at[2] * 16 + link.at[3] / 4 * 4 + end}
+  # A private subnet drops all other traffic. The subnets of peers are the destinations of routes.
+  allowed:
+    - $for one in spec.subnets: ${one.cidr.split(",")}
+    - $for one in spec.routes:
+        '${one.cidr + (one.cidr.contains("/") ? "" : one.cidr.contains(":") ? "/128" : "/32")}'
 
 objects:
   vpc:
@@ -72,11 +79,7 @@ objects:
         - $for one in spec.routes:
             { cidr: "${one.cidr}", nextHopIP: "${one.nextHopIP}", policy: policyDst }
       vpcPeerings:
-        - $for link in links:
-            remoteVpc: ${link.to}
-            localConnectIP: >-
-              169.254.${(link.at[0] * 16 + link.at[1]) % 160 + 1}.${
-              link.at[2] * 16 + link.at[3] / 4 * 4 + link.end}/30
+        - $for one in peerings: { remoteVpc: "${one.to}", localConnectIP: "${one.local}/30" }
 
   $for subnet in subnets:
     subnet-${subnet.name}:
@@ -88,6 +91,7 @@ objects:
         cidrBlock: ${subnet.cidr}
         provider: ${subnet.id}.${tenant}.ovn
         private: true
+        allowSubnets: ${allowed}
         enableLb: false
 
     # Machines name it among their networks.
@@ -104,7 +108,9 @@ objects:
           "provider": subnet.id + "." + tenant + ".ovn" })}
 
 ready: live.vpc.status.standby
-progress: ${spec.subnets.size()} subnets
+progress: >-
+  ${spec.subnets.size()} subnets${range(spec.peers.size()).map(at,
+  "; next hop to " + spec.peers[at].vpcName + " is " + peerings[at].remote).join("")}
 
 show:
   version: ${id}

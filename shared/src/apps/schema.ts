@@ -5,6 +5,7 @@
 import type { Environment } from '@marcbachmann/cel-js'
 import { suggestion } from '../errors/index.ts'
 import type { Mistake, Path } from './mistakes.ts'
+import { asNamedList } from './named-list.ts'
 import { PRESETS } from './presets.ts'
 
 /** A structural schema as the API server has it, as far as apps need one. */
@@ -115,7 +116,7 @@ const PLAIN_KEYS = [
   'maxItems',
   'maxProperties',
 ]
-const OWN_KEYS = ['is', 'old', 'properties', 'additionalProperties', 'items']
+const OWN_KEYS = ['is', 'old', 'properties', 'additionalProperties', 'items', 'orMapByName']
 
 /** A field that older manifests have and nothing reads. */
 const IDLE: AppSchema = {
@@ -125,7 +126,7 @@ const IDLE: AppSchema = {
 
 /** The whole schema of a short one; what is wrong with it comes into `mistakes`. */
 export function wholeSchema(short: Short, path: Path, mistakes: Mistake[]): AppSchema {
-  const { additionalProperties, is, items, old, properties, ...own } = short
+  const { additionalProperties, is, items, old, orMapByName, properties, ...own } = short
   const known = [...OWN_KEYS, ...PLAIN_KEYS]
   for (const key of Object.keys(own))
     if (!known.includes(key) && !key.startsWith('x-kubernetes-'))
@@ -157,7 +158,22 @@ export function wholeSchema(short: Short, path: Path, mistakes: Mistake[]): AppS
     whole.default ??= []
   }
   if (whole.type === 'object' && !whole.required) whole.default ??= defaultOf(whole)
-  return whole
+  return orMapByName ? withMapForm(whole) : whole
+}
+
+/**
+ * Extends a list's schema to a map by name. It has no type, so the API server checks a list
+ * against `items` and a map against `additionalProperties`.
+ */
+function withMapForm({ type: _, ...list }: AppSchema): AppSchema {
+  const { name: __, ...properties } = list.items?.properties ?? {}
+  const required = list.items?.required?.filter((field) => field !== 'name') ?? []
+  return {
+    ...list,
+    ...(list.maxItems !== undefined && { maxProperties: list.maxItems }),
+    additionalProperties: { type: 'object', properties, required },
+    'x-kubernetes-preserve-unknown-fields': true,
+  }
 }
 
 /** The API server checks rules on a default as it is written, so it has to be whole. */
@@ -201,6 +217,8 @@ export function entered(value: unknown, schema: AppSchema = {}): unknown {
   if (value === undefined || value === null)
     return schema.default === undefined ? undefined : entered(schema.default, schema)
   if (schema['x-kubernetes-int-or-string']) return String(value)
+  if (schema.items && schema.additionalProperties)
+    return asNamedList(value).map((item) => entered(item, schema.items))
   if (Array.isArray(value)) return value.map((item) => entered(item, schema.items))
   if (typeof value === 'object') {
     const { additionalProperties, properties = {} } = schema

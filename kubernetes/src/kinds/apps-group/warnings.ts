@@ -62,6 +62,13 @@ function notesOn(schema: Schema, value: string, path: string, depth: number): re
   const one = `x${depth}`
   const forEach = (inner: readonly string[]) =>
     inner.map((notes) => `${value}.map(${one}, ${notes}).join()`)
+  if (items && additionalProperties)
+    return Object.entries({ list: { items }, map: { additionalProperties } }).flatMap(
+      ([type, form]) =>
+        notesOn(form, value, path, depth).map(
+          (notes) => `(type(${value}) == ${type} ? ${notes} : '')`,
+        ),
+    )
   if (items) return forEach(notesOn(items, one, `${path} + '[]'`, depth + 1))
   if (additionalProperties) {
     const place = `${path} + '.' + ${one}`
