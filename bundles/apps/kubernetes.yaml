@@ -252,7 +252,14 @@ values:
   minor: "${runs.size() < 2 ? wanted : min(wanted, max(31, int(runs[1]) + 1))}"
   release: ${releases["v1." + string(minor)]}
   packages: https://pkgs.k8s.io/core:/stable:/v1.${minor}/deb
-  sidecars: { provisioner: v5.2.0, attacher: v4.8.0, resizer: v1.13.1 }
+  # KubeVirt publishes its CSI driver only as `latest`.
+  driverImage: ghcr.io/cozystack/cozystack/kubevirt-csi-driver:v1.6.2
+  sidecars:
+    # The kubelet applies a pod's fsGroup only to volumes with a file system type.
+    provisioner: { version: v5.2.0, args: [--default-fstype=ext4] }
+    attacher: { version: v4.8.0, args: [] }
+    resizer: { version: v1.13.1, args: [--handle-volume-inuse-error=false] }
+    snapshotter: { version: v8.3.0, args: [] }
   ingress: ${platform.?tenant.?ingress.orValue("")}
   domain: ${platform.?tenant.?host.orValue("")}
   # Who shares an Ingress with others publishes names below the tenant's only.
@@ -305,8 +312,8 @@ values:
                     $for role in own.roles:
                       node-role.kubernetes.io/${role}: ""
                 spec:
-                  # Cluster API empties a node before its host goes down.
-                  evictionStrategy: External
+                  # With External, Cluster API would delete the VM during its live migration.
+                  evictionStrategy: LiveMigrateIfPossible
                   topologySpreadConstraints:
                     - maxSkew: 1
                       topologyKey: kubernetes.io/hostname
@@ -375,7 +382,7 @@ values:
   # What may be done in the tenant's namespace, by who does it for the cluster.
   rights:
     cloud:
-      - { apiGroups: [""], resources: [pods, nodes], verbs: [get, list, watch] }
+      - { apiGroups: [""], resources: [pods], verbs: [get, list, watch] }
       - { apiGroups: [""], resources: [services], verbs: ["*"] }
       - { apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: ["*"] }
       - apiGroups: [kubevirt.io]
@@ -398,12 +405,13 @@ values:
         verbs: [update]
       - apiGroups: [snapshot.storage.k8s.io]
         resources: [volumesnapshots]
-        verbs: [get, create, delete]
+        verbs: [get, list, create, delete]
     autoscaler:
       - apiGroups: [cluster.x-k8s.io]
         resources:
           [machinedeployments, machinedeployments/scale, machines, machinesets, machinepools]
         verbs: [get, list, watch, update]
+      - { apiGroups: [cluster.x-k8s.io], resources: [machinedeployments/scale], verbs: [patch] }
       - apiGroups: [infrastructure.cluster.x-k8s.io]
         resources: [kubevirtmachinetemplates]
         verbs: [get, list, watch]
@@ -418,6 +426,8 @@ values:
           - --cloud-config=/etc/cloud/cloud-config
           - --kubeconfig=/etc/cluster/super-admin.svc
           - --cluster-name=${name}
+          # The lookup reads a ConfigMap in the management cluster's kube-system.
+          - --authentication-skip-lookup=true
         volumeMounts:
           - { name: kubeconfig, mountPath: /etc/cluster, readOnly: true }
           - { name: config, mountPath: /etc/cloud, readOnly: true }
@@ -436,7 +446,7 @@ values:
         volumeMounts: [{ name: kubeconfig, mountPath: /etc/cluster, readOnly: true }]
     volumes:
       - name: driver
-        image: quay.io/kubevirt/kubevirt-csi-driver:latest
+        image: ${driverImage}
         args:
           - --endpoint=unix:///csi/csi.sock
           - --infra-cluster-namespace=${tenant}
@@ -447,17 +457,20 @@ values:
         volumeMounts: &sockets
           - { name: kubeconfig, mountPath: /etc/cluster, readOnly: true }
           - { name: socket, mountPath: /csi }
-      - $for part, version in sidecars:
+      - $for part, sidecar in sidecars:
           name: ${part}
-          image: registry.k8s.io/sig-storage/csi-${part}:${version}
+          image: registry.k8s.io/sig-storage/csi-${part}:${sidecar.version}
           args:
             - --csi-address=/csi/csi.sock
             - --kubeconfig=/etc/cluster/super-admin.svc
             - --timeout=3m
+            - $for flag in sidecar.args: ${flag}
           volumeMounts: *sockets
   monitoring: >-
     ${spec.addons.monitoringAgents.enabled ? platform.?tenant.?monitoring.orValue("") : ""}
   streams: cluster,kubernetes_namespace_name,kubernetes_pod_name,kubernetes_container_name
+  # Both clusters may be called cluster.local, so the agents resolve this name with their node's DNS
+  # server, which is the management cluster's (dnsPolicy Default).
   outside: ${monitoring}.svc.${platform.?clusterDomain.orValue("cluster.local")}
   scraping:
     global: { scrape_interval: 30s, external_labels: { cluster: "${name}", tenant: "${tenant}" } }
@@ -532,7 +545,7 @@ values:
             tolerations: [{ operator: Exists }]
             containers:
               - name: driver
-                image: quay.io/kubevirt/kubevirt-csi-driver:latest
+                image: ${driverImage}
                 args:
                   - --endpoint=unix:///csi/csi.sock
                   - --node-name=$(NODE)
@@ -598,6 +611,7 @@ values:
             metadata: { labels: { app: vmagent } }
             spec:
               serviceAccountName: vmagent
+              dnsPolicy: Default
               containers:
                 - name: vmagent
                   image: docker.io/victoriametrics/vmagent:v1.122.0
@@ -609,18 +623,38 @@ values:
                   resources: ${sizing({}, "t1.small")}
                   volumeMounts: [{ name: config, mountPath: /config }]
               volumes: [{ name: config, configMap: { name: vmagent } }]
-  # Helm charts in the cluster. What it cannot do without wins over what users say.
+  # Helm charts in the cluster. The user's `own` values override `defaults`, but not `values`.
   charts:
     cilium:
       repository: https://helm.cilium.io
       version: 1.19.5
       own: ${spec.addons.cilium.valuesOverride}
+      # Two replicas need two nodes.
+      defaults: { operator: { replicas: 1 } }
       values:
         k8sServiceHost: ${address}
         k8sServicePort: 6443
         kubeProxyReplacement: true
         ipam: { mode: kubernetes }
         gatewayAPI: { enabled: "${spec.addons.gatewayAPI.enabled}" }
+    metrics-server:
+      repository: https://kubernetes-sigs.github.io/metrics-server
+      version: 3.12.2
+      own: {}
+      values: { args: [--kubelet-insecure-tls] }
+    snapshot-controller:
+      repository: https://piraeus.io/helm-charts
+      version: 3.0.5
+      own: {}
+      values:
+        webhook: { enabled: false }
+        controller:
+          volumeSnapshotClasses:
+            - name: kubevirt
+              driver: csi.kubevirt.io
+              deletionPolicy: Delete
+              annotations: { snapshot.storage.kubernetes.io/is-default-class: "true" }
+              labels: { velero.io/csi-volumesnapshot-class: "true" }
     vertical-pod-autoscaler:
       repository: https://cowboysysop.github.io/charts
       version: 11.1.1
@@ -662,6 +696,12 @@ values:
         repository: https://vmware-tanzu.github.io/helm-charts
         version: 12.0.3
         own: ${spec.addons.velero.valuesOverride}
+        defaults:
+          # Flux upgrades the CRDs.
+          upgradeCRDs: false
+          # The chart's default locations have no provider, which the API server refuses.
+          configuration:
+            { features: EnableCSI, backupStorageLocation: [], volumeSnapshotLocation: [] }
         values: {}
     $if monitoring != "":
       kube-state-metrics:
@@ -679,11 +719,13 @@ values:
         version: 0.48.9
         own: ${spec.addons.monitoringAgents.valuesOverride[?"fluent-bit"].orValue({})}
         values:
+          dnsPolicy: Default
           config:
             filters: |
               [FILTER]
                   Name kubernetes
                   Match kube.*
+                  Kube_URL https://${address}:6443
                   Merge_Log On
                   Keep_Log On
               [FILTER]
@@ -707,8 +749,54 @@ values:
                   Format json_lines
                   Json_date_format iso8601
                   Compress gzip
+  hasWorkers: ${spec.nodeGroups.exists(group, spec.nodeGroups[group].maxReplicas > 0)}
+  nodes:
+    $for group, own in spec.nodeGroups:
+      $for deployment in [live[?("nodes-" + group)].orValue({})]:
+        ${group}:
+          ready: ${deployment.?status.?readyReplicas.orValue(0)}
+          isUpdated: >-
+            ${deployment.?status.?observedGeneration.orValue(0)
+            == deployment.?metadata.?generation.orValue(1)
+            && deployment.?status.?updatedReplicas.orValue(0)
+            == deployment.?status.?replicas.orValue(0)}
+  helperNames: { cloud: load balancer controller, autoscaler: autoscaler, volumes: CSI controller }
+  controlPlaneProgress: >-
+    ${live.?controlPlane.?status.?readyReplicas.orValue(0)} of ${spec.controlPlane.replicas}
+    control plane replicas are ready
+  # Why the cluster is not ready, in the order in which it comes up.
+  pending:
+    - $if platform.?tenant.?etcd.orValue("") == "":
+        "no Etcd serves this tenant: set etcd: true in its Tenant"
+    - $if !live.?controlPlane.?status.?ready.orValue(false): ${controlPlaneProgress}
+    - $if live.?cluster.?status.?phase.orValue("") != "Provisioned":
+        Cluster API has not provisioned the cluster
+    - $if runs.size() < 2 || int(runs[1]) < wanted: the control plane is being upgraded to ${release}
+    - $if !("kubeconfig" in live): Kamaji has not issued the kubeconfig
+    - $for part, title in helperNames:
+        - $if live[?part].?status.?availableReplicas.orValue(0) == 0:
+            the ${title} (Deployment ${name}-${part}) is not available
+    - $for group, own in spec.nodeGroups:
+        - $if own.resources.?cpu.orValue("") == "" && !(("type-" + group) in live):
+            instance type "${own.instanceType}" of node group ${group} does not exist
+        - $if nodes[group].ready < own.minReplicas:
+            ${nodes[group].ready} of at least ${own.minReplicas} nodes of group ${group} are ready
+        - $if !nodes[group].isUpdated: node group ${group} is being updated
+    - $if hasWorkers:
+        - $if nodes.all(group, nodes[group].ready == 0): no node is ready
+        - $for conditions in [live.?guestSet.?status.?conditions.orValue([])]:
+            - $if !conditions.exists(one, one.type == "ResourcesApplied" && one.status == "True"):
+                the CSI node plugin is not installed (ClusterResourceSet ${name})
+        - $for chart, its in charts:
+            - $for helm in [live[?("chart-" + chart)].orValue({})]:
+                - $for ready in [helm.?status.?conditions.orValue([]).filter(one, one.type == "Ready")]:
+                    - $if !ready.exists(one, one.status == "True" && one.?observedGeneration.orValue(0) == helm.metadata.generation):
+                        add-on ${chart} is not ready${ready.map(one, " (" + one.message + ")").join("")}
+    - $if spec.addons.monitoringAgents.enabled && monitoring == "":
+        "no Monitoring receives the metrics: set monitoring: true in the Tenant"
 
 reads:
+  kubeconfig: { apiVersion: v1, kind: Secret, metadata: { name: "${name}-admin-kubeconfig" } }
   # A group without nodes grows only if it is known what a node would have.
   $for group, own in spec.nodeGroups:
     $if own.resources.?cpu.orValue("") == "":
@@ -878,7 +966,8 @@ objects:
     data:
       cloud-config: >-
         ${json({"namespace": tenant, "loadBalancer": {"enabled": true, "enableEPSController": true,
-        "creationPollInterval": 5, "creationPollTimeout": 60}})}
+        "creationPollInterval": 5, "creationPollTimeout": 60},
+        "instancesV2": {"enabled": true, "zoneAndRegionEnabled": false}})}
   $for part, containers in helpers:
     ${part}-account:
       apiVersion: v1
@@ -977,10 +1066,15 @@ objects:
             chart: ${chart}
             version: ${its.version}
             sourceRef: { kind: HelmRepository, name: "${name}-${chart}" }
-        install: { createNamespace: true, crds: CreateReplace, remediation: { retries: -1 } }
+        # The first node can take longer than Flux waits, which must not uninstall the CNI plugin.
+        install:
+          createNamespace: true
+          crds: CreateReplace
+          strategy: { name: RetryOnFailure, retryInterval: 1m }
         upgrade: { crds: CreateReplace, remediation: { retries: -1 } }
         # Older manifests have them below the chart's name.
-        values: ${merged(its.own[?chart].orValue(its.own), its.values)}
+        values: >-
+          ${merged(merged(its.?defaults.orValue({}), its.own[?chart].orValue(its.own)), its.values)}
 
   $if spec.addons.gatewayAPI.enabled:
     gatewaySource:
@@ -1032,11 +1126,9 @@ objects:
                       pathType: Prefix
                       backend: { service: { name: "${name}-ingress-nginx", port: { name: https } } }
 
-ready: live.controlPlane.status.ready && live.cluster.status.phase == "Provisioned"
+ready: pending.size() == 0
 progress: >-
-  ${platform.?tenant.?etcd.orValue("") == "" ? "no Etcd serves this tenant"
-  : string(live.?controlPlane.?status.?readyReplicas.orValue(0)) + " of "
-  + string(spec.controlPlane.replicas) + " copies of the control plane are ready"}${
+  ${pending.size() > 0 ? pending[0] : controlPlaneProgress}${
   spec.host == "" || spec.host == host ? "" : "; its host is not below the tenant's"}
 
 show:

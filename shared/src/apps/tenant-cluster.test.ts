@@ -1,0 +1,92 @@
+import { readFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import { type Instance, loadApp, type Rendered } from './index.ts'
+
+const file = new URL('../../../bundles/apps/kubernetes.yaml', import.meta.url)
+const app = loadApp(readFileSync(file, 'utf8'), 'kubernetes.yaml')
+
+const withStatus = (status: object): object => ({ metadata: { generation: 2 }, status })
+const release = (status: string, observedGeneration = 2): object =>
+  withStatus({ conditions: [{ type: 'Ready', status, observedGeneration, message: 'detail' }] })
+const nodes = (readyReplicas: number, updatedReplicas = 1): object =>
+  withStatus({ observedGeneration: 2, replicas: 1, readyReplicas, updatedReplicas })
+const controlPlane = (version: string): object =>
+  withStatus({ ready: true, readyReplicas: 2, version })
+const AVAILABLE = withStatus({
+  observedGeneration: 2,
+  replicas: 1,
+  updatedReplicas: 1,
+  readyReplicas: 1,
+  availableReplicas: 1,
+})
+const RUNNING = {
+  controlPlane: controlPlane('v1.35.6'),
+  cluster: withStatus({ phase: 'Provisioned' }),
+  kubeconfig: {},
+  cloud: AVAILABLE,
+  autoscaler: AVAILABLE,
+  volumes: AVAILABLE,
+  guestSet: withStatus({ conditions: [{ type: 'ResourcesApplied', status: 'True' }] }),
+  'type-md0': { spec: { cpu: { guest: 1 }, memory: { guest: '4Gi' } } },
+  'nodes-md0': nodes(1),
+  'chart-cilium': release('True'),
+  'chart-metrics-server': release('True'),
+  'chart-snapshot-controller': release('True'),
+  'chart-vertical-pod-autoscaler': release('True'),
+}
+
+function render(changes: Instance['live'] = {}, spec: Instance['spec'] = {}): Rendered {
+  const platform = { tenant: { etcd: 'tenant-root', monitoring: 'tenant-root' } }
+  const live = { ...RUNNING, ...changes }
+  return app.render({ name: 'a', namespace: 'tenant-shop', spec, live, platform, passwords: {} })
+}
+
+it('is ready when all its parts are', () => {
+  expect(render()).toMatchObject({
+    isReady: true,
+    progress: '2 of 2 control plane replicas are ready',
+  })
+})
+
+it.each(Object.keys(RUNNING))('is not ready without %s', (id) => {
+  expect(render({ [id]: undefined }).isReady).toBe(false)
+})
+
+it.each<[string, Instance['live'], Instance['spec']?]>([
+  ['no node is ready', { 'nodes-md0': nodes(0) }],
+  ['1 of at least 2 nodes of group md0', {}, { nodeGroups: { md0: { minReplicas: 2 } } }],
+  ['node group md0 is being updated', { 'nodes-md0': nodes(1, 0) }],
+  ['instance type "u1.medium" of node group md0 does not exist', { 'type-md0': undefined }],
+  ['being upgraded to 1.34.9', { controlPlane: controlPlane('v1.33.13') }],
+  ['load balancer controller (Deployment kubernetes-a-cloud)', { cloud: withStatus({}) }],
+  ['add-on cilium is not ready (detail)', { 'chart-cilium': release('False') }],
+  ['add-on metrics-server is not ready', { 'chart-metrics-server': release('True', 1) }],
+])('reports "%s"', (cause, live, spec = {}) => {
+  expect(render(live, spec)).toMatchObject({
+    isReady: false,
+    progress: expect.stringContaining(cause),
+  })
+})
+
+it('does not wait for add-ons in a cluster without node groups', () => {
+  expect(render({ 'chart-cilium': undefined }, { nodeGroups: {} }).isReady).toBe(true)
+})
+
+it.each([
+  ['autoscaler-role', '"resources":["machinedeployments/scale"],"verbs":["patch"]'],
+  ['cloud', '--authentication-skip-lookup=true'],
+  ['volumes', '--default-fstype=ext4'],
+  ['machine-md0', '"evictionStrategy":"LiveMigrateIfPossible"'],
+  ['chart-fluent-bit', '"dnsPolicy":"Default"'],
+  ['guests', String.raw`\"dnsPolicy\":\"Default\"`],
+])('configures %s with %s', (id, text) => {
+  expect(JSON.stringify(render({}, { addons: app.example.addons }).objects.get(id))).toContain(text)
+})
+
+it("lets users override a chart's defaults, but not its required values", () => {
+  const valuesOverride = { operator: { replicas: 2 }, k8sServicePort: 1 }
+  const { objects } = render({}, { addons: { cilium: { valuesOverride } } })
+  expect(objects.get('chart-cilium')?.spec).toMatchObject({
+    values: { operator: { replicas: 2 }, k8sServicePort: 6443 },
+  })
+})
