@@ -12,7 +12,7 @@ import { reportPodUse } from './pod/index.ts'
 import { pools } from './pool/index.ts'
 import { published } from './published/index.ts'
 import { SECURITY_GROUPS } from './security-group/index.ts'
-import { keepStorageClasses } from './storage-class/index.ts'
+import { keepDefaultClass, keepStorageClasses, keepStorageProfiles } from './storage-class/index.ts'
 import { TENANTS } from './tenant/index.ts'
 import { VIRTUAL_MACHINES } from './virtual-machine/index.ts'
 import { DISKS } from './vm-disk/index.ts'
@@ -43,6 +43,8 @@ export function controllersOf(
     ...keepApps(SDN_GROUP, [SECURITY_GROUPS], version, world),
     keepOwnApps(world, version, { builtIn: pluralsOf(apps), catalogue, keptBy: managedApp }),
     keepStorageClasses(world),
+    keepDefaultClass(world),
+    keepStorageProfiles(world),
     keepNodes(world),
     evictPods(world),
     markSwitches(world),

@@ -1,10 +1,9 @@
 /** What holds for all apps: settings of the cluster, and services that run for a tenant. */
-import { CONFIG_MAPS, type KubeObject, NAMESPACES } from '../../api-server/index.ts'
+import { NAMESPACES } from '../../api-server/index.ts'
+import { readSettings } from '../settings/index.ts'
 import type { World } from '../world.ts'
 import { askedOnce, kindsIn } from './once.ts'
 
-/** Where an operator of the cluster says what differs from the defaults. */
-const SETTINGS = 'keelson-csi/keelson-apps'
 /** Labels of a namespace that say where its tenant's services run, and what its host is. */
 const SERVICE = 'namespace.cozystack.io/'
 /** Group of what collects metrics. */
@@ -17,18 +16,13 @@ export async function platformOf(world: World, namespace: string): Promise<Platf
   const { api } = world
   const [space, settings, metrics] = await Promise.all([
     askedOnce(world, `namespace ${namespace}`, () => api.get(NAMESPACES, namespace)),
-    askedOnce(world, 'settings', () =>
-      api.get<KubeObject & { readonly data?: Readonly<Record<string, string>> }>(
-        CONFIG_MAPS,
-        SETTINGS,
-      ),
-    ),
+    askedOnce(world, 'settings', () => readSettings(api)),
     kindsIn(world, METRICS),
   ])
   const services = Object.entries(space?.metadata.labels ?? {}).flatMap(([label, value]) =>
     label.startsWith(SERVICE) ? [[label.slice(SERVICE.length), value] as const] : [],
   )
-  const { externalIPs, ...plain } = settings?.data ?? {}
+  const { externalIPs, ...plain } = settings
   return {
     ...plain,
     ...(externalIPs && { externalIPs: externalIPs.split(/[\s,]+/).filter(Boolean) }),

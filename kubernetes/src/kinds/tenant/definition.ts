@@ -39,17 +39,21 @@ export const DEFINITION = appDefinition({
     monitoring: service('a monitoring'),
     ingress: service('an ingress controller'),
     seaweedfs: service('an object storage'),
-    gateway: service('a gateway of the Gateway API'),
+    gateway: {
+      type: 'boolean',
+      default: false,
+      description: 'Ignored: Keelson labels the namespace, but deploys no gateway. Use ingress.',
+    },
     computeplane: {
       type: 'boolean',
       default: false,
-      description: 'Deploys a separate cluster for untrusted code.',
+      description: 'Ignored. Create a Kubernetes app to run untrusted code in a separate cluster.',
     },
     schedulingClass: {
       type: 'string',
       default: '',
       description:
-        "SchedulingClass for the tenant's pods. The parent's class, if set, takes precedence.",
+        'Ignored: Keelson labels the namespace, but installs no scheduler that reads the label.',
     },
     resourceQuotas: {
       type: 'object',

@@ -49,11 +49,22 @@ export function hostTaken(host: string, { host: other, namespace }: Clash): Fact
   )
 }
 
+/** Fields of Cozystack's Tenant that no component of the bundles implements. */
+const IGNORED_FIELDS = ['computeplane', 'gateway', 'schedulingClass'] as const
+
 /** What is accepted, and does nothing. */
 export function notesOn({ spec }: Tenant): readonly Fact[] {
-  if (spec.isolated !== false) return []
-  const message = 'isolated: false does nothing: tenants are always isolated'
-  return [{ type: 'Isolated', status: 'True', reason: 'Always', message }]
+  const facts: Fact[] = []
+  if (spec.isolated === false) {
+    const message = 'isolated: false does nothing: tenants are always isolated'
+    facts.push({ type: 'Isolated', status: 'True', reason: 'Always', message })
+  }
+  const ignored = IGNORED_FIELDS.filter((field) => spec[field])
+  if (ignored.length > 0) {
+    const message = ignored.map((field) => `spec.${field} does nothing`).join('; ')
+    facts.push({ type: 'FieldsIgnored', status: 'True', reason: 'NoEffect', message })
+  }
+  return facts
 }
 
 const REFUSALS = [

@@ -18,6 +18,7 @@ type Service = (typeof SERVICES)[number]
 export interface Tenant extends AppObject {
   readonly spec: HeldSpec &
     Readonly<Partial<Record<Service, boolean>>> & {
+      readonly computeplane?: boolean
       readonly host?: string
       readonly isolated?: boolean
       readonly schedulingClass?: string

@@ -106,7 +106,8 @@ export const VM_DISK_DEFINITION = appDefinition({
       properties: {
         image: {
           ...NAMED,
-          description: 'An image of the cluster: claim vm-image-NAME in namespace cozy-public.',
+          description:
+            'A golden image: the VMDisk NAME or the claim vm-image-NAME in namespace cozy-public.',
         },
         http: {
           type: 'object',

@@ -5,7 +5,7 @@ import { DISK_PREFIX, type VmDisk } from './definition.ts'
 
 /** Namespace with the images of the cluster, and how their claims may begin, as in Cozystack. */
 export const IMAGES = 'cozy-public'
-const IMAGE_PREFIXES = ['vm-default-images-', 'vm-image-']
+const IMAGE_PREFIXES = ['vm-default-images-', 'vm-image-', DISK_PREFIX]
 
 /** How a disk gets its data. */
 export type Beginning =
@@ -48,5 +48,5 @@ function imagesIn({ claims }: Claimed): string {
   })
   return names.length > 0
     ? `there are ${[...new Set(names)].sort().join(', ')}`
-    : `namespace ${IMAGES} has none; their claims are called vm-image-NAME`
+    : `namespace ${IMAGES} has none; create a VMDisk with that name there`
 }

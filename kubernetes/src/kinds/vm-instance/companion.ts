@@ -1,20 +1,52 @@
 /** Secrets and Service of a machine, as they should be. */
 
 import { isCode } from '@keelson/shared/errors'
-import { SECRETS, SERVICES } from '../../api-server/index.ts'
+import { type ObjectKind, SECRETS, SERVICES } from '../../api-server/index.ts'
+import { askedOnce } from '../app/index.ts'
 import { createApplier } from '../kubevirt/index.ts'
 import { isOurs } from '../published/index.ts'
+import { VM_INSTANCES } from '../vm-disk/index.ts'
 import type { World } from '../world.ts'
 import type { VmInstance } from './definition.ts'
 import { type Service, secretsOf, serviceOf } from './objects.ts'
 
+const DAEMON_SETS: ObjectKind = {
+  apiVersion: 'apps/v1',
+  kind: 'DaemonSet',
+  plural: 'daemonsets',
+  namespaced: true,
+}
+
+/** Whether the cluster runs cozy-proxy, which maps an external address to a VM with 1:1 NAT. */
+function hasProxy(world: Pick<World, 'api' | 'now'>): Promise<boolean> {
+  const query = { labelSelector: 'app.kubernetes.io/name=cozy-proxy' }
+  return askedOnce(world, 'cozy-proxy', async () => {
+    try {
+      return (await world.api.list(DAEMON_SETS, { query })).length > 0
+    } catch (error) {
+      // The RBAC of earlier releases does not allow the request; their Services stay as they are.
+      if (isCode(error, 'PERMISSION_DENIED')) return true
+      throw error
+    }
+  })
+}
+
 /** Makes the function that keeps them. */
-export function createCompanion(world: Pick<World, 'api' | 'now'>) {
+export function createCompanion(world: Pick<World, 'api' | 'now' | 'tell'>) {
   const { api } = world
   const apply = createApplier(world)
   return async (instance: VmInstance): Promise<void> => {
     for (const secret of secretsOf(instance)) await apply(SECRETS, secret)
-    const service = serviceOf(instance)
+    const { external, externalMethod } = instance.spec
+    const isProxied = external === true && (await hasProxy(world))
+    if (external && externalMethod === 'WholeIP' && !isProxied)
+      world.tell({
+        object: { ...VM_INSTANCES, metadata: instance.metadata },
+        type: 'Warning',
+        reason: 'NoProxy',
+        message: 'only externalPorts are reachable: install cozy-proxy to use WholeIP',
+      })
+    const service = serviceOf(instance, isProxied)
     try {
       await apply(SERVICES, service)
     } catch (error) {

@@ -73,7 +73,7 @@ export interface Service extends KubeObject {
 }
 
 /** Its Service: a name within the cluster, or an address outside. */
-export function serviceOf(instance: VmInstance): Service {
+export function serviceOf(instance: VmInstance, hasProxy = true): Service {
   const { external, externalAllowICMP = true, externalMethod, externalPorts = [] } = instance.spec
   const selector = selectorOf(instance)
   const user = { 'apps.cozystack.io/user-service': 'true' }
@@ -92,7 +92,8 @@ export function serviceOf(instance: VmInstance): Service {
     metadata: {
       ...metaOf(instance, '', {
         ...user,
-        'service.kubernetes.io/service-proxy-name': 'cozy-proxy',
+        // kube-proxy and Cilium skip a Service with this label.
+        ...(hasProxy && { 'service.kubernetes.io/service-proxy-name': 'cozy-proxy' }),
       }),
       annotations: {
         'networking.cozystack.io/wholeIP': String(isWhole),
@@ -102,7 +103,7 @@ export function serviceOf(instance: VmInstance): Service {
     spec: {
       type: 'LoadBalancer',
       externalTrafficPolicy: 'Local',
-      allocateLoadBalancerNodePorts: false,
+      allocateLoadBalancerNodePorts: !hasProxy,
       selector,
       ports: ports.length > 0 ? ports : [none],
     },

@@ -88,3 +88,11 @@ it.each([
 ] as const)('has a Service with %s', (_, spec, expected) => {
   expect(serviceOf(instance(spec)).spec).toMatchObject(expected)
 })
+
+it('hands an external Service to cozy-proxy only if the cluster runs it', () => {
+  const proxyOf = (hasProxy: boolean): string | undefined =>
+    serviceOf(instance({ external: true }), hasProxy).metadata.labels?.[
+      'service.kubernetes.io/service-proxy-name'
+    ]
+  expect([proxyOf(true), proxyOf(false)]).toEqual(['cozy-proxy', undefined])
+})

@@ -1,0 +1,16 @@
+/** Cluster-wide settings, which the Helm chart or an administrator writes to a ConfigMap. */
+import { CONFIG_MAPS, type KubeObject } from '../../api-server/index.ts'
+import type { World } from '../world.ts'
+
+/** The ConfigMap is polled at this interval, so that the layer need not cache all ConfigMaps. */
+export const SETTINGS_POLL_MS = 10_000
+
+/** A ConfigMap. */
+export interface ConfigMap extends KubeObject {
+  readonly data?: Readonly<Record<string, string>>
+}
+
+/** The current settings; empty if the ConfigMap does not exist. */
+export async function readSettings(api: World['api']): Promise<Readonly<Record<string, string>>> {
+  return (await api.get<ConfigMap>(CONFIG_MAPS, 'keelson-csi/keelson-apps'))?.data ?? {}
+}

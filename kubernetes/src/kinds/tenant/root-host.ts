@@ -1,0 +1,36 @@
+/** Gives the root tenant the domain in the setting `rootHost`, unless it has one of its own. */
+import { keyFor, ROOT } from '../../cluster/index.ts'
+import type { Controller } from '../../controllers/index.ts'
+import { readSettings, SETTINGS_POLL_MS } from '../settings/index.ts'
+import type { World } from '../world.ts'
+import { KIND } from './definition.ts'
+import type { Tenant } from './seat.ts'
+
+/** The host that was last copied from the settings. Any other host is the administrator's. */
+const FROM_SETTINGS = 'keelson.io/host-from-settings'
+
+/** Creates the controller; its only key is the root Tenant's. */
+export function keepRootHost({ api, objects }: World): Controller {
+  const tenants = objects<Tenant>(KIND)
+  return {
+    name: 'root host',
+    follow(look) {
+      look(keyFor(ROOT))
+      tenants.onChange((key) => {
+        if (key === keyFor(ROOT)) look(key)
+      })
+    },
+    async reconcile(key) {
+      const { rootHost } = await readSettings(api)
+      const root = tenants.all().get(key)
+      if (!root || !rootHost || root.spec.host === rootHost) return SETTINGS_POLL_MS
+      const { annotations, resourceVersion } = root.metadata
+      if (!root.spec.host || root.spec.host === annotations?.[FROM_SETTINGS])
+        await api.patch(KIND, key, {
+          metadata: { resourceVersion, annotations: { [FROM_SETTINGS]: rootHost } },
+          spec: { host: rootHost },
+        })
+      return SETTINGS_POLL_MS
+    },
+  }
+}

@@ -1,0 +1,151 @@
+/** The layer's part of a platform installation, on a real API server with the shipped RBAC. */
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { KubeObject } from '@keelson/shared/bundles'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { until } from '../programs/index.ts'
+import { type Driver, startDriver } from './driver.ts'
+
+const APPS = 'apps.cozystack.io/v1alpha1'
+const TENANTS = `/apis/${APPS}/namespaces/tenant-root/tenants`
+const CLASSES = '/apis/storage.k8s.io/v1/storageclasses'
+const DEFAULT = 'storageclass.kubernetes.io/is-default-class'
+
+let driver: Driver
+const get = async (path: string) => (await driver.kubernetes.ask('GET', path)).body
+
+function configMap(namespace: string, name: string, data: object = {}): KubeObject {
+  return { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace }, data }
+}
+
+function app(kind: string, name: string, spec: object, namespace = 'tenant-root'): KubeObject {
+  return { apiVersion: APPS, kind, metadata: { name, namespace }, spec }
+}
+
+async function create(path: string, object: object): Promise<void> {
+  const { ask } = driver.kubernetes
+  await until(path, async () => (await ask('POST', path, object)).status === 201 || undefined)
+}
+
+/** Creates or patches objects. kubectl would make the server build its whole OpenAPI document. */
+async function put(...objects: readonly KubeObject[]): Promise<void> {
+  const { ask } = driver.kubernetes
+  for (const object of objects) {
+    const { apiVersion, kind, metadata } = object
+    const group = apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`
+    const path = `${group}/namespaces/${metadata.namespace}/${kind.toLowerCase()}s`
+    const { body, status } = await ask('PATCH', `${path}/${metadata.name}`, object)
+    if (status === 404) await create(path, object)
+    else if (status !== 200) throw new Error(body.message)
+  }
+}
+
+beforeAll(async () => {
+  driver = await startDriver()
+  for (const name of ['cozy-monitoring', 'cozy-public'])
+    await create('/api/v1/namespaces', { metadata: { name } })
+  await until('the root tenant', async () => (await get(`${TENANTS}/root`)).status?.namespace)
+})
+afterAll(() => driver?.[Symbol.asyncDispose]())
+
+it('follows the settings for the root domain and the default StorageClass', async () => {
+  for (const [rootHost, defaultStorageClass] of [
+    ['example.org', 'replicated'],
+    ['example.net', 'local'],
+  ]) {
+    const settings = { rootHost, defaultStorageClass }
+    await put(configMap('keelson-csi', 'keelson-apps', settings))
+    await expect.poll(() => get(`${TENANTS}/root`)).toMatchObject({ status: { host: rootHost } })
+    await expect
+      .poll(() => get(`${CLASSES}/${defaultStorageClass}`))
+      .toMatchObject({ metadata: { annotations: { [DEFAULT]: 'true' } } })
+  }
+  await expect
+    .poll(() => get(`${CLASSES}/replicated`))
+    .not.toHaveProperty(['metadata', 'annotations', DEFAULT])
+})
+
+it("fills in CDI's StorageProfiles", async () => {
+  const schema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true }
+  await create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+    metadata: { name: 'storageprofiles.cdi.kubevirt.io' },
+    spec: {
+      group: 'cdi.kubevirt.io',
+      scope: 'Cluster',
+      names: { kind: 'StorageProfile', plural: 'storageprofiles' },
+      versions: [
+        { name: 'v1beta1', served: true, storage: true, schema: { openAPIV3Schema: schema } },
+      ],
+    },
+  })
+  const apiVersion = 'cdi.kubevirt.io/v1beta1'
+  const profiles = `/apis/${apiVersion}/storageprofiles`
+  const modes = { local: 'ReadWriteOnce', replicated: 'ReadWriteMany' }
+  for (const name of Object.keys(modes))
+    await create(profiles, { apiVersion, kind: 'StorageProfile', metadata: { name }, spec: {} })
+  for (const [name, mode] of Object.entries(modes))
+    await expect
+      .poll(async () => (await get(`${profiles}/${name}`)).spec.claimPropertySets?.[0])
+      .toEqual({ accessModes: [mode], volumeMode: 'Block' })
+})
+
+it('routes pod logs to a tenant while it has its own monitoring', async () => {
+  const outputs = async (): Promise<string | undefined> =>
+    (await get('/api/v1/namespaces/cozy-monitoring/configmaps/tenant-log-outputs')).data?.[
+      'tenants.conf'
+    ]
+  await put(
+    configMap('cozy-monitoring', 'platform-log-outputs'),
+    app('Tenant', 'shop', { monitoring: true }),
+  )
+  await expect.poll(outputs).toMatch('Host vlinsert-generic.tenant-shop.svc')
+  await put(app('Tenant', 'shop', { monitoring: false }))
+  await expect.poll(outputs).toBeUndefined()
+})
+
+it('reports the fields of a Tenant that do nothing', async () => {
+  await put(app('Tenant', 'shop', { gateway: true, schedulingClass: 'gold' }))
+  await expect
+    .poll(async () => JSON.stringify((await get(`${TENANTS}/shop`)).status))
+    .toMatch('spec.gateway does nothing; spec.schedulingClass does nothing')
+})
+
+it("clones a tenant's disk from a golden image in cozy-public", async () => {
+  const size = { storage: '32Mi', storageClass: 'local' }
+  await put(
+    app('VMDisk', 'debian', size, 'cozy-public'),
+    app('VMDisk', 'root', { ...size, source: { image: { name: 'debian' } } }, 'tenant-shop'),
+  )
+  await expect
+    .poll(
+      async () =>
+        (await get(`/apis/${APPS}/namespaces/tenant-shop/vmdisks/root`)).status?.conditions[0],
+    )
+    .toEqual(expect.objectContaining({ type: 'Ready', status: 'True' }))
+  await driver.kubernetes.kubectl('delete', 'vmdisks', '--all', '--all-namespaces')
+})
+
+it('accepts the subnets of a VPC as a map or a list, and validates both', async () => {
+  const apply = (subnets: object): Promise<void> =>
+    put(app('VirtualPrivateCloud', 'net', { subnets }))
+  const path = `/apis/${APPS}/namespaces/tenant-root/virtualprivateclouds/net`
+  await apply({ web: { cidr: '10.1.0.0/24' }, data: { cidr: '10.2.0.0/24' } })
+  await expect.poll(() => get(path)).toMatchObject({ status: { progress: '2 subnets' } })
+  await apply([{ name: 'web', cidr: '10.1.0.0/24' }])
+  await expect.poll(() => get(path)).toMatchObject({ status: { progress: '1 subnets' } })
+  await expect(apply({ web: { cidr: 'any' } })).rejects.toThrow('spec.subnets.web.cidr')
+  await expect(apply([{ name: 'web' }])).rejects.toThrow('spec.subnets[0].cidr: Required')
+  const list = [{ name: 'web', cidr: '10.1.0.0/24' }]
+  for (const subnets of [list, { web: { cidr: '10.1.0.0/24' } }]) {
+    const file = join(driver.kubernetes.directory, 'vpc.json')
+    await writeFile(file, JSON.stringify(app('VirtualPrivateCloud', 'gitops', { subnets })))
+    await driver.kubernetes.kubectl(
+      'apply',
+      '--server-side',
+      '--validate=false',
+      '--warnings-as-errors',
+      '-f',
+      file,
+    )
+  }
+})
