@@ -16,9 +16,9 @@ it('runs every test file exactly once in CI', () => {
 
 it.each([
   ['agent/src/networks/ovn/desired-state.test.ts', 'test'],
-  ['agent/src/networks/ovn/runner.test.ts', 'integration'],
+  ['agent/src/networks/ovn/driver.test.ts', 'integration'],
   ['agent/src/vms/plan.test.ts', 'test'],
-  ['agent/src/vms/runner.test.ts', 'integration'],
+  ['agent/src/vms/driver.test.ts', 'integration'],
   ['test/e2e/cli.test.ts', 'test'],
   ['test/package/debian.test.ts', 'integration'],
 ])('runs %s in make %s', (file, tier) => {
