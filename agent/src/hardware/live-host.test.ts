@@ -5,7 +5,8 @@ import { availableParallelism, hostname, release } from 'node:os'
 import { type HardwareInventory, sectionFacts } from '@keelson/shared/model'
 import { systemClock } from '@keelson/shared/runtime'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { collectInventory, collectReadings } from './index.ts'
+import { createCollector } from './collector.ts'
+import { collectInventory } from './index.ts'
 
 let inventory: HardwareInventory
 
@@ -71,7 +72,7 @@ describe('the report of this host', () => {
   })
 
   it('has readings', () => {
-    const readings = collectReadings({ sysroot: '/', clock: systemClock, node: 'n' })
+    const readings = createCollector({ sysroot: '/', clock: systemClock }).readings('n')
     expect(readings.memory?.availableBytes).toBeGreaterThan(0)
     expect(readings.uptimeSeconds).toBeGreaterThan(0)
   })

@@ -1,8 +1,8 @@
 import { systemClock } from '@keelson/shared/runtime'
 import { describe, expect, it } from 'vitest'
+import { createCollector } from './collector.ts'
 import { hideSecrets } from './system/os.ts'
 import { fixture, readSection, tempTree } from './test-trees.ts'
-import { collectReadings } from './watch.ts'
 
 const SERVER = fixture('r660-2s')
 const GiB = 2 ** 30
@@ -250,7 +250,7 @@ describe('section os', () => {
 
 describe('readings', () => {
   it('of a server', () => {
-    const readings = collectReadings({ sysroot: SERVER, clock: systemClock, node: 'n1' })
+    const readings = createCollector({ sysroot: SERVER, clock: systemClock }).readings('n1')
     expect(readings).toMatchObject({
       node: 'n1',
       memory: { totalBytes: 527_600_000 * 1024, swapFreeBytes: 8_388_604 * 1024 },
@@ -273,7 +273,7 @@ describe('readings', () => {
 
   it('of an empty tree are gaps', () => {
     using tree = tempTree()
-    const readings = collectReadings({ sysroot: tree.root, clock: systemClock, node: 'n1' })
+    const readings = createCollector({ sysroot: tree.root, clock: systemClock }).readings('n1')
     expect(readings).not.toHaveProperty('load')
     expect(readings.gaps.map((gap) => gap.path)).toEqual([
       'memory',

@@ -217,12 +217,3 @@ export async function collectInventory(
   const wanted = names.flatMap((name) => sections.find((section) => section.name === name) ?? [])
   return { node, collectedAt: clock.now(), sections: wanted }
 }
-
-/** Takes the volatile readings of a host once. */
-export function collectReadings(options: {
-  readonly sysroot: string
-  readonly clock: Clock
-  readonly node: string
-}): HardwareReadings {
-  return createCollector(options).readings(options.node)
-}

@@ -14,9 +14,6 @@ export interface Growth {
   readonly steps: readonly (readonly [at: number, by: number])[]
 }
 
-/** Counters by name. */
-export type GrowthLog = ReadonlyMap<string, Growth>
-
 /** The longest time anybody asks about. */
 const KEPT_MS = 24 * 3_600_000
 /** Growth within this time is one step, which bounds the log. */

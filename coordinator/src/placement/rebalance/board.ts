@@ -104,7 +104,7 @@ export function createBoard(
       for (let i = 0; i < rows.length; i++) {
         const slot = slotOf(fleet.poolHost[rows[i]!]!)
         bytes[slot]! += size
-        counters.addBytes(touched, slot, rows[i]!, size)
+        counters.addBytes(touched, slot, size)
       }
     }
   }

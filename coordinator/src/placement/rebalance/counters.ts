@@ -20,7 +20,7 @@ export interface Counters {
   readonly totals: readonly Float64Array[]
   addMachine(touched: Touched, slot: number, unit: number, sign: number): void
   addStandby(touched: Touched, slot: number, sign: number): void
-  addBytes(touched: Touched, slot: number, pool: number, bytes: number): void
+  addBytes(touched: Touched, slot: number, bytes: number): void
   /** Fills in what is no sum: what is kept for standbys, and the room that is left. */
   finish(touched: Touched, after: After): void
 }
@@ -33,8 +33,8 @@ interface Row {
   readonly byMachine: Float64Array | undefined
   /** What a standby adds. */
   readonly byStandby: number
-  /** What a byte adds, by pool row. */
-  readonly byPool: Float64Array | undefined
+  /** What a byte adds. */
+  readonly byByte: number
   readonly room: ((slot: number, host: number, after: After) => number) | undefined
 }
 
@@ -59,11 +59,8 @@ export function createCounters(
     addStandby({ counts }, slot, sign) {
       for (let t = 0; t < rows.length; t++) counts[t * SLOTS + slot]! += sign * rows[t]!.byStandby
     },
-    addBytes({ counts }, slot, pool, bytes) {
-      for (let t = 0; t < rows.length; t++) {
-        const { byPool } = rows[t]!
-        if (byPool) counts[t * SLOTS + slot]! += bytes * byPool[pool]!
-      }
+    addBytes({ counts }, slot, bytes) {
+      for (let t = 0; t < rows.length; t++) counts[t * SLOTS + slot]! += bytes * rows[t]!.byByte
     },
     finish({ count, counts, hosts }, after) {
       for (const t of special) {
@@ -79,7 +76,7 @@ export function createCounters(
 }
 
 function rowOf(fleet: Fleet, units: readonly Unit[], measure: Measure): Row {
-  const nothing = { column: -1, byMachine: undefined, byStandby: 0, byPool: undefined }
+  const nothing = { column: -1, byMachine: undefined, byStandby: 0, byByte: 0 }
   const row: Row = { of: measure.of, ...nothing, room: undefined }
   const perMachine = (count: (unit: Unit) => number) =>
     Float64Array.from(units, (unit) => (unit.machine ? count(unit) : 0))
@@ -91,9 +88,7 @@ function rowOf(fleet: Fleet, units: readonly Unit[], measure: Measure): Row {
     case 'reserve':
       return { ...row, column: fleet.columnRow(measure.column) }
     case 'storage':
-      return { ...row, byPool: new Float64Array(fleet.poolCount).fill(1) }
-    case 'wear':
-      return { ...row, byPool: measure.byPool }
+      return { ...row, byByte: 1 }
     case 'machines':
       return { ...row, byMachine: perMachine(() => 1) }
     case 'places':
@@ -141,7 +136,7 @@ function storageOf({ hostCount, poolCapacity, poolHost }: Fleet): Float64Array {
 }
 
 function totalsOf(fleet: Fleet, measure: Measure): Float64Array {
-  if (measure.of === 'storage' || measure.of === 'wear') return storageOf(fleet)
+  if (measure.of === 'storage') return storageOf(fleet)
   if (measure.of === 'column' || measure.of === 'reserve') {
     return fleet.columns[fleet.columnRow(measure.column)]!.capacity
   }
@@ -156,8 +151,7 @@ function countsOf(fleet: Fleet, units: readonly Unit[], row: Row): Float64Array 
     if (machine.standby >= 0) counts[machine.standby]! += row.byStandby
   }
   for (const { pools, sizeBytes } of fleet.volumes.values()) {
-    for (const pool of pools)
-      counts[fleet.poolHost[pool]!]! += sizeBytes * (row.byPool?.[pool] ?? 0)
+    for (const pool of pools) counts[fleet.poolHost[pool]!]! += sizeBytes * row.byByte
   }
   const { columns, poolHost, poolPromised } = fleet
   const bytes = new Float64Array(fleet.hostCount)

@@ -2,6 +2,7 @@
 
 import { createChance } from '../chance.ts'
 import { createFleet, type Fleet } from '../fleet/index.ts'
+import type { Objective } from './objective.ts'
 import type { MoveRules } from './units.ts'
 
 /** Rules that a test checks and a plan has to keep. */
@@ -111,4 +112,41 @@ export function brokenRules(fleet: Fleet): string[] {
     }
   }
   return broken
+}
+
+/** Totals that Ganeti divides by, by host row. */
+export interface GanetiTotals {
+  /** All memory of a host, in the unit of the memory column, with that of its own system. */
+  readonly memory: Float64Array
+  /** Memory of its own system. */
+  readonly systemMemory: Float64Array
+  readonly storageBytes: Float64Array
+  /** Physical cores, in the unit of the cpu column. */
+  readonly cpu: Float64Array
+  /** Most places (machines and standbys) a host may have. */
+  readonly places: Float64Array
+}
+
+/** The score of Ganeti's balancer, for comparison: it also wants equal counts on every host. */
+export function ganetiObjective(totals: GanetiTotals): Objective {
+  const memory = { totals: totals.memory }
+  return {
+    name: 'ganeti',
+    terms: [
+      {
+        measure: { of: 'column', column: 'memory' },
+        weight: 1,
+        kind: 'sd',
+        besides: totals.systemMemory,
+        ...memory,
+      },
+      { measure: { of: 'storage' }, weight: 1, kind: 'sd', totals: totals.storageBytes },
+      { measure: { of: 'reserve', column: 'memory' }, weight: 1, kind: 'sd', ...memory },
+      { measure: { of: 'column', column: 'cpu' }, weight: 1, kind: 'sd', totals: totals.cpu },
+      { measure: { of: 'machines' }, weight: 3, kind: 'sd' },
+      { measure: { of: 'places' }, weight: 1, kind: 'sd' },
+      { measure: { of: 'places' }, weight: 1, kind: 'sd', totals: totals.places },
+      { measure: { of: 'reserve', column: 'memory' }, weight: 0.25, kind: 'sum', ...memory },
+    ],
+  }
 }

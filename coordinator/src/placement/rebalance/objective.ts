@@ -17,8 +17,6 @@ export type Measure =
   | { readonly of: 'places' }
   /** Measured load of its machines, by machine name; machines left out have none. */
   | { readonly of: 'load'; readonly byMachine: ReadonlyMap<string, number> }
-  /** Promised bytes, each counted as often as its pool is worn; by pool row. */
-  | { readonly of: 'wear'; readonly byPool: Float64Array }
   /** Machines of this size it still has room for, with all that it keeps for standbys. */
   | { readonly of: 'room'; readonly needs: RoomNeeds }
 
@@ -88,54 +86,6 @@ export function loadObjective(
     terms: [
       { measure: { of: 'load', byMachine }, weight: 1, kind: 'sd', totals: cpuMillis },
       { measure: { of: 'column', column: 'memory' }, weight: 0.2, kind: 'sd' },
-    ],
-  }
-}
-
-/** Data moves off worn pools. `byPool` is the worn part of each pool (0 new, 1 worn out). */
-export function wearObjective(byPool: Float64Array): Objective {
-  return {
-    name: 'wear',
-    terms: [
-      { measure: { of: 'wear', byPool }, weight: 1, kind: 'mean' },
-      { measure: { of: 'storage' }, weight: 0.2, kind: 'sd' },
-    ],
-  }
-}
-
-/** Totals that Ganeti divides by, by host row. */
-export interface GanetiTotals {
-  /** All memory of a host, in the unit of the memory column, with that of its own system. */
-  readonly memory: Float64Array
-  /** Memory of its own system. */
-  readonly systemMemory: Float64Array
-  readonly storageBytes: Float64Array
-  /** Physical cores, in the unit of the cpu column. */
-  readonly cpu: Float64Array
-  /** Most places (machines and standbys) a host may have. */
-  readonly places: Float64Array
-}
-
-/** The score of Ganeti's balancer, for comparison: it also wants equal counts on every host. */
-export function ganetiObjective(totals: GanetiTotals): Objective {
-  const memory = { totals: totals.memory }
-  return {
-    name: 'ganeti',
-    terms: [
-      {
-        measure: { of: 'column', column: 'memory' },
-        weight: 1,
-        kind: 'sd',
-        besides: totals.systemMemory,
-        ...memory,
-      },
-      { measure: { of: 'storage' }, weight: 1, kind: 'sd', totals: totals.storageBytes },
-      { measure: { of: 'reserve', column: 'memory' }, weight: 1, kind: 'sd', ...memory },
-      { measure: { of: 'column', column: 'cpu' }, weight: 1, kind: 'sd', totals: totals.cpu },
-      { measure: { of: 'machines' }, weight: 3, kind: 'sd' },
-      { measure: { of: 'places' }, weight: 1, kind: 'sd' },
-      { measure: { of: 'places' }, weight: 1, kind: 'sd', totals: totals.places },
-      { measure: { of: 'reserve', column: 'memory' }, weight: 0.25, kind: 'sum', ...memory },
     ],
   }
 }

@@ -1,13 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Fleet, PlacedMachine } from '../fleet/index.ts'
-import { brokenRules, randomFleet, type Shape, STRICT } from './fixture.ts'
-import {
-  applyMove,
-  ganetiObjective,
-  type Objective,
-  planRebalance,
-  type RebalancePlan,
-} from './index.ts'
+import { brokenRules, ganetiObjective, randomFleet, type Shape, STRICT } from './fixture.ts'
+import { applyMove, type Objective, planRebalance, type RebalancePlan } from './index.ts'
 
 /** Ganeti's score of a random fleet, with sums written out anew. */
 function ganetiScore(fleet: Fleet): number {

@@ -10,7 +10,6 @@ import {
   planRebalance,
   type RebalancePlan,
   SPREAD,
-  wearObjective,
 } from './index.ts'
 
 /** Machines of one unit of memory with a volume of 10 bytes, by host and standby. */
@@ -219,16 +218,6 @@ test('the objective of load separates the busy', () => {
   ])
   const { machines } = after(fleet, loadObjective(load, Float64Array.of(1000, 1000)))
   expect(machines.get('a')!.host).not.toBe(machines.get('b')!.host)
-})
-
-test('the objective of wear takes data off worn pools', () => {
-  const fleet = smallFleet(3, [
-    [0, 1],
-    [0, 1],
-    [1, 0],
-  ])
-  const end = after(fleet, wearObjective(Float64Array.of(0.1, 0.9, 0.1)))
-  expect(end.poolPromised[1]).toBeLessThan(20)
 })
 
 test('a volume without a machine moves by itself', () => {
