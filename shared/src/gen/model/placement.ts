@@ -322,7 +322,7 @@ export interface PlacementPolicy {
   readonly minFreeDataPercent?: number
   /** Percentage of a thin pool's metadata space to keep free, 0 to 99. */
   readonly minFreeMetadataPercent?: number
-  /** Disk wear in percent at which its pools stop taking new replicas; 0 means never. */
+  /** Stored, but has no effect. A nearly worn-out disk becomes FAILING and gets no new replicas. */
   readonly maxWearPercent?: number
   /** Nodes without a domain label. */
   readonly missingLabelAction?: MissingLabelAction

@@ -65,7 +65,7 @@ function describePolicy(to: Description, policy: PlacementPolicy): void {
     ['CPU over-commit', percent(policy.cpuOvercommitPercent)],
     ['Data kept free', percent(policy.minFreeDataPercent)],
     ['Metadata kept free', percent(policy.minFreeMetadataPercent)],
-    ['Maximum wear', policy.maxWearPercent === 0 ? 'any' : percent(policy.maxWearPercent)],
+    ['Maximum wear', policy.maxWearPercent ? `${policy.maxWearPercent} % (has no effect)` : ''],
     ['Missing labels', MISSING_LABELS[policy.missingLabelAction] ?? ''],
   ])
   to.section('Guarantees:', (inner) =>

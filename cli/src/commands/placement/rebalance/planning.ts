@@ -21,7 +21,7 @@ type ObjectiveWord = keyof typeof OBJECTIVES
 export const planFlags = {
   objective: choice(
     Object.keys(OBJECTIVES) as ObjectiveWord[],
-    'rebalance goal: even utilization (the default), capacity for more workloads, even load or even disk wear',
+    'rebalance goal: even utilization (the default), capacity for more workloads or even load; wear is not supported',
   ),
   budget: sizeBytes('maximum data to copy, such as 200GiB'),
   maxMoves: wholeNumber('count', 'maximum number of moves', [1, 1000]),

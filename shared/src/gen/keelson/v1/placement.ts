@@ -250,7 +250,7 @@ export const RebalanceObjective = {
   REBALANCE_OBJECTIVE_CAPACITY: 2,
   /** REBALANCE_OBJECTIVE_LOAD - All nodes equally busy, by measured load. */
   REBALANCE_OBJECTIVE_LOAD: 3,
-  /** REBALANCE_OBJECTIVE_WEAR - All disks of a kind equally worn. */
+  /** REBALANCE_OBJECTIVE_WEAR - Not supported: a request with this objective is refused. */
   REBALANCE_OBJECTIVE_WEAR: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -1118,7 +1118,7 @@ export interface PlacementPolicy {
   minFreeMetadataPercent?:
     | number
     | undefined;
-  /** Disk wear in percent at which its pools stop taking new replicas; 0 means never. */
+  /** Stored, but has no effect. A nearly worn-out disk becomes FAILING and gets no new replicas. */
   maxWearPercent?:
     | number
     | undefined;
