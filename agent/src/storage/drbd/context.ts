@@ -4,14 +4,13 @@ import { sameData } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { ConfigFiles } from './config-files.ts'
 import type { ResourceConfig } from './driver.ts'
-import type { KernelResource } from './kernel-state.ts'
+import type { KernelResource, KernelWatch } from './kernel/index.ts'
 import type { StepName } from './plan.ts'
 import type { RecordStore, ResourceRecord } from './records.ts'
 import { hashOf, renderResource } from './render.ts'
 import type { Attempts } from './retries.ts'
 import type { DrbdTools } from './tools.ts'
 import type { Profile } from './versions.ts'
-import type { KernelWatch } from './watch.ts'
 
 /** The driver's parts. */
 export interface DrbdContext {

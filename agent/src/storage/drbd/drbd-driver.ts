@@ -15,6 +15,7 @@ import { createConfigFiles, writeHostInclude } from './config-files.ts'
 import { endTwoPrimaries, removeRecorded } from './configure.ts'
 import { allowsTwoPrimaries, attemptOf, type DrbdContext, renderNow, subjectOf } from './context.ts'
 import type { ReplicationDriver, ResourceCallOptions, ResourceConfig } from './driver.ts'
+import { watchKernel } from './kernel/index.ts'
 import { backingBytes } from './metadata.ts'
 import { type DrbdHost, thisHost } from './module.ts'
 import { findLack, type Lack } from './plan.ts'
@@ -26,7 +27,6 @@ import { STEPS } from './steps.ts'
 import { createSuspensions } from './suspend.ts'
 import { createDrbdTools } from './tools.ts'
 import { checkAbilities, findRefusal } from './versions.ts'
-import { watchKernel } from './watch.ts'
 
 /** What the driver needs. */
 export interface DrbdDriverOptions {

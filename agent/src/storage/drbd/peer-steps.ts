@@ -3,7 +3,7 @@
  * already in the requested state, so these address only the peers that need the change.
  */
 import type { Subject } from './context.ts'
-import type { KernelPeer } from './kernel-state.ts'
+import type { KernelPeer } from './kernel/index.ts'
 import { isSyncPaused, isVerifying, peersToVerify } from './plan.ts'
 
 /** Pauses or resumes resync with every peer. */

@@ -1,6 +1,6 @@
 /** When a change of the DRBD role needs `--force`. Pure. */
 import type { ResourceConfig } from './driver.ts'
-import type { KernelResource } from './kernel-state.ts'
+import type { KernelResource } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'
 import type { Profile } from './versions.ts'
 

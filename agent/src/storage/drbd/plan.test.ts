@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { ResourceConfig } from './driver.ts'
-import type { KernelPeer, KernelResource } from './kernel-state.ts'
+import type { KernelPeer, KernelResource } from './kernel/index.ts'
 import { findLack, findNews, type Situation } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 import { configFixture } from './testing.ts'

@@ -4,8 +4,7 @@
  */
 import { isLinked } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
-import { hasStaleMarks } from './health.ts'
-import { type KernelPeer, type KernelResource, ONLY_PEER } from './kernel-state.ts'
+import { hasStaleMarks, type KernelPeer, type KernelResource, ONLY_PEER } from './kernel/index.ts'
 import { isTakenAsIs, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
 import { connectedPeers } from './render.ts'

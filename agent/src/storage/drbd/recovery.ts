@@ -2,7 +2,7 @@
 import { errorChain } from '@keelson/shared/errors'
 import { createSteadyClock, type Timer } from '@keelson/shared/runtime'
 import type { DrbdContext } from './context.ts'
-import { findHealthProblems, type HealthHistory, type HealthProblem } from './health.ts'
+import { findHealthProblems, type HealthHistory, type HealthProblem } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'
 
 const LOOK_MS = 30_000

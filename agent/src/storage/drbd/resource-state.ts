@@ -3,7 +3,7 @@ import type { PeerState } from '@keelson/shared/model'
 import { devicePathOf } from '../pools/index.ts'
 import type { DrbdContext } from './context.ts'
 import type { ResourceState } from './driver.ts'
-import type { KernelResource } from './kernel-state.ts'
+import type { KernelResource } from './kernel/index.ts'
 import { findPeer } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 

@@ -1,5 +1,5 @@
 /** What the kernel's state says about suspending and resuming I/O for a snapshot. Pure. */
-import type { KernelResource } from './kernel-state.ts'
+import type { KernelResource } from './kernel/index.ts'
 import { findPeer } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 

@@ -1,6 +1,6 @@
 /** A simulated kernel as the driver sees a real one. */
 import type { PeerState } from '@keelson/shared/model'
-import type { KernelPeer, KernelResource } from '../kernel-state.ts'
+import type { KernelPeer, KernelResource } from '../kernel/index.ts'
 import { connectedPeers } from '../render.ts'
 import {
   dataOf,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { parseEvent } from './events.ts'
-import { createKernelState } from './kernel-state.ts'
+import { createKernelState } from './state.ts'
 
 const OLD = `exists resource name:data role:Secondary suspended:no write-ordering:flush
 exists connection name:data peer-node-id:0 conn-name:peer connection:Connected role:Secondary congested:no

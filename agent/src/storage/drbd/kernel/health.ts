@@ -2,7 +2,7 @@
  * States that DRBD does not get out of by itself, told from those that only take their time by how
  * long they last. Pure: what was seen before comes in, and goes out for the next look.
  */
-import type { KernelPeer, KernelResource } from './kernel-state.ts'
+import type { KernelPeer, KernelResource } from './state.ts'
 
 /** What helps: a new connection, or a resource that is taken down and brought up. */
 export type Remedy = 'reconnect' | 'restart'

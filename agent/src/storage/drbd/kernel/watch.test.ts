@@ -1,7 +1,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it, onTestFinished } from 'vitest'
-import type { DrbdTools } from './tools.ts'
+import type { DrbdTools } from '../tools.ts'
 import { watchKernel } from './watch.ts'
 
 const PEER = 'peer-device name:data peer-node-id:1 peer-disk:UpToDate'

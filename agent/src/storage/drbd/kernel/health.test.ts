@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { findHealthProblems, type HealthHistory } from './health.ts'
-import type { KernelPeer, KernelResource } from './kernel-state.ts'
+import type { KernelPeer, KernelResource } from './state.ts'
 
 const PEER: KernelPeer = {
   nodeId: 1,

@@ -6,14 +6,14 @@
 import { errorChain, type KeelsonError } from '@keelson/shared/errors'
 import type { LineStream } from '@keelson/shared/exec'
 import type { Clock, Timer } from '@keelson/shared/runtime'
+import type { DrbdTools } from '../tools.ts'
 import { type DrbdEvent, parseEvent } from './events.ts'
 import {
   createKernelState,
   type KernelPeer,
   type KernelResource,
   type KernelState,
-} from './kernel-state.ts'
-import type { DrbdTools } from './tools.ts'
+} from './state.ts'
 
 /** The state of the kernel, kept up to date. */
 export interface KernelWatch {

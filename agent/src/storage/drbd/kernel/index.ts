@@ -1,0 +1,4 @@
+/** DRBD's kernel state: its event stream, the state built from it, and stuck connections. */
+export * from './health.ts'
+export * from './state.ts'
+export * from './watch.ts'
