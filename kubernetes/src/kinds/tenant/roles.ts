@@ -39,7 +39,7 @@ const CHANGE = ['create', 'update', 'patch', 'delete']
 const MANAGED = [
   'buckets',
   'clickhouses',
-  'ferretdb',
+  'ferretdbs',
   'foundationdbs',
   'harbors',
   'httpcaches',
