@@ -10,6 +10,14 @@ rules:
   - apiGroups: [""]
     resources: [secrets, configmaps, services, serviceaccounts, persistentvolumeclaims]
     verbs: &all [get, list, watch, create, patch, delete]
+  # To report why an app is stuck.
+  - apiGroups: [""]
+    resources: [events, pods, resourcequotas]
+    verbs: [list]
+  # The disks of a deleted tenant cluster.
+  - apiGroups: [cdi.kubevirt.io]
+    resources: [datavolumes]
+    verbs: [list, delete]
   - apiGroups: [apps]
     resources: [deployments, statefulsets]
     verbs: *all

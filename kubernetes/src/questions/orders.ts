@@ -33,12 +33,22 @@ export type Service = KubeObject & {
 
 /** Longest text of a condition in a list; the whole stands in the app. */
 const SHOWN_CHARACTERS = 500
-const PERSON_NEEDED: readonly (string | undefined)[] = ['OperatorMissing', 'Refused']
+const PERSON_NEEDED: readonly (string | undefined)[] = [
+  'OperatorMissing',
+  'Refused',
+  'QuotaExceeded',
+  'ClaimPending',
+  'PodRefused',
+  'CrashLoop',
+  'ImageUnavailable',
+]
 
 /** How far an app is, by its condition Ready. */
 export function phaseOf({ metadata, status }: Order): AppPhase {
   if (metadata.deletionTimestamp) return AppPhase.APP_PHASE_DELETING
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')
+  if ((status?.observedGeneration ?? Infinity) < (metadata.generation ?? 0))
+    return AppPhase.APP_PHASE_PROGRESSING
   if (ready?.status === 'True') return AppPhase.APP_PHASE_READY
   if (PERSON_NEEDED.includes(ready?.reason)) return AppPhase.APP_PHASE_BLOCKED
   return AppPhase.APP_PHASE_PROGRESSING

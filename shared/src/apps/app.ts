@@ -1,9 +1,11 @@
-import { randomInt } from 'node:crypto'
 import { Environment } from '@marcbachmann/cel-js'
 import { KeelsonError, suggestion } from '../errors/index.ts'
-import { type Scope, type Types, type Variables, Waiting } from './expressions.ts'
+import { credentialsRole } from './credentials-role.ts'
+import { isMap, type Scope, type Types, type Variables, Waiting } from './expressions.ts'
 import { withFunctions } from './functions.ts'
 import { type Mistake, readData } from './mistakes.ts'
+import { type Monitoring, monitoringObjects } from './monitoring.ts'
+import { createKeyring, formerUsers } from './passwords.ts'
 import { type AppSchema, entered, typeOf, wholeSchema } from './schema.ts'
 import { createTemplates } from './template.ts'
 
@@ -28,6 +30,8 @@ export interface Instance {
   readonly live: Readonly<Record<string, unknown>>
   /** Passwords that were made for it before; whoever leaves them out gets others. */
   readonly passwords: Readonly<Record<string, string>>
+  /** The keys of `spec.users` when the passwords were stored. */
+  readonly previousUsers?: readonly string[]
   /** What holds for all apps of a cluster, such as `clusterDomain`. */
   readonly platform?: Readonly<Record<string, unknown>>
 }
@@ -40,6 +44,10 @@ export interface Rendered {
   readonly waiting: ReadonlyMap<string, string>
   /** All passwords; those that are new have to be kept before anything is applied. */
   readonly passwords: Readonly<Record<string, string>>
+  /** The keys of `spec.users`, to be stored with the passwords. */
+  readonly users: readonly string[]
+  /** Risks that do not keep the app from being ready. */
+  readonly warnings: readonly string[]
   readonly isReady: boolean
   /** How far it is; may be empty. */
   readonly progress: string
@@ -52,6 +60,11 @@ export interface Rendered {
 
 /** What runs, what disks were asked for, and the time of the last backup that is whole. */
 export type Glance = 'lastBackup' | 'storage' | 'version'
+
+/** The objects of one kind in the app's namespace that have all these labels. */
+export interface Selection extends Pick<AppObject, 'apiVersion' | 'kind'> {
+  readonly labels?: Readonly<Record<string, string>>
+}
 
 /** An app that can be ordered. */
 export interface App {
@@ -69,6 +82,8 @@ export interface App {
   reads(instance: Instance): Readonly<Record<string, AppObject>>
   /** Raises INVALID_ARGUMENT for what the fields allow and the templates cannot take. */
   render(instance: Instance): Rendered
+  /** Objects without an owner that are deleted with the app. */
+  cleanup(instance: Pick<Instance, 'name' | 'namespace'>): readonly Selection[]
 }
 
 const REQUIRED = ['kind', 'plural', 'prefix', 'description', 'spec', 'objects', 'ready'] as const
@@ -80,17 +95,21 @@ const OPTIONAL = [
   'reads',
   'progress',
   'show',
+  'warnings',
+  'monitoring',
+  'cleanup',
   'example',
 ] as const
 
 type Source = Readonly<Record<(typeof REQUIRED)[number], unknown>> &
   Readonly<Partial<Record<(typeof OPTIONAL)[number], unknown>>>
 
-/** Variables that every template has. */
+/** Variables that do not depend on the spec or the cluster. */
+const IDENTITY: Types = { name: 'string', tenant: 'string', labels: 'map<string, string>' }
+/** Variables of all templates but `cleanup`. */
 const COMMON: Types = {
-  name: 'string',
-  tenant: 'string',
-  labels: 'map<string, string>',
+  ...IDENTITY,
+  formerUsers: 'list<string>',
   live: 'map<string, dyn>',
   platform: 'map<string, dyn>',
 }
@@ -121,13 +140,6 @@ function mistakesOfKeys(source: Source): Mistake[] {
   ]
 }
 
-const LETTERS = 'ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789'
-const PASSWORD_LETTERS = 20
-
-function makePassword(): string {
-  return Array.from({ length: PASSWORD_LETTERS }, () => LETTERS[randomInt(LETTERS.length)]).join('')
-}
-
 function build(source: Source, mistakes: Mistake[]): App {
   const { kind, plural, prefix } = source as Readonly<Record<'kind' | 'plural' | 'prefix', string>>
   const rules = source.rules ? { 'x-kubernetes-validations': source.rules } : {}
@@ -138,11 +150,8 @@ function build(source: Source, mistakes: Mistake[]): App {
   for (const { message, path } of inFields)
     mistakes.push({ message, path: path.filter((_, at) => at !== 1) })
   // One render goes from start to end without a pause, so its passwords can live here.
-  let passwords: Record<string, string> = {}
-  const password = (name: string) => {
-    passwords[name] ??= makePassword()
-    return passwords[name]
-  }
+  let keyring = createKeyring({})
+  const password = (name: string) => keyring.get(name)
   const typed = withFunctions(new Environment(OPTIONS), password)
   typed.registerVariable('spec', typeOf(schema, 'Spec', typed))
   const untyped = new Environment({ ...OPTIONS, unlistedVariablesAreDyn: true })
@@ -159,14 +168,24 @@ function build(source: Source, mistakes: Mistake[]): App {
   const ready = templates.expression(String(source.ready), ['ready'], types)
   const progress = templates.tree(source.progress ?? '', ['progress'], types)
   const show = templates.tree(source.show ?? {}, ['show'], types)
+  const warnings = templates.tree(source.warnings ?? [], ['warnings'], types)
+  const monitoring = templates.tree(source.monitoring, ['monitoring'], types)
+  const cleanup = templates.tree(source.cleanup ?? [], ['cleanup'], IDENTITY)
   mistakes.push(...templates.mistakes)
 
-  function variablesOf({ live, name, namespace, platform = {}, spec }: Instance): Variables {
+  const identityOf = ({ name, namespace }: Pick<Instance, 'name' | 'namespace'>) => ({
+    name: `${prefix}${name}`,
+    tenant: namespace,
+    labels: labelsOf(kind, name),
+  })
+
+  function variablesOf(instance: Instance): Variables {
+    const { live, passwords, platform = {}, previousUsers = [], spec } = instance
+    keyring = createKeyring(passwords)
     const variables = new Map<string, unknown>(
       Object.entries({
-        name: `${prefix}${name}`,
-        tenant: namespace,
-        labels: labelsOf(kind, name),
+        ...identityOf(instance),
+        formerUsers: formerUsers(passwords, previousUsers, usersOf(instance)),
         live: entered(live),
         platform: entered(platform),
         spec: entered(spec, schema),
@@ -184,21 +203,22 @@ function build(source: Source, mistakes: Mistake[]): App {
     description: String(source.description),
     shortNames: (source.shortNames ?? []) as readonly string[],
     example: (source.example ?? {}) as Scope,
-    reads(instance) {
-      passwords = { ...instance.passwords }
-      return reads(variablesOf(instance)) as Readonly<Record<string, AppObject>>
-    },
-    render(instance) {
-      passwords = { ...instance.passwords }
-      try {
+    cleanup: (instance) => cleanup(identityOf(instance)) as readonly Selection[],
+    reads: (instance) =>
+      orRefuse(() => reads(variablesOf(instance)) as Readonly<Record<string, AppObject>>),
+    render: (instance) =>
+      orRefuse(() => {
         const variables = variablesOf(instance)
         const labels = labelsOf(kind, instance.name)
         const made = objects(variables)
         const shown = show(variables) as Partial<
           Readonly<Record<'secrets' | 'services', readonly string[]> & Record<Glance, string>>
         >
-        const { lastBackup = '', storage = '', version = '' } = shown
-        const all = [...made]
+        const { lastBackup = '', secrets = [], storage = '', version = '' } = shown
+        const section = monitoring(variables) as Monitoring | undefined
+        const all = [...made, ...standardObjects(kind, instance, secrets, section)]
+        const users = usersOf(instance)
+        const removed = (instance.previousUsers ?? []).filter((user) => !users.includes(user))
         const finals = all.flatMap(([id, object]) =>
           object instanceof Waiting ? [] : [[id, finished(object, instance, labels, id)] as const],
         )
@@ -212,16 +232,40 @@ function build(source: Source, mistakes: Mistake[]): App {
           ),
           isReady: orElse(false, () => ready(variables) === true),
           progress: orElse('', () => String(progress(variables))),
-          passwords,
-          secrets: shown.secrets ?? [],
+          warnings: orElse([], () => warnings(variables) as readonly string[]),
+          passwords: keyring.finish(removed),
+          users,
+          secrets,
           services: shown.services ?? [],
           glance: { lastBackup, storage, version },
         }
-      } catch (cause) {
-        const { message } = cause as Error
-        throw new KeelsonError('INVALID_ARGUMENT', message, { cause })
-      }
-    },
+      }),
+  }
+}
+
+function usersOf({ spec }: Instance): string[] {
+  return isMap(spec.users) ? Object.keys(spec.users) : []
+}
+
+/** The objects that every app has without a template. */
+function standardObjects(
+  kind: string,
+  { name, namespace, platform = {} }: Instance,
+  secrets: readonly string[],
+  section: Monitoring | undefined,
+): [string, object][] {
+  const objectName = `${name}.${kind.toLowerCase()}.app`
+  const role = credentialsRole(objectName, secrets, (platform.tenants ?? []) as readonly string[])
+  if (!section || !platform.monitoring) return role
+  const grafana = (platform.tenant as Readonly<Record<string, string>> | undefined)?.monitoring
+  return [...role, ...monitoringObjects(section, { grafana, kind, name, namespace, objectName })]
+}
+
+function orRefuse<T>(work: () => T): T {
+  try {
+    return work()
+  } catch (cause) {
+    throw new KeelsonError('INVALID_ARGUMENT', (cause as Error).message, { cause })
   }
 }
 

@@ -36,6 +36,7 @@ export function withFunctions(
     .registerFunction('sqlText(string): string', (text) => `'${text.replaceAll("'", "''")}'`)
     .registerFunction('sqlName(string): string', (name) => `"${name.replaceAll('"', '""')}"`)
     .registerFunction('word(string): string', oneWord)
+    .registerFunction('fqdn(string, string, string): string', fqdn)
 }
 
 function isEmpty(value: unknown): boolean {
@@ -54,10 +55,24 @@ export function merged(under: unknown, over: unknown): unknown {
 
 /** "testResults" as "test-results", for names of objects. */
 function kebab(text: string): string {
-  return text
+  const name = text
     .replaceAll(/([a-z0-9])([A-Z])/g, '$1-$2')
     .replaceAll(/[^A-Za-z0-9.]+/g, '-')
     .toLowerCase()
+  if (!/^\.|[.-]$|\.[.-]|-\./.test(name)) return name
+  // Kubernetes would refuse it. The hash keeps apart names that differ only in dropped characters.
+  const hash = createHash('sha256').update(text).digest('hex').slice(0, 8)
+  return [...name.split(/[.-]/).filter(Boolean), hash].join('-')
+}
+
+/** Completes the name of a Service, for servers whose resolver ignores the DNS search path. */
+function fqdn(host: string, namespace: string, clusterDomain: string): string {
+  if (host.includes(':')) return host.startsWith('[') ? host : `[${host}]`
+  const [, second, ...rest] = host.split('.')
+  if (second === undefined) return `${host}.${namespace}.svc.${clusterDomain}`
+  if (host.endsWith('.svc')) return `${host}.${clusterDomain}`
+  const last = rest.at(-1) ?? second
+  return last === namespace || last.startsWith('tenant-') ? `${host}.svc.${clusterDomain}` : host
 }
 
 /** For files where blanks and line ends begin something new, such as haproxy.cfg. */

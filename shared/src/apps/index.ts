@@ -3,6 +3,7 @@
  * it is ready, and what its users may see. The format is in
  * docs/how-to/kubernetes/apps.md.
  */
+export * from './annotations.ts'
 export * from './app.ts'
 export { type Definition, type Judge, judgeBy } from './definitions.ts'
 export { isMap, type Scope } from './expressions.ts'

@@ -10,10 +10,25 @@ import { finalizerNamed, ownerReference } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import { type AppObject, appKind, type Fact, report } from '../apps-group/index.ts'
 import type { World } from '../world.ts'
+import { findCause } from './causes.ts'
+import { cleanUp, isOrphaning } from './cleanup.ts'
+import { collectEvidence } from './evidence.ts'
 import { liveIn } from './live.ts'
-import { applyAll, hasWide, type Named, nameOf, removeOthers, seenOf } from './parts.ts'
+import {
+  applyAll,
+  type Cause,
+  type Found,
+  hasWide,
+  isOptional,
+  type Named,
+  type Owner,
+  observe,
+  prune,
+} from './parts.ts'
 import { passwordsOf } from './passwords.ts'
 import { platformOf } from './platform.ts'
+import { isWorkload, pendingChange } from './rollout.ts'
+import { tenantsOf } from './tenants.ts'
 
 /** An order of an app. */
 type Order = AppObject & {
@@ -25,7 +40,9 @@ type Order = AppObject & {
 const SOON_MS = 10_000
 const LATE_MS = 60_000
 const PERIOD_MS = 300_000
-/** Keeps the app until its objects of the whole cluster are gone: nobody else removes those. */
+const DELETING_MS = 3_000
+const MESSAGE_CHARACTERS = 2_000
+/** Keeps the app until the objects that the garbage collector does not delete are gone. */
 const { hold, isHeld, letGo } = finalizerNamed('keelson.io/app')
 
 /** Makes the controller; its keys are those of the app's objects. */
@@ -35,35 +52,89 @@ export function keepApp(app: App, world: World): Controller {
   const orders = objects<Order>(kind)
   const live = liveIn(world)
 
+  const ownerOf = (order: Order): Owner => ({
+    namespace: order.metadata.namespace ?? '',
+    reference: ownerReference(kind, order),
+    recorded: order.status?.objects ?? [],
+  })
+
   async function keep(order: Order): Promise<number> {
     const { name, namespace = '' } = order.metadata
-    const owner = ownerReference(kind, order)
-    const [kept, platform] = await Promise.all([
+    const owner = ownerOf(order)
+    const [kept, platform, tenants] = await Promise.all([
       passwordsOf(world, namespace, `${app.prefix}${name}`),
       platformOf(world, namespace),
+      tenantsOf(world, namespace),
     ])
-    const { known: passwords } = kept
-    const instance = { name, namespace, spec: order.spec ?? {}, passwords, platform, live: {} }
-    const seen = await seenOf(live, app, instance)
-    const rendered = app.render({ ...instance, live: seen })
-    await kept.keep(rendered.passwords, owner)
-    const isWide = await hasWide(live, rendered)
-    if (isWide !== isHeld(order)) await (isWide ? hold : letGo)(world.api, kind, order)
-    const place = { namespace, told: order.status?.objects ?? [] }
-    const missing = await applyAll(world, live, place, rendered, seen, owner)
-    const spare = await removeOthers(world, live, order, rendered)
-    const named = [...[...rendered.objects].map(nameOf), ...spare]
-    const facts = [readyFact(rendered, missing), ...notesOn(app, order), ...spareFacts(spare)]
+    const instance: Instance = {
+      name,
+      namespace,
+      platform: { ...platform, tenants },
+      spec: order.spec ?? {},
+      passwords: kept.known,
+      previousUsers: kept.users,
+      live: {},
+    }
+    const { own, read } = await observe(live, app, instance)
+    const desired = app.render({ ...instance, live: { ...own, ...read } })
+    await kept.keep(desired, owner.reference)
+    const needsHold = app.cleanup(instance).length > 0 || (await hasWide(live, desired))
+    if (needsHold !== isHeld(order)) await (needsHold ? hold : letGo)(world.api, kind, order)
+    const { deleting, spare, waiting } = await prune(world, live, owner, desired)
+    const { current, failures, named, warnings } = await applyAll(world, live, owner, desired, own)
+
+    // The status describes the objects as they are after this pass.
+    const hasChanged = Object.entries(current).some(([id, object]) => object !== own[id])
+    const rendered = hasChanged
+      ? app.render({ ...instance, passwords: desired.passwords, live: { ...current, ...read } })
+      : desired
+    let cause = failures[0] ?? unfinished(rendered, current, read, deleting)
+    if (cause && failures.length === 0) {
+      const evidence = await collectEvidence(world, live, owner, {
+        desired: [...desired.objects.values()],
+        objects: [...Object.values(current), ...Object.values(read).filter(isWorkload)],
+      })
+      cause = findCause(evidence) ?? cause
+    }
+    const ready: Fact = cause
+      ? notReady(cause)
+      : { type: 'Ready', status: 'True', reason: 'Ready', message: rendered.progress }
+    const facts = [
+      ready,
+      ...notesOn(app, order),
+      ...spareFacts(spare),
+      ...warningFacts([...rendered.warnings, ...warnings]),
+    ]
     await report(world, kind, order, facts, {
-      objects: named,
-      progress: rendered.progress,
+      objects: [...named, ...waiting, ...deleting, ...spare],
+      progress: ready.message,
       secrets: rendered.secrets,
       services: rendered.services,
       ...Object.fromEntries(
         Object.entries(rendered.glance).map(([field, text]) => [field, text || null]),
       ),
     })
-    return rendered.isReady && !missing ? PERIOD_MS : patienceMs(order, world.now())
+    return cause ? patienceMs(order, world.now()) : PERIOD_MS
+  }
+
+  async function finalize(order: Order): Promise<number | undefined> {
+    if (!isHeld(order)) return undefined
+    const owner = ownerOf(order)
+    if (!(await isOrphaning(world, live, owner, order))) {
+      const selections = app.cleanup({ name: order.metadata.name, namespace: owner.namespace })
+      const remaining = await cleanUp(world, live, owner, selections)
+      if (remaining.length > 0) {
+        await reportOnly(order, { reason: 'Deleting', message: `deleting ${remaining.join(', ')}` })
+        return DELETING_MS
+      }
+    }
+    await letGo(world.api, kind, order)
+    return undefined
+  }
+
+  function reportOnly(order: Order, cause: Cause): Promise<void> {
+    const ready = notReady(cause)
+    return report(world, kind, order, [ready], { progress: ready.message })
   }
 
   return {
@@ -79,18 +150,13 @@ export function keepApp(app: App, world: World): Controller {
       await orders.listed
       const order = orders.all().get(key)
       if (!order) return undefined
-      if (order.metadata.deletionTimestamp) {
-        // What is in its namespace goes with it: the API server sees to that.
-        await removeOthers(world, live, order, NOTHING)
-        if (isHeld(order)) await letGo(world.api, kind, order)
-        return undefined
-      }
+      if (order.metadata.deletionTimestamp) return finalize(order)
       try {
         return await keep(order)
       } catch (error) {
-        if (!isCode(error, 'INVALID_ARGUMENT')) throw error
-        await report(world, kind, order, [refused(KeelsonError.from(error).message)])
-        return PERIOD_MS
+        if (!isCode(error, 'INVALID_ARGUMENT') && !isCode(error, 'PERMISSION_DENIED')) throw error
+        await reportOnly(order, { reason: 'Refused', message: KeelsonError.from(error).message })
+        return patienceMs(order, world.now())
       }
     },
   }
@@ -103,25 +169,37 @@ export function patienceMs({ metadata, status }: Pick<Order, 'metadata' | 'statu
   return Math.min(LATE_MS, Math.max(SOON_MS, now - since || 0))
 }
 
-const NOTHING = { objects: new Map(), waiting: new Map() } as const
+/** What is left to do before the current generation serves clients. */
+function unfinished(
+  { isReady, objects, progress, waiting }: Rendered,
+  current: Found,
+  read: Found,
+  deleting: readonly Named[],
+): Cause | undefined {
+  if (!isReady && progress !== '') return { reason: 'Progressing', message: progress }
+  if (!isReady) {
+    const [first] = waiting
+    const message = first ? `${first[0]} waits for ${first[1]}` : 'the app is being created'
+    return { reason: 'Waiting', message }
+  }
+  const message = [
+    ...[...objects].map(([id, part]) => !isOptional(part) && pendingChange(part, current[id])),
+    ...Object.values(read).map((object) => isWorkload(object) && pendingChange(object, object)),
+    ...deleting.map(({ kind, name }) => `${kind} ${name} is being deleted`),
+  ].find(Boolean)
+  return message ? { reason: 'Progressing', message } : undefined
+}
 
-function readyFact({ isReady, progress, waiting }: Rendered, missing: string | undefined): Fact {
-  const fact = (status: Fact['status'], reason: string, message: string) => ({
-    type: 'Ready',
-    status,
-    reason,
-    message,
-  })
-  if (missing)
-    return fact('False', 'OperatorMissing', `the cluster has no ${missing}: install its operator`)
-  const [first] = waiting
-  if (isReady) return fact('True', 'Ready', progress)
-  if (progress !== '') return fact('False', 'Progressing', progress)
-  return fact(
-    'False',
-    'Waiting',
-    first ? `${first[0]} waits for ${first[1]}` : 'the app is being created',
-  )
+function notReady({ message, reason }: Cause): Fact {
+  const line = message.replaceAll(/\s+/g, ' ').slice(0, MESSAGE_CHARACTERS)
+  return { type: 'Ready', status: 'False', reason, message: line }
+}
+
+function warningFacts(warnings: readonly string[]): readonly Fact[] {
+  if (warnings.length === 0) return []
+  return [
+    { type: 'Warning', status: 'True', reason: 'NeedsAttention', message: warnings.join('; ') },
+  ]
 }
 
 function spareFacts(spare: readonly Named[]): readonly Fact[] {
@@ -129,10 +207,6 @@ function spareFacts(spare: readonly Named[]): readonly Fact[] {
   const names = spare.map(({ name }) => name).join(', ')
   const message = `no server uses ${names} now; delete unneeded claims with kubectl delete pvc`
   return [{ type: 'DisksSpare', status: 'True', reason: 'Kept', message }]
-}
-
-function refused(message: string): Fact {
-  return { type: 'Ready', status: 'False', reason: 'Refused', message }
 }
 
 /** Fields that change nothing, so that nobody takes them for working. */

@@ -6,14 +6,18 @@ import type { Rendered } from '@keelson/shared/apps'
 import { type KubeObject, type OwnerReference, SECRETS } from '../../api-server/index.ts'
 import type { World } from '../world.ts'
 
+/** Annotation with the app's users as a JSON list, to notice when one is removed. */
+const USERS = 'apps.keelson.io/users'
+
 type Passwords = Rendered['passwords']
 type Secret = KubeObject & { readonly data?: Readonly<Record<string, string>> }
 
 /** Passwords of one app, and where they are kept. */
 export interface Keepsake {
   readonly known: Passwords
-  /** Keeps those that are new. ABORTED if somebody else did meanwhile. */
-  keep(all: Passwords, owner: OwnerReference): Promise<void>
+  readonly users: readonly string[]
+  /** Stores what has changed. ABORTED if somebody else did meanwhile. */
+  keep(rendered: Pick<Rendered, 'passwords' | 'users'>, owner: OwnerReference): Promise<void>
 }
 
 /** Reads what was made for an app; raises whatever keeps the API server from answering. */
@@ -27,21 +31,27 @@ export async function passwordsOf(
     [name, `${app}-credentials`].map((one) => api.get<Secret>(SECRETS, `${namespace}/${one}`)),
   )
   // Whoever comes from Cozystack has them in the Secret for users.
-  const known = { ...decoded(credentials), ...decoded(kept) }
+  const stored = decoded(kept)
+  const storedUsers = kept?.metadata.annotations?.[USERS] ?? '[]'
   return {
-    known,
-    async keep(all, owner) {
-      const fresh = Object.entries(all).filter(([key]) => decoded(kept)[key] === undefined)
-      if (fresh.length === 0) return
+    known: { ...decoded(credentials), ...stored },
+    users: JSON.parse(storedUsers),
+    async keep({ passwords, users }, owner) {
+      const fresh = Object.entries(passwords).filter(([key, text]) => stored[key] !== text)
+      const annotations = { [USERS]: JSON.stringify(users) }
+      if (fresh.length === 0 && annotations[USERS] === storedUsers) return
       const data = Object.fromEntries(
         fresh.map(([key, text]) => [key, Buffer.from(text).toString('base64')]),
       )
       const { resourceVersion } = kept?.metadata ?? {}
       if (kept)
-        await api.patch(SECRETS, `${namespace}/${name}`, { metadata: { resourceVersion }, data })
+        await api.patch(SECRETS, `${namespace}/${name}`, {
+          metadata: { annotations, resourceVersion },
+          data,
+        })
       else
         await api.create(SECRETS, {
-          metadata: { name, namespace, ownerReferences: [owner] },
+          metadata: { annotations, name, namespace, ownerReferences: [owner] },
           data,
         })
     },

@@ -1,0 +1,8 @@
+/** Annotations with which an app definition tells the engine how to treat an object. */
+
+/** With the value "replace", the object is recreated when a change hits an immutable field. */
+export const UPDATE_POLICY = 'apps.keelson.io/update'
+/** The type of a condition that must be true on the object before the app is ready. */
+export const WAIT_FOR = 'apps.keelson.io/wait-for'
+/** With the value "true", the app is ready without the object, and its kind may be missing. */
+export const IS_OPTIONAL = 'apps.keelson.io/optional'
