@@ -154,6 +154,13 @@ objects:
               ${sha256(given(settings.password).orValue(password(user)))}
             ${user}/profile: '${settings.readonly ? "readonly" : "default"}'
             ${user}/networks/ip: ["::/0"]
+        $if platform.?monitoring.orValue(false):
+          settings:
+            prometheus/endpoint: /metrics
+            prometheus/port: "9363"
+            prometheus/metrics: "true"
+            prometheus/events: "true"
+            prometheus/asynchronous_metrics: "true"
         files:
           # The operator has logs of its own with a time that cannot be set.
           config.d/query_log_ttl.xml: >-
@@ -197,6 +204,8 @@ objects:
                 - name: clickhouse
                   image: docker.io/clickhouse/clickhouse-server:${release}
                   resources: ${sizing(spec.resources, spec.resourcesPreset)}
+                  $if platform.?monitoring.orValue(false):
+                    ports: [{ name: metrics, containerPort: 9363 }]
                   volumeMounts:
                     - &data { name: data-volume-template, mountPath: /var/lib/clickhouse }
                     - { name: log-volume-template, mountPath: /var/log/clickhouse-server }
@@ -330,6 +339,15 @@ objects:
                           [ "$(ask "$state")" = success ]
                         done
 
+  $if platform.?monitoring.orValue(false):
+    metrics:
+      apiVersion: operator.victoriametrics.com/v1beta1
+      kind: VMPodScrape
+      metadata: { name: "${name}" }
+      spec:
+        selector: { matchLabels: { clickhouse.altinity.com/chi: "${name}" } }
+        podMetricsEndpoints: [{ port: metrics }]
+
 # "Completed" stays when servers fail later.
 ready: >-
   live.installation.status.status == "Completed" && readyServers == servers.size() &&
@@ -338,6 +356,27 @@ ready: >-
 progress: >-
   ${readyServers} of ${servers.size()} servers${readyKeepers == keepers.size() ? ""
   : " and " + string(readyKeepers) + " of " + string(keepers.size()) + " keepers"} are ready
+
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    ReadOnlyReplica:
+      expr: ClickHouseMetrics_ReadonlyReplica{$app} > 0
+      summary: replicated tables are read-only
+      severity: critical
+    ReplicationLag:
+      expr: ClickHouseAsyncMetrics_ReplicasMaxAbsoluteDelay{$app} > 300
+      summary: a replica is more than 5 minutes behind
+  panels:
+    Queries:
+      expr: sum by (pod) (rate(ClickHouseProfileEvents_Query{$app}[5m]))
+      unit: ops
+    Inserted rows:
+      expr: sum by (pod) (rate(ClickHouseProfileEvents_InsertedRows{$app}[5m]))
+      unit: ops
+    Memory:
+      expr: sum by (pod) (ClickHouseMetrics_MemoryTracking{$app})
+      unit: bytes
 
 show:
   version: ${release}

@@ -134,8 +134,43 @@ objects:
               secretReference:
                 { namespace: "${tenant}", name: "${name}-kamaji-tls", keyPath: tls.key }
 
+  $if platform.?monitoring.orValue(false):
+    metrics:
+      apiVersion: operator.victoriametrics.com/v1beta1
+      kind: VMPodScrape
+      metadata: { name: "${name}" }
+      spec:
+        selector: { matchLabels: "${labels}" }
+        podMetricsEndpoints: [{ port: metrics }]
+
 ready: live.cluster.status.readyMembers == spec.replicas
 progress: ${live.?cluster.?status.?readyMembers.orValue(0)} of ${spec.replicas} servers are ready
+
+cleanup:
+  - { apiVersion: v1, kind: PersistentVolumeClaim, labels: "${labels}" }
+
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    NoLeader:
+      expr: etcd_server_has_leader{$app} == 0
+      summary: a member has no leader
+      severity: critical
+    DatabaseFull:
+      expr: etcd_mvcc_db_total_size_in_bytes{$app} > 0.9 * etcd_server_quota_backend_bytes{$app}
+      summary: the database has reached 90% of its quota
+  panels:
+    Database size:
+      expr: sum by (pod) (etcd_mvcc_db_total_size_in_bytes{$app})
+      unit: bytes
+    Proposals:
+      expr: sum by (pod) (rate(etcd_server_proposals_committed_total{$app}[5m]))
+      unit: ops
+    WAL fsync, 99th percentile:
+      expr: >-
+        histogram_quantile(0.99, sum by (pod, le)
+        (rate(etcd_disk_wal_fsync_duration_seconds_bucket{$app}[5m])))
+      unit: s
 
 show:
   version: ${spec.version}

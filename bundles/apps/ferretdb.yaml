@@ -106,6 +106,13 @@ rules:
 values:
   release: 2.4.0
   hasStore: ${spec.backup.enabled || spec.bootstrap.enabled}
+  # The operator refuses reserved role names.
+  lockedUsers: >-
+    ${formerUsers.filter(user,
+    !user.matches("^(pg_.*|cnpg_.*|postgres|streaming_replica|public|none|.{64,})$"))}
+  pendingUsers: >-
+    ${spec.users.filter(user, live[?"user-" + user].?metadata.?resourceVersion.orValue("none") !=
+    live.?database.?status.?managedRolesStatus.?passwordStatus[?user].?resourceVersion.orValue(""))}
 
 objects:
   credentials:
@@ -146,7 +153,8 @@ objects:
           podAntiAffinityType: preferred,
           topologyKey: kubernetes.io/hostname,
         }
-      inheritedMetadata: { labels: { policy.cozystack.io/allow-to-apiserver: "true" } }
+      inheritedMetadata:
+        labels: '${merged(labels, {"policy.cozystack.io/allow-to-apiserver": "true"})}'
       monitoring: { enablePodMonitor: true }
       postgresql:
         shared_preload_libraries: [pg_cron, pg_documentdb_core, pg_documentdb]
@@ -163,6 +171,9 @@ objects:
               login: true
               inRoles: [documentdb_admin_role]
               passwordSecret: { name: "${name}-user-${kebab(user)}" }
+          # Dropping a role would fail while it owns objects.
+          - $for user in lockedUsers:
+              { name: "${user}", ensure: present, login: false, disablePassword: true }
       bootstrap:
         $if !spec.bootstrap.enabled:
           initdb: { postInitSQL: [CREATE EXTENSION IF NOT EXISTS documentdb CASCADE] }
@@ -191,7 +202,10 @@ objects:
       replicas: ${spec.replicas}
       selector: { matchLabels: { app: "${name}" } }
       template:
-        metadata: { labels: { app: "${name}" } }
+        metadata:
+          labels: '${merged(labels, {"app": name})}'
+          # A restart closes the open sessions of removed users.
+          annotations: { checksum/removed-users: "${sha256(json(lockedUsers))}" }
         spec:
           automountServiceAccountToken: false
           topologySpreadConstraints:
@@ -238,6 +252,11 @@ objects:
       metadata: { name: "${name}" }
       spec:
         retentionPolicy: ${spec.backup.retentionPolicy}
+        # Some S3 services refuse the checksums that boto3 sends by default.
+        instanceSidecarConfiguration:
+          env:
+            - { name: AWS_REQUEST_CHECKSUM_CALCULATION, value: when_required }
+            - { name: AWS_RESPONSE_CHECKSUM_VALIDATION, value: when_required }
         configuration:
           destinationPath: ${spec.backup.destinationPath}
           endpointURL: ${given(spec.backup.endpointURL)}
@@ -254,15 +273,55 @@ objects:
         # Its lines begin with seconds; with five fields it would take hours for minutes.
         schedule: '${(spec.backup.schedule.split(" ").size() == 5 ? "0 " : "") + spec.backup.schedule}'
         cluster: { name: "${name}-postgres" }
+        # Nothing can be restored before the first base backup.
+        immediate: true
+        backupOwnerReference: cluster
         method: plugin
         pluginConfiguration: { name: barman-cloud.cloudnative-pg.io }
 
 ready: >-
   live.database.status.conditions.exists(c, c.type == "Ready" && c.status == "True") &&
+  live.database.status.readyInstances == spec.replicas && pendingUsers.size() == 0 &&
   live.gateways.status.readyReplicas == spec.replicas
 progress: >-
   ${live.?database.?status.?readyInstances.orValue(0)} of ${spec.replicas} databases and
   ${live.?gateways.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready
+
+warnings:
+  - $for condition in live.?database.?status.?conditions.orValue([]):
+      - $if condition.type in ["ContinuousArchiving", "LastBackupSucceeded"]:
+          - $if spec.backup.enabled && condition.reason.contains("Fail"):
+              - "backups fail: ${condition.message}"
+
+monitoring:
+  job: ${tenant}/${name}-postgres
+  alerts:
+    ReplicationLag:
+      expr: cnpg_pg_replication_lag{$app} > 300
+      summary: a replica is more than 5 minutes behind
+    ArchivingFails:
+      expr: >-
+        cnpg_pg_stat_archiver_last_failed_time{$app} >
+        cnpg_pg_stat_archiver_last_archived_time{$app}
+      summary: WAL archiving fails, so backups are incomplete and the volume fills up
+      severity: critical
+    ConnectionsHigh:
+      expr: >-
+        sum by (pod) (cnpg_backends_total{$app}) > 0.9 * max by (pod)
+        (cnpg_pg_settings_setting{$app,name="max_connections"})
+      summary: more than 90% of max_connections are in use
+  panels:
+    Connections:
+      expr: sum by (pod) (cnpg_backends_total{$app})
+    Commits:
+      expr: sum by (datname) (rate(cnpg_pg_stat_database_xact_commit{$app}[5m]))
+      unit: ops
+    Database size:
+      expr: max by (datname) (cnpg_pg_database_size_bytes{$app})
+      unit: bytes
+    Replication lag:
+      expr: max by (pod) (cnpg_pg_replication_lag{$app})
+      unit: s
 
 show:
   version: ${release}

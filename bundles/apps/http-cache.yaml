@@ -41,6 +41,7 @@ spec:
       resourcesPreset: { is: preset, default: t1.nano }
 
 values:
+  clusterDomain: ${platform.?clusterDomain.orValue("cluster.local")}
   balancers:
     $for key, value in labels:
       ${key}: ${value}
@@ -54,7 +55,13 @@ values:
         $for key, value in caches:
           ${key}: ${value}
         cache: ${string(at)}
-  domain: ${tenant}.svc.${platform.?clusterDomain.orValue("cluster.local")}
+  domain: ${tenant}.svc.${clusterDomain}
+  # HAProxy allows no brackets in the name of a server.
+  servers:
+    - $for one in spec.endpoints: >-
+        server ${word(one).split("[").join().split("]").join()}
+        ${fqdn(one.substring(0, one.lastIndexOf(":")), tenant, clusterDomain)
+        + one.substring(one.lastIndexOf(":"))}
   # Nginx counts what it keeps now and then, so the disk has to be larger.
   cacheMegabytes: ${bytesOf(spec.size) * 8 / 10 / 1000000}
   cacheConfig: |
@@ -101,7 +108,7 @@ values:
       timeout client 60s
       timeout server 60s
       timeout http-request 10s
-      default-server check resolvers cluster init-addr last,libc,none
+      default-server check resolvers cluster resolve-prefer ipv4 init-addr last,libc,none
     frontend health
       no log
       bind :8404
@@ -125,7 +132,7 @@ values:
     backend servers
       balance leastconn
       option redispatch
-      ${spec.endpoints.map(one, "server " + word(one) + " " + word(one)).join("\n  ")}
+      ${servers.join("\n  ")}
 
 objects:
   balancerConfig:
@@ -155,6 +162,7 @@ objects:
           containers:
             - name: haproxy
               image: docker.io/library/haproxy:3.2-alpine
+              terminationMessagePolicy: FallbackToLogsOnError
               ports:
                 - { name: http, containerPort: 8080 }
                 - { name: servers, containerPort: 8082 }
@@ -238,6 +246,7 @@ objects:
             containers:
               - name: nginx
                 image: docker.io/nginxinc/nginx-unprivileged:1.28-alpine
+                terminationMessagePolicy: FallbackToLogsOnError
                 ports:
                   - { name: http, containerPort: 8080 }
                   - { name: health, containerPort: 8081 }
@@ -280,6 +289,28 @@ progress: >-
   ${range(spec.nginx.replicas).filter(at,
   live[?"cache-" + string(at)].?status.?readyReplicas.orValue(0) == 1).size()}
   of ${spec.nginx.replicas} caches are ready
+
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    NoBackend:
+      expr: haproxy_backend_active_servers{$app} == 0
+      summary: no server of a backend passes its health check
+      severity: critical
+    EndpointDown:
+      expr: haproxy_server_status{$app,state="UP"} == 0
+      summary: an endpoint fails its health check
+  panels:
+    Sessions:
+      expr: sum by (proxy) (haproxy_backend_current_sessions{$app})
+    Traffic to clients:
+      expr: sum by (proxy) (rate(haproxy_frontend_bytes_out_total{$app}[5m]))
+      unit: Bps
+    Healthy endpoints:
+      expr: min by (proxy) (haproxy_backend_active_servers{$app})
+    Responses:
+      expr: sum by (proxy, code) (rate(haproxy_backend_http_responses_total{$app}[5m]))
+      unit: reqps
 
 show:
   storage: ${spec.nginx.replicas} × ${spec.size}

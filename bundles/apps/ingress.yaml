@@ -144,6 +144,7 @@ objects:
                 - --ingress-class=${tenant}
                 - --controller-class=k8s.io/ingress-nginx-${tenant}
                 - --configmap=$(POD_NAMESPACE)/${name}-controller
+                - --enable-metrics=true
                 # API servers of tenants' clusters have certificates of their own.
                 - --enable-ssl-passthrough
                 # The platform's own pages belong to no tenant, and are published at the top.
@@ -200,6 +201,22 @@ objects:
 ready: live.controller.status.readyReplicas == spec.replicas
 progress: >-
   ${live.?controller.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready
+
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    ReloadFails:
+      expr: nginx_ingress_controller_config_last_reload_successful{$app} == 0
+      summary: nginx cannot load its new configuration
+    CertificateExpires:
+      expr: nginx_ingress_controller_ssl_expire_time_seconds{$app} - time() < 7 * 86400
+      summary: a certificate expires within 7 days
+  panels:
+    Requests:
+      expr: sum by (status) (rate(nginx_ingress_controller_requests{$app}[5m]))
+      unit: reqps
+    Connections:
+      expr: sum by (state) (nginx_ingress_controller_nginx_process_connections{$app})
 
 show:
   services: ["${name}-controller"]

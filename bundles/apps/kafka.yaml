@@ -217,6 +217,7 @@ objects:
       kind: KafkaTopic
       metadata:
         name: ${name}-${kebab(topic.name)}
+        annotations: { apps.keelson.io/wait-for: Ready }
         labels: { strimzi.io/cluster: "${name}" }
       spec:
         topicName: ${topic.name}
@@ -237,6 +238,26 @@ ready: state.?conditions.orValue([]).exists(c, c.type == "Ready" && c.status == 
 progress: >-
   ${state.?conditions.orValue([]).filter(c, c.type == "NotReady")
   .map(c, has(c.message) ? c.message : "").join()}
+
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    OfflinePartitions:
+      expr: kafka_controller_kafkacontroller_offlinepartitionscount{$app} > 0
+      summary: partitions have no leader
+      severity: critical
+    UnderReplicated:
+      expr: kafka_server_replicamanager_underreplicatedpartitions{$app} > 0
+      summary: partitions lack in-sync replicas
+  panels:
+    Messages received:
+      expr: sum by (topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{$app}[5m]))
+      unit: ops
+    Bytes received:
+      expr: sum by (topic) (rate(kafka_server_brokertopicmetrics_bytesin_total{$app}[5m]))
+      unit: Bps
+    Partitions:
+      expr: sum by (pod) (kafka_server_replicamanager_partitioncount{$app})
 
 show:
   version: ${state.?kafkaVersion.orValue("")}

@@ -87,6 +87,7 @@ values:
     { type: LoadBalancer, externalTrafficPolicy: Local, allocateLoadBalancerNodePorts: false }
 
 reads:
+  servers: { apiVersion: apps/v1, kind: StatefulSet, metadata: { name: "${name}" } }
   # The operator makes it for the Backup.
   backupRuns: { apiVersion: batch/v1, kind: CronJob, metadata: { name: "${name}" } }
   $for at in range(16):
@@ -159,7 +160,9 @@ objects:
   copy:
     apiVersion: k8s.mariadb.com/v1alpha1
     kind: PhysicalBackup
-    metadata: { name: "${name}-copy" }
+    metadata:
+      name: ${name}-copy
+      annotations: { apps.keelson.io/update: replace }
     spec:
       mariaDbRef: { name: "${name}", waitForIt: false }
       schedule: { suspend: true }
@@ -175,7 +178,9 @@ objects:
       user-${user}:
         apiVersion: k8s.mariadb.com/v1alpha1
         kind: User
-        metadata: { name: "${name}-${kebab(user)}" }
+        metadata:
+          name: ${name}-${kebab(user)}
+          annotations: { apps.keelson.io/wait-for: Ready }
         spec:
           name: ${user}
           mariaDbRef: { name: "${name}" }
@@ -186,25 +191,32 @@ objects:
     database-${database}:
       apiVersion: k8s.mariadb.com/v1alpha1
       kind: Database
-      metadata: { name: "${name}-${kebab(database)}" }
+      metadata:
+        name: ${name}-${kebab(database)}
+        annotations: { apps.keelson.io/wait-for: Ready }
       spec:
         name: ${database}
         mariaDbRef: { name: "${name}" }
         characterSet: utf8mb4
         collate: utf8mb4_general_ci
         cleanupPolicy: Skip
-    $for user in settings.roles.readonly:
+    $for user in settings.roles.readonly.filter(user, user == "root" || !(user in formerUsers)):
       grant-${database}-${user}: &grant
         apiVersion: k8s.mariadb.com/v1alpha1
         kind: Grant
-        metadata: { name: "${name}-${kebab(database)}-${kebab(user)}" }
+        metadata:
+          name: ${name}-${kebab(database)}-${kebab(user)}
+          annotations:
+            apps.keelson.io/update: replace
+            $if user in spec.users: { apps.keelson.io/wait-for: Ready }
         spec: &rights
           mariaDbRef: { name: "${name}" }
           username: ${user}
-          database: ${database}
+          # In GRANT, "_" matches any character.
+          database: ${database.split("_").join("\\_")}
           table: "*"
           privileges: [SELECT]
-    $for user in settings.roles.admin:
+    $for user in settings.roles.admin.filter(user, user == "root" || !(user in formerUsers)):
       grant-${database}-${user}:
         <<: *grant
         spec: { <<: *rights, privileges: [ALL PRIVILEGES], grantOption: true }
@@ -220,7 +232,9 @@ objects:
     backup:
       apiVersion: k8s.mariadb.com/v1alpha1
       kind: Backup
-      metadata: { name: "${name}" }
+      metadata:
+        name: ${name}
+        annotations: { apps.keelson.io/update: replace }
       spec:
         mariaDbRef: { name: "${name}" }
         schedule: { cron: "${spec.backup.schedule}" }
@@ -237,8 +251,36 @@ objects:
             accessKeyIdSecretKeyRef: { name: "${name}-backup-s3", key: accessKey }
             secretAccessKeySecretKeyRef: { name: "${name}-backup-s3", key: secretKey }
 
-ready: live.cluster.status.conditions.exists(c, c.type == "Ready" && c.status == "True")
+ready: >-
+  live.cluster.status.conditions.exists(c, c.type == "Ready" && c.status == "True") &&
+  live.servers.spec.replicas == spec.replicas &&
+  live.servers.spec.template.spec.containers.exists(c, c.image.endsWith(releases[spec.version]))
 progress: '${live.?cluster.?status.?conditions.orValue([]).filter(c, c.type == "Ready").map(c, c.message).join()}'
+
+monitoring:
+  job: ${name}-metrics
+  alerts:
+    Unreachable:
+      expr: mysql_up{$app} == 0
+      summary: a server accepts no connections
+      severity: critical
+    ReplicationLag:
+      expr: mysql_slave_status_seconds_behind_master{$app} > 300
+      summary: a replica is more than 5 minutes behind
+    ConnectionsHigh:
+      expr: >-
+        mysql_global_status_threads_connected{$app} > 0.9 *
+        mysql_global_variables_max_connections{$app}
+      summary: more than 90% of max_connections are in use
+  panels:
+    Connections:
+      expr: sum by (instance) (mysql_global_status_threads_connected{$app})
+    Queries:
+      expr: sum by (instance) (rate(mysql_global_status_queries{$app}[5m]))
+      unit: ops
+    Slow queries:
+      expr: sum by (instance) (rate(mysql_global_status_slow_queries{$app}[5m]))
+      unit: ops
 
 show:
   version: ${releases[spec.version]}

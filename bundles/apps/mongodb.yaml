@@ -154,7 +154,12 @@ values:
   path: '${folder.split("/", 4)}'
   domain: svc.${platform.?clusterDomain.orValue("cluster.local")}
   host: '${name}-${spec.sharding ? "mongos" : "rs0"}.${tenant}.${domain}'
-  # The operator stops at a user without a role.
+  # The operator never drops a user. A removed one gets a password that no client knows.
+  lockedUsers: >-
+    ${formerUsers.filter(user, !(user in ["username", "password", "host", "port", "uri"]))}
+  lockedSecret: ${name}-locked-${sha256(json(lockedUsers)).substring(0, 8)}
+  # The operator skips a user without roles, who would keep the previous ones.
+  noAccess: { name: read, db: keelson-no-access }
   members: >-
     ${spec.users.filter(user, spec.databases.exists(database,
     user in spec.databases[database].roles.admin
@@ -191,6 +196,14 @@ objects:
       stringData:
         username: ${user}
         password: ${given(settings.password).orValue(password(user))}
+
+  $if lockedUsers.size() > 0:
+    locked:
+      apiVersion: v1
+      kind: Secret
+      # The operator notes on the Secret whose password it has set, so each list gets a new one.
+      metadata: { name: "${lockedSecret}" }
+      stringData: { password: '${password("-locked")}' }
 
   cluster:
     apiVersion: psmdb.percona.com/v1
@@ -274,7 +287,7 @@ objects:
                             app.kubernetes.io/component: mongos
             podDisruptionBudget: { maxUnavailable: 1 }
       users:
-        - $for user in members:
+        - $for user in spec.users:
             name: ${user}
             db: admin
             passwordSecretRef: { name: "${name}-user-${kebab(user)}", key: password }
@@ -284,6 +297,12 @@ objects:
                       - { name: readWrite, db: "${database}" }
                       - { name: dbAdmin, db: "${database}" }
                   - $if user in settings.roles.readonly: { name: read, db: "${database}" }
+              - $if !(user in members): ${noAccess}
+        - $for user in lockedUsers:
+            name: ${user}
+            db: admin
+            passwordSecretRef: { name: "${lockedSecret}", key: password }
+            roles: ["${noAccess}"]
       backup:
         enabled: ${hasStore}
         image: docker.io/percona/percona-backup-mongodb:2.12.0
@@ -347,10 +366,13 @@ objects:
         selector: *mongos
         ports: [{ name: mongodb, port: 27017 }]
 
-ready: live.cluster.status.state == "ready"
+ready: >-
+  live.cluster.status.state == "ready" &&
+  (!spec.bootstrap.enabled || live.restore.status.state == "ready")
 progress: >-
   ${live.?cluster.?status.?ready.orValue(0)} of ${live.?cluster.?status.?size.orValue(0)}
-  servers are ready
+  servers are ready${spec.bootstrap.enabled ? "; restore: " + live.?restore.?status.?error
+  .orValue(live.?restore.?status.?state.orValue("pending")) : ""}
 
 show:
   version: ${live.?cluster.?status.?mongoVersion.orValue("")}

@@ -196,8 +196,22 @@ values:
             matchers:
               - severity!~"${(["none"] + quiet[one.name].map(x, word(string(x).trim()))).join("|")}"
     receivers: '${[{"name": "nobody"}] + receivers}'
+  claims:
+    - $if platform.?tenant.?monitoring.orValue("") == tenant:
+        - $for at in range(2):
+            - $for store in spec.metricsStorages: vmstorage-db-vmstorage-${store.name}-${at}
+            - $for store in spec.logsStorages: vlstorage-db-vlstorage-${store.name}-${at}
+
+reads:
+  $for claim in claims:
+    ${claim}: { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: "${claim}" } }
 
 objects:
+  # The operator leaves its claims behind. Owned by the app, they are deleted with it.
+  $for claim in claims:
+    $if claim in live:
+      ${claim}: { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: "${claim}" } }
+
   # Others send to the stores by name, so these names are as short as users wrote them.
   $if platform.?tenant.?monitoring.orValue("") == tenant:
     $for store in spec.metricsStorages:
@@ -357,7 +371,13 @@ objects:
   grafana:
     apiVersion: grafana.integreatly.org/v1beta1
     kind: Grafana
-    metadata: { name: "${name}", labels: { grafana: "${name}" } }
+    metadata:
+      name: ${name}
+      labels:
+        grafana: ${name}
+        # Selected by the dashboards of apps, and by Keelson's own.
+        keelson.io/monitoring: ${tenant}
+        $if isTop: { dashboards: grafana }
     spec:
       config:
         log: { mode: console }
@@ -391,6 +411,7 @@ objects:
           metadata:
             annotations:
               cert-manager.io/cluster-issuer: ${platform.?clusterIssuer.orValue("letsencrypt-prod")}
+              acme.cert-manager.io/http01-ingress-ingressclassname: ${platform.tenant.ingress}
           spec:
             ingressClassName: ${platform.tenant.ingress}
             tls: [{ hosts: ["${host}"], secretName: "${name}-grafana-tls" }]

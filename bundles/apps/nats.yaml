@@ -16,7 +16,7 @@ spec:
       enabled: { type: boolean, description: Enable TLS; defaults to the value of external. }
   users:
     is: byName
-    description: Users by name. Omitted passwords are generated. With no users, authentication is off.
+    description: Users by name. Omitted passwords are generated. Authentication is off until the first user is added.
     additionalProperties:
       properties:
         password: { type: string, maxLength: 1000, default: "", description: The user's password. }
@@ -47,6 +47,9 @@ values:
   hasTls: ${spec.tls.?enabled.orValue(spec.external)}
   sizes: ${sizing(spec.resources, spec.resourcesPreset)}
   memory: ${bytesOf(sizes.limits.memory)}
+  # Removing the last user must not open the server to everybody.
+  hasAuth: >-
+    ${spec.users.size() > 0 || "apps.keelson.io/auth" in live.?config.?metadata.?annotations.orValue({})}
   config:
     port: 4222
     http_port: 8222
@@ -71,7 +74,7 @@ values:
         # The file system needs some of the disk for itself.
         max_file_store: ${bytesOf(spec.jetstream.size) / 10 * 9}
         max_memory_store: ${memory / 4}
-    $if spec.users.size() > 0:
+    $if hasAuth:
       accounts:
         A:
           jetstream: ${spec.jetstream.enabled}
@@ -79,6 +82,7 @@ values:
             - $for user, settings in spec.users:
                 user: ${user}
                 password: ${given(settings.password).orValue(password(user))}
+            - $if spec.users.size() == 0: { user: "-locked", password: '${password("-locked")}' }
   file: ${json(merged(config, spec.config.merge))}
 
 reads:
@@ -104,7 +108,10 @@ objects:
   config:
     apiVersion: v1
     kind: Secret
-    metadata: { name: "${name}-config" }
+    metadata:
+      name: ${name}-config
+      $if hasAuth:
+        annotations: { apps.keelson.io/auth: required }
     stringData: { nats.conf: "${file}" }
 
   $if spec.jetstream.enabled:
@@ -129,6 +136,8 @@ objects:
       replicas: ${spec.replicas}
       serviceName: ${name}-headless
       podManagementPolicy: Parallel
+      # Time to elect JetStream leaders before the app is ready or the next server restarts.
+      minReadySeconds: 15
       selector: { matchLabels: "${labels}" }
       template:
         metadata:
@@ -180,6 +189,16 @@ objects:
                 - { name: run, mountPath: /run/nats }
                 - $if spec.jetstream.enabled: { name: "${name}-js", mountPath: /data }
                 - $if hasTls: { name: tls, mountPath: /tls, readOnly: true }
+            - $if platform.?monitoring.orValue(false):
+                name: exporter
+                image: docker.io/natsio/prometheus-nats-exporter:0.17.3
+                args: [-port=7777, -prefix=nats, -varz, "http://127.0.0.1:8222"]
+                ports: [{ name: metrics, containerPort: 7777 }]
+                resources: '${sizing({"cpu": "100m", "memory": "64Mi"}, "t1.nano")}'
+                securityContext:
+                  allowPrivilegeEscalation: false
+                  readOnlyRootFilesystem: true
+                  capabilities: { drop: [ALL] }
           volumes:
             - { name: config, secret: { secretName: "${name}-config" } }
             - { name: run, emptyDir: {} }
@@ -268,8 +287,44 @@ objects:
       metadata: { name: "${name}.tenant-ca" }
       data: { ca.crt: '${live.certificate.data["ca.crt"]}' }
 
+  $if platform.?monitoring.orValue(false):
+    metrics:
+      apiVersion: operator.victoriametrics.com/v1beta1
+      kind: VMPodScrape
+      metadata: { name: "${name}" }
+      spec:
+        selector: { matchLabels: "${labels}" }
+        podMetricsEndpoints: [{ port: metrics }]
+
 ready: live.servers.status.readyReplicas == spec.replicas
 progress: ${live.?servers.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready
+
+warnings:
+  - $if spec.jetstream.enabled && spec.replicas == 2: >-
+      JetStream loses quorum when one of 2 servers is down, as during an update or a node drain:
+      set replicas to 3
+  - $if hasAuth && spec.users.size() == 0: "no client can log in: add a user"
+
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    SlowConsumers:
+      expr: delta(nats_varz_slow_consumers{$app}[10m]) > 0
+      summary: clients are disconnected because they read too slowly
+    StorageFull:
+      expr: >-
+        nats_varz_jetstream_stats_storage{$app} > 0.9 *
+        nats_varz_jetstream_config_max_storage{$app}
+      summary: JetStream storage is more than 90% full
+  panels:
+    Connections:
+      expr: sum by (pod) (nats_varz_connections{$app})
+    Messages received:
+      expr: sum by (pod) (rate(nats_varz_in_msgs{$app}[5m]))
+      unit: ops
+    JetStream storage:
+      expr: sum by (pod) (nats_varz_jetstream_stats_storage{$app})
+      unit: bytes
 
 show:
   version: ${release}

@@ -67,6 +67,7 @@ values:
   unsatisfiable: '${spec.topologySpreadPolicy == "hard" ? "DoNotSchedule" : "ScheduleAnyway"}'
   passwords: >-
     ${spec.users.map(user, given(spec.users[user].password).orValue(password(user)))}
+  checksum: ${sha256(password("-sum") + json(passwords))}
   host: ${name}.${tenant}.svc.${platform.?clusterDomain.orValue("cluster.local")}
 
   # Servers make the hashes themselves, from what is in their environment.
@@ -80,6 +81,7 @@ values:
         opendistro_security_roles: ${settings.roles}
 
 reads:
+  servers: { apiVersion: apps/v1, kind: StatefulSet, metadata: { name: "${name}-nodes" } }
   $for at in range(32):
     disk-${at}:
       {
@@ -156,7 +158,8 @@ objects:
         version: ${releases[spec.version]}
         image: ${given(spec.images.opensearch)}
         httpPort: 9200
-        setVMMaxMapCount: true
+        # It needs a privileged container. Nodes set vm.max_map_count instead.
+        setVMMaxMapCount: false
         drainDataNodes: true
       bootstrap: { resources: "${sizes}" }
       security:
@@ -174,7 +177,7 @@ objects:
           labels: ${labels}
           # Passwords are read when a server starts. No user's name begins with "-"; what is made for
           # it keeps them from being guessed by the sum.
-          annotations: { checksum/passwords: '${sha256(password("-sum") + json(passwords))}' }
+          annotations: { checksum/passwords: "${checksum}" }
           roles:
             - cluster_manager
             - $if spec.nodeRoles.data: [data]
@@ -238,7 +241,8 @@ objects:
 
 ready: >-
   live.cluster.status.phase == "RUNNING" &&
-  live.cluster.status.availableNodes >= spec.replicas
+  live.cluster.status.availableNodes >= spec.replicas &&
+  live.servers.spec.template.metadata.annotations["checksum/passwords"] == checksum
 progress: >-
   ${live.?cluster.?status.?availableNodes.orValue(0)} of ${spec.replicas} servers are ready
 

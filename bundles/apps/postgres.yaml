@@ -66,8 +66,13 @@ spec:
           { type: boolean, default: false, description: Grant the REPLICATION attribute. }
     x-kubernetes-validations:
       - { rule: "!('postgres' in self)", message: the user postgres belongs to the platform }
+      - rule: self.all(name, name.matches('^[A-Za-z0-9_.-]{1,63}$'))
+        message: user names have at most 63 letters, digits, '.', '_' and '-'
   databases:
-    description: Databases by name.
+    description: Databases by name. Removing an entry revokes access but keeps the data.
+    x-kubernetes-validations:
+      - rule: self.all(name, name.size() <= 54)
+        message: database names have at most 54 characters
     maxProperties: 100
     additionalProperties:
       properties:
@@ -164,9 +169,154 @@ values:
   phase: ${live.?cluster.?status.?phase.orValue("")}
   old: ${spec.bootstrap.oldName}
   keys: ${given(spec.backup.s3CredentialsSecret.name).orValue(name + "-s3-creds")}
+  image: ghcr.io/cloudnative-pg/postgresql:${releases[spec.version]}
+  groups: ${spec.databases.map(d, d + "_admin") + spec.databases.map(d, d + "_readonly")}
+  # The operator refuses reserved and duplicate role names.
+  lockedUsers: >-
+    ${formerUsers.filter(user, !(user in groups) &&
+    !user.matches("^(pg_.*|cnpg_.*|postgres|streaming_replica|public|none|.{64,})$"))}
+  memberships:
+    $for user in spec.users:
+      ${user}: >-
+        ${spec.databases.filter(d, user in spec.databases[d].roles.admin).map(d, d + "_admin")
+        + spec.databases.filter(d, user in spec.databases[d].roles.readonly).map(d, d + "_readonly")}
+  pendingUsers: >-
+    ${spec.users.filter(user, live[?"user-" + user].?metadata.?resourceVersion.orValue("none") !=
+    live.?cluster.?status.?managedRolesStatus.?passwordStatus[?user].?resourceVersion.orValue(""))}
+  pendingDatabases: >-
+    ${spec.databases.filter(d, !live[?"database-" + d].?status.?applied.orValue(false))}
+  isServing: >-
+    ${live.?cluster.?status.?conditions.orValue([]).exists(c, c.type == "Ready" && c.status == "True")
+    && live.cluster.status.?readyInstances.orValue(0) == spec.replicas
+    && live.cluster.status.?image.orValue(image) == image}
+
+  # CloudNativePG manages roles but not privileges, so a Job grants them after each change.
+  grantFiles:
+    databases: ${lines(spec.databases.map(d, base64(d)))}
+    desired.json: >-
+      ${json({"users": memberships, "locked": lockedUsers, "databases": spec.databases.map(d, d),
+      "parameters": spec.postgresql.parameters})}
+    run.sh: |
+      cd /grants
+      sql() { psql -XqAt -v ON_ERROR_STOP=1 "$@"; }
+      for attempt in $(seq 30); do
+        pending=$(sql -f pending.sql 2>&1) && [ -z "$pending" ] && break
+        sleep 2
+      done
+      # First, because open transactions of removed users would block the grants.
+      sql -f disconnect.sql >/dev/null
+      failed=
+      for encoded in $(cat databases); do
+        PGDATABASE=$(echo "$encoded" | base64 -d) sql -f grant.sql >/dev/null || failed=yes
+      done
+      replicas=$(sql -c "SELECT client_addr FROM pg_stat_replication WHERE usename = 'streaming_replica'")
+      for host in "$PGHOST" $replicas; do sql -h "$host" -f disconnect.sql >/dev/null; done
+      [ -z "$pending" ] || echo "the operator has not applied $pending"
+      [ -z "$pending$failed" ]
+    pending.sql: |
+      \set desired `cat desired.json`
+      SELECT 'user ' || key FROM jsonb_each(:'desired'::jsonb -> 'users')
+      LEFT JOIN pg_roles u ON rolname = key AND rolcanlogin,
+      LATERAL (SELECT coalesce(jsonb_agg(pg_get_userbyid(roleid)), '[]') AS actual
+        FROM pg_auth_members WHERE member = u.oid) m
+      WHERE u.oid IS NULL OR NOT (actual @> value AND value @> actual);
+      SELECT 'database ' || name FROM jsonb_array_elements_text(:'desired'::jsonb -> 'databases') name
+      WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = name);
+      SELECT 'the removal of user ' || rolname FROM pg_roles
+      WHERE rolcanlogin AND :'desired'::jsonb -> 'locked' ? rolname;
+      SELECT 'parameter ' || key FROM jsonb_each_text(:'desired'::jsonb -> 'parameters')
+      WHERE NOT EXISTS (SELECT FROM pg_file_settings
+        WHERE lower(name) = lower(key) AND setting = value AND error IS NULL);
+    grant.sql: |
+      \set desired `cat desired.json`
+      SELECT set_config('keelson.desired', :'desired', false);
+      DO $body$
+      DECLARE
+        desired jsonb := current_setting('keelson.desired');
+        db pg_database := (SELECT d FROM pg_database d WHERE datname = current_database());
+        admins text := db.datname || '_admin';
+        readers text := db.datname || '_readonly';
+        item record;
+        owned name[];
+        other name;
+      BEGIN
+        -- Roles with privileges that were granted by hand keep their access.
+        IF has_database_privilege('public', db.oid, 'CONNECT') THEN
+          FOR item IN SELECT DISTINCT refobjid::regrole AS role FROM pg_shdepend
+            WHERE dbid = db.oid AND deptype = 'a'
+            AND NOT pg_has_role(refobjid, admins, 'MEMBER')
+            AND NOT pg_has_role(refobjid, readers, 'MEMBER')
+          LOOP
+            EXECUTE format('GRANT CONNECT ON DATABASE %I TO %s', db.datname, item.role);
+          END LOOP;
+        END IF;
+        EXECUTE format('REVOKE CONNECT ON DATABASE %I FROM PUBLIC', db.datname);
+        EXECUTE format('GRANT CONNECT ON DATABASE %I TO %I, pg_monitor', db.datname, readers);
+        -- Before version 15, every user may create tables in this schema.
+        IF EXISTS (SELECT FROM pg_namespace WHERE nspname = 'public' AND nspowner = 'postgres'::regrole) THEN
+          EXECUTE format('ALTER SCHEMA public OWNER TO %I', admins);
+          REVOKE CREATE ON SCHEMA public FROM PUBLIC;
+        END IF;
+
+        FOR item IN SELECT u.oid, rolname, rolreplication,
+            pg_has_role(u.oid, admins, 'MEMBER') AS is_admin,
+            EXISTS (SELECT FROM pg_default_acl, aclexplode(defaclacl)
+              WHERE defaclrole = u.oid AND pg_get_userbyid(grantee) = admins) AS was_admin
+          FROM pg_roles u
+          WHERE desired -> 'users' ? rolname OR desired -> 'locked' ? rolname OR rolname = admins
+        LOOP
+          IF item.is_admin THEN
+            FOREACH other IN ARRAY ARRAY['TABLES', 'SEQUENCES', 'SCHEMAS'] LOOP
+              EXECUTE format('ALTER DEFAULT PRIVILEGES FOR ROLE %I GRANT ALL ON %s TO %I',
+                item.rolname, other, admins);
+              EXECUTE format('ALTER DEFAULT PRIVILEGES FOR ROLE %I GRANT %s ON %s TO %I', item.rolname,
+                CASE other WHEN 'SCHEMAS' THEN 'USAGE' ELSE 'SELECT' END, other, readers);
+            END LOOP;
+          END IF;
+          CONTINUE WHEN item.rolname = admins
+            OR NOT (item.is_admin OR item.was_admin OR desired -> 'locked' ? item.rolname);
+
+          -- REASSIGN OWNED also takes the user's other databases, so those are given back.
+          owned := ARRAY(SELECT datname FROM pg_database WHERE datdba = item.oid AND oid <> db.oid);
+          EXECUTE format('REASSIGN OWNED BY %I TO %I', item.rolname, admins);
+          FOREACH other IN ARRAY owned LOOP
+            EXECUTE format('ALTER DATABASE %I OWNER TO %I', other, item.rolname);
+          END LOOP;
+
+          -- Admins act as the admin role, which then owns their tables. SET ROLE would take away
+          -- the REPLICATION attribute, and changes the meaning of "$user" in the search path.
+          IF item.is_admin AND NOT item.rolreplication
+            AND NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = item.rolname)
+          THEN
+            EXECUTE format('ALTER ROLE %I IN DATABASE %I SET role = %L', item.rolname, db.datname, admins);
+          ELSE
+            EXECUTE format('ALTER ROLE %I IN DATABASE %I RESET role', item.rolname, db.datname);
+          END IF;
+          -- The open sessions of a demoted admin still act as the admin role.
+          IF NOT item.is_admin THEN
+            PERFORM pg_terminate_backend(pid) FROM pg_stat_activity
+              WHERE usesysid = item.oid AND datid = db.oid;
+            FOREACH other IN ARRAY ARRAY['TABLES', 'SEQUENCES', 'SCHEMAS'] LOOP
+              EXECUTE format('ALTER DEFAULT PRIVILEGES FOR ROLE %I REVOKE ALL ON %s FROM %I, %I',
+                item.rolname, other, admins, readers);
+            END LOOP;
+          END IF;
+        END LOOP;
+
+        FOR item IN SELECT nspname FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$)' LOOP
+          EXECUTE format('GRANT USAGE ON SCHEMA %I TO %I', item.nspname, readers);
+          EXECUTE format('GRANT SELECT ON ALL TABLES IN SCHEMA %I TO %I', item.nspname, readers);
+          EXECUTE format('GRANT SELECT ON ALL SEQUENCES IN SCHEMA %I TO %I', item.nspname, readers);
+        END LOOP;
+      END $body$;
+    disconnect.sql: |
+      SELECT pg_terminate_backend(pid) FROM pg_stat_activity JOIN pg_roles u ON u.oid = usesysid
+      WHERE backend_type IN ('client backend', 'walsender')
+      AND NOT (rolcanlogin AND coalesce(has_database_privilege(u.oid, datid, 'CONNECT'), true));
 
 reads:
   operatorCa: { apiVersion: v1, kind: Secret, metadata: { name: "${name}-ca" } }
+  earlierGrants: { apiVersion: batch/v1, kind: Job, metadata: { name: "${name}-grants" } }
 
 objects:
   credentials:
@@ -193,7 +343,7 @@ objects:
     metadata: { name: "${name}" }
     spec:
       instances: ${spec.replicas}
-      imageName: ghcr.io/cloudnative-pg/postgresql:${releases[spec.version]}
+      imageName: ${image}
       enableSuperuserAccess: true
       minSyncReplicas: ${spec.quorum.minSyncReplicas}
       maxSyncReplicas: ${spec.quorum.maxSyncReplicas}
@@ -214,21 +364,17 @@ objects:
         roles:
           - $for database in spec.databases:
               - { name: "${database}_admin", ensure: present, login: false }
-              - {
-                  name: "${database}_readonly",
-                  ensure: present,
-                  login: false,
-                  inRoles: [pg_read_all_data],
-                }
+              - { name: "${database}_readonly", ensure: present, login: false }
           - $for user, settings in spec.users:
               name: ${user}
               ensure: present
               login: true
               replication: ${settings.replication}
               passwordSecret: { name: "${name}-user-${kebab(user)}" }
-              inRoles: >-
-                ${spec.databases.filter(d, user in spec.databases[d].roles.admin).map(d, d + "_admin")
-                + spec.databases.filter(d, user in spec.databases[d].roles.readonly).map(d, d + "_readonly")}
+              inRoles: ${memberships[user]}
+          # Dropping a role would fail while it owns objects.
+          - $for user in lockedUsers:
+              { name: "${user}", ensure: present, login: false, disablePassword: true }
       $if spec.bootstrap.enabled:
         bootstrap:
           recovery:
@@ -267,6 +413,51 @@ objects:
         extensions:
           - $for extension in settings.extensions: { name: "${extension}", ensure: present }
 
+  grantScripts:
+    apiVersion: v1
+    kind: ConfigMap
+    metadata: { name: "${name}-grants" }
+    data: ${grantFiles}
+  $if "earlierGrants" in live || (isServing && pendingDatabases.size() == 0):
+    grants:
+      apiVersion: batch/v1
+      kind: Job
+      metadata: { name: "${name}-grants", annotations: { apps.keelson.io/update: replace } }
+      spec:
+        backoffLimit: 1000000
+        template:
+          metadata:
+            labels: ${labels}
+            annotations:
+              checksum/grants: >-
+                ${sha256(json([grantFiles, spec.users.filter(user, spec.users[user].replication)]))}
+          spec:
+            restartPolicy: OnFailure
+            terminationGracePeriodSeconds: 1
+            automountServiceAccountToken: false
+            securityContext:
+              { runAsNonRoot: true, runAsUser: 26, seccompProfile: { type: RuntimeDefault } }
+            containers:
+              - name: grants
+                image: ${image}
+                command: [sh, -eu, /grants/run.sh]
+                env:
+                  - { name: PGHOST, value: "${name}-rw" }
+                  - { name: PGUSER, value: postgres }
+                  - { name: PGCONNECT_TIMEOUT, value: "10" }
+                  - name: PGPASSWORD
+                    valueFrom: { secretKeyRef: { name: "${name}-superuser", key: password } }
+                  # Overrides the settings that a database's owner can change.
+                  - name: PGOPTIONS
+                    value: >-
+                      -c search_path=pg_catalog -c role=postgres -c lock_timeout=5s
+                      -c statement_timeout=0 -c default_transaction_read_only=off
+                terminationMessagePolicy: FallbackToLogsOnError
+                resources: '${sizing({"memory": "64Mi"}, "t1.nano")}'
+                securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+                volumeMounts: [{ name: scripts, mountPath: /grants, readOnly: true }]
+            volumes: [{ name: scripts, configMap: { name: "${name}-grants" } }]
+
   $if spec.external:
     external:
       apiVersion: v1
@@ -294,6 +485,11 @@ objects:
       metadata: { name: "${name}" }
       spec:
         retentionPolicy: ${spec.backup.retentionPolicy}
+        # Some S3 services refuse the checksums that boto3 sends by default.
+        instanceSidecarConfiguration:
+          env:
+            - { name: AWS_REQUEST_CHECKSUM_CALCULATION, value: when_required }
+            - { name: AWS_RESPONSE_CHECKSUM_VALIDATION, value: when_required }
         configuration:
           destinationPath: ${spec.backup.destinationPath}
           endpointURL: ${given(spec.backup.endpointURL)}
@@ -321,13 +517,56 @@ objects:
         # The operator's lines begin with seconds, those of older manifests do not.
         schedule: '${(spec.backup.schedule.split(" ").size() == 5 ? "0 " : "") + spec.backup.schedule}'
         cluster: { name: "${name}" }
+        # Nothing can be restored before the first base backup.
+        immediate: true
+        backupOwnerReference: cluster
         method: plugin
         pluginConfiguration: { name: barman-cloud.cloudnative-pg.io }
 
-ready: live.cluster.status.conditions.exists(c, c.type == "Ready" && c.status == "True")
+ready: isServing && pendingUsers.size() == 0 && pendingDatabases.size() == 0
 progress: >-
   ${live.?cluster.?status.?readyInstances.orValue(0)} of ${spec.replicas} servers are ready${
-  phase in ["", "Cluster in healthy state"] ? "" : ": " + phase}
+  phase in ["", "Cluster in healthy state"] ? "" : ": " + phase}${
+  !isServing ? ""
+  : pendingDatabases.size() > 0 ? "; database " + pendingDatabases[0] + ": "
+  + live[?"database-" + pendingDatabases[0]].?status.?message.orValue("being created")
+  : pendingUsers.size() > 0 ? "; user " + pendingUsers[0] + " is being updated" : ""}
+
+warnings:
+  - $for condition in live.?cluster.?status.?conditions.orValue([]):
+      - $if condition.type in ["ContinuousArchiving", "LastBackupSucceeded"]:
+          - $if spec.backup.enabled && condition.reason.contains("Fail"):
+              - "backups fail: ${condition.message}"
+
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    ReplicationLag:
+      expr: cnpg_pg_replication_lag{$app} > 300
+      summary: a replica is more than 5 minutes behind
+    ArchivingFails:
+      expr: >-
+        cnpg_pg_stat_archiver_last_failed_time{$app} >
+        cnpg_pg_stat_archiver_last_archived_time{$app}
+      summary: WAL archiving fails, so backups are incomplete and the volume fills up
+      severity: critical
+    ConnectionsHigh:
+      expr: >-
+        sum by (pod) (cnpg_backends_total{$app}) > 0.9 * max by (pod)
+        (cnpg_pg_settings_setting{$app,name="max_connections"})
+      summary: more than 90% of max_connections are in use
+  panels:
+    Connections:
+      expr: sum by (pod) (cnpg_backends_total{$app})
+    Commits:
+      expr: sum by (datname) (rate(cnpg_pg_stat_database_xact_commit{$app}[5m]))
+      unit: ops
+    Database size:
+      expr: max by (datname) (cnpg_pg_database_size_bytes{$app})
+      unit: bytes
+    Replication lag:
+      expr: max by (pod) (cnpg_pg_replication_lag{$app})
+      unit: s
 
 show:
   version: '${live.?cluster.?status.?image.orValue(":").split(":")[1]}'

@@ -216,6 +216,22 @@ objects:
 ready: live.servers.status.readyReplicas == spec.replicas
 progress: ${live.?servers.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready
 
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    RecoveryMode:
+      expr: app_status_recovery_mode{$app} == 1
+      summary: a server runs in recovery mode
+      severity: critical
+  panels:
+    Collections:
+      expr: sum by (pod) (collections_total{$app})
+    REST responses:
+      expr: sum by (status) (rate(rest_responses_total{$app}[5m]))
+      unit: reqps
+    Pending cluster operations:
+      expr: sum by (pod) (cluster_pending_operations_total{$app})
+
 show:
   storage: ${spec.replicas} × ${spec.size}
   secrets:

@@ -56,6 +56,9 @@ values:
         ${given(base64(settings.password)).or(live[?"secret-" + user].?data.?password)
         .orValue(base64(password(user)))}
 
+reads:
+  servers: { apiVersion: apps/v1, kind: StatefulSet, metadata: { name: "${name}-server" } }
+
 objects:
   cluster:
     apiVersion: rabbitmq.com/v1beta1
@@ -108,6 +111,7 @@ objects:
         # with "-"; what is made for it keeps the password from being guessed.
         annotations:
           config: ${sha256(password("-sum") + passwords[user])}
+          apps.keelson.io/wait-for: Ready
       spec:
         rabbitmqClusterReference: &cluster { name: "${name}" }
         importCredentialsSecret: { name: "${name}-${kebab(user)}-credentials" }
@@ -116,27 +120,61 @@ objects:
     vhost-${vhost}:
       apiVersion: rabbitmq.com/v1beta1
       kind: Vhost
-      metadata: { name: "${name}-${kebab(vhost)}" }
+      metadata:
+        name: ${name}-${kebab(vhost)}
+        annotations: { apps.keelson.io/wait-for: Ready }
       spec: { name: "${vhost}", rabbitmqClusterReference: *cluster }
-    $for user in settings.roles.readonly:
+    $for user in settings.roles.readonly.filter(user, !(user in formerUsers)):
       permission-${vhost}-${user}: &permission
         apiVersion: rabbitmq.com/v1beta1
         kind: Permission
-        metadata: { name: "${name}-${kebab(vhost)}-${kebab(user)}" }
+        metadata:
+          name: ${name}-${kebab(vhost)}-${kebab(user)}
+          annotations:
+            $if user in spec.users: { apps.keelson.io/wait-for: Ready }
         spec: &rights
           rabbitmqClusterReference: *cluster
           vhost: ${vhost}
           user: ${user}
           permissions: { read: ".*" }
-    $for user in settings.roles.admin:
+    $for user in settings.roles.admin.filter(user, !(user in formerUsers)):
       permission-${vhost}-${user}:
         <<: *permission
         spec: { <<: *rights, permissions: { configure: ".*", write: ".*", read: ".*" } }
+
+  $if platform.?monitoring.orValue(false):
+    metrics:
+      apiVersion: operator.victoriametrics.com/v1beta1
+      kind: VMPodScrape
+      metadata: { name: "${name}" }
+      spec:
+        selector: { matchLabels: { app.kubernetes.io/name: "${name}" } }
+        podMetricsEndpoints: [{ port: prometheus }]
 
 ready: live.cluster.status.conditions.exists(c, c.type == "AllReplicasReady" && c.status == "True")
 progress: >-
   ${live.?cluster.?status.?conditions.orValue([]).filter(c, c.type == "AllReplicasReady")
   .map(c, has(c.message) ? c.message : "").join()}
+
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    MemoryAlarm:
+      expr: rabbitmq_alarms_memory_used_watermark{$app} == 1
+      summary: publishers are blocked because memory is low
+      severity: critical
+    DiskAlarm:
+      expr: rabbitmq_alarms_free_disk_space_watermark{$app} == 1
+      summary: publishers are blocked because disk space is low
+      severity: critical
+  panels:
+    Connections:
+      expr: sum by (pod) (rabbitmq_connections{$app})
+    Queued messages:
+      expr: sum by (pod) (rabbitmq_queue_messages_ready{$app})
+    Messages received:
+      expr: sum by (pod) (rate(rabbitmq_global_messages_received_total{$app}[5m]))
+      unit: ops
 
 show:
   version: ${releases[spec.version]}

@@ -112,8 +112,29 @@ objects:
         ports: [{ name: redis, port: 6379, targetPort: redis }]
 
 ready: >-
-  live.servers.status.readyReplicas == spec.replicas && live.sentinels.status.readyReplicas == 3
+  live.servers.status.readyReplicas == spec.replicas && live.sentinels.status.readyReplicas == 3 &&
+  live.servers.spec.template.spec.containers.exists(c, c.image.contains(releases[spec.version]))
 progress: ${live.?servers.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready
+
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    Unreachable:
+      expr: redis_up{$app} == 0
+      summary: a server accepts no connections
+      severity: critical
+    MemoryFull:
+      expr: redis_memory_used_bytes{$app} > 0.9 * (redis_memory_max_bytes{$app} > 0)
+      summary: more than 90% of maxmemory is in use
+  panels:
+    Clients:
+      expr: sum by (pod) (redis_connected_clients{$app})
+    Commands:
+      expr: sum by (pod) (rate(redis_commands_total{$app}[5m]))
+      unit: ops
+    Memory:
+      expr: sum by (pod) (redis_memory_used_bytes{$app})
+      unit: bytes
 
 show:
   version: ${releases[spec.version]}

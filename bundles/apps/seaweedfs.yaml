@@ -241,6 +241,10 @@ objects:
         key = "${password("disks")}"
         [jwt.filer_signing]
         key = "${password("filer")}"
+        [jwt.signing.read]
+        key = "${password("disks-read")}"
+        [jwt.filer_signing.read]
+        key = "${password("filer-read")}"
         [grpc]
         ca = "/certificate/ca.crt"
         [grpc.master]
@@ -250,6 +254,9 @@ objects:
         cert = "/certificate/tls.crt"
         key = "/certificate/tls.key"
         [grpc.filer]
+        cert = "/certificate/tls.crt"
+        key = "/certificate/tls.key"
+        [grpc.s3]
         cert = "/certificate/tls.crt"
         key = "/certificate/tls.key"
         [grpc.client]
@@ -322,13 +329,18 @@ objects:
                 - -port=9333
                 - -metricsPort=9327
                 - -mdir=/data
+                - -telemetry=false
                 - -ip.bind=0.0.0.0
                 - -ip=$(POD_NAME).${name}-master.${tenant}
                 - -peers=${masters}
                 - -defaultReplication=${placement}
                 # Small ones, so that many buckets fit onto small disks.
                 - -volumeSizeLimitMB=1000
-              env: ["${podName}"]
+              env:
+                - ${podName}
+                # By default a bucket takes up to 7 volumes at once, which is most of a 10 GiB disk.
+                - $for count in [1, 2, 3]:
+                    { name: "WEED_MASTER_VOLUME_GROWTH_COPY_${count}", value: "1" }
               ports:
                 - { name: http, containerPort: 9333 }
                 - { name: grpc, containerPort: 19333 }
@@ -507,7 +519,7 @@ objects:
     metadata: { name: "${name}-admin" }
     stringData:
       AWS_ACCESS_KEY_ID: ${password("admin")}
-      AWS_SECRET_ACCESS_KEY: ${password("admin key")}
+      AWS_SECRET_ACCESS_KEY: ${password("admin-key")}
   s3:
     apiVersion: apps/v1
     kind: Deployment
@@ -541,6 +553,7 @@ objects:
                 - -logtostderr=true
                 - s3
                 - -port=8333
+                - -port.iceberg=0
                 - -metricsPort=9327
                 - -ip.bind=0.0.0.0
                 - -filer=${name}-filer.${tenant}:8888
@@ -576,6 +589,7 @@ objects:
         name: ${name}-s3
         annotations:
           cert-manager.io/cluster-issuer: ${platform.?clusterIssuer.orValue("letsencrypt-prod")}
+          acme.cert-manager.io/http01-ingress-ingressclassname: ${platform.tenant.ingress}
           # Larger objects have to come in parts.
           nginx.ingress.kubernetes.io/proxy-body-size: 5g
           nginx.ingress.kubernetes.io/proxy-buffering: "off"
@@ -716,6 +730,7 @@ objects:
         podMetricsEndpoints: [{ port: metrics }]
 
 ready: >-
+  live.database.status.readyInstances == spec.db.replicas &&
   live.masters.status.readyReplicas == spec.master.replicas &&
   live.filer.status.readyReplicas == spec.filer.replicas &&
   live.s3.status.readyReplicas == spec.s3.replicas &&
@@ -725,7 +740,30 @@ progress: >-
   ${live.?filer.?status.?readyReplicas.orValue(0)} of ${spec.filer.replicas} filers and
   ${live.?s3.?status.?readyReplicas.orValue(0)} of ${spec.s3.replicas} servers of S3 are ready
 
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    NoLeader:
+      expr: max(SeaweedFS_master_is_leader{$app}) == 0
+      summary: the masters have no leader
+      severity: critical
+    DiskFull:
+      expr: >-
+        SeaweedFS_volumeServer_resource{$app,type="used"} > ignoring (type) 0.9 *
+        SeaweedFS_volumeServer_resource{$app,type="all"}
+      summary: a volume server is more than 90% full
+  panels:
+    S3 requests:
+      expr: sum by (code) (rate(SeaweedFS_s3_request_total{$app}[5m]))
+      unit: reqps
+    Disk space used:
+      expr: sum by (pod) (SeaweedFS_volumeServer_resource{$app,type="used"})
+      unit: bytes
+    Volumes:
+      expr: sum by (pod) (SeaweedFS_volumeServer_volumes{$app})
+
 show:
+  secrets: ["${name}-admin"]
   services: ["${name}-s3"]
 
 example:

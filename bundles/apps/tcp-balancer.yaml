@@ -59,12 +59,17 @@ rules:
     message: with whitelistHTTP and an empty whitelist nobody could connect
 
 values:
+  clusterDomain: ${platform.?clusterDomain.orValue("cluster.local")}
   proxy: '${spec.httpAndHttps.mode == "tcp-with-proxy" ? "send-proxy-v2" : ""}'
+  # One line for each network: HAProxy reads at most 64 words in a line.
   guard: >-
     ${spec.whitelistHTTP
-    ? "tcp-request connection reject unless { src "
-    + spec.whitelist.map(one, word(one)).join(" ") + " }"
+    ? spec.whitelist.map(one, "acl allowed src " + word(one) + "\n  ").join()
+    + "tcp-request connection reject unless allowed"
     : ""}
+  servers: >-
+    ${spec.httpAndHttps.endpoints.map(one,
+    "server " + word(one) + " " + fqdn(word(one), tenant, clusterDomain))}
   config: |
     global
       log stdout format raw daemon
@@ -79,7 +84,7 @@ values:
       timeout client 1h
       timeout server 1h
       # A name that is unknown today must not keep the others from being served.
-      default-server check resolvers cluster init-addr last,libc,none ${proxy}
+      default-server check resolvers cluster resolve-prefer ipv4 init-addr last,libc,none ${proxy}
     frontend health
       mode http
       no log
@@ -93,16 +98,14 @@ values:
       default_backend http
     backend http
       balance leastconn
-      ${spec.httpAndHttps.endpoints.map(one, "server " + word(one) + " " + word(one)
-      + ":" + string(spec.httpAndHttps.targetPorts.http)).join("\n  ")}
+      ${servers.map(one, one + ":" + string(spec.httpAndHttps.targetPorts.http)).join("\n  ")}
     frontend https
       bind :8443
       ${guard}
       default_backend https
     backend https
       balance leastconn
-      ${spec.httpAndHttps.endpoints.map(one, "server " + word(one) + " " + word(one)
-      + ":" + string(spec.httpAndHttps.targetPorts.https)).join("\n  ")}
+      ${servers.map(one, one + ":" + string(spec.httpAndHttps.targetPorts.https)).join("\n  ")}
 
 objects:
   config:
@@ -130,6 +133,7 @@ objects:
           containers:
             - name: haproxy
               image: docker.io/library/haproxy:3.2-alpine
+              terminationMessagePolicy: FallbackToLogsOnError
               ports:
                 - { name: http, containerPort: 8080 }
                 - { name: https, containerPort: 8443 }
@@ -177,6 +181,25 @@ objects:
 ready: live.balancers.status.readyReplicas == spec.replicas
 progress: >-
   ${live.?balancers.?status.?readyReplicas.orValue(0)} of ${spec.replicas} balancers are ready
+
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    NoBackend:
+      expr: haproxy_backend_active_servers{$app} == 0
+      summary: no server of a backend passes its health check
+      severity: critical
+    EndpointDown:
+      expr: haproxy_server_status{$app,state="UP"} == 0
+      summary: an endpoint fails its health check
+  panels:
+    Sessions:
+      expr: sum by (proxy) (haproxy_backend_current_sessions{$app})
+    Traffic to clients:
+      expr: sum by (proxy) (rate(haproxy_frontend_bytes_out_total{$app}[5m]))
+      unit: Bps
+    Healthy endpoints:
+      expr: min by (proxy) (haproxy_backend_active_servers{$app})
 
 show:
   services: ["${name}-haproxy"]

@@ -38,9 +38,12 @@ values:
   # Who may name any address can take the traffic that is meant for it.
   addresses: >-
     ${spec.externalIPs.filter(one, one in platform.?externalIPs.orValue([]))}
+  assigned: >-
+    ${live.?service.?status.?loadBalancer.?ingress.orValue([])
+    .map(one, one.?ip.orValue(one.?hostname.orValue("")))}
   chosen: >-
     ${spec.host != "" ? spec.host : addresses.size() > 0 ? addresses[0]
-    : live.?service.?status.?loadBalancer.?ingress[?0].?ip.orValue("")}
+    : assigned.size() > 0 ? assigned[0] : ""}
   address: '${chosen.contains(":") ? "[" + chosen + "]" : chosen}'
 
 objects:
@@ -129,7 +132,17 @@ objects:
 ready: live.servers.status.readyReplicas == spec.replicas && address != ""
 progress: >-
   ${live.?servers.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready${
-  address == "" ? ", and there is no address yet" : ""}
+  address == "" ? ", but the load balancer has no address: set spec.host or spec.externalIPs" : ""}
+
+monitoring:
+  job: ${tenant}/${name}
+  panels:
+    Traffic by user:
+      expr: sum by (access_key) (rate(shadowsocks_data_bytes{$app}[5m]))
+      unit: Bps
+    Closed TCP connections:
+      expr: sum by (status) (rate(shadowsocks_tcp_connections_closed{$app}[5m]))
+      unit: ops
 
 show:
   secrets:

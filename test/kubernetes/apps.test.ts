@@ -9,6 +9,7 @@ import { DRIVER } from '@keelson/shared/csi'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { until } from '../programs/index.ts'
 import { type Driver, startDriver } from './driver.ts'
+import { giveDisk } from './operators/host.ts'
 import { everything, SPACE } from './orders.ts'
 import { ciliumKind, publishedKinds } from './published-kinds.ts'
 
@@ -20,6 +21,7 @@ const kubectl = (...args: string[]) => driver.kubernetes.kubectl(...args)
 
 beforeAll(async () => {
   driver = await startDriver()
+  await giveDisk(driver.kubernetes, driver.keelson.node)
   await kubectl('create', 'namespace', SPACE)
 })
 
@@ -128,7 +130,18 @@ it('says which operator is missing, and goes on when it is there', async () => {
   const status = JSON.stringify({ status: { readyInstances: 2, conditions: found, image } })
   const patch = ['--subresource', 'status', '--type', 'merge', '--patch', status]
   await kubectl('patch', 'clusters.postgresql.cnpg.io', 'postgres-db', ...IN, ...patch)
+  await shows(/^db +False .* database shop: being created/m, 'get', 'postgres', 'db', ...IN)
+  const { ask } = driver.kubernetes
+  const operator = `/apis/postgresql.cnpg.io/v1/namespaces/${SPACE}`
+  await ask('PATCH', `${operator}/databases/postgres-db-shop/status`, { status: { applied: true } })
+  await shows(/^db +False .* user ann is being updated/m, 'get', 'postgres', 'db', ...IN)
+  const secret = await ask('GET', `/api/v1/namespaces/${SPACE}/secrets/postgres-db-user-ann`)
+  const passwordStatus = { ann: { resourceVersion: secret.body.metadata.resourceVersion } }
+  await ask('PATCH', `${operator}/clusters/postgres-db/status`, {
+    status: { managedRolesStatus: { passwordStatus } },
+  })
   await shows(/^db +True +2 of 2 .* 18.1 +2 × 10Gi/m, 'get', 'postgres', 'db', ...IN)
+  await kubectl('delete', 'pods', '--selector=job-name=postgres-db-grants', ...IN)
 })
 
 it('keeps the passwords that it made, whatever is deleted', async () => {

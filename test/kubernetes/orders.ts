@@ -26,6 +26,7 @@ const PLATFORMS = [
     clusterDomain: 'cluster.example',
     externalIPs: ['192.0.2.1'],
     monitoring: true,
+    tenants: ['tenant-root', SPACE],
     tenant: {
       etcd: SPACE,
       ingress: SPACE,
@@ -39,6 +40,7 @@ const PLATFORMS = [
 
 /** What others would have made already, by the names of the apps' files. */
 const LIVE = {
+  earlierGrants: {},
   operatorCa: { data: { 'ca.crt': 'Q0E=' } },
   certificate: { data: { 'ca.crt': 'Q0E=' } },
   service: { status: { loadBalancer: { ingress: [{ ip: '192.0.2.9' }] } } },
@@ -56,22 +58,40 @@ export function ordersOf(apps: readonly App[]): readonly Order[] {
   return [...examples, ...parseAllDocuments(text).map((one) => one.toJS() as Order)]
 }
 
+const DIRECTORY = new URL('../../bundles/apps/', import.meta.url)
+/** The built-in apps. */
+export const APPS: readonly App[] = readdirSync(DIRECTORY).map((file) =>
+  loadApp(readFileSync(new URL(file, DIRECTORY), 'utf8'), file),
+)
+
+/** Generated once, so that equal specs give equal objects. */
+const passwords = new Map<App, Readonly<Record<string, string>>>()
+
+/** The objects of one app with a removed user, including the Secret that stores its passwords. */
+export function objectsOf(
+  app: App,
+  name: string,
+  spec: App['example'],
+  platform: App['example'] = PLATFORMS[0]!,
+): readonly AppObject[] {
+  const stored = passwords.get(app) ?? { removed: 'secret' }
+  const instance = { name, namespace: SPACE, platform, spec, passwords: stored }
+  const read = Object.keys(app.reads({ ...instance, live: {} }))
+  const types = read.filter((id) => id.startsWith('type-'))
+  const type = { spec: { cpu: { guest: 2 }, memory: { guest: '4Gi' } } }
+  const live = { ...LIVE, ...Object.fromEntries(types.map((id) => [id, type])) }
+  const rendered = app.render({ ...instance, live })
+  if (!passwords.has(app)) passwords.set(app, rendered.passwords)
+  const metadata = { name: `${app.prefix}${name}.passwords` }
+  const secret = { apiVersion: 'v1', kind: 'Secret', metadata, stringData: rendered.passwords }
+  return [...rendered.objects.values(), secret]
+}
+
 /** All objects that the apps of `bundles/apps` become. */
 export function everything(): readonly Made[] {
-  const directory = new URL('../../bundles/apps/', import.meta.url)
-  const apps = readdirSync(directory).map((file) =>
-    loadApp(readFileSync(new URL(file, directory), 'utf8'), file),
-  )
-  return ordersOf(apps).flatMap(({ kind, metadata, spec = {} }) => {
-    const app = apps.find((one) => one.kind === kind)!
-    const instance = { name: metadata.name, namespace: SPACE, spec, passwords: {} }
-    return PLATFORMS.flatMap((platform) => {
-      const read = Object.keys(app.reads({ ...instance, platform, live: {} }))
-      const types = read.filter((id) => id.startsWith('type-'))
-      const type = { spec: { cpu: { guest: 2 }, memory: { guest: '4Gi' } } }
-      const live = { ...LIVE, ...Object.fromEntries(types.map((id) => [id, type])) }
-      const { objects } = app.render({ ...instance, platform, live })
-      return [...objects.values()].map((object) => ({ by: `${kind} ${metadata.name}`, object }))
-    })
+  return ordersOf(APPS).flatMap(({ kind, metadata: { name }, spec = {} }) => {
+    const app = APPS.find((one) => one.kind === kind)!
+    const objects = PLATFORMS.flatMap((platform) => objectsOf(app, name, spec, platform))
+    return objects.map((object) => ({ by: `${kind} ${name}`, object }))
   })
 }

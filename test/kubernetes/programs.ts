@@ -14,7 +14,7 @@ export async function kubernetesProgram(name: string): Promise<string> {
 }
 
 /** The program of an operator, which is built first if it is not there: a folder of a Go module. */
-export async function operatorProgram(module: string, folder = '.'): Promise<string> {
+export async function operatorProgram(module: string, folder = '.', base = ''): Promise<string> {
   const get = join(import.meta.dirname, 'programs/operator')
-  return (await promisify(execFile)(get, [module, folder])).stdout.trim()
+  return (await promisify(execFile)(get, [module, folder, base])).stdout.trim()
 }

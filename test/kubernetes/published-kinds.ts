@@ -66,3 +66,21 @@ export async function publishedDefinitions(
     .filter((text) => kinds.has(/^ {4}kind: (\w+)$/m.exec(text)?.[1] ?? ''))
     .map((text) => parse(text) as Definition)
 }
+
+/** A CRD that accepts any fields, for a kind whose operator does not run. */
+export function schemalessDefinition(
+  apiVersion: string,
+  kind: string,
+  openAPIV3Schema: object = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
+) {
+  const [group, version] = apiVersion.split('/')
+  const plural = `${kind.toLowerCase()}${kind.endsWith('s') ? 'es' : 's'}`
+  const annotations = { 'api-approved.kubernetes.io': 'unapproved, for tests' }
+  const versions = [{ name: version, served: true, storage: true, schema: { openAPIV3Schema } }]
+  return {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: `${plural}.${group}`, annotations },
+    spec: { group, names: { kind, plural }, scope: 'Namespaced', versions },
+  }
+}

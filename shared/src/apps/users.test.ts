@@ -1,0 +1,69 @@
+import { readFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import { loadApp, type Rendered } from './index.ts'
+
+/** Renders specs in turn, as the layer does when an app changes. */
+function history(file: string, ...specs: Record<string, unknown>[]): Rendered[] {
+  const url = new URL(`../../../bundles/apps/${file}.yaml`, import.meta.url)
+  const app = loadApp(readFileSync(url, 'utf8'), file)
+  let last: Rendered | undefined
+  return specs.map((spec) => {
+    last = app.render({
+      name: 'a',
+      namespace: 'tenant-shop',
+      spec,
+      live: Object.fromEntries(last?.objects ?? []),
+      passwords: last?.passwords ?? {},
+      previousUsers: last?.users ?? [],
+    })
+    return last
+  })
+}
+
+const ANN = { users: { ann: {} } }
+
+it.each([
+  ['postgres', 'cluster'],
+  ['ferretdb', 'database'],
+])('%s disables the login of a removed user, except for reserved names', (file, id) => {
+  const users = { ann: { password: 'given' }, pg_monitor: {} }
+  const [, , later] = history(file, { users }, {}, {})
+  const roles = [{ name: 'ann', login: false, disablePassword: true }]
+  expect(later!.objects.get(id)).toMatchObject({ spec: { managed: { roles } } })
+})
+
+it('takes the roles of a MongoDB user that is removed or in no database', () => {
+  const databases = { shop: { roles: { admin: ['ann'] } } }
+  const [, later] = history('mongodb', { ...ANN, databases }, { users: { bob: {} }, databases })
+  const roles = [{ db: 'keelson-no-access' }]
+  const { name } = later!.objects.get('locked')!.metadata
+  const users = [
+    { name: 'bob', roles },
+    { name: 'ann', roles, passwordSecretRef: { name } },
+  ]
+  expect(later!.objects.get('cluster')).toMatchObject({ spec: { users } })
+  expect(later!.secrets).not.toContain(name)
+})
+
+it('keeps authentication on when the last NATS user is removed', () => {
+  const hasAccounts = history('nats', {}, ANN, {}, {}).map(({ objects }) => {
+    const data = objects.get('config')!.data as Record<string, string>
+    return 'accounts' in JSON.parse(atob(data['nats.conf']!))
+  })
+  expect(hasAccounts).toEqual([false, true, true, true])
+})
+
+it('gives a returning user a new password, and keeps the root password of MariaDB', () => {
+  const spec = { users: { ann: {}, root: {} } }
+  const [first, , last] = history('mariadb', spec, {}, spec)
+  expect(last!.passwords.ann).not.toBe(first!.passwords.ann)
+  expect(last!.passwords.root).toBe(first!.passwords.root)
+})
+
+it('stores any password under a valid Secret key', () => {
+  const [rendered] = history('vpn', { users: { 'a b': {}, toString: {} } })
+  expect(Object.entries(rendered!.passwords)).toEqual([
+    [expect.stringMatching(/^-[0-9a-f]+$/), expect.stringMatching(/^\w{20}$/)],
+    ['toString', expect.stringMatching(/^\w{20}$/)],
+  ])
+})
