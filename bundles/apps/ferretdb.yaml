@@ -273,8 +273,6 @@ objects:
         # Its lines begin with seconds; with five fields it would take hours for minutes.
         schedule: '${(spec.backup.schedule.split(" ").size() == 5 ? "0 " : "") + spec.backup.schedule}'
         cluster: { name: "${name}-postgres" }
-        # Nothing can be restored before the first base backup.
-        immediate: true
         backupOwnerReference: cluster
         method: plugin
         pluginConfiguration: { name: barman-cloud.cloudnative-pg.io }

@@ -185,6 +185,8 @@ values:
     live.?cluster.?status.?managedRolesStatus.?passwordStatus[?user].?resourceVersion.orValue(""))}
   pendingDatabases: >-
     ${spec.databases.filter(d, !live[?"database-" + d].?status.?applied.orValue(false))}
+  lastBackup: >-
+    ${live.?store.?status.?serverRecoveryWindow[?name].?lastSuccessfulBackupTime.orValue("")}
   isServing: >-
     ${live.?cluster.?status.?conditions.orValue([]).exists(c, c.type == "Ready" && c.status == "True")
     && live.cluster.status.?readyInstances.orValue(0) == spec.replicas
@@ -517,11 +519,20 @@ objects:
         # The operator's lines begin with seconds, those of older manifests do not.
         schedule: '${(spec.backup.schedule.split(" ").size() == 5 ? "0 " : "") + spec.backup.schedule}'
         cluster: { name: "${name}" }
-        # Nothing can be restored before the first base backup.
-        immediate: true
         backupOwnerReference: cluster
         method: plugin
         pluginConfiguration: { name: barman-cloud.cloudnative-pg.io }
+    # Nothing can be restored without a base backup. One that starts before the servers restart with
+    # the plugin fails, so it is deleted during that restart and created again.
+    $if isServing && lastBackup == "":
+      firstBackup:
+        apiVersion: postgresql.cnpg.io/v1
+        kind: Backup
+        metadata: { name: "${name}-first" }
+        spec:
+          cluster: { name: "${name}" }
+          method: plugin
+          pluginConfiguration: { name: barman-cloud.cloudnative-pg.io }
 
 ready: isServing && pendingUsers.size() == 0 && pendingDatabases.size() == 0
 progress: >-
@@ -571,8 +582,7 @@ monitoring:
 show:
   version: '${live.?cluster.?status.?image.orValue(":").split(":")[1]}'
   storage: ${spec.replicas} × ${spec.size}
-  lastBackup: >-
-    ${live.?store.?status.?serverRecoveryWindow[?name].?lastSuccessfulBackupTime.orValue("")}
+  lastBackup: ${lastBackup}
   secrets: ["${name}-credentials", "${name}.tenant-ca"]
   services:
     - ${name}-r

@@ -173,10 +173,10 @@ values:
   classes:
     "": {}
     $for pool, own in spec.volume.pools:
-      ${pool}.: { disk: "${own.diskType}" }
+      ${kebab(pool)}.: { disk: "${own.diskType}" }
     $for place, zone in spec.volume.zones:
       $for pool, own in zone.pools:
-        ${pool}.: { disk: "${own.diskType}" }
+        ${kebab(pool)}.: { disk: "${own.diskType}" }
   # PostgreSQL takes 100 of all of them together.
   connections: ${string(80 / spec.filer.replicas)}
   accesses: { "": readwrite, readonly.: readonly }
@@ -737,6 +737,9 @@ ready: >-
   groups.all(group, live[group.id].status.readyReplicas == group.replicas)
 progress: >-
   ${live.?masters.?status.?readyReplicas.orValue(0)} of ${spec.master.replicas} masters,
+  ${live.?database.?status.?readyInstances.orValue(0)} of ${spec.db.replicas} database servers,
+  ${groups.filter(group, live[?group.id].?status.?readyReplicas.orValue(0) == group.replicas).size()}
+  of ${groups.size()} volume pools,
   ${live.?filer.?status.?readyReplicas.orValue(0)} of ${spec.filer.replicas} filers and
   ${live.?s3.?status.?readyReplicas.orValue(0)} of ${spec.s3.replicas} servers of S3 are ready
 

@@ -2,7 +2,7 @@ import { Environment } from '@marcbachmann/cel-js'
 import { KeelsonError, suggestion } from '../errors/index.ts'
 import { credentialsRole } from './credentials-role.ts'
 import { isMap, type Scope, type Types, type Variables, Waiting } from './expressions.ts'
-import { withFunctions } from './functions.ts'
+import { shortened, withFunctions } from './functions.ts'
 import { type Mistake, readData } from './mistakes.ts'
 import { type Monitoring, monitoringObjects } from './monitoring.ts'
 import { createKeyring, formerUsers } from './passwords.ts'
@@ -303,7 +303,7 @@ function finished(
     ...rest,
     // What leaves `stringData` stays in the Secret for ever; what leaves `data` goes.
     ...(stringData && { data: encoded(stringData) }),
-    metadata: { ...metadata, namespace, labels, annotations },
+    metadata: { ...metadata, name: shortened(metadata.name), namespace, labels, annotations },
   } as AppObject
 }
 

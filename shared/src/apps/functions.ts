@@ -65,6 +65,12 @@ function kebab(text: string): string {
   return [...name.split(/[.-]/).filter(Boolean), hash].join('-')
 }
 
+/** A name of more than 253 characters, which Kubernetes would refuse, ends in its hash instead. */
+export function shortened(name: string): string {
+  if (name.length <= 253) return name
+  return name.slice(0, 200) + createHash('sha256').update(name).digest('hex').slice(0, 16)
+}
+
 /** Completes the name of a Service, for servers whose resolver ignores the DNS search path. */
 function fqdn(host: string, namespace: string, clusterDomain: string): string {
   if (host.includes(':')) return host.startsWith('[') ? host : `[${host}]`

@@ -82,7 +82,7 @@ const WAITING_REASONS: Readonly<Record<string, string>> = {
   CreateContainerConfigError: 'PodPending',
   CreateContainerError: 'PodPending',
 }
-const LOG_CHARACTERS = 400
+const LOG_CHARACTERS = 1_200
 
 /** The most basic cause: a pending claim, for example, explains an unschedulable pod. */
 export function findCause(evidence: Evidence): Cause | undefined {
@@ -91,15 +91,23 @@ export function findCause(evidence: Evidence): Cause | undefined {
   )
   const failed = pods.filter(({ status }) => status?.phase === 'Failed')
   const active = pods.filter((pod) => !failed.includes(pod))
+  const replicas = active.filter((pod) => hasClaims(pod, evidence))
   return [
     ...evidence.claims.map((claim) => claimCause(claim, evidence)),
     ...evidence.objects.map((object) => creationCause(object, evidence)),
-    ...active.map((pod) => pendingCause(pod, evidence)),
+    ...replicas.map((pod) => pendingCause(pod, evidence)),
     ...active.flatMap(containerCauses),
     // A failed pod next to running ones is history, such as last week's backup.
     ...(active.length === 0 ? failed.flatMap(containerCauses) : []),
-    ...evidence.desired.map((object) => quotaCause(object, active.length, evidence)),
+    ...evidence.desired.map((object) => quotaCause(object, replicas.length, evidence)),
+    ...active.map((pod) => pendingCause(pod, evidence)),
   ].find((cause) => cause !== undefined)
+}
+
+/** Whether all claims of a pod exist. */
+export function hasClaims({ spec }: Pod, { claims }: Evidence): boolean {
+  const names = (spec?.volumes ?? []).flatMap((one) => one.persistentVolumeClaim?.claimName ?? [])
+  return names.every((name) => claims.some(({ metadata }) => metadata.name === name))
 }
 
 function lastWarning({ metadata }: KubeObject, { warnings }: Evidence): Warning | undefined {

@@ -28,6 +28,7 @@ import {
 import { passwordsOf } from './passwords.ts'
 import { platformOf } from './platform.ts'
 import { isWorkload, pendingChange } from './rollout.ts'
+import { retryStalledJobs } from './stalled-jobs.ts'
 import { tenantsOf } from './tenants.ts'
 
 /** An order of an app. */
@@ -95,6 +96,7 @@ export function keepApp(app: App, world: World): Controller {
         objects: [...Object.values(current), ...Object.values(read).filter(isWorkload)],
       })
       cause = findCause(evidence) ?? cause
+      if (cause.reason !== 'QuotaExceeded') await retryStalledJobs(world, evidence)
     }
     const ready: Fact = cause
       ? notReady(cause)
