@@ -69,6 +69,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['iptables', 'iptables', PODS],
   ['mmdebstrap', 'mmdebstrap', PODS],
   ['openssl', 'openssl', PODS],
+  ['psql', 'postgresql-client', ['test/kubernetes/operators']],
   ['runc', 'runc', PODS],
   ['/usr/lib/cni/bridge', 'containernetworking-plugins', PODS],
 ]

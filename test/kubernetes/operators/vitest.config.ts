@@ -3,6 +3,7 @@ import { defineConfig } from 'vitest/config'
 export default defineConfig({
   test: {
     include: ['test/kubernetes/operators/*.operator.ts'],
+    maxConcurrency: 10,
     // The operator is built first, which takes minutes.
     testTimeout: 1_200_000,
     hookTimeout: 1_200_000,

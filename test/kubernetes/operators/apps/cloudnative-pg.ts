@@ -1,0 +1,118 @@
+/** CloudNativePG and its backup plugin in pods, from the manifests in their Go modules. */
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { parse, stringify } from 'yaml'
+import { addImage, type ImageSpec, runCommand, type TestNode } from '../../node/index.ts'
+import { operatorProgram } from '../../programs.ts'
+import { moduleDirectory, versionOf } from '../../published-kinds.ts'
+import { once } from './tenant.ts'
+
+const OPERATOR = versionOf('cloudnative-pg')
+const VERSION = OPERATOR.split('@v')[1]
+const PLUGIN = 'github.com/cloudnative-pg/plugin-barman-cloud@v0.15.0'
+const NAMESPACE = 'cnpg-system'
+const ACCOUNT = 'echo postgres:x:26:26::/var/lib/postgresql:/bin/sh >>etc/passwd'
+
+const POSTGRES: ImageSpec = {
+  name: 'ghcr.io/cloudnative-pg/postgresql:15.15',
+  debian: ['postgresql-15'],
+  user: 26,
+  path: ['/usr/lib/postgresql/15/bin'],
+  script: `${ACCOUNT}
+    rm -rf usr/lib/*/lib{LLVM,z3,perl}* usr/lib/postgresql/15/lib/{bitcode,llvmjit*} usr/share/{perl,i18n}`,
+}
+
+/** Creates a TLS Secret with a self-signed certificate, in place of cert-manager. */
+export async function issueCertificate(
+  node: TestNode,
+  namespace: string,
+  name: string,
+  dnsNames: readonly string[],
+): Promise<void> {
+  const keyFile = join(node.directory, `${name}.key`)
+  const options = 'req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256'.split(' ')
+  const names = `subjectAltName=${dnsNames.map((one) => `DNS:${one}`).join(',')}`
+  const certificate = await runCommand('openssl', [
+    ...options,
+    '-subj',
+    `/CN=${dnsNames[0]}`,
+    '-addext',
+    names,
+    '-keyout',
+    keyFile,
+  ])
+  const key = await readFile(keyFile, 'utf8')
+  await node.ask('POST', `/api/v1/namespaces/${namespace}/secrets`, {
+    metadata: { name },
+    type: 'kubernetes.io/tls',
+    stringData: { 'ca.crt': certificate, 'tls.crt': certificate, 'tls.key': key },
+  })
+}
+
+/** Applies a manifest without the limits, probes and leader election that a busy machine fails. */
+async function install(
+  node: TestNode,
+  file: string,
+  image: string,
+  variable: { name: string; value: string },
+): Promise<void> {
+  const documents = (await readFile(file, 'utf8')).split(/^---$/m)
+  const text = documents.find((one) => /^kind: Deployment$/m.test(one))!
+  const deployment = parse(text)
+  const [container] = deployment.spec.template.spec.containers
+  Object.assign(container, {
+    image,
+    args: [...container.args, '--leader-elect=false'],
+    env: [...container.env.filter(({ name }: typeof variable) => name !== variable.name), variable],
+    resources: {},
+    livenessProbe: undefined,
+    startupProbe: undefined,
+    readinessProbe: { tcpSocket: { port: container.ports.at(-1).containerPort } },
+  })
+  const others = documents.filter((one) => one !== text && !/^apiVersion: cert-manager/m.test(one))
+  const path = join(node.directory, 'manifest.yaml')
+  await writeFile(path, [...others, stringify(deployment)].join('\n---\n'))
+  await node.kubectl('apply', '--server-side', '--force-conflicts', '--filename', path)
+  await node.kubectl('rollout', 'status', 'deployment', '-n', NAMESPACE, '--timeout=10m')
+}
+
+async function isInstalled(node: TestNode, name: string): Promise<boolean> {
+  const path = `/apis/apps/v1/namespaces/${NAMESPACE}/deployments/${name}`
+  return (await node.ask('GET', path)).status === 200
+}
+
+/** Installs the operator, with PostgreSQL 15 as its default. */
+export const installCloudNativePg = once(async (node: TestNode) => {
+  if (await isInstalled(node, 'cnpg-controller-manager')) return
+  const name = `ghcr.io/cloudnative-pg/cloudnative-pg:${VERSION}`
+  await addImage(node, POSTGRES)
+  await addImage(node, {
+    name,
+    files: { '/operator/manager_amd64': await operatorProgram(OPERATOR, 'cmd/manager') },
+    script: 'ln -s operator/manager_amd64 manager',
+    user: 65532,
+  })
+  const file = join(await moduleDirectory(OPERATOR), `releases/cnpg-${VERSION}.yaml`)
+  await install(node, file, name, { name: 'POSTGRES_IMAGE_NAME', value: POSTGRES.name })
+})
+
+/** Installs the Barman Cloud plugin, with Debian's Barman. */
+export async function installBackupPlugin(node: TestNode): Promise<void> {
+  if (await isInstalled(node, 'barman-cloud')) return
+  const name = 'registry.example/plugin-barman-cloud:1'
+  await addImage(node, {
+    name,
+    debian: ['barman-cli-cloud'],
+    files: { '/manager': await operatorProgram(PLUGIN, 'cmd/manager', OPERATOR) },
+    // The root file system is read-only, so Python would compile its modules for each WAL file.
+    script: `${ACCOUNT}
+      chroot . /usr/bin/python3 -c 'import barman.clients.cloud_backup, barman.cloud_providers.aws_s3'`,
+    env: { AWS_EC2_METADATA_DISABLED: 'true' },
+    user: 26,
+    entrypoint: ['/manager'],
+  })
+  await issueCertificate(node, NAMESPACE, 'barman-cloud-server-tls', ['barman-cloud'])
+  await issueCertificate(node, NAMESPACE, 'barman-cloud-client-tls', ['barman-cloud-client'])
+  const file = join(await moduleDirectory(PLUGIN), 'manifest.yaml')
+  await install(node, file, name, { name: 'SIDECAR_IMAGE', value: name })
+}
