@@ -1,0 +1,214 @@
+/** The rules that hold for every app, on a real API server with the shipped RBAC. */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { type Ask, createAsk } from './api.ts'
+import { atLimits } from './app-limits.ts'
+import { type Driver, startDriver } from './driver.ts'
+import { giveDisk } from './operators/host.ts'
+import { APPS, everything, objectsOf, SPACE } from './orders.ts'
+import { schemalessDefinition } from './published-kinds.ts'
+
+const GROUP = 'apps.cozystack.io/v1alpha1'
+const CORE = `/api/v1/namespaces/${SPACE}`
+const POLL = { interval: 250 }
+
+let driver: Driver
+let ask: Ask
+
+const pathOf = (kind: string, name = '') =>
+  `/apis/${GROUP}/namespaces/${SPACE}/${APPS.find((app) => app.kind === kind)!.plural}/${name}`
+const codeOf = async (path: string, as = ask) => (await as('GET', path)).status
+const untilExists = (path: string) =>
+  vi.waitUntil(async () => (await codeOf(path)) === 200, { ...POLL, timeout: 800_000 })
+const manifest = (kind: string, name: string, spec: unknown) => ({
+  apiVersion: GROUP,
+  kind,
+  metadata: { name },
+  spec,
+})
+
+async function create(path: string, object: object): Promise<void> {
+  const { body, status } = await ask('POST', path, object)
+  expect(status, body.message).toBe(201)
+}
+
+const order = (kind: string, name: string, spec: object) =>
+  create(pathOf(kind), manifest(kind, name, spec))
+
+/** Polls "Reason: message" of the current generation's Ready condition. */
+function expectState(kind: string, name: string) {
+  return expect.poll(async () => {
+    const { metadata, status } = (await ask('GET', pathOf(kind, name))).body
+    if (status?.observedGeneration !== metadata.generation) return ''
+    return `${status.conditions[0].reason}: ${status.conditions[0].message}`
+  }, POLL)
+}
+
+async function accountOf(namespace: string, name: string): Promise<Ask> {
+  const { directory, kubectl, server } = driver.kubernetes
+  const token = (await kubectl('create', 'token', name, '--namespace', namespace)).trim()
+  const authority = await readFile(join(directory, 'ca.crt'), 'utf8')
+  return createAsk({ authority, server, token })
+}
+
+const discover = async (apiVersion: string): Promise<readonly Resource[]> =>
+  (await ask('GET', apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`)).body.resources ?? []
+
+interface Resource {
+  readonly kind: string
+  readonly name: string
+  readonly namespaced: boolean
+}
+
+/** Collection paths by "apiVersion kind". */
+const collections = new Map<string, string>()
+
+beforeAll(async () => {
+  driver = await startDriver()
+  await giveDisk(driver.kubernetes, driver.keelson.node)
+  ask = driver.kubernetes.ask
+  const kinds = new Map(
+    everything().map(({ object }) => [`${object.apiVersion} ${object.kind}`, object]),
+  )
+  for (const [key, { apiVersion, kind }] of kinds) {
+    const known = (await discover(apiVersion)).find((one) => one.kind === kind)
+    // operators.test.ts checks these objects against their operators' schemas.
+    const definition = schemalessDefinition(apiVersion, kind)
+    if (!known) await create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', definition)
+    const root = apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`
+    const scope = known?.namespaced === false ? '' : `/namespaces/${SPACE}`
+    collections.set(key, `${root}${scope}/${known?.name ?? definition.spec.names.plural}`)
+  }
+  const tenants = `/apis/${GROUP}/namespaces/tenant-root/tenants`
+  await untilExists(`${tenants}/root`)
+  for (const name of ['shop', 'other']) {
+    await create(tenants, manifest('Tenant', name, {}))
+    const account = `/api/v1/namespaces/tenant-${name}/serviceaccounts/tenant-${name}`
+    await untilExists(account)
+  }
+  for (const { kind } of APPS) await untilExists(pathOf(kind))
+})
+
+afterAll(() => driver?.[Symbol.asyncDispose]())
+
+it("accepts the objects of each example and of each field's limits from the layer", async () => {
+  const layer = await accountOf('keelson-csi', 'keelson-kubernetes')
+  const problems = new Set<string>()
+  const checked = new Set<string>()
+  for (const app of APPS) {
+    const variants = [{ path: 'example', value: app.example }, ...atLimits(app.schema, app.example)]
+    let accepted = 0
+    for (const { path, value } of variants) {
+      const answer = await ask(
+        'POST',
+        `${pathOf(app.kind)}?dryRun=All`,
+        manifest(app.kind, 'a', value),
+      )
+      if (answer.status === 422 && path !== 'example' && !/cost/.test(answer.body.message)) continue
+      expect(answer.status, `${app.kind} ${path}: ${answer.body.message}`).toBe(201)
+      accepted++
+      // Of objects that differ only in a number, the last has the longest name.
+      const objects = objectsOf(app, 'a', answer.body.spec).map(
+        (one) => [`${one.kind} ${one.metadata.name.replaceAll(/\d/g, '')}`, one] as const,
+      )
+      for (const object of new Map(objects).values()) {
+        const text = JSON.stringify(object)
+        if (checked.has(text)) continue
+        checked.add(text)
+        const collection = collections.get(`${object.apiVersion} ${object.kind}`)
+        const { body, status } = await layer(
+          'POST',
+          `${collection}?dryRun=All&fieldValidation=Strict`,
+          object,
+        )
+        if (status !== 201) problems.add(`${app.kind} ${path}: ${object.kind}: ${body.message}`)
+      }
+    }
+    expect(accepted, app.kind).toBeGreaterThan(variants.length / 3)
+  }
+  expect([...problems]).toEqual([])
+})
+
+it('names the field to set when a VPN has no address', async () => {
+  await order('VPN', 'office', { host: '', replicas: 1, users: { ann: {} }, externalIPs: [] })
+  await expectState('VPN', 'office').toMatch(/1 of 1 servers are ready, .* set spec.host/)
+  await ask('PATCH', pathOf('VPN', 'office'), { spec: { host: 'vpn.example.org' } })
+  await expectState('VPN', 'office').toMatch(/^Ready/)
+})
+
+it("lets a tenant and its ancestors read an app's credentials, and no other Secret", async () => {
+  const urls = `${CORE}/secrets/vpn-office-urls`
+  const tenant = await accountOf(SPACE, SPACE)
+  await expect.poll(() => codeOf(urls, tenant), POLL).toBe(200)
+  expect(await codeOf(urls, await accountOf('tenant-root', 'tenant-root'))).toBe(200)
+  expect(await codeOf(urls, await accountOf('tenant-other', 'tenant-other'))).toBe(403)
+  expect(await codeOf(`${CORE}/secrets/vpn-office.passwords`, tenant)).toBe(403)
+  expect(await codeOf(`${CORE}/secrets`, tenant)).toBe(403)
+  const readAs = (level: string) =>
+    driver.kubernetes.kubectl('get', '--raw', urls, '--as=ann', `--as-group=${SPACE}-${level}`)
+  await readAs('use')
+  await expect(readAs('view')).rejects.toThrow(/Forbidden/)
+})
+
+it('is not ready while old pods serve, and names the quota that refuses new ones', async () => {
+  await create(`${CORE}/resourcequotas`, { metadata: { name: 'few' }, spec: { hard: { pods: 1 } } })
+  await ask('PATCH', pathOf('VPN', 'office'), { spec: { users: { ann: null, bob: {} } } })
+  await expectState('VPN', 'office').toMatch(/^QuotaExceeded: .*exceeded quota: few/)
+  await ask('DELETE', `${CORE}/resourcequotas/few`)
+  await expectState('VPN', 'office').toMatch(/^Ready/)
+})
+
+it('names a pending claim', async () => {
+  await order('Qdrant', 'lost', { storageClass: 'absent' })
+  await expectState('Qdrant', 'lost').toMatch(
+    /^ClaimPending: claim qdrant-lost.*"absent" not found/,
+  )
+})
+
+it('replaces an object with an immutable field, and goes on after a refusal', async () => {
+  const group = 'k8s.mariadb.com'
+  const immutable = { rule: 'self == oldSelf', message: 'field is inmutable' }
+  const field = { type: 'string', maxLength: 200, 'x-kubernetes-validations': [immutable] }
+  const open = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true }
+  for (const [kind, path] of [
+    ['Backup', 'spec.storage.s3.bucket'],
+    ['MariaDB', 'spec.image'],
+  ] as const) {
+    const schema = path
+      .split('.')
+      .reduceRight<object>((inner, key) => ({ ...open, properties: { [key]: inner } }), field)
+    await driver.kubernetes.apply(schemalessDefinition(`${group}/v1alpha1`, kind, schema))
+  }
+  const get = async (kind: string) =>
+    (await ask('GET', `${collections.get(`${group}/v1alpha1 ${kind}`)}/mariadb-db`)).body
+  await order('MariaDB', 'db', { backup: { enabled: true, s3Bucket: 's3.example.org/old' } })
+  await expectState('MariaDB', 'db').toMatch(/^Waiting/)
+  const [backup, cluster] = [await get('Backup'), await get('MariaDB')]
+  const spec = { version: 'v11.4', backup: { s3Bucket: 's3.example.org/new' } }
+  await ask('PATCH', pathOf('MariaDB', 'db'), { spec })
+  await expectState('MariaDB', 'db').toMatch(/^Refused: cannot apply MariaDB mariadb-db/)
+  expect((await get('MariaDB')).metadata.uid).toBe(cluster.metadata.uid)
+  expect((await get('Backup')).metadata.uid).not.toBe(backup.metadata.uid)
+  expect((await get('Backup')).spec.storage.s3.bucket).toBe('new')
+})
+
+it('deletes claims without an owner by label, unless the app is deleted with orphaning', async () => {
+  const claims = `${CORE}/persistentvolumeclaims`
+  for (const name of ['deleted', 'orphaned']) {
+    await order('Etcd', name, {})
+    const labels = {
+      'apps.cozystack.io/application.kind': 'Etcd',
+      'apps.cozystack.io/application.name': name,
+    }
+    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } }
+    await create(claims, { metadata: { labels, name }, spec })
+    await expectState('Etcd', name).not.toBe('')
+  }
+  await ask('DELETE', pathOf('Etcd', 'deleted'))
+  await ask('DELETE', `${pathOf('Etcd', 'orphaned')}?propagationPolicy=Orphan`)
+  await expect.poll(async () => (await ask('GET', pathOf('Etcd'))).body.items, POLL).toEqual([])
+  expect(await codeOf(`${claims}/deleted`)).toBe(404)
+  expect(await codeOf(`${claims}/orphaned`)).toBe(200)
+  expect(await codeOf(`${CORE}/secrets/orphaned-root`)).toBe(200)
+})
