@@ -67,7 +67,7 @@ export interface Sized extends KubeObject {
 /** The state of one app. Warnings and quotas are those of its namespace. */
 export interface Evidence {
   readonly desired: readonly Sized[]
-  readonly objects: readonly Observed[]
+  readonly objects: readonly KubeObject[]
   readonly pods: readonly Pod[]
   readonly claims: readonly Claim[]
   readonly warnings: readonly Warning[]
@@ -94,7 +94,7 @@ export function findCause(evidence: Evidence): Cause | undefined {
   const replicas = active.filter((pod) => hasClaims(pod, evidence))
   return [
     ...evidence.claims.map((claim) => claimCause(claim, evidence)),
-    ...evidence.objects.map((object) => creationCause(object, evidence)),
+    ...evidence.objects.map((object) => creationCause(object as Observed, evidence)),
     ...replicas.map((pod) => pendingCause(pod, evidence)),
     ...active.flatMap(containerCauses),
     // A failed pod next to running ones is history, such as last week's backup.

@@ -12,7 +12,6 @@ export interface ObjectCondition {
 
 /** An object with the status fields that show its progress. */
 export interface Observed extends KubeObject {
-  readonly spec?: { readonly replicas?: number }
   readonly status?: {
     readonly observedGeneration?: number
     readonly conditions?: readonly ObjectCondition[]
@@ -29,10 +28,13 @@ export function isWorkload({ apiVersion, kind }: KubeObject): boolean {
 }
 
 /** What is left to do until `actual` is as `desired`; undefined if nothing is. */
-export function pendingChange(desired: Observed, actual: Observed | undefined): string | undefined {
+export function pendingChange(
+  desired: KubeObject,
+  actual: KubeObject | undefined,
+): string | undefined {
   const title = `${desired.kind} ${desired.metadata.name}`
   if (!actual) return `${title} is being created`
-  const { metadata, status = {} } = actual
+  const { metadata, status = {} } = actual as Observed
   if (metadata.deletionTimestamp) return `${title} is being replaced`
   const { generation = 0 } = metadata
   // Some operators advance observedGeneration only on success, so their message comes first.
@@ -46,7 +48,8 @@ export function pendingChange(desired: Observed, actual: Observed | undefined): 
   if (desired.kind === 'Job' && !status.succeeded) return `${title} has not completed`
   if (!isWorkload(desired)) return undefined
   const { availableReplicas = 0, replicas = 0, updatedReplicas = 0 } = status
-  const wanted = desired.spec?.replicas ?? Math.max(replicas, 1)
+  const spec = desired.spec as { readonly replicas?: number } | undefined
+  const wanted = spec?.replicas ?? Math.max(replicas, 1)
   if (updatedReplicas < wanted) return `${title} has updated ${updatedReplicas} of ${wanted} pods`
   if (replicas > wanted) return `${title} still runs old pods`
   if (availableReplicas < wanted)
