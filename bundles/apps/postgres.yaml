@@ -582,7 +582,10 @@ monitoring:
 show:
   version: '${live.?cluster.?status.?image.orValue(":").split(":")[1]}'
   storage: ${spec.replicas} × ${spec.size}
-  lastBackup: ${lastBackup}
+  # The plugin can take half an hour to record a backup in the ObjectStore.
+  lastBackup: >-
+    ${lastBackup == "" && live.?firstBackup.?status.?phase.orValue("") == "completed"
+    ? live.firstBackup.status.?stoppedAt.orValue("") : lastBackup}
   secrets: ["${name}-credentials", "${name}.tenant-ca"]
   services:
     - ${name}-r
