@@ -10,6 +10,7 @@ import {
   readAddresses,
   readMachine,
   readStats,
+  readVirtualization,
   type SeenMachine,
 } from './domain-state.ts'
 import { openVirsh } from './virsh.ts'
@@ -104,7 +105,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       ['dumpxml', '--inactive', name],
     ]
     const text = await run(commands, TIMEOUT_MS, signal)
-    const [state = '', live = '', defined = ''] = text.split(/^<domain /m)
+    const [state = '', live = '', defined = ''] = text.split(/^(?=<domain )/m)
     const statsOf = (numbers: string) => readStats(numbers).get(name) ?? new Map()
     const power = powerOf(statsOf(state))
     const pausedBy = power.is === 'Paused' ? power.by : undefined
@@ -121,7 +122,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     close,
     async virtualization(signal) {
       const text = await virsh(signal, ['domcapabilities', '--machine', 'q35'])
-      return text.includes('<domain>kvm</domain>') ? 'kvm' : 'qemu'
+      return readVirtualization(text)
     },
     async states(signal) {
       const all = readStats(await virsh(signal, ['domstats', '--raw', '--state']))

@@ -1,0 +1,34 @@
+/** Parses libvirt's XML documents and finds elements in them. */
+import { KeelsonError } from '@keelson/shared/errors'
+import { parseXml, XmlElement } from '@rgrove/parse-xml'
+
+export type { XmlElement }
+
+/** The root element. Raises INTERNAL for malformed XML, which must not pass for an empty VM. */
+export function parseRoot(xml: string): XmlElement {
+  try {
+    return parseXml(xml).root!
+  } catch (cause) {
+    throw new KeelsonError('INTERNAL', 'libvirt returned malformed XML', { cause })
+  }
+}
+
+/** The elements at a path of child names, such as "devices/disk". */
+export function findAll(parent: XmlElement, path: string): readonly XmlElement[] {
+  let found = [parent]
+  for (const name of path.split('/'))
+    found = found
+      .flatMap(({ children }) => children)
+      .filter((child): child is XmlElement => child instanceof XmlElement && child.name === name)
+  return found
+}
+
+/** An attribute of the first element at a path; empty if either is missing. */
+export function attributeAt(parent: XmlElement, path: string, name: string): string {
+  return findAll(parent, path)[0]?.attributes[name] ?? ''
+}
+
+/** The text of the first element at a path; empty if there is none. */
+export function textAt(parent: XmlElement, path: string): string {
+  return findAll(parent, path)[0]?.text ?? ''
+}
