@@ -9,8 +9,8 @@ import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
 import { createAdmission } from '../commit/index.ts'
+import { createClassCommand } from './class/fixture.ts'
 import {
-  createClassCommand,
   createJoinTokenCommand,
   createPoolCommand,
   createSnapshotCommand,

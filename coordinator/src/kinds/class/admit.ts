@@ -8,8 +8,6 @@ import {
   type ReplicationPolicy,
   type StorageClassSpec,
 } from '@keelson/shared/model'
-import { type Admission, admitNamed, type Named } from '../common/admission.ts'
-import type { CommandOf } from '../common/command.ts'
 import { checkReplicas } from '../replica/admit.ts'
 
 /** Options of DRBD by section and name. Commands of its handlers would run as root. */
@@ -62,17 +60,6 @@ function checkOption(name: string, value: string): void {
       field === '' ? 'is set by Keelson and cannot be overridden' : `must be set through ${field}`,
     )
   if (!VALUE.test(value)) refuse(`cannot have the value ${JSON.stringify(value)}`)
-}
-
-/** A class to make. */
-export function createClassCommand(
-  admission: Admission,
-  actor: string,
-  named: Named,
-  spec: StorageClassSpec,
-): CommandOf<'CreateClass'> {
-  checkName('class', named.name)
-  return admission.plain('CreateClass', actor, { ...admitNamed(named), spec: admitClassSpec(spec) })
 }
 
 /** The rules in one of the ways they can be written. Raises INVALID_ARGUMENT. */
