@@ -1,5 +1,6 @@
 /** Whether machines answer their load balancers: where they are asked from, and what hosts say. */
 
+import { sameData } from '@keelson/shared/model'
 import type { Draft } from '../common/draft.ts'
 import type { HostItem } from '../common/host-item.ts'
 import { ownValue } from '../common/own-value.ts'
@@ -48,7 +49,7 @@ export function recordSilence(
   const router = draft.get('router', name)
   if (!router) return
   const before = ownValue(router.silent, node) ?? []
-  if (`${before}` === `${silent}`) return
+  if (sameData(before, silent)) return
   const { [node]: _, ...others } = router.silent ?? {}
   const next = silent.length > 0 ? { ...others, [node]: silent } : others
   draft.put('router', name, { ...router, silent: next })

@@ -1,5 +1,5 @@
 /** What is told on an object of the group: facts with a reason, and when they began. */
-import { isDeepStrictEqual } from 'node:util'
+import { sameData } from '@keelson/shared/model'
 import { type KubeObject, keyOf, type ObjectKind } from '../../api-server/index.ts'
 import type { World } from '../world.ts'
 
@@ -60,7 +60,7 @@ export async function report(
 ): Promise<void> {
   const status = statusOf(object, facts, fields, now())
   const isTold = Object.entries(status).every(([field, value]) =>
-    isDeepStrictEqual(object.status?.[field] ?? null, value),
+    sameData(object.status?.[field] ?? null, value),
   )
   if (!isTold) await api.patch(kind, keyOf(object), { status }, 'status')
 }

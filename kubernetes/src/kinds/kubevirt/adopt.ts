@@ -3,9 +3,9 @@
  * quota like all others: each has a record. Kubernetes finds their first host, the coordinator any
  * other.
  */
-import { isDeepStrictEqual } from 'node:util'
 import { type DeepPartial, VirtualMachineSpec } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
+import { sameData } from '@keelson/shared/model'
 import { MACHINE, recordName, tenantOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import { demandOf, findType } from '../instance-type/index.ts'
@@ -85,7 +85,7 @@ export function adoptMachines(world: World): Controller {
           disks: spec.disks.length > 0 ? spec.disks : disks,
         })
         const expectedResourceVersion = record.meta!.resourceVersion
-        if (!isDeepStrictEqual(changed, record.spec))
+        if (!sameData(changed, record.spec))
           await calls.updateVirtualMachine({ name, spec: changed, expectedResourceVersion })
         return undefined
       } catch (error) {

@@ -1,6 +1,6 @@
 /** What KubeVirt says of a machine, in the coordinator's words. */
-import { isDeepStrictEqual } from 'node:util'
 import { type EngineReport, VirtualMachinePhase as Phase } from '@keelson/shared/api'
+import { sameData } from '@keelson/shared/model'
 import type { EngineCondition, EngineMachine, Instance } from './objects.ts'
 
 /** Name of the engine in reports. */
@@ -77,5 +77,5 @@ function troubleOf(conditions: readonly EngineCondition[]): string {
 
 /** Whether the coordinator knows all that a report says. */
 export function isKnown(report: EngineReport, known: EngineReport | undefined): boolean {
-  return isDeepStrictEqual({ ...report }, { ...known })
+  return sameData({ ...report }, { ...known })
 }

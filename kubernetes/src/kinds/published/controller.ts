@@ -1,5 +1,5 @@
 /** Keeps an object for each record of a kind, and none for those that are gone. */
-import { isDeepStrictEqual } from 'node:util'
+import { sameData } from '@keelson/shared/model'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { Resource } from '../../mirror/index.ts'
@@ -58,8 +58,5 @@ export function isOurs({ metadata: { labels = {} } }: KubeObject): boolean {
 
 function isShown(wanted: Shown, seen: Shown | undefined): boolean {
   const labels = seen?.metadata.labels
-  return (
-    isDeepStrictEqual(wanted.status, seen?.status) &&
-    isDeepStrictEqual(wanted.metadata.labels, labels)
-  )
+  return sameData(wanted.status, seen?.status) && sameData(wanted.metadata.labels, labels)
 }

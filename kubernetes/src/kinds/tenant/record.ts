@@ -1,7 +1,7 @@
 /** The record of a tenant in the coordinator, which counts what the tenant uses. */
-import { isDeepStrictEqual } from 'node:util'
 import type { KubernetesObject, Tenant as Record } from '@keelson/shared/api'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
+import { sameData } from '@keelson/shared/model'
 import { type Cluster, parentOf, ROOT, recordOf } from '../../cluster/index.ts'
 import { isOurs } from '../published/index.ts'
 import { KIND } from './definition.ts'
@@ -36,7 +36,7 @@ export async function keepRecord({ api }: Cluster, tenant: Tenant): Promise<void
       details: ['change it there, or choose another name'],
     })
   const spec = { ...record.spec, ...wanted }
-  if (owner?.uid === kubernetes.uid && isDeepStrictEqual(record.spec, spec)) return
+  if (owner?.uid === kubernetes.uid && sameData(record.spec, spec)) return
   await api.tenants.updateTenant({ expectedResourceVersion, kubernetes, name, spec })
 }
 

@@ -1,6 +1,6 @@
 /** Tenants that were made in Keelson, as objects that can be read, and built upon. */
-import { isDeepStrictEqual } from 'node:util'
 import { ifFound } from '@keelson/shared/errors'
+import { sameData } from '@keelson/shared/model'
 import { NAMESPACES } from '../../api-server/index.ts'
 import { keyFor, namespaceOf, ROOT, recordOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
@@ -33,7 +33,7 @@ export function showTenants({ api, cluster, objects, tell }: World): Controller 
       if (record && !record.meta!.kubernetes && namespace !== ROOT) {
         const [parent = '', name = ''] = keyFor(namespace).split('/')
         const spec = shownOf(record.spec!)
-        if (seen && isDeepStrictEqual({ ...seen.spec, ...spec }, seen.spec)) return undefined
+        if (seen && sameData({ ...seen.spec, ...spec }, seen.spec)) return undefined
         const labels = { ...OURS, [READ_ONLY]: 'true' }
         // Its parent's namespace comes first.
         const made = api.apply(KIND, {

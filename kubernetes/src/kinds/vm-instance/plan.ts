@@ -1,11 +1,11 @@
 /** What is asked of the coordinator for a machine, and what has to change of one that is there. */
-import { isDeepStrictEqual } from 'node:util'
 import {
   type DeepPartial,
   type NewVolume,
   type VirtualMachine,
   VirtualMachineSpec,
 } from '@keelson/shared/api'
+import { sameData } from '@keelson/shared/model'
 import { runPolicyOf } from '../kubevirt/index.ts'
 import type { VmInstance } from './definition.ts'
 import type { Size } from './size.ts'
@@ -69,5 +69,5 @@ export function changedSpec(
     ),
   }
   const changed = VirtualMachineSpec.fromPartial(after)
-  return isDeepStrictEqual(changed, before) ? undefined : changed
+  return sameData(changed, before) ? undefined : changed
 }
