@@ -1,3 +1,4 @@
+/** Replication health of all volumes. */
 import { serverNow } from '@keelson/shared/web'
 import { to } from '../../address.ts'
 import { useResyncs, useStatus } from '../../data/index.ts'

@@ -1,3 +1,4 @@
+/** Storage class commands for tests that bypass the API. */
 import { checkName, type StorageClassSpec } from '@keelson/shared/model'
 import { type Admission, admitNamed, type Named } from '../common/admission.ts'
 import type { CommandOf } from '../common/command.ts'
