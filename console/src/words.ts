@@ -77,5 +77,7 @@ export function hrefOf(subject: string): string | undefined {
     tenant: 'tenants',
   }
   const page = pages[kind]
-  return page && name ? to(page, name) : undefined
+  // "pool/n1/local" is shown with its node; "vm/shop/web" has its own page.
+  const id = page === 'hosts' ? name : [name, ...rest].join('/')
+  return page && id ? to(page, id) : undefined
 }

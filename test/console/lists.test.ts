@@ -100,7 +100,7 @@ describe('an action', () => {
     await open('volumes/atlas-db-1-data')
     await page.getByRole('complementary').getByRole('button', { name: 'Delete…' }).click()
     await dialog()
-      .getByText(/is used by 1 VM: atlas-db-1/)
+      .getByText(/is used by 1 VM: atlas\/atlas-db-1/)
       .waitFor()
     const button = dialog().getByRole('button', { name: 'Delete' })
     expect(await button.getAttribute('aria-disabled')).toBe('true')

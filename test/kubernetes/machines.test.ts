@@ -268,6 +268,8 @@ it('runs machines that were made without Kubernetes, too', async () => {
       return status.phase === 'VIRTUAL_MACHINE_PHASE_RUNNING' ? (status.node as string) : undefined
     })
   const host = await running()
+  const hostname = ['-o', 'jsonpath={.spec.template.spec.hostname}']
+  await shows(/^plain$/, 'get', 'virtualmachines.kubevirt.io', 'test--plain', ...IN, ...hostname)
   // One that cannot be migrated live is stopped, and started on the other host.
   const { stdout } = await keelson('vm', 'show', 'plain', '-o', 'yaml')
   const file = join(driver.keelson.directory, 'plain.yaml')
@@ -277,7 +279,7 @@ it('runs machines that were made without Kubernetes, too', async () => {
   expect(await keelson('vm', 'move', 'plain', '--allow-restart')).toMatchObject({ code: 0 })
   expect(await running()).not.toBe(host)
   expect(await keelson('vm', 'delete', 'plain')).toMatchObject({ code: 0 })
-  await shows(/NotFound/, 'get', 'virtualmachines.kubevirt.io', 'plain', ...IN)
+  await shows(/NotFound/, 'get', 'virtualmachines.kubevirt.io', 'test--plain', ...IN)
   await shows(/^((?!plain).)*$/s, 'get', 'persistentvolumeclaims,persistentvolumes', ...IN)
 })
 

@@ -320,7 +320,11 @@ it('takes a tenant away from the leaves, and never what was made in Keelson', as
   await keelson.call(createVolume, requestFor(createVolume, { name: 'kept', spec, tenant: 'gone' }))
 
   await kubectl('delete', 'tenant', 'gone', '-n', 'tenant-root', '--wait=false')
-  await says('tenant-root', 'gone', /^waits for volume kept, made in Keelson: delete it there/)
+  await says(
+    'tenant-root',
+    'gone',
+    /^waits for volume gone--kept, made in Keelson: delete it there/,
+  )
   expect(await volumes()).toMatchObject([{ meta: { name: 'kept' } }])
   await shows(/NotFound/, 'get', 'namespace', 'tenant-gone-leaf')
   expect(await driver.keelson.keelson('volume', 'delete', 'kept')).toMatchObject({ code: 0 })

@@ -155,7 +155,7 @@ describe('update', () => {
 })
 
 describe('a repeated create', () => {
-  it('succeeds for the same tenant only', async () => {
+  it('returns the same object for the same tenant only', async () => {
     for (const line of [
       'security-group create twice --in tcp:22',
       'network create twice --subnet 10.7.0.0/24',
@@ -166,8 +166,11 @@ describe('a repeated create', () => {
     ]) {
       await cluster.ok(`${line} --tenant bank`)
       await cluster.ok(`${line} --tenant bank`)
-      for (const other of [line, `${line} --tenant shop`])
-        expect((await cluster.run(other)).stderr, other).toContain('tenant is "bank"')
+      for (const other of [line, `${line} --tenant shop`]) await cluster.ok(other)
+      const [noun] = line.split(' ')
+      expect(await cluster.ok(`${noun} list --match twice -o name`)).toBe(
+        `${noun}/bank/twice\n${noun}/shop/twice\n${noun}/twice\n`,
+      )
     }
   })
 

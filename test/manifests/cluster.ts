@@ -13,6 +13,8 @@ import { temporaryDirectory, until } from '../programs/index.ts'
 
 /** A cluster with the nodes sim-a-01, sim-b-01 and sim-c-01, and nothing else. */
 export interface Cluster extends AsyncDisposable {
+  /** The CLI's context file. */
+  readonly config: string
   /** Runs a command; `manifest` is passed with -f, and `token` replaces the administrator's. */
   run(line: string, manifest?: string, token?: string): Promise<Outcome>
   /** The output of a command that has to succeed. */
@@ -68,6 +70,7 @@ export async function startCluster(): Promise<Cluster> {
     await until(`the inventory of ${name}`, async () => (await run(probe)).code === 0 || undefined)
   }
   return {
+    config: path('config.yaml'),
     run,
     ok,
     show: async (noun, name) =>

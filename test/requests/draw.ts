@@ -1,5 +1,5 @@
 /** Random values for the requests of one caller. */
-import type { ObjectMeta } from '@keelson/shared/model'
+import { localName, type ObjectMeta } from '@keelson/shared/model'
 import type { Rng } from '@keelson/shared/runtime'
 import type { RecordKind, StateView } from '../../coordinator/src/state/index.ts'
 
@@ -16,7 +16,7 @@ export interface Draw {
   maybe(probability: number, fields: () => object): object
   /** Up to `usual` entries, and now and then `limit`. */
   list<T>(usual: number, limit: number, entry: (index: number) => T): T[]
-  /** Mostly the name of one of the caller's objects, otherwise of anybody's. */
+  /** Mostly the name of one of the caller's objects, otherwise of anybody's; short or not. */
   existing(kind: RecordKind): string
   /** Name, labels and owner of a new object. Names are few, so that they are reused. */
   fresh(kind: RecordKind): { readonly name: string; readonly labels: object }
@@ -33,8 +33,8 @@ export function createDraw(rng: Rng, state: StateView, tenant: string): Draw {
   function freshName(kind: RecordKind): string {
     if (kind === 'tenant') return `${pick(TENANTS)}${pick(['', '-dev'])}`
     if (kind === 'ovsBridge') return pick(['public', 'br-ex', 'br0'])
-    // All callers compete for one name, which is also a property of every JavaScript object.
-    return chance(0.15) ? 'constructor' : `${tenant || 'admin'}${below(4)}-${kind.slice(0, 2)}`
+    // All callers use the same names. One is also a property of every JavaScript object.
+    return chance(0.15) ? 'constructor' : `${kind.slice(0, 2)}${below(4)}`
   }
   return {
     state,
@@ -47,7 +47,8 @@ export function createDraw(rng: Rng, state: StateView, tenant: string): Draw {
     existing(kind) {
       const all = [...state.table(kind).values()].map((one) => (one as { meta: ObjectMeta }).meta)
       const own = all.filter((meta) => (meta.tenant ?? '') === tenant)
-      return pick(own.length > 0 && chance(0.8) ? own : all)?.name ?? 'missing'
+      const id = pick(own.length > 0 && chance(0.8) ? own : all)?.name ?? 'missing'
+      return chance(0.5) ? localName(id) : id
     },
     fresh: (kind) => ({
       name: freshName(kind),

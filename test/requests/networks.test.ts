@@ -60,7 +60,7 @@ describe('requests that cannot be carried out', async () => {
       'cannot carry network "jumbo"',
       {
         ...vm('guest', nic('jumbo')),
-        expectedResourceVersion: state.virtualMachines.get('guest')!.meta.resourceVersion,
+        expectedResourceVersion: state.virtualMachines.get('shop/guest')!.meta.resourceVersion,
       },
     ],
     ['UpdateVirtualMachine', 'floating IP 192.0.2.9', { ...vm('web'), expectedResourceVersion }],

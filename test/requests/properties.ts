@@ -1,5 +1,5 @@
 /** What has to hold after every accepted request, beside what the agents validate. */
-import { isWithin, type ObjectMeta } from '@keelson/shared/model'
+import { checkName, isWithin, type ObjectMeta } from '@keelson/shared/model'
 import { isImageCopy } from '../../coordinator/src/kinds/image-copy/index.ts'
 import { balancedMachines } from '../../coordinator/src/kinds/index.ts'
 import type { RecordTypes, StateView } from '../../coordinator/src/state/index.ts'
@@ -76,9 +76,11 @@ export function notCarriedOut({ agents, state }: TestCluster): readonly string[]
       const lacksBridge =
         kind === 'network' &&
         state.table(kind).get(name)?.spec.physicalNetwork &&
-        !('physical' in spec)
+        !('physical' in spec && spec.physical)
       const lacksExit =
-        kind === 'router' && state.table(kind).get(name)?.status.exitNode && !('exit' in spec)
+        kind === 'router' &&
+        state.table(kind).get(name)?.status.exitNode &&
+        !('exit' in spec && spec.exit)
       return lacksBridge || lacksExit ? `${kind}/${name} is not connected on ${node}` : []
     }),
   )
@@ -86,4 +88,14 @@ export function notCarriedOut({ agents, state }: TestCluster): readonly string[]
   for (const { guests, node } of agents)
     for (const uid of guests) if (!uids.delete(uid)) problems.push(`${node} runs a stray ${uid}`)
   return problems
+}
+
+/** Device names that two volumes have on one node. Raises for a name that agents refuse. */
+export function duplicateDevices({ agents }: TestCluster): readonly string[] {
+  return agents.flatMap(({ desired }) => {
+    for (const { name } of desired()?.snapshots ?? []) checkName('snapshot', name)
+    const present = desired()?.replicas.filter(({ intent }) => intent === 'Present') ?? []
+    const names = present.map(({ volume }) => checkName('volume', volume))
+    return names.filter((name, index) => names.indexOf(name) !== index)
+  })
 }

@@ -10,7 +10,7 @@ import { KINDS, VALIDATED_KINDS, whyInvalid } from '../../coordinator/src/kinds/
 import { checkInvariants } from '../../coordinator/src/state/index.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { createDraw, TENANTS } from './draw.ts'
-import { duplicateAddresses, foreignView, notCarriedOut } from './properties.ts'
+import { duplicateAddresses, duplicateDevices, foreignView, notCarriedOut } from './properties.ts'
 import { RESOURCES, type Request, randomRequest } from './random-requests.ts'
 
 const NODE_NAME = /(?<!")\bn\d\b/
@@ -55,6 +55,7 @@ async function step(
     ),
     checkInvariants(state),
     duplicateAddresses(state),
+    duplicateDevices(cluster),
     notCarriedOut(cluster),
   ]
   deepStrictEqual(problems.flat(), [])

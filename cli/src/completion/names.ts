@@ -1,6 +1,7 @@
 /** Names of what is there, from one page of a listing: nobody reads more than that. */
 import { ClusterServiceService, DiskServiceService, type ObjectMeta } from '@keelson/shared/api'
 import { contractOf, requestFor } from '@keelson/shared/contract'
+import { qualifiedName } from '@keelson/shared/model'
 import type { Client } from '../client/index.ts'
 import type { Noun } from '../verb/index.ts'
 import type { Candidate } from './command-line.ts'
@@ -56,6 +57,11 @@ export async function namesOf(
   const answer: object = await client.call(list, requestFor(list, page))
   const { [items]: listed = [], library = [] } = answer as Readonly<Record<string, Listed[]>>
   // Pools of one name on many hosts are one choice.
-  const names = new Map([...listed, ...library].map(({ meta, subject }) => [meta?.name, subject]))
+  const names = new Map(
+    [...listed, ...library].map(({ meta, subject }) => [
+      current.includes('/') ? qualifiedName(meta?.tenant, meta?.name ?? '') : meta?.name,
+      subject,
+    ]),
+  )
   return [...names].map(([word = '', summary = '']) => ({ word, summary }))
 }

@@ -2,6 +2,7 @@
 export * from './carry-out.ts'
 export * from './compare.ts'
 export * from './merge.ts'
+export { withExactNames } from './namesakes.ts'
 export * from './order.ts'
 export * from './plan.ts'
 export * from './read.ts'

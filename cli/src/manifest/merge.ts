@@ -1,4 +1,6 @@
 /** How a manifest is merged into the stored spec. All values are proto3 JSON. */
+
+import { localName } from '@keelson/shared/model'
 import { cidrContains, type Values } from '../resource/index.ts'
 import { isGroup } from './compare.ts'
 
@@ -29,5 +31,8 @@ function storedItem(list: unknown, item: unknown): Values | undefined {
 function displacedBy(item: Values, stored: Values): Values {
   if (item.volume) return { newVolume: null }
   if (item.newVolume) return { volume: null }
-  return item.network && item.network !== stored.network ? { ipAddresses: null } : {}
+  const [wanted, current] = [String(item.network), String(stored.network)]
+  // Either name may omit the tenant.
+  const isSame = [current, localName(current)].includes(wanted) || localName(wanted) === current
+  return item.network && !isSame ? { ipAddresses: null } : {}
 }

@@ -2,7 +2,7 @@
 import type { ResourceName } from '@keelson/shared/contract'
 import { lineOfTenant } from '@keelson/shared/model'
 import { isGroup } from './compare.ts'
-import type { Plan } from './plan.ts'
+import { localSubject, type Plan } from './plan.ts'
 
 /**
  * The order of kinds where no reference decides. It covers what is chosen by selector or placement:
@@ -65,7 +65,7 @@ function valuesAt(root: unknown, path: string): unknown[] {
     )
 }
 
-/** Subjects of the resources that a plan refers to. */
+/** Subjects of the resources that a plan refers to, without tenants. */
 export function referencesOf({ definition, madeWith, manifest, spec, tenant }: Plan): string[] {
   const resource: ResourceName = definition.resource
   const owner = resource === 'Tenant' ? manifest.name : tenant
@@ -79,12 +79,12 @@ export function referencesOf({ definition, madeWith, manifest, spec, tenant }: P
       const noun = String(rule.target).includes('VOLUME') ? 'volume' : 'vm'
       return valuesAt(rule, 'names').map((name) => `${noun}/${name}`)
     }),
-  ]
+  ].map(localSubject)
 }
 
-/** Subjects of the resource of a plan and of those that are created with it. */
+/** Subjects of a plan's resource and of those created with it, without tenants. */
 export function subjectsOf({ companions, subject }: Plan): string[] {
-  return [subject, ...companions.keys()]
+  return [localSubject(subject), ...companions.keys()]
 }
 
 function rankOf({ definition, spec }: Plan): number {
@@ -107,15 +107,17 @@ export function inDependencyOrder(plans: readonly Plan[]): Plan[] {
 
 /** The plans that each plan needs, without the references that would close a cycle. */
 function prerequisitesOf(plans: readonly Plan[]): ReadonlyMap<Plan, readonly Plan[]> {
-  const providers = new Map(plans.flatMap((plan) => subjectsOf(plan).map((one) => [one, plan])))
-  for (const plan of plans) providers.set(plan.subject, plan)
+  const providers = Map.groupBy(
+    plans.flatMap((plan) => subjectsOf(plan).map((subject) => ({ plan, subject }))),
+    ({ subject }) => subject,
+  )
   const needs = new Map<Plan, readonly Plan[]>()
   const visited = new Set<Plan>()
   function visit(plan: Plan): boolean {
     if (visited.has(plan)) return needs.has(plan)
     visited.add(plan)
     const referenced = referencesOf(plan).flatMap((subject) => providers.get(subject) ?? [])
-    needs.set(plan, referenced.filter(visit))
+    needs.set(plan, referenced.map((one) => one.plan).filter(visit))
     return true
   }
   for (const plan of plans) visit(plan)

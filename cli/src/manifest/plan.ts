@@ -1,11 +1,12 @@
 /** What has to be done for a resource to be as a file wants it, and whether that is possible. */
 import { type ObjectMeta, ResourceServiceService } from '@keelson/shared/api'
-import { contractOf, requestFor } from '@keelson/shared/contract'
-import { type Code, ifFound, KeelsonError } from '@keelson/shared/errors'
+import { contractOf } from '@keelson/shared/contract'
+import { type Code, KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../errors/index.ts'
 import type { AnyResource, Values } from '../resource/index.ts'
 import type { Session } from '../verb/index.ts'
 import { type Difference, differencesOf, differenceText } from './compare.ts'
+import { getResource, locate, withOwner } from './locate.ts'
 import { layOver } from './merge.ts'
 import type { Manifest } from './read.ts'
 
@@ -25,6 +26,8 @@ export interface Plan {
   readonly spec: Values
   /** The stored spec that the plan is based on; empty for a new resource. */
   readonly stored: Values
+  /** The identity and generation of the stored resource. */
+  readonly storedMeta?: ObjectMeta
   /** The owner; empty for the administrator. */
   readonly tenant: string
   /** Specs of the resources that are created with it, by subject. */
@@ -40,6 +43,14 @@ interface Standing {
   readonly spec?: Values
 }
 
+interface PlanOptions {
+  readonly whole: boolean
+  /** The value of `--tenant`. */
+  readonly defaultTenant?: string | undefined
+  /** All manifests of the run. */
+  readonly others?: readonly Manifest[]
+}
+
 /**
  * Compares a manifest with what there is. `whole`: it says all, so that what it leaves out goes.
  * Fields that no file can change are differences, too, and problems.
@@ -47,15 +58,18 @@ interface Standing {
 export async function planFor(
   session: Session,
   definition: AnyResource,
-  manifest: Manifest,
-  { whole }: { readonly whole: boolean },
+  written: Manifest,
+  { defaultTenant, others = [], whole }: PlanOptions,
 ): Promise<Plan> {
   const { message } = contractOf(definition.resource)
+  const manifest = definition.isTenantOwned ? withOwner(written, defaultTenant) : written
   const { name, tenant } = manifest
   const spec = specOver({}, definition, manifest)
-  const id = definition.kind.id(message.fromJSON({ meta: { name }, spec }))
+  const address = definition.kind.id(message.fromJSON({ meta: { name }, spec }))
+  const { found, id } = definition.isTenantOwned
+    ? await locate(session, definition, manifest, others)
+    : { id: address, found: await getResource(session, definition, address) }
   const common = { manifest, definition, subject: `${definition.kind.singular}/${id}` }
-  const found = await fetchResource(session, common)
   // A profile of the library is there before anybody has made it.
   if (!found?.meta?.uid)
     return {
@@ -83,6 +97,7 @@ export async function planFor(
     ],
     spec: after.spec ?? {},
     stored: before.spec ?? {},
+    storedMeta: found.meta,
     tenant: found.meta.tenant ?? '',
     companions: new Map(),
   }
@@ -98,15 +113,9 @@ export function addressOf(plan: Subject): { readonly name: string } {
   return plan.definition.address?.request(idOf(plan), {}) ?? { name: idOf(plan) }
 }
 
-/** The resource as it is now; undefined if it does not exist. */
-export async function fetchResource(
-  session: Session,
-  plan: Subject,
-): Promise<{ readonly meta?: ObjectMeta } | undefined> {
-  const { get, item } = contractOf(plan.definition.resource)
-  const client = await session.client()
-  const answer = await ifFound(client.call(get, requestFor(get, addressOf(plan))))
-  return (answer as Readonly<Record<string, object>> | undefined)?.[item]
+/** "volume/data" for "volume/shop/data". */
+export function localSubject(subject: string): string {
+  return subject.replace(/\/.*\//, '/')
 }
 
 /** A spec without the fields that manifests ignore. */
@@ -171,14 +180,14 @@ async function withCanonicalSpec(
 
 /** The same plans. A volume that is created with its VM is compared with what the VM creates. */
 export function withMakers(plans: readonly Plan[]): Plan[] {
-  const makers = new Map(
-    plans.flatMap((plan) => [...plan.companions.keys()].map((one) => [one, plan])),
-  )
+  const makers = plans.filter(({ companions }) => companions.size > 0)
   return plans.map((plan) => {
-    const maker = plan.action === 'create' ? makers.get(plan.subject) : undefined
+    if (plan.action !== 'create') return plan
+    const subject = localSubject(plan.subject)
+    const maker = makers.find((one) => one.tenant === plan.tenant && one.companions.has(subject))
     if (!maker) return plan
     const { message } = contractOf(plan.definition.resource)
-    const made = { meta: { tenant: maker.tenant }, spec: maker.companions.get(plan.subject) }
+    const made = { meta: { tenant: maker.tenant }, spec: maker.companions.get(subject) }
     const before = message.toJSON(message.fromJSON(made)) as Standing
     const differences = compare(plan, before, merge(plan, before, false))
     return { ...plan, madeWith: maker.subject, differences, stored: before.spec ?? {} }

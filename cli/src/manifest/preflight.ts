@@ -57,11 +57,16 @@ function isInconclusive(
   const step = steps[index]!
   const earlier = steps.slice(0, index)
   const isTooEarly = error.code === 'FAILED_PRECONDITION' && error.reason !== 'over-quota'
-  if ((isTooEarly || error.code === 'NOT_FOUND') && dependsOn(step, unchecked)) return true
+  if ((isTooEarly || isUnresolved(error)) && dependsOn(step, unchecked)) return true
   if (isTooEarly && awaitsData(step, earlier)) return true
   // Placement sees a new bridge only when its node has reported the link.
   const followsBridge = earlier.some(({ plan }) => plan.definition.resource === 'Bridge')
   return error.reason === 'not-placeable' && followsBridge && 'interfaces' in step.plan.spec
+}
+
+/** The name of a resource that does not exist yet is ambiguous if other tenants use it. */
+function isUnresolved({ code, reason }: KeelsonError): boolean {
+  return code === 'NOT_FOUND' || reason === 'ambiguous'
 }
 
 async function check(session: Session, steps: readonly Step[]): Promise<Refusal[]> {
@@ -90,7 +95,7 @@ async function checkSeparately(session: Session, steps: readonly Step[]): Promis
       const error = KeelsonError.from(cause)
       if (['CANCELLED', 'DEADLINE_EXCEEDED', 'UNAVAILABLE'].includes(error.code)) throw error
       const earlier = steps.slice(0, index)
-      const isMissing = error.code === 'NOT_FOUND' || error.reason === 'not-placeable'
+      const isMissing = isUnresolved(error) || error.reason === 'not-placeable'
       const tentative =
         (isMissing && earlier.some(({ effect }) => effect === 'create')) ||
         (error.code !== 'INVALID_ARGUMENT' && dependsOn(step, earlier))

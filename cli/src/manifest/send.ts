@@ -4,7 +4,8 @@ import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Values } from '../resource/index.ts'
 import type { Session } from '../verb/index.ts'
 import { differencesOf } from './compare.ts'
-import { fetchResource, type Plan } from './plan.ts'
+import { getResource, type Stored } from './locate.ts'
+import { idOf, type Plan } from './plan.ts'
 import type { Step } from './steps.ts'
 
 const MAX_ATTEMPTS = 5
@@ -18,7 +19,10 @@ export async function send(session: Session, step: Step, dryRun: boolean): Promi
     const json = { ...request, dryRun, expectedResourceVersion }
     try {
       const answer = await client.call(method, messagesOf(method).request.fromJSON(json))
-      return (answer as Values)[contractOf(plan.definition.resource).item]
+      const item = (answer as Record<string, Stored>)[contractOf(plan.definition.resource).item]
+      if (!item || !plan.definition.isTenantOwned || !idOf(plan).includes('/')) return item
+      // The short name in the response may mean another resource after a later step.
+      return { ...item, meta: { ...item.meta, name: idOf(plan) } }
     } catch (error) {
       if (effect !== 'replace' || !isCode(error, 'ABORTED') || attempt === MAX_ATTEMPTS) throw error
     }
@@ -27,10 +31,18 @@ export async function send(session: Session, step: Step, dryRun: boolean): Promi
 
 /** Status reports and earlier steps raise the version too; only another spec is a conflict. */
 async function currentVersion(session: Session, plan: Plan): Promise<bigint> {
-  const found = await fetchResource(session, plan)
+  const found = await getResource(session, plan.definition, idOf(plan))
   if (!found?.meta) throw new KeelsonError('NOT_FOUND', `${plan.subject} does not exist`)
   const { spec = {} } = contractOf(plan.definition.resource).message.toJSON(found) as Values
-  if (plan.action === 'create' || differencesOf(plan.stored, spec, 'spec').length === 0)
+  // A reference gains its tenant when an earlier step creates a namesake.
+  const { generation, uid } = plan.storedMeta ?? {}
+  const isUnchanged =
+    plan.definition.isTenantOwned && found.meta.uid === uid && found.meta.generation === generation
+  if (
+    plan.action === 'create' ||
+    isUnchanged ||
+    differencesOf(plan.stored, spec, 'spec').length === 0
+  )
     return found.meta.resourceVersion
   throw new KeelsonError('ABORTED', `${plan.subject} was changed by another client`, {
     details: ['review the change with keelson diff, then apply again'],

@@ -1,10 +1,11 @@
 /** Turns plans into API calls. A dry run and a real run use the same ones. */
 import { ResourceServiceService } from '@keelson/shared/api'
 import { contractOf } from '@keelson/shared/contract'
+import { localName } from '@keelson/shared/model'
 import type { ManifestCall, Values } from '../resource/index.ts'
 import { layOver } from './merge.ts'
 import { referencesOf, subjectsOf } from './order.ts'
-import { addressOf, idOf, type Plan } from './plan.ts'
+import { addressOf, idOf, localSubject, type Plan } from './plan.ts'
 
 /** One call for a plan. */
 export interface Step extends ManifestCall {
@@ -17,12 +18,12 @@ const LABEL = 'meta.labels.'
 
 /** The calls for plans that are in dependency order. */
 export function stepsFor(plans: readonly Plan[]): Step[] {
-  const missing = new Set(plans.flatMap((plan) => (plan.action === 'create' ? plan.subject : [])))
+  const missing = new Set(plans.filter(({ action }) => action === 'create'))
   const steps: Step[] = []
   const completions: Step[] = []
   for (const plan of plans) {
     if (completions[0]?.plan.definition !== plan.definition) steps.push(...completions.splice(0))
-    missing.delete(plan.subject)
+    missing.delete(plan)
     if (plan.action !== 'create' || plan.madeWith) {
       steps.push(...specSteps(plan), ...labelSteps(plan))
       continue
@@ -35,12 +36,17 @@ export function stepsFor(plans: readonly Plan[]): Step[] {
 }
 
 /** Security groups may name each other: the first gets those rules once the others exist. */
-function withoutRulesFor(missing: ReadonlySet<string>, plan: Plan): Values | undefined {
+function withoutRulesFor(missing: ReadonlySet<Plan>, plan: Plan): Values | undefined {
   if (plan.definition.resource !== 'SecurityGroup') return undefined
   const all = (plan.spec.rules ?? []) as readonly { readonly groups?: readonly string[] }[]
-  const rules = all.filter(
-    ({ groups = [] }) => !groups.some((name) => missing.has(`security-group/${name}`)),
-  )
+  const isMissing = (name: string): boolean =>
+    [...missing].some(
+      ({ definition, manifest, tenant }) =>
+        definition === plan.definition &&
+        tenant === plan.tenant &&
+        manifest.name === localName(name),
+    )
+  const rules = all.filter(({ groups = [] }) => !groups.some(isMissing))
   return rules.length < all.length ? { ...plan.spec, rules } : undefined
 }
 
@@ -85,7 +91,7 @@ function labelSteps(plan: Plan): Step[] {
 
 /** Whether a step refers to a resource that one of `others` creates or changes. */
 export function dependsOn(step: Step, others: readonly Step[]): boolean {
-  const needed = new Set([step.plan.subject, ...referencesOf(step.plan)])
+  const needed = new Set([localSubject(step.plan.subject), ...referencesOf(step.plan)])
   return others.some(({ plan }) => subjectsOf(plan).some((subject) => needed.has(subject)))
 }
 

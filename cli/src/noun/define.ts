@@ -6,6 +6,7 @@ import { editVerb } from './edit.ts'
 import { labelVerb } from './label.ts'
 import { listVerb } from './list.ts'
 import { showVerb } from './show.ts'
+import { withTenantFlag } from './tenant-flag.ts'
 import { watchVerb } from './watch.ts'
 
 /** A noun about a resource. */
@@ -34,10 +35,11 @@ export function defineNoun<R extends ResourceName>(
     : []
   const common = [...read, ...changed.map(ownOr)]
   const others = own.filter((verb) => !common.some(({ name }) => name === verb.name))
+  const verbs = [...read, ...others, ...common.slice(read.length)]
   return {
     name: kind.singular,
     summary,
-    verbs: [...read, ...others, ...common.slice(read.length)],
+    verbs: definition.isTenantOwned ? verbs.map((verb) => withTenantFlag(resource, verb)) : verbs,
     definition,
   }
 }

@@ -1,3 +1,4 @@
+import type { ObjectMeta } from '@keelson/shared/api'
 import type { MessageOf, ResourceName } from '@keelson/shared/contract'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../errors/index.ts'
@@ -55,6 +56,7 @@ async function edit<R extends ResourceName>(
 /** One as it is at present. */
 interface Standing {
   readonly subject: string
+  readonly tenant: string
   readonly text: string
 }
 
@@ -67,7 +69,8 @@ async function readOne<R extends ResourceName>(
   const { item } = await getOne<MessageOf<R>>(session, definition, name, values)
   const { manifestText } = await import('../manifest/index.ts')
   const text = await manifestText(definition, item as object)
-  return { subject: subjectOf(definition.kind, item), text }
+  const tenant = (item as { readonly meta?: ObjectMeta }).meta?.tenant ?? ''
+  return { subject: subjectOf(definition.kind, item), tenant, text }
 }
 
 interface Edited {
@@ -82,7 +85,9 @@ async function save<R extends ResourceName>(
   definition: Resource<R>,
   { edited, name, original, values }: Edited,
 ): Promise<void> {
-  const { carryOut, outcomeOf, parseManifests, planFor } = await import('../manifest/index.ts')
+  const { carryOut, localSubject, outcomeOf, parseManifests, planFor } = await import(
+    '../manifest/index.ts'
+  )
   const { kind, resource } = definition
   const noun = { name: kind.singular, resource }
   const [manifest, ...others] = await parseManifests(edited, 'the file', [noun])
@@ -94,6 +99,11 @@ async function save<R extends ResourceName>(
       `${kind.singular} "${name}" was modified while you were editing it`,
     )
   const plan = await planFor(session, definition, manifest, { whole: true })
+  if (
+    localSubject(plan.subject) === localSubject(original.subject) &&
+    plan.tenant !== original.tenant
+  )
+    throw usageError('meta.tenant: a resource cannot change its tenant')
   if (plan.subject !== original.subject) throw usageError('meta.name: a resource cannot be renamed')
   const dryRun = values.dryRun === true
   await carryOut(session, [plan], { dryRun, wait: values.wait === true })

@@ -1,7 +1,8 @@
 /** What all `watch` verbs do: what exists, then every change, until the user has seen enough. */
-import { WatchType } from '@keelson/shared/api'
+import { type ObjectMeta, WatchType } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { StreamMethod } from '@keelson/shared/grpc'
+import { matchesName } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import { follow } from '../client/index.ts'
 import type { Column } from '../output/index.ts'
@@ -72,9 +73,7 @@ export async function watchResources<Item, Request, Response extends WatchRespon
     for await (const step of steps) {
       const item = watching.item(step)
       // Not every watch knows names. "local" is that of any host.
-      const isAnother =
-        item && watching.name && !`/${watching.kind.id(item)}`.endsWith(`/${watching.name}`)
-      if (isAnother) continue
+      if (item && watching.name && !hasName(watching.kind, item, watching.name)) continue
       const change = item && { type: step.type, item }
       if (listed && change) listed.push(change)
       else {
@@ -93,6 +92,11 @@ export async function watchResources<Item, Request, Response extends WatchRespon
     if (!end.aborted) throw error
   }
   return last
+}
+
+function hasName<Item>(kind: Kind<Item>, item: Item, name: string): boolean {
+  const { meta } = item as { readonly meta?: ObjectMeta }
+  return matchesName(name, kind.id(item), meta?.tenant) || kind.id(item) === name
 }
 
 /** What there is to say about something that cannot be watched because it is not there. */

@@ -19,6 +19,8 @@ export interface Resource<R extends ResourceName, T = MessageOf<R>> {
   /** Name of one in examples. */
   readonly example: string
   readonly address?: Address
+  /** Whether names are scoped to tenants. Its verbs then take `--tenant`. */
+  readonly isTenantOwned?: true
   readonly list?: ListWishes<T>
   readonly show?: ShowWishes<T>
   readonly remove?: RemoveWishes

@@ -1,5 +1,10 @@
 /** What can be made. While one types, placement says where it would go, or what it lacks. */
-import { type PlacementReport, parseSize, type TenantResources } from '@keelson/shared/model'
+import {
+  type PlacementReport,
+  parseSize,
+  qualifiedName,
+  type TenantResources,
+} from '@keelson/shared/model'
 import { ask, createTenant, createVirtualMachine, createVolume } from '@keelson/shared/web'
 import type { Action, Field, Managed } from './action.ts'
 import { numberOf, quotaFields, quotaWith } from './quota.ts'
@@ -33,7 +38,7 @@ export const CREATE_VOLUME: Action<Managed> = {
   title: 'New volume',
   done: 'made',
   method: 'CreateVolume',
-  makes: ({ name }) => `volume/${name}`,
+  makes: ({ name = '', tenant }) => `volume/${qualifiedName(tenant, name)}`,
   fieldsOf: () => [
     NAME,
     { name: 'size', label: 'Size', kind: 'size', initial: '10GiB' },
@@ -57,22 +62,28 @@ export const CREATE_MACHINE: Action<Managed> = {
   title: 'New VM',
   done: 'made',
   method: 'CreateVirtualMachine',
-  makes: ({ name }) => `vm/${name}`,
+  makes: ({ name = '', tenant }) => `vm/${qualifiedName(tenant, name)}`,
   fieldsOf: () => [
     NAME,
     { name: 'cpus', label: 'Virtual CPUs', kind: 'text', initial: '2' },
     { name: 'memory', label: 'Memory', kind: 'size', initial: '4GiB' },
     { name: 'size', label: 'Disk', kind: 'size', initial: '20GiB' },
     COPIES,
+    { name: 'network', label: 'Network', kind: 'text', hint: 'Leave empty for none.' },
+    { name: 'volume', label: 'Existing volume', kind: 'text', hint: 'Leave empty for none.' },
     ...OF,
   ],
   async run(_, values, dryRun) {
     const { class: storageClass, copies = '', cpus = '', memory = '' } = values
-    const { name = '', size = '', tenant } = values
+    const { name = '', network, size = '', tenant, volume } = values
     const disk = { sizeBytes: parseSize(size), replicas: numberOf(copies), storageClass }
     const spec = {
       compute: { vcpus: numberOf(cpus), memoryBytes: parseSize(memory) },
-      disks: [{ name: 'root', newVolume: { spec: disk } }],
+      disks: [
+        { name: 'root', newVolume: { spec: disk } },
+        ...(volume ? [{ name: 'disk1', volume }] : []),
+      ],
+      interfaces: network ? [{ name: 'eth0', network }] : [],
     }
     const question = { name, spec, tenant: tenant ?? '', dryRun }
     const { placementReport } = await ask(createVirtualMachine, question)

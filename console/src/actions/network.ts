@@ -1,5 +1,5 @@
 /** What can be done to networks. */
-import type { Network } from '@keelson/shared/model'
+import { type Network, qualifiedName } from '@keelson/shared/model'
 import { ask, createNetwork, deleteNetwork } from '@keelson/shared/web'
 import type { Action, Managed } from './action.ts'
 
@@ -10,7 +10,7 @@ export const CREATE_NETWORK: Action<Managed> = {
   title: 'New network',
   done: 'made',
   method: 'CreateNetwork',
-  makes: ({ name }) => `network/${name}`,
+  makes: ({ name = '', tenant }) => `network/${qualifiedName(tenant, name)}`,
   fieldsOf: () => [
     { name: 'name', label: 'Name', kind: 'text' },
     { name: 'subnet', label: 'Subnet', kind: 'text', initial: '10.1.0.0/24' },

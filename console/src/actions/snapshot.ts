@@ -1,5 +1,5 @@
 /** What can be done with snapshots. */
-import type { Snapshot } from '@keelson/shared/model'
+import { localName, type Snapshot } from '@keelson/shared/model'
 import { ask, deleteSnapshot, restoreSnapshot, rollbackSnapshot } from '@keelson/shared/web'
 import { bytes } from '../format.ts'
 import type { Action } from './action.ts'
@@ -16,7 +16,7 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
         name: 'volume',
         label: 'Name of the new volume',
         kind: 'text',
-        initial: `${snapshot?.meta.name.slice(0, 54) ?? ''}-restored`,
+        initial: `${localName(snapshot?.meta.name ?? '').slice(0, 54)}-restored`,
       },
     ],
     async run({ meta, status }, { volume = '' }, dryRun) {

@@ -1,6 +1,12 @@
 /** What can be done to volumes. */
 
-import { isDiskful, type PlacementReport, parseSize, type Volume } from '@keelson/shared/model'
+import {
+  isDiskful,
+  localName,
+  type PlacementReport,
+  parseSize,
+  type Volume,
+} from '@keelson/shared/model'
 import {
   addReplica,
   ask,
@@ -39,7 +45,8 @@ const place = (report: PlacementReport | undefined, otherwise: string) =>
   report?.summary || otherwise
 const stampNow = () => new Date().toISOString().slice(0, 16).replace(/\D/g, '')
 /** Names have 63 characters at most. */
-const nameWith = (name: string, end: string) => `${name.slice(0, 62 - end.length)}-${end}`
+const nameWith = (name: string, end: string) =>
+  `${localName(name).slice(0, 62 - end.length)}-${end}`
 
 const snapshot: Action<Volume> = {
   title: 'Snapshot',

@@ -2,11 +2,12 @@
 import type { CheckSpecRequest, CheckSpecResponse } from '@keelson/shared/api'
 import type { Codec } from '@keelson/shared/codec'
 import { contractOf } from '@keelson/shared/contract'
-import { findFieldProblem, withFullWords } from '@keelson/shared/fields'
+import { findFieldProblem, typeOf, withFullWords } from '@keelson/shared/fields'
 import type { UnaryHandler } from '@keelson/shared/grpc'
 import type { ObjectMeta } from '@keelson/shared/model'
 import { canonicalSpec, findResource, found, refuseField } from '../kinds/index.ts'
 import { reader } from './access.ts'
+import { callerOf, presentMessage, resolveSpec } from './names/index.ts'
 import type { CurrentTerm } from './term.ts'
 
 interface Stored {
@@ -29,10 +30,18 @@ export function checkSpecHandler(
     if (resource.kind === 'hardwareProfile') return { spec }
     const { message } = contractOf(resource.message)
     const codec = resource.codec as Codec<object, Stored>
-    const asked = message.fromJSON(withFullWords(type, { spec })) as Stored
+    const caller = callerOf(whole, context)
+    const scope = { caller, home: stored.meta.tenant ?? '', isClusterWide: false, known: new Map() }
+    const written = message.fromJSON(withFullWords(type, { spec }))
+    const asked = resolveSpec(scope, { kind: resource.kind, id: name }, typeOf(type), {
+      ...written,
+    })
     const record = codec.read({ ...codec.write(stored), spec: asked.spec }, kind)
     const canonical = canonicalSpec(whole, resource, stored.meta.name, record.spec)
-    const json = message.toJSON(codec.write({ ...stored, spec: canonical })) as CheckSpecResponse
+    const result = codec.write({ ...stored, spec: canonical })
+    const json = message.toJSON(
+      presentMessage(caller, typeOf(type), { ...result }),
+    ) as CheckSpecResponse
     return { spec: json.spec }
   }
 }

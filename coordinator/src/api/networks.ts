@@ -7,7 +7,7 @@ import {
   trafficProtocolCodec,
 } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { checkName } from '@keelson/shared/model'
+import { checkScopedName } from '@keelson/shared/model'
 import {
   admitNamed,
   admitNetworkSpec,
@@ -33,7 +33,7 @@ export function networkHandlers(
 
     async createNetwork(request, context) {
       const { submit, term } = changing(current, context)
-      const name = checkName('network', request.name)
+      const name = checkScopedName('network', request.name)
       const spec = admitNetworkSpec(required(networkSpecCodec).read(request.spec, 'spec'))
       const fields = { ...admitNamed(request), ...admitOwner(request), spec }
       return { network: left(term, networks, name, await submit('CreateNetwork', fields)) }

@@ -8,7 +8,13 @@ import {
   type ServiceOf,
 } from '@keelson/shared/contract'
 import type { CallContext, ServiceHandlers, StreamHandler } from '@keelson/shared/grpc'
-import { checkName, type ObjectMeta, parseSelector } from '@keelson/shared/model'
+import {
+  checkName,
+  checkScopedName,
+  matchesName,
+  type ObjectMeta,
+  parseSelector,
+} from '@keelson/shared/model'
 import type { Committed } from '../commit/index.ts'
 import {
   type AnyResource,
@@ -16,6 +22,7 @@ import {
   admitOwner,
   found,
   type Named,
+  OWNED_KINDS,
   type Resource,
   type Selection,
 } from '../kinds/index.ts'
@@ -102,7 +109,7 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
       signal: context.signal,
       resourceVersion: Number(resourceVersion),
       matches: (one) =>
-        (name === '' || one.meta.name === name) &&
+        (name === '' || matchesName(name, one.meta.name, one.meta.tenant)) &&
         hasLabels(one.meta.labels) &&
         isSelected?.(one) !== false,
     })
@@ -126,7 +133,8 @@ function writtenHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
     const { submit, term } = changing(current, context)
     const named = { ...admitNamed(request), ...admitOwner({ tenant: request.tenant }) }
     const fields = { ...named, spec: admit(request.spec) }
-    checkName(noun, request.name)
+    const check = OWNED_KINDS.has(resource.kind) ? checkScopedName : checkName
+    check(noun, request.name)
     const committed = await submit(written.creates, fields as never)
     return { [item]: left(term, resource, committed.outcome.name, committed) }
   }

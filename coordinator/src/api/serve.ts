@@ -38,6 +38,7 @@ import {
 import { withDurableAbsence } from './durable.ts'
 import { type Health, serveHealth } from './health.ts'
 import { labelHandlers } from './labels.ts'
+import { withScopedNames } from './names/index.ts'
 import { networkHandlers } from './networks.ts'
 import {
   coordinatorHandlers,
@@ -117,7 +118,7 @@ function dryRunServices(whole: ApiOptions, readings: ReturnType<typeof readingHa
   ]
   return services.map(([service, handlers]) => [
     service,
-    heldToTenants(service, handlers, whole.current),
+    withScopedNames(service, heldToTenants(service, handlers, whole.current), whole.current),
   ])
 }
 
@@ -135,9 +136,10 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   const serve: Server['serve'] = (service, handlers) => {
     for (const { path } of Object.values(service))
       if (path.startsWith(FOR_USERS)) names.add(nameOf(path))
+    const guarded = heldToTenants(service, handlers, whole.current, patient)
     server.serve(
       service,
-      withDurableAbsence(heldToTenants(service, handlers, whole.current, patient), current),
+      withDurableAbsence(withScopedNames(service, guarded, whole.current), current),
     )
   }
   const methodsOf = (user: UserIdentity) => [...names].filter((name) => mayUse(user, name))

@@ -5,6 +5,7 @@ import {
   type DesiredPool,
   type DesiredReplica,
   type DesiredState,
+  flatName,
   hasSnapshotCopy,
   type Intent,
   isBeingEmptied,
@@ -25,11 +26,17 @@ export function deriveDesiredState(state: StateView, node: string): DesiredState
   return { ...desiredBesideReplicas(state, node), replicas: desiredReplicas(state, node) }
 }
 
+/** IDs in the order of their flat names, which is also the order that applying a delta gives. */
+export function inNodeOrder(ids: Iterable<string>): readonly string[] {
+  const named = [...ids].map((id) => ({ id, flat: flatName(id) }))
+  return named.sort((a, b) => (a.flat < b.flat ? -1 : 1)).map(({ id }) => id)
+}
+
 /** The replicas of a node, in order of their volumes' names. */
 export function desiredReplicas(state: StateView, node: string): DesiredReplica[] {
-  return [...state.hosts.volumesOn(node)]
-    .sort()
-    .flatMap((name) => replicaOn(state, state.volumes.get(name)!, node) ?? [])
+  return inNodeOrder(state.hosts.volumesOn(node)).flatMap(
+    (name) => replicaOn(state, state.volumes.get(name)!, node) ?? [],
+  )
 }
 
 /** A desired state without replicas. With `onFault`, items that cannot be built are left out. */
@@ -114,7 +121,7 @@ function desiredReplica(state: StateView, volume: Volume, replica: Replica): Des
   const filesystem = filesystemOf(state, volume, replica)
   return {
     volumeUid: contentUidOf(volume),
-    volume: volume.meta.name,
+    volume: flatName(volume.meta.name),
     poolUid: state.pools.get(poolId(replica.node, replica.pool))?.meta.uid ?? '',
     role: replica.role,
     sizeBytes: volume.spec.sizeBytes,
@@ -146,7 +153,7 @@ function filesystemOf(state: StateView, volume: Volume, replica: Replica) {
 }
 
 function desiredSnapshots(state: StateView, node: string): DesiredState['snapshots'] {
-  return [...state.hosts.snapshotsOn(node)].sort().flatMap((name) => {
+  return inNodeOrder(state.hosts.snapshotsOn(node)).flatMap((name) => {
     const snapshot = state.snapshots.get(name)!
     const replica = snapshot.status.replicas.find((candidate) => candidate.node === node)
     const volume = state.volumes.get(snapshot.spec.volume)
@@ -159,7 +166,7 @@ function desiredSnapshots(state: StateView, node: string): DesiredState['snapsho
     const isShared = moment !== undefined && !transferOperation && !isGoing && !wasTaken(replica)
     return {
       uid: snapshot.meta.uid,
-      name,
+      name: flatName(name),
       // An incoming copy names no real volume, so that no agent can take it from today's data.
       volumeUid: transferOperation ?? snapshot.status.contentUid ?? volume.meta.uid,
       poolUid: state.pools.get(poolId(node, replica.pool))?.meta.uid ?? '',

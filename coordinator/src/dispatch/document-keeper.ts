@@ -13,7 +13,13 @@ import {
 } from '@keelson/shared/model'
 import type { OnFault } from '../kinds/index.ts'
 import type { RecordKind, StateView } from '../state/index.ts'
-import { desiredBesideReplicas, desiredReplicas, isSettled, replicaOn } from './desired-state.ts'
+import {
+  desiredBesideReplicas,
+  desiredReplicas,
+  inNodeOrder,
+  isSettled,
+  replicaOn,
+} from './desired-state.ts'
 import { fitInMessage } from './size-limit.ts'
 
 /** What a session remembers of its last document. */
@@ -80,7 +86,7 @@ export function createDocumentKeeper({ checked, sentTo, state }: KeeperOptions):
   function renew(sent: SentDocument, node: string, names: Iterable<string>) {
     const [before, now]: [DesiredReplica[], DesiredReplica[]] = [[], []]
     const present = state.hosts.volumesOn(node)
-    const sorted = [...names].sort()
+    const sorted = inNodeOrder(names)
     sent.stale = new Set()
     for (const name of sorted) {
       const known = sent.replicas.get(name)
@@ -118,7 +124,7 @@ export function createDocumentKeeper({ checked, sentTo, state }: KeeperOptions):
 }
 
 function assertWhole(state: StateView, { replicas, rest: { node } }: SentDocument): void {
-  const kept = [...replicas.keys()].sort().flatMap((name) => replicas.get(name) ?? [])
+  const kept = inNodeOrder(replicas.keys()).flatMap((name) => replicas.get(name) ?? [])
   const derived = desiredReplicas(state, node)
   assert(sameData(kept, derived), `the kept document of ${node} has missed a change`)
 }

@@ -14,6 +14,7 @@ import { enforceIsolation } from './tenant/isolation.ts'
 import { holdToQuotas } from './tenant/quota.ts'
 import { decideDeleteTenant } from './tenant/tenant.ts'
 import { withUsageCounted } from './tenant/usage.ts'
+import { enforceUniqueNames } from './unique-names.ts'
 
 /** What concerns every kind. */
 const EVERY = {
@@ -48,6 +49,7 @@ export function decide(state: StateView, command: Command): Decision {
   const decision = withOwners(state, DECISIONS[command.type](state, command as never))
   // What hosts report and controllers mend is there, whatever a quota says.
   if (command.stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine') {
+    enforceUniqueNames(state, decision.writes)
     enforceIsolation(state, decision.writes)
     holdToQuotas(state, decision.writes)
     enforceLimits(state, decision.writes)

@@ -164,6 +164,9 @@ interface Imaged {
   >
 }
 
+/** No record changes. An older coordinator would send an ID such as "shop/data" to the nodes. */
+const SCOPED_NAMES: FormChange = { adds: [] }
+
 /** What came since. A changed form or a new kind is added here, and never taken away. */
 const CHANGES: readonly FormChange[] = [
   { adds: ['ovsBridge'] },
@@ -276,7 +279,11 @@ const CHANGES: readonly FormChange[] = [
       return value
     },
   },
+  SCOPED_NAMES,
 ]
+
+/** The first form in which new objects of tenants get qualified IDs. */
+export const SCOPED_NAMES_FORM: number = CHANGES.indexOf(SCOPED_NAMES) + 2
 
 /** Every kind that this version knows. */
 export const RECORD_KINDS: readonly RecordKind[] = [

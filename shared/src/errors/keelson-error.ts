@@ -36,6 +36,7 @@ export type Reason =
   | 'over-quota'
   | 'breaks-redundancy'
   | 'in-use'
+  | 'ambiguous'
   | 'deleting'
   | 'compacted'
   | 'port-taken'

@@ -1,5 +1,5 @@
 import { DiskBus, TieBreakerMode, type VirtualMachineDisk, VolumeSpec } from '@keelson/shared/api'
-import { checkName, parseSize } from '@keelson/shared/model'
+import { checkName, checkScopedName, localName, parseSize } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { repeated } from '../../verb/index.ts'
 
@@ -33,7 +33,7 @@ export const diskFlags = {
       if (rest.length > 0 || ![undefined, 'ro', 'cd'].includes(mode))
         throw usageError(`"${value}" is not name or name,ro or name,cd`)
       return {
-        volume: checkName('volume', volume),
+        volume: checkScopedName('volume', volume),
         readOnly: mode !== undefined,
         isCd: mode === 'cd',
       }
@@ -57,7 +57,7 @@ export function disksOf(
     }),
     ...used.map(
       ({ isCd, volume, readOnly }): VirtualMachineDisk => ({
-        name: volume,
+        name: localName(volume),
         source: { $case: 'volume', value: volume },
         readOnly,
         bus: isCd ? DiskBus.DISK_BUS_SATA : bus,

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import type { VirtualMachineInterface } from '@keelson/shared/api'
 import { parseBitRate } from '@keelson/shared/bit-rate'
-import { checkName } from '@keelson/shared/model'
+import { checkScopedName } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { repeated } from '../../verb/index.ts'
 
@@ -49,7 +49,7 @@ function parseInterface(value: string): InterfaceWanted {
   const [rate, ...rest] = rates
   if (rest.length > 0) throw usageError(`"${value}": reserve= can be given only once per interface`)
   return {
-    network: checkName('network', name),
+    network: checkScopedName('network', name),
     macAddress: macAddress.toLowerCase(),
     ipAddresses,
     ...(rate !== undefined && {

@@ -11,6 +11,7 @@ import {
 import {
   checkLabelKey,
   checkName,
+  checkScopedName,
   parseSelector,
   parseToleration,
   RACK_LABEL,
@@ -155,7 +156,7 @@ function parseAffinity(value: string, relation: RuleRelation): AffinityRule {
     throw usageError(`"${value}" is not vm=name, volume=name or tenant=name`)
   return {
     target,
-    names: [checkName(kind, name)],
+    names: [checkScopedName(kind, name)],
     labelSelector: '',
     relation,
     failureDomain: domainOf(label),

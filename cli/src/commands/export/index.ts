@@ -2,6 +2,7 @@
 import type { ObjectMeta } from '@keelson/shared/api'
 import { contractOf } from '@keelson/shared/contract'
 import { isCode } from '@keelson/shared/errors'
+import { localName } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { desiredPart } from '../../manifest/index.ts'
 import { isResourceNoun, listAll } from '../../noun/index.ts'
@@ -30,9 +31,12 @@ export const exportVerb = (nouns: readonly Noun[]): Verb =>
       'resources that Kubernetes manages or that are being deleted. An export is not a backup: ' +
       'it has no volume data, tokens or automatically assigned addresses.',
     args: { kinds: optionalArguments('kinds to export, such as vm or network (default: all)') },
-    flags: { selector: text('selector', 'only resources with matching labels', { short: 'l' }) },
+    flags: {
+      selector: text('selector', 'only resources with matching labels', { short: 'l' }),
+      tenant: text('name', 'only resources that this tenant owns', { complete: 'tenant' }),
+    },
     examples: ['export >cluster.yaml', 'export vm network -l app=shop', 'export -o json'],
-    async run({ args: { kinds }, flags: { selector = '' }, session }) {
+    async run({ args: { kinds }, flags: { selector = '', tenant }, session }) {
       const found = new Map<AnyResource, Item[]>()
       for (const definition of await definitionsOf(nouns, kinds)) {
         const items = await exportable(session, definition, selector).catch((error: unknown) => {
@@ -40,7 +44,8 @@ export const exportVerb = (nouns: readonly Noun[]): Verb =>
           if (kinds.length === 0 && isCode(error, 'PERMISSION_DENIED')) return []
           throw error
         })
-        if (items.length > 0) found.set(definition, items)
+        const owned = items.filter(({ meta }) => tenant === undefined || meta.tenant === tenant)
+        if (owned.length > 0) found.set(definition, owned)
       }
       const names = [...found].flatMap(([{ kind }, items]) =>
         items.map((one) => subjectOf(kind, one)),
@@ -90,6 +95,7 @@ function manifestOf(definition: AnyResource, item: Item, exported: readonly stri
   const spec = { ...desiredPart(definition, json.spec) }
   // Cordoning is maintenance state, and a volume outlives the snapshot it was restored from.
   delete spec.schedulable
-  if (!exported.includes(`snapshot/${spec.sourceSnapshot}`)) delete spec.sourceSnapshot
-  return { meta: { name, tenant, labels }, spec }
+  const source = String(spec.sourceSnapshot).replace(/^\//, '')
+  if (!exported.includes(`snapshot/${source}`)) delete spec.sourceSnapshot
+  return { meta: { name: tenant ? localName(String(name)) : name, tenant, labels }, spec }
 }

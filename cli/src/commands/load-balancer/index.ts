@@ -12,6 +12,7 @@ export const loadBalancer = defineNoun(
     kind: loadBalancerKind,
     title: 'load balancers',
     example: 'web',
+    isTenantOwned: true,
     list: {
       filters: { tenant: text('name', 'filter by tenant', { complete: 'tenant' }) },
     },

@@ -15,6 +15,7 @@ export const network = defineNoun(
     resource: 'Network',
     kind: networkKind,
     example: 'lan',
+    isTenantOwned: true,
     list: {
       filters: { tenant: text('name', 'filter by tenant', { complete: 'tenant' }) },
       examples: ['network list', 'network list --tenant shop -o wide'],

@@ -11,6 +11,7 @@ export const router = defineNoun(
     resource: 'Router',
     kind: routerKind,
     example: 'edge',
+    isTenantOwned: true,
     list: {
       filters: { tenant: text('name', 'filter by tenant', { complete: 'tenant' }) },
     },
@@ -32,7 +33,7 @@ export const router = defineNoun(
       examples: [
         'router create shop --network shop-web --network shop-db --tenant shop',
         'router create edge --network lan --external-network public --floating-ip web=192.0.2.109',
-        'router create shop --network shop-web --peer office --tenant shop',
+        'router create shop --network shop-web --peer it/office --tenant shop',
       ],
     },
     update: {

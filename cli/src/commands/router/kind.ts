@@ -1,5 +1,6 @@
 /** How routers are shown. */
 import { type FloatingAddress, networkPhaseToJSON, type Router } from '@keelson/shared/api'
+import { localName } from '@keelson/shared/model'
 import { type Column, toneOf, word } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
 
@@ -44,7 +45,12 @@ export const routerKind: Kind<Router> = {
 
 /** "office", or what it waits for. */
 function peerText(name: string, { meta, status }: Router): string {
-  if (status?.connectedPeers.includes(name)) return name
+  if (
+    status?.connectedPeers.some(
+      (peer) => [peer, localName(peer)].includes(name) || peer === localName(name),
+    )
+  )
+    return name
   return `${name} (pending until it peers with ${meta?.name ?? 'this'})`
 }
 

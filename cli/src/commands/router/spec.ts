@@ -28,7 +28,7 @@ export const specFlags = {
   ),
   peer: texts(
     'name|none',
-    'router to peer with; both routers must name each other; may be repeated',
+    'router to peer with, as tenant/name if another tenant owns it; both routers must name each other; may be repeated',
     {
       complete: 'router',
     },

@@ -12,6 +12,7 @@ export const securityGroup = defineNoun(
     kind: securityGroupKind,
     title: 'security groups',
     example: 'web',
+    isTenantOwned: true,
     list: {
       filters: { tenant: text('name', 'filter by tenant', { complete: 'tenant' }) },
     },

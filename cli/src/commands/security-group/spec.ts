@@ -68,8 +68,8 @@ function parseRule(value: string, direction: TrafficDirection): SecurityRule {
   }
 }
 
-/** Names of groups have none of these. */
-const isAddress = (end: string) => /[/:]|^[\d.]+$/.test(end)
+/** Anything else names a group. */
+const isAddress = (end: string) => /:|^[\d.]+(\/|$)/.test(end)
 
 const withLength = (end: string) =>
   end.includes('/') ? end : `${end}/${end.includes(':') ? 128 : 32}`

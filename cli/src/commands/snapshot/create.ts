@@ -6,6 +6,8 @@ import {
   type Snapshot,
   SnapshotServiceService,
 } from '@keelson/shared/api'
+import { localName, qualifiedName, scopeOf } from '@keelson/shared/model'
+import { inTenant, tenantFlag } from '../../noun/index.ts'
 import { listView, outcomeView, present, rowView } from '../../resource/index.ts'
 import {
   argument,
@@ -32,6 +34,7 @@ export const create = defineVerb({
   args: { name: argument('name of the snapshot') },
   flags: {
     volume: required(texts('name', 'volume to snapshot; may be repeated', { complete: 'volume' })),
+    tenant: tenantFlag,
     label: labels('labels to set; may be repeated'),
     ...mutating,
     ...waiting,
@@ -41,8 +44,10 @@ export const create = defineVerb({
     'snapshot create data-monday --volume data --timeout 10m',
     'snapshot create monday --volume db-data --volume db-log',
   ],
-  async run({ args: { name }, flags, session }) {
-    const [volume = '', ...others] = new Set(flags.volume)
+  async run({ args, flags, session }) {
+    const tenant = scopeOf(inTenant(flags.tenant, args.name)) || undefined
+    const name = localName(args.name)
+    const [volume = '', ...others] = new Set(flags.volume.map((one) => inTenant(tenant, one)))
     const request = { name, labels: { ...flags.label }, dryRun: flags.dryRun }
     if (others.length === 0) return takeOne(session, { ...request, volume }, flags.wait)
     await takeGroup(session, { ...request, volumes: [volume, ...others] }, flags.wait)
@@ -78,7 +83,10 @@ async function takeGroup(
   const response = await client.call(SnapshotServiceService.createSnapshotGroup, request)
   const { operation } = response
   if (request.dryRun) {
-    const names = request.volumes.map((volume) => `snapshot/${request.name}-${volume}`)
+    const names = request.volumes.map(
+      (volume) =>
+        `snapshot/${qualifiedName(scopeOf(volume), `${request.name}-${localName(volume)}`)}`,
+    )
     const human = () => names.map((name) => `${name} would be taken\n`).join('')
     return session.print({ json: CreateSnapshotGroupResponse.toJSON(response), names, human })
   }

@@ -16,6 +16,7 @@ export const snapshot = defineNoun(
     resource: 'Snapshot',
     kind: snapshotKind,
     example: 'data-monday',
+    isTenantOwned: true,
     list: {
       filters: { volume: text('name', 'only snapshots of this volume', { complete: 'volume' }) },
       examples: ['snapshot list', 'snapshot list --volume data', 'snapshot list -o name'],

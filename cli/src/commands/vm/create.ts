@@ -10,7 +10,7 @@ import {
   VirtualMachineSpec,
 } from '@keelson/shared/api'
 import { CODES, type Code, KeelsonError } from '@keelson/shared/errors'
-import { checkName } from '@keelson/shared/model'
+import { checkScopedName } from '@keelson/shared/model'
 import { listJson, listView, rowView } from '../../resource/index.ts'
 import {
   argument,
@@ -195,10 +195,10 @@ function withHardware(
 
 /** INVALID_ARGUMENT if the last of many, which is the longest, cannot be made: then none is. */
 function checkNames(last: string, { disks }: VirtualMachineSpec): void {
-  checkName('VM', last)
+  checkScopedName('VM', last)
   for (const { name, source } of disks)
     if (source?.$case === 'newVolume' && source.value.name === '')
-      checkName('volume', `${last}-${name}`)
+      checkScopedName('volume', `${last}-${name}`)
 }
 
 /** What was made is shown; then what was refused makes the command fail. */

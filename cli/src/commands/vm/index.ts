@@ -1,5 +1,6 @@
 /** `keelson vm`: create, change, start, stop, move. */
 import type { DeleteVirtualMachineResponse } from '@keelson/shared/api'
+import { localName } from '@keelson/shared/model'
 import { defineNoun, readingsVerb } from '../../noun/index.ts'
 import type { View } from '../../output/index.ts'
 import type { Values } from '../../resource/index.ts'
@@ -23,6 +24,7 @@ export const vm = defineNoun(
     resource: 'VirtualMachine',
     kind: vmKind,
     example: 'web',
+    isTenantOwned: true,
     list: {
       filters: {
         node: text('name', 'filter by node', { complete: 'node' }),
@@ -66,7 +68,7 @@ function volumesMade(vm: string, { disks = [] }: Values): (readonly [string, Val
   return (disks as readonly Values[]).flatMap((disk) => {
     if (!disk.newVolume) return []
     const { name, spec = {} } = disk.newVolume as Values
-    return [[`volume/${name || `${vm}-${disk.name}`}`, spec as Values] as const]
+    return [[`volume/${localName(String(name || `${vm}-${disk.name}`))}`, spec as Values] as const]
   })
 }
 

@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { ConsoleServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
+import { localName } from '@keelson/shared/model'
 import { exactSize } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'
 import { argument, defineVerb, text } from '../../verb/index.ts'
@@ -29,7 +30,7 @@ export const screen = defineVerb({
       .toISOString()
       .replace(/\.\d+Z$/, '')
       .replace(/\D/g, '')
-    const target = file ?? `${name}-${time}.png`
+    const target = file ?? `${localName(name)}-${time}.png`
     const path = resolve(directory, target)
     try {
       await writeFile(path, png, { flag: file === undefined ? 'wx' : 'w' })

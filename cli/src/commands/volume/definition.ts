@@ -14,6 +14,7 @@ export const volumeDefinition: Resource<'Volume'> = {
   resource: 'Volume',
   kind: volumeKind,
   example: 'data',
+  isTenantOwned: true,
   list: {
     filters: {
       node: text('name', 'only volumes with a replica on this node', { complete: 'node' }),

@@ -59,7 +59,7 @@ export function describeVolume(
     ['Class', spec?.storageClass ?? ''],
     ['Pool', spec?.pool ?? ''],
     ['Only on nodes', spec?.nodes.join(', ') ?? ''],
-    ['Copy of', source.replace(/^[^/]+$/, 'snapshot/$&')],
+    ['Copy of', source && spec?.image === undefined ? `snapshot/${source}` : source],
     ...replicationFields(volume, nowMs),
     ...lifeFields(meta, nowMs),
   ])

@@ -4,6 +4,7 @@ import {
   type Resync,
   resyncStateToJSON,
   UpdateResyncResponse,
+  VolumeServiceService,
 } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { type Column, count, renderTable, size, toneOf, until, word } from '../../output/index.ts'
@@ -61,8 +62,11 @@ export const resync = defineVerb({
   },
 })
 
-async function printQueue(session: Session, volume: string | undefined): Promise<void> {
+async function printQueue(session: Session, name: string | undefined): Promise<void> {
   const client = await session.client()
+  const volume = name?.includes('/')
+    ? (await client.call(VolumeServiceService.getVolume, { name })).volume?.meta?.name
+    : name
   const response = await client.call(ReplicationServiceService.listResyncs, {})
   const resyncs = response.resyncs.filter((each) => volume === undefined || each.volume === volume)
   await session.print({

@@ -1,5 +1,6 @@
 /** A page of events: which ones, from which end, and equal ones in a row as one. */
 import type { Event } from '@keelson/shared/model'
+import { matchesSubject, ownedKindOf, splitSubject } from '../../kinds/index.ts'
 import { eventId, lowerBound, type StateView } from '../../state/index.ts'
 
 /** Which events are asked about, such as "volume" or "volume/data"; none for all. */
@@ -23,8 +24,11 @@ export interface EventPageRequest {
 /** Whether an event is asked for. */
 export function eventMatcher({ subject, subjects, warningsOnly }: EventFilter) {
   const wanted = [subject, ...subjects].filter((one) => one !== '')
-  const isOn = (event: Event) => (one: string) =>
-    event.subject === one || event.subject.startsWith(`${one}/`)
+  const isOn = (event: Event) => (one: string) => {
+    const [word, name] = splitSubject(one)
+    if (name !== '' && ownedKindOf(word)) return matchesSubject(one, event.subject, event.tenant)
+    return event.subject === one || event.subject.startsWith(`${one}/`)
+  }
   return (event: Event) =>
     (!warningsOnly || event.type === 'Warning') && (wanted.length === 0 || wanted.some(isOn(event)))
 }

@@ -2,8 +2,7 @@
 import type { Value } from '@keelson/shared/codec'
 import type { ListRequest } from '@keelson/shared/contract'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { ObjectMeta } from '@keelson/shared/model'
-import { parseSelector } from '@keelson/shared/model'
+import { localName, type ObjectMeta, parseSelector, qualifiedName } from '@keelson/shared/model'
 import type { ReadonlyTable } from '../../state/index.ts'
 import type { Choice, Order } from './choice.ts'
 import { isBefore, type Key, partInOrder } from './order.ts'
@@ -79,7 +78,9 @@ function sourceOf<T extends { readonly meta: ObjectMeta }>(
   })
   // What has to look at the items themselves comes last.
   const hasLabels = parseSelector(labelSelector)
-  if (nameFilter !== '') tests.push((row) => itemAt(row).meta.name.includes(nameFilter))
+  const searched = ({ name, tenant }: ObjectMeta): string =>
+    nameFilter.includes('/') ? qualifiedName(tenant, name) : localName(name)
+  if (nameFilter !== '') tests.push((row) => searched(itemAt(row).meta).includes(nameFilter))
   if (labelSelector !== '') tests.push((row) => hasLabels(itemAt(row).meta.labels))
   if (fits) tests.push((row) => fits(itemAt(row)))
   return {
@@ -132,7 +133,10 @@ function orderedPage<T>(
   const by = `${isDescending ? '-' : ''}${field.path}`
   const valueAt = source.column(field)
   const rows = fittingRows(source)
-  const keys = rows.map((row) => keyOf(valueAt(row)))
+  const isByName = field.path === 'meta.name'
+  const keys = rows.map((row) =>
+    isByName ? localName(valueAt(row) as string) : keyOf(valueAt(row)),
+  )
   let begin = skip
   if (pageToken !== '') {
     const [, last, id] = decodeEnd(pageToken, by)

@@ -1,6 +1,7 @@
 /** What can be said without the state about demands that nobody stores: questions to placement. */
 import {
   checkName,
+  checkScopedName,
   type Flavor,
   type VirtualMachineDemand,
   type VolumeDemand,
@@ -48,11 +49,11 @@ export function admitMachineDemand(
   checkLength(`${path}.volumes`, volumes, MOST_DISKS)
   checkLength(`${path}.new_volumes`, newVolumes, MOST_NEW_VOLUMES)
   for (const [index, name] of networks.entries())
-    at(`${path}.networks[${index}]`, () => checkName('network', name))
+    at(`${path}.networks[${index}]`, () => checkScopedName('network', name))
   for (const [index, { network }] of networkReservations.entries())
-    at(`${path}.network_reservations[${index}].network`, () => checkName('network', network))
+    at(`${path}.network_reservations[${index}].network`, () => checkScopedName('network', network))
   for (const [index, name] of volumes.entries())
-    at(`${path}.volumes[${index}]`, () => checkName('volume', name))
+    at(`${path}.volumes[${index}]`, () => checkScopedName('volume', name))
   if (tenant !== '') at(`${path}.tenant`, () => checkName('tenant', tenant))
   return {
     ...demand,

@@ -14,7 +14,8 @@ const createVm = (name: string, compute: object) =>
   cluster.ask('CreateVirtualMachine', { name, tenant: 'shop', spec: { compute } })
 
 function updateVm(name: string, spec: object): Promise<object> {
-  const expectedResourceVersion = cluster.state.virtualMachines.get(name)!.meta.resourceVersion
+  const expectedResourceVersion = cluster.state.virtualMachines.get(`shop/${name}`)!.meta
+    .resourceVersion
   return cluster.ask('UpdateVirtualMachine', { name, spec, expectedResourceVersion })
 }
 
@@ -22,7 +23,7 @@ function reportVm(name: string, phase: 'RUNNING' | 'STOPPED', startedAt = 1_000)
   const report = {
     name: 'KubeVirt',
     phase: `VIRTUAL_MACHINE_PHASE_${phase}`,
-    node: phase === 'RUNNING' ? cluster.state.virtualMachines.get(name)!.status.node : '',
+    node: phase === 'RUNNING' ? cluster.state.virtualMachines.get(`shop/${name}`)!.status.node : '',
     startedAt: new Date(startedAt).toISOString(),
   }
   return cluster.ask('ReportVirtualMachine', { name, report })

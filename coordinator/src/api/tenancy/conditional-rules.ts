@@ -1,6 +1,7 @@
 /** Field rules that depend on other fields of the request, or on the tenant's limits. */
 
 import { AffinityTarget } from '@keelson/shared/api'
+import { localName } from '@keelson/shared/model'
 import { findResource, OWNED_KINDS } from '../../kinds/index.ts'
 import { reachingHosts } from '../../placement/index.ts'
 import { allowedClasses, defaultClassOf, maxPriorityOf } from '../../state/index.ts'
@@ -71,8 +72,9 @@ export const newNetworkName: FieldRule = (field) => {
   newName('network')(field)
   const { whole } = field.reach
   const name = field.value as string
-  if (!whole.table('network').has(name) && reachingHosts(whole, name).length > 0)
-    refuseTakenName('network', name)
+  const isNetwork = [name, localName(name)].some((id) => whole.table('network').has(id))
+  if (!isNetwork && reachingHosts(whole, localName(name)).length > 0)
+    refuseTakenName('network', name, 'the nodes have a link of this name')
 }
 
 /** In another owner's network, a chosen MAC address could be that of the gateway. */

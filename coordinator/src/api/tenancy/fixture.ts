@@ -53,7 +53,7 @@ export interface Cluster {
 }
 
 /** A cluster of four hosts that replicate, with nothing on them and the root tenant. */
-export async function startCluster(): Promise<Cluster> {
+export async function startCluster(form = RECORD_FORMS.newest): Promise<Cluster> {
   const state = createClusterState()
   const scene = { state, ...createStamps() }
   const store = openMemoryStore(createMemoryDisk())
@@ -66,7 +66,7 @@ export async function startCluster(): Promise<Cluster> {
     )
   const [clock, rng] = [createFakeClock(), seededRng(1)]
   const admission = createAdmission({ clock, rng })
-  const forms = { written: RECORD_FORMS.newest, oldest: RECORD_FORMS.newest }
+  const forms = { written: form, oldest: form }
   await pipeline.submit(made(scene, 'SetRecordForms', 'forms', { forms }))
   await makeTenants({ admission, pipeline })
   const layers = createLayers(clock)

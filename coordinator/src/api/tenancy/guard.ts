@@ -122,7 +122,8 @@ async function* streamTold(handle: Handler, _: Passing, { context, request, term
   }
 }
 
-interface Batch {
+/** The request of a batch method. */
+export interface Batch {
   readonly requests: readonly unknown[]
 }
 interface Results {
@@ -130,7 +131,7 @@ interface Results {
 }
 
 /** A batch in which what reaches too far fails by itself, as everything else does. */
-async function eachHeld(
+export async function eachHeld(
   handle: Handler,
   hold: (request: unknown) => unknown,
   batch: Batch,
@@ -144,7 +145,7 @@ async function eachHeld(
     }
   })
   const requests = asked.flatMap((one) => ('request' in one ? [one.request] : []))
-  const { results } = (await handle({ requests }, context)) as Results
+  const { results } = (await handle({ ...batch, requests }, context)) as Results
   const left = results.values()
   return {
     results: asked.map(({ refused }) =>

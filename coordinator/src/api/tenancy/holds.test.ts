@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { SCOPED_NAMES_FORM } from '../../state/index.ts'
 import { type Cluster, startCluster } from './fixture.ts'
 
 const SHOP = { tenant: 'shop' }
@@ -7,8 +8,8 @@ const SPEC = { sizeBytes: GIB, replicas: 1 }
 const COMPUTE = { vcpus: 1, memoryBytes: GIB }
 
 /** "bank" has a volume "vault" with a snapshot and a machine "teller", "shop" a machine "till". */
-async function start(): Promise<Cluster> {
-  const cluster = await startCluster()
+async function start(form?: number): Promise<Cluster> {
+  const cluster = await startCluster(form)
   const { ask, report } = cluster
   await ask('CreateVolume', { name: 'vault', tenant: 'bank', spec: SPEC })
   await ask('CreateVolume', { name: 'cart', tenant: 'shop', spec: SPEC })
@@ -113,9 +114,9 @@ const BEYOND: Case[] = [
 ]
 
 describe('the token of a tenant', () => {
-  it.each(TAKEN)('cannot have the name of a neighbour for a %s', async (_, method, ...rest) => {
+  it.each(TAKEN)('shares no %s name during a rolling upgrade', async (_, method, ...rest) => {
     const [request, code, message] = rest
-    const asked = (await start()).ask(method, request, SHOP)
+    const asked = (await start(SCOPED_NAMES_FORM - 1)).ask(method, request, SHOP)
     await expect(asked).rejects.toMatchObject({ code, message: expect.stringContaining(message) })
   })
 
@@ -134,10 +135,12 @@ describe('the token of a tenant', () => {
     await ask('CreateSnapshot', { name: 'e', volume: 'b' }, SHOP)
     await report()
     await ask('RestoreSnapshot', { snapshot: 'e', volume: 'f' }, SHOP)
-    const owners = ['a', 'b', 'c', 'f'].map((name) => state.volumes.get(name)?.meta.tenant)
+    const owners = ['shop/a', 'shop-web/b', 'shop/c', 'shop-web/f'].map(
+      (name) => state.volumes.get(name)?.meta.tenant,
+    )
     expect(owners).toEqual(['shop', 'shop-web', 'shop', 'shop-web'])
-    expect(state.virtualMachines.get('d')?.meta.tenant).toBe('shop')
-    expect(state.snapshots.get('e')?.meta.tenant).toBe('shop-web')
+    expect(state.virtualMachines.get('shop/d')?.meta.tenant).toBe('shop')
+    expect(state.snapshots.get('shop-web/e')?.meta.tenant).toBe('shop-web')
   })
 
   it('keeps what the operator has said of hosts when it changes a machine', async () => {
@@ -203,7 +206,9 @@ describe('the token of a tenant', () => {
         ({ meta }) => meta.name,
       )
     expect(await names('ListTenants')).toEqual(['shop', 'shop-web'])
-    await expect(ask('DeleteTenant', { name: 'shop-web' }, SHOP)).rejects.toThrow('owns volume/a')
+    await expect(ask('DeleteTenant', { name: 'shop-web' }, SHOP)).rejects.toThrow(
+      'owns volume/shop-web/a',
+    )
     const own = ask('UpdateLabels', { kind: 'tenant', name: 'shop', setLabels: { a: 'b' } }, SHOP)
     await expect(own).rejects.toThrow('can change its descendants, but not the tenant itself')
     expect(state.table('tenant').get('shop')?.meta.labels).toEqual({})

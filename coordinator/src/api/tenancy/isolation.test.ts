@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import { findingsOf } from '../../findings/index.ts'
 import { desiredItems, untoldOf } from '../../kinds/index.ts'
+import { SCOPED_NAMES_FORM } from '../../state/index.ts'
 import { createStamps, made, replicatingHello } from '../../testing/index.ts'
 import { type Asker, type Cluster, startCluster } from './fixture.ts'
 
@@ -87,6 +88,8 @@ it("a tenant can neither see nor publish an administrator's VM in its own networ
 })
 
 it('a peering does not pass to another tenant that reuses the name of a deleted router', async () => {
+  // Only cluster-wide names can pass to another tenant.
+  cluster = await startCluster(SCOPED_NAMES_FORM - 1)
   const peers = () => cluster.state.table('router').get('gate')?.status.connectedPeers
   const createHub = (asker: Asker) => create(asker, 'Router', 'hub', { peers: ['gate'] })
   await create(BANK, 'Router', 'gate', { peers: ['hub'] })
@@ -176,7 +179,7 @@ it('a tenant that is limited to storage classes gets nothing beyond them', async
   expect(await volume({})).toMatchObject({ volume: { spec: { storageClass: 'basic' } } })
   const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: GIB } } }]
   await createVm(SHOP, 'till', { ...vmSpec('aisle'), interfaces: [], disks })
-  expect(cluster.state.volumes.get('till-root')?.spec.storageClass).toBe('basic')
+  expect(cluster.state.volumes.get('shop/till-root')?.spec.storageClass).toBe('basic')
   const clone = cluster.ask('CloneVolume', { volume: 'cart', name: 'copy', replicas: 3 }, SHOP)
   await expect(clone).rejects.toThrow('replica count')
   await update(ADMIN, 'Tenant', 'shop', { allowedStorageClasses: ['basic', 'gold'] })
@@ -217,7 +220,7 @@ it('cluster status names stored records that break isolation, which stay editabl
       ({ reason }) => reason === 'RecordInvalid',
     )?.summary
   await update(SHOP, 'Router', 'door', { networks: ['common', 'aisle'] })
-  expect(invalid()).toContain('router/door, vm/till')
+  expect(invalid()).toContain('router/door, vm/shop/till')
   await update(SHOP, 'Router', 'door', { networks: ['aisle'] })
   await update(SHOP, 'VirtualMachine', 'till', vmSpec('aisle'))
   expect(invalid()).toBeUndefined()
@@ -227,7 +230,7 @@ it('a migration target gets the security groups of a port together with the port
   const { ask, state, term } = cluster
   await create(SHOP, 'SecurityGroup', 'closed', {})
   await createVm(SHOP, 'till', { ...vmSpec('aisle'), runPolicy: 'RUN_POLICY_ALWAYS' })
-  const vm = () => state.virtualMachines.get('till')!
+  const vm = () => state.virtualMachines.get('shop/till')!
   const report = {
     name: 'KubeVirt',
     phase: 'VIRTUAL_MACHINE_PHASE_RUNNING',
@@ -235,7 +238,7 @@ it('a migration target gets the security groups of a port together with the port
   }
   await ask('ReportVirtualMachine', { name: 'till', report })
   await ask('MoveVirtualMachine', { name: 'till' })
-  const carriers = untoldOf(state, [{ kind: 'network', name: 'aisle' }])
+  const carriers = untoldOf(state, [{ kind: 'network', name: 'shop/aisle' }])
   await term.pipeline.submit(
     term.admission.plain('TellCarriers', 'controller/carriers', { carriers }),
   )

@@ -3,7 +3,7 @@
  * of "bank": no answer and no refusal tells anything of the bank.
  */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import { isWithin, type ObjectMeta } from '@keelson/shared/model'
+import { flatName, isWithin, localName, type ObjectMeta } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import type { StateView } from '../../state/index.ts'
 import { type Cluster, startCluster } from './fixture.ts'
@@ -107,7 +107,12 @@ function secretsOf(state: StateView): ReadonlySet<string> {
   ] as const)
     for (const { meta } of state.table(kind).values() as Iterable<{ readonly meta: ObjectMeta }>) {
       const { name, tenant = '' } = meta
-      const words = [name, meta.uid, ...Object.entries(meta.labels).flat()]
+      const words = [
+        localName(name),
+        flatName(name),
+        meta.uid,
+        ...Object.entries(meta.labels).flat(),
+      ]
       const isOwn = isWithin(kind === 'tenant' ? name : tenant, 'shop')
       for (const word of words) (isOwn ? own : secrets).add(word)
     }

@@ -1,7 +1,14 @@
 /** The access levels that a field of a tenant's request can require: see, use and own. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, sameData } from '@keelson/shared/model'
-import { found, type NamedKind, OWNED_KINDS, ownerOf, type Reference } from '../../kinds/index.ts'
+import {
+  found,
+  hasScopedNames,
+  type NamedKind,
+  OWNED_KINDS,
+  ownerOf,
+  type Reference,
+} from '../../kinds/index.ts'
 import type { Reach } from './reach.ts'
 
 /** A decoded protobuf message. */
@@ -99,9 +106,9 @@ export const ownTenant: FieldRule = (field) => {
 }
 
 /** Raises ALREADY_EXISTS and reveals nothing about the object that has the name. */
-export function refuseTakenName(kind: NamedKind, name: string): never {
+export function refuseTakenName(kind: NamedKind, name: string, why: string): never {
   throw new KeelsonError('ALREADY_EXISTS', `the ${nounOf(kind)} name "${name}" is taken`, {
-    details: ['names are unique in the whole cluster: choose another'],
+    details: [`${why}: choose another name`],
   })
 }
 
@@ -109,8 +116,10 @@ export function refuseTakenName(kind: NamedKind, name: string): never {
 export function newName(kind: NamedKind): FieldRule {
   return (field) => {
     const { reach } = field
+    if (hasScopedNames(reach.whole)) return
     for (const name of addedNames(field))
-      if (reach.whole.table(kind).has(name) && !owns(reach, kind, name)) refuseTakenName(kind, name)
+      if (reach.whole.table(kind).has(name) && !owns(reach, kind, name))
+        refuseTakenName(kind, name, 'names are cluster-wide until all coordinators are upgraded')
   }
 }
 

@@ -1,7 +1,7 @@
 /** What a tenant is told of the way of its packets: its own things, and nothing of hosts. */
 import type { TracePacketsRequest } from '@keelson/shared/api'
 import type { TraceStep } from '@keelson/shared/model'
-import { addressOf, findMachine, findResource } from '../../kinds/index.ts'
+import { addressOf, findMachine, findResource, splitSubject } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import type { Hold } from './reach.ts'
 
@@ -15,7 +15,7 @@ export const ownPackets: Hold<Pick<TracePacketsRequest, 'from' | 'to'>> = (reque
 /** The steps that somebody who sees `part` may read. */
 export function stepsFor(part: StateView, steps: readonly TraceStep[]): readonly TraceStep[] {
   return steps.flatMap((step) => {
-    const [word = '', name = ''] = step.subject.split('/')
+    const [word, name] = splitSubject(step.subject)
     if (word !== 'node' && part.table(findResource(word).kind).get(name) !== undefined)
       return [step]
     if (step.passes) return []

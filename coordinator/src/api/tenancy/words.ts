@@ -3,7 +3,8 @@
  * is told the same without these names.
  */
 import { CODES, type Code, KeelsonError } from '@keelson/shared/errors'
-import { isWithin } from '@keelson/shared/model'
+import { isWithin, localName, scopeOf } from '@keelson/shared/model'
+import { OWNED_KINDS } from '../../kinds/index.ts'
 import type { RecordKind } from '../../state/index.ts'
 import { parseCondition } from '../listing/index.ts'
 import type { Reach } from './reach.ts'
@@ -14,9 +15,15 @@ const UNTOLD = '…'
 /** Kinds whose names are those of somebody, or of somebody's things. */
 const THINGS: readonly RecordKind[] = ['volume', 'virtualMachine', 'snapshot', 'tenant']
 
-/** A word that can be a name, with what says of what: `vm/web`, `volume "data"`. */
-const NAME =
-  /((?:volume|vm|VM|machine|snapshot|tenant)(?:\/| "))?(?<![\w-])([a-z0-9][-a-z0-9]*)(?![\w-])/g
+/** A name or qualified name, with its kind if there is one: `vm/shop/web`, `volume "data"`. */
+const NAME = new RegExp(
+  `((?:${[...OWNED_KINDS.values()].map(({ resource }) => resource.noun).join('|')}|VM|machine|tenant)(?:/| "))?` +
+    '(?<![\\w-])([a-z0-9][-a-z0-9]*(?:/[a-z0-9][-a-z0-9]*)?)(?![\\w-])',
+  'g',
+)
+
+/** Kinds whose names are hidden even if no such object exists any more. */
+const ALWAYS_HIDDEN = /^(volume|vm|VM|machine|snapshot|tenant)/
 
 /** The query of an image's URL can hold a signature, and download errors quote it. */
 const URL_QUERY = /(https?:\/\/[^\s?]{1,2000})\?\S*/g
@@ -41,13 +48,39 @@ export function discreet(
 ): string {
   // Its own name says those of the tenants above.
   const isSeen = (name: string) =>
-    isWithin(tenant, name) || THINGS.some((kind) => part.table(kind).has(name))
+    isWithin(tenant, name) ||
+    THINGS.some((kind) => part.table(kind).has(name) || part.table(kind).has(`${tenant}/${name}`))
   const hidden: readonly RecordKind[] = hosts ? THINGS : [...THINGS, 'node']
-  return text.replace(URL_QUERY, '$1').replace(NAME, (match, kind = '', name: string) => {
-    if (said.has(name) || isSeen(name)) return match
+  function redact(name: string, kind = ''): string {
+    if (said.has(name) || isSeen(name)) return name
     // What is gone by now may have been anybody's.
-    const isHidden = kind !== '' || hidden.some((one) => whole.table(one).has(name))
-    return isHidden ? `${kind}${UNTOLD}` : match
+    const isHidden = ALWAYS_HIDDEN.test(kind) || hidden.some((one) => whole.table(one).has(name))
+    return isHidden ? UNTOLD : name
+  }
+  function redactQualified(id: string, kind: string): string {
+    const [owner, name] = [scopeOf(id), localName(id)]
+    // Also "n1/local" and "10.0.0.0/24".
+    if (kind === '' && !whole.table('tenant').has(owner)) return `${redact(owner)}/${redact(name)}`
+    const isKnown =
+      said.has(id) ||
+      isWithin(owner, tenant) ||
+      [...OWNED_KINDS.keys()].some((one) => part.table(one).has(id))
+    return isKnown ? id : UNTOLD
+  }
+  return text
+    .replace(URL_QUERY, '$1')
+    .replace(
+      NAME,
+      (_, kind = '', name: string) =>
+        kind + (name.includes('/') ? redactQualified(name, kind) : redact(name, kind)),
+    )
+}
+
+/** A tenant reads `volume "data"` where an administrator reads `volume "shop/data"`. */
+function withLocalNames(text: string, { tenant }: Reach): string {
+  return text.replace(NAME, (match, kind = '', name: string, at: number) => {
+    const isInUrl = /[./]/.test(text[at - 1] ?? '')
+    return scopeOf(name) === tenant && !isInUrl ? kind + localName(name) : match
   })
 }
 
@@ -69,7 +102,8 @@ function saidIn(request: unknown, code: number): Words {
   const text = JSON.stringify(said, (_, value) =>
     typeof value === 'bigint' ? String(value) : value,
   )
-  return new Set(text.match(/[a-z0-9][-a-z0-9]*/g))
+  const names = text.match(/[a-z0-9][-a-z0-9/]*/g) ?? []
+  return new Set(names.flatMap((one) => [one, ...one.split('/')]))
 }
 
 /** Why something cannot be placed, as far as it is about what was asked for. */
@@ -95,15 +129,17 @@ export function refusalTold(
     (reason === 'not-placeable' ? 'it cannot be placed' : undefined)
   if (unplaced !== undefined)
     return {
-      message: `${unplaced}: no available capacity satisfies its placement rules`,
+      message: `${withLocalNames(unplaced, reach)}: no available capacity satisfies its placement rules`,
       details: [
         'request fewer resources or relax the rules; an administrator can see which capacity is short',
       ],
     }
   const telling = { hosts: false, said: saidIn(request, code) }
   return {
-    message: discreet(message, reach, telling),
-    details: details.filter((line) => discreet(line, reach, telling) === line),
+    message: withLocalNames(discreet(message, reach, telling), reach),
+    details: details
+      .filter((line) => discreet(line, reach, telling) === line)
+      .map((line) => withLocalNames(line, reach)),
   }
 }
 
@@ -130,7 +166,8 @@ export function errorTold(error: unknown, reach: Reach, request: unknown): unkno
  */
 const FIELDS: Readonly<Record<string, (value: never, reach: Reach) => unknown>> = {
   labels: (labels) => labels,
-  message: (text: unknown, reach) => (typeof text === 'string' ? discreet(text, reach) : text),
+  message: (text: unknown, reach) =>
+    typeof text === 'string' ? withLocalNames(discreet(text, reach), reach) : text,
   moment: momentTold,
   placementReport: () => undefined,
 }

@@ -2,7 +2,11 @@
  * What a guest reads at its first boot, as cloud-init's data source NoCloud has it. All but the
  * user's own text is JSON, which is YAML as well and needs no other quoting.
  */
-import type { VirtualMachine, VirtualMachineInterfaceStatus } from '@keelson/shared/model'
+import {
+  localName,
+  type VirtualMachine,
+  type VirtualMachineInterfaceStatus,
+} from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { NetworkRecord } from '../network/records.ts'
 import { addressOf, networkOf, overlaps } from '../network/subnets.ts'
@@ -20,7 +24,7 @@ export function seedOf(
   const metaData = {
     // cloud-init begins anew when it changes.
     'instance-id': meta.uid,
-    'local-hostname': meta.name,
+    'local-hostname': localName(meta.name),
     'public-keys': cloudInit.sshKeys,
   }
   const ethernets = status.interfaces.map((one, index) => {

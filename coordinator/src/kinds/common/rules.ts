@@ -5,6 +5,7 @@ import {
   checkLabelKey,
   checkLabelValue,
   checkName,
+  checkScopedName,
   type GroupRule,
   NO_RULES,
   type PlacementRules,
@@ -85,7 +86,8 @@ export function admitReplicaRules(
 
 function names(list: readonly string[], kind: string, path: string): readonly string[] {
   checkLength(path, list, MOST_NAMES)
-  for (const [index, name] of list.entries()) at(`${path}[${index}]`, () => checkName(kind, name))
+  const check = kind === 'volume' || kind === 'VM' ? checkScopedName : checkName
+  for (const [index, name] of list.entries()) at(`${path}[${index}]`, () => check(kind, name))
   return [...new Set(list)].sort()
 }
 

@@ -9,6 +9,7 @@ import {
   type Image,
   isDiskful,
   isImageCopy,
+  localName,
   type Volume,
   wasMade,
 } from '@keelson/shared/model'
@@ -23,7 +24,7 @@ export { isImageCopy }
 
 /** INVALID_ARGUMENT for a name that users cannot give: hosts write images to such volumes. */
 export function refuseCopyName(name: string): void {
-  if (isImageCopy(name)) invalid(`volume name "${name}" is reserved for cached images`)
+  if (isImageCopy(localName(name))) invalid(`volume name "${name}" is reserved for cached images`)
 }
 
 /** The image of that name, if a volume of that size can begin with it. */

@@ -1,5 +1,5 @@
 import { loadBalancerCodec, loadBalancerSpecCodec } from '@keelson/shared/codec'
-import { checkName, type LoadBalancerSpec, parseSelector } from '@keelson/shared/model'
+import { checkScopedName, type LoadBalancerSpec, parseSelector } from '@keelson/shared/model'
 import { at, checkLength, refuseField } from '../common/rules.ts'
 import { defineResource, ofTenant } from '../kind.ts'
 import { balancedMachines } from '../network/balancing.ts'
@@ -32,8 +32,8 @@ export const loadBalancers = defineResource({
 /** The spec in one of the ways it can be written; INVALID_ARGUMENT with the path of the field. */
 export function admitLoadBalancerSpec(spec: LoadBalancerSpec): LoadBalancerSpec {
   const { address, machineSelector, network, ports, router } = spec
-  at('spec.router', () => checkName('router', router))
-  if (network !== '') at('spec.network', () => checkName('network', network))
+  at('spec.router', () => checkScopedName('router', router))
+  if (network !== '') at('spec.network', () => checkScopedName('network', network))
   if (address !== '' && !addressOf(address))
     refuseField('spec.address', `"${address.slice(0, 80)}" is not an IP address`)
   at('spec.machine_selector', () => parseSelector(machineSelector))

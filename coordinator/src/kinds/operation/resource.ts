@@ -1,4 +1,6 @@
 import { operationCodec } from '@keelson/shared/codec'
+import type { Operation } from '@keelson/shared/model'
+import { matchesSubject } from '../common/ids.ts'
 import { defineResource } from '../kind.ts'
 
 /** Operations in the API. */
@@ -8,6 +10,12 @@ export const operations = defineResource({
   noun: 'operation',
   codec: operationCodec,
   selects: ({ subject = '' }) =>
-    subject === '' ? undefined : (operation) => operation.subject === subject,
+    subject === '' ? undefined : (operation) => isAbout(operation, subject),
   newestFirst: true,
 })
+
+function isAbout({ meta, subject }: Operation, filter: string): boolean {
+  // Pools and disks have a node where other subjects have a tenant.
+  const hasNode = meta.tenant === undefined && subject.split('/').length > 2
+  return hasNode ? subject === filter : matchesSubject(filter, subject, meta.tenant)
+}

@@ -1,6 +1,6 @@
 /** Routers that name each other: the records of both say so, and their networks do not overlap. */
 
-import { sameData } from '@keelson/shared/model'
+import { localName, qualifiedName, sameData, scopeOf } from '@keelson/shared/model'
 import type { Draft } from '../common/draft.ts'
 import type { RouterRecord } from '../network/records.ts'
 import { refuseSharedAddresses } from '../network/shared-addresses.ts'
@@ -12,11 +12,11 @@ import { refuseSharedAddresses } from '../network/shared-addresses.ts'
 export function connectPeers(draft: Draft, name: string, before: readonly string[] = []): void {
   const router = forgetUnnamedPeers(draft, name)
   const isGone = router.meta.deletionRequestedAt !== undefined
-  const wanted = isGone ? [] : (router.spec.peers ?? [])
+  const wanted = isGone ? [] : peerIds(draft, router, before)
   const connected = wanted.filter((peer) => {
     const other = draft.get('router', peer)
     const isThere = other && other.meta.deletionRequestedAt === undefined
-    return peer !== name && isThere && accepts(other, router) && accepts(router, other)
+    return peer !== name && isThere && accepts(draft, other, router) && !isImpostor(router, other)
   })
   for (const peer of new Set([...before, ...connected])) {
     const other = draft.get('router', peer)
@@ -28,11 +28,35 @@ export function connectPeers(draft: Draft, name: string, before: readonly string
   refuseSharedAddresses(draft, name)
 }
 
+/**
+ * The IDs of the routers that a router names. Its spec keeps the names as written, because
+ * resolving them in the request would reveal which routers other tenants have.
+ */
+function peerIds(
+  draft: Draft,
+  { meta, spec, status }: RouterRecord,
+  connected = status.connectedPeers ?? [],
+): readonly string[] {
+  const ids = (spec.peers ?? []).map((peer) => {
+    if (connected.includes(peer)) return peer
+    const [qualified, local] = [qualifiedName(meta.tenant, peer), localName(peer)]
+    if (draft.get('router', qualified)) return qualified
+    const isClusterWide =
+      scopeOf(peer) === '' || draft.get('router', local)?.meta.tenant === scopeOf(peer)
+    return isClusterWide ? local : peer
+  })
+  return [...new Set(ids)]
+}
+
+function accepts(draft: Draft, router: RouterRecord, peer: RouterRecord): boolean {
+  return peerIds(draft, router).includes(peer.meta.name) && !isImpostor(router, peer)
+}
+
 /** Consent to a peering does not pass to another tenant that reuses the name of a deleted peer. */
-function accepts({ deletedPeers = [], spec }: RouterRecord, { meta }: RouterRecord): boolean {
-  const deleted = deletedPeers.find(({ name }) => name === meta.name)
-  if (deleted && deleted.tenant !== (meta.tenant ?? '')) return false
-  return spec.peers?.includes(meta.name) ?? false
+function isImpostor({ deletedPeers = [] }: RouterRecord, { meta }: RouterRecord): boolean {
+  return deletedPeers.some(
+    ({ name, tenant }) => name === meta.name && tenant !== (meta.tenant ?? ''),
+  )
 }
 
 function rememberDeleted(draft: Draft, peer: string, { meta }: RouterRecord): void {

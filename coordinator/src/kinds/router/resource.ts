@@ -1,5 +1,5 @@
 import { routerCodec, routerSpecCodec } from '@keelson/shared/codec'
-import { checkName, type RouterSpec } from '@keelson/shared/model'
+import { checkScopedName, type RouterSpec } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { hostItemId } from '../common/host-item.ts'
 import { at, checkLength, refuseField } from '../common/rules.ts'
@@ -36,18 +36,18 @@ export const routers = defineResource({
 export function admitRouterSpec({ exit, networks, peers = [] }: RouterSpec): RouterSpec {
   checkLength('spec.networks', networks, MOST_NETWORKS)
   for (const [index, name] of networks.entries())
-    at(`spec.networks[${index}]`, () => checkName('network', name))
+    at(`spec.networks[${index}]`, () => checkScopedName('network', name))
   const all = [...new Set(networks)].sort()
   checkLength('spec.peers', peers, MOST_PEERS)
   for (const [index, name] of peers.entries())
-    at(`spec.peers[${index}]`, () => checkName('router', name))
+    at(`spec.peers[${index}]`, () => checkScopedName('router', name))
   const others = peers.length > 0 ? { peers: [...new Set(peers)].sort() } : {}
   if (!exit) return { networks: all, ...others }
-  at('spec.exit.network', () => checkName('network', exit.network))
+  at('spec.exit.network', () => checkScopedName('network', exit.network))
   const path = 'spec.exit.floating_addresses'
   checkLength(path, exit.floatingAddresses, MOST_ADDRESSES)
   const floatingAddresses = exit.floatingAddresses.map(({ address, virtualMachine }, index) => {
-    at(`${path}[${index}].virtual_machine`, () => checkName('VM', virtualMachine))
+    at(`${path}[${index}].virtual_machine`, () => checkScopedName('VM', virtualMachine))
     if (address !== '' && addressOf(address)?.family !== 4)
       refuseField(`${path}[${index}].address`, `"${address.slice(0, 80)}" is not an IPv4 address`)
     return { virtualMachine, address: address && plainAddress(address) }

@@ -1,6 +1,6 @@
 import { securityGroupCodec, securityGroupSpecCodec } from '@keelson/shared/codec'
 import {
-  checkName,
+  checkScopedName,
   parseSelector,
   type SecurityGroupSpec,
   type SecurityRule,
@@ -62,7 +62,7 @@ function admitRule(rule: SecurityRule, path: string): SecurityRule {
       )
   checkLength(`${path}.groups`, groups, MOST)
   for (const [index, name] of groups.entries())
-    at(`${path}.groups[${index}]`, () => checkName('security-group', name))
+    at(`${path}.groups[${index}]`, () => checkScopedName('security-group', name))
   return rule
 }
 

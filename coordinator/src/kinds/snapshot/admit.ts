@@ -1,5 +1,5 @@
 /** What can be said about snapshots without the state. */
-import { checkLabels, checkName, isHidden } from '@keelson/shared/model'
+import { checkLabels, checkName, checkScopedName, isHidden, localName } from '@keelson/shared/model'
 import {
   type Admission,
   admitNamed,
@@ -43,7 +43,7 @@ export function restoreSnapshotCommand(
   actor: string,
   request: Fields<'RestoreSnapshot'>,
 ): CommandOf<'RestoreSnapshot'> {
-  refuseCopyName(checkName('volume', request.volume))
+  refuseCopyName(checkScopedName('volume', request.volume))
   checkLabels(request.labels)
   const owner = { kubernetes: undefined, ...admitOwner(request) }
   const sizeBytes = request.sizeBytes === 0 ? 0 : checkSize(request.sizeBytes)
@@ -51,8 +51,8 @@ export function restoreSnapshotCommand(
 }
 
 function checkSnapshotName(name: string): void {
-  checkName('snapshot', name)
-  if (isHidden(name)) invalid(`snapshot name "${name}" is reserved for clones`)
+  checkScopedName('snapshot', name)
+  if (isHidden(localName(name))) invalid(`snapshot name "${name}" is reserved for clones`)
 }
 
 /** The volumes; INVALID_ARGUMENT unless each can have a snapshot named after group and volume. */
@@ -61,7 +61,7 @@ function checkGroup(name: string, volumes: readonly string[]): readonly string[]
   if (volumes.length < 2 || volumes.length > MAXIMUM_GROUP)
     invalid(`volumes: a snapshot group needs 2 to ${MAXIMUM_GROUP} volumes, got ${volumes.length}`)
   for (const [index, volume] of volumes.entries()) {
-    checkSnapshotName(`${name}-${volume}`)
+    checkSnapshotName(`${name}-${localName(volume)}`)
     if (volumes.indexOf(volume) !== index) invalid(`volumes: "${volume}" is named twice`)
   }
   return volumes

@@ -1,10 +1,18 @@
 /** Snapshots are taken, alone or several at one moment, and deleted. */
 
-import type { Replica, Snapshot, SnapshotMoment, Volume } from '@keelson/shared/model'
-import { formatSize, isMomentOpen } from '@keelson/shared/model'
+import {
+  formatSize,
+  isMomentOpen,
+  localName,
+  type Replica,
+  type Snapshot,
+  type SnapshotMoment,
+  type Volume,
+} from '@keelson/shared/model'
 import { poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft, MAXIMUM_WRITES } from '../common/draft.ts'
+import { idFor } from '../common/ids.ts'
 import {
   conflicting,
   findSnapshot,
@@ -46,7 +54,7 @@ export function decideCreateSnapshotGroup(
   const { labels, name, stamp, uids, volumes: names } = command
   const volumes = names.map((volume) => findVolume(state, volume))
   const draft = createDraft(state, stamp)
-  const wanted = volumes.map((volume) => ({ volume, name: `${name}-${volume.meta.name}` }))
+  const wanted = volumes.map((volume) => ({ volume, name: groupMemberId(state, name, volume) }))
   const there = wanted.filter(({ name, volume }) =>
     isThere('snapshot', state.snapshots.get(name), { volume: volume.meta.name }),
   )
@@ -63,6 +71,11 @@ export function decideCreateSnapshotGroup(
     return { ...one, uid: uids[index]!, volume, sources: sourcesOf(state, volume) }
   })
   return draft.decision({ name, snapshots, operation: takeSnapshots(draft, items, labels, true) })
+}
+
+/** The ID of a volume's snapshot in a group. It is in the volume's tenant. */
+function groupMemberId(state: StateView, group: string, { meta }: Volume): string {
+  return idFor(state, 'snapshot', meta.tenant ?? '', `${group}-${localName(meta.name)}`)
 }
 
 /** The replicas to take a snapshot of, or why none can be taken now. */

@@ -1,14 +1,16 @@
 /** What can be said about a machine's spec without the state. */
 import { isIP } from 'node:net'
 import { KeelsonError } from '@keelson/shared/errors'
-import type {
-  ComputeDemand,
-  DeviceDemand,
-  VirtualMachineDisk,
-  VirtualMachineInterface,
-  VirtualMachineSpec,
+import {
+  type ComputeDemand,
+  checkName,
+  checkScopedName,
+  type DeviceDemand,
+  formatSize,
+  type VirtualMachineDisk,
+  type VirtualMachineInterface,
+  type VirtualMachineSpec,
 } from '@keelson/shared/model'
-import { checkName, formatSize } from '@keelson/shared/model'
 import { checkCloudInit } from '../cloud-init/index.ts'
 import {
   type Admission,
@@ -155,12 +157,12 @@ function admitDisk(machine: string, disk: VirtualMachineDisk, path: string): Vir
   const { name, source } = disk
   at(`${path}.name`, () => checkName('disk', name))
   if (source.type === 'Volume') {
-    at(`${path}.volume`, () => checkName('volume', source.volume))
+    at(`${path}.volume`, () => checkScopedName('volume', source.volume))
     return disk
   }
   const { newVolume } = source
   const volume = newVolume.name || `${machine}-${name}`
-  at(`${path}.new_volume.name`, () => refuseCopyName(checkName('volume', volume)))
+  at(`${path}.new_volume.name`, () => refuseCopyName(checkScopedName('volume', volume)))
   const specPath = `${path}.new_volume.spec`
   const spec = at(specPath, () => admitVolumeSpec(newVolume.spec, 'spec'))
   return { ...disk, source: { type: 'NewVolume', newVolume: { ...newVolume, name: volume, spec } } }
@@ -169,7 +171,7 @@ function admitDisk(machine: string, disk: VirtualMachineDisk, path: string): Vir
 function checkInterface(item: VirtualMachineInterface, path: string): void {
   const { ipAddresses, macAddress, name, network } = item
   at(`${path}.name`, () => checkName('interface', name))
-  at(`${path}.network`, () => checkName('network', network))
+  at(`${path}.network`, () => checkScopedName('network', network))
   if (macAddress !== '' && !MAC.test(macAddress))
     refuseField(
       `${path}.mac_address`,
@@ -199,7 +201,7 @@ export function createVirtualMachineCommand(
   named: Named & Owned,
   spec: VirtualMachineSpec,
 ): CommandOf<'CreateVirtualMachine'> {
-  checkName('VM', named.name)
+  checkScopedName('VM', named.name)
   const wanted = admitMachineSpec(named.name, spec)
   const made = wanted.disks.filter(({ source }) => source.type === 'NewVolume')
   return admission.plain('CreateVirtualMachine', actor, {

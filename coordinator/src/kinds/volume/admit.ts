@@ -1,5 +1,5 @@
 /** What can be said about volumes without the state. */
-import { checkLabels, checkName, type VolumeSpec } from '@keelson/shared/model'
+import { checkLabels, checkScopedName, type VolumeSpec } from '@keelson/shared/model'
 import {
   type Admission,
   admitNamed,
@@ -23,7 +23,7 @@ export function createVolumeCommand(
   named: Named & Owned,
   spec: VolumeSpec,
 ): CommandOf<'CreateVolume'> {
-  refuseCopyName(checkName('volume', named.name))
+  refuseCopyName(checkScopedName('volume', named.name))
   const fields = { ...admitNamed(named), ...admitOwner(named), spec: admitVolumeSpec(spec) }
   return admission.plain('CreateVolume', actor, fields)
 }
@@ -44,7 +44,7 @@ export function cloneVolumeCommand(
   actor: string,
   request: Omit<Fields<'CloneVolume'>, 'snapshotUid'>,
 ): CommandOf<'CloneVolume'> {
-  refuseCopyName(checkName('volume', request.name))
+  refuseCopyName(checkScopedName('volume', request.name))
   checkLabels(request.labels)
   const owner = { kubernetes: undefined, ...admitOwner(request) }
   const sizeBytes = request.sizeBytes === 0 ? 0 : checkSize(request.sizeBytes)

@@ -30,6 +30,8 @@ export function engineMachine(
   const labels = { ...guest.labels, ...OURS, [MACHINE]: meta!.name }
   const compute = spec!.compute!
   const { architecture } = compute
+  // The VM "shop/web" is "shop--web" here, and its guest is "web".
+  const [, tenant, hostname] = /^(.+?)--([a-z0-9].*)$/.exec(name) ?? []
   return {
     metadata: { name, namespace, labels, ...(owner && { ownerReferences: [owner] }) },
     spec: {
@@ -52,6 +54,7 @@ export function engineMachine(
         spec: {
           ...(nodes.length > 0 && { affinity: { nodeAffinity: affinityTo(nodes) } }),
           ...(architecture && { architecture }),
+          ...(hostname && tenant === meta!.tenant && { hostname }),
           // Who drains a node waits while Keelson moves the machine to where there is room.
           evictionStrategy: 'External',
           terminationGracePeriodSeconds: 30,

@@ -1,6 +1,8 @@
 /** Which networks of a machine are Keelson's: only those have a port there. */
 import type { VirtualMachine } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
+import { isWithin, lineOfTenant, qualifiedName } from '@keelson/shared/model'
+import { tenantOf } from '../../cluster/index.ts'
 import { ATTACHMENTS, portsOf } from '../kubevirt/index.ts'
 import type { World } from '../world.ts'
 import type { VmInstance } from './definition.ts'
@@ -16,16 +18,30 @@ export function ownNetworksIn({ api, cluster }: Pick<World, 'api' | 'cluster'>) 
     { metadata: { namespace }, spec }: VmInstance,
     machine: VirtualMachine | undefined,
   ): Promise<readonly string[]> => {
-    const there = new Set(machine ? portsOf(machine).map(({ network }) => network) : [])
+    const ports = new Set(machine ? portsOf(machine).map(({ name }) => name) : [])
+    const there = new Set(
+      machine?.spec?.interfaces.flatMap(({ name, network }) => (ports.has(name) ? network : [])),
+    )
     const own: string[] = []
     for (const name of networksOf(spec)) {
       // What the namespace defines itself comes first.
       const isOwn =
         there.has(name) ||
         (!(await api.get(ATTACHMENTS, `${namespace}/${name}`)) &&
-          (await ifFound(cluster.api.networks.getNetwork({ name }))) !== undefined)
+          (await canUse(cluster, tenantOf(namespace!), name)))
       if (isOwn) own.push(name)
     }
     return own
   }
+}
+
+/** Whether the tenant owns a network of this name, or one is shared with it. */
+async function canUse({ api }: World['cluster'], tenant: string, name: string): Promise<boolean> {
+  for (const owner of [...lineOfTenant(tenant), '']) {
+    const request = { name: qualifiedName(owner, name) }
+    const { meta, spec } = (await ifFound(api.networks.getNetwork(request)))?.network ?? {}
+    const isShared = spec?.sharedWithChildren && isWithin(tenant, meta?.tenant ?? '')
+    if (meta && (tenant === '' || meta.tenant === tenant || isShared)) return true
+  }
+  return false
 }

@@ -23,7 +23,11 @@ export interface KubernetesObject {
  * labels, which its creator chooses.
  */
 export interface ObjectMeta {
-  /** DNS label (RFC 1123: a-z, 0-9, '-', at most 63 characters), unique within its kind. */
+  /**
+   * DNS label (RFC 1123: a-z, 0-9, '-', at most 63 characters), unique within its kind and tenant.
+   * It is "tenant/name" if the name alone would not identify the resource for the caller. Requests
+   * accept both forms.
+   */
   readonly name: string
   /** UUID given at creation; a deleted and recreated name has another. */
   readonly uid: string

@@ -1,0 +1,81 @@
+/** Finds the resource that a manifest describes, among namesakes in other tenants. */
+import { ClusterServiceService, type ObjectMeta, type Snapshot } from '@keelson/shared/api'
+import { contractOf, requestFor } from '@keelson/shared/contract'
+import { ifFound, KeelsonError } from '@keelson/shared/errors'
+import { localName, qualifiedName, scopeOf } from '@keelson/shared/model'
+import { usageError } from '../errors/index.ts'
+import type { AnyResource } from '../resource/index.ts'
+import type { Session } from '../verb/index.ts'
+import type { Manifest } from './read.ts'
+
+/** A resource of any kind. */
+export interface Stored {
+  readonly meta?: ObjectMeta
+}
+
+/** The name to use in requests, and the resource if it exists. */
+export interface Located {
+  readonly id: string
+  readonly found: Stored | undefined
+}
+
+/** The resource of that name; undefined if it does not exist. */
+export async function getResource(
+  session: Session,
+  { address, resource }: Pick<AnyResource, 'address' | 'resource'>,
+  name: string,
+): Promise<Stored | undefined> {
+  const { get, item } = contractOf(resource)
+  const client = await session.client()
+  const answer = await ifFound(
+    client.call(get, requestFor(get, address?.request(name, {}) ?? { name })),
+  )
+  return (answer as Readonly<Record<string, Stored>> | undefined)?.[item]
+}
+
+/** Moves the tenant of "shop/web", or else that of `--tenant`, to `meta.tenant`. */
+export function withOwner(manifest: Manifest, flag = ''): Manifest {
+  const { name, noun, shown } = manifest
+  const [tenant = '', other] = new Set([scopeOf(name), manifest.tenant, flag].filter(Boolean))
+  if (other)
+    throw usageError(
+      `${shown}: ${noun.name} "${name}" cannot belong to both "${tenant}" and "${other}"`,
+    )
+  return { ...manifest, tenant, name: scopeOf(name) === '' ? name : localName(name) }
+}
+
+/** A manifest without a tenant describes the caller's own resource, or a cluster-wide name. */
+export async function locate(
+  session: Session,
+  definition: AnyResource,
+  { name, shown, spec, tenant }: Manifest,
+  others: readonly Manifest[],
+): Promise<Located> {
+  const get = (id: string): Promise<Stored | undefined> => getResource(session, definition, id)
+  const found = await get(name).catch((error: unknown) => {
+    if (KeelsonError.from(error).reason === 'ambiguous') return 'ambiguous' as const
+    throw error
+  })
+  const owner = typeof found === 'object' ? (found.meta?.tenant ?? '') : undefined
+  if (typeof found === 'object' && owner === tenant) return { id: name, found }
+  if (tenant !== '') {
+    const id = qualifiedName(tenant, name)
+    const own = await get(id)
+    return { id: found || own ? id : name, found: own }
+  }
+  if (typeof found !== 'object') return { id: name, found: undefined }
+  // A snapshot gets its tenant from its volume.
+  const hasOwnVolume = others.some(
+    (one) => one.noun.name === 'volume' && one.name === spec.volume && one.tenant === '',
+  )
+  const hasSameVolume =
+    spec.volume && !hasOwnVolume && spec.volume === (found as Snapshot).spec?.volume
+  if (hasSameVolume || (await get(`/${name}`))) return { id: name, found }
+  const client = await session.client()
+  const identity = await client.call(ClusterServiceService.getIdentity, {})
+  if (identity.tenant === owner) return { id: name, found }
+  session.progress.warn(
+    `${shown}: ${definition.kind.singular} "${name}" has no meta.tenant, so it is not ${owner}/${name}`,
+  )
+  return { id: name, found: undefined }
+}

@@ -1,0 +1,87 @@
+/** Which object a name means for a caller. Objects that the caller cannot see never matter. */
+import { isWithin, localName, qualifiedName, scopeOf } from '@keelson/shared/model'
+import { idOfFlatName, isVisibleTo, type NamedKind, ownerOf } from '../../kinds/index.ts'
+import type { StateView } from '../../state/index.ts'
+import { nameIndexOf } from './name-index.ts'
+
+/** The user of one call. */
+export interface Caller {
+  /** The whole state. */
+  readonly state: StateView
+  /** Empty for a cluster-wide token. */
+  readonly tenant: string
+  /** The Kubernetes layer uses flat names, which are unique, stable and valid in Kubernetes. */
+  readonly isKubernetes: boolean
+}
+
+/** Whether an object exists and the caller can see it. */
+export function canSee({ state, tenant }: Caller, kind: NamedKind, id: string): boolean {
+  const record = state.table(kind).get(id)
+  return record !== undefined && isVisibleTo(state, tenant, kind, record)
+}
+
+/** The owner of an object that the caller can see. */
+export function ownerOfId(caller: Caller, kind: NamedKind, id: string): string | undefined {
+  const { state } = caller
+  return canSee(caller, kind, id) ? ownerOf(state, kind, state.table(kind).get(id)!) : undefined
+}
+
+/** The ID of the object that `tenant` itself owns under this local name. */
+export function ownId(
+  caller: Caller,
+  kind: NamedKind,
+  tenant: string,
+  name: string,
+): string | undefined {
+  return [qualifiedName(tenant, name), name].find((id) => ownerOfId(caller, kind, id) === tenant)
+}
+
+/** The ID for "shop/web" or "/web". The object need not exist. */
+export function exactId(caller: Caller, kind: NamedKind, name: string): string {
+  if (name.startsWith('/') && !localName(name).includes('/')) return localName(name) || name
+  return ownId(caller, kind, scopeOf(name), localName(name)) ?? name
+}
+
+/** IDs of all objects with this local name that the caller can see. */
+export function* namesakes(caller: Caller, kind: NamedKind, name: string): Generator<string> {
+  if (canSee(caller, kind, name)) yield name
+  for (const id of nameIndexOf(caller.state).qualifiedIds(kind, name))
+    if (canSee(caller, kind, id)) yield id
+}
+
+/**
+ * Up to `limit` IDs that a local name can mean in the tenant `home`: its own object, else the one
+ * with that cluster-wide ID, else those of other tenants that `home` can see.
+ */
+export function candidates(
+  caller: Caller,
+  kind: NamedKind,
+  home: string,
+  name: string,
+  limit = 2,
+): readonly string[] {
+  const id = ownId(caller, kind, home, name) ?? idOfFlatName(caller.state, kind, name)
+  if (id !== undefined && canSee(caller, kind, id)) return [id]
+  if (caller.isKubernetes && home === '') return []
+  const inHome = { ...caller, tenant: home }
+  const others: string[] = []
+  for (const other of namesakes(caller, kind, name)) {
+    if (canSee(inHome, kind, other)) others.push(other)
+    if (others.length === limit) break
+  }
+  return others.length === 1 && wasShadowed(caller, kind, home, others[0]!) ? [] : others
+}
+
+/**
+ * Whether the object's local name has meant another, now deleted object during its lifetime.
+ * Repeating `volume delete data` must not go on to delete a tenant's volume.
+ */
+function wasShadowed({ state }: Caller, kind: NamedKind, home: string, id: string): boolean {
+  const { createdAt, tenant = '' } = state.table(kind).get(id)!.meta
+  if (!isWithin(tenant, home)) return false
+  const name = localName(id)
+  const events = nameIndexOf(state).lastEvents(kind, name)
+  return [events.get(name), events.get(qualifiedName(home, name))].some(
+    (event) => event && isWithin(event.tenant ?? '', home) && event.time > createdAt,
+  )
+}

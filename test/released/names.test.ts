@@ -1,0 +1,111 @@
+/** Tenant-scoped names with the store and the CLI of 0.2.0. */
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
+import { expect, it } from 'vitest'
+import type { runCli } from '../../cli/src/app/index.ts'
+import { createTestTerminal } from '../../cli/src/testing/index.ts'
+import { deriveDesiredState } from '../../coordinator/src/dispatch/index.ts'
+import { OWNED_KINDS } from '../../coordinator/src/kinds/index.ts'
+import { RECORD_FORMS } from '../../coordinator/src/state/index.ts'
+import { createMemoryStore, readAll, restoreBackup } from '../../coordinator/src/store/index.ts'
+import { startCluster as startWithCli } from '../manifests/cluster.ts'
+import { temporaryDirectory } from '../programs/index.ts'
+import { type Records, startCluster } from '../requests/cluster.ts'
+import { network, nic, vm } from '../requests/examples.ts'
+
+const ROOT = join(import.meta.dirname, '../..')
+const RELEASE = '0a26d5ac'
+/** A source archive or shallow clone lacks the release. */
+const HAS_RELEASE = spawnSync('git', ['cat-file', '-e', RELEASE], { cwd: ROOT }).status === 0
+
+/** The recorded cluster, as it is once all coordinators are upgraded. */
+async function upgradedRecords(): Promise<Records> {
+  await using directory = await temporaryDirectory()
+  const path = join(directory.path, 'backup')
+  await writeFile(
+    path,
+    gunzipSync(await readFile(join(import.meta.dirname, '0.2.0/cluster.backup.gz'))),
+  )
+  const store = createMemoryStore()
+  await restoreBackup(path, store)
+  const records = new Map((await readAll(store, '')).records.map(({ key, value }) => [key, value]))
+  const info = JSON.parse(records.get('cluster/info')!)
+  info.r.forms.written = RECORD_FORMS.newest
+  return records.set('cluster/info', JSON.stringify(info))
+}
+
+async function releasedCli(directory: string): Promise<typeof runCli> {
+  const archive = join(directory, 'release.tar')
+  execFileSync('git', ['archive', '-o', archive, RELEASE, 'cli', 'shared', 'package.json'], {
+    cwd: ROOT,
+  })
+  execFileSync('tar', ['-xf', archive], { cwd: directory })
+  await symlink(join(ROOT, 'node_modules'), join(directory, 'node_modules'))
+  await mkdir(join(directory, 'cli/node_modules/@keelson'), { recursive: true })
+  await symlink(join(directory, 'shared'), join(directory, 'cli/node_modules/@keelson/shared'))
+  return createRequire(import.meta.url)(join(directory, 'cli/src/app/index.ts')).runCli
+}
+
+it('stored names and device names keep their meaning when another tenant uses them too', async () => {
+  await using cluster = await startCluster({ checked: false })
+  await cluster.restart(await upgradedRecords())
+  const { state, submit } = cluster
+  const stored = [...OWNED_KINDS.values()].flatMap(({ kind, resource }) =>
+    [...state.table(kind).values()].map(({ meta }) => ({ method: `Get${resource.message}`, meta })),
+  )
+  await submit('CreateTenant', { name: 'bank', spec: { quota: {} } })
+  await submit('CreateNetwork', network('lan', '10.1.0'), 'bank')
+  await submit('CreateRouter', { name: 'edge', spec: { networks: ['lan'] } }, 'bank')
+  await submit('CreateVirtualMachine', vm('web', nic('lan')), 'bank')
+  await submit('CreateVolume', { name: 'pair', spec: { sizeBytes: 2 ** 23 } }, 'bank')
+
+  expect(stored.map(({ meta }) => meta.name)).toEqual(
+    expect.arrayContaining(['lan', 'edge', 'web', 'pair']),
+  )
+  for (const {
+    meta: { name, tenant = '', uid },
+    method,
+  } of stored)
+    for (const caller of ['', tenant])
+      for (const asked of [name, `${tenant}/${name}`]) {
+        const [found] = Object.values(await submit(method, { name: asked }, caller))
+        expect(found.meta, asked).toMatchObject({ name, uid })
+      }
+  expect(deriveDesiredState(state, 'sim-a-01').replicas).toContainEqual(
+    expect.objectContaining({ volume: 'pair', volumeUid: state.volumes.get('pair')!.meta.uid }),
+  )
+  await expect(submit('CreateNetwork', network('lan', '10.9.0'), 'shop')).rejects.toThrow(
+    'exists with other parameters',
+  )
+})
+
+it.skipIf(!HAS_RELEASE)('the CLI of 0.2.0 manages objects that share their names', async () => {
+  await using directory = await temporaryDirectory()
+  const run = await releasedCli(directory.path)
+  await using cluster = await startWithCli()
+  async function ok(line: string): Promise<string> {
+    const terminal = createTestTerminal({ env: { KEELSON_CONFIG: cluster.config } })
+    expect(await run(line.split(' '), terminal), `${line}: ${terminal.output.stderr}`).toBe(0)
+    return terminal.output.stdout
+  }
+  await ok('pool create local --node sim-a-01 --kind FILE_THIN --path /pool')
+  for (const tenant of ['shop', 'bank']) {
+    await ok(`tenant create ${tenant}`)
+    await ok(`network create lan --subnet 10.1.0.0/24 --tenant ${tenant}`)
+    await ok(`volume create data --size 1GiB --label owner=${tenant} --tenant ${tenant}`)
+    await ok(`vm create web --cpu 1 --memory 1GiB --volume data --network lan --tenant ${tenant}`)
+  }
+  const { token } = JSON.parse(
+    await ok('cluster token create --user ada --role admin --tenant shop -o json'),
+  )
+  expect(await ok(`vm list -o name --token ${token}`)).toBe('vm/web\n')
+  await ok(`vm stop web --token ${token}`)
+  await ok('vm delete bank/web')
+  // It deletes by the listed names, which must not mean the administrator's volume.
+  await ok('volume create data --size 1GiB')
+  await ok('volume delete -l owner=bank --yes')
+  expect(await ok('volume list -o name')).toBe('volume/data\nvolume/shop/data\n')
+})
