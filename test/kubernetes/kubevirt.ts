@@ -22,7 +22,9 @@ export async function installKubeVirt({ kubectl }: ControlPlane): Promise<void> 
   const directory = (await promisify(execFile)(get)).stdout.trim()
   const files = ['kubevirt', 'cdi'].flatMap((name) => ['-f', join(directory, `${name}.yaml`)])
   await kubectl('apply', '--server-side', ...files)
-  await kubectl('wait', '--for=condition=Established', 'crd', '--all')
+  // Waiting for a condition fails at once while a CRD has none.
+  for (const state of ['jsonpath={.status.conditions[0].type}', 'condition=Established'])
+    await kubectl('wait', `--for=${state}`, 'crd', '--all', '--timeout=5m')
 }
 
 /** Plays both until it is stopped. */
@@ -98,7 +100,9 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
   }
 
   async function playMigration(migration: Any, instance: Any): Promise<void> {
-    const targetNode = migration.spec.addedNodeSelector['kubernetes.io/hostname']
+    const targetNode = migration.spec.addedNodeSelector?.['kubernetes.io/hostname']
+    // Without a target, it waits as if its pod could not be scheduled.
+    if (!targetNode || !(await admitsTargetPod(instance))) return
     const startTimestamp = now()
     const path = pathOf(instance, 'virtualmachineinstances')
     const state = { startTimestamp, sourceNode: instance.status.nodeName, targetNode }
@@ -107,6 +111,15 @@ export function playKubeVirt({ ask }: ControlPlane): AsyncDisposable {
     await change(path, { status: { nodeName: targetNode, migrationState } })
     const done = `${pathOf(migration, 'virtualmachineinstancemigrations')}/status`
     await change(done, { status: { phase: 'Succeeded' } })
+  }
+
+  /** Asks the API server for a second pod like the instance's, if a test has created one. */
+  async function admitsTargetPod({ metadata }: Any): Promise<boolean> {
+    const pods = `/api/v1/namespaces/${metadata.namespace}/pods`
+    const source = await ask('GET', `${pods}/virt-launcher-${metadata.name}`)
+    if (source.status === 404) return true
+    const target = { metadata: { name: 'target' }, spec: source.body.spec }
+    return (await ask('POST', `${pods}?dryRun=All`, target)).status === 201
   }
 
   async function playFilling(filling: Any): Promise<void> {

@@ -3,12 +3,22 @@ import { MACHINE, recordName } from '../../cluster/index.ts'
 import type { Mirror } from '../../mirror/index.ts'
 import { DEFINITIONS } from '../published/index.ts'
 import type { World } from '../world.ts'
-import { type EngineMachine, INSTANCES, type Instance, VIRTUAL_MACHINES } from './objects.ts'
+import {
+  type EngineMachine,
+  hasEnded,
+  INSTANCES,
+  type Instance,
+  MIGRATIONS,
+  type Migration,
+  VIRTUAL_MACHINES,
+} from './objects.ts'
 
 /** Machines of KubeVirt, by "namespace/name". */
 export interface Engine {
   readonly machines: Mirror<EngineMachine>
   readonly instances: Mirror<Instance>
+  /** Whether an instance has a migration that has not ended. */
+  hasOpenMigration(key: string): boolean
 }
 
 /** How long what was found out counts. */
@@ -36,15 +46,32 @@ export function engineIn(world: World) {
   let listen: Listener = () => undefined
   /** Names of machines by the keys of their objects, which are gone when that is told. */
   const names = new Map<string, string>()
+  /** Keys of instances, by the keys of their open migrations. */
+  const open = new Map<string, string>()
+
+  function notify(key: string): void {
+    const [namespace = '', object = ''] = key.split('/')
+    listen(key, names.get(key) ?? recordName(VIRTUAL_MACHINES.kind, namespace, object))
+  }
 
   function watch({ instances, machines }: Engine): void {
     for (const mirror of [machines, instances] as const)
       mirror.onChange((key) => {
         const name = mirror.all().get(key)?.metadata.labels?.[MACHINE]
         if (name) names.set(key, name)
-        const [namespace = '', object = ''] = key.split('/')
-        listen(key, names.get(key) ?? recordName(VIRTUAL_MACHINES.kind, namespace, object))
+        notify(key)
       })
+  }
+
+  function watchMigrations(migrations: Mirror<Migration>): void {
+    migrations.onChange((key) => {
+      const migration = migrations.all().get(key)
+      const before = open.get(key)
+      if (!migration || hasEnded(migration)) open.delete(key)
+      else open.set(key, `${migration.metadata.namespace}/${migration.spec.vmiName}`)
+      const instance = open.get(key) ?? before
+      if (instance) notify(instance)
+    })
   }
 
   return {
@@ -56,8 +83,10 @@ export function engineIn(world: World) {
       if (!(await isThere())) return undefined
       if (!engine) {
         const machines = world.objects<EngineMachine>(VIRTUAL_MACHINES)
-        engine = { machines, instances: world.objects<Instance>(INSTANCES) }
+        const hasOpenMigration = (key: string) => [...open.values()].includes(key)
+        engine = { hasOpenMigration, machines, instances: world.objects<Instance>(INSTANCES) }
         watch(engine)
+        watchMigrations(world.objects<Migration>(MIGRATIONS))
       }
       await Promise.all([engine.machines.listed, engine.instances.listed])
       return engine

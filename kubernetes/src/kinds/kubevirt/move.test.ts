@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { OURS } from '../published/index.ts'
 import { planMove } from './move.ts'
 import type { Instance, Migration } from './objects.ts'
 
@@ -9,7 +10,7 @@ const instance: Instance = {
   status: { nodeName: 'n1' },
 }
 const way = (hostname: string, phase: string): Migration => ({
-  metadata: { name: `${hostname}-${phase}` },
+  metadata: { name: `${hostname}-${phase}`, labels: OURS },
   spec: { vmiName: 'web', addedNodeSelector: { 'kubernetes.io/hostname': hostname } },
   status: { phase, migrationState: { failureReason: 'the network is slow' } },
 })
@@ -36,4 +37,41 @@ it('tells why a way has failed, and forgets it: the coordinator says what comes 
   const failed = way('n2.example', 'Failed')
   const trouble = 'migration to n2 failed: the network is slow'
   expect(plan(failed)).toEqual({ end: [failed], trouble })
+})
+
+const foreign = (phase: string, spec = {}, annotations = {}): Migration => ({
+  metadata: { name: 'kubevirt-workload-update-x', annotations },
+  spec: { vmiName: 'web', ...spec },
+  status: { phase },
+})
+
+it("replaces KubeVirt's migration only once the coordinator has chosen a target", () => {
+  const waiting = foreign('Scheduling')
+  expect(planMove(instance, [waiting], undefined, 1_000).end).toEqual([])
+  expect(plan(waiting)).toEqual({ end: [waiting], trouble: '' })
+})
+
+it.each([
+  ['has found a node', foreign('Running')],
+  ['is an evacuation', foreign('Pending', {}, { 'kubevirt.io/evacuationMigration': 'n1' })],
+  ['selects a zone', foreign('Pending', { addedNodeSelector: { zone: 'a' } })],
+  ['leads to another cluster', foreign('Pending', { sendTo: {} })],
+])('leaves a migration to KubeVirt that %s', (_, migration) => {
+  for (const to of [target, undefined])
+    expect(planMove(instance, [migration], to, 1_000)).toEqual({ end: [], trouble: '' })
+})
+
+it('gives up a migration that a quota keeps rejecting, and names the cause', () => {
+  const { metadata, spec } = way('n2.example', 'Pending')
+  const conditions = [{ type: 'migrationRejectedByResourceQuota', status: 'True' }]
+  const rejected: Migration = {
+    metadata: { ...metadata, namespace: 'shop', creationTimestamp: new Date(0).toISOString() },
+    spec,
+    status: { phase: 'Pending', conditions },
+  }
+  expect(plan(rejected)).toEqual({ end: [], trouble: '' })
+  expect(planMove(instance, [rejected], target, 120_000)).toEqual({
+    end: [rejected],
+    trouble: expect.stringContaining('a ResourceQuota in shop rejects'),
+  })
 })

@@ -1,15 +1,16 @@
 /** Machines that run and go to another host: live, when the coordinator says so. */
 import type { VirtualMachine } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
+import { isOurs, OURS } from '../published/index.ts'
 import type { World } from '../world.ts'
-import { type Instance, MIGRATIONS, type Migration } from './objects.ts'
-import { admits, type Target } from './places.ts'
+import { HOSTNAME, isReplaceable } from './foreign-migration.ts'
+import { hasEnded, type Instance, MIGRATIONS, type Migration } from './objects.ts'
+import { admits, type Places, type Target } from './places.ts'
 
 /** Label by which KubeVirt finds the migrations of a machine. */
 const OF_INSTANCE = 'kubevirt.io/vmi-name'
-const HOSTNAME = 'kubernetes.io/hostname'
-
-const ENDED = ['Succeeded', 'Failed']
+/** How long a migration may wait for the ResourceQuota to admit its target pod. */
+const QUOTA_WAIT_MS = 120_000
 
 /** What is to be done about the way of a machine. */
 export interface Move {
@@ -28,30 +29,47 @@ export function planMove(
   now: number,
 ): Move {
   const { name, namespace } = metadata
-  const phaseOf = (one: Migration) => one.status?.phase ?? ''
-  const open = there.filter((one) => !ENDED.includes(phaseOf(one)))
-  const leadsThere = ({ spec }: Migration) =>
-    target !== undefined && spec.addedNodeSelector?.[HOSTNAME] === target.hostname
-  const wrong = open.filter((one) => !leadsThere(one))
+  const open = there.filter((one) => !hasEnded(one))
+  const leadsThere = (one: Migration) =>
+    isOurs(one) &&
+    target !== undefined &&
+    one.spec.addedNodeSelector?.[HOSTNAME] === target.hostname
+  const wrong = open.filter((one) => isOurs(one) && !leadsThere(one))
   if (!target || status?.nodeName === target.node) return { end: wrong, trouble: '' }
-  const failed = there.filter((one) => phaseOf(one) === 'Failed' && leadsThere(one))
-  if (failed.length > 0)
-    return { end: failed, trouble: `migration to ${target.node} failed: ${reasonOf(failed[0]!)}` }
-  if (open.length > 0) return { end: wrong, trouble: '' }
+  const failed = there.filter((one) => leadsThere(one) && failureOf(one, now))
+  if (failed.length > 0) {
+    const trouble = `migration to ${target.node} failed: ${failureOf(failed[0]!, now)}`
+    return { end: failed, trouble }
+  }
+  if (open.length > 0) return { end: [...wrong, ...open.filter(isReplaceable)], trouble: '' }
   const begin: Migration = {
     metadata: {
       name: `${name}-${now.toString(36)}`,
       ...(namespace && { namespace }),
-      labels: { [OF_INSTANCE]: name },
+      labels: { ...OURS, [OF_INSTANCE]: name },
     },
     spec: { vmiName: name, addedNodeSelector: { [HOSTNAME]: target.hostname } },
   }
   return { begin, end: [], trouble: '' }
 }
 
-function reasonOf({ status }: Migration): string {
-  const told = status?.conditions?.find(({ message }) => message)?.message
-  return status?.migrationState?.failureReason || told || 'KubeVirt reported no reason'
+/** Why a migration has failed or is given up; undefined otherwise. */
+function failureOf({ metadata, status }: Migration, now: number): string | undefined {
+  const { conditions = [], migrationState, phase } = status ?? {}
+  if (phase === 'Failed') {
+    const told = conditions.find(({ message }) => message)?.message
+    return migrationState?.failureReason || told || 'KubeVirt reported no reason'
+  }
+  const isRejected = conditions.some(({ type }) => type === 'migrationRejectedByResourceQuota')
+  const isOverdue = now - Date.parse(metadata.creationTimestamp ?? '') >= QUOTA_WAIT_MS
+  if (phase !== 'Pending' || !isRejected || !isOverdue) return undefined
+  return `a ResourceQuota in ${metadata.namespace} rejects the VM's second pod; raise the quota or stop other workloads`
+}
+
+/** Whether the instance's node is being drained, and KubeVirt leaves the migration to Keelson. */
+function isEvicted({ spec, status }: Instance): boolean {
+  const isLeaving = status?.nodeName !== undefined && status.evacuationNodeName === status.nodeName
+  return isLeaving && !String(spec.evictionStrategy).startsWith('LiveMigrate')
 }
 
 /** KubeVirt takes a new place over to a running machine within this time, if it ever does. */
@@ -61,43 +79,52 @@ const TAKEN_OVER_MS = 30_000
  * Makes the function that follows what the coordinator, or who drains a node, wants of a running
  * machine. It tells what hinders it; a trouble that is told ends the move.
  */
-export function createMover({ api, cluster, now }: Pick<World, 'api' | 'cluster' | 'now'>) {
+export function createMover(
+  { api, cluster, now }: Pick<World, 'api' | 'cluster' | 'now'>,
+  places: Pick<Places, 'hostNamed' | 'target'>,
+) {
   /** Since when machines wait for KubeVirt to know their new place. */
   const waiting = new Map<string, number>()
 
-  return async (
-    { meta, status }: VirtualMachine,
-    instance: Instance,
-    target: Target | undefined,
-  ): Promise<string> => {
-    const { name } = meta!
-    const { evacuationNodeName, migrationState, nodeName } = instance.status ?? {}
-    const isLeaving = evacuationNodeName !== undefined && evacuationNodeName === nodeName
-    if (isLeaving && !status!.targetNode)
-      try {
-        await cluster.api.virtualMachines.moveVirtualMachine({ name })
-      } catch (error) {
-        return `${nodeName} is being drained: ${KeelsonError.from(error).message}`
-      }
-    const isMoving = migrationState !== undefined && !migrationState.completed
-    if (!target && !isMoving) return ''
-    if (target && !admits(instance, target.node)) {
-      const since = waiting.get(name) ?? now()
-      waiting.set(name, since)
-      if (now() - since < TAKEN_OVER_MS) return ''
-      waiting.delete(name)
-      return (
-        `KubeVirt cannot migrate the VM to ${target.node}: set vmRolloutStrategy LiveUpdate in ` +
-        'its configuration'
-      )
+  /** Asks the coordinator for the move that Kubernetes wants, if any; returns its refusal. */
+  async function requestMove(name: string, instance: Instance, there: readonly Migration[]) {
+    const foreign = there.find(isReplaceable)
+    if (!foreign && !isEvicted(instance)) return ''
+    const hostname = foreign?.spec.addedNodeSelector?.[HOSTNAME]
+    try {
+      const toNode = hostname ? places.hostNamed(hostname) : ''
+      await cluster.api.virtualMachines.moveVirtualMachine({ name, toNode })
+      return ''
+    } catch (error) {
+      const cause = foreign
+        ? `migration ${foreign.metadata.name} is waiting`
+        : `${instance.status?.nodeName} is being drained`
+      return `${cause}: ${KeelsonError.from(error).message}`
     }
+  }
+
+  function awaitAffinity(name: string, { node }: Target): string {
+    const since = waiting.get(name) ?? now()
+    waiting.set(name, since)
+    if (now() - since < TAKEN_OVER_MS) return ''
     waiting.delete(name)
-    const { namespace } = instance.metadata
+    return `KubeVirt cannot migrate the VM to ${node}: set vmRolloutStrategy LiveUpdate in its configuration`
+  }
+
+  async function migrationsOf({ metadata: { name, namespace } }: Instance) {
     const all = await api.list<Migration>(MIGRATIONS, { ...(namespace && { namespace }) })
-    const there = all.filter(({ spec }) => spec.vmiName === instance.metadata.name)
+    return all.filter(({ spec }) => spec.vmiName === name)
+  }
+
+  return async (vm: VirtualMachine, instance: Instance, isMigrating: boolean): Promise<string> => {
+    const { name } = vm.meta!
+    const target = places.target(vm)
+    if (target && !admits(instance, target.node)) return awaitAffinity(name, target)
+    waiting.delete(name)
+    const there = target || isMigrating ? await migrationsOf(instance) : []
     const { begin, end, trouble } = planMove(instance, there, target, now())
     for (const one of end) await api.remove(MIGRATIONS, one)
     if (begin) await api.create(MIGRATIONS, begin)
-    return trouble
+    return vm.status!.targetNode ? trouble : requestMove(name, instance, there)
   }
 }

@@ -94,12 +94,20 @@ export interface Migration extends KubeObject {
   readonly spec: {
     readonly vmiName: string
     readonly addedNodeSelector?: Readonly<Record<string, string>>
+    /** The two ends of a migration to another namespace or cluster. */
+    readonly sendTo?: object
+    readonly receive?: object
   }
   readonly status?: {
     readonly phase?: string
     readonly conditions?: readonly EngineCondition[]
     readonly migrationState?: { readonly failureReason?: string }
   }
+}
+
+/** Whether a migration has succeeded or failed. */
+export function hasEnded({ status }: Migration): boolean {
+  return status?.phase === 'Succeeded' || status?.phase === 'Failed'
 }
 
 /** A claim that is filled with something. */

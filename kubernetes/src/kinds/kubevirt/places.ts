@@ -2,6 +2,7 @@
 import { ConditionStatus, type VirtualMachine } from '@keelson/shared/api'
 import { nodesIn } from '../node/index.ts'
 import type { World } from '../world.ts'
+import { HOSTNAME } from './foreign-migration.ts'
 import type { Instance } from './objects.ts'
 
 /** A node that a machine is to go to. */
@@ -15,6 +16,8 @@ export interface Target {
 export interface Places {
   readonly listed: Promise<void>
   hostOf(node: string): string
+  /** The Keelson node with this label `kubernetes.io/hostname`. */
+  hostNamed(hostname: string): string
   /**
    * Nodes where a machine may run, its own first. None if it has no place, and while it is stopped
    * to start elsewhere.
@@ -34,6 +37,12 @@ export function placesIn(world: World): Places {
   const nodesOf = (host: string) => [...all().keys()].filter((node) => hostOf(node) === host)
   return {
     hostOf,
+    hostNamed(hostname) {
+      const node = [...all().values()].find(
+        ({ metadata }) => metadata.labels?.[HOSTNAME] === hostname,
+      )
+      return hostOf(node?.metadata.name ?? hostname)
+    },
     listed,
     mustStop,
     of(machine) {
@@ -48,7 +57,7 @@ export function placesIn(world: World): Places {
       const [node] = targetNode && !mustStop(machine) ? nodesOf(targetNode) : []
       if (node === undefined) return undefined
       const { labels } = all().get(node)!.metadata
-      return { node, hostname: labels?.['kubernetes.io/hostname'] ?? node }
+      return { node, hostname: labels?.[HOSTNAME] ?? node }
     },
     problem({ status }) {
       const { node } = status!

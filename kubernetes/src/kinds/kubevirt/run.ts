@@ -45,7 +45,7 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
   const places = placesIn(world)
   const plainGuest = plainGuests(world)
   const apply = createApplier(world)
-  const move = createMover(world)
+  const move = createMover(world, places)
   const { plug, unplug } = createPlugs(world)
 
   async function guestOf(machine: VirtualMachine): Promise<Guest | string> {
@@ -59,7 +59,8 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
 
   /** Leads a machine where it is to run, and tells how it fares. */
   async function lead({ instance, machine, seen }: Scene): Promise<number | undefined> {
-    const trouble = instance ? await move(machine, instance, places.target(machine)) : ''
+    const isMigrating = (await engine.find())?.hasOpenMigration(engineKey(machine)) ?? false
+    const trouble = instance ? await move(machine, instance, isMigrating) : ''
     await tell({ machine, seen, instance }, trouble)
     return trouble || machine.status!.targetNode ? SOON_MS : undefined
   }

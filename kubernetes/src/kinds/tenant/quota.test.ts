@@ -26,7 +26,11 @@ function cluster(answers: readonly bigint[]) {
     return { limits: TenantResources.fromPartial({ storageBytes: storageBytes! }) }
   }
   const world = { api, cluster: { api: { tenants: { grantQuota } } } }
-  return { asked, objects, grant: createGrant(world as unknown as World) }
+  return {
+    asked,
+    objects,
+    grant: createGrant(world as unknown as World, async () => ({ loan: {}, overhead: {} })),
+  }
 }
 
 it('counts what the API server may allow, even before it says so', async () => {

@@ -4,6 +4,7 @@
  * So pods and claims of Kubernetes and what is made in Keelson never have more together.
  */
 import { isDeepStrictEqual } from 'node:util'
+import type { TenantResources } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
 import { type KubeObject, NAMESPACES, type ObjectKind } from '../../api-server/index.ts'
 import { namespaceOf, recordOf } from '../../cluster/index.ts'
@@ -11,6 +12,7 @@ import type { Controller } from '../../controllers/index.ts'
 import { CLAIMS } from '../persistent-volume/index.ts'
 import { isOurs, OURS } from '../published/index.ts'
 import type { World } from '../world.ts'
+import { type Allowance, type Allowances, shifted, sumOf, watchAllowances } from './allowance.ts'
 import { type Amounts, amountsOf, hardOf, highestOf, isSameHard } from './amounts.ts'
 import { type StorageClaim, storageOf } from './claims.ts'
 
@@ -27,6 +29,8 @@ const RANGES: ObjectKind = {
   namespaced: true,
 }
 const NAME = 'tenant-quota'
+/** Annotation with the part of `spec.hard` that is an allowance for VMs, as JSON. */
+const ALLOWANCE = 'keelson.io/vm-allowance'
 /** What nobody tells goes unseen no longer than that. */
 const PERIOD_MS = 30_000
 /** The same where there is no quota, which its record would tell. */
@@ -44,11 +48,16 @@ export type Grant = (namespace: string) => Promise<void>
  * Grants for one namespace follow each other: an answer that is written late would allow what was
  * given to somebody else meanwhile.
  */
-export function createGrant(world: Pick<World, 'api' | 'cluster'>): Grant {
+export function createGrant(
+  world: Pick<World, 'api' | 'cluster'>,
+  allowanceOf: Allowances['of'] = watchAllowances(world.cluster).of,
+): Grant {
   const latest = new Map<string, Promise<void>>()
   return async (namespace) => {
     const before = latest.get(namespace) ?? Promise.resolve()
-    const turn = before.catch(() => undefined).then(() => grant(world, namespace))
+    const turn = before
+      .catch(() => undefined)
+      .then(async () => grant(world, namespace, await allowanceOf(namespace)))
     latest.set(namespace, turn)
     try {
       await turn
@@ -61,6 +70,7 @@ export function createGrant(world: Pick<World, 'api' | 'cluster'>): Grant {
 async function grant(
   { api, cluster }: Pick<World, 'api' | 'cluster'>,
   namespace: string,
+  allowance: Allowance,
 ): Promise<void> {
   const [space, quota] = await Promise.all([
     api.get(NAMESPACES, namespace),
@@ -73,20 +83,39 @@ async function grant(
   const isStorageBounded = Object.keys(hard).some((name) => name.endsWith('requests.storage'))
   // Asked after the quota: what was let in by it is there by now.
   const claims = isStorageBounded ? await api.list<StorageClaim>(CLAIMS, { namespace }) : []
+  const tenant = recordOf(namespace)
+  const lastUsed = () => cluster.tenants.all().get(tenant)?.status?.kubernetesGrant?.used
+  const written = quota?.metadata.annotations?.[ALLOWANCE] ?? '{}'
   const { limits: most } = await cluster.api.tenants.grantQuota({
-    tenant: recordOf(namespace),
+    tenant,
     // What the API server was told to allow, it may allow at any moment.
-    enforced: amountsOf(highestOf(asked, hard)),
-    used: amountsOf(highestOf(used, storageOf(claims, hard))),
+    enforced: amountsOf(shifted(highestOf(asked, hard), JSON.parse(written), -1n)),
+    used: amountsOf(highestOf(chargedOf(used, allowance, lastUsed), storageOf(claims, hard))),
   })
-  const wanted = hardOf(most!)
-  if (isSameHard(wanted, asked)) return
+  const granted = hardOf(most!)
+  const added = sumOf([allowance.overhead, allowance.loan])
+  const wanted = shifted(granted, added, 1n)
+  const annotation = JSON.stringify(added, Object.keys(granted).sort())
+  if (isSameHard(wanted, asked) && annotation === written) return
   const metadata = { name: NAME, namespace, labels: OURS }
   const limits = defaultsFor(wanted)
   // Somebody may wait for what is given back: nothing else is done first.
   if (!isDeepStrictEqual(limits, defaultsFor(asked)))
     await api.apply(RANGES, { metadata, spec: { limits } })
-  await api.apply(QUOTAS, { metadata, spec: { hard: wanted } })
+  const annotations = { [ALLOWANCE]: annotation }
+  await api.apply(QUOTAS, { metadata: { ...metadata, annotations }, spec: { hard: wanted } })
+}
+
+/** The usage that counts against the tenant's quota. */
+function chargedOf(
+  used: Amounts,
+  { loan, overhead }: Allowance,
+  lastCharged: () => TenantResources | undefined,
+): Amounts {
+  const own = shifted(used, overhead, -1n)
+  const before = Object.keys(loan).length > 0 && lastCharged()
+  // Until the target pod exists, subtracting its loan would hide other pods.
+  return before ? highestOf(shifted(own, loan, -1n), hardOf(before)) : own
 }
 
 /** What a container gets that does not say: where there is a quota, it would be refused. */
@@ -117,6 +146,7 @@ export function keepQuotas({ cluster, objects }: World, grant: Grant): Controlle
         const [namespace = '', name] = key.split('/')
         if (name === NAME) look(namespace)
       })
+      watchAllowances(cluster).onChange(look)
       cluster.tenants.onChange((name) => look(namespaceOf(name)))
     },
     async reconcile(namespace) {
