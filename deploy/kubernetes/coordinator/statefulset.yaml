@@ -142,16 +142,13 @@ spec:
           ports:
             - name: grpc
               containerPort: 7443
-          # The probes that Kubernetes has for gRPC speak no TLS.
           startupProbe:
-            exec:
-              command:
-                - /opt/keelson/node_modules/.bin/node
-                - /opt/keelson/dist/npm/health-probe.js
-                - "7443"
+            tcpSocket:
+              port: grpc
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 60
+          # Kubernetes' gRPC probes have no TLS. These start Node.js, which is slow on a busy node.
           readinessProbe:
             exec:
               command:
@@ -159,7 +156,7 @@ spec:
                 - /opt/keelson/dist/npm/health-probe.js
                 - "7443"
             periodSeconds: 15
-            timeoutSeconds: 5
+            timeoutSeconds: 15
             failureThreshold: 2
           livenessProbe:
             exec:
@@ -168,7 +165,7 @@ spec:
                 - /opt/keelson/dist/npm/health-probe.js
                 - "7443"
             periodSeconds: 30
-            timeoutSeconds: 5
+            timeoutSeconds: 30
             failureThreshold: 4
           securityContext:
             allowPrivilegeEscalation: false

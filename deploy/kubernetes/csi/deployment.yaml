@@ -78,7 +78,8 @@ spec:
             timeoutSeconds: 5
           livenessProbe:
             httpGet: { path: /healthz, port: 9808 }
-            timeoutSeconds: 5
+            timeoutSeconds: 10
+            failureThreshold: 6
           securityContext: &least
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
