@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ControlPlane } from '../kubernetes/control-plane.ts'
 import { podOf } from '../kubernetes/objects.ts'
+import { applyShippedRbac } from '../kubernetes/shipped-rbac.ts'
 import { type Program, start, until } from '../programs/index.ts'
 import type { BenchCluster } from './cluster.ts'
 
@@ -23,6 +24,7 @@ export async function startLayer(
   const { authority, server, token } = cluster.access
   await writeFile(path('ca.pem'), authority)
   await writeFile(path('layer-token'), token, { mode: 0o600 })
+  const kubeconfig = await applyShippedRbac(kubernetes)
   const run = () =>
     start('deploy/bin/keelson-kubernetes', [
       'run',
@@ -35,7 +37,7 @@ export async function startLayer(
       '--csi-socket',
       path('csi.sock'),
       '--kubeconfig',
-      kubernetes.kubeconfig,
+      kubeconfig,
       '--scheduler-port',
       String(port),
     ])

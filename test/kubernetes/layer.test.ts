@@ -7,6 +7,7 @@ import { type EndToEnd, poolDirectory, startEndToEnd } from '../e2e/cluster.ts'
 import { access, type Program, start, until } from '../programs/index.ts'
 import { type ControlPlane, startControlPlane } from './control-plane.ts'
 import { podOf } from './objects.ts'
+import { applyShippedRbac } from './shipped-rbac.ts'
 
 let cluster: EndToEnd
 let kubernetes: ControlPlane
@@ -30,6 +31,7 @@ beforeAll(async () => {
   const path = (name: string) => join(cluster.directory, name)
   await writeFile(path('ca.pem'), authority)
   await writeFile(path('layer-token'), token, { mode: 0o600 })
+  const kubeconfig = await applyShippedRbac(kubernetes)
   startLayer = () =>
     start('deploy/bin/keelson-kubernetes', [
       'run',
@@ -42,7 +44,7 @@ beforeAll(async () => {
       '--csi-socket',
       path('csi.sock'),
       '--kubeconfig',
-      kubernetes.kubeconfig,
+      kubeconfig,
       '--scheduler-port',
       `${port}`,
     ])

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { type Container, startContainer } from '../kubernetes/containers.ts'
 import type { ControlPlane } from '../kubernetes/control-plane.ts'
 import { kubernetesProgram } from '../kubernetes/programs.ts'
+import { applyShippedRbac } from '../kubernetes/shipped-rbac.ts'
 import { access, start } from '../programs/index.ts'
 import type { LabCluster } from './cluster.ts'
 
@@ -16,10 +17,11 @@ const SIDECARS = {
 
 /** Starts them on this machine. */
 export async function startLayer(
-  { directory, kubeconfig }: ControlPlane,
+  kubernetes: ControlPlane,
   { ask, config }: LabCluster,
 ): Promise<AsyncDisposable> {
-  const path = (name: string) => join(directory, name)
+  const kubeconfig = await applyShippedRbac(kubernetes)
+  const path = (name: string) => join(kubernetes.directory, name)
   const { authority, server } = await access(config)
   const user = ['--user', 'kubernetes', '--role', 'kubernetes']
   const { token } = await ask('cluster', 'token', 'create', ...user)
