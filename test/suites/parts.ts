@@ -74,6 +74,7 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     script(KUBERNETES, 'test/kubernetes/programs/get sidecars', []),
     script(KINDS, 'test/kubernetes/programs/kinds/get', []),
     tests('kubernetes', 0.9, [KUBERNETES, KINDS]),
+    tests('real pods', 1, [KUBERNETES]),
     tests('guests', 0.9),
     lab('enroll', 0.6, ['hardware', 'hosts'], SERVER),
     lab('replicated', 0.9, ['storage', 'replication'], ZFS),

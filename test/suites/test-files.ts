@@ -15,6 +15,7 @@ interface Rule {
 
 /** The first match counts. */
 const RULES = [
+  { part: 'real pods', path: /^test\/kubernetes\/node\// },
   { part: 'kubernetes', path: /^test\/kubernetes\//, fixture: /\bkubernetesProgram\(/ },
   {
     part: 'guests',
