@@ -56,6 +56,14 @@ export async function applySnapshotKinds({
 }: Pick<ControlPlane, 'kubectl'>): Promise<void> {
   const kinds = join(dirname(await kubernetesProgram('snapshot-controller')), 'snapshots.yaml')
   await kubectl('apply', '--filename', kinds)
+  // kubectl fails when it waits for a condition of a CRD that has none yet.
+  await kubectl(
+    'wait',
+    '--for=jsonpath={.status.conditions[0].type}',
+    'crd',
+    '--all',
+    '--timeout=5m',
+  )
   await kubectl('wait', '--for=condition=Established', 'crd', '--all', '--timeout=5m')
 }
 

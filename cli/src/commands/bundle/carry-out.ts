@@ -25,6 +25,8 @@ export async function carryOut({ progress }: Session, { kubectl, plan }: Prepare
     progress.show('waiting for Flux to start')
     const definitions = FLUX_KINDS.map((kind) => `crd/${kind}`)
     await kubectl.run('wait', '--for=create', '--timeout=10m', ...definitions)
+    // kubectl fails when it waits for a condition of a CRD that has none yet.
+    await kubectl.run('wait', '--for=jsonpath={.status.conditions[0].type}', ...definitions)
     await kubectl.run('wait', '--for=condition=Established', '--timeout=1m', ...definitions)
   }
   await kubectl.apply(plan.releases, OWNER)
