@@ -472,7 +472,7 @@ components:
     <<: *cozystack
     chart: packages/system/etcd-operator
     namespace: cozy-etcd-operator
-    dependsOn: [cert-manager, etcd-operator-crds, vertical-pod-autoscaler-crds]
+    dependsOn: [cert-manager, etcd-operator-crds, vertical-pod-autoscaler-crds, victoria-metrics-operator]
     values: { clusterDomain: '${settings["cluster-domain"]}' }
   objectstorage-controller:
     <<: *cozystack
@@ -487,6 +487,8 @@ components:
     chart: seaweedfs
     version: 4.31.0
     namespace: cozy-seaweedfs
+    # The chart stores its data in host directories by default.
+    privileged: true
     dependsOn: [cilium, kubeovn]
     values: { s3: { enabled: true }, filer: { s3: { enabled: false } } }
   haproxy-ingress:
@@ -638,3 +640,5 @@ components:
     namespace: cozy-bootbox
     privileged: true
     dependsOn: [cilium, kubeovn]
+    # This release needs a chart that only Cozystack's own operator publishes.
+    patches: [{ target: { kind: HelmRelease, name: bootbox }, patch: *delete }]
