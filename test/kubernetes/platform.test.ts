@@ -129,10 +129,11 @@ it('accepts the subnets of a VPC as a map or a list, and validates both', async 
   const apply = (subnets: object): Promise<void> =>
     put(app('VirtualPrivateCloud', 'net', { subnets }))
   const path = `/apis/${APPS}/namespaces/tenant-root/virtualprivateclouds/net`
+  const rendered = async (): Promise<string> => JSON.stringify((await get(path)).status.objects)
   await apply({ web: { cidr: '10.1.0.0/24' }, data: { cidr: '10.2.0.0/24' } })
-  await expect.poll(() => get(path)).toMatchObject({ status: { progress: '2 subnets' } })
+  await expect.poll(rendered).toMatch(/subnet-data.*subnet-web/)
   await apply([{ name: 'web', cidr: '10.1.0.0/24' }])
-  await expect.poll(() => get(path)).toMatchObject({ status: { progress: '1 subnets' } })
+  await expect.poll(rendered).not.toMatch('subnet-data')
   await expect(apply({ web: { cidr: 'any' } })).rejects.toThrow('spec.subnets.web.cidr')
   await expect(apply([{ name: 'web' }])).rejects.toThrow('spec.subnets[0].cidr: Required')
   const list = [{ name: 'web', cidr: '10.1.0.0/24' }]
