@@ -1126,6 +1126,18 @@ objects:
                       pathType: Prefix
                       backend: { service: { name: "${name}-ingress-nginx", port: { name: https } } }
 
+# The CSI driver and the load balancer controller create these without an owner.
+cleanup:
+  - apiVersion: v1
+    kind: Service
+    labels: { cluster.x-k8s.io/cluster-name: "${name}" }
+  - apiVersion: snapshot.storage.k8s.io/v1
+    kind: VolumeSnapshot
+    labels: { cluster.x-k8s.io/cluster-name: "${name}" }
+  - apiVersion: cdi.kubevirt.io/v1beta1
+    kind: DataVolume
+    labels: { cluster.x-k8s.io/cluster-name: "${name}" }
+
 ready: pending.size() == 0
 progress: >-
   ${pending.size() > 0 ? pending[0] : controlPlaneProgress}${

@@ -150,3 +150,23 @@ it('accepts the subnets of a VPC as a map or a list, and validates both', async 
     )
   }
 })
+
+it("deletes a tenant cluster's load balancers and snapshots, and no other's", async () => {
+  const { ask } = driver.kubernetes
+  const path = `/apis/${APPS}/namespaces/tenant-root/kuberneteses`
+  await create(path, app('Kubernetes', 'a', {}))
+  await expect.poll(() => get(`${path}/a`)).toHaveProperty('status.objects')
+  const apiVersion = 'snapshot.storage.k8s.io/v1'
+  const services = '/api/v1/namespaces/tenant-root/services'
+  const snapshots = `/apis/${apiVersion}/namespaces/tenant-root/volumesnapshots`
+  for (const name of ['a', 'b']) {
+    const metadata = { name, labels: { 'cluster.x-k8s.io/cluster-name': `kubernetes-${name}` } }
+    const source = { volumeSnapshotContentName: name }
+    await create(services, { metadata, spec: { type: 'LoadBalancer', ports: [{ port: 80 }] } })
+    await create(snapshots, { apiVersion, kind: 'VolumeSnapshot', metadata, spec: { source } })
+  }
+  await ask('DELETE', `${path}/a`)
+  await expect.poll(async () => (await ask('GET', `${path}/a`)).status).toBe(404)
+  for (const list of [services, snapshots])
+    expect((await get(list)).items).toMatchObject([{ metadata: { name: 'b' } }])
+})

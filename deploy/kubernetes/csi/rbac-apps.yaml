@@ -15,6 +15,9 @@ rules:
     resources: [events, pods, resourcequotas]
     verbs: [list]
   # The disks of a deleted tenant cluster.
+  - apiGroups: [snapshot.storage.k8s.io]
+    resources: [volumesnapshots]
+    verbs: [list, delete]
   - apiGroups: [cdi.kubevirt.io]
     resources: [datavolumes]
     verbs: [list, delete]
