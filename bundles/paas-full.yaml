@@ -472,7 +472,8 @@ components:
     <<: *cozystack
     chart: packages/system/etcd-operator
     namespace: cozy-etcd-operator
-    dependsOn: [cert-manager, etcd-operator-crds, vertical-pod-autoscaler-crds, victoria-metrics-operator]
+    dependsOn:
+      [cert-manager, etcd-operator-crds, vertical-pod-autoscaler-crds, victoria-metrics-operator]
     values: { clusterDomain: '${settings["cluster-domain"]}' }
   objectstorage-controller:
     <<: *cozystack

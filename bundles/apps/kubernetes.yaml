@@ -766,34 +766,26 @@ values:
     control plane replicas are ready
   # Why the cluster is not ready, in the order in which it comes up.
   pending:
-    - $if platform.?tenant.?etcd.orValue("") == "":
-        "no Etcd serves this tenant: set etcd: true in its Tenant"
+    - $if platform.?tenant.?etcd.orValue("") == "": "no Etcd serves this tenant: set etcd: true in its Tenant"
     - $if !live.?controlPlane.?status.?ready.orValue(false): ${controlPlaneProgress}
-    - $if live.?cluster.?status.?phase.orValue("") != "Provisioned":
-        Cluster API has not provisioned the cluster
+    - $if live.?cluster.?status.?phase.orValue("") != "Provisioned": Cluster API has not provisioned the cluster
     - $if runs.size() < 2 || int(runs[1]) < wanted: the control plane is being upgraded to ${release}
     - $if !("kubeconfig" in live): Kamaji has not issued the kubeconfig
     - $for part, title in helperNames:
-        - $if live[?part].?status.?availableReplicas.orValue(0) == 0:
-            the ${title} (Deployment ${name}-${part}) is not available
+        - $if live[?part].?status.?availableReplicas.orValue(0) == 0: the ${title} (Deployment ${name}-${part}) is not available
     - $for group, own in spec.nodeGroups:
-        - $if own.resources.?cpu.orValue("") == "" && !(("type-" + group) in live):
-            instance type "${own.instanceType}" of node group ${group} does not exist
-        - $if nodes[group].ready < own.minReplicas:
-            ${nodes[group].ready} of at least ${own.minReplicas} nodes of group ${group} are ready
+        - $if own.resources.?cpu.orValue("") == "" && !(("type-" + group) in live): instance type "${own.instanceType}" of node group ${group} does not exist
+        - $if nodes[group].ready < own.minReplicas: ${nodes[group].ready} of at least ${own.minReplicas} nodes of group ${group} are ready
         - $if !nodes[group].isUpdated: node group ${group} is being updated
     - $if hasWorkers:
         - $if nodes.all(group, nodes[group].ready == 0): no node is ready
         - $for conditions in [live.?guestSet.?status.?conditions.orValue([])]:
-            - $if !conditions.exists(one, one.type == "ResourcesApplied" && one.status == "True"):
-                the CSI node plugin is not installed (ClusterResourceSet ${name})
+            - $if !conditions.exists(one, one.type == "ResourcesApplied" && one.status == "True"): the CSI node plugin is not installed (ClusterResourceSet ${name})
         - $for chart, its in charts:
             - $for helm in [live[?("chart-" + chart)].orValue({})]:
                 - $for ready in [helm.?status.?conditions.orValue([]).filter(one, one.type == "Ready")]:
-                    - $if !ready.exists(one, one.status == "True" && one.?observedGeneration.orValue(0) == helm.metadata.generation):
-                        add-on ${chart} is not ready${ready.map(one, " (" + one.message + ")").join("")}
-    - $if spec.addons.monitoringAgents.enabled && monitoring == "":
-        "no Monitoring receives the metrics: set monitoring: true in the Tenant"
+                    - $if !ready.exists(one, one.status == "True" && one.?observedGeneration.orValue(0) == helm.metadata.generation): add-on ${chart} is not ready${ready.map(one, " (" + one.message + ")").join("")}
+    - $if spec.addons.monitoringAgents.enabled && monitoring == "": "no Monitoring receives the metrics: set monitoring: true in the Tenant"
 
 reads:
   kubeconfig: { apiVersion: v1, kind: Secret, metadata: { name: "${name}-admin-kubeconfig" } }

@@ -65,8 +65,7 @@ values:
   # A private subnet drops all other traffic. The subnets of peers are the destinations of routes.
   allowed:
     - $for one in spec.subnets: ${one.cidr.split(",")}
-    - $for one in spec.routes:
-        '${one.cidr + (one.cidr.contains("/") ? "" : one.cidr.contains(":") ? "/128" : "/32")}'
+    - $for one in spec.routes: '${one.cidr + (one.cidr.contains("/") ? "" : one.cidr.contains(":") ? "/128" : "/32")}'
 
 objects:
   vpc:
