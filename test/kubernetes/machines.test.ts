@@ -383,6 +383,51 @@ it('migrates machines off a host that is drained', async () => {
   await shows(new RegExp(`^(?!${other}$)sim-`), ...place)
 })
 
+it("starts a VM that fills its quota, and turns KubeVirt's migration into a move", async () => {
+  const { apply, ask } = driver.kubernetes
+  const namespace = 'tenant-full'
+  await apply({
+    apiVersion: `${APPS}/v1alpha1`,
+    kind: 'Tenant',
+    metadata: { name: 'full', namespace: 'tenant-root' },
+    spec: { resourceQuotas: { cpu: '2', memory: '1Gi' } },
+  })
+  await kubectl('wait', '--for=condition=Ready', 'tenant/full', '-n', 'tenant-root', '--timeout=5m')
+  const size = ['--cpu', '2', '--dedicated', '--memory', '1GiB']
+  const created = await keelson('vm', 'create', 'tight', '--tenant', 'full', ...size)
+  expect(created).toMatchObject({ code: 0 })
+  const kubevirt = `/apis/kubevirt.io/v1/namespaces/${namespace}`
+  const nodeOf = async () =>
+    (await ask('GET', `${kubevirt}/virtualmachineinstances/full--tight`)).body.status?.nodeName
+  const source = await until('the VM to run', nodeOf)
+
+  // KubeVirt requests dedicated CPUs in full, and adds its overhead to the guest's memory.
+  const resources = { limits: { cpu: '2', memory: '1422Mi' } }
+  const spec = { containers: [{ name: 'compute', image: 'launcher', resources }] }
+  const createPod = async (name: string, query = '') =>
+    (
+      await ask('POST', `/api/v1/namespaces/${namespace}/pods${query}`, {
+        metadata: { name },
+        spec,
+      })
+    ).status
+  await expect.poll(() => createPod('virt-launcher-full--tight'), { interval: 500 }).toBe(201)
+  const trySecondPod = () => createPod('second', '?dryRun=All')
+  await expect.poll(trySecondPod, { interval: 500 }).toBe(403)
+
+  await apply({
+    apiVersion: 'kubevirt.io/v1',
+    kind: 'VirtualMachineInstanceMigration',
+    metadata: { name: 'kubevirt-workload-update-x', namespace },
+    spec: { vmiName: 'full--tight' },
+  })
+  await expect.poll(nodeOf, { interval: 500 }).not.toBe(source)
+  await expect.poll(trySecondPod, { interval: 500 }).toBe(403)
+  const { status } = (await keelson('vm', 'show', 'tight', '-o', 'json')).json().virtualMachine
+  expect(status.node).toBe(await nodeOf())
+  expect(await keelson('vm', 'delete', 'tight')).toMatchObject({ code: 0 })
+})
+
 it('grows disks, and leaves nothing of what is deleted', async () => {
   await applied('VMDisk', 'data', { storage: '3Gi' })
   await shows(/^3Gi$/, 'get', 'vmdisk', 'data', ...IN, '-o', 'jsonpath={.status.size}')
