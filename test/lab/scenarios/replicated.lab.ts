@@ -13,6 +13,10 @@ import { connectedTo, diskfulNodes, isEqual } from './replicas.ts'
 /** Kinds of pools; LAB_POOLS names others. CI has thin LVM in the scenario of faults. */
 const KINDS = (process.env.LAB_POOLS ?? (FULL_MATRIX ? 'LVM_THIN ZFS_THIN' : 'ZFS_THIN')).split(' ')
 
+/** Scripts that print the bytes allocated to the only volume of a node. */
+const ZFS_USED = 'zpool sync && zfs list -Hp -t volume -o referenced'
+const LVM_USED = "dmsetup status --target thin | awk '{ print $5 * 512 }'"
+
 describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
   let lab: Lab
   let cluster: LabCluster
@@ -171,9 +175,10 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     expect((await host('n1').sh('test -e /dev/drbd/by-res/data')).exitCode).toBe(1)
     // Of 192 MiB only some 20 were ever written, and the copy takes no more room.
     const mostBytes = Math.min(48 * 2 ** 20 + cutBytes, 160 * 2 ** 20)
-    const isSmall = ({ node, allocatedBytes }: { node: string; allocatedBytes?: string }) =>
-      node === 'n3' && Number(allocatedBytes) > 0 && Number(allocatedBytes) < mostBytes
-    await cluster.untilVolume('data', ({ status }) => status.replicas.some(isSmall))
+    // The pool is asked, because agents do not report a change of less than 16 MiB.
+    const allocatedBytes = Number(await host('n3').ok(kind.startsWith('ZFS') ? ZFS_USED : LVM_USED))
+    expect(allocatedBytes).toBeGreaterThan(0)
+    expect(allocatedBytes).toBeLessThan(mostBytes)
   })
 
   itInFull('is compared block by block', async () => {
