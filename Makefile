@@ -20,26 +20,26 @@ node_modules/.installed: package.json package-lock.json
 	@node -e 'require("rolldown")' 2>/dev/null || $(NPM_INSTALL)
 	@touch $@
 
-install: node_modules/.installed ## Install what the project needs from npm
+install: node_modules/.installed ## Install the npm dependencies
 
 CONSOLE := dist/console/index.html
 $(CONSOLE): node_modules/.installed $(shell find console shared/src/web shared/src/gen/web.ts -type f)
 	node console/build.ts
 
-run: $(CONSOLE) ## Start a coordinator and this host's agent [DATA=dir] [PORT=n] [KUBECONFIG=file]
+run: $(CONSOLE) ## Start a coordinator and this node's agent [DATA=dir] [PORT=n] [KUBECONFIG=file]
 	@exec deploy/local/run "$(DATA)" "$(PORT)" "" "$(KUBE)"
 
-demo: $(CONSOLE) ## The same with 24 simulated hosts in 3 racks
+demo: $(CONSOLE) ## Start a coordinator with 24 simulated nodes in 3 racks
 	@exec deploy/local/run "$(DATA)" "$(PORT)" --sim "$(KUBE)"
 
 demo-data: node_modules/.installed ## Add example tenants, networks, volumes and VMs to the running demo [DATA=dir]
 	@test -d "$(DATA)/sim" || { echo "error: $(DATA) has no demo; start 'make demo' in another shell first" >&2; exit 1; }
 	@env -u KEELSON_SERVER -u KEELSON_CA -u KEELSON_TOKEN KEELSON_CONFIG="$(DATA)/config.yaml" ./keelson apply -f deploy/local/demo-data.yaml
 
-ha-demo: $(CONSOLE) ## The demo with three coordinators that share an etcd of three members
+ha-demo: $(CONSOLE) ## Start the demo with three coordinators and three etcd members
 	@exec deploy/local/run "$(DATA)-ha" "$(PORT)" --ha "$(KUBE)"
 
-agent: node_modules/.installed ## Pack the agent for other hosts as one executable: dist/keelson-agent
+agent: node_modules/.installed ## Build the agent as a single executable: dist/keelson-agent
 	deploy/pack-agent dist/keelson-agent
 
 SUITES = exec node test/suites/main.ts $(if $(ONLY),--only "$(ONLY)")
@@ -56,14 +56,14 @@ ci: prerequisites node_modules/.installed ## make test, and if it passes make in
 prerequisites:
 	@test/suites/prerequisites $(if $(ONLY),--without-kubernetes)
 
-lab: node_modules/.installed ## Three hosts with real kernels: replication, power cuts, lost disks [ONLY=name]
+lab: node_modules/.installed ## Test replication, power cuts and disk failures on real kernels [ONLY=name]
 	test/lab/image/build --zfs >/dev/null
 	LAB_FULL=1 vitest run --config test/lab/vitest.config.ts $(ONLY)
 
-operators: prerequisites node_modules/.installed ## Managed apps with the operators that run them, which Go builds first
+operators: prerequisites node_modules/.installed ## Test managed apps and bundles with their real operators
 	vitest run --config test/kubernetes/operators/vitest.config.ts
 
-check: node_modules/.installed ## Types, format, lint, contract, generated code and reference pages, links
+check: node_modules/.installed ## Check types, formatting, lint, API compatibility, generated files and links
 	tsc -p .
 	tsc -p console
 	biome ci --error-on-warnings .
@@ -72,7 +72,7 @@ check: node_modules/.installed ## Types, format, lint, contract, generated code 
 	node test/docs/reference/main.ts --check
 	node test/docs/check-links.ts
 
-fmt: node_modules/.installed ## Format and fix what can be fixed
+fmt: node_modules/.installed ## Fix formatting and lint errors
 	biome check --write .
 	cd proto && buf format -w
 
@@ -83,22 +83,22 @@ gen: node_modules/.installed ## Generate shared/src/gen from proto/, then the re
 reference: node_modules/.installed ## Generate the CLI, API, app, metric, alert and flag pages in docs/reference
 	node test/docs/reference/main.ts
 
-freeze: node_modules/.installed ## Take this version as released: its contract, and samples of what it stores and answers
+freeze: node_modules/.installed ## Record this version's API, stored data and responses as a release baseline
 	node test/released/record.ts . test/released/$$(./keelson-coordinator --version)
 	cd proto && buf build --exclude-source-info -o released.binpb
 
 .PHONY: package deb image
-package: node_modules/.installed ## Make the packages for npm: programs with a client, proto files: dist/*.tgz
+package: node_modules/.installed ## Build the npm packages of the programs and the proto files: dist/*.tgz
 	deploy/npm/pack dist
 	@ls dist/*.tgz
 
-deb: node_modules/.installed ## Make the Debian packages of coordinator and agent: dist/*.deb
+deb: node_modules/.installed ## Build the Debian packages of the coordinator and agent: dist/*.deb
 	@deploy/deb/build dist
 
 image: node_modules/.installed ## Build the images for Kubernetes, without a container engine: dist/*.oci.tar
 	@deploy/image/build dist
 
-pictures: node_modules/.installed ## Take the pictures of the console anew, from a demo in trouble
+pictures: node_modules/.installed ## Retake the screenshots of the web console
 	node test/console/pictures.ts
 
 golden: node_modules/.installed ## Rewrite golden outputs; read the diff before you commit it
@@ -110,30 +110,30 @@ sim: node_modules/.installed ## Simulate whole clusters [SEED=n] [SEEDS=count]
 torture: node_modules/.installed ## kill -9 coordinator and agent at random while creating volumes [ROUNDS=200]
 	node test/torture/main.ts --rounds $(or $(ROUNDS),200)
 
-chaos: node_modules/.installed ## Kill, pause, cut off coordinators and etcd, set clocks, fill disks; with PODS=200 also torture volumes of pods [CHAOS_MINUTES=2] [SEED=n]
+chaos: node_modules/.installed ## Inject crashes, partitions, clock jumps and full disks; PODS=200 adds CSI faults [CHAOS_MINUTES=2] [SEED=n]
 	node test/chaos/main.ts --minutes $(or $(CHAOS_MINUTES),2) $(if $(SEED),--seed $(SEED))
 	$(if $(PODS),node test/kubernetes/torture.ts --rounds $(PODS) $(if $(SEED),--seed $(SEED)))
 
-bench: node_modules/.installed ## Measure speed and memory beside peers, or beside another version [BASE=commit] [OUT=file.json]
+bench: node_modules/.installed ## Benchmark speed and memory against baselines or another commit [BASE=commit] [OUT=file.json]
 	node test/bench/main.ts
 
-bench-placement: node_modules/.installed ## Measure placement beside Ganeti's htools [INPUTS=dir] [OUT=file.json]
+bench-placement: node_modules/.installed ## Benchmark placement against Ganeti's htools [INPUTS=dir] [OUT=file.json]
 	node test/bench/placement/main.ts
 
-bench-cli: node_modules/.installed ## Measure CLI commands, compared with the start of Node
+bench-cli: node_modules/.installed ## Benchmark CLI commands against the startup of Node.js
 	BENCH_ONLY=cli node test/bench/main.ts
 
-bench-ha: node_modules/.installed ## Measure three coordinators beside etcd itself
+bench-ha: node_modules/.installed ## Benchmark three coordinators against plain etcd
 	BENCH_ONLY=coordinators node test/bench/main.ts
 
-bench-scale: node_modules/.installed ## Measure 10,000 hosts with their sessions [BENCH_HOSTS=n,…]
+bench-scale: node_modules/.installed ## Benchmark 10,000 connected nodes [BENCH_HOSTS=n,…]
 	BENCH_ONLY=hosts node test/bench/main.ts
 
-bench-machines: node_modules/.installed ## Measure guests that start and move, beside virsh by hand
+bench-machines: node_modules/.installed ## Benchmark VM starts and live migrations against virsh
 	BENCH_ONLY=machines,many-machines node test/bench/main.ts
 
-bench-kubernetes: node_modules/.installed ## Measure the layer before a real API server, with thousands of objects
+bench-kubernetes: node_modules/.installed ## Benchmark the Kubernetes layer with thousands of objects on a real API server
 	BENCH_ONLY=kubernetes,restart,orders node test/bench/main.ts
 
-bench-storage: node_modules/.installed ## Measure replicated volumes beside bare commands, in the lab [BENCH_ROWS=fio,boot,failover BENCH_FULL=1]
+bench-storage: node_modules/.installed ## Benchmark replicated volumes against plain DRBD, in the lab [BENCH_ROWS=fio,boot,failover BENCH_FULL=1]
 	BENCH_ONLY=storage node test/bench/main.ts
