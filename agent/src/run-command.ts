@@ -17,7 +17,7 @@ export async function runAgent(options: RunOptions): Promise<number> {
   })
   adoptTransportLog(log)
   process.on('uncaughtException', (error) => {
-    log.fatal({ err: error }, 'the agent ends: an error that nobody handles')
+    log.fatal({ err: error }, 'the agent is exiting after an unhandled error')
     process.exit(1)
   })
   const agent = await startHostAgent(options, { clock: systemClock, rng: systemRng, log })

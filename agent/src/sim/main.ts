@@ -46,7 +46,7 @@ async function run(options: SimOptions): Promise<number> {
   })
   adoptTransportLog(log)
   process.on('uncaughtException', (error) => {
-    log.fatal({ err: error }, 'the simulation ends: an error that nobody handles')
+    log.fatal({ err: error }, 'the simulator is exiting after an unhandled error')
     process.exit(1)
   })
   const simulation = await startSimulation(options, { clock: systemClock, rng: systemRng, log })

@@ -174,7 +174,7 @@ describe('a thin pool', () => {
     const freeBytes = async () => (await driver.listPool(pool)).state.freeBytes
     await expect.poll(freeBytes).toBeLessThan(MIB)
     const { state } = await driver.listPool(pool)
-    expect(state.warnings.join('\n')).toMatch(/100 % of thin pool .* are taken/)
+    expect(state.warnings.join('\n')).toMatch(/100 % of thin pool .* is used/)
     await driver.removeVolume(pool, DATA.uid)
     h.advance(h.trashHoldMs)
     await driver.reclaim(pool)

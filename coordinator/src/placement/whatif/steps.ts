@@ -73,7 +73,7 @@ function rowsWith({ fleet, removed }: Play, label: string, value: string): numbe
 function failHosts(play: Play, rows: readonly number[], name: string, notes: Notes): Outcome {
   const failing = rows.filter((row) => play.down[row] !== 1)
   if (failing.length === 0)
-    throw new KeelsonError('FAILED_PRECONDITION', `${name} has failed already`)
+    throw new KeelsonError('FAILED_PRECONDITION', `${name} has already failed`)
   const mask = new Uint8Array(play.fleet.hostCount)
   for (const row of failing) {
     mask[row] = 1

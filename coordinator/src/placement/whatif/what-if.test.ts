@@ -252,7 +252,7 @@ describe('a step that cannot be played', () => {
       'a failure of what has failed',
       [failRack('a'), { type: 'FailNode', node: 'n1' }],
       'FAILED_PRECONDITION',
-      'steps[1]: n1 has failed already',
+      'steps[1]: n1 has already failed',
     ],
     [
       'a return of what is there',

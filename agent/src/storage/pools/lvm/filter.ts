@@ -67,7 +67,7 @@ export function filterWarnings(host: HostFilter): string[] {
   if (host.usesDevicesFile || !host.canReplicate) return []
   if (rejects(host.globalFilter) || rejects(host.filter)) return []
   return [
-    'LVM of this host looks into replicated devices: ' +
+    'LVM on this node scans DRBD devices: ' +
       'put "r|^/dev/drbd.*|", "r|^/dev/zd.*|" first in global_filter of /etc/lvm/lvm.conf',
   ]
 }
