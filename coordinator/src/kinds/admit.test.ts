@@ -66,8 +66,11 @@ describe('names', () => {
     for (const good of ['a', 'a-1', '1a', 'a'.repeat(63)]) expect(() => create(good)).not.toThrow()
     refused(() => create(''), `${kind} name is empty`)
     refused(() => create('a'.repeat(64)), 'has 64 characters, at most 63')
-    for (const bad of ['A', '-a', 'a-', 'a.b', 'a/b', 'a b', 'ä', 'a\n'])
+    for (const bad of ['A', '-a', 'a-', 'a.b', 'a b', 'ä', 'a\n'])
       refused(() => create(bad), `${kind} name "${bad}" is not a DNS label`)
+    const tenant = ['volume', 'snapshot'].includes(kind) ? 'shop/' : ''
+    expect(() => create(`${tenant}a`)).not.toThrow()
+    refused(() => create(`${tenant}a/b`), `${kind} name "a/b" is not a DNS label`)
   })
 })
 

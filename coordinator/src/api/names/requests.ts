@@ -110,8 +110,17 @@ function knownIds(caller: Caller, target: Target | undefined): Scope['known'] {
     name: (id, use) => (use === 'subject' ? id : add(use.kind, id)),
     nested: (type, message) => mapNames(type, message, collect),
   }
-  const { codec, message } = OWNED_KINDS.get(target.kind)!.resource
-  const { spec } = codec.write(caller.state.table(target.kind).get(target.id)) as Message
-  collect.nested(typeOf(`keelson.v1.${message}`), { spec })
+  const { message } = OWNED_KINDS.get(target.kind)!.resource
+  collect.nested(typeOf(`keelson.v1.${message}`), { spec: storedSpec(caller, target) })
   return known
+}
+
+/** Undefined for a record that cannot be encoded, so that an update can still repair it. */
+function storedSpec({ state }: Caller, { id, kind }: Target): unknown {
+  const { codec } = OWNED_KINDS.get(kind)!.resource
+  try {
+    return (codec.write(state.table(kind).get(id)) as Message).spec
+  } catch {
+    return undefined
+  }
 }
