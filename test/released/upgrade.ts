@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { rm, symlink } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+import { RECORD_FORMS } from '../../coordinator/src/state/index.ts'
 import { startGuestCluster } from '../machines/host.ts'
 import { askerOf, untilPhase } from '../machines/life.ts'
 import { temporaryDirectory, until } from '../programs/index.ts'
@@ -56,8 +57,15 @@ await cluster.coordinator.stop()
 await install('keelson-coordinator', NEW)
 cluster.coordinator = cluster.startCoordinator()
 await expectSameGuest('new coordinator, old agent')
-await ask('vm create second --cpu 1 --memory 128MiB --image guest')
+await until('the new schema version', async () =>
+  JSON.stringify(await ask('event list')).includes(`schema version ${RECORD_FORMS.newest}`)
+    ? true
+    : undefined,
+)
+await ask('tenant create shop')
+await ask('vm create second --tenant shop --cpu 1 --memory 128MiB --image guest')
 await untilPhase(ask, 'second', 'RUNNING')
+assert.match(JSON.stringify(await ask('volume list')), /shop--second/)
 
 await replaceAgent(NEW)
 await expectSameGuest('new agent')
