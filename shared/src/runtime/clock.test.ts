@@ -86,3 +86,9 @@ describe('the system clock', () => {
     expect(called).toEqual(['fired'])
   })
 })
+
+it('runs an overdue timer without a warning from Node', async () => {
+  using warn = vi.spyOn(process, 'emitWarning')
+  await new Promise<void>((resolve) => systemClock.after(-5, resolve))
+  expect(warn).not.toHaveBeenCalled()
+})

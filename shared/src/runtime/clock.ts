@@ -38,7 +38,7 @@ export const systemClock: Clock = {
       const end = leftMs > LONGEST_TIMER_MS ? () => wait(leftMs - LONGEST_TIMER_MS) : callback
       timer = setTimeout(end, Math.min(leftMs, LONGEST_TIMER_MS))
     }
-    wait(delayMs)
+    wait(Math.max(0, delayMs))
     return { cancel: () => clearTimeout(timer) }
   },
 }
