@@ -1,8 +1,8 @@
 /** Classes for claims: one for each class of Keelson, and two that are there from the start. */
 
-import { isDeepStrictEqual } from 'node:util'
 import type { StorageClass } from '@keelson/shared/api'
 import { DRIVER } from '@keelson/shared/csi'
+import { sameData } from '@keelson/shared/model'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import { isOurs, OURS } from '../published/index.ts'
@@ -83,7 +83,7 @@ export function keepStorageClasses({ api, cluster, objects, tell }: World): Cont
           })
         return undefined
       }
-      if (seen && !(wanted && isDeepStrictEqual(rulesOf(seen), rulesOf(wanted))))
+      if (seen && !(wanted && sameData(rulesOf(seen), rulesOf(wanted))))
         await api.remove(KIND, seen)
       else if (seen) return undefined
       if (!wanted) return undefined

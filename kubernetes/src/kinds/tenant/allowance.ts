@@ -2,8 +2,9 @@
  * What a ResourceQuota allows on top of the tenant's quota, so that a VM within the quota can start
  * and migrate. KubeVirt's pod asks for more than the guest, and a live migration has two pods.
  */
-import { isDeepStrictEqual } from 'node:util'
+
 import { ConditionStatus, CpuPolicy, type VirtualMachine } from '@keelson/shared/api'
+import { sameData } from '@keelson/shared/model'
 import { ancestorsOf, type Cluster, recordOf } from '../../cluster/index.ts'
 import { ENGINE, engineKey } from '../kubevirt/index.ts'
 import type { Amounts } from './amounts.ts'
@@ -42,7 +43,7 @@ export function watchAllowances({
     const namespace = allowance ? engineKey(vm).split('/')[0] : namespaces.get(name)
     if (namespace === undefined) return
     const members = byNamespace.get(namespace) ?? new Map<string, Allowance>()
-    if (isDeepStrictEqual(members.get(name), allowance)) return
+    if (sameData(members.get(name), allowance)) return
     if (allowance) {
       byNamespace.set(namespace, members.set(name, allowance))
       namespaces.set(name, namespace)

@@ -3,9 +3,10 @@
  * out of the tenant's quota before the API server allows them, and go back when it no longer does.
  * So pods and claims of Kubernetes and what is made in Keelson never have more together.
  */
-import { isDeepStrictEqual } from 'node:util'
+
 import type { TenantResources } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
+import { sameData } from '@keelson/shared/model'
 import { type KubeObject, NAMESPACES, type ObjectKind } from '../../api-server/index.ts'
 import { namespaceOf, recordOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
@@ -100,8 +101,7 @@ async function grant(
   const metadata = { name: NAME, namespace, labels: OURS }
   const limits = defaultsFor(wanted)
   // Somebody may wait for what is given back: nothing else is done first.
-  if (!isDeepStrictEqual(limits, defaultsFor(asked)))
-    await api.apply(RANGES, { metadata, spec: { limits } })
+  if (!sameData(limits, defaultsFor(asked))) await api.apply(RANGES, { metadata, spec: { limits } })
   const annotations = { [ALLOWANCE]: annotation }
   await api.apply(QUOTAS, { metadata: { ...metadata, annotations }, spec: { hard: wanted } })
 }
