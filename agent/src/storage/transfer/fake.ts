@@ -1,6 +1,6 @@
 /** Transfers between the fake disks of simulated nodes in one process. */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { DesiredTransfer } from '@keelson/shared/model'
+import { type DesiredTransfer, sourceInUseMessage } from '@keelson/shared/model'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import type { FakeContent, FakeDisk, FakeVolume } from '../pools/index.ts'
 import type { PullRequest, TransferSource, TransferTransport } from './transport.ts'
@@ -34,7 +34,7 @@ export function createFakeTransferNetwork(
     if (transfer.volumeUid !== undefined) {
       const volume = volumeAt(server.disk, server.source.volumeDevice(transfer.volumeUid))
       if (volume.inUse || volume.beingWritten)
-        throw new KeelsonError('FAILED_PRECONDITION', `the volume is in use on ${node}`)
+        throw new KeelsonError('FAILED_PRECONDITION', sourceInUseMessage(node))
       if (uid === volume.uid) return volume.content
     }
     for (const { snapshots } of server.disk.pools.values())

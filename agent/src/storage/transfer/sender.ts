@@ -2,7 +2,7 @@
 import { constants, type FileHandle, open } from 'node:fs/promises'
 import { type Duplex, duplexPair } from 'node:stream'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { DesiredTransfer } from '@keelson/shared/model'
+import { type DesiredTransfer, sourceInUseMessage } from '@keelson/shared/model'
 import { describeHolders, errnoOf, findHolders } from '../pools/index.ts'
 import { openBlockDevice } from './block-device.ts'
 import { sendBlocks } from './block-sync.ts'
@@ -61,7 +61,7 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
 /** Opens a device exclusively, which prevents mounts. Raises FAILED_PRECONDITION if in use. */
 async function claimDevice(device: string, node: string): Promise<FileHandle> {
   const inUse = (holders: readonly string[]) =>
-    new KeelsonError('FAILED_PRECONDITION', `the volume is in use on ${node}: ${holders[0]}`)
+    new KeelsonError('FAILED_PRECONDITION', `${sourceInUseMessage(node)}: ${holders[0]}`)
   // QEMU and most other programs open a device without claiming it.
   const holders = await findHolders(device)
   if (holders.length > 0) throw inUse(holders)

@@ -1,6 +1,12 @@
 /** One step of carrying a rebalance out: what has ended is noted, what may begin begins. */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Move, MoveStatus, OperationKind, RebalancePlan } from '@keelson/shared/model'
+import {
+  type Move,
+  type MoveStatus,
+  type OperationKind,
+  type RebalancePlan,
+  sourceInUseMessage,
+} from '@keelson/shared/model'
 import type { RebalanceRecord, StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
@@ -72,7 +78,7 @@ function endOf(state: StateView, move: Move): End | undefined {
   if (hasMoved) return { phase: 'Done', copiedBytes, message: '' }
   const message = lastWord(state, 'VolumeMove', subject)
   // Only its node knows that an unreplicated volume is mounted, so a plan cannot avoid it.
-  const phase = message.includes(`the volume is in use on ${fromNode}`) ? 'Skipped' : 'Failed'
+  const phase = message.includes(sourceInUseMessage(fromNode)) ? 'Skipped' : 'Failed'
   return { phase, copiedBytes: 0, message }
 }
 

@@ -2,4 +2,5 @@
 export * from './pool.ts'
 export * from './replication.ts'
 export * from './snapshot.ts'
+export * from './transfer.ts'
 export * from './volume.ts'
