@@ -107,6 +107,10 @@ values:
     .map(i, "chk-" + keeper + "-cluster1-0-" + string(i))}
   readyServers: ${servers.filter(one, live[?one].?status.?readyReplicas.orValue(0) == 1).size()}
   readyKeepers: ${keepers.filter(one, live[?one].?status.?readyReplicas.orValue(0) == 1).size()}
+  # The operator reports no observedGeneration, but lists the tasks that it has completed. The
+  # password keeps those in the spec from being guessed from the checksum.
+  task: ${sha256(json([password("backup"), spec, platform.?monitoring.orValue(false)]))}
+  keeperSizes: ${sizing({}, spec.clickhouseKeeper.resourcesPreset)}
   bucket: '${spec.backup.s3Bucket.split("/", 2)}'
   hasServer: ${spec.backup.endpoint == "" && bucket.size() == 2}
   logTable: >-
@@ -137,6 +141,7 @@ objects:
     kind: ClickHouseInstallation
     metadata: { name: "${name}" }
     spec:
+      taskID: ${task}
       namespaceDomainPattern: ${domain}
       defaults:
         templates:
@@ -266,7 +271,7 @@ objects:
                   - name: clickhouse-keeper
                     image: docker.io/clickhouse/clickhouse-keeper:${release}
                     ports: [{ name: metrics, containerPort: 7000 }]
-                    resources: ${sizing({}, spec.clickhouseKeeper.resourcesPreset)}
+                    resources: ${keeperSizes}
     $if platform.?monitoring.orValue(false):
       keeper-metrics:
         apiVersion: operator.victoriametrics.com/v1beta1
@@ -352,7 +357,8 @@ objects:
 ready: >-
   live.installation.status.status == "Completed" && readyServers == servers.size() &&
   (!spec.clickhouseKeeper.enabled || live.keeper.status.status == "Completed") &&
-  readyKeepers == keepers.size()
+  readyKeepers == keepers.size() && live.installation.status.taskIDsCompleted[0] == task &&
+  keepers.all(one, live[one].spec.template.spec.containers.exists(c, hasLimits(c, keeperSizes)))
 progress: >-
   ${readyServers} of ${servers.size()} servers${readyKeepers == keepers.size() ? ""
   : " and " + string(readyKeepers) + " of " + string(keepers.size()) + " keepers"} are ready

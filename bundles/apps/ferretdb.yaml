@@ -105,6 +105,17 @@ rules:
 
 values:
   release: 2.4.0
+  sizes: ${sizing(spec.resources, spec.resourcesPreset)}
+  quorum: ${spec.quorum.minSyncReplicas}-${spec.quorum.maxSyncReplicas}
+  instances: ${live.?database.?status.?instanceNames.orValue([])}
+  # The operator reports no observedGeneration, so its pods show whether a change is in effect.
+  outdated: >-
+    ${instances.filter(one, !(("pod-" + one) in live) || ![live["pod-" + one]].all(pod,
+    pod.?status.?conditions.orValue([]).exists(c, c.type == "Ready" && c.status == "True")
+    && pod.spec.containers.exists(c, c.name == "postgres" && hasLimits(c, sizes))
+    && pod.metadata.?annotations[?"apps.keelson.io/quorum"].orValue("") == quorum
+    && (!spec.backup.enabled
+    || pod.spec.?initContainers.orValue([]).exists(c, c.name == "plugin-barman-cloud"))))}
   hasStore: ${spec.backup.enabled || spec.bootstrap.enabled}
   # The operator refuses reserved role names.
   lockedUsers: >-
@@ -113,6 +124,10 @@ values:
   pendingUsers: >-
     ${spec.users.filter(user, live[?"user-" + user].?metadata.?resourceVersion.orValue("none") !=
     live.?database.?status.?managedRolesStatus.?passwordStatus[?user].?resourceVersion.orValue(""))}
+
+reads:
+  $for one in instances:
+    pod-${one}: { apiVersion: v1, kind: Pod, metadata: { name: "${one}" } }
 
 objects:
   credentials:
@@ -146,7 +161,7 @@ objects:
       minSyncReplicas: ${spec.quorum.minSyncReplicas}
       maxSyncReplicas: ${spec.quorum.maxSyncReplicas}
       storage: { size: "${spec.size}", storageClass: "${given(spec.storageClass)}" }
-      resources: ${sizing(spec.resources, spec.resourcesPreset)}
+      resources: ${sizes}
       affinity:
         {
           enablePodAntiAffinity: true,
@@ -154,6 +169,7 @@ objects:
           topologyKey: kubernetes.io/hostname,
         }
       inheritedMetadata:
+        annotations: { apps.keelson.io/quorum: "${quorum}" }
         labels: '${merged(labels, {"policy.cozystack.io/allow-to-apiserver": "true"})}'
       monitoring: { enablePodMonitor: true }
       postgresql:
@@ -220,6 +236,7 @@ objects:
               readinessProbe: { tcpSocket: { port: mongodb } }
               resources: ${sizing({}, "t1.micro")}
               env:
+                - { name: FERRETDB_TELEMETRY, value: disable }
                 - name: POSTGRESQL_PASSWORD
                   valueFrom:
                     secretKeyRef: { name: "${name}-postgres-superuser", key: password }
@@ -280,10 +297,11 @@ objects:
 ready: >-
   live.database.status.conditions.exists(c, c.type == "Ready" && c.status == "True") &&
   live.database.status.readyInstances == spec.replicas && pendingUsers.size() == 0 &&
-  live.gateways.status.readyReplicas == spec.replicas
+  live.gateways.status.readyReplicas == spec.replicas && outdated.size() == 0
 progress: >-
   ${live.?database.?status.?readyInstances.orValue(0)} of ${spec.replicas} databases and
-  ${live.?gateways.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready
+  ${live.?gateways.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready${
+  outdated.size() > 0 ? "; waiting for pod " + outdated[0] : ""}
 
 warnings:
   - $for condition in live.?database.?status.?conditions.orValue([]):

@@ -760,6 +760,12 @@ values:
             == deployment.?metadata.?generation.orValue(1)
             && deployment.?status.?updatedReplicas.orValue(0)
             == deployment.?status.?replicas.orValue(0)}
+  # Workloads in the cluster's kube-system, whose health Cluster API does not report.
+  checks:
+    $if hasWorkers:
+      csi-check: { title: the CSI node plugin, workload: daemonset/kubevirt-csi }
+      $if monitoring != "":
+        vmagent-check: { title: vmagent, workload: deployment/vmagent }
   helperNames: { cloud: load balancer controller, autoscaler: autoscaler, volumes: CSI controller }
   controlPlaneProgress: >-
     ${live.?controlPlane.?status.?readyReplicas.orValue(0)} of ${spec.controlPlane.replicas}
@@ -785,6 +791,8 @@ values:
             - $for helm in [live[?("chart-" + chart)].orValue({})]:
                 - $for ready in [helm.?status.?conditions.orValue([]).filter(one, one.type == "Ready")]:
                     - $if !ready.exists(one, one.status == "True" && one.?observedGeneration.orValue(0) == helm.metadata.generation): add-on ${chart} is not ready${ready.map(one, " (" + one.message + ")").join("")}
+    - $for id, check in checks:
+        - $if live[?id].?status.?availableReplicas.orValue(0) == 0: ${check.title} is not ready (${check.workload} in the cluster's kube-system)
     - $if spec.addons.monitoringAgents.enabled && monitoring == "": "no Monitoring receives the metrics: set monitoring: true in the Tenant"
 
 reads:
@@ -1036,6 +1044,38 @@ objects:
       strategy: Reconcile
       clusterSelector: { matchLabels: { cluster.x-k8s.io/cluster-name: "${name}" } }
       resources: [{ kind: ConfigMap, name: "${name}-guests" }]
+
+  # Each pod is ready while its workload in the cluster is rolled out and available.
+  $for id, check in checks:
+    ${id}:
+      apiVersion: apps/v1
+      kind: Deployment
+      metadata: { name: "${name}-${id}" }
+      spec:
+        replicas: 1
+        strategy: { type: Recreate }
+        selector: { matchLabels: { app: "${name}-${id}" } }
+        template:
+          metadata: { labels: '${merged(labels, {"app": name + "-" + id})}' }
+          spec:
+            automountServiceAccountToken: false
+            enableServiceLinks: false
+            terminationGracePeriodSeconds: 1
+            containers:
+              - name: check
+                image: registry.k8s.io/kubectl:v${release}
+                # The image has no sleep. This idles on loopback and rejects every request.
+                command: [kubectl, proxy, --reject-paths=.*]
+                env: [{ name: KUBECONFIG, value: /etc/cluster/super-admin.svc }]
+                readinessProbe:
+                  exec:
+                    command:
+                      [kubectl, rollout, status, "${check.workload}", --namespace=kube-system, --timeout=5s]
+                  periodSeconds: 20
+                  timeoutSeconds: 15
+                resources: ${sizing({}, "t1.nano")}
+                volumeMounts: [{ name: kubeconfig, mountPath: /etc/cluster, readOnly: true }]
+            volumes: [{ name: kubeconfig, secret: { secretName: "${name}-admin-kubeconfig" } }]
 
   $for chart, its in charts:
     repository-${chart}:

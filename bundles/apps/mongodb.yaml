@@ -164,6 +164,19 @@ values:
     ${spec.users.filter(user, spec.databases.exists(database,
     user in spec.databases[database].roles.admin
     || user in spec.databases[database].roles.readonly))}
+  sidecars:
+    - $if platform.?monitoring.orValue(false):
+        name: metrics
+        image: docker.io/percona/mongodb_exporter:0.47.2
+        args: ["--mongodb.uri=mongodb://127.0.0.1:27017", --collector.diagnosticdata]
+        env:
+          - $for key in ["USER", "PASSWORD"]:
+              name: MONGODB_${key}
+              valueFrom:
+                secretKeyRef:
+                  { name: "internal-${name}-users", key: "MONGODB_CLUSTER_MONITOR_${key}" }
+        ports: [{ name: metrics, containerPort: 9216 }]
+        resources: ${sizing({}, "t1.nano")}
 
 objects:
   # The operator adds its other users.
@@ -226,6 +239,7 @@ objects:
             size: ${set.replicas}
             resources: ${sizes}
             labels: ${labels}
+            sidecars: ${given(sidecars)}
             affinity:
               advanced:
                 podAntiAffinity:
@@ -253,6 +267,7 @@ objects:
             size: ${spec.shardingConfig.configServers}
             resources: ${sizes}
             labels: ${labels}
+            sidecars: ${given(sidecars)}
             affinity:
               advanced:
                 podAntiAffinity:
@@ -274,6 +289,7 @@ objects:
             size: ${spec.shardingConfig.mongos}
             resources: ${sizes}
             labels: ${labels}
+            sidecars: ${given(sidecars)}
             affinity:
               advanced:
                 podAntiAffinity:
@@ -366,6 +382,13 @@ objects:
         selector: *mongos
         ports: [{ name: mongodb, port: 27017 }]
 
+  $if platform.?monitoring.orValue(false):
+    metrics:
+      apiVersion: operator.victoriametrics.com/v1beta1
+      kind: VMPodScrape
+      metadata: { name: "${name}" }
+      spec: { selector: { matchLabels: "${labels}" }, podMetricsEndpoints: [{ port: metrics }] }
+
 ready: >-
   live.cluster.status.state == "ready" &&
   (!spec.bootstrap.enabled || live.restore.status.state == "ready")
@@ -373,6 +396,27 @@ progress: >-
   ${live.?cluster.?status.?ready.orValue(0)} of ${live.?cluster.?status.?size.orValue(0)}
   servers are ready${spec.bootstrap.enabled ? "; restore: " + live.?restore.?status.?error
   .orValue(live.?restore.?status.?state.orValue("pending")) : ""}
+
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    Unreachable:
+      expr: mongodb_up{$app} == 0
+      summary: a server accepts no connections
+      severity: critical
+    NoPrimary:
+      expr: max by (rs_nm) (mongodb_ss_repl_isWritablePrimary{$app}) == 0
+      summary: a replica set has no primary and accepts no writes
+      severity: critical
+  panels:
+    Connections:
+      expr: sum by (pod) (mongodb_ss_connections{$app,conn_type="current"})
+    Operations:
+      expr: sum by (legacy_op_type) (rate(mongodb_ss_opcounters{$app}[5m]))
+      unit: ops
+    Memory:
+      expr: sum by (pod) (mongodb_ss_mem_resident{$app})
+      unit: mbytes
 
 show:
   version: ${live.?cluster.?status.?mongoVersion.orValue("")}

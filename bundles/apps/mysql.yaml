@@ -254,7 +254,8 @@ objects:
 ready: >-
   live.cluster.status.conditions.exists(c, c.type == "Ready" && c.status == "True") &&
   live.servers.spec.replicas == spec.replicas &&
-  live.servers.spec.template.spec.containers.exists(c, c.image.endsWith(releases[spec.version]))
+  live.servers.spec.template.spec.containers.exists(c,
+  c.image.endsWith(releases[spec.version]) && hasLimits(c, sizes))
 progress: '${live.?cluster.?status.?conditions.orValue([]).filter(c, c.type == "Ready").map(c, c.message).join()}'
 
 monitoring:

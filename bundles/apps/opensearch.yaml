@@ -68,6 +68,10 @@ values:
   passwords: >-
     ${spec.users.map(user, given(spec.users[user].password).orValue(password(user)))}
   checksum: ${sha256(password("-sum") + json(passwords))}
+  # The operator reports no observedGeneration, but copies annotations to its StatefulSet.
+  podSettings: >-
+    ${sha256(json([sizes, spec.nodeRoles, spec.version, spec.images, unsatisfiable,
+    spec.users.map(user, user)]))}
   host: ${name}.${tenant}.svc.${platform.?clusterDomain.orValue("cluster.local")}
 
   # Servers make the hashes themselves, from what is in their environment.
@@ -177,7 +181,7 @@ objects:
           labels: ${labels}
           # Passwords are read when a server starts. No user's name begins with "-"; what is made for
           # it keeps them from being guessed by the sum.
-          annotations: { checksum/passwords: "${checksum}" }
+          annotations: { checksum/passwords: "${checksum}", checksum/settings: "${podSettings}" }
           roles:
             - cluster_manager
             - $if spec.nodeRoles.data: [data]
@@ -239,12 +243,75 @@ objects:
         selector: { opensearch.cluster.dashboards: "${name}" }
         ports: [{ name: https, port: 5601 }]
 
+  # The operator's own monitoring downloads a plugin from GitHub whenever a server starts.
+  $if platform.?monitoring.orValue(false):
+    exporter:
+      apiVersion: apps/v1
+      kind: Deployment
+      metadata: { name: "${name}-exporter", annotations: { apps.keelson.io/optional: "true" } }
+      spec:
+        replicas: 1
+        selector: &exporter { matchLabels: { app: "${name}-exporter" } }
+        template:
+          metadata: { labels: '${merged(labels, {"app": name + "-exporter"})}' }
+          spec:
+            automountServiceAccountToken: false
+            containers:
+              - name: exporter
+                image: quay.io/prometheuscommunity/elasticsearch-exporter:v1.9.0
+                args: ["--es.uri=https://${name}:9200", --es.ca=/tls/ca.crt, --es.all]
+                env:
+                  - { name: ES_USERNAME, value: admin }
+                  - name: ES_PASSWORD
+                    valueFrom:
+                      secretKeyRef: { name: "${name}-admin-credentials", key: password }
+                ports: [{ name: metrics, containerPort: 9114 }]
+                resources: ${sizing({}, "t1.nano")}
+                volumeMounts: [{ name: tls, mountPath: /tls, readOnly: true }]
+            volumes:
+              - name: tls
+                secret: { secretName: "${name}-http-cert", items: [{ key: ca.crt, path: ca.crt }] }
+    metrics:
+      apiVersion: operator.victoriametrics.com/v1beta1
+      kind: VMPodScrape
+      metadata: { name: "${name}" }
+      spec: { selector: *exporter, podMetricsEndpoints: [{ port: metrics }] }
+
 ready: >-
   live.cluster.status.phase == "RUNNING" &&
   live.cluster.status.availableNodes >= spec.replicas &&
+  live.servers.spec.replicas == spec.replicas &&
+  live.servers.spec.template.metadata.annotations["checksum/settings"] == podSettings &&
   live.servers.spec.template.metadata.annotations["checksum/passwords"] == checksum
 progress: >-
   ${live.?cluster.?status.?availableNodes.orValue(0)} of ${spec.replicas} servers are ready
+
+monitoring:
+  job: ${tenant}/${name}
+  alerts:
+    Unreachable:
+      expr: absent(elasticsearch_cluster_health_status{$app})
+      summary: the cluster does not report its health
+      for: 10m
+      severity: critical
+    HealthRed:
+      expr: elasticsearch_cluster_health_status{$app,color="red"} == 1
+      summary: primary shards are unassigned
+      severity: critical
+    DiskFull:
+      expr: >-
+        elasticsearch_filesystem_data_available_bytes{$app} <
+        0.15 * elasticsearch_filesystem_data_size_bytes{$app}
+      summary: a volume is more than 85% full and gets no new shards
+  panels:
+    Nodes:
+      expr: max(elasticsearch_cluster_health_number_of_nodes{$app})
+    Searches:
+      expr: sum by (name) (rate(elasticsearch_indices_search_query_total{$app}[5m]))
+      unit: ops
+    Heap:
+      expr: sum by (name) (elasticsearch_jvm_memory_used_bytes{$app,area="heap"})
+      unit: bytes
 
 show:
   version: ${releases[spec.version]}

@@ -165,6 +165,17 @@ rules:
     message: bootstrap.oldName is missing
 
 values:
+  sizes: ${sizing(spec.resources, spec.resourcesPreset)}
+  quorum: ${spec.quorum.minSyncReplicas}-${spec.quorum.maxSyncReplicas}
+  instances: ${live.?cluster.?status.?instanceNames.orValue([])}
+  # The operator reports no observedGeneration, so its pods show whether a change is in effect.
+  outdated: >-
+    ${instances.filter(one, !(("pod-" + one) in live) || ![live["pod-" + one]].all(pod,
+    pod.?status.?conditions.orValue([]).exists(c, c.type == "Ready" && c.status == "True")
+    && pod.spec.containers.exists(c, c.name == "postgres" && hasLimits(c, sizes))
+    && pod.metadata.?annotations[?"apps.keelson.io/quorum"].orValue("") == quorum
+    && (!spec.backup.enabled
+    || pod.spec.?initContainers.orValue([]).exists(c, c.name == "plugin-barman-cloud"))))}
   releases: { v18: "18.1", v17: "17.7", v16: "16.11", v15: "15.15", v14: "14.20", v13: "13.22" }
   phase: ${live.?cluster.?status.?phase.orValue("")}
   old: ${spec.bootstrap.oldName}
@@ -190,7 +201,7 @@ values:
   isServing: >-
     ${live.?cluster.?status.?conditions.orValue([]).exists(c, c.type == "Ready" && c.status == "True")
     && live.cluster.status.?readyInstances.orValue(0) == spec.replicas
-    && live.cluster.status.?image.orValue(image) == image}
+    && live.cluster.status.?image.orValue(image) == image && outdated.size() == 0}
 
   # CloudNativePG manages roles but not privileges, so a Job grants them after each change.
   grantFiles:
@@ -317,6 +328,8 @@ values:
       AND NOT (rolcanlogin AND coalesce(has_database_privilege(u.oid, datid, 'CONNECT'), true));
 
 reads:
+  $for one in instances:
+    pod-${one}: { apiVersion: v1, kind: Pod, metadata: { name: "${one}" } }
   operatorCa: { apiVersion: v1, kind: Secret, metadata: { name: "${name}-ca" } }
   earlierGrants: { apiVersion: batch/v1, kind: Job, metadata: { name: "${name}-grants" } }
 
@@ -350,7 +363,7 @@ objects:
       minSyncReplicas: ${spec.quorum.minSyncReplicas}
       maxSyncReplicas: ${spec.quorum.maxSyncReplicas}
       storage: { size: "${spec.size}", storageClass: "${given(spec.storageClass)}" }
-      resources: ${sizing(spec.resources, spec.resourcesPreset)}
+      resources: ${sizes}
       affinity:
         {
           enablePodAntiAffinity: true,
@@ -358,6 +371,7 @@ objects:
           topologyKey: kubernetes.io/hostname,
         }
       inheritedMetadata:
+        annotations: { apps.keelson.io/quorum: "${quorum}" }
         # Servers ask the API server who leads.
         labels: '${merged(labels, {"policy.cozystack.io/allow-to-apiserver": "true"})}'
       monitoring: { enablePodMonitor: true }
@@ -523,7 +537,7 @@ objects:
         method: plugin
         pluginConfiguration: { name: barman-cloud.cloudnative-pg.io }
     # Nothing can be restored without a base backup. One that starts before the servers restart with
-    # the plugin fails, so it is deleted during that restart and created again.
+    # the plugin fails.
     $if isServing && lastBackup == "":
       firstBackup:
         apiVersion: postgresql.cnpg.io/v1
@@ -538,7 +552,8 @@ ready: isServing && pendingUsers.size() == 0 && pendingDatabases.size() == 0
 progress: >-
   ${live.?cluster.?status.?readyInstances.orValue(0)} of ${spec.replicas} servers are ready${
   phase in ["", "Cluster in healthy state"] ? "" : ": " + phase}${
-  !isServing ? ""
+  outdated.size() > 0 ? "; waiting for pod " + outdated[0]
+  : !isServing ? ""
   : pendingDatabases.size() > 0 ? "; database " + pendingDatabases[0] + ": "
   + live[?"database-" + pendingDatabases[0]].?status.?message.orValue("being created")
   : pendingUsers.size() > 0 ? "; user " + pendingUsers[0] + " is being updated" : ""}

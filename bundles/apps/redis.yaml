@@ -113,7 +113,9 @@ objects:
 
 ready: >-
   live.servers.status.readyReplicas == spec.replicas && live.sentinels.status.readyReplicas == 3 &&
-  live.servers.spec.template.spec.containers.exists(c, c.image.contains(releases[spec.version]))
+  live.servers.spec.template.spec.containers.exists(c,
+  c.image.contains(releases[spec.version]) && hasLimits(c, sizes) &&
+  c.?env.orValue([]).exists(variable, variable.name == "REDIS_PASSWORD") == spec.authEnabled)
 progress: ${live.?servers.?status.?readyReplicas.orValue(0)} of ${spec.replicas} servers are ready
 
 monitoring:

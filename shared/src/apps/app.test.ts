@@ -142,14 +142,15 @@ it('counts servers of ClickHouse that run, whatever its operator completed, and 
   const clickhouse = appOf('clickhouse.yaml')
   const spec = { shards: 2, replicas: 1, clickhouseKeeper: { replicas: 1 } }
   const [first, second] = ['chi-clickhouse-a-clickhouse-0-0', 'chi-clickhouse-a-clickhouse-1-0']
-  const [completed, running] = [
-    { status: { status: 'Completed' } },
-    { status: { readyReplicas: 1 } },
-  ]
+  const { objects: desired, passwords } = clickhouse.render(instanceOf(clickhouse, { spec }))
+  const { taskID } = desired.get('installation')!.spec as { taskID: string }
+  const completed = { status: { status: 'Completed', taskIDsCompleted: [taskID] } }
+  const containers = [{ resources: { limits: { cpu: '500m', memory: '256Mi' } } }]
+  const running = { spec: { template: { spec: { containers } } }, status: { readyReplicas: 1 } }
   const live = { installation: completed, keeper: completed, [first]: running, [second]: {} }
   const see = (more: object) => {
     const { isReady, objects, progress } = clickhouse.render(
-      instanceOf(clickhouse, { spec, live: { ...live, ...more } }),
+      instanceOf(clickhouse, { spec, passwords, live: { ...live, ...more } }),
     )
     return [isReady, progress, [...objects.keys()].filter((id) => id.startsWith('disk-'))]
   }

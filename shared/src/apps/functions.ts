@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { type Environment, Optional } from '@marcbachmann/cel-js'
 import { isMap } from './expressions.ts'
-import { sizingOf } from './presets.ts'
+import { hasLimits, sizingOf } from './presets.ts'
 import { amountOf } from './quantity.ts'
 import { left } from './template.ts'
 
@@ -17,6 +17,7 @@ export function withFunctions(
       isEmpty(value) ? Optional.none() : Optional.of(value),
     )
     .registerFunction('sizing(dyn, string): dyn', (own, preset) => sizingOf(own, preset))
+    .registerFunction('hasLimits(dyn, dyn): bool', hasLimits)
     .registerFunction('bytesOf(dyn): int', (quantity) =>
       BigInt(Math.floor(amountOf(String(quantity)))),
     )

@@ -60,3 +60,15 @@ export function sizingOf(own: Partial<Preset>, preset: string) {
     },
   }
 }
+
+/** Whether a container has the limits of a sizing. The API server rewrites "0.5" as "500m". */
+export function hasLimits(
+  container: { readonly resources?: { readonly limits?: Partial<Preset> } },
+  { limits }: { readonly limits: Preset },
+): boolean {
+  const actual = container.resources?.limits ?? {}
+  // It also rounds up to thousandths; the tolerance is a little less than one.
+  return (['cpu', 'memory'] as const).every(
+    (key) => Math.abs(amountOf(actual[key] ?? '0') - amountOf(limits[key])) < 0.000_999,
+  )
+}

@@ -26,6 +26,7 @@ const RUNNING = {
   cloud: AVAILABLE,
   autoscaler: AVAILABLE,
   volumes: AVAILABLE,
+  'csi-check': AVAILABLE,
   guestSet: withStatus({ conditions: [{ type: 'ResourcesApplied', status: 'True' }] }),
   'type-md0': { spec: { cpu: { guest: 1 }, memory: { guest: '4Gi' } } },
   'nodes-md0': nodes(1),
@@ -59,6 +60,7 @@ it.each<[string, Instance['live'], Instance['spec']?]>([
   ['instance type "u1.medium" of node group md0 does not exist', { 'type-md0': undefined }],
   ['being upgraded to 1.34.9', { controlPlane: controlPlane('v1.33.13') }],
   ['load balancer controller (Deployment kubernetes-a-cloud)', { cloud: withStatus({}) }],
+  ['the CSI node plugin is not ready', { 'csi-check': withStatus({}) }],
   ['add-on cilium is not ready (detail)', { 'chart-cilium': release('False') }],
   ['add-on metrics-server is not ready', { 'chart-metrics-server': release('True', 1) }],
 ])('reports "%s"', (cause, live, spec = {}) => {
@@ -66,6 +68,14 @@ it.each<[string, Instance['live'], Instance['spec']?]>([
     isReady: false,
     progress: expect.stringContaining(cause),
   })
+})
+
+it('waits for vmagent in a cluster with monitoring agents', () => {
+  const spec = { addons: { monitoringAgents: { enabled: true } } }
+  const charts = ['kube-state-metrics', 'prometheus-node-exporter', 'fluent-bit']
+  const live = Object.fromEntries(charts.map((name) => [`chart-${name}`, release('True')]))
+  expect(render(live, spec).progress).toContain('vmagent is not ready')
+  expect(render({ ...live, 'vmagent-check': AVAILABLE }, spec).isReady).toBe(true)
 })
 
 it('does not wait for add-ons in a cluster without node groups', () => {

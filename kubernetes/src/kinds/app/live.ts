@@ -10,6 +10,7 @@ const READ: Readonly<Record<string, ObjectKind>> = Object.fromEntries(
   [
     ['Secret', 'secrets'],
     ['ConfigMap', 'configmaps'],
+    ['Pod', 'pods'],
     ['Service', 'services'],
     ['ServiceAccount', 'serviceaccounts'],
     ['PersistentVolumeClaim', 'persistentvolumeclaims'],

@@ -68,8 +68,13 @@ export async function observe(
     )
     return Object.fromEntries(found.filter(([, object]) => object !== undefined))
   }
-  const read = await find(Object.entries(app.reads(instance)), live.whole)
-  return { read, own: await find(app.render({ ...instance, live: read }).objects, live.get) }
+  const direct = app.reads(instance)
+  const read = await find(Object.entries(direct), live.whole)
+  const own = await find(app.render({ ...instance, live: read }).objects, live.get)
+  // Some names come from the status of other objects, such as those of an operator's pods.
+  const all = Object.entries(app.reads({ ...instance, live: { ...own, ...read } }))
+  const dependent = all.filter(([id]) => !(id in direct))
+  return { own, read: { ...read, ...(await find(dependent, live.whole)) } }
 }
 
 /** Whether the app works without this object. */
