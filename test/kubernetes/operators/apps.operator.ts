@@ -3,6 +3,8 @@ import { afterAll, beforeAll, describe } from 'vitest'
 import { installTools } from '../../suites/packages.ts'
 import { installKeelson, startNode, type TestNode } from '../node/index.ts'
 import { httpCacheTests, tcpBalancerTests } from './apps/balancers.ts'
+import { ferretDbTests } from './apps/ferretdb.ts'
+import { kamajiTests } from './apps/kamaji.ts'
 import { installMonitoringKinds } from './apps/metrics.ts'
 import { natsTests } from './apps/nats.ts'
 import { postgresBackupTests, postgresTests } from './apps/postgres.ts'
@@ -13,10 +15,26 @@ import { createTenant, type Tenant } from './apps/tenant.ts'
 let node: TestNode
 let tenant: Tenant
 
+/**
+ * The apps can starve a small machine until the layer loses its Lease again and again. On a kept
+ * node, `main.ts --update` restores both replicas.
+ */
+async function disableLeaderElection(): Promise<void> {
+  const path = '/apis/apps/v1/namespaces/keelson-csi/deployments/keelson-kubernetes'
+  const { template } = (await node.ask('GET', path)).body.spec
+  for (const container of template.spec.containers) {
+    container.args = container.args.filter((flag: string) => !flag.startsWith('--leader-'))
+    container.livenessProbe = undefined
+  }
+  await node.ask('PATCH', path, { spec: { replicas: 1, template } })
+  await node.kubectl('rollout', 'status', 'deployment', '-n', 'keelson-csi', '--timeout=10m')
+}
+
 beforeAll(async () => {
   installTools(['test/kubernetes/operators'])
   node = await startNode()
   await installKeelson(node)
+  await disableLeaderElection()
   await installMonitoringKinds(node)
   tenant = await createTenant(node)
 })
@@ -31,6 +49,8 @@ describe.concurrent.each([
   ['SeaweedFS', seaweedFsTests],
   ['Postgres', postgresTests],
   ['Postgres backups', postgresBackupTests],
+  ['FerretDB', ferretDbTests],
+  ['Kamaji', kamajiTests],
   ['servers without their operators', serverTests],
 ] as const)('%s', (_, declare) => {
   describe('in pods', { concurrent: false }, () => declare(() => tenant))

@@ -20,6 +20,7 @@ import { everything, SPACE } from '../orders.ts'
 import { ciliumKind } from '../published-kinds.ts'
 import { applyDocuments, documentsOf, fieldOf, renderChart } from './chart-installer.ts'
 import { CHARTS, copyChart } from './local-charts.ts'
+import { lacksCharts } from './supplied-parts.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const BASELINE = { 'pod-security.kubernetes.io/enforce': 'baseline' }
@@ -91,7 +92,7 @@ function apisOf(bundle: Bundle, name: string): readonly string[] {
   return [...apis, ...dependsOn.flatMap((other) => apisOf(bundle, other))]
 }
 
-describe.skipIf(!CHARTS)('with the charts in KEELSON_CHARTS', () => {
+describe.skipIf(lacksCharts('bundle charts'))('with the charts in KEELSON_CHARTS', () => {
   beforeAll(startCluster)
   afterAll(() => kubernetes?.[Symbol.asyncDispose]())
 

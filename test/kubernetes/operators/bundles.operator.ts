@@ -9,6 +9,7 @@ import { type ControlPlane, startControlPlane } from '../control-plane.ts'
 import { moduleDirectory } from '../published-kinds.ts'
 import { RELEASES } from '../releases.ts'
 import { startFlux, startRegistry } from './flux.ts'
+import { lacksParts } from './supplied-parts.ts'
 
 const KEELSON = fileURLToPath(new URL('../../../keelson', import.meta.url))
 const METALLB = 'go.universe.tf/metallb@v0.16.1'
@@ -32,7 +33,9 @@ afterAll(async () => {
 const ready = (...object: readonly string[]) =>
   kubernetes.kubectl('wait', '--for=condition=Ready', '--timeout=120s', ...object)
 
-it('applies a whole platform, and finds its charts at the mirror', async () => {
+const isSkipped = lacksParts('bundle render', 'source-controller', 'kustomize-controller')
+
+it.skipIf(isSkipped)('applies a whole platform, and finds its charts at the mirror', async () => {
   const mirror = ['--mirror', charts.address]
   const line = ['bundle', 'render', 'paas-full', '--set', 'root-host=example.org', ...mirror]
   const rendered = await execute(KEELSON, line, { PATH: process.env.PATH ?? '' })
@@ -62,7 +65,7 @@ it('applies a whole platform, and finds its charts at the mirror', async () => {
   const releases = JSON.parse(await kubernetes.kubectl('get', 'helmreleases', '-A', '-o', 'json'))
   expect(releases.items.length).toBeGreaterThan(35)
 
-  // As the controller for releases would, which is published nowhere as a module.
+  // As helm-controller would.
   const { spec } = releases.items.find(
     (release: { readonly metadata: { readonly name: string } }) =>
       release.metadata.name === 'metallb',

@@ -1,4 +1,4 @@
-/** Flux as far as it can be built here: what fetches charts, and what applies files. */
+/** Flux's source-controller and kustomize-controller. */
 import { createHash } from 'node:crypto'
 import { mkdir } from 'node:fs/promises'
 import { createServer } from 'node:http'
@@ -8,8 +8,8 @@ import { gzipSync } from 'node:zlib'
 import { freePort } from '@keelson/shared/testing'
 import { startContainer } from '../containers.ts'
 import type { ControlPlane } from '../control-plane.ts'
-import { operatorProgram } from '../programs.ts'
-import { publishedKinds, versionOf } from '../published-kinds.ts'
+import { publishedKinds } from '../published-kinds.ts'
+import { suppliedPart } from './supplied-parts.ts'
 
 /** Starts both controllers, whose kinds are installed first. */
 export async function startFlux(kubernetes: ControlPlane): Promise<AsyncDisposable> {
@@ -21,7 +21,7 @@ export async function startFlux(kubernetes: ControlPlane): Promise<AsyncDisposab
     await kubectl('apply', '--server-side', ...(await publishedKinds(operator)))
     const quiet = ['--metrics-addr', '127.0.0.1:0', '--health-addr', '127.0.0.1:0']
     return startContainer({
-      program: await operatorProgram(versionOf(operator)),
+      program: suppliedPart(`${operator.replace('flux-', '')}-controller`),
       args: [...quiet, '--enable-leader-election=false', ...flags],
       environment: { KUBECONFIG: kubeconfig, RUNTIME_NAMESPACE: 'default', HOME: directory },
       log: join(directory, `${operator}.log`),

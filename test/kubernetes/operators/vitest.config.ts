@@ -3,6 +3,8 @@ import { defineConfig } from 'vitest/config'
 export default defineConfig({
   test: {
     include: ['test/kubernetes/operators/*.operator.ts'],
+    // Each file starts its own cluster.
+    fileParallelism: false,
     maxConcurrency: 10,
     // The operator is built first, which takes minutes.
     testTimeout: 1_200_000,

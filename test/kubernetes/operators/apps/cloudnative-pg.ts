@@ -13,7 +13,8 @@ const PLUGIN = 'github.com/cloudnative-pg/plugin-barman-cloud@v0.15.0'
 const NAMESPACE = 'cnpg-system'
 const ACCOUNT = 'echo postgres:x:26:26::/var/lib/postgresql:/bin/sh >>etc/passwd'
 
-const POSTGRES: ImageSpec = {
+/** Debian's PostgreSQL 15. */
+export const POSTGRES: ImageSpec = {
   name: 'ghcr.io/cloudnative-pg/postgresql:15.15',
   debian: ['postgresql-15'],
   user: 26,
@@ -41,7 +42,8 @@ export async function issueCertificate(
     '-keyout',
     keyFile,
   ])
-  const key = await readFile(keyFile, 'utf8')
+  // cert-manager does not use PKCS #8 either, which Kamaji cannot read.
+  const key = await runCommand('openssl', ['ec', '-in', keyFile])
   await node.ask('POST', `/api/v1/namespaces/${namespace}/secrets`, {
     metadata: { name },
     type: 'kubernetes.io/tls',

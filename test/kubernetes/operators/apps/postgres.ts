@@ -3,7 +3,7 @@ import { beforeAll, expect, it } from 'vitest'
 import { installBackupPlugin, installCloudNativePg } from './cloudnative-pg.ts'
 import { expectMetrics } from './metrics.ts'
 import { s3, startSeaweedFs } from './seaweedfs.ts'
-import { CORE, eventually, NAMESPACE, readSecret, type Tenant, testApp } from './tenant.ts'
+import { CORE, eventually, list, NAMESPACE, readSecret, type Tenant, testApp } from './tenant.ts'
 
 const SERVER = { version: 'v15', replicas: 1, size: '1Gi' }
 /** A name that needs quoting in SQL and in a shell. */
@@ -90,6 +90,12 @@ export function postgresTests(tenant: () => Tenant): void {
     })
     expect(await sql('ann', 'SHOW max_connections')).toBe('50')
     await expect(sql('eve', ITEMS)).rejects.toThrow(/permission denied/)
+  })
+
+  it('runs with new resources as soon as it is ready again', async () => {
+    await app.apply({ resources: { cpu: '0.9', memory: '300Mi' } })
+    const [pod] = await list(tenant(), 'pods', 'cnpg.io/instanceName=postgres-db-1,role=primary')
+    expect(pod.spec.containers[0].resources.limits).toMatchObject({ cpu: '900m', memory: '300Mi' })
   })
 
   it('names the quota that keeps it from growing, then grows and fails over', async () => {
