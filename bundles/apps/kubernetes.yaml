@@ -1070,7 +1070,14 @@ objects:
                 readinessProbe:
                   exec:
                     command:
-                      [kubectl, rollout, status, "${check.workload}", --namespace=kube-system, --timeout=5s]
+                      [
+                        kubectl,
+                        rollout,
+                        status,
+                        "${check.workload}",
+                        --namespace=kube-system,
+                        --timeout=5s,
+                      ]
                   periodSeconds: 20
                   timeoutSeconds: 15
                 resources: ${sizing({}, "t1.nano")}
