@@ -201,7 +201,7 @@ describe('a play is bounded', () => {
       'NOT_FOUND',
       'steps[1]: node "ghost" not found',
     ],
-    ['a host that failed', [fail, fail], 'FAILED_PRECONDITION', 'steps[1]: n0 has failed'],
+    ['a host that failed', [fail, fail], 'FAILED_PRECONDITION', 'steps[1]: n0 has already failed'],
   ]
   it.each(refused)('not %s', async (_what, steps, code, message) => {
     await expect(play(steps)).rejects.toMatchObject({
