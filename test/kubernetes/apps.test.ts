@@ -5,6 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { OBJECT_ID } from '@keelson/shared/apps'
 import { DRIVER } from '@keelson/shared/csi'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { until } from '../programs/index.ts'
@@ -302,6 +303,8 @@ it('takes an app that a file makes known', async () => {
 
 it('keeps a disk that the app does not name any more, until somebody deletes it', async () => {
   await shows(/cache-web-1/, 'get', 'pvc', ...IN)
+  // ClickHouse's operator copies the annotations of another object to its claims.
+  await kubectl('annotate', '--overwrite', 'pvc', 'cache-web-1', ...IN, `${OBJECT_ID}=users`)
   const fewer = JSON.stringify({ spec: { disks: 1 } })
   await kubectl('patch', 'cache', 'web', ...IN, '--type', 'merge', '--patch', fewer)
   await shows(/no server uses cache-web-1 now/, 'get', 'cache', 'web', ...IN, ...conditions)

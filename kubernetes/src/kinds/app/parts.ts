@@ -215,8 +215,11 @@ export async function prune(
     const object = kind && (await api.get(kind, keyIn(kind, owner.namespace, name)))
     if (!kind || !object || !isOwnedBy(owner, object)) continue
     const { annotations, deletionTimestamp, finalizers = [] } = object.metadata
-    // Another object of the app has taken the name.
-    if ((annotations?.[OBJECT_ID] ?? id) !== id) continue
+    // Another object of the app may have taken the name. The annotation alone does not prove it,
+    // because operators copy the annotations of their objects to the claims that they create.
+    const holderId = annotations?.[OBJECT_ID] ?? id
+    const holder = objects.get(holderId) ?? owner.recorded.find((one) => one.id === holderId)
+    if (holderId !== id && (holder ?? named).kind === named.kind) continue
     if (named.kind === CLAIM) {
       result.spare.push(named)
       continue
