@@ -1,5 +1,5 @@
 /** `bundle apply` with Flux's real helm-controller, on a node with real pods. */
-import { writeFile } from 'node:fs/promises'
+import { cp, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
 import { execute } from '../../e2e/cluster.ts'
@@ -27,10 +27,12 @@ const COMPONENTS = {
 }
 
 /** The operator is newer than the chart, and needs one more CRD and more rights. */
-async function prepareNewerOperator({ kubectl }: TestNode): Promise<void> {
-  const module = await moduleDirectory(versionOf('cloudnative-pg'))
-  for (const file of ['crd/bases/postgresql.cnpg.io_databaseroles.yaml', 'rbac/role.yaml'])
-    await kubectl('create', '--filename', join(module, 'config', file))
+async function prepareNewerOperator({ kubectl }: TestNode, chart: string): Promise<void> {
+  const config = join(await moduleDirectory(versionOf('cloudnative-pg')), 'config')
+  // The chart has to bring the CRD: `bundle apply` skips a component whose API is already served.
+  const crd = 'postgresql.cnpg.io_databaseroles.yaml'
+  await cp(join(config, 'crd/bases', crd), join(chart, 'crds', crd))
+  await kubectl('create', '--filename', join(config, 'rbac/role.yaml'))
   const group = '--group=system:serviceaccounts:cozy-postgres-operator'
   await kubectl('create', 'clusterrolebinding', 'manager', '--clusterrole=manager', group)
 }
@@ -49,11 +51,12 @@ it.skipIf(isSkipped)('installs Keelson and CloudNativePG in order', async () => 
     files: { '/operator/manager_amd64': manager },
     script: 'ln -s operator/manager_amd64 manager',
   })
-  await prepareNewerOperator(node)
+  const postgresChart = await copyChart('cloudnative-pg', node.directory)
+  await prepareNewerOperator(node, postgresChart)
   await using _flux = await startHelmController(node, [
     join(import.meta.dirname, '../../../deploy/kubernetes'),
     await copyChart('snapshot-controller', node.directory),
-    await copyChart('cloudnative-pg', node.directory),
+    postgresChart,
   ])
   const file = join(node.directory, 'small.yaml')
   await writeFile(file, JSON.stringify({ from: 'paas-full', components: COMPONENTS }))
