@@ -7,20 +7,21 @@ import { watchKernel } from './watch.ts'
 const PEER = 'peer-device name:data peer-node-id:1 peer-disk:UpToDate'
 
 /** A watch on one connected resource; asked for its counters, the kernel has none out of sync. */
-async function startWatch(outOfSync = 0) {
+async function startWatch(outOfSync = 0, planMs = 0) {
   const clock = createFakeClock()
+  let plans = 0
   const streams: ((line: string) => void)[] = []
   const setup = async () => `exists ${PEER} replication:Established out-of-sync:0`
   const ignore = () => undefined
   const watch = watchKernel({
-    clock,
+    clock: { ...clock, now: () => clock.now() + plans * planMs },
     tools: { setup } as unknown as DrbdTools,
     async follow(onLine) {
       streams.push(onLine)
       const { promise, resolve } = Promise.withResolvers<KeelsonError>()
       return { ended: promise, stop: () => resolve(new KeelsonError('CANCELLED', 'stopped')) }
     },
-    onChange: ignore,
+    onChange: () => void plans++,
     onHelper: ignore,
     onComplete: ignore,
     warn: ignore,
@@ -32,7 +33,7 @@ async function startWatch(outOfSync = 0) {
   tell('exists connection name:data peer-node-id:1 connection:Connected')
   tell(`exists ${PEER} replication:Established out-of-sync:${outOfSync}`)
   tell('exists -')
-  return { clock, streams, tell, peer: () => watch.find('data')?.peers[0] }
+  return { clock, streams, tell, plans: () => plans, peer: () => watch.find('data')?.peers[0] }
 }
 
 it.each([
@@ -60,4 +61,19 @@ it('tells whether out-of-sync blocks may be the result of a verify', async () =>
     return peer()?.isUnverified
   })
   expect(seen).toEqual([true, true, false, false])
+})
+
+it.each([
+  { planMs: 1, idleMs: 0, pauseMs: 50 },
+  { planMs: 20, idleMs: 0, pauseMs: 200 },
+  { planMs: 20, idleMs: 200, pauseMs: 50 },
+  { planMs: 900, idleMs: 0, pauseMs: 500 },
+])('delays an event $idleMs ms after a plan of $planMs ms by $pauseMs ms', async (times) => {
+  const { clock, plans, tell } = await startWatch(0, times.planMs)
+  await clock.advance(50 + times.idleMs)
+  tell('change resource name:data role:Primary')
+  await clock.advance(times.pauseMs - 1)
+  expect(plans()).toBe(1)
+  await clock.advance(1)
+  expect(plans()).toBe(2)
 })

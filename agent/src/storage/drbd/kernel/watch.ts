@@ -44,6 +44,9 @@ export interface WatchOptions {
 
 /** Events within this time are told together. */
 const NEWS_MS = 50
+/** While events keep coming, the pause after each `onChange` is this many times its duration. */
+const PAUSE_FACTOR = 10
+const LONGEST_PAUSE_MS = 500
 const RESTART_MS = 1_000
 const REFRESH_MS = 2_000
 /** Events of helpers overtake others. One that has not arrived after this time is lost. */
@@ -70,11 +73,15 @@ export function watchKernel(options: WatchOptions): KernelWatch {
   let stopped = false
 
   let news: Timer | undefined
+  let pauseUntil = 0
   const notify = () => {
     // A host that boots has many events at once, and each look at them plans all volumes.
-    news ??= clock.after(NEWS_MS, () => {
+    const pauseMs = Math.min(LONGEST_PAUSE_MS, pauseUntil - clock.now())
+    news ??= clock.after(Math.max(NEWS_MS, pauseMs), () => {
       news = undefined
+      const began = clock.now()
       options.onChange()
+      pauseUntil = clock.now() + PAUSE_FACTOR * (clock.now() - began)
     })
     for (const look of [...waiting]) look()
   }
