@@ -102,7 +102,7 @@ export interface VolumeState {
   readonly allocatedBytes: number
   /** The path consumers use; stays the same over restarts and reboots. */
   readonly devicePath: string
-  /** What `devicePath` leads to at the moment, such as `/dev/loop3`; undefined when detached. */
+  /** The volume's block device, such as `/dev/loop3`, even while `devicePath` is unlinked. */
   readonly kernelDevice: string | undefined
   /** Whether the device serves the whole volume under its path; `ensureVolume` sees to it. */
   readonly ready: boolean

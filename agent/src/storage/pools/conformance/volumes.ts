@@ -44,7 +44,9 @@ export function describeVolumes(current: Current): void {
       const restarted = h.createDriver()
       await restarted.preparePool(pool)
       const [listed] = (await restarted.listPool(pool)).volumes
-      expect(listed).toMatchObject({ uid: DATA.uid, kernelDevice: undefined, ready: false })
+      expect(listed).toMatchObject({ uid: DATA.uid, ready: false })
+      // Importing a zpool creates the devices of all its zvols.
+      if (!pool.kind.startsWith('ZFS')) expect(listed?.kernelDevice).toBeUndefined()
       const after = await restarted.ensureVolume(pool, DATA)
       expect(after).toMatchObject({ devicePath: before.devicePath, ready: true })
       expect(await h.read(after, 0, TEXT.length)).toBe(TEXT)
