@@ -64,8 +64,9 @@ it('shows the screen, and ends with the machine', async () => {
   await expect.poll(shown).toContain('Connected')
   expect((await cluster.keelson('vm', 'stop', 'web')).code).toBe(0)
   await expect.poll(shown).toMatch(/VM web has stopped\..*ended with 0/s)
-  const late = await cluster.keelson('vm', 'screen', 'web')
-  expect(late.stderr).toContain('the console is available only while it is running')
+  // The serial port closes before the node has reported the VM as stopped.
+  const refusal = async () => (await cluster.keelson('vm', 'screen', 'web')).stderr
+  await expect.poll(refusal).toContain('the console is available only while it is running')
 })
 
 it('gets the same image again from the same file, and the coordinator lets go of it', async () => {
