@@ -36,6 +36,7 @@ const files = new Map<string, string | Buffer>([
   ['text.woff2', read(`${FONTS}-next/files/atkinson-hyperlegible-next-latin-wght-normal.woff2`)],
   ['mono.woff2', read(`${FONTS}-mono/files/atkinson-hyperlegible-mono-latin-wght-normal.woff2`)],
   ['fonts-license.txt', read(`${FONTS}-next/LICENSE`)],
+  ['novnc-license.txt', read('node_modules/@novnc/novnc/LICENSE.txt')],
 ])
 const directory = hash(
   'sha256',

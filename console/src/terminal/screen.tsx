@@ -4,7 +4,10 @@ import { captureScreen } from '@keelson/shared/web'
 import { useState } from 'preact/hooks'
 import { useAnswer, useIdentity, whyNot } from '../data/index.ts'
 import { Section } from '../parts/index.ts'
+import { DisplayDialog } from './display.tsx'
 import { TerminalDialog } from './terminal.tsx'
+
+type View = 'serial' | 'display'
 
 const RUNNING: ReadonlySet<string> = new Set(['Starting', 'Running', 'Migrating', 'Stopping'])
 const REFRESHED_MS = 5_000
@@ -12,20 +15,28 @@ const REFRESHED_MS = 5_000
 /** For those who may sit down at the machine, while its host runs it. */
 export function Screen({ of: { meta, status } }: { readonly of: VirtualMachine }) {
   const { name } = meta
-  const [isOpen, setOpen] = useState(false)
+  const [view, setView] = useState<View>()
+  const close = () => setView(undefined)
   const who = useIdentity().value
   const mayUse = who !== undefined && whyNot(who, 'OpenConsole') === undefined
   const isThere = RUNNING.has(status.phase) && status.engine?.name === 'libvirt'
   return (
     <>
-      {mayUse && isThere && <Picture name={name} onOpen={() => setOpen(true)} />}
+      {mayUse && isThere && <Picture name={name} onOpen={setView} />}
       {/* It stays when the machine stops, and says so. */}
-      {isOpen && <TerminalDialog name={name} onClose={() => setOpen(false)} />}
+      {view === 'serial' && <TerminalDialog name={name} onClose={close} />}
+      {view === 'display' && <DisplayDialog name={name} onClose={close} />}
     </>
   )
 }
 
-function Picture({ name, onOpen }: { readonly name: string; readonly onOpen: () => void }) {
+function Picture({
+  name,
+  onOpen,
+}: {
+  readonly name: string
+  readonly onOpen: (view: View) => void
+}) {
   const question = { virtualMachine: name }
   const { error, value } = useAnswer(captureScreen, question, {
     everyMs: REFRESHED_MS,
@@ -36,9 +47,14 @@ function Picture({ name, onOpen }: { readonly name: string; readonly onOpen: () 
       title="Screen"
       kind="screen"
       aside={
-        <button type="button" class="button small" onClick={onOpen}>
-          Open console
-        </button>
+        <span class="views">
+          <button type="button" class="button small" onClick={() => onOpen('display')}>
+            Open display
+          </button>
+          <button type="button" class="button small" onClick={() => onOpen('serial')}>
+            Open console
+          </button>
+        </span>
       }
     >
       {value && !error && (

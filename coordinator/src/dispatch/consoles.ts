@@ -1,10 +1,12 @@
 /**
- * Serial consoles of machines, on their way from hosts to people. What is typed and printed passes
- * through memory, and nothing of it is kept or logged.
+ * Relays serial consoles and VNC displays between nodes and clients. Their data passes through
+ * memory and is never stored or logged.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ConsoleInput, ConsoleOutput, CoordinatorMessage } from '@keelson/shared/model'
 import type { AgentLink } from './session.ts'
+
+export type ConsoleKind = 'serial' | 'display'
 
 /** An open console. */
 export interface Console {
@@ -12,6 +14,8 @@ export interface Console {
   write(data: Uint8Array): void
   /** What the machine prints, until it stops; raises what has ended it before. */
   output(signal: AbortSignal): AsyncIterable<Uint8Array>
+  /** Releases it; `output` does this when it ends. */
+  close(): void
 }
 
 /** One session of a host; the next one knows nothing of its consoles. */
@@ -20,15 +24,21 @@ type Link = Pick<AgentLink, 'node'>
 /** Consoles under way. */
 export interface Consoles {
   /** Opens the console of a machine on the host of that session. */
-  open(link: Link, machineUid: string, send: (message: CoordinatorMessage) => void): Console
+  open(
+    link: Link,
+    machineUid: string,
+    send: (message: CoordinatorMessage) => void,
+    kind?: ConsoleKind,
+  ): Console
   /** A host says something. */
   said(link: Link, output: ConsoleOutput): void
   /** The session of a host is over, and its consoles with it. */
   lost(link: Link): void
 }
 
-/** Of what nobody has read yet the newest is kept. */
+/** Older unread output is dropped. A display stays below this: its agent waits for acknowledgments. */
 const MOST_UNREAD_BYTES = 1 << 20
+const ACKNOWLEDGE_BYTES = 128 * 1024
 
 interface Opened {
   readonly link: Link
@@ -52,7 +62,7 @@ export function createConsoles(): Consoles {
   }
 
   return {
-    open(link, machineUid, send) {
+    open(link, machineUid, send, kind = 'serial') {
       const id = ++last
       const own: Opened = {
         link,
@@ -64,11 +74,23 @@ export function createConsoles(): Consoles {
       all.set(id, own)
       const tell = (rest: Partial<ConsoleInput> = {}) => {
         const nothing = { data: new Uint8Array(), closes: false }
-        send({ type: 'console', id, machineUid, ...nothing, ...rest })
+        const display = kind === 'display' && { display: true }
+        send({ type: 'console', id, machineUid, ...nothing, ...display, ...rest })
+      }
+      let readBytes = 0
+      const acknowledge = (bytes: number) => {
+        readBytes += bytes
+        if (readBytes < ACKNOWLEDGE_BYTES || own.over) return
+        tell({ acknowledgedBytes: readBytes })
+        readBytes = 0
+      }
+      const close = () => {
+        if (all.delete(id) && !own.over) tell({ closes: true })
       }
       tell()
       return {
         write: (data) => tell({ data }),
+        close,
         async *output(signal) {
           const wake = () => own.wake()
           signal.addEventListener('abort', wake)
@@ -76,6 +98,7 @@ export function createConsoles(): Consoles {
             while (!signal.aborted) {
               const next = own.unread.shift()
               own.unreadBytes -= next?.length ?? 0
+              if (next && kind === 'display') acknowledge(next.length)
               if (next) yield next
               else if (own.over === 'Stopped') return
               else if (own.over) throw own.over
@@ -83,8 +106,7 @@ export function createConsoles(): Consoles {
             }
           } finally {
             signal.removeEventListener('abort', wake)
-            all.delete(id)
-            if (!own.over) tell({ closes: true })
+            close()
           }
         },
       }

@@ -10,7 +10,7 @@ import type { Clock } from '@keelson/shared/runtime'
 import type { Presence } from '../kinds/index.ts'
 import { createReadingLog, type ReadingLog } from '../readings/index.ts'
 import type { StateView } from '../state/index.ts'
-import { type Console, createConsoles } from './consoles.ts'
+import { type Console, type ConsoleKind, createConsoles } from './consoles.ts'
 import { createDocuments } from './documents.ts'
 import type { SyncFault } from './faults.ts'
 import { createQuestions } from './questions.ts'
@@ -47,7 +47,7 @@ export interface Dispatcher {
    */
   holdersOf(node: string, volumeUids: readonly string[]): Promise<readonly string[] | undefined>
   /** Opens the console of a machine on its host; undefined if that opens none. */
-  openConsole(node: string, machineUid: string): Console | undefined
+  openConsole(node: string, machineUid: string, kind?: ConsoleKind): Console | undefined
   /** What the screen of a machine on a host shows; raises as `Screens.capture`. */
   captureScreen(node: string, machineUid: string): Promise<Uint8Array>
   /** Ends the session of a host that was judged offline: it comes back with a full report. */
@@ -137,10 +137,10 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
       if (!session?.tellsHolders || session.over) return undefined
       return holders.ask((id) => send(session, { type: 'holders', id, volumeUids }))
     },
-    openConsole(node, machineUid) {
+    openConsole(node, machineUid, kind) {
       const session = sessions.get(node)
-      if (!session?.opensConsoles || session.over) return undefined
-      return consoles.open(session.link, machineUid, (message) => send(session, message))
+      if (!session || !canOpen(session, kind)) return undefined
+      return consoles.open(session.link, machineUid, (message) => send(session, message), kind)
     },
     captureScreen: (node, machineUid) => screens.capture(sessions.get(node), machineUid),
     presence: (node) => presenceOf(sessions.get(node), door.arrivedAt(node), clock),
@@ -156,6 +156,10 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
       endAll(sessions, error, options.onError)
     },
   }
+}
+
+function canOpen(session: Session, kind: ConsoleKind | undefined): boolean {
+  return !session.over && (kind === 'display' ? session.opensDisplays : session.opensConsoles)
 }
 
 async function recordReport(

@@ -41,6 +41,7 @@ export interface Session {
   readonly takesDeltas: boolean
   readonly tellsHolders: boolean
   readonly opensConsoles: boolean
+  readonly opensDisplays: boolean
   readonly capturesScreens: boolean
   /** The document last sent, while the next one may come soon. */
   sent: SentDocument | undefined
@@ -76,6 +77,7 @@ export function newSession(
     takesDeltas: hello.takesDeltas === true,
     tellsHolders: hello.tellsHolders === true,
     opensConsoles: hello.opensConsoles === true,
+    opensDisplays: hello.opensDisplays === true,
     capturesScreens: hello.capturesScreens === true,
     sent: undefined,
     sentGeneration: 0,

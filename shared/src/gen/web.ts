@@ -347,6 +347,11 @@ export const openConsole: Method<{ readonly virtualMachine?: string }, OpenConso
   answer: () => OpenConsoleResponseShape,
 }
 
+export const openDisplay: Method<{ readonly virtualMachine?: string }, OpenDisplayResponse> = {
+  path: '/keelson.v1.ConsoleService/OpenDisplay',
+  answer: () => OpenDisplayResponseShape,
+}
+
 export const writeConsole: Method<{ readonly console?: string; readonly input?: string }, WriteConsoleResponse> = {
   path: '/keelson.v1.ConsoleService/WriteConsole',
   answer: () => WriteConsoleResponseShape,
@@ -1202,6 +1207,12 @@ export interface WatchChangesResponse {
 export interface OpenConsoleResponse {
   readonly console: string
   readonly output: string
+}
+
+export interface OpenDisplayResponse {
+  readonly console: string
+  readonly output: string
+  readonly migrated: boolean
 }
 
 export interface WriteConsoleResponse {
@@ -2563,6 +2574,12 @@ const WatchChangesResponseShape: Shape = {
 const OpenConsoleResponseShape: Shape = {
   console: '',
   output: '',
+}
+
+const OpenDisplayResponseShape: Shape = {
+  console: '',
+  output: '',
+  migrated: false,
 }
 
 const WriteConsoleResponseShape: Shape = {

@@ -18,6 +18,8 @@ export interface Consoles {
   /** Passes something on; `tell` resolves when it is sent. */
   take(input: ConsoleInput, tell: (output: ConsoleOutput) => Promise<void>): void
   closeAll(): void
+  /** Whether `take` also relays VNC displays. */
+  readonly hasDisplays?: boolean
   /** What the screen of a machine shows, in PNG; raises why there is no picture. */
   capture(machineUid: string): Promise<Uint8Array>
 }

@@ -133,6 +133,7 @@ export function startSession(options: SessionOptions): Session {
       takesDeltas: true,
       ...(content.holdersOf && { tellsHolders: true }),
       ...(content.consoles && { opensConsoles: true, capturesScreens: true }),
+      ...(content.consoles?.hasDisplays && { opensDisplays: true }),
     }
     const hello = { ...content.hello(), ...abilities }
     saidKinds = hello.itemKinds

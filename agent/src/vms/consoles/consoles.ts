@@ -1,6 +1,6 @@
 /**
- * QEMU has a socket for the serial console of each machine, and speaks to one at a time: who opens
- * a console ends whoever had it before.
+ * Relays QEMU's serial console and VNC sockets. Each has one client at a time: a new one replaces
+ * the current one.
  */
 import { createConnection, type Socket } from 'node:net'
 import { join } from 'node:path'
@@ -15,65 +15,94 @@ export interface Consoles {
   take(input: ConsoleInput, tell: Tell): void
   /** Nobody listens any more. */
   closeAll(): void
+  readonly hasDisplays: true
 }
 
 interface Open {
   readonly id: number
   readonly socket: Socket
   end(why: keyof typeof WHY_OVER): void
+  acknowledge(bytes: number): void
 }
 
 /** Largest part of what a console says that goes in one message. */
 const MOST_BYTES = 16_384
+/** VNC cannot skip output, so the VM waits when its client is this far behind. */
+const DISPLAY_WINDOW_BYTES = 512 * 1024
+const MAX_UNREAD_INPUT_BYTES = 16 * 2 ** 20
 /** Why a console is over, as people read it. */
 export const WHY_OVER = {
   none: 'the VM has no console; check that it is running',
+  noDisplay: 'the VM has no VNC display; if it was started before an upgrade, restart it',
+  overrun: 'the VM has left more than 16 MiB of input unread',
   stopped: 'the VM has stopped',
   taken: 'another client has taken over this console',
   closed: 'the console was closed',
   disconnected: 'the console client has disconnected',
 } as const
 
-/** Consoles of which the sockets are in `directory`, as "<uid>.console". */
+function socketName({ display, machineUid }: ConsoleInput): string {
+  return `${machineUid.replaceAll('/', '')}.${display ? 'vnc' : 'console'}`
+}
+
+/** Relays the sockets "<uid>.console" and "<uid>.vnc" in `directory`. */
 export function openConsoles(directory: string): Consoles {
   const open = new Map<string, Open>()
   /** Largest id that was opened: what is typed into a console that is over opens no other. */
   let newest = 0
 
-  function start({ id, machineUid }: ConsoleInput, tell: Tell): Open {
-    open.get(machineUid)?.end('taken')
-    // A uid of the document: never a path.
-    const path = join(directory, `${machineUid.replaceAll('/', '')}.console`)
-    const socket = createConnection({ path })
+  function start(input: ConsoleInput, tell: Tell): Open {
+    const { display, id } = input
+    const name = socketName(input)
+    open.get(name)?.end('taken')
+    const socket = createConnection({ path: join(directory, name) })
+    let window = display ? DISPLAY_WINDOW_BYTES : Number.POSITIVE_INFINITY
+    let isSending = false
+    let hasConnected = false
     let isOver = false
     const end = (why: keyof typeof WHY_OVER) => {
       if (isOver) return
       isOver = true
-      if (open.get(machineUid)?.id === id) open.delete(machineUid)
+      if (open.get(name)?.id === id) open.delete(name)
       socket.destroy()
       const stopped = why === 'stopped' && { stopped: true }
       void tell({ id, data: new Uint8Array(), ended: WHY_OVER[why], ...stopped }).catch(
         () => undefined,
       )
     }
+    const resume = () => {
+      if (!isSending && window > 0) socket.resume()
+    }
+    const acknowledge = (bytes: number) => {
+      window += bytes
+      resume()
+    }
     socket.on('data', (data) => {
       // A machine that prints without end has to wait, not the reports of its host.
       socket.pause()
+      isSending = true
+      window -= data.length
       void tellAll(id, data, tell).then(
-        () => socket.resume(),
+        () => {
+          isSending = false
+          resume()
+        },
         () => end('stopped'),
       )
     })
-    socket.on('error', () => end('none'))
+    socket.on('connect', () => (hasConnected = true))
+    // A QEMU that exits with unread input resets the connection; "close" follows.
+    socket.on('error', () => hasConnected || end(display ? 'noDisplay' : 'none'))
     socket.on('close', () => end('stopped'))
-    const opened = { id, socket, end }
-    open.set(machineUid, opened)
+    const opened = { id, socket, end, acknowledge }
+    open.set(name, opened)
     return opened
   }
 
   return {
+    hasDisplays: true,
     take(input, tell) {
-      const known = open.get(input.machineUid)
+      const known = open.get(socketName(input))
       if (input.closes) {
         if (known?.id === input.id) known.end('closed')
         return
@@ -82,6 +111,8 @@ export function openConsoles(directory: string): Consoles {
       newest = Math.max(newest, input.id)
       const console = known?.id === input.id ? known : start(input, tell)
       if (input.data.length > 0) console.socket.write(input.data)
+      if (input.acknowledgedBytes) console.acknowledge(input.acknowledgedBytes)
+      if (console.socket.writableLength > MAX_UNREAD_INPUT_BYTES) console.end('overrun')
     },
     closeAll() {
       for (const { end } of [...open.values()]) end('disconnected')

@@ -13,6 +13,7 @@ import { restart, start, stop } from './run-policy.ts'
 import { screen } from './screen.ts'
 import { top } from './top.ts'
 import { update } from './update.ts'
+import { vnc } from './vnc.ts'
 import { waitForMachine } from './wait.ts'
 
 export { vmKind } from './kind.ts'
@@ -58,6 +59,7 @@ export const vm = defineNoun(
     restart,
     move,
     console,
+    vnc,
     screen,
     top,
     readingsVerb({ kind: vmKind, example: 'web' }),

@@ -274,6 +274,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   DeleteSecurityGroup: ({ network }) => [{ name: network, dryRun }],
   ListNetworkPorts: ({ network }) => [{ network }, { network, node: 'n0' }],
   OpenConsole: ({ machine }) => [{ virtualMachine: machine }],
+  OpenDisplay: ({ machine }) => [{ virtualMachine: machine }],
   CaptureScreen: ({ machine }) => [{ virtualMachine: machine }],
   WriteConsole: () => [{ console: 'somebody-elses' }],
   TracePackets: ({ machine }) => [

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import type { CallContext } from '@keelson/shared/grpc'
 import type { VirtualMachine } from '@keelson/shared/model'
 import { beforeEach, expect, it } from 'vitest'
@@ -70,6 +71,18 @@ it('goes along with a machine that changes hosts, until it stops', async () => {
   await expect.poll(() => opened).toEqual(['n1', 'n2'])
   say('n2', 2, 'there')
   expect(await printed).toBe('here, there')
+})
+
+it.each([
+  ['migrated', { node: 'n2' }, true],
+  ['stopped', { phase: 'Stopped' }, false],
+] as const)('ends the display of a VM that has %s', async (_, status, migrated) => {
+  const all = Readable.from(start().openDisplay!({ virtualMachine: 'web' }, as('ada'))).toArray()
+  await expect.poll(() => opened).toEqual(['n1'])
+  change(status)
+  say('n1', 1, 'RFB')
+  expect((await all).at(-1)).toMatchObject({ migrated })
+  expect(opened).toEqual(['n1'])
 })
 
 it('is typed into by who has opened it', async () => {

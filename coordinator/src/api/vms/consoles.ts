@@ -30,8 +30,35 @@ export function consoleHandlers(
             yield { console: '', output: Buffer.from(output) }
         }
       } finally {
+        open.get(id)?.console.close()
         open.delete(id)
       }
+    },
+    async *openDisplay({ virtualMachine: name }, context) {
+      const user = admin(context)
+      const { dispatcher, pipeline } = current(context)
+      const vm = findMachine(pipeline.state, name)
+      const { uid } = vm.meta
+      const node = hostOf(vm)
+      const console = dispatcher.openConsole(node, uid, 'display')
+      if (!console)
+        throw new KeelsonError(
+          'FAILED_PRECONDITION',
+          `VM "${name}" has no VNC display: its node is offline, simulated, or runs an agent before 0.3.0`,
+        )
+      const id = randomUUID()
+      const empty = { console: '', output: Buffer.alloc(0), migrated: false }
+      open.set(id, { console, user })
+      try {
+        yield { ...empty, console: id }
+        for await (const output of console.output(context.signal))
+          yield { ...empty, output: Buffer.from(output) }
+      } finally {
+        console.close()
+        open.delete(id)
+      }
+      if (await hostAfter(pipeline, { name, uid, node }, context.signal))
+        yield { ...empty, migrated: true }
     },
     async writeConsole({ console: id, input }, context) {
       const user = admin(context)

@@ -7,6 +7,7 @@ export const tenancy: Tenancy = {
     BatchCreateVirtualMachines: { batchOf: 'CreateVirtualMachine' },
     PowerVirtualMachine: 'change',
     OpenConsole: 'change',
+    OpenDisplay: 'change',
     CaptureScreen: 'change',
     WriteConsole: 'change',
     MoveVirtualMachine: 'closed',
@@ -22,6 +23,7 @@ export const tenancy: Tenancy = {
     ExplainVirtualMachineRequest: { name: ref('see', 'virtualMachine') },
     GetVmEngineRequest: { virtualMachine: ref('see', 'virtualMachine') },
     OpenConsoleRequest: { virtualMachine: ref('own', 'virtualMachine') },
+    OpenDisplayRequest: { virtualMachine: ref('own', 'virtualMachine') },
     CaptureScreenRequest: { virtualMachine: ref('own', 'virtualMachine') },
     // A random id, known only to the user who opened the console.
     WriteConsoleRequest: { console: 'plain' },

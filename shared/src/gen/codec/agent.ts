@@ -22,6 +22,8 @@ export const consoleInputCodec = to.record<pb.ConsoleInput, model.ConsoleInput>(
   machineUid: to.text,
   data: to.bytes,
   closes: to.bool,
+  display: to.optional(to.bool),
+  acknowledgedBytes: to.optional(to.number),
 })
 
 export const consoleOutputCodec = to.record<pb.ConsoleOutput, model.ConsoleOutput>({
@@ -69,6 +71,7 @@ export const helloCodec = to.record<pb.Hello, model.Hello>({
   itemKinds: to.unlessEmpty(to.texts),
   opensConsoles: to.unless(false, to.bool),
   capturesScreens: to.optional(to.bool),
+  opensDisplays: to.optional(to.bool),
   transferAddress: to.optional(to.text),
 })
 

@@ -31,6 +31,13 @@ export interface ConsoleInput {
   readonly data: Uint8Array
   /** Whether it is closed now. */
   readonly closes: boolean
+  /** Whether this is the VM's VNC display instead of its serial console. */
+  readonly display?: boolean
+  /**
+   * Display output that the client has read since the last such message. The agent stops reading
+   * from the VM while too much is unacknowledged.
+   */
+  readonly acknowledgedBytes?: number
 }
 
 /** What a console says. */
@@ -116,6 +123,8 @@ export interface Hello {
   readonly opensConsoles?: boolean
   /** Whether the agent answers a ScreenQuestion. */
   readonly capturesScreens?: boolean
+  /** Whether the agent supports ConsoleInput.display. */
+  readonly opensDisplays?: boolean
   /** IP address on which the agent serves transfers; absent if it does not support them. */
   readonly transferAddress?: string
 }

@@ -25,7 +25,7 @@ export const protobufPackage = "keelson.v1";
 
 export const protobufFileName = "keelson/v1/console.proto";
 
-/** Serial consoles and screenshots of VMs. */
+/** Serial consoles, displays and screenshots of VMs. */
 
 /** Whose console to open. */
 export interface OpenConsoleRequest {
@@ -41,9 +41,25 @@ export interface OpenConsoleResponse {
   output: Buffer;
 }
 
+/** Whose display to open. */
+export interface OpenDisplayRequest {
+  /** Name of the VM. */
+  virtualMachine: string;
+}
+
+/** VNC server output. */
+export interface OpenDisplayResponse {
+  /** ID for WriteConsole; set only in the first message, which has no output. */
+  console: string;
+  /** RFB protocol bytes. */
+  output: Buffer;
+  /** Set in the last message if the VM has migrated. Call OpenDisplay again for a new VNC session. */
+  migrated: boolean;
+}
+
 /** Console input. */
 export interface WriteConsoleRequest {
-  /** Console ID from the first OpenConsoleResponse. */
+  /** Console ID from the first OpenConsoleResponse or OpenDisplayResponse. */
   console: string;
   /** Bytes as a keyboard would send them, at most 64 KiB. */
   input: Buffer;
@@ -219,6 +235,180 @@ export const OpenConsoleResponse: MessageFns<OpenConsoleResponse> = {
     const message = createBaseOpenConsoleResponse();
     message.console = object.console ?? "";
     message.output = object.output ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseOpenDisplayRequest(): OpenDisplayRequest {
+  return { virtualMachine: "" };
+}
+
+export const OpenDisplayRequest: MessageFns<OpenDisplayRequest> = {
+  encode(message: OpenDisplayRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.virtualMachine !== "") {
+      writer.uint32(10).string(message.virtualMachine);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OpenDisplayRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOpenDisplayRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.virtualMachine = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): OpenDisplayRequest {
+    return {
+      virtualMachine: isSet(object.virtualMachine)
+        ? globalThis.String(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? globalThis.String(object.virtual_machine)
+        : "",
+    };
+  },
+
+  toJSON(message: OpenDisplayRequest): unknown {
+    const obj: any = {};
+    if (message.virtualMachine !== "") {
+      obj.virtualMachine = message.virtualMachine;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<OpenDisplayRequest>, I>>(base?: I): OpenDisplayRequest {
+    return OpenDisplayRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<OpenDisplayRequest>, I>>(object: I): OpenDisplayRequest {
+    const message = createBaseOpenDisplayRequest();
+    message.virtualMachine = object.virtualMachine ?? "";
+    return message;
+  },
+};
+
+function createBaseOpenDisplayResponse(): OpenDisplayResponse {
+  return { console: "", output: Buffer.alloc(0), migrated: false };
+}
+
+export const OpenDisplayResponse: MessageFns<OpenDisplayResponse> = {
+  encode(message: OpenDisplayResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.console !== "") {
+      writer.uint32(10).string(message.console);
+    }
+    if (message.output.length !== 0) {
+      writer.uint32(18).bytes(message.output);
+    }
+    if (message.migrated !== false) {
+      writer.uint32(24).bool(message.migrated);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OpenDisplayResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOpenDisplayResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.console = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.output = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.migrated = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): OpenDisplayResponse {
+    return {
+      console: isSet(object.console) ? globalThis.String(object.console) : "",
+      output: isSet(object.output) ? Buffer.from(bytesFromBase64(object.output)) : Buffer.alloc(0),
+      migrated: isSet(object.migrated) ? globalThis.Boolean(object.migrated) : false,
+    };
+  },
+
+  toJSON(message: OpenDisplayResponse): unknown {
+    const obj: any = {};
+    if (message.console !== "") {
+      obj.console = message.console;
+    }
+    if (message.output.length !== 0) {
+      obj.output = base64FromBytes(message.output);
+    }
+    if (message.migrated !== false) {
+      obj.migrated = message.migrated;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<OpenDisplayResponse>, I>>(base?: I): OpenDisplayResponse {
+    return OpenDisplayResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<OpenDisplayResponse>, I>>(object: I): OpenDisplayResponse {
+    const message = createBaseOpenDisplayResponse();
+    message.console = object.console ?? "";
+    message.output = object.output ?? Buffer.alloc(0);
+    message.migrated = object.migrated ?? false;
     return message;
   },
 };
@@ -501,8 +691,8 @@ export const CaptureScreenResponse: MessageFns<CaptureScreenResponse> = {
 };
 
 /**
- * Serial console access. Input and output use separate calls, because browsers cannot use
- * bidirectional streams.
+ * Serial console and display access. Input and output use separate calls, because browsers cannot
+ * use bidirectional streams.
  */
 export type ConsoleServiceService = typeof ConsoleServiceService;
 export const ConsoleServiceService = {
@@ -520,7 +710,21 @@ export const ConsoleServiceService = {
     responseSerialize: (value: OpenConsoleResponse): Buffer => Buffer.from(OpenConsoleResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): OpenConsoleResponse => OpenConsoleResponse.decode(value),
   },
-  /** Sends input to a console. NOT_FOUND if the console is closed. */
+  /**
+   * Connects to a VM's VNC server and streams its side of the RFB protocol, until the VM stops or
+   * leaves its node. Send the client's side with WriteConsole, one call at a time. Fails like
+   * OpenConsole.
+   */
+  openDisplay: {
+    path: "/keelson.v1.ConsoleService/OpenDisplay" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: OpenDisplayRequest): Buffer => Buffer.from(OpenDisplayRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): OpenDisplayRequest => OpenDisplayRequest.decode(value),
+    responseSerialize: (value: OpenDisplayResponse): Buffer => Buffer.from(OpenDisplayResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): OpenDisplayResponse => OpenDisplayResponse.decode(value),
+  },
+  /** Sends input to a console or display. NOT_FOUND if it is closed. */
   writeConsole: {
     path: "/keelson.v1.ConsoleService/WriteConsole" as const,
     requestStream: false as const,
@@ -554,7 +758,13 @@ export interface ConsoleServiceServer extends UntypedServiceImplementation {
    * if the VM is not running or its node does not support consoles.
    */
   openConsole: handleServerStreamingCall<OpenConsoleRequest, OpenConsoleResponse>;
-  /** Sends input to a console. NOT_FOUND if the console is closed. */
+  /**
+   * Connects to a VM's VNC server and streams its side of the RFB protocol, until the VM stops or
+   * leaves its node. Send the client's side with WriteConsole, one call at a time. Fails like
+   * OpenConsole.
+   */
+  openDisplay: handleServerStreamingCall<OpenDisplayRequest, OpenDisplayResponse>;
+  /** Sends input to a console or display. NOT_FOUND if it is closed. */
   writeConsole: handleUnaryCall<WriteConsoleRequest, WriteConsoleResponse>;
   /**
    * Takes a screenshot of a VM's display. FAILED_PRECONDITION if the VM is not running or its node
@@ -575,7 +785,18 @@ export interface ConsoleServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<OpenConsoleResponse>;
-  /** Sends input to a console. NOT_FOUND if the console is closed. */
+  /**
+   * Connects to a VM's VNC server and streams its side of the RFB protocol, until the VM stops or
+   * leaves its node. Send the client's side with WriteConsole, one call at a time. Fails like
+   * OpenConsole.
+   */
+  openDisplay(request: OpenDisplayRequest, options?: Partial<CallOptions>): ClientReadableStream<OpenDisplayResponse>;
+  openDisplay(
+    request: OpenDisplayRequest,
+    metadata?: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<OpenDisplayResponse>;
+  /** Sends input to a console or display. NOT_FOUND if it is closed. */
   writeConsole(
     request: WriteConsoleRequest,
     callback: (error: ServiceError | null, response: WriteConsoleResponse) => void,

@@ -1,0 +1,55 @@
+/** What the serial console and the display share: ordered input, and the reason for a disconnect. */
+import { ask, Refusal, writeConsole } from '@keelson/shared/web'
+
+export interface Input {
+  /** Starts sending, to the console with this ID. */
+  open(console: string): void
+  /** Queues a copy of `bytes`. */
+  write(bytes: Uint8Array): void
+}
+
+const MAX_WRITE_BYTES = 65_536
+
+/** Keeps one WriteConsole call in flight, because concurrent calls could overtake each other. */
+export function createInput(signal: AbortSignal): Input {
+  let console = ''
+  let queued = ''
+  let isSending = false
+
+  async function send(): Promise<void> {
+    if (isSending || console === '') return
+    isSending = true
+    try {
+      while (queued !== '') {
+        const input = btoa(queued.slice(0, MAX_WRITE_BYTES))
+        queued = queued.slice(MAX_WRITE_BYTES)
+        await ask(writeConsole, { console, input }, signal)
+      }
+    } catch {
+      // The output stream reports why the console has closed.
+    } finally {
+      isSending = false
+    }
+  }
+
+  return {
+    open(id) {
+      console = id
+      void send()
+    },
+    write(bytes) {
+      for (const byte of bytes) queued += String.fromCharCode(byte)
+      void send()
+    },
+  }
+}
+
+export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
+  return Uint8Array.from(atob(text), (character) => character.charCodeAt(0))
+}
+
+/** A sentence for the dialog's status line. */
+export function describeFailure(error: unknown): string {
+  if (!(error instanceof Refusal)) return 'The connection was lost.'
+  return `${error.message.charAt(0).toUpperCase()}${error.message.slice(1)}.`
+}
