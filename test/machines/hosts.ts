@@ -19,6 +19,7 @@ import { systemClock as clock, createKeyedQueue, systemRng as rng } from '@keels
 import { freePort } from '@keelson/shared/testing'
 import { createSimulatedHost } from '../../agent/src/sim/index.ts'
 import { createFakeReplicationNetwork } from '../../agent/src/storage/drbd/index.ts'
+import { openConsoles, openScreens } from '../../agent/src/vms/consoles/index.ts'
 import { createVmDriver } from '../../agent/src/vms/driver.ts'
 import { createLibvirtHost, type LibvirtHost } from '../../agent/src/vms/testing/index.ts'
 import { execute } from '../e2e/cluster.ts'
@@ -46,7 +47,10 @@ export interface GuestHosts extends AsyncDisposable {
 }
 
 /** Starts a coordinator and so many hosts. */
-export async function startGuestHosts(count: number): Promise<GuestHosts> {
+export async function startGuestHosts(
+  count: number,
+  { isEmulatorSound = false } = {},
+): Promise<GuestHosts> {
   await using started = new AsyncDisposableStack()
   const { path: directory } = started.use(await temporaryDirectory())
   const place = (...names: string[]) => join(directory, ...names)
@@ -98,6 +102,7 @@ export async function startGuestHosts(count: number): Promise<GuestHosts> {
       runDirectory: join(root, 'run'),
       switchSocket: '',
       identityDirectory: root,
+      isEmulatorSound,
     })
     const agent = createSimulatedHost({
       name: node,
@@ -115,6 +120,10 @@ export async function startGuestHosts(count: number): Promise<GuestHosts> {
       replication,
       log: createLogger({ process: 'agent', level: 'silent' }),
       itemDrivers: [(context) => createVmDriver(machines(), context)],
+      consoles: {
+        ...openConsoles(join(root, 'run')),
+        capture: (uid) => openScreens(createLocalRunner(), libvirt!.uri, join(root, 'run'))(uid),
+      },
     })
     const host: GuestHost = {
       running: () => libvirt?.virsh('list', '--name', '--state-running').match(/\S+/g) ?? [],

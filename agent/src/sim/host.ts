@@ -9,7 +9,7 @@ import { type HardwareInventory, RACK_LABEL } from '@keelson/shared/model'
 import type { Clock, KeyedQueue, Rng } from '@keelson/shared/runtime'
 import { AGENT_VERSION, type Agent, createAgent } from '../agent/index.ts'
 import { createCredentials, createIdentityStore } from '../connection/identity/index.ts'
-import type { SessionTransport } from '../connection/session/index.ts'
+import type { Consoles, SessionTransport } from '../connection/session/index.ts'
 import { createGrpcTransport } from '../connection/transport/index.ts'
 import { simulatedDrivers } from '../drivers/index.ts'
 import { createTaskNotes } from '../hardware/disk-tools/index.ts'
@@ -56,6 +56,8 @@ export interface SimulatedHostOptions extends HostName {
   readonly doors: KeyedQueue
   /** What makes machines and networks; by default they are simulated, too. */
   readonly itemDrivers?: readonly CreateDriver[]
+  /** Consoles of real guests; by default they are simulated. */
+  readonly consoles?: Consoles
 }
 
 /** How a simulated host is. */
@@ -209,7 +211,9 @@ async function switchOn(
     abilities: { poolKinds: new Set(['FILE', 'FILE_THIN']), replication: true },
     disks: inventDiskTools(inventory, createTaskNotes(join(directory, 'disk-tasks'), clock)),
     itemDrivers: options.itemDrivers ?? simulatedDrivers({ node: name, links: linksOf(inventory) }),
-    consoles: inventConsoles(() => ledger.current()?.items ?? [], { clock, node: name }),
+    consoles:
+      options.consoles ??
+      inventConsoles(() => ledger.current()?.items ?? [], { clock, node: name }),
     transport: throughDoors(transport, options.doors, name),
     inventory(onChange) {
       tell = onChange

@@ -14,6 +14,8 @@ import { toolPath } from '@keelson/shared/exec'
 export interface LibvirtHost {
   /** Where virsh finds its daemon. */
   readonly uri: string
+  /** A process in its namespaces. */
+  readonly pid: number
   /** Runs a tool on the host; returns what it prints. */
   run(file: string, ...args: readonly string[]): string
   /** Runs virsh; returns what it prints. */
@@ -45,12 +47,20 @@ migrate_tls_x509_cert_dir = "/etc/libvirt"
 
 /**
  * Without KVM, QEMU before 9.0 misses writes of a guest that is being copied, but only in memory
- * whose size is a multiple of 256 KiB. Guests of 128 MiB get 8 KiB less than libvirt asks for.
+ * whose size is a multiple of 256 KiB. Guests of 128 or 384 MiB get 8 KiB less than requested.
  */
 const SOUND_EMULATOR = `#!/bin/bash
-args=("\${@/#128/131064k}")
-args=("\${args[@]/size=131072k/size=131064k}")
-exec /usr/bin/qemu-system-x86_64 "\${args[@]/:134217728/:134209536}"
+args=()
+for arg; do
+  for mib in 128 384; do
+    kib=$((mib * 1024 - 8))
+    [ "$arg" != $mib ] || arg=\${kib}k
+    arg=\${arg/size=$((mib * 1024))k/size=\${kib}k}
+    arg=\${arg/:$((mib << 20))/:$((kib << 10))}
+  done
+  args+=("$arg")
+done
+exec /usr/bin/qemu-system-x86_64 "\${args[@]}"
 `
 
 /**
@@ -131,6 +141,7 @@ export async function createLibvirtHost(
     })
   const host: LibvirtHost = {
     uri,
+    pid: Number(first),
     run,
     virsh,
     write,
