@@ -1,6 +1,7 @@
 /** Every kind of node item, and the types that follow from its schemas. */
 import type * as v from 'valibot'
 import type { ItemPhase } from '../model/index.ts'
+import { backupJob } from './backup-job.ts'
 import { bridge } from './bridge.ts'
 import type { Infer } from './fields.ts'
 import { image } from './image.ts'
@@ -28,6 +29,7 @@ export interface ItemSchemas {
 
 /** The schemas by the `kind` on the wire. */
 export const ITEMS = {
+  backupJob,
   bridge,
   image,
   machine,

@@ -1,0 +1,3 @@
+/** The stored format of backups: repository names, their passwords, and manifests. No I/O. */
+export * from './layout.ts'
+export * from './manifest.ts'

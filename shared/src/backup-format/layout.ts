@@ -1,0 +1,40 @@
+/**
+ * A target holds one restic repository per volume or VM, because a restic password opens a whole
+ * repository. Names and passwords are stored data: they can never change.
+ */
+import { createHash } from 'node:crypto'
+
+/** A restic repository directly below a target's location. */
+export interface RepositoryAccess {
+  readonly name: string
+  readonly password: string
+}
+
+/** An empty repository that marks a location as a target and tests the recovery key. */
+export const MARKER_REPOSITORY = 'keelson'
+
+/** Matches the repositories that hold backups of a volume or VM. */
+export const SOURCE_REPOSITORY = /^(volume|vm)-[\w-]{1,64}$/
+
+/** The repository of a volume or VM. */
+export function repositoryName(kind: 'volume' | 'vm', uid: string): string {
+  return `${kind}-${uid}`
+}
+
+/** Derives a repository's password from the recovery key, which is 64 hexadecimal digits. */
+export function repositoryAccess(recoveryKey: string, name: string): RepositoryAccess {
+  const password = createHash('sha256').update(`${name}:${recoveryKey.toLowerCase()}`).digest('hex')
+  return { name, password }
+}
+
+/** Whether a location is an S3 URL rather than a directory. */
+export function isS3Location(location: string): boolean {
+  return /^https?:\/\//.test(location)
+}
+
+/** Whether a location is an absolute path, or `http(s)://HOST/BUCKET[/PREFIX]` without a login. */
+export function isValidLocation(location: string): boolean {
+  if (location.length > 1024 || /\/\.\.?(\/|$)/.test(location)) return false
+  if (!isS3Location(location)) return /^\/[^/\p{Cc}]\P{Cc}*$/u.test(location)
+  return /^https?:\/\/[\w.:[\]-]+(\/[\w.-]+)+\/?$/.test(location) && URL.canParse(location)
+}

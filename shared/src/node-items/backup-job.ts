@@ -1,0 +1,119 @@
+/**
+ * One task against a backup target. A job runs once per item UID: it is Pending while queued or
+ * running, and then stays Ready or Failed, also across agent restarts. A retry needs a new UID.
+ * Dropping the item cancels the job; so does the intent Absent, which the node then confirms.
+ */
+import * as v from 'valibot'
+import { backupManifest, backupUid, isValidLocation, layerChain } from '../backup-format/index.ts'
+import { type Infer, integer, itemUid, text } from './fields.ts'
+
+const target = v.object({
+  /** A directory must be one file system that every node mounts at this path. */
+  location: text('backup location', isValidLocation),
+  region: v.optional(v.string()),
+  accessKeyId: v.optional(v.string()),
+  secretAccessKey: v.optional(v.string()),
+  /** For each job; 0 or absent for no limit. */
+  bandwidthBytesPerSecond: v.optional(integer(0)),
+  /** The node queues further jobs for this location; 0 or absent means 2. */
+  maxJobs: v.optional(integer(0)),
+})
+
+const repository = v.object({
+  name: text('repository name', /^\w[\w-]{0,99}$/),
+  password: v.string(),
+})
+
+const task = v.variant('type', [
+  /** Opens the marker repository, and reports `repositories`. */
+  v.object({
+    type: v.literal('Check'),
+    repository,
+    /** Initialize a location that is not a target yet. */
+    create: v.boolean(),
+  }),
+  /** Reports one page of `found`, with `next` and `problems`. Writes nothing. */
+  v.object({
+    type: v.literal('Scan'),
+    recoveryKey: v.string(),
+    /** `next` of the previous page. */
+    after: v.optional(v.string()),
+    /** Backups to leave out. Each manifest that is read costs a restic run. */
+    known: v.optional(v.array(backupUid)),
+  }),
+  /** Stores a snapshot on this node as a layer, and reports `layers`. */
+  v.object({
+    type: v.literal('Upload'),
+    repository,
+    backup: backupUid,
+    snapshotUid: itemUid,
+    /** The volume's size when the snapshot was taken, without DRBD metadata. */
+    sizeBytes: integer(1),
+    /** An earlier upload from the same replica. If it is unusable, a full layer is stored. */
+    base: v.optional(v.object({ snapshotUid: itemUid, sizeBytes: integer(1), layers: layerChain })),
+  }),
+  /** Completes a backup: checks that its layers exist, and stores the manifest. */
+  v.object({ type: v.literal('Commit'), repository, manifest: backupManifest }),
+  /** Writes one disk to a new volume, reads it back and compares checksums. */
+  v.object({
+    type: v.literal('Restore'),
+    repository,
+    backup: backupUid,
+    disk: v.string(),
+    /** The job waits until this node can write it, so a replicated volume must be attached here. */
+    volumeUid: itemUid,
+  }),
+  /** Reads the manifest and all layers, and compares checksums. */
+  v.object({ type: v.literal('Verify'), repository, backup: backupUid }),
+  /**
+   * Removes complete or partial backups, except for layers that others need, and frees the space.
+   * It must not overlap with other jobs on the same repository.
+   */
+  v.object({ type: v.literal('Delete'), repository, backups: v.array(backupUid) }),
+])
+
+const failure = v.picklist([
+  'Unreachable',
+  'Denied',
+  'WrongKey',
+  'Locked',
+  'Full',
+  'Damaged',
+  'Other',
+])
+
+const status = v.object({
+  /** Progress of Upload, Restore and Verify. */
+  doneBytes: v.optional(integer(0)),
+  totalBytes: v.optional(integer(0)),
+  /** Set when the job has Failed. */
+  failure: v.optional(failure),
+  /** The whole chain, ending with the new layer. */
+  layers: v.optional(layerChain),
+  /** Whether the pool can use the uploaded snapshot as the base of a later upload. */
+  canBeBase: v.optional(v.boolean()),
+  /** How many volumes and VMs have a repository in the target. */
+  repositories: v.optional(integer(0)),
+  found: v.optional(v.array(v.object({ repository: v.string(), manifest: backupManifest }))),
+  /** Absent on the last page. */
+  next: v.optional(v.string()),
+  /** Repositories and manifests that the scan could not read. */
+  problems: v.optional(v.array(v.string())),
+})
+
+/** The item "backupJob". */
+export const backupJob = { noun: 'backup job', spec: v.object({ target, task }), status } as const
+
+/** Where a target is, with its credentials and limits. */
+export type BackupTargetAccess = Infer<typeof target>
+
+type AnyTask = Infer<typeof task>
+
+/** What a job does. */
+export type BackupTask<Type extends AnyTask['type'] = AnyTask['type']> = Extract<
+  AnyTask,
+  { type: Type }
+>
+
+/** Why a job failed. Only Damaged says anything about the stored backup. */
+export type BackupFailure = Infer<typeof failure>
