@@ -37,8 +37,10 @@ const NUMBERS = new Intl.NumberFormat('en')
 export const count = (value: number) => NUMBERS.format(value)
 /** Three digits at most. */
 export const rough = (value: number) => count(Number(value.toPrecision(3)))
+/** "volumes", "storage classes". */
+export const pluralOf = (noun: string): string => (noun.endsWith('s') ? `${noun}es` : `${noun}s`)
 /** "1 volume", "7 volumes". */
-export const many = (value: number, one: string, more = `${one}s`) =>
+export const many = (value: number, one: string, more = pluralOf(one)) =>
   `${count(value)} ${value === 1 ? one : more}`
 /** Time of day in UTC. */
 export const clock = (time: number) => new Date(time).toISOString().slice(11, 19)

@@ -1,30 +1,28 @@
 /** An action as data: what has to be said for it, and the call, tried before it is made. */
 import type { KubernetesObject } from '@keelson/shared/model'
+import type { ComponentType } from 'preact'
 import type { Named } from '../data/index.ts'
+import type { Field, Values } from '../forms/index.ts'
+
+export type { Field, Values }
 
 /** What may be managed by Kubernetes. */
 export interface Managed extends Named {
-  readonly meta: { readonly name: string; readonly kubernetes?: KubernetesObject }
+  readonly meta: {
+    readonly name: string
+    readonly tenant?: string
+    readonly kubernetes?: KubernetesObject
+  }
 }
 
-/** What the user says, by field; flags are "yes" or "". */
-export type Values = Readonly<Record<string, string>>
-
-/** Names of things that there are. */
-export type Suggested = 'host' | 'class' | 'tenant'
-
-/** Something the user says. */
-export interface Field {
-  readonly name: string
-  readonly label: string
-  /** Of `lines` each is a value by itself, `data` is JSON. */
-  readonly kind: 'text' | 'size' | 'choice' | 'flag' | 'lines' | 'data' | Suggested
-  /** Fields that belong together, and stand behind those of no group. */
-  readonly group?: string
-  readonly initial?: string
-  /** Of a choice. */
-  readonly options?: readonly string[]
-  readonly hint?: string
+/** Connects a running action to its dialog. */
+export interface RunContext {
+  /** Aborted when the dialog closes. */
+  readonly signal: AbortSignal
+  /** Shows a progress bar, from 0 to 1. */
+  readonly onProgress?: (fraction: number) => void
+  /** Shows a secret that cannot be read again, such as a new token. */
+  readonly onSecret?: (secret: string) => void
 }
 
 /** Something that can be done to one thing, or to many. */
@@ -42,10 +40,18 @@ export interface Action<Row extends Named> {
   /** Only for one thing at a time. */
   readonly isForOne?: true
   readonly fieldsOf?: (rows: readonly Row[]) => readonly Field[]
+  /** Replaces the initial values of fields. */
+  readonly preset?: Values
+  /** Shown below the fields, such as the remaining quota. */
+  readonly note?: ComponentType<{ readonly values: Values }>
+  /** Uses a wider dialog. */
+  readonly isWide?: true
+  /** The equivalent CLI command. Called only after a successful dry run. */
+  readonly commandOf?: (row: Row, values: Values) => string | Promise<string>
   /** Kind and name, such as "volume/data", of what there is after it. */
   readonly makes?: (values: Values) => string
   /** Does it, or says what would happen; raises `Refusal`. */
-  readonly run: (row: Row, values: Values, dryRun: boolean) => Promise<string>
+  readonly run: (row: Row, values: Values, dryRun: boolean, context: RunContext) => Promise<string>
 }
 
 /** What became of one thing. */

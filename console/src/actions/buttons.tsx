@@ -1,9 +1,8 @@
 /** What can be done with the things at hand; what cannot says why. */
-import { useState } from 'preact/hooks'
 import { useIdentity, whyNot } from '../data/index.ts'
 import { toast } from '../parts/index.ts'
 import type { Action, Managed } from './action.ts'
-import { ActionDialog } from './dialog.tsx'
+import { openAction } from './open.tsx'
 
 /** More are behind a menu. */
 const SHOWN = 4
@@ -14,15 +13,17 @@ export function ActionButtons<Row extends Managed>({
   rows,
   onDone,
   small = false,
+  shown = SHOWN,
 }: {
   readonly actions: readonly Action<Row>[]
   readonly rows: readonly Row[]
   readonly noun: string
   readonly small?: boolean
+  /** How many actions get a button. */
+  readonly shown?: number
   readonly onDone?: () => void
 }) {
   const who = useIdentity().value
-  const [chosen, choose] = useState<Action<Row>>()
   const hindranceOf = (action: Action<Row>) => {
     if (action.isForOne && rows.length > 1) return `One ${noun} at a time`
     const there = action.isElsewhere && rows.find(({ meta }) => meta.kubernetes !== undefined)
@@ -30,14 +31,16 @@ export function ActionButtons<Row extends Managed>({
     return whyNot(who, action.method)
   }
   const take = (action: Action<Row> | undefined) => {
-    const hindrance = action && hindranceOf(action)
-    if (hindrance === undefined) choose(action)
+    if (!action) return
+    const hindrance = hindranceOf(action)
+    if (hindrance === undefined)
+      openAction({ action, rows, noun, onClose: (isDone) => isDone && onDone?.() })
     else toast(hindrance)
   }
-  const more = actions.slice(SHOWN)
+  const more = actions.slice(shown)
   return (
     <div class="actions">
-      {actions.slice(0, SHOWN).map((action) => {
+      {actions.slice(0, shown).map((action) => {
         const hindrance = hindranceOf(action)
         return (
           <button
@@ -69,17 +72,6 @@ export function ActionButtons<Row extends Managed>({
             </option>
           ))}
         </select>
-      )}
-      {chosen && (
-        <ActionDialog
-          action={chosen}
-          rows={rows}
-          noun={noun}
-          onClose={(isDone) => {
-            choose(undefined)
-            if (isDone) onDone?.()
-          }}
-        />
       )}
     </div>
   )

@@ -1,19 +1,18 @@
 /** An action on one thing or many: first what the coordinator says to it, then the deed. */
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { askAgain, type Named } from '../data/index.ts'
-import { many } from '../format.ts'
-import { Dialog, State } from '../parts/index.ts'
+import { many, percent } from '../format.ts'
+import { Fields } from '../forms/index.ts'
+import { CopyCommand, Dialog, State } from '../parts/index.ts'
 import { hrefOf } from '../words.ts'
-import type { Action, Outcome, Values } from './action.ts'
-import { Fields } from './fields.tsx'
+import type { Action, Managed, Outcome } from './action.ts'
+import { useFormState } from './form-state.ts'
 import { runAll } from './outcomes.ts'
 
-/** Whoever types has not finished before. */
-const TYPING_MS = 250
 /** Nobody reads more. */
 const MOST_LINES = 40
 
-interface ActionDialogProps<Row extends Named> {
+export interface ActionDialogProps<Row extends Named> {
   readonly action: Action<Row>
   readonly rows: readonly Row[]
   /** "volume". */
@@ -22,42 +21,67 @@ interface ActionDialogProps<Row extends Named> {
   readonly onClose: (isDone: boolean) => void
 }
 
-export function ActionDialog<Row extends Named>(props: ActionDialogProps<Row>) {
+export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>) {
   const { action, noun, rows } = props
   // What is shown and confirmed stays what it was, also when the list behind it changes.
   const [things] = useState(rows)
-  const [fields] = useState(() => action.fieldsOf?.(rows) ?? [])
-  const [values, setValues] = useState<Values>(() =>
-    Object.fromEntries(fields.map(({ initial, name }) => [name, initial ?? ''])),
-  )
   const [confirmed, setConfirmed] = useState('')
   const [isDoing, setDoing] = useState(false)
   const [done, setDone] = useState<readonly Outcome<Row>[]>()
-  const checked = useChecked(action, things, values)
+  const [progress, onProgress] = useState<number>()
+  const [secret, onSecret] = useState('')
+  const [abort] = useState(() => new AbortController())
+  const footer = useRef<HTMLElement>(null)
+  const { change, dryRun, errors, fields, invalid, touch, values } = useFormState(
+    action,
+    things,
+    isDoing,
+  )
+  const checked = dryRun?.outcomes
+  useEffect(() => () => abort.abort(), [abort])
+  useLayoutEffect(() => {
+    if (done) footer.current?.querySelector<HTMLElement>('.button')?.focus()
+  }, [done])
   const onClose = () => props.onClose(done !== undefined)
 
   const about = things.length === 1 ? (things[0]?.meta.name ?? '') : many(things.length, noun)
   const title = `${action.title} ${about}`.trim()
   const possible = checked?.filter(({ isWell }) => isWell).map(({ row }) => row) ?? []
   const word = things.length === 1 ? (things[0]?.meta.name ?? '') : String(possible.length)
-  const hindrance = !checked
-    ? 'Waiting for the dry run.'
-    : possible.length === 0
-      ? 'The dry run failed.'
-      : action.loses && confirmed.trim() !== word
-        ? `Type ${word} to confirm the data loss.`
-        : undefined
+  const incomplete = `To continue, complete: ${invalid.map(({ label }) => label).join(', ')}.`
+  const hindrance =
+    invalid.length > 0
+      ? incomplete
+      : !checked
+        ? 'Waiting for the dry run.'
+        : possible.length === 0
+          ? 'The dry run failed.'
+          : action.loses && confirmed.trim() !== word
+            ? `Type ${word} to confirm the data loss.`
+            : undefined
   const act = async () => {
-    if (hindrance !== undefined || isDoing) return
+    touch(...fields.map(({ name }) => name))
+    if (invalid[0]) focusField(invalid[0].name)
+    if (!dryRun || hindrance !== undefined || isDoing) return
     setDoing(true)
-    const signal = new AbortController().signal
-    setDone(await runAll(action, possible, values, { dryRun: false, signal }))
+    const context = { signal: abort.signal, onProgress, onSecret }
+    setDone(await runAll(action, possible, dryRun.values, false, context))
     askAgain()
+  }
+  const backToForm = () => {
+    setDone(undefined)
+    setDoing(false)
+    onProgress(undefined)
   }
   const isMade = done?.every(({ isWell }) => isWell) && action.makes
   const made = isMade ? hrefOf(isMade(values)) : undefined
   return (
-    <Dialog kind="deed" label={title} onClose={onClose}>
+    <Dialog
+      kind={action.isWide ? 'deed wide-form' : 'deed'}
+      stays={fields.length > 0}
+      label={title}
+      onClose={onClose}
+    >
       <form
         onSubmit={(event) => {
           event.preventDefault()
@@ -65,16 +89,37 @@ export function ActionDialog<Row extends Named>(props: ActionDialogProps<Row>) {
         }}
       >
         <h2>{title}</h2>
-        {!done && fields.length > 0 && <Fields of={fields} values={values} onValues={setValues} />}
+        {fields.length > 0 && (
+          <div hidden={done !== undefined} inert={isDoing}>
+            <Fields
+              id="form"
+              of={fields}
+              values={values}
+              errors={errors}
+              onChange={change}
+              onLeave={touch}
+            />
+          </div>
+        )}
+        {!done && action.note && <action.note values={values} />}
         <div aria-live="polite">
           {done ? (
             <Outcomes of={done} well={action.done} />
+          ) : invalid.length > 0 ? (
+            <p class="outcomes dim">{incomplete}</p>
           ) : checked ? (
             <Outcomes of={checked} well="possible" />
           ) : (
-            <p class="wait">Running a dry run…</p>
+            <p class="outcomes wait">Running a dry run…</p>
           )}
         </div>
+        {!done && progress !== undefined && (
+          <label>
+            {percent(progress)}
+            <progress value={progress} />
+          </label>
+        )}
+        {secret !== '' && <code class="note one-time-secret">{secret}</code>}
         {action.loses && !done && possible.length > 0 && (
           <label class="confirm">
             <span>
@@ -88,7 +133,7 @@ export function ActionDialog<Row extends Named>(props: ActionDialogProps<Row>) {
             />
           </label>
         )}
-        <footer>
+        <footer ref={footer}>
           {!done && (
             <button
               type="submit"
@@ -99,6 +144,11 @@ export function ActionDialog<Row extends Named>(props: ActionDialogProps<Row>) {
               {isDoing ? 'Working…' : buttonOf(action.title, possible.length, things.length, noun)}
             </button>
           )}
+          {fields.length > 0 && done?.every(({ isWell }) => !isWell) && (
+            <button type="button" class="button main" onClick={backToForm}>
+              Back to the form
+            </button>
+          )}
           {made !== undefined && (
             <a class="button main" href={made} onClick={onClose}>
               Show it
@@ -107,6 +157,7 @@ export function ActionDialog<Row extends Named>(props: ActionDialogProps<Row>) {
           <button type="button" class="button" onClick={onClose}>
             {done ? 'Close' : 'Cancel'}
           </button>
+          {!done && dryRun?.command && <CopyCommand command={dryRun.command} look="small" />}
         </footer>
       </form>
     </Dialog>
@@ -116,27 +167,10 @@ export function ActionDialog<Row extends Named>(props: ActionDialogProps<Row>) {
 const buttonOf = (title: string, possible: number, all: number, noun: string) =>
   all === 1 || possible === 0 ? title : `${title} ${many(possible, noun)}`
 
-/** What the coordinator says to what is about to happen; undefined while it is asked. */
-function useChecked<Row extends Named>(
-  action: Action<Row>,
-  rows: readonly Row[],
-  values: Values,
-): readonly Outcome<Row>[] | undefined {
-  const [checked, setChecked] = useState<{ values: Values; outcomes: readonly Outcome<Row>[] }>()
-  useEffect(() => {
-    const over = new AbortController()
-    const check = async () => {
-      const outcomes = await runAll(action, rows, values, { dryRun: true, signal: over.signal })
-      if (!over.signal.aborted) setChecked({ values, outcomes })
-    }
-    const timer = setTimeout(check, checked ? TYPING_MS : 0)
-    return () => {
-      clearTimeout(timer)
-      over.abort()
-    }
-  }, [action, rows, values])
-  // What was said to other values is no answer to these.
-  return checked?.values === values ? checked.outcomes : undefined
+function focusField(name: string): void {
+  const field = document.querySelector(`[data-field="form-${CSS.escape(name)}"]`)
+  field?.closest('details')?.setAttribute('open', '')
+  field?.querySelector<HTMLElement>('input, select, textarea, button')?.focus()
 }
 
 function Outcomes<Row extends Named>({

@@ -1,7 +1,7 @@
 /** Asks for many things at once, and keeps what became of each. */
 import { Refusal } from '@keelson/shared/web'
 import type { Named } from '../data/index.ts'
-import type { Action, Outcome, Values } from './action.ts'
+import type { Action, Outcome, RunContext, Values } from './action.ts'
 
 /** Calls under way at a time. */
 const ABREAST = 4
@@ -11,14 +11,15 @@ export async function runAll<Row extends Named>(
   action: Action<Row>,
   rows: readonly Row[],
   values: Values,
-  { dryRun, signal }: { readonly dryRun: boolean; readonly signal: AbortSignal },
+  dryRun: boolean,
+  context: RunContext,
 ): Promise<readonly Outcome<Row>[]> {
   const outcomes: Outcome<Row>[] = []
   const queue = rows.entries()
   const work = async () => {
     for (const [index, row] of queue) {
-      if (signal.aborted) return
-      outcomes[index] = await outcomeOf(action, row, values, dryRun)
+      if (dryRun && context.signal.aborted) return
+      outcomes[index] = await outcomeOf(action, row, values, dryRun, context)
     }
   }
   await Promise.all(Array.from({ length: ABREAST }, work))
@@ -30,9 +31,10 @@ async function outcomeOf<Row extends Named>(
   row: Row,
   values: Values,
   dryRun: boolean,
+  context: RunContext,
 ): Promise<Outcome<Row>> {
   try {
-    return { row, isWell: true, words: await action.run(row, values, dryRun), lines: [] }
+    return { row, isWell: true, words: await action.run(row, values, dryRun, context), lines: [] }
   } catch (error) {
     const lines = error instanceof Refusal ? error.lines : []
     return { row, isWell: false, words: error instanceof Error ? error.message : '', lines }

@@ -41,7 +41,8 @@ function SignedIn() {
   })
   const known = PAGES.find(({ name }) => name === address.path[0])
   const seen = PAGES.filter(({ needs }) => who?.methods.includes(needs))
-  const page = known ?? seen[0]
+  // Signing in leads to the overview, which a tenant may not see.
+  const page = known && known.name !== 'overview' ? known : seen[0]
   const urgent = (status?.findings ?? []).filter(({ urgency }) => urgency === 'Now').length
   const title = [address.path[1], page?.title].filter(Boolean).join(' · ')
   useEffect(() => {

@@ -3,6 +3,7 @@ import { useEffect, useRef } from 'preact/hooks'
 import { PAGES } from '../pages/index.ts'
 import { Dialog } from '../parts/index.ts'
 
+const PAGE_KEYS = PAGES.flatMap(({ key, title }) => (key ? `${key} ${title.toLowerCase()}` : []))
 const KEYS: readonly (readonly [key: string, what: string])[] = [
   ['Ctrl K', 'Find anything'],
   ['/', 'Filter this page'],
@@ -12,7 +13,7 @@ const KEYS: readonly (readonly [key: string, what: string])[] = [
   ['Esc', 'Close, leave the filter'],
   ['y', 'Copy this page as a command'],
   ['t', 'Tasks and events'],
-  ['g …', `Go to: ${PAGES.map(({ key, title }) => `${key} ${title.toLowerCase()}`).join(', ')}`],
+  ['g …', `Go to: ${PAGE_KEYS.join(', ')}`],
 ]
 
 export function KeysHelp({ onClose }: { readonly onClose: () => void }) {

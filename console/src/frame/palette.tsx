@@ -28,7 +28,7 @@ function useFound(text: string): readonly Entry[] {
     ...pages.map(
       ({ key, name, title }): Entry => ({
         text: title,
-        hint: `page · g ${key}`,
+        hint: key ? `page · g ${key}` : 'page',
         href: to(name),
         tone: 'ok',
       }),

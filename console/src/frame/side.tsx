@@ -30,6 +30,9 @@ export function Side({
   readonly who: GetIdentityResponse | undefined
 }) {
   const marks = status ? marksOf(status) : {}
+  const section = PAGES.find(({ name }) => name === current)?.parent ?? current
+  // A tenant has few enough pages to list them all.
+  const listed = PAGES.filter(({ parent }) => !parent || parent === section || who?.tenant)
   return (
     <aside id="side" aria-label="Keelson">
       <a href={to('overview')} class="brand" aria-label="Keelson, overview">
@@ -40,15 +43,16 @@ export function Side({
         <span>Keelson</span>
       </a>
       <nav aria-label="Pages">
-        {PAGES.filter(({ needs, within }) => !within && who?.methods.includes(needs)).map(
-          ({ icon, key, name, title }) => {
+        {listed
+          .filter(({ needs, within }) => !within && who?.methods.includes(needs))
+          .map(({ icon, key, name, title }) => {
             const [number = 0, tone = 'ok', what = ''] = marks[name] ?? []
             return (
               <a
                 key={name}
                 href={to(name)}
                 aria-current={name === current ? 'page' : undefined}
-                title={`Keys: g ${key}`}
+                title={key && `Keys: g ${key}`}
               >
                 <svg class="icon" viewBox="0 0 16 16" aria-hidden="true">
                   <path d={icon} />
@@ -62,8 +66,7 @@ export function Side({
                 )}
               </a>
             )
-          },
-        )}
+          })}
       </nav>
       {status && (
         <p class="foot">

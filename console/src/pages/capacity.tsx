@@ -5,22 +5,12 @@ import { useLosses, useRacks, useRoom } from '../data/index.ts'
 import { count, percent } from '../format.ts'
 import { Answered, Bar, CopyCommand, Section, State } from '../parts/index.ts'
 import { hostState } from '../words.ts'
-import type { Page } from './page.ts'
 import { WhatIf } from './what-if.tsx'
-
-export const capacity: Page = {
-  name: 'capacity',
-  title: 'Capacity',
-  key: 'c',
-  view: Capacity,
-  needs: 'GetCapacity',
-  icon: 'M2 14h12M4 14V9M8 14V3M12 14V6',
-}
 
 /** More hosts are told by those that may not go. */
 const MOST_CELLS = 600
 
-function Capacity() {
+export function Capacity() {
   return (
     <div class="page">
       <header class="title">

@@ -7,18 +7,8 @@ import { useAnswer, useRacks } from '../data/index.ts'
 import { many } from '../format.ts'
 import { Answered, CopyCommand, Section, State } from '../parts/index.ts'
 import { type Attachment, fabricOf, GroupCard, useWiring } from './fabric/index.ts'
-import type { Page } from './page.ts'
 
-export const fabric: Page = {
-  name: 'fabric',
-  title: 'Fabric',
-  key: 'f',
-  view: FabricPage,
-  needs: 'GetNodeHardware',
-  icon: 'M2 2.5h12v3H2zM2 10.5h3.5v3H2zM10.5 10.5H14v3h-3.5zM4 5.5v5M12 5.5v5',
-}
-
-function FabricPage({ query }: Address) {
+export function FabricPage({ query }: Address) {
   const answer = useRacks()
   const racks = answer.value?.domains ?? []
   // Of more hosts than can be seen at once there is one rack at a time.

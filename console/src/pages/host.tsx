@@ -21,19 +21,8 @@ import {
   useHardware,
   usePools,
 } from './host/index.ts'
-import type { Page } from './page.ts'
 
-export const host: Page = {
-  name: 'hosts',
-  title: 'Nodes',
-  key: 'h',
-  view: Host,
-  needs: 'GetNode',
-  within: 'racks',
-  icon: '',
-}
-
-function Host({ path: [, name = ''], query }: Address) {
+export function Host({ path: [, name = ''], query }: Address) {
   const answer = useAnswer(getNode, { name }, { on: ['node'], everyMs: 30_000 })
   const hardware = useHardware(name)
   const node = answer.value?.node

@@ -5,16 +5,6 @@ import { answerWith, useAnswer } from '../data/index.ts'
 import { many } from '../format.ts'
 import { Answered, CopyCommand, Section, State, Subject, Table } from '../parts/index.ts'
 import type { Said } from '../words.ts'
-import type { Page } from './page.ts'
-
-export const kubernetes: Page = {
-  name: 'kubernetes',
-  title: 'Kubernetes',
-  key: 'k',
-  view: Kubernetes,
-  needs: 'ListBundleComponents',
-  icon: 'M8 1.8 13.6 5v6L8 14.2 2.4 11V5zM8 5.6v4.8M5.9 6.8l4.2 2.4M10.1 6.8 5.9 9.2',
-}
 
 /** What the Kubernetes layer reports when one side has what the other lacks. */
 const DISAGREEMENT = 'kubernetes-agrees'
@@ -26,7 +16,7 @@ const STATES: Readonly<Record<ComponentState, Said>> = {
   Failed: ['bad', 'Failed'],
 }
 
-function Kubernetes() {
+export function Kubernetes() {
   const components = answerWith(
     useAnswer(listBundleComponents, {}, { everyMs: 10_000 }),
     ({ components }) => components,

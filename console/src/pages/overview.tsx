@@ -3,18 +3,8 @@
 import { useEvents } from '../data/index.ts'
 import { Events, Section } from '../parts/index.ts'
 import { Copies, Losses, Needs, Picture, Room, Verdict } from './overview/index.ts'
-import type { Page } from './page.ts'
 
-export const overview: Page = {
-  name: 'overview',
-  title: 'Overview',
-  key: 'o',
-  view: Overview,
-  needs: 'SummarizeNodes',
-  icon: 'M2 8.5 8 3l6 5.5M4 7.5V13h8V7.5',
-}
-
-function Overview() {
+export function Overview() {
   return (
     <div class="page">
       <Verdict />

@@ -7,13 +7,15 @@ export interface Page {
   readonly name: string
   readonly title: string
   /** Pressed after "g". */
-  readonly key: string
+  readonly key?: string
   /** A path in a square of 16. */
-  readonly icon: string
+  readonly icon?: string
   /** Draws it from its address. */
   readonly view: ComponentType<Address>
   /** Method without which there is nothing to see. */
   readonly needs: string
   /** Name of the page that it belongs to; it has no line of its own in the navigation. */
   readonly within?: string
+  /** The page under which the navigation lists it. */
+  readonly parent?: string
 }

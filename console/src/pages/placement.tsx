@@ -10,16 +10,6 @@ import { type Address, setQuery, to } from '../address.ts'
 import { useAnswer, useRacks } from '../data/index.ts'
 import { Answered, CopyCommand, usePageKeys } from '../parts/index.ts'
 import { type Candidate, Ranking, Sieve, Verdict } from './explain/index.ts'
-import type { Page } from './page.ts'
-
-export const placement: Page = {
-  name: 'placement',
-  title: 'Placement',
-  key: 'e',
-  view: Placement,
-  needs: 'ExplainVolume',
-  icon: 'M2 3h12l-4.5 5.2V13l-3-1.6V8.2z',
-}
 
 const GIB = 2 ** 30
 
@@ -56,7 +46,7 @@ function useReport(kind: string, name: string, wanted: Supposed, whyNotNode: str
   return useAnswer(method, question, { on: ['volume', 'vm', 'node', 'pool'], keepsShown: true })
 }
 
-function Placement({ path: [, kind = '', name = ''], query }: Address) {
+export function Placement({ path: [, kind = '', name = ''], query }: Address) {
   const wanted = supposedIn(query)
   const answer = useReport(kind, name, wanted, query.get('host') ?? '')
   const racks = useRacks().value?.domains ?? []

@@ -1,21 +1,11 @@
 /** A plan before it is approved: what moves, in which order, what it costs, how it ends. */
 import { type Address, setQuery, to } from '../address.ts'
 import { CopyCommand } from '../parts/index.ts'
-import type { Page } from './page.ts'
 import { Drain, Rebalance } from './plan/index.ts'
-
-export const plans: Page = {
-  name: 'plans',
-  title: 'Plans',
-  key: 'p',
-  view: Plans,
-  needs: 'PlanRebalance',
-  icon: 'M2 5h9M8 2l3 3-3 3M14 11H5M8 8l-3 3 3 3',
-}
 
 const SPEEDS_MIB = [100, 300, 1000]
 
-function Plans({ path: [, kind], query }: Address) {
+export function Plans({ path: [, kind], query }: Address) {
   const node = query.get('node') ?? ''
   const isDrain = kind === 'drain' && node !== ''
   const speedMib = Number(query.get('speed')) || 300

@@ -5,7 +5,6 @@ import { type Address, setQuery } from '../address.ts'
 import { useLosses, useRacks } from '../data/index.ts'
 import { many } from '../format.ts'
 import { Answered, CopyCommand, Glyph, usePageKeys } from '../parts/index.ts'
-import type { Page } from './page.ts'
 import {
   Chosen,
   ChosenIn,
@@ -20,16 +19,7 @@ import {
   worstOf,
 } from './racks/index.ts'
 
-export const racks: Page = {
-  name: 'racks',
-  title: 'Racks',
-  key: 'r',
-  view: Racks,
-  needs: 'SummarizeNodes',
-  icon: 'M3 2h10v12H3zM3 6h10M3 10h10M5.5 4h0M5.5 8h0M5.5 12h0',
-}
-
-function Racks({ query }: Address) {
+export function Racks({ query }: Address) {
   const answer = useRacks()
   const domains = useMemo(() => answer.value?.domains.toSorted(inRow) ?? [], [answer.value])
   const hostCount = domains.reduce((sum, { nodeCount }) => sum + nodeCount, 0)

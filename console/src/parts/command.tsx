@@ -38,7 +38,7 @@ export async function copy(command: string): Promise<void> {
   await navigator.clipboard?.writeText(command).catch(() => undefined)
   toast(
     <>
-      Copied: <code>{command}</code>
+      Copied: <code>{command.replace(/\n.*/s, ' …')}</code>
     </>,
   )
 }

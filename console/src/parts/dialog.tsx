@@ -1,6 +1,6 @@
 /** Something above the page, which Esc and a click beside it close. */
 import type { ComponentChildren } from 'preact'
-import { useEffect, useRef } from 'preact/hooks'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 
 export function Dialog({
   children,
@@ -17,7 +17,7 @@ export function Dialog({
   readonly children: ComponentChildren
 }) {
   const dialog = useRef<HTMLDialogElement>(null)
-  useEffect(() => dialog.current?.showModal(), [])
+  useLayoutEffect(() => dialog.current?.showModal(), [])
   return (
     // The keyboard has Esc for the same.
     // biome-ignore lint/a11y/useKeyWithClickEvents: see above

@@ -14,6 +14,10 @@ export interface Kind<Row extends Managed, Listed extends ListAnswer, Notes> {
   readonly source: Source<Row, Listed>
   readonly grammar: Grammar
   readonly placeholder: string
+  /** Explains the resource while there is none. */
+  readonly about?: string
+  /** Replaces the text of the empty list. */
+  readonly empty?: ComponentType
   /** What is never listed: conditions that always hold. */
   readonly where?: readonly string[]
   /** Stands beside the filter. */
@@ -29,7 +33,8 @@ export interface Kind<Row extends Managed, Listed extends ListAnswer, Notes> {
   readonly create?: Action<Managed>
   /** What all that are picked come to, such as their size. */
   readonly sumOf: (rows: readonly Row[]) => string
-  readonly detail: ComponentType<{ readonly name: string }>
+  /** Absent if the resource has a page of its own. */
+  readonly detail?: ComponentType<{ readonly name: string }>
   /** Picked for an action on many; kept while the page is left and come back to. */
   readonly picked: Map<string, Row>
 }

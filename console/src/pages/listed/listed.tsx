@@ -15,7 +15,8 @@ import {
   useTotal,
   withWord,
 } from '../../data/index.ts'
-import { count, many } from '../../format.ts'
+import { count, many, pluralOf } from '../../format.ts'
+import { cli } from '../../forms/index.ts'
 import { Answered, CopyCommand, List, usePageKeys } from '../../parts/index.ts'
 import { useRedraw } from '../../redraw.ts'
 import { besides } from './detail.tsx'
@@ -76,7 +77,7 @@ export function ListedPage<Row extends Managed, Listed extends ListAnswer, Notes
             command={
               chosen === ''
                 ? commandOf(command, filter, query.get('order') ?? '')
-                : `keelson ${command} show ${chosen}`
+                : cli(`${command} show`, [chosen])
             }
           />
         </span>
@@ -89,10 +90,10 @@ export function ListedPage<Row extends Managed, Listed extends ListAnswer, Notes
           ) : (
             <Answered of={answer}>
               {() =>
-                total === 0 ? (
-                  <Empty
-                    words={isAll ? `There are no ${noun}s yet.` : `No ${noun} matches the filter.`}
-                  />
+                total === 0 && isAll ? (
+                  <NoResources of={kind} />
+                ) : total === 0 ? (
+                  <Empty words={`No ${noun} matches the filter.`} />
                 ) : (
                   <List
                     label={kind.title}
@@ -112,9 +113,21 @@ export function ListedPage<Row extends Managed, Listed extends ListAnswer, Notes
             </Answered>
           )}
         </div>
-        {chosen !== '' && <DetailOf key={chosen} name={chosen} />}
+        {chosen !== '' && DetailOf && <DetailOf key={chosen} name={chosen} />}
       </div>
       {picked.size > 0 && <Tray of={kind} question={question} total={total ?? 0} redraw={redraw} />}
+    </div>
+  )
+}
+
+function NoResources<Row extends Managed, Listed extends ListAnswer, Notes>({
+  of: kind,
+}: Of<Row, Listed, Notes>) {
+  if (kind.empty) return <kind.empty />
+  return (
+    <div class="empty">
+      <p class="strong">There are no {pluralOf(kind.noun)} yet.</p>
+      {kind.about && <p>{kind.about}</p>}
     </div>
   )
 }

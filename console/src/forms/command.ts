@@ -1,0 +1,35 @@
+/** CLI commands that are safe to paste into a POSIX shell. */
+
+/** Flags by name. An array repeats its flag; false, "" and undefined omit it. */
+export type Flags = Readonly<Record<string, string | boolean | readonly string[] | undefined>>
+
+/** One shell word. */
+export const shellQuote = (text: string): string =>
+  /^[\w.,:=/@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+
+/** For example `cli('vm move', ['web'], { to: 'n2' })`. */
+export function cli(verb: string, args: readonly string[], flags: Flags = {}): string {
+  const options = Object.entries(flags).flatMap(([name, value]) => {
+    if (!value) return []
+    return value === true ? [`--${name}`] : [value].flat().flatMap((one) => [`--${name}`, one])
+  })
+  return [`keelson ${verb}`, ...[...args, ...options].map(shellQuote)].join(' ')
+}
+
+/** Identifies the resource of a manifest. */
+export interface ManifestMeta {
+  readonly name: string
+  readonly tenant?: string | undefined
+  readonly labels?: Readonly<Record<string, string>>
+}
+
+/** `keelson apply` with an inline manifest. In `spec`, null unsets a field. */
+export function applyCommand(
+  kind: string,
+  { labels, name, tenant }: ManifestMeta,
+  spec: object,
+): string {
+  const manifest = { kind, meta: { name, tenant: tenant || undefined, labels }, spec }
+  // JSON escapes line breaks, so no value can end the here-document.
+  return `keelson apply -f - <<'EOF'\n${JSON.stringify(manifest, undefined, 2)}\nEOF`
+}
