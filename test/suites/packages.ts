@@ -28,6 +28,8 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['mkfs.ext4', 'e2fsprogs', ['test/e2e', WALKTHROUGHS, ...FILE_SYSTEMS]],
   ['mkfs.xfs', 'xfsprogs', FILE_SYSTEMS],
   ['drbdadm', 'drbd-utils', ['agent/src/storage/drbd', 'test/lab/drbd']],
+  ['xz', 'xz-utils', ['agent/src/storage/images']],
+  ['zstd', 'zstd', ['agent/src/storage/images']],
   ['qemu-img', 'qemu-utils', ['agent/src/storage/images', ...GUESTS]],
   [
     'etcd',

@@ -13,6 +13,8 @@ export interface Command {
   readonly args: readonly string[]
   /** Variables besides PATH and LC_ALL. */
   readonly env?: Readonly<Record<string, string>>
+  /** Open files that the tool inherits as descriptors 3, 4 and so on. Local tools only. */
+  readonly descriptors?: readonly number[]
   /** Longest run, whatever the tool does meanwhile. */
   readonly timeoutMs: number
   /**

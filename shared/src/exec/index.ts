@@ -1,5 +1,6 @@
 /** Tools, locks and files that survive a crash: the only room that starts other processes. */
 export * from './command-runner.ts'
+export * from './companion.ts'
 export * from './dialogue.ts'
 export * from './durable-file.ts'
 export * from './file-lock.ts'

@@ -49,7 +49,7 @@ async function runChild(
 ): Promise<CommandResult> {
   const startedAt = clock.now()
   const child = spawn(line[0] ?? '', line.slice(1), {
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', 'pipe', 'pipe', ...(command.descriptors ?? [])],
     detached: true,
     env: { ...command.env, PATH: toolPath(), LC_ALL: 'C' },
   })

@@ -11,6 +11,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   'drbd-utils': ['drbdadm', 'drbdmeta', 'drbdsetup'],
   e2fsprogs: ['mkfs.ext4', 'resize2fs'],
   ethtool: ['ethtool'],
+  gzip: ['gzip'],
   ipmitool: ['ipmitool'],
   kmod: ['modprobe'],
   ledmon: ['ledctl'],
@@ -46,10 +47,13 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
     'prlimit',
     'setpriv',
     'setsid',
+    'unshare',
     'wipefs',
   ],
   xfsprogs: ['mkfs.xfs', 'xfs_db', 'xfs_growfs'],
+  'xz-utils': ['xz'],
   'zfsutils-linux': ['/lib/udev/zvol_id', 'zfs', 'zpool'],
+  zstd: ['zstd'],
 }
 const PACKAGE_OF: ReadonlyMap<string, string> = new Map(
   Object.entries(PACKAGES).flatMap(([name, tools]) => tools.map((tool) => [tool, name] as const)),

@@ -15,12 +15,16 @@ const spec = v.pipe(
     sha256: v.optional(text('SHA-256 checksum', /^([\da-f]{64})?$/)),
     sha512: v.optional(text('SHA-512 checksum', /^([\da-f]{128})?$/)),
     volumes: v.array(volume),
+    /** Limits on the virtual size: from the request, and from the storage quota. */
+    maxSizeBytes: v.optional(integer(0)),
+    quotaBytes: v.optional(integer(0)),
   }),
   v.check(({ sha256, sha512 }) => Boolean(sha256 || sha512), 'it has no checksum'),
 )
 
 const status = v.object({
   format: v.optional(v.string()),
+  compression: v.optional(v.string()),
   /** The virtual size; 0 or absent until the image is verified. */
   sizeBytes: v.optional(integer(0)),
   /** UIDs of the volumes that hold the whole image. */

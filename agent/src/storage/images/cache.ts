@@ -27,6 +27,8 @@ export interface ImageShelf {
   read(): Promise<ReadonlyMap<string, Notes>>
   write(uid: string, notes: Notes): Promise<void>
   remove(uid: string): Promise<void>
+  /** Frees space: removes the files of all images but `kept`. Their notes stay. */
+  evict(kept: ReadonlySet<string>): Promise<void>
   /** Removes what nobody has asked for since that time, in epoch milliseconds, but for `kept`. */
   sweep(before: number, kept: ReadonlySet<string>): Promise<void>
 }
@@ -62,7 +64,12 @@ export function openImageShelf(directory: string): ImageShelf {
     },
     async remove(uid) {
       // The notes last: they say that there is something to remove.
-      for (const path of [`${pathOf(uid)}.part`, pathOf(uid), pathOf(uid) + NOTES]) await drop(path)
+      for (const suffix of ['.part', '.original', '', NOTES]) await drop(pathOf(uid) + suffix)
+    },
+    async evict(kept) {
+      for (const name of await names())
+        if (!name.includes(NOTES) && !kept.has(name.split('.')[0]!))
+          await drop(join(directory, name))
     },
     async sweep(before, kept) {
       for (const name of await names()) {

@@ -103,12 +103,14 @@ async function begin(
   return { totalBytes: first.sizeBytes, parts: parts() }
 }
 
-async function roomBeside(path: string): Promise<number> {
+/** Bytes that can be written next to a path. */
+export async function roomBeside(path: string): Promise<number> {
   const { bavail, bsize } = await statfs(dirname(path))
   return bavail * bsize - KEPT_BYTES
 }
 
-function checkRoom(bytes: number, room: number): void {
+/** Raises RESOURCE_EXHAUSTED if the bytes do not fit. */
+export function checkRoom(bytes: number, room: number): void {
   if (bytes <= room) return
   const left = `only ${formatSize(Math.max(0, room))} free above its reserve of ${formatSize(KEPT_BYTES)}`
   throw new KeelsonError(

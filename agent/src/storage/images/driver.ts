@@ -1,5 +1,6 @@
 /** The image driver: plans downloads and writes, and expires cached files. */
 import { join } from 'node:path'
+import { isCode } from '@keelson/shared/errors'
 import { findTool } from '@keelson/shared/exec'
 import type { DesiredItem } from '@keelson/shared/model'
 import { decodeItem, type ImageVolume } from '@keelson/shared/node-items'
@@ -11,6 +12,7 @@ import {
   stepOrReport,
 } from '../../reconcile/index.ts'
 import { type Notes, openImageShelf } from './cache.ts'
+import { sizeLimit } from './inspect.ts'
 import { fetchImage, type ImageSource, type ImagesHost, writeImage } from './steps.ts'
 
 interface CachedImage extends FoundItem<'image'> {
@@ -39,13 +41,16 @@ export function createImageDriver(
   const host: ImagesHost = { ...node, clock, shelf }
   let hasQemuImg = false
   let desiredUids: ReadonlySet<string> = new Set()
+  const running = new Map<string, AbortController>()
   let sweptAt = Number.NEGATIVE_INFINITY
   return {
     mode: 'Item',
     kind: 'image',
-    capabilities: () => (hasQemuImg ? ['image'] : []),
+    capabilities: () => (hasQemuImg ? ['image', 'image-sandbox'] : []),
     accept(items) {
       desiredUids = new Set(items.keys())
+      // A deleted image must not keep the others waiting.
+      for (const [uid, step] of running) if (!items.has(uid)) step.abort()
     },
     async scan() {
       if (Math.abs(clock.now() - sweptAt) < SWEEP_MS) return
@@ -65,8 +70,18 @@ export function createImageDriver(
     },
     async perform(step, context) {
       if (step.type === 'Remove') return shelf.remove(step.uid)
-      if (step.type === 'Fetch') return fetchImage(host, step.uid, step.source, context)
-      return writeImage(host, step.uid, step.volume, context)
+      const dropped = new AbortController()
+      running.set(step.uid, dropped)
+      const call = { ...context, signal: AbortSignal.any([context.signal, dropped.signal]) }
+      try {
+        if (step.type === 'Fetch') await fetchImage(host, step.uid, step.source, call)
+        else await writeImage(host, step.uid, step.volume, call)
+      } catch (error) {
+        if (isCode(error, 'RESOURCE_EXHAUSTED')) await shelf.evict(desiredUids)
+        throw error
+      } finally {
+        running.delete(step.uid)
+      }
     },
   }
 }
@@ -82,7 +97,7 @@ async function findCached(
   return {
     notes,
     hasFile: await shelf.hasFile(uid),
-    status: { format: facts?.format ?? '', sizeBytes: facts?.sizeBytes ?? 0, written },
+    status: { format: '', sizeBytes: 0, ...facts, written },
     ...(isRefused && { trouble: { phase: 'Failed', message: refusal.message } }),
   }
 }
@@ -92,9 +107,17 @@ function nextStep(
   cached: CachedImage | undefined,
 ): ImageStep | undefined {
   if (intent === 'Absent') return cached && { type: 'Remove', uid }
-  const { sha256 = '', sha512, url, volumes } = decodeItem('image', 'spec', spec)
+  const {
+    maxSizeBytes,
+    quotaBytes,
+    sha256 = '',
+    sha512,
+    url,
+    volumes,
+  } = decodeItem('image', 'spec', spec)
   const checksum = sha512 || sha256
-  const fetch: ImageStep = { type: 'Fetch', uid, source: { url, checksum } }
+  const limit = sizeLimit(maxSizeBytes, quotaBytes)
+  const fetch: ImageStep = { type: 'Fetch', uid, source: { url, checksum, limit } }
   if (cached?.notes.checksum !== checksum) return fetch
   const volume = volumes.find((one) => !cached.notes.written.includes(one.uid))
   // The same file would be refused again.

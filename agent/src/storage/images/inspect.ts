@@ -6,14 +6,28 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
 
 /** Formats that images may have. */
-export type ImageFormat = 'qcow2' | 'raw'
+export type ImageFormat = 'qcow2' | 'raw' | 'vhdx' | 'vmdk'
+
+/** Also the name of the tool that decompresses it. */
+export type Compression = 'gzip' | 'xz' | 'zstd'
+
+/** The largest virtual size that is accepted. */
+export interface SizeLimit {
+  readonly bytes: number
+  /** For messages. */
+  readonly text: string
+}
 
 /** A disk in a file. */
 export interface ImageFacts {
   readonly format: ImageFormat
   /** As a guest sees it. */
   readonly sizeBytes: number
+  readonly compression?: Compression | undefined
 }
+
+/** VMDK and VHDX can keep their size anywhere in the file, so the header does not give it. */
+export type ImageHeader = Pick<ImageFacts, 'format'> & Partial<Pick<ImageFacts, 'sizeBytes'>>
 
 /** So much of a file is looked at. */
 export const HEAD_BYTES = 64 * 1024
@@ -25,6 +39,16 @@ const LARGEST_BYTES = 16 * 2 ** 40
 const EXTERNAL_DATA = 4n
 const CORRUPT = 2n
 
+const COMPRESSIONS: readonly (readonly [hex: string, compression: Compression])[] = [
+  ['fd377a585a', 'xz'],
+  ['1f8b', 'gzip'],
+  ['28b52ffd', 'zstd'],
+  // The skippable frame with which pzstd starts.
+  ['502a4d18', 'zstd'],
+]
+
+const CONVERT = 'convert it with qemu-img convert -O qcow2'
+
 /** Beginnings of files that people take for images, at their offsets. */
 const OTHERS: readonly (readonly [offset: number, hex: string, what: string, cure: string])[] = [
   [0, 'fd377a585a', 'compressed with xz', 'unpack it first'],
@@ -32,21 +56,68 @@ const OTHERS: readonly (readonly [offset: number, hex: string, what: string, cur
   [0, '28b52ffd', 'compressed with zstd', 'unpack it first'],
   [0, '425a68', 'compressed with bzip2', 'unpack it first'],
   [0, '504b0304', 'a ZIP archive', 'unpack it first'],
-  [257, '7573746172', 'a tar archive', 'unpack it first'],
-  [0, '4b444d56', 'a VMware image', 'convert it with qemu-img convert -O qcow2'],
-  [0, '7668647866696c65', 'a Hyper-V VHDX image', 'convert it with qemu-img convert -O qcow2'],
-  [64, '7f10dabe', 'a VirtualBox image', 'convert it with qemu-img convert -O qcow2'],
+  [257, '7573746172', 'a tar archive', 'unpack it first, or use keelson vm import for an OVA'],
+  [0, '434f5744', 'an ESXi snapshot', CONVERT],
+  [0, '636f6e6563746978', 'a VHD image', CONVERT],
+  [64, '7f10dabe', 'a VirtualBox image', CONVERT],
 ]
 
+/** The compression of a file that begins with these bytes. */
+export function compressionOf(head: Buffer): Compression | undefined {
+  return COMPRESSIONS.find(([hex]) => head.toString('hex', 0, 8).startsWith(hex))?.[1]
+}
+
+/** The lowest of the requested limit, the quota and the general limit. */
+export function sizeLimit(
+  maxSizeBytes = LARGEST_BYTES,
+  quotaBytes = Number.POSITIVE_INFINITY,
+): SizeLimit {
+  const bytes = Math.min(maxSizeBytes, quotaBytes, LARGEST_BYTES)
+  const source = bytes === quotaBytes ? ' (the remaining storage quota)' : ''
+  return { bytes, text: formatSize(bytes) + source }
+}
+
+/** Raises INVALID_ARGUMENT for a disk that is empty or too large. */
+export function checkSize(sizeBytes: number, limit: SizeLimit): void {
+  if (!(sizeBytes > 0)) throw refusal('its disk is empty')
+  if (sizeBytes > limit.bytes)
+    throw refusal(`its disk has ${formatSize(sizeBytes)}, at most ${limit.text} is allowed`)
+}
+
 /** Reads the begin of a file of so many bytes; raises INVALID_ARGUMENT for what is no image. */
-export function inspectImage(head: Buffer, fileBytes: number): ImageFacts {
-  const facts =
-    head.subarray(0, 4).toString('latin1') === 'QFI\xfb' ? qcow2(head) : raw(head, fileBytes)
-  const { sizeBytes } = facts
-  if (sizeBytes === 0) throw refusal('its disk is empty')
-  if (sizeBytes > LARGEST_BYTES)
-    throw refusal(`its disk has ${formatSize(sizeBytes)}, at most ${formatSize(LARGEST_BYTES)}`)
+export function inspectImage(head: Buffer, fileBytes: number): ImageHeader {
+  const start = head.toString('latin1', 0, SECTOR_BYTES)
+  if (start.startsWith('KDMV')) return vmdk(head, fileBytes)
+  // QEMU has no support for the parents of differencing VHDX images.
+  if (start.startsWith('vhdxfile')) return { format: 'vhdx' }
+  if (start.includes('# Disk DescriptorFile'))
+    throw refusal(
+      'it is a VMDK descriptor, and its data is in other files',
+      'use its -flat.vmdk file',
+      `or ${CONVERT}`,
+    )
+  const facts = start.startsWith('QFI\xfb') ? qcow2(head) : raw(head, fileBytes)
+  checkSize(facts.sizeBytes, sizeLimit())
   return facts
+}
+
+function vmdk(head: Buffer, fileBytes: number): ImageHeader {
+  if (head.length < SECTOR_BYTES) throw refusal(`it has ${head.length} bytes only`)
+  const bytesAt = (offset: number): number => Number(head.readBigUInt64LE(offset)) * SECTOR_BYTES
+  // Without a capacity, QEMU opens the extent files that the descriptor lists.
+  if (bytesAt(12) === 0) throw refusal('it is a VMware image whose data is in other files', CONVERT)
+  const descriptor = head.toString('latin1', bytesAt(28), bytesAt(28) + bytesAt(36))
+  if (descriptor.includes('parentFileNameHint'))
+    throw refusal('it is a snapshot that needs its parent disk', CONVERT)
+  if (!/^createType\s*=\s*"(monolithicSparse|streamOptimized)"/im.test(descriptor))
+    throw refusal('it is one part of a split VMDK', CONVERT)
+  // QEMU would read the missing part of the last grain as zeros.
+  const [capacityBytes, grainBytes, dataStart] = [bytesAt(12), bytesAt(20), bytesAt(64)]
+  const isCompressed = head.readUInt16LE(77) !== 0
+  const partialBytes = (fileBytes - dataStart) % grainBytes
+  if (!isCompressed && partialBytes !== 0 && partialBytes !== capacityBytes % grainBytes)
+    throw refusal('it is truncated: its last grain is incomplete')
+  return { format: 'vmdk' }
 }
 
 function qcow2(head: Buffer): ImageFacts {
@@ -71,7 +142,10 @@ function raw(head: Buffer, fileBytes: number): ImageFacts {
   const isDisc = head.subarray(32_769, 32_774).toString('latin1') === 'CD001'
   if (!isDisk && !isDisc) {
     const begin = JSON.stringify(head.subarray(0, 24).toString('latin1'))
-    throw refusal(`it is neither qcow2 nor a raw disk, and begins with ${begin}`)
+    throw refusal(
+      `it is neither qcow2 nor a raw disk, and begins with ${begin}`,
+      'VMDK, VHDX and ISO images are also supported',
+    )
   }
   if (fileBytes % SECTOR_BYTES !== 0)
     throw refusal(
@@ -80,7 +154,8 @@ function raw(head: Buffer, fileBytes: number): ImageFacts {
   return { format: 'raw', sizeBytes: fileBytes }
 }
 
-function refusal(problem: string, ...details: string[]): KeelsonError {
+/** The error for a file that is not accepted as an image. */
+export function refusal(problem: string, ...details: string[]): KeelsonError {
   return new KeelsonError('INVALID_ARGUMENT', `the image cannot be used: ${problem}`, {
     details,
   })

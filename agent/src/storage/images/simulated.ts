@@ -2,7 +2,7 @@
 import { specField } from '@keelson/shared/node-items'
 import type { BatchDriver } from '../../reconcile/index.ts'
 
-/** The virtual size of every image. */
+/** The virtual size of every image without a lower limit. */
 const SIZE_BYTES = 2 * 2 ** 30
 
 /** Reports every image as verified and written at once. */
@@ -11,13 +11,14 @@ export function simulateImages(): BatchDriver<'image'> {
     mode: 'Batch',
     name: 'images',
     kinds: ['image'],
-    capabilities: () => ['image'],
+    capabilities: () => ['image', 'image-sandbox'],
     report({ spec }) {
       const written = specField('image', spec, 'volumes')?.map(({ uid }) => uid)
+      const sizeBytes = Math.min(SIZE_BYTES, specField('image', spec, 'maxSizeBytes') ?? SIZE_BYTES)
       return {
         phase: 'Ready',
         message: '',
-        status: { sizeBytes: SIZE_BYTES, format: 'qcow2', written },
+        status: { sizeBytes, format: 'qcow2', written },
       }
     },
   }

@@ -3,17 +3,25 @@
  * clones such a volume waits until this host says that all of the image is on it.
  */
 
-import { mkdir, open, realpath, rename, stat, unlink } from 'node:fs/promises'
+import { mkdir, open, realpath, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
-import type { CommandRunner } from '@keelson/shared/exec'
 import type { ImageVolume } from '@keelson/shared/node-items'
 import type { Clock } from '@keelson/shared/runtime'
 import { type DriverHost, describeError, type StepContext } from '../../reconcile/index.ts'
 import { findHolders } from '../pools/index.ts'
 import type { ImageShelf } from './cache.ts'
+import { decompress } from './decompress.ts'
 import { download } from './download.ts'
-import { HEAD_BYTES, type ImageFacts, inspectImage } from './inspect.ts'
+import {
+  checkSize,
+  compressionOf,
+  HEAD_BYTES,
+  type ImageFacts,
+  inspectImage,
+  type SizeLimit,
+} from './inspect.ts'
+import { convertImage, readVirtualSize, verifyImage } from './qemu-img.ts'
 
 /** What the steps need. */
 export interface ImagesHost extends Pick<DriverHost, 'deviceDirectory' | 'readUpload' | 'runner'> {
@@ -27,12 +35,11 @@ export interface ImageSource {
   readonly url: string
   /** SHA-256 or SHA-512 in hexadecimal. */
   readonly checksum: string
+  readonly limit: SizeLimit
 }
 
-const HOUR_MS = 3_600_000
-const STALL_MS = 120_000
-/** Limits the time that a crafted image can keep qemu-img busy. */
-const CHECK_MS = 600_000
+/** Errors that the same file would cause again. */
+const PERMANENT = ['DATA_LOSS', 'INVALID_ARGUMENT'] as const
 
 /** Downloads and verifies an image. An invalid file is recorded as refused. */
 export async function fetchImage(
@@ -44,16 +51,39 @@ export async function fetchImage(
   const { clock, shelf } = host
   const { checksum } = source
   const path = `${shelf.pathOf(uid)}.part`
+  const original = `${shelf.pathOf(uid)}.original`
   const known = (await shelf.read()).get(uid)
   const { refusal: _, ...before } = known?.checksum === checksum ? known : { checksum, written: [] }
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })
+  let isDownloaded = await stat(original).then(Boolean, () => false)
   try {
-    const facts = await getFile(host, path, source, call)
-    await rename(path, shelf.pathOf(uid))
+    if (!isDownloaded) {
+      const onProgress = (percent: number): void =>
+        call.onProgress(`being downloaded: ${percent} %`)
+      await download({
+        ...source,
+        readUpload: host.readUpload,
+        path,
+        signal: call.signal,
+        onProgress,
+      })
+      await rename(path, original)
+      isDownloaded = true
+    }
+    const compression = compressionOf(await readHead(original))
+    if (compression)
+      await decompress({ compression, from: original, to: path, limit: source.limit }, call)
+    const plain = compression ? path : original
+    const facts = { ...(await examine(host, plain, source.limit, call)), compression }
+    await rename(plain, shelf.pathOf(uid))
+    await rm(original, { force: true })
     await shelf.write(uid, { ...before, facts })
   } catch (error) {
-    if (!isCode(error, 'DATA_LOSS') && !isCode(error, 'INVALID_ARGUMENT')) throw error
-    await unlink(path)
+    await rm(path, { force: true })
+    const isTooSlow = isDownloaded && isCode(error, 'DEADLINE_EXCEEDED')
+    // After a missing tool or a full disk, the retry reuses the download.
+    if (!isTooSlow && !PERMANENT.some((code) => isCode(error, code))) throw error
+    await rm(original, { force: true })
     await shelf.write(uid, {
       ...before,
       refusal: { message: describeError(error), at: clock.now() },
@@ -61,43 +91,27 @@ export async function fetchImage(
   }
 }
 
-/** Gets the file and looks at it; raises DATA_LOSS or INVALID_ARGUMENT if it is not the image. */
-async function getFile(
-  { readUpload, runner }: ImagesHost,
+/** Raises DATA_LOSS or INVALID_ARGUMENT unless the uncompressed file is a usable image. */
+async function examine(
+  { runner }: ImagesHost,
   path: string,
-  { checksum, url }: ImageSource,
+  limit: SizeLimit,
   { onProgress, signal }: StepContext,
 ): Promise<ImageFacts> {
-  const onPercent = (percent: number) => onProgress(`being downloaded: ${percent} %`)
-  await download({ url, readUpload, checksum, path, signal, onProgress: onPercent })
   onProgress('being checked')
-  const facts = await readFacts(path)
-  if (facts.format === 'qcow2') await checkImage(runner, path, signal)
-  return facts
+  const header = inspectImage(await readHead(path), (await stat(path)).size)
+  const { format } = header
+  const input = { runner, path, format, signal }
+  const sizeBytes = header.sizeBytes ?? (await readVirtualSize(input))
+  checkSize(sizeBytes, limit)
+  if (format !== 'raw') await verifyImage(input, sizeBytes)
+  return { format, sizeBytes }
 }
 
-async function readFacts(path: string): Promise<ImageFacts> {
+async function readHead(path: string): Promise<Buffer> {
   await using file = await open(path)
-  const head = Buffer.alloc(HEAD_BYTES)
-  const { bytesRead } = await file.read(head, 0, HEAD_BYTES, 0)
-  return inspectImage(head.subarray(0, bytesRead), (await file.stat()).size)
-}
-
-/** Of a file that was cut short qemu-img makes a disk with holes, and says nothing. */
-async function checkImage(runner: CommandRunner, path: string, signal: AbortSignal): Promise<void> {
-  const tool = ['qemu-img', 'check', '-f', 'qcow2', '--output=json', path]
-  const { exitCode, stderr, stdout } = await runner.run({
-    file: 'prlimit',
-    args: ['--as=2147483648', '--', ...tool],
-    signal,
-    timeoutMs: CHECK_MS,
-    acceptExitCodes: [0, 1, 2, 3],
-  })
-  // 3 is for space that nobody uses.
-  if (exitCode === 0 || exitCode === 3) return
-  const { corruptions } = exitCode === 2 ? JSON.parse(stdout) : { corruptions: undefined }
-  const why = corruptions === undefined ? stderr.trim() : `${corruptions} of its parts are missing`
-  throw new KeelsonError('DATA_LOSS', `the image is damaged or truncated: ${why}`)
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0)
+  return buffer.subarray(0, bytesRead)
 }
 
 /** Writes a verified image to a cache volume. */
@@ -117,14 +131,7 @@ export async function writeImage(
   if (holder !== undefined)
     throw new KeelsonError('UNAVAILABLE', `volume ${volume.name} is in use: ${holder}`)
   onProgress(`being written to ${volume.name}`)
-  const args = ['convert', '-n', '-t', 'none', '-f', notes.facts!.format, '-O', 'raw']
-  await runner.run({
-    file: 'qemu-img',
-    args: [...args, shelf.pathOf(uid), target],
-    signal,
-    timeoutMs: 24 * HOUR_MS,
-    stallMs: STALL_MS,
-    failureCode: 'UNAVAILABLE',
-  })
+  const { format, sizeBytes } = notes.facts!
+  await convertImage({ runner, path: shelf.pathOf(uid), format, signal }, sizeBytes, target)
   await shelf.write(uid, { ...notes, written: [...notes.written, volume.uid] })
 }

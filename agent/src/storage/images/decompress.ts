@@ -1,0 +1,100 @@
+/** Decompresses an image in the sandbox, into a sparse file of limited size. */
+import { createReadStream } from 'node:fs'
+import { open, stat } from 'node:fs/promises'
+import { PassThrough } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { KeelsonError } from '@keelson/shared/errors'
+import { endOf, startCompanion } from '@keelson/shared/exec'
+import type { StepContext } from '../../reconcile/index.ts'
+import { checkRoom, roomBeside } from './download.ts'
+import { type Compression, refusal, type SizeLimit } from './inspect.ts'
+import { sandboxed, timeLimitMs } from './sandbox.ts'
+
+/** A file to decompress. */
+export interface Decompression {
+  readonly compression: Compression
+  readonly from: string
+  readonly to: string
+  readonly limit: SizeLimit
+}
+
+/** With its metadata, an image file can be larger than the disk in it. */
+const OVERHEAD_FACTOR = 1.02
+const OVERHEAD_BYTES = 64 * 2 ** 20
+/** The time limit allows for this compression ratio. */
+const RATIO = 10
+const PROGRESS_MS = 5_000
+const ZEROS = Buffer.alloc(2 ** 20)
+
+/**
+ * Raises INVALID_ARGUMENT as soon as the output exceeds the limit, DATA_LOSS for damaged input,
+ * RESOURCE_EXHAUSTED without disk space, and DEADLINE_EXCEEDED after the time limit.
+ */
+export async function decompress(
+  job: Decompression,
+  { onProgress, signal }: StepContext,
+): Promise<void> {
+  const { compression, from } = job
+  const { size } = await stat(from)
+  const child = await startCompanion(await sandboxed(compression, ['--decompress', '--stdout']))
+  const ended = endOf(child)
+  let stderr = ''
+  child.stderr.on('data', (text) => (stderr = `${stderr}${text}`.slice(-300)))
+  const input = createReadStream(from)
+  // The exit code tells whether the tool got all of its input.
+  pipeline(input, child.stdin).catch(() => undefined)
+  const report = (): void =>
+    onProgress(`being decompressed: ${Math.floor((100 * input.bytesRead) / size)} %`)
+  const progress = setInterval(report, PROGRESS_MS)
+  const timeoutMs = timeLimitMs(size * RATIO)
+  const timeout = AbortSignal.timeout(timeoutMs)
+  const stop = AbortSignal.any([signal, timeout])
+  const kill = (): void => void child.kill('SIGKILL')
+  stop.addEventListener('abort', kill)
+  try {
+    report()
+    // Node discards the output of a child that exits before it has a reader.
+    await writeSparse(child.stdout.pipe(new PassThrough()), job)
+    const end = await ended
+    signal.throwIfAborted()
+    if (timeout.aborted)
+      throw new KeelsonError(
+        'DEADLINE_EXCEEDED',
+        `decompressing the image took more than ${timeoutMs / 60_000} minutes`,
+      )
+    if (child.exitCode !== 0)
+      throw new KeelsonError(
+        'DATA_LOSS',
+        `the image is damaged or truncated: ${stderr.trim() || `${compression} ${end}`}`,
+      )
+  } finally {
+    clearInterval(progress)
+    stop.removeEventListener('abort', kill)
+    kill()
+    child.stdout.destroy()
+  }
+}
+
+async function writeSparse(
+  output: AsyncIterable<Buffer>,
+  { limit, to }: Decompression,
+): Promise<void> {
+  const roomBytes = await roomBeside(to)
+  await using file = await open(to, 'w', 0o600)
+  let offsetBytes = 0
+  let storedBytes = 0
+  for await (const chunk of output) {
+    if (offsetBytes + chunk.length > limit.bytes * OVERHEAD_FACTOR + OVERHEAD_BYTES)
+      throw refusal(`it expands past the limit of ${limit.text}`)
+    if (!chunk.equals(ZEROS.subarray(0, chunk.length))) {
+      storedBytes += chunk.length
+      checkRoom(storedBytes, roomBytes)
+      for (let done = 0; done < chunk.length; )
+        done += (await file.write(chunk, done, chunk.length - done, offsetBytes + done))
+          .bytesWritten
+    }
+    offsetBytes += chunk.length
+  }
+  await file.truncate(offsetBytes)
+  await file.sync()
+}

@@ -1,0 +1,103 @@
+/** Runs qemu-img in the sandbox, with a fixed format and without backing files. */
+import { randomUUID } from 'node:crypto'
+import { type FileHandle, open, rm } from 'node:fs/promises'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { CommandResult, CommandRunner } from '@keelson/shared/exec'
+import type { ImageFormat } from './inspect.ts'
+import { SANDBOX_ID, sandboxed, timeLimitMs } from './sandbox.ts'
+
+/** An image file whose header has been inspected. */
+export interface ImageInput {
+  readonly runner: CommandRunner
+  readonly path: string
+  readonly format: ImageFormat
+  readonly signal: AbortSignal
+}
+
+/** Exit codes of `qemu-img check`. */
+const CORRUPT = 2
+const LEAKS = 3
+
+/** The virtual size. Raises DATA_LOSS if the image cannot be opened. */
+export async function readVirtualSize(input: ImageInput): Promise<number> {
+  const result = await run(input, ['info', '--output=json', sourceOf(input)], 0)
+  if (result.exitCode !== 0) throw damaged(causeOf(result))
+  return Number(JSON.parse(result.stdout)['virtual-size'])
+}
+
+/** Checks the metadata and reads all data. Raises DATA_LOSS if either is damaged. */
+export async function verifyImage(input: ImageInput, sizeBytes: number): Promise<void> {
+  // A conversion alone would turn the missing end of a truncated file into zeros.
+  const check = await run(input, ['check', '--output=json', sourceOf(input)], 0)
+  if (check.exitCode === CORRUPT)
+    throw damaged(`${JSON.parse(check.stdout).corruptions} of its parts are missing`)
+  if (check.exitCode !== 0 && check.exitCode !== LEAKS) throw damaged(causeOf(check))
+  const discard = ['--target-is-zero', '--target-image-opts', `driver=null-co,size=${sizeBytes}`]
+  const read = await run(input, ['convert', '-n', sourceOf(input), ...discard], sizeBytes)
+  if (read.exitCode !== 0) throw damaged(causeOf(read))
+}
+
+/** Writes the disk to a block device. Raises UNAVAILABLE if that fails. */
+export async function convertImage(
+  input: ImageInput,
+  sizeBytes: number,
+  device: string,
+): Promise<void> {
+  await using target = await openForSandbox(input.runner, device)
+  const args = ['convert', '-n', '-t', 'none', '-O', 'raw', sourceOf(input), '/proc/self/fd/4']
+  const result = await run(input, args, sizeBytes, [target.fd])
+  if (result.exitCode !== 0)
+    throw new KeelsonError('UNAVAILABLE', `cannot write the image: ${causeOf(result)}`)
+  await target.sync()
+}
+
+function sourceOf({ format }: ImageInput): string {
+  const file = { driver: 'file', filename: '/proc/self/fd/3' }
+  const backing = format === 'qcow2' || format === 'vmdk' ? null : undefined
+  return `json:${JSON.stringify({ driver: format, file, backing })}`
+}
+
+async function run(
+  { path, runner, signal }: ImageInput,
+  args: readonly string[],
+  sizeBytes: number,
+  outputs: readonly number[] = [],
+): Promise<CommandResult> {
+  await using file = await open(path)
+  // qemu-img reopens the descriptor. The private directory keeps everyone else out.
+  await file.chmod(0o644)
+  const result = await runner.run({
+    ...(await sandboxed('qemu-img', args)),
+    descriptors: [file.fd, ...outputs],
+    signal,
+    timeoutMs: timeLimitMs(sizeBytes),
+    acceptExitCodes: [0, 1, CORRUPT, LEAKS],
+    failureCode: outputs.length > 0 ? 'UNAVAILABLE' : 'DATA_LOSS',
+  })
+  if (/^(prlimit|unshare|setpriv): /.test(result.stderr))
+    throw new KeelsonError('FAILED_PRECONDITION', `cannot confine qemu-img: ${causeOf(result)}`)
+  return result
+}
+
+/** Opens an unlinked copy of the device node, so that the real one keeps its owner. */
+async function openForSandbox(runner: CommandRunner, device: string): Promise<FileHandle> {
+  const path = `/dev/.keelson-image-${randomUUID()}`
+  try {
+    await runner.run({ file: 'cp', args: ['--archive', device, path], timeoutMs: 60_000 })
+    const file = await open(path, 'r+')
+    await rm(path)
+    await file.chown(SANDBOX_ID, SANDBOX_ID)
+    return file
+  } finally {
+    await rm(path, { force: true })
+  }
+}
+
+function causeOf({ stderr }: CommandResult): string {
+  const [line = ''] = stderr.trim().split('\n')
+  return line.replace(/^qemu-img: (Could not open '.*?': )?/, '').slice(0, 300)
+}
+
+function damaged(cause: string): KeelsonError {
+  return new KeelsonError('DATA_LOSS', `the image is damaged or truncated: ${cause}`)
+}
