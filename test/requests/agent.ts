@@ -42,6 +42,7 @@ const CAPABILITIES = [
   'network',
   'bridge',
   'image',
+  'image-sandbox',
   'machine',
   'machine-move',
 ]

@@ -15,6 +15,7 @@ export * from './selections.ts'
 export { createTable, lowerBound, type ReadonlyTable } from './table.ts'
 export {
   idleIn,
+  imageBytes,
   ownUse,
   type Standing,
   type TenantIndex,

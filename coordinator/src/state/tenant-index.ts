@@ -8,6 +8,7 @@
  */
 
 import {
+  type Image,
   isHidden,
   type LoadBalancer,
   type Network,
@@ -152,6 +153,17 @@ function useOfMachine(vm: VirtualMachine): Use | undefined {
   return { tenant, direct, drawn: room }
 }
 
+/** The storage quota that an image takes. */
+export function imageBytes({ status }: Image): number {
+  return Math.max(status.sizeBytes, status.fileBytes ?? 0)
+}
+
+function useOfImage(image: Image): Use | undefined {
+  const { tenant } = image.meta
+  if (tenant === undefined) return undefined
+  return { tenant, direct: new Map([['storageBytes', imageBytes(image)]]), drawn: NOTHING }
+}
+
 /** What a network takes of its tenant. */
 function useOfNetwork({ meta: { tenant } }: Network): Use | undefined {
   return tenant === undefined
@@ -182,6 +194,7 @@ const USES = {
   volume: useOfVolume,
   snapshot: useOfSnapshot,
   virtualMachine: useOfMachine,
+  image: useOfImage,
   network: useOfNetwork,
   router: useOfRouter,
   loadBalancer: useOfBalancer,

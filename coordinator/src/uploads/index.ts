@@ -1,8 +1,9 @@
 /**
- * Files of images that users have sent, in the data directory and called by their SHA-256. A file
- * has that name only when it is whole and checked; until then it can be continued.
+ * Uploaded image files in the data directory, named by their SHA-256. A file gets that name only
+ * when it is complete and verified; until then the upload can be resumed. Each tenant has its own
+ * directory, so knowing a checksum gives no access to another owner's file.
  */
-import { createHash } from 'node:crypto'
+import { createHash, type Hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -10,81 +11,142 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 
-/** A piece of a file. */
-export interface Piece {
-  readonly sha256: string
+/** Part of a file. */
+export interface Chunk {
   /** Of the whole file. */
   readonly sizeBytes: number
   readonly offsetBytes: number
   readonly data: Uint8Array
 }
 
-/** The files. Each call raises INVALID_ARGUMENT for what is no SHA-256. */
+/** A chunk of a file whose checksum is known. */
+export interface Piece extends Chunk {
+  readonly sha256: string
+}
+
+/** The state of an upload. */
+export interface UploadProgress {
+  readonly receivedBytes: number
+  /** Empty until the file is complete. */
+  readonly sha256: string
+}
+
+/** A complete or partial file. */
+export interface StoredFile {
+  /** Its checksum or upload ID. */
+  readonly id: string
+  readonly sizeBytes: number
+}
+
+/** The files of one owner. Each call raises INVALID_ARGUMENT for a malformed checksum or ID. */
 export interface Uploads {
   /**
    * Takes a piece if it is the next one, and says where the next begins. Raises DATA_LOSS for a
    * file with another checksum, RESOURCE_EXHAUSTED for one that there is no room for.
    */
   write(piece: Piece): Promise<number>
+  /** Like `write`, for a file whose checksum is not known in advance. */
+  writeById(uploadId: string, chunk: Chunk): Promise<UploadProgress>
   /** The piece of a whole file that begins there; undefined if there is no such file. */
   read(sha256: string, offsetBytes: number): Promise<Piece | undefined>
   has(sha256: string): Promise<boolean>
-  remove(sha256: string): Promise<void>
+  /** Undefined unless the file is complete. */
+  sizeOf(sha256: string): Promise<number | undefined>
+  list(): Promise<readonly StoredFile[]>
+  /** Removes a complete or partial file by its checksum or upload ID. */
+  remove(id: string): Promise<void>
   /** Removes what was not written since then, in epoch milliseconds, but for `kept`. */
   sweep(before: number, kept: ReadonlySet<string>): Promise<void>
+}
+
+/** The administrator's files, and access to those of tenants. */
+export interface UploadStore extends Uploads {
+  /** By tenant UID, because a new tenant can reuse a name. Empty for the administrator. */
+  of(owner: string): Uploads
+  /** Everyone who may have files. */
+  owners(): Promise<readonly string[]>
 }
 
 const PIECE_BYTES = 2 ** 20
 /** Room that stays for the store, which may be on the same disk. */
 const KEPT_BYTES = 2 ** 32
 const PART = '.part'
+const TENANTS = 'tenants'
+const SUM_DIGITS = 64
+const ID_DIGITS = 32
 
-/** The files in a directory, which is made for the first one. */
-export function openUploads(directory: string, keptBytes = KEPT_BYTES): Uploads {
+/** The files below a directory, which is created for the first one. */
+export function openUploads(directory: string, keptBytes = KEPT_BYTES): UploadStore {
+  const opened = new Map([['', openDirectory(directory, keptBytes)]])
+  function of(owner: string): Uploads {
+    const files = opened.get(owner) ?? openDirectory(join(directory, TENANTS, owner), keptBytes)
+    opened.set(owner, files)
+    return files
+  }
+  return { ...of(''), of, owners: async () => ['', ...(await namesIn(join(directory, TENANTS)))] }
+}
+
+function openDirectory(directory: string, keptBytes: number): Uploads {
   const queue = createKeyedQueue(Number.POSITIVE_INFINITY)
+  /** Hashing a large file after its last chunk would outlast the deadline of that call. */
+  const hashes = new Map<string, Hash>()
 
-  function pathOf(sha256: string): string {
-    if (/^[\da-f]{64}$/.test(sha256)) return join(directory, sha256)
-    const problem = `"${sha256.slice(0, 80)}" is not 64 hexadecimal digits in lower case`
-    throw new KeelsonError('INVALID_ARGUMENT', `sha256: ${problem}`)
+  function pathOf(id: string, digits = SUM_DIGITS): string {
+    if (id.length === digits && /^[\da-f]+$/.test(id)) return join(directory, id)
+    const field = digits === SUM_DIGITS ? 'sha256' : 'upload_id'
+    const problem = `"${id.slice(0, 80)}" is not ${digits} hexadecimal digits in lower case`
+    throw new KeelsonError('INVALID_ARGUMENT', `${field}: ${problem}`)
   }
 
-  async function requireRoom(neededBytes: number): Promise<void> {
-    const { bavail, bsize } = await statfs(directory)
-    const roomBytes = Math.max(0, bavail * bsize - keptBytes)
-    if (neededBytes <= roomBytes) return
-    const room = `only ${formatSize(roomBytes)} free above its reserve of ${formatSize(keptBytes)}`
-    throw new KeelsonError(
-      'RESOURCE_EXHAUSTED',
-      `the upload needs another ${formatSize(neededBytes)}, but the coordinator has ${room}`,
-      { details: ['serve the image from a web server instead: --from http://…'] },
-    )
+  async function drop(path: string): Promise<void> {
+    hashes.delete(path)
+    await rm(path, { force: true })
   }
 
-  async function write({ data, offsetBytes, sha256, sizeBytes }: Piece): Promise<number> {
-    const path = pathOf(sha256)
+  async function append(path: string, chunk: Chunk, expected?: string): Promise<UploadProgress> {
+    const { data, offsetBytes, sizeBytes } = chunk
     if (sizeBytes === 0 || offsetBytes + data.length > sizeBytes) {
       const end = `the chunk ends at ${offsetBytes + data.length}`
       throw new KeelsonError('INVALID_ARGUMENT', `size_bytes is ${sizeBytes}, and ${end}`)
     }
-    if ((await sizeOf(path)) !== undefined) return sizeBytes
+    if (expected && (await sizeOf(path)) !== undefined)
+      return { receivedBytes: sizeBytes, sha256: expected }
+    const part = path + PART
     await mkdir(directory, { recursive: true, mode: 0o700 })
-    await using file = await open(path + PART, 'a', 0o600)
-    let { size: receivedBytes } = await file.stat()
-    await requireRoom(sizeBytes - receivedBytes)
+    let receivedBytes = (await sizeOf(part)) ?? 0
+    await requireRoom(directory, keptBytes, sizeBytes - receivedBytes)
+    await using file = await open(part, 'a', 0o600)
+    const hash = hashes.get(part) ?? (await hashOf(part))
+    // After a failed write, the hash no longer matches the file.
+    hashes.delete(part)
     if (offsetBytes === receivedBytes) {
       await file.appendFile(data)
+      hash.update(data)
       receivedBytes += data.length
     }
-    if (receivedBytes < sizeBytes) return receivedBytes
+    if (receivedBytes < sizeBytes) {
+      hashes.set(part, hash)
+      return { receivedBytes, sha256: '' }
+    }
     await file.sync()
-    await requireSum(path + PART, sha256)
-    await rename(path + PART, path)
-    return sizeBytes
+    const sha256 = hash.digest('hex')
+    if (expected && sha256 !== expected) {
+      await drop(part)
+      throw new KeelsonError('DATA_LOSS', `checksum mismatch: the uploaded file has ${sha256}`, {
+        details: [`expected ${expected}`, 'if the file changed during the upload, upload it again'],
+      })
+    }
+    await rename(part, pathOf(sha256))
+    await using parent = await open(directory)
+    await parent.sync()
+    return { receivedBytes: sizeBytes, sha256 }
   }
 
   return {
-    write: (piece) => queue.run(piece.sha256, () => write(piece)),
+    async write({ sha256, ...chunk }) {
+      return (await queue.run(sha256, () => append(pathOf(sha256), chunk, sha256))).receivedBytes
+    },
+    writeById: (id, chunk) => queue.run(id, async () => append(pathOf(id, ID_DIGITS), chunk)),
     async read(sha256, offsetBytes) {
       const sizeBytes = await sizeOf(pathOf(sha256))
       if (sizeBytes === undefined) return undefined
@@ -94,29 +156,58 @@ export function openUploads(directory: string, keptBytes = KEPT_BYTES): Uploads 
       return { sha256, sizeBytes, offsetBytes, data: buffer.subarray(0, bytesRead) }
     },
     has: async (sha256) => (await sizeOf(pathOf(sha256))) !== undefined,
-    remove: (sha256) => rm(pathOf(sha256), { force: true }),
+    sizeOf: async (sha256) => sizeOf(pathOf(sha256)),
+    list: () => filesIn(directory),
+    remove: (id) =>
+      queue.run(id, async () => {
+        const path = pathOf(id, id.length === ID_DIGITS ? ID_DIGITS : SUM_DIGITS)
+        await drop(path)
+        await drop(path + PART)
+      }),
     async sweep(before, kept) {
-      for (const name of await readdir(directory).catch((): string[] => [])) {
-        const path = join(directory, name)
-        const { mtimeMs = before } = (await stat(path).catch(() => undefined)) ?? {}
-        if (!kept.has(name) && mtimeMs < before) await rm(path, { force: true })
-      }
+      for (const { id, path, writtenAt } of await filesIn(directory))
+        if (!kept.has(id) && writtenAt < before) await queue.run(id, () => drop(path))
     },
   }
+}
+
+interface Entry extends StoredFile {
+  readonly path: string
+  readonly writtenAt: number
+}
+
+async function filesIn(directory: string): Promise<readonly Entry[]> {
+  const entries = (await namesIn(directory)).map(async (name) => {
+    const path = join(directory, name)
+    const found = await stat(path).catch(() => undefined)
+    if (!found?.isFile()) return []
+    return { id: name.replace(PART, ''), path, sizeBytes: found.size, writtenAt: found.mtimeMs }
+  })
+  return (await Promise.all(entries)).flat()
+}
+
+function namesIn(directory: string): Promise<readonly string[]> {
+  return readdir(directory).catch(() => [])
 }
 
 async function sizeOf(path: string): Promise<number | undefined> {
   return (await stat(path).catch(() => undefined))?.size
 }
 
-/** What is not the file is removed, so that it can be sent anew. */
-async function requireSum(path: string, sha256: string): Promise<void> {
+async function hashOf(path: string): Promise<Hash> {
   const hash = createHash('sha256')
   for await (const part of createReadStream(path)) hash.update(part)
-  const found = hash.digest('hex')
-  if (found === sha256) return
-  await rm(path)
-  throw new KeelsonError('DATA_LOSS', `checksum mismatch: the uploaded file has ${found}`, {
-    details: [`expected ${sha256}`, 'if the file changed during the upload, upload it again'],
-  })
+  return hash
+}
+
+async function requireRoom(path: string, keptBytes: number, neededBytes: number): Promise<void> {
+  const { bavail, bsize } = await statfs(path)
+  const roomBytes = Math.max(0, bavail * bsize - keptBytes)
+  if (neededBytes <= roomBytes) return
+  const room = `only ${formatSize(roomBytes)} free above its reserve of ${formatSize(keptBytes)}`
+  throw new KeelsonError(
+    'RESOURCE_EXHAUSTED',
+    `the upload needs another ${formatSize(neededBytes)}, but the coordinator has ${room}`,
+    { details: ['an administrator can free space, or import the image from a web server'] },
+  )
 }

@@ -517,17 +517,17 @@ export const deleteHardwareProfile: Method<{ readonly name?: string; readonly dr
   answer: () => DeleteHardwareProfileResponseShape,
 }
 
-export const createImage: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateImageResponse> = {
+export const createImage: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string }, CreateImageResponse> = {
   path: '/keelson.v1.ImageService/CreateImage',
   answer: () => CreateImageResponseShape,
 }
 
-export const uploadImageFile: Method<{ readonly sha256?: string; readonly sizeBytes?: number; readonly offsetBytes?: number; readonly data?: string }, UploadImageFileResponse> = {
+export const uploadImageFile: Method<{ readonly sha256?: string; readonly sizeBytes?: number; readonly offsetBytes?: number; readonly data?: string; readonly tenant?: string; readonly uploadId?: string }, UploadImageFileResponse> = {
   path: '/keelson.v1.ImageService/UploadImageFile',
   answer: () => UploadImageFileResponseShape,
 }
 
-export const listImages: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListImagesResponse> = {
+export const listImages: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly tenant?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListImagesResponse> = {
   path: '/keelson.v1.ImageService/ListImages',
   answer: () => ListImagesResponseShape,
 }
@@ -1410,6 +1410,7 @@ export interface CreateImageResponse {
 
 export interface UploadImageFileResponse {
   readonly receivedBytes: number
+  readonly sha256: string
 }
 
 export interface ListImagesResponse {
@@ -3502,6 +3503,7 @@ const ImageSpecShape: Shape = {
   url: '',
   sha256: '',
   sha512: '',
+  maxSizeBytes: { maybe: 0 },
 }
 
 const ImageStatusShape: Shape = {
@@ -3511,6 +3513,9 @@ const ImageStatusShape: Shape = {
   format: '',
   node: '',
   copies: [() => ImageCopyShape],
+  compression: { maybe: '' },
+  fileBytes: { maybe: 0 },
+  quotaBytes: { maybe: 0 },
 }
 
 const ImageCopyShape: Shape = {
@@ -3521,6 +3526,7 @@ const ImageCopyShape: Shape = {
 
 const UploadImageFileResponseShape: Shape = {
   receivedBytes: 0,
+  sha256: '',
 }
 
 const ListImagesResponseShape: Shape = {

@@ -1,6 +1,7 @@
 /** Volumes and disks that begin with an image. */
 import { ImageServiceService, type VirtualMachineSpec, VolumeSpec } from '@keelson/shared/api'
-import { checkName } from '@keelson/shared/model'
+import { isCode } from '@keelson/shared/errors'
+import { checkScopedName, qualifiedName } from '@keelson/shared/model'
 import { present } from '../../resource/index.ts'
 import { repeated, type Session, text } from '../../verb/index.ts'
 import { type DiskWanted, diskFlags } from '../demand/index.ts'
@@ -25,7 +26,7 @@ export const imageDiskFlags = {
       const image = IMAGE.exec(value)?.[1]
       const [disk] = diskFlags.disk.parse(value.replace(IMAGE, ''), [])
       if (image === undefined) return disk!
-      return { ...disk!, spec: { ...disk!.spec, image: checkName('image', image) } }
+      return { ...disk!, spec: { ...disk!.spec, image: checkScopedName('image', image) } }
     },
   ),
 } as const
@@ -33,19 +34,36 @@ export const imageDiskFlags = {
 /** The disks to make, of which the first begins with the image; without one it is made for it. */
 export async function disksWithImage(
   session: Session,
-  { disk, image }: { readonly disk: readonly DiskWanted[]; readonly image: string | undefined },
+  {
+    disk,
+    image,
+    tenant,
+  }: {
+    readonly disk: readonly DiskWanted[]
+    readonly image: string | undefined
+    readonly tenant?: string | undefined
+  },
 ): Promise<readonly DiskWanted[]> {
   if (image === undefined) return disk
   const [first, ...others] = disk
   if (first) return [{ ...first, spec: { ...first.spec, image } }, ...others]
-  const spec = VolumeSpec.fromPartial({ sizeBytes: await sizeOfImage(session, image), image })
+  const spec = VolumeSpec.fromPartial({
+    sizeBytes: await sizeOfImage(session, image, tenant),
+    image,
+  })
   return [{ name: '', keep: false, spec }]
 }
 
 /** Size of the smallest volume that can begin with an image. */
-export async function sizeOfImage(session: Session, name: string): Promise<bigint> {
+export async function sizeOfImage(session: Session, name: string, tenant = ''): Promise<bigint> {
   const client = await session.client()
-  const response = await client.call(ImageServiceService.getImage, { name })
+  const get = (id: string) => client.call(ImageServiceService.getImage, { name: id })
+  // As in the spec, the owner's image takes precedence.
+  const own = qualifiedName(tenant, name)
+  const response = await get(own).catch((error) => {
+    if (own === name || !isCode(error, 'NOT_FOUND')) throw error
+    return get(name)
+  })
   const { status } = present(response.image, `image "${name}"`)
   // Whoever does not know it yet is told why by the coordinator.
   return status?.sizeBytes || SMALLEST_BYTES

@@ -1,4 +1,5 @@
 import { CreateImageResponse, ImageServiceService } from '@keelson/shared/api'
+import { scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { outcomeView, present, rowView } from '../../resource/index.ts'
 import {
@@ -7,6 +8,7 @@ import {
   labels,
   mutating,
   required,
+  sizeBytes,
   text,
   waiting,
 } from '../../verb/index.ts'
@@ -19,15 +21,26 @@ export const create = defineVerb({
   name: 'create',
   summary: 'import a VM disk image from a URL or a local file',
   description:
-    'A node downloads the file, verifies its checksum and detects its format (qcow2 or raw). ' +
+    'A node downloads the file, verifies its checksum and detects its format: raw, ISO, qcow2, ' +
+    'VMDK or VHDX, optionally compressed with xz, gzip or zstd. ' +
     'Each pool downloads a copy on first use, so the URL must stay available. A local file is ' +
     'uploaded to the coordinator and stored there. Repeating the command with the same ' +
     'parameters is safe.',
   args: { name: argument('name of the image') },
   flags: {
-    from: required(text('url|file', 'HTTP or HTTPS URL, or a local file', { complete: 'file' })),
+    from: required(
+      text('url|file', 'HTTP or HTTPS URL (administrators only), or a local file', {
+        complete: 'file',
+      }),
+    ),
     sha256: text('sum', 'expected SHA-256 checksum of the file'),
     sha512: text('sum', 'expected SHA-512 checksum of the file'),
+    maxSize: sizeBytes('refuse an image with a larger virtual size (default: 16TiB)'),
+    tenant: text(
+      'name',
+      "owning tenant (default: the token's tenant, or shared with all tenants)",
+      { complete: 'tenant' },
+    ),
     label: labels('labels of the image; may be repeated'),
     ...mutating,
     ...waiting,
@@ -36,16 +49,18 @@ export const create = defineVerb({
     'image create debian-13 --from https://mirror.example/debian-13.qcow2 --sha512 $SUM',
     'image create debian-13 --from http://10.0.0.9/debian.raw --sha256 $SUM --no-wait',
     'image create own --from ./own.qcow2',
+    'image create appliance --from ./appliance.vmdk.xz --tenant shop',
   ],
   async run({ args: { name }, flags, session }) {
     const { dryRun, from, label, sha256 = '', sha512 = '' } = flags
+    const tenant = flags.tenant ?? scopeOf(name)
     const isAddress = /^https?:/i.test(from)
     if (isAddress && (sha256 === '') === (sha512 === ''))
       throw usageError(
         'one of --sha256 and --sha512 is needed',
         `to compute it: curl -L ${from} | sha256sum`,
       )
-    const upload = () => uploadFile(session, { path: from, sha256, sha512 }, dryRun)
+    const upload = () => uploadFile(session, { path: from, sha256, sha512, tenant }, dryRun)
     const spec = isAddress
       ? { url: from, sha256, sha512 }
       : { url: '', sha256: await upload(), sha512: '' }
@@ -54,7 +69,8 @@ export const create = defineVerb({
       name,
       dryRun,
       labels: { ...label },
-      spec,
+      tenant,
+      spec: { ...spec, maxSizeBytes: flags.maxSize },
     })
     if (dryRun) {
       const json = CreateImageResponse.toJSON(response)

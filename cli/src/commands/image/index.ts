@@ -1,5 +1,6 @@
 /** `keelson image`: disks of systems that machines begin with. */
 import { defineNoun } from '../../noun/index.ts'
+import { text } from '../../verb/index.ts'
 import { create } from './create.ts'
 import { imageKind } from './kind.ts'
 import { waitForImage } from './wait.ts'
@@ -11,6 +12,10 @@ export const image = defineNoun(
     resource: 'Image',
     kind: imageKind,
     example: 'debian-13',
+    isTenantOwned: true,
+    list: {
+      filters: { tenant: text('name', 'filter by tenant', { complete: 'tenant' }) },
+    },
     remove: {
       summary: 'delete an image and its cached copies',
       description:

@@ -13,7 +13,21 @@ export interface ImageFile {
   readonly path: string
   readonly sha256: string
   readonly sha512: string
+  /** The owner of the image; empty for the caller. */
+  readonly tenant: string
 }
+
+/** A whole file, or a member of an archive. */
+export interface FileRange {
+  /** For messages. */
+  readonly name: string
+  readonly file: FileHandle
+  readonly startBytes: number
+  readonly sizeBytes: number
+}
+
+/** Expected checksums by hash algorithm; empty ones are not checked. */
+export type Checksums = Readonly<Record<string, string>>
 
 const PIECE_BYTES = 2 ** 21
 
@@ -33,38 +47,73 @@ export async function uploadFile(
   const found = await file.stat()
   if (!found.isFile() || found.size === 0)
     throw usageError(`--from ${path} is empty or not a regular file`)
-  const sha256 = await checkedSum(file, wanted)
-  if (dryRun) return sha256
+  const range = { name: path, file, startBytes: 0, sizeBytes: found.size }
+  const sha256 = await verifiedSha256(session, range, {
+    sha256: wanted.sha256,
+    sha512: wanted.sha512,
+  })
+  if (!dryRun) await uploadRange(session, range, sha256, wanted.tenant)
+  return sha256
+}
+
+/** Sends the part that the coordinator does not have yet. */
+export async function uploadRange(
+  session: Session,
+  range: FileRange,
+  sha256: string,
+  tenant: string,
+): Promise<void> {
   const client = await session.client()
-  const sizeBytes = BigInt(found.size)
-  let data = Buffer.alloc(0)
+  const sizeBytes = BigInt(range.sizeBytes)
+  let data: Buffer = Buffer.alloc(0)
   for (let offsetBytes = 0n; ; ) {
-    const piece = { sha256, sizeBytes, offsetBytes, data }
+    const piece = { sha256, sizeBytes, offsetBytes, data, tenant, uploadId: '' }
     offsetBytes = (await client.call(ImageServiceService.uploadImageFile, piece)).receivedBytes
-    if (offsetBytes >= sizeBytes) return sha256
-    session.progress.show(`${path}: ${size(offsetBytes)} of ${size(sizeBytes)} sent`)
-    const { buffer, bytesRead } = await file.read(
-      Buffer.allocUnsafe(PIECE_BYTES),
-      0,
-      PIECE_BYTES,
-      offsetBytes,
-    )
-    if (bytesRead === 0)
-      throw new KeelsonError('DATA_LOSS', `${path} was truncated during the upload`)
-    data = buffer.subarray(0, bytesRead)
+    if (offsetBytes >= sizeBytes) return
+    session.progress.show(`${range.name}: ${size(offsetBytes)} of ${size(sizeBytes)} sent`)
+    data = await readChunk(range, Number(offsetBytes))
   }
 }
 
-async function checkedSum(file: FileHandle, { path, ...told }: ImageFile): Promise<string> {
-  const kinds = told.sha512 === '' ? (['sha256'] as const) : (['sha256', 'sha512'] as const)
-  const hashes = kinds.map((kind) => createHash(kind))
-  for await (const part of file.createReadStream({ autoClose: false }))
-    for (const hash of hashes) hash.update(part)
+/** The SHA-256 of the data. Raises DATA_LOSS if one of the expected checksums differs. */
+export async function verifiedSha256(
+  session: Session,
+  range: FileRange,
+  expected: Checksums,
+): Promise<string> {
+  const algorithms = [
+    ...new Set(['sha256', ...Object.keys(expected).filter((one) => expected[one])]),
+  ]
+  const hashes = algorithms.map((algorithm) => createHash(algorithm))
+  for (let offsetBytes = 0; offsetBytes < range.sizeBytes; offsetBytes += PIECE_BYTES) {
+    const percent = Math.floor((100 * offsetBytes) / range.sizeBytes)
+    session.progress.show(`${range.name}: computing the checksum, ${percent} %`)
+    const chunk = await readChunk(range, offsetBytes)
+    for (const hash of hashes) hash.update(chunk)
+  }
   const sums = hashes.map((hash) => hash.digest('hex'))
-  for (const [index, kind] of kinds.entries())
-    if (![sums[index], ''].includes(told[kind].trim().toLowerCase()))
-      throw new KeelsonError('DATA_LOSS', `checksum mismatch: ${path} has ${sums[index]}`, {
-        details: [`expected ${told[kind]}`],
+  for (const [index, algorithm] of algorithms.entries()) {
+    const sum = expected[algorithm]?.trim().toLowerCase()
+    if (sum && sum !== sums[index])
+      throw new KeelsonError('DATA_LOSS', `checksum mismatch: ${range.name} has ${sums[index]}`, {
+        details: [`expected ${expected[algorithm]}`],
       })
+  }
   return sums[0]!
+}
+
+/** Up to 2 MiB from an offset in the range. Raises DATA_LOSS if the file has shrunk. */
+export async function readChunk(
+  { file, name, sizeBytes, startBytes }: FileRange,
+  offsetBytes: number,
+): Promise<Buffer> {
+  const buffer = Buffer.allocUnsafe(Math.min(PIECE_BYTES, sizeBytes - offsetBytes))
+  for (let done = 0; done < buffer.length; ) {
+    const position = startBytes + offsetBytes + done
+    const { bytesRead } = await file.read(buffer, done, buffer.length - done, position)
+    if (bytesRead === 0)
+      throw new KeelsonError('DATA_LOSS', `${name} was truncated during the upload`)
+    done += bytesRead
+  }
+  return buffer
 }

@@ -57,7 +57,9 @@ export const create = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const { image } = flags
-    const size = flags.size ?? (image === undefined ? undefined : await sizeOfImage(session, image))
+    const size =
+      flags.size ??
+      (image === undefined ? undefined : await sizeOfImage(session, image, flags.tenant))
     if (size === undefined) throw usageError('specify --size or --image')
     const client = await session.client()
     const response = await client.call(VolumeServiceService.createVolume, {

@@ -1,21 +1,33 @@
 /** ImageService, and the files that it keeps for hosts. */
 
 import type { AgentServiceService, ImageServiceService } from '@keelson/shared/api'
-import { int64 } from '@keelson/shared/codec'
-import { KeelsonError } from '@keelson/shared/errors'
+import { imageSpecCodec, int64, required } from '@keelson/shared/codec'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import type { Image } from '@keelson/shared/model'
+import { checkScopedName } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import { images, imagesOn } from '../../kinds/index.ts'
-import type { Uploads } from '../../uploads/index.ts'
+import {
+  admitImageSpec,
+  admitNamed,
+  admitOwner,
+  checksumsInUse,
+  fileOwnerOf,
+  imageFileOf,
+  images,
+  imagesOn,
+  refuseField,
+} from '../../kinds/index.ts'
+import type { Piece, UploadProgress, UploadStore } from '../../uploads/index.ts'
 import { admin, agent } from '../access.ts'
-import { resourceHandlers } from '../resource.ts'
+import { changing } from '../changing.ts'
+import { left, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
+import { requireUploadQuota } from './upload-quota.ts'
 
 /** What images need. */
 export interface ImageApiOptions {
   readonly current: CurrentTerm
-  readonly uploads: Uploads
+  readonly uploads: UploadStore
   readonly clock: Clock
 }
 
@@ -27,42 +39,62 @@ const UNNAMED_MS = 24 * 3_600_000
 /** ImageService. */
 export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Handlers {
   const usual = resourceHandlers(current, images) as unknown as Handlers
-  const uploaded = (): readonly Image[] =>
-    [...current().pipeline.state.table('image').values()].filter(
-      ({ spec, status }) => spec.url === '' && status.phase !== 'Deleting',
-    )
-  const named = () => new Set(uploaded().map(({ spec }) => spec.sha256))
+
+  async function writeVerified(owner: string, piece: Piece): Promise<UploadProgress> {
+    try {
+      const receivedBytes = await uploads.of(owner).write(piece)
+      return { receivedBytes, sha256: receivedBytes < piece.sizeBytes ? '' : piece.sha256 }
+    } catch (error) {
+      if (owner === '' || !isCode(error, 'DATA_LOSS')) throw error
+      // Tenants are not shown the text of DATA_LOSS errors.
+      const { details, message } = KeelsonError.from(error)
+      throw new KeelsonError('INVALID_ARGUMENT', message, { details })
+    }
+  }
+
   return {
     ...usual,
     async createImage(request, context) {
-      admin(context)
-      const { sha256 = '', url } = request.spec ?? {}
-      const isMissing = url === '' && sha256 !== '' && !(await uploads.has(sha256))
-      if (isMissing && !request.dryRun)
-        throw new KeelsonError(
-          'INVALID_ARGUMENT',
-          'spec.url: is empty, and no file with that sha256 was uploaded',
-        )
-      return usual.createImage(request, context)
+      const { submit, term } = changing(current, context)
+      const spec = admitImageSpec(required(imageSpecCodec).read(request.spec, 'spec'))
+      checkScopedName('image', request.name)
+      const named = { ...admitNamed(request), ...admitOwner(request) }
+      const owner = fileOwnerOf(term.pipeline.state, named.tenant)
+      const isUpload = spec.url === ''
+      const fileBytes = isUpload ? await uploads.of(owner).sizeOf(spec.sha256) : undefined
+      if (isUpload && fileBytes === undefined && !request.dryRun)
+        refuseField('spec.url', 'is empty, and no file with that sha256 was uploaded')
+      const committed = await submit('CreateImage', { ...named, spec, fileBytes })
+      return { image: left(current(context), images, committed.outcome.name, committed) }
     },
-    async uploadImageFile({ data, offsetBytes, sha256, sizeBytes }, context) {
+    async uploadImageFile(request, context) {
       admin(context)
-      const kept = named()
-      if (offsetBytes === 0n) await uploads.sweep(clock.now() - UNNAMED_MS, kept.add(sha256))
-      const receivedBytes = await uploads.write({
-        sha256,
-        data,
-        sizeBytes: int64.read(sizeBytes, 'size_bytes'),
-        offsetBytes: int64.read(offsetBytes, 'offset_bytes'),
-      })
-      return { receivedBytes: int64.write(receivedBytes) }
+      const { state } = current().pipeline
+      const { data, sha256, tenant, uploadId } = request
+      if (sha256 && uploadId) refuseField('upload_id', 'cannot be combined with sha256')
+      const id = sha256 || uploadId
+      const owner = fileOwnerOf(state, tenant)
+      const sizeBytes = int64.read(request.sizeBytes, 'size_bytes')
+      const offsetBytes = int64.read(request.offsetBytes, 'offset_bytes')
+      if (offsetBytes === 0)
+        for (const one of await uploads.owners())
+          await uploads.of(one).sweep(clock.now() - UNNAMED_MS, checksumsInUse(state, one).add(id))
+      if (tenant) await requireUploadQuota(state, uploads, { id, sizeBytes, tenant }, clock.now())
+      const chunk = { data, offsetBytes, sizeBytes }
+      const progress = uploadId
+        ? await uploads.of(owner).writeById(uploadId, chunk)
+        : await writeVerified(owner, { ...chunk, sha256 })
+      return { receivedBytes: int64.write(progress.receivedBytes), sha256: progress.sha256 }
     },
     async deleteImage(request, context) {
-      admin(context)
-      const own = uploaded().find(({ meta }) => meta.name === request.name)?.spec.sha256
-      const response = await usual.deleteImage(request, context)
-      if (own !== undefined && !named().has(own)) await uploads.remove(own)
-      return response
+      const { submit, term } = changing(current, context)
+      const { state } = term.pipeline
+      const image = state.table('image').get(request.name)
+      const file = image && imageFileOf(state, image)
+      const committed = await submit('DeleteImage', request)
+      if (file && !checksumsInUse(state, file.owner).has(file.sha256))
+        await uploads.of(file.owner).remove(file.sha256)
+      return { image: left(current(context), images, request.name, committed) }
     },
   }
 }
@@ -75,16 +107,19 @@ export function imageFileHandlers({
   return {
     async readImageFile({ offsetBytes, sha256 }, context) {
       const node = agent(context)
-      const isNamed = imagesOn(current().pipeline.state, node).some(
-        ({ spec }) => spec.sha256 === sha256,
-      )
-      if (!isNamed)
+      const { state } = current().pipeline
+      const files = imagesOn(state, node)
+        .flatMap((image) => imageFileOf(state, image) ?? [])
+        .filter((file) => file.sha256 === sha256)
+      if (files.length === 0)
         throw new KeelsonError(
           'PERMISSION_DENIED',
           `the requested image is not assigned to node ${node}`,
         )
-      const piece = await uploads.read(sha256, int64.read(offsetBytes, 'offset_bytes'))
-      if (piece) return { sizeBytes: int64.write(piece.sizeBytes), data: Buffer.from(piece.data) }
+      for (const { owner } of files) {
+        const piece = await uploads.of(owner).read(sha256, int64.read(offsetBytes, 'offset_bytes'))
+        if (piece) return { sizeBytes: int64.write(piece.sizeBytes), data: Buffer.from(piece.data) }
+      }
       throw new KeelsonError(
         'NOT_FOUND',
         'the image file is not on the current leader; upload it again with "keelson image create"',

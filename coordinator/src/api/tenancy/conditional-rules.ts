@@ -1,7 +1,7 @@
 /** Field rules that depend on other fields of the request, or on the tenant's limits. */
 
 import { AffinityTarget } from '@keelson/shared/api'
-import { localName } from '@keelson/shared/model'
+import { isWithin, localName, scopeOf } from '@keelson/shared/model'
 import { findResource, OWNED_KINDS } from '../../kinds/index.ts'
 import { reachingHosts } from '../../placement/index.ts'
 import { allowedClasses, defaultClassOf, maxPriorityOf } from '../../state/index.ts'
@@ -14,6 +14,7 @@ import {
   owns,
   ownTenant,
   refuseTakenName,
+  use,
 } from './references.ts'
 import { lowerTenant } from './tenant-holds.ts'
 
@@ -32,6 +33,14 @@ export const affinityNames: FieldRule = (field) => {
 export const diskVolume: FieldRule = (field) => {
   const gainsWrite = field.stored?.readOnly && !field.message.readOnly
   own('volume')(gainsWrite ? { ...field, storedValue: undefined } : field)
+}
+
+/** A create request can be repeated after its image was deleted; the decision refuses a new one. */
+export const sourceImage: FieldRule = (field) => {
+  const { tenant, whole } = field.reach
+  const id = (field.value as string | undefined) ?? ''
+  const isInReach = scopeOf(id) === '' || isWithin(scopeOf(id), tenant)
+  if (!isInReach || whole.table('image').has(id)) use('image')(field)
 }
 
 /** Each snapshot of a group is named after the group and its volume. */

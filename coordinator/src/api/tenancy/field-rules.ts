@@ -19,6 +19,7 @@ import {
   priority,
   replicaCount,
   snapshotGroupVolumes,
+  sourceImage,
   withoutSnat,
 } from './conditional-rules.ts'
 import {
@@ -76,10 +77,10 @@ const STORAGE: FieldRules = {
   CreateVolumeRequest: { kubernetes },
   CloneVolumeRequest: VOLUME_COPY,
   ListVolumesRequest: { node },
-  VolumeSpec: { pool: ifSet(pool), nodes: ifSet(node), replicas: replicaCount },
+  VolumeSpec: { pool: ifSet(pool), nodes: ifSet(node), replicas: replicaCount, image: sourceImage },
   CreateSnapshotGroupRequest: { volumes: snapshotGroupVolumes },
   RestoreSnapshotRequest: VOLUME_COPY,
-  GetImageRequest: { name: see },
+  ImageSpec: { url: reserved('cannot make nodes download a URL', 'upload the file instead') },
   GetStorageClassRequest: { name: see },
 }
 

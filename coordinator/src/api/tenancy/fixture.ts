@@ -2,6 +2,9 @@
  * A coordinator in memory with two tenants, "shop" and "bank", that have things of every kind, and
  * the whole API before it.
  */
+import { randomUUID } from 'node:crypto'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { messagesOf } from '@keelson/shared/contract'
 import type { CallContext } from '@keelson/shared/grpc'
 import { seededRng } from '@keelson/shared/runtime'
@@ -21,6 +24,7 @@ import {
   populate,
   replicatingHello,
 } from '../../testing/index.ts'
+import { openUploads } from '../../uploads/index.ts'
 import { nameOf } from '../access.ts'
 import { type Call, type Method, servedMethods } from '../fixture.ts'
 import type { Term } from '../term.ts'
@@ -38,6 +42,8 @@ export interface Cluster {
   readonly term: Term
   /** Where a test answers for Kubernetes. */
   readonly layers: Layers
+  /** Created by the first upload; a test that uploads removes it. */
+  readonly uploadDirectory: string
   /** Names of all methods. */
   readonly methods: readonly string[]
   ask(method: string, fields: object, asker?: Asker): Promise<object>
@@ -89,7 +95,9 @@ export async function startCluster(form = RECORD_FORMS.newest): Promise<Cluster>
   // Tells of what it was asked about, which must be one's own.
   const read = async (of: string) => [{ name: of, points: [] }]
   const readings = { read } as unknown as ReadingHistory
-  const served = servedMethods({ ...options, clock, current: () => term, readings, rng })
+  const uploadDirectory = join(tmpdir(), `keelson-uploads-${randomUUID()}`)
+  const uploads = openUploads(uploadDirectory, 0)
+  const served = servedMethods({ ...options, clock, current: () => term, readings, rng, uploads })
   const methods = new Map<string, readonly [Method, Call]>()
   for (const one of [...served.values()].flat()) methods.set(nameOf(one[0].path), one)
 
@@ -111,6 +119,7 @@ export async function startCluster(form = RECORD_FORMS.newest): Promise<Cluster>
     layers,
     state,
     term,
+    uploadDirectory,
     methods: [...methods.keys()],
     async ask(name, fields, asker = {}) {
       const { answer, json } = call(name, fields, asker)

@@ -56,14 +56,6 @@ export const RULES: Readonly<Record<string, Rule>> = {
   ...Object.fromEntries([...DECLARED_METHODS].map(([method, access]) => [method, ruleFor(access)])),
   TracePackets: { reach: 'seen', hold: ownPackets },
 
-  // Images are the operator's, for all to begin with.
-  ListImages: SEEN,
-  GetImage: SEEN,
-  WatchImages: SEEN,
-  CreateImage: 'closed',
-  UploadImageFile: 'closed',
-  DeleteImage: 'closed',
-
   // Apps in Kubernetes. The layer is told the tenant, too, and looks by itself.
   ListAppKinds: SEEN,
   GetAppKind: SEEN,

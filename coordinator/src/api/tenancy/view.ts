@@ -28,11 +28,8 @@ const OWNERS: Owners = {
   tenantUsage: (_, id) => id.split('/')[0],
 }
 
-/**
- * Kinds that every tenant sees; what is said of the cluster is its id, and of images neither hosts
- * nor copies.
- */
-const SHARED: readonly RecordKind[] = ['class', 'cluster', 'image']
+/** Kinds that every tenant sees; what is said of the cluster is its id. */
+const SHARED: readonly RecordKind[] = ['class', 'cluster']
 
 /** Tenant that a caller is limited to; undefined for everybody else. */
 export function tenantOf({ identity }: Pick<CallContext, 'identity'>): string | undefined {

@@ -9,6 +9,7 @@ import {
   type Image,
   isDiskful,
   isImageCopy,
+  isWithin,
   localName,
   type Volume,
   wasMade,
@@ -21,6 +22,9 @@ import { forbid, invalid } from '../common/refuse.ts'
 import { type Place, requireRoom } from '../replica/numbers.ts'
 
 export { isImageCopy }
+
+/** The capability of agents that convert images unprivileged, and know all formats. */
+export const SANDBOX = 'image-sandbox'
 
 /** INVALID_ARGUMENT for a name that users cannot give: hosts write images to such volumes. */
 export function refuseCopyName(name: string): void {
@@ -60,12 +64,33 @@ export function beginWithImage(
       `node ${first.node} cannot import images: qemu-img is not installed`,
       'apt-get install qemu-utils there, or choose other nodes with --node',
     )
+  requireUsable(state, image, meta.tenant ?? '', first.node)
   // For the moment of the copy there is a snapshot besides.
   const others = state.volumes.has(copyIn(state, image, first)) ? 1 : 2
   requireRoom(state, first, spec.sizeBytes + others * image.status.sizeBytes)
   const message = `waiting for image ${spec.image}`
   startOperation(draft, 'VolumeClone', `volume/${meta.name}`, message, meta.uid)
   return { ...spec, sourceSnapshot: hiddenName(image.meta.uid, meta.uid) }
+}
+
+function requireUsable(
+  state: StateView,
+  { meta, status }: Image,
+  tenant: string,
+  node: string,
+): void {
+  const owner = meta.tenant ?? ''
+  if (!isWithin(tenant, owner) && !isWithin(owner, tenant))
+    forbid(
+      `image "${meta.name}" belongs to tenant "${owner}", so tenant "${tenant}" cannot use it`,
+      'use one of its own images, or a shared one',
+    )
+  const isPlain = owner === '' && !status.compression && !['vhdx', 'vmdk'].includes(status.format)
+  if (!isPlain && !state.nodes.get(node)?.status.capabilities.includes(SANDBOX))
+    forbid(
+      `the agent of node ${node} is too old to convert image "${meta.name}"`,
+      'upgrade the agent',
+    )
 }
 
 /** Volume that has the image in a pool, or is to have it. */

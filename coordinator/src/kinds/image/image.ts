@@ -4,7 +4,9 @@ import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision } from '../common/draft.ts'
 import { found, isOnline, isThere, newMeta } from '../common/lookup.ts'
 import { forbid, occupied } from '../common/refuse.ts'
+import { SANDBOX } from '../image-copy/index.ts'
 import { refuseWithSnapshots } from '../replica/busy.ts'
+import { boundOf } from '../tenant/quota.ts'
 import { markDeleting } from '../volume/volume.ts'
 
 /**
@@ -12,13 +14,14 @@ import { markDeleting } from '../volume/volume.ts'
  * its host is away, another one gets it.
  */
 export function decideCreateImage(state: StateView, command: CommandOf<'CreateImage'>): Decision {
-  const { labels, name, spec, stamp } = command
+  const { labels, name, spec, stamp, fileBytes, tenant = '' } = command
   const draft = createDraft(state, stamp)
   const existing = state.table('image').get(name)
-  const before = isThere('image', existing, spec) ? existing : undefined
+  const before = isThere('image', existing, spec, tenant) ? existing : undefined
   if (before && (before.status.phase === 'Ready' || isOnline(state, before.status.node)))
     return draft.decision({ name })
-  const node = checkerOf(state)
+  const node = checkerOf(state, tenant !== '' || spec.maxSizeBytes !== undefined)
+  const quota = boundOf(state, tenant, 'storageBytes')
   const status: Image['status'] = {
     phase: 'Pending',
     message: '',
@@ -26,8 +29,13 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     format: '',
     node,
     copies: [],
+    ...(fileBytes !== undefined && { fileBytes }),
+    ...(quota && { quotaBytes: Math.max(0, quota.left + (before?.status.fileBytes ?? 0)) }),
   }
-  draft.put('image', name, { ...(before ?? { meta: newMeta(name, labels, stamp), spec }), status })
+  draft.put('image', name, {
+    ...(before ?? { meta: newMeta(name, labels, stamp, { tenant }), spec }),
+    status,
+  })
   draft.touchNode(node)
   draft.event(
     'Normal',
@@ -39,14 +47,20 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
 }
 
 /** The host that checks an image: the one that checks the fewest. */
-function checkerOf(state: StateView): string {
+function checkerOf(state: StateView, needsSandbox: boolean): string {
   const busy = [...state.table('image').values()].map(({ status }) => status.node)
   const able = state.nodes.sortedIds().filter((id) => {
     const { spec, status } = state.nodes.get(id)!
     return isOnline(state, id) && spec.schedulable && status.capabilities.includes('image')
   })
   const load = (node: string) => busy.filter((one) => one === node).length
-  const [node] = able.toSorted((a, b) => load(a) - load(b))
+  const sandboxed = able.filter((id) => state.nodes.get(id)!.status.capabilities.includes(SANDBOX))
+  if (needsSandbox && able.length > 0 && sandboxed.length === 0)
+    forbid(
+      'cannot import the image: the agents are too old to limit its conversion',
+      'upgrade the agents',
+    )
+  const [node] = (sandboxed.length > 0 ? sandboxed : able).toSorted((a, b) => load(a) - load(b))
   if (node !== undefined) return node
   forbid(
     'cannot import the image: no online node has qemu-img',

@@ -1,11 +1,12 @@
 /** Images: disks of systems that volumes begin with. */
 
 import type { Image, ImageSpec } from '@keelson/shared/model'
-import type { Creation } from '../common/command.ts'
+import type { OwnedCreation } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideCreateImage, decideDeleteImage } from './image.ts'
 import { onNodes } from './on-nodes.ts'
 import { images } from './resource.ts'
+import { tenancy } from './tenancy.ts'
 
 declare module '../../state/records.ts' {
   interface RecordTypes {
@@ -15,7 +16,10 @@ declare module '../../state/records.ts' {
 
 declare module '../common/command.ts' {
   interface Commands {
-    readonly CreateImage: Creation<ImageSpec>
+    readonly CreateImage: OwnedCreation<ImageSpec> & {
+      /** Size of the uploaded file. */
+      readonly fileBytes?: number | undefined
+    }
     readonly DeleteImage: { readonly name: string }
   }
 }
@@ -23,6 +27,7 @@ declare module '../common/command.ts' {
 /** The room. */
 export const image = defineKind({
   resource: images,
+  tenancy,
   onNodes,
   decisions: { CreateImage: decideCreateImage, DeleteImage: decideDeleteImage },
 })

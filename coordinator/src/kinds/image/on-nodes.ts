@@ -2,10 +2,11 @@
 
 import { contentUidOf, formatSize, type Image, sameData } from '@keelson/shared/model'
 import type { ItemSpec } from '@keelson/shared/node-items'
-import type { StateView } from '../../state/index.ts'
+import { imageBytes, type StateView } from '../../state/index.ts'
 import type { Draft } from '../common/draft.ts'
 import type { DirectOnNodes, Report } from '../common/on-nodes.ts'
 import { forgetCopy, unwrittenOn } from '../image-copy/index.ts'
+import { boundOf } from '../tenant/quota.ts'
 
 /** The images that a node has to verify or write. */
 export function imagesOn(state: StateView, node: string): readonly Image[] {
@@ -30,12 +31,13 @@ export const onNodes: DirectOnNodes<'image'> = {
   desired(state, name, node) {
     const image = state.table('image').get(name)
     if (!image) return undefined
-    const { sha256, sha512, url } = image.spec
+    const { maxSizeBytes, sha256, sha512, url } = image.spec
     const volumes = unwrittenOn(state, image, node).map((volume) => ({
       uid: contentUidOf(volume),
       name: volume.meta.name,
     }))
-    const spec: ItemSpec<'image'> = { url, sha256, sha512, volumes }
+    const { quotaBytes } = image.status
+    const spec: ItemSpec<'image'> = { url, sha256, sha512, volumes, maxSizeBytes, quotaBytes }
     return { uid: image.meta.uid, spec }
   },
   observed(draft, { name, node }, report) {
@@ -62,7 +64,7 @@ function recordImage(
   image: Image,
   { message, phase, status: reported }: Report<'image'>,
 ): void {
-  const { format = '', sizeBytes = 0, written = [] } = reported
+  const { compression, format = '', sizeBytes = 0, written = [] } = reported
   const { name } = image.meta
   const here = new Map(
     unwrittenOn(draft.state, image, node).map((one) => [one.meta.name, contentUidOf(one)]),
@@ -75,11 +77,14 @@ function recordImage(
   })
   const isChecker = image.status.node === node
   const isReady = isChecker && sizeBytes > 0
+  const excess = isReady ? quotaExcess(draft, image, sizeBytes) : undefined
+  if (excess) return failImage(draft, image, excess)
   const status: Image['status'] = {
     ...image.status,
     copies,
     ...(isChecker && { phase: phase === 'Failed' ? 'Failed' : 'Pending', message }),
     ...(isReady && { phase: 'Ready', message: '', node: '', sizeBytes, format }),
+    ...(isReady && compression && { compression }),
   }
   if (sameData(status, image.status)) return
   draft.put('image', name, { ...image, status })
@@ -89,4 +94,32 @@ function recordImage(
   if (isReady)
     draft.event('Normal', 'ImageReady', `image/${name}`, `${format}, ${formatSize(sizeBytes)}`)
   if (status.phase === 'Failed') draft.event('Warning', 'ImageFailed', `image/${name}`, message)
+}
+
+/** Ends the import of an image. Repeating the create request starts it again. */
+export function failImage(draft: Draft, image: Image, message: string): void {
+  const { meta, status } = image
+  draft.put('image', meta.name, {
+    ...image,
+    status: { ...status, phase: 'Failed', message, node: '' },
+  })
+  if (status.node !== '') draft.touchNode(status.node)
+  draft.event('Warning', 'ImageFailed', `image/${meta.name}`, message)
+}
+
+/** The virtual size is known only now, and other objects may have taken the quota meanwhile. */
+function quotaExcess(draft: Draft, { meta, status }: Image, sizeBytes: number): string | undefined {
+  const { state } = draft
+  const quotaOf = (tenant = '') => boundOf(state, tenant, 'storageBytes')
+  const quota = quotaOf(meta.tenant)
+  if (!quota) return undefined
+  let leftBytes = quota.left + (status.fileBytes ?? 0)
+  // One report can complete several images.
+  for (const [id, stored] of state.table('image').entries()) {
+    const drafted = draft.get('image', id) ?? stored
+    if (drafted !== stored && quotaOf(stored.meta.tenant)?.tenant === quota.tenant)
+      leftBytes -= imageBytes(drafted) - imageBytes(stored)
+  }
+  if (sizeBytes <= leftBytes) return undefined
+  return `its disk has ${formatSize(sizeBytes)}, but only ${formatSize(Math.max(0, leftBytes))} are left in the storage quota`
 }

@@ -1,7 +1,7 @@
 import { imageCodec, imageSpecCodec } from '@keelson/shared/codec'
 import type { ImageSpec } from '@keelson/shared/model'
 import { refuseField } from '../common/rules.ts'
-import { defineResource } from '../kind.ts'
+import { defineResource, ofTenant } from '../kind.ts'
 
 const MOST_CHARACTERS = 2_000
 
@@ -11,11 +11,14 @@ export const images = defineResource({
   kind: 'image',
   noun: 'image',
   codec: imageCodec,
+  selects: ofTenant,
   present(image, { isTenant }) {
     // Tenants see no hosts, and neither where an image comes from nor where its copies are.
     if (!isTenant) return image
     const spec = { ...image.spec, url: '' }
-    return { ...image, spec, status: { ...image.status, message: '', node: '', copies: [] } }
+    const isOwnFile = image.meta.tenant !== undefined && image.spec.url === ''
+    const message = isOwnFile ? image.status.message : ''
+    return { ...image, spec, status: { ...image.status, message, node: '', copies: [] } }
   },
   written: {
     codec: imageSpecCodec,
@@ -26,7 +29,12 @@ export const images = defineResource({
 })
 
 /** The spec in one of the ways it can be written; INVALID_ARGUMENT with the path of the field. */
-export function admitImageSpec({ sha256, sha512, url }: ImageSpec): ImageSpec {
+export function admitImageSpec(spec: ImageSpec): ImageSpec {
+  const { maxSizeBytes } = spec
+  return maxSizeBytes ? { ...admitSource(spec), maxSizeBytes } : admitSource(spec)
+}
+
+function admitSource({ sha256, sha512, url }: ImageSpec): ImageSpec {
   if (url === '' && sha256 !== '' && sha512 === '')
     return { url, sha256: admitSum('spec.sha256', sha256, 64), sha512 }
   const parsed = URL.canParse(url) ? new URL(url) : undefined

@@ -27,7 +27,11 @@ export const tenancy: Tenancy = {
     UpdateResyncRequest: { volume: ref('own', 'volume') },
     ExplainVolumeRequest: { name: ref('see', 'volume') },
     // Allowed classes are enforced with the quotas, for every caller.
-    VolumeSpec: { storageClass: 'plain', image: 'plain', sourceSnapshot: ref('own', 'snapshot') },
+    VolumeSpec: {
+      storageClass: 'plain',
+      image: ref('use', 'image'),
+      sourceSnapshot: ref('own', 'snapshot'),
+    },
     VolumeRollback: { snapshot: ref('see', 'snapshot') },
     Resync: { volume: ref('see', 'volume') },
   },

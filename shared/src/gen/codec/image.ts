@@ -10,6 +10,7 @@ export const imageSpecCodec = to.record<pb.ImageSpec, model.ImageSpec>({
   url: to.text,
   sha256: to.text,
   sha512: to.text,
+  maxSizeBytes: to.optional(to.int64),
 })
 
 export const imageCopyCodec = to.record<pb.ImageCopy, model.ImageCopy>({
@@ -25,6 +26,9 @@ export const imageStatusCodec = to.record<pb.ImageStatus, model.ImageStatus>({
   format: to.text,
   node: to.text,
   copies: to.list(imageCopyCodec),
+  compression: to.optional(to.text),
+  fileBytes: to.optional(to.int64),
+  quotaBytes: to.optional(to.int64),
 })
 
 export const imageCodec = to.record<pb.Image, model.Image>({

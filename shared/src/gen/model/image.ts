@@ -7,14 +7,17 @@ export type ImagePhase = 'Pending' | 'Ready' | 'Failed' | 'Deleting'
 /** Desired state of an image. Immutable. */
 export interface ImageSpec {
   /**
-   * HTTP or HTTPS URL of a qcow2 or raw image, without credentials. Empty for an uploaded file,
-   * which sha256 identifies.
+   * HTTP or HTTPS URL of the file, without credentials; only administrators can set it. Empty for
+   * an uploaded file, which sha256 identifies. The file is a raw, ISO, qcow2, VMDK or VHDX image,
+   * optionally compressed with xz, gzip or zstd.
    */
   readonly url: string
   /** SHA-256 of the file in hexadecimal; empty if sha512 is set. Every node verifies it. */
   readonly sha256: string
   /** SHA-512 of the file in hexadecimal; empty if sha256 is set. */
   readonly sha512: string
+  /** The image fails if its virtual size is larger. Absent: 16 TiB, or the remaining storage quota. */
+  readonly maxSizeBytes?: number
 }
 
 /** A cached copy of an image in a pool: a volume that is only used as a clone source. */
@@ -35,15 +38,27 @@ export interface ImageStatus {
   readonly message: string
   /** Size of its disk, as a guest sees it; 0 until it was checked. */
   readonly sizeBytes: number
-  /** "qcow2" or "raw"; empty until it was checked. */
+  /** "qcow2", "raw", "vmdk" or "vhdx"; empty until it was checked. */
   readonly format: string
   /** Node that checks it; empty once that is done. */
   readonly node: string
   /** Cached copies, in order of first use. */
   readonly copies: readonly ImageCopy[]
+  /** "xz", "gzip" or "zstd"; absent if the file is not compressed. */
+  readonly compression?: string
+  /**
+   * Size of the file on the coordinator. The larger of this and size_bytes counts against the
+   * tenant's storage quota.
+   */
+  readonly fileBytes?: number
+  /** The storage quota that was left for the image at its creation; absent without a quota. */
+  readonly quotaBytes?: number
 }
 
-/** A VM disk image. Each pool that needs it caches a copy, from which volumes are cloned. */
+/**
+ * A VM disk image. Each pool that needs it caches a copy, from which volumes are cloned.
+ * An image without a tenant is shared with all tenants.
+ */
 export interface Image {
   /** Resource metadata. */
   readonly meta: ObjectMeta

@@ -96,7 +96,10 @@ export function imagePhaseToJSON(object: ImagePhase): string {
   }
 }
 
-/** A VM disk image. Each pool that needs it caches a copy, from which volumes are cloned. */
+/**
+ * A VM disk image. Each pool that needs it caches a copy, from which volumes are cloned.
+ * An image without a tenant is shared with all tenants.
+ */
 export interface Image {
   /** Resource metadata. */
   meta:
@@ -113,14 +116,17 @@ export interface Image {
 /** Desired state of an image. Immutable. */
 export interface ImageSpec {
   /**
-   * HTTP or HTTPS URL of a qcow2 or raw image, without credentials. Empty for an uploaded file,
-   * which sha256 identifies.
+   * HTTP or HTTPS URL of the file, without credentials; only administrators can set it. Empty for
+   * an uploaded file, which sha256 identifies. The file is a raw, ISO, qcow2, VMDK or VHDX image,
+   * optionally compressed with xz, gzip or zstd.
    */
   url: string;
   /** SHA-256 of the file in hexadecimal; empty if sha512 is set. Every node verifies it. */
   sha256: string;
   /** SHA-512 of the file in hexadecimal; empty if sha256 is set. */
   sha512: string;
+  /** The image fails if its virtual size is larger. Absent: 16 TiB, or the remaining storage quota. */
+  maxSizeBytes?: bigint | undefined;
 }
 
 /** Observed state of an image. */
@@ -131,12 +137,25 @@ export interface ImageStatus {
   message: string;
   /** Size of its disk, as a guest sees it; 0 until it was checked. */
   sizeBytes: bigint;
-  /** "qcow2" or "raw"; empty until it was checked. */
+  /** "qcow2", "raw", "vmdk" or "vhdx"; empty until it was checked. */
   format: string;
   /** Node that checks it; empty once that is done. */
   node: string;
   /** Cached copies, in order of first use. */
   copies: ImageCopy[];
+  /** "xz", "gzip" or "zstd"; absent if the file is not compressed. */
+  compression?:
+    | string
+    | undefined;
+  /**
+   * Size of the file on the coordinator. The larger of this and size_bytes counts against the
+   * tenant's storage quota.
+   */
+  fileBytes?:
+    | bigint
+    | undefined;
+  /** The storage quota that was left for the image at its creation; absent without a quota. */
+  quotaBytes?: bigint | undefined;
 }
 
 /** A cached copy of an image in a pool: a volume that is only used as a clone source. */
@@ -161,6 +180,8 @@ export interface CreateImageRequest {
   labels: { [key: string]: string };
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** Tenant that owns it; empty for an image that all tenants can use. */
+  tenant: string;
 }
 
 export interface CreateImageRequest_LabelsEntry {
@@ -176,7 +197,7 @@ export interface CreateImageResponse {
 
 /** A piece of a file. */
 export interface UploadImageFileRequest {
-  /** SHA-256 of the whole file, in lower-case hexadecimal. */
+  /** SHA-256 of the whole file, in lower-case hexadecimal; empty if upload_id is set. */
   sha256: string;
   /** Size of the whole file. */
   sizeBytes: bigint;
@@ -184,12 +205,21 @@ export interface UploadImageFileRequest {
   offsetBytes: bigint;
   /** Chunk data; empty only queries the progress. */
   data: Buffer;
+  /** Tenant whose images can use the file. Default: the caller's tenant. */
+  tenant: string;
+  /**
+   * 32 random lower-case hexadecimal digits that identify the upload, for clients that do not
+   * compute the checksum themselves.
+   */
+  uploadId: string;
 }
 
 /** Upload progress. */
 export interface UploadImageFileResponse {
   /** Offset of the next chunk; equals size_bytes once the file is complete and verified. */
   receivedBytes: bigint;
+  /** SHA-256 of the file, once it is complete. */
+  sha256: string;
 }
 
 /** Filter and page of a listing. */
@@ -202,6 +232,8 @@ export interface ListImagesRequest {
   pageSize: number;
   /** next_page_token of the previous page; empty for the first page. */
   pageToken: string;
+  /** Only images of this tenant; empty selects all. */
+  tenant: string;
   /**
    * Conditions on fields, such as "status.phase=Failed"; see common.proto for the syntax. All must
    * match.
@@ -382,7 +414,7 @@ export const Image: MessageFns<Image> = {
 };
 
 function createBaseImageSpec(): ImageSpec {
-  return { url: "", sha256: "", sha512: "" };
+  return { url: "", sha256: "", sha512: "", maxSizeBytes: undefined };
 }
 
 export const ImageSpec: MessageFns<ImageSpec> = {
@@ -395,6 +427,12 @@ export const ImageSpec: MessageFns<ImageSpec> = {
     }
     if (message.sha512 !== "") {
       writer.uint32(26).string(message.sha512);
+    }
+    if (message.maxSizeBytes !== undefined) {
+      if (BigInt.asUintN(64, message.maxSizeBytes) !== message.maxSizeBytes) {
+        throw new globalThis.Error("value provided for field message.maxSizeBytes of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.maxSizeBytes);
     }
     return writer;
   },
@@ -436,6 +474,14 @@ export const ImageSpec: MessageFns<ImageSpec> = {
             message.sha512 = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.maxSizeBytes = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -453,6 +499,11 @@ export const ImageSpec: MessageFns<ImageSpec> = {
       url: isSet(object.url) ? globalThis.String(object.url) : "",
       sha256: isSet(object.sha256) ? globalThis.String(object.sha256) : "",
       sha512: isSet(object.sha512) ? globalThis.String(object.sha512) : "",
+      maxSizeBytes: isSet(object.maxSizeBytes)
+        ? BigInt(object.maxSizeBytes)
+        : isSet(object.max_size_bytes)
+        ? BigInt(object.max_size_bytes)
+        : undefined,
     };
   },
 
@@ -467,6 +518,9 @@ export const ImageSpec: MessageFns<ImageSpec> = {
     if (message.sha512 !== "") {
       obj.sha512 = message.sha512;
     }
+    if (message.maxSizeBytes !== undefined) {
+      obj.maxSizeBytes = message.maxSizeBytes.toString();
+    }
     return obj;
   },
 
@@ -478,12 +532,25 @@ export const ImageSpec: MessageFns<ImageSpec> = {
     message.url = object.url ?? "";
     message.sha256 = object.sha256 ?? "";
     message.sha512 = object.sha512 ?? "";
+    message.maxSizeBytes = (object.maxSizeBytes !== undefined && object.maxSizeBytes !== null)
+      ? BigInt(object.maxSizeBytes)
+      : undefined;
     return message;
   },
 };
 
 function createBaseImageStatus(): ImageStatus {
-  return { phase: 0, message: "", sizeBytes: 0n, format: "", node: "", copies: [] };
+  return {
+    phase: 0,
+    message: "",
+    sizeBytes: 0n,
+    format: "",
+    node: "",
+    copies: [],
+    compression: undefined,
+    fileBytes: undefined,
+    quotaBytes: undefined,
+  };
 }
 
 export const ImageStatus: MessageFns<ImageStatus> = {
@@ -508,6 +575,21 @@ export const ImageStatus: MessageFns<ImageStatus> = {
     }
     for (const v of message.copies) {
       ImageCopy.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.compression !== undefined) {
+      writer.uint32(58).string(message.compression);
+    }
+    if (message.fileBytes !== undefined) {
+      if (BigInt.asUintN(64, message.fileBytes) !== message.fileBytes) {
+        throw new globalThis.Error("value provided for field message.fileBytes of type uint64 too large");
+      }
+      writer.uint32(64).uint64(message.fileBytes);
+    }
+    if (message.quotaBytes !== undefined) {
+      if (BigInt.asUintN(64, message.quotaBytes) !== message.quotaBytes) {
+        throw new globalThis.Error("value provided for field message.quotaBytes of type uint64 too large");
+      }
+      writer.uint32(72).uint64(message.quotaBytes);
     }
     return writer;
   },
@@ -573,6 +655,30 @@ export const ImageStatus: MessageFns<ImageStatus> = {
             message.copies.push(ImageCopy.decode(reader, reader.uint32()));
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.compression = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.fileBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.quotaBytes = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -597,6 +703,17 @@ export const ImageStatus: MessageFns<ImageStatus> = {
       format: isSet(object.format) ? globalThis.String(object.format) : "",
       node: isSet(object.node) ? globalThis.String(object.node) : "",
       copies: globalThis.Array.isArray(object?.copies) ? object.copies.map((e: any) => ImageCopy.fromJSON(e)) : [],
+      compression: isSet(object.compression) ? globalThis.String(object.compression) : undefined,
+      fileBytes: isSet(object.fileBytes)
+        ? BigInt(object.fileBytes)
+        : isSet(object.file_bytes)
+        ? BigInt(object.file_bytes)
+        : undefined,
+      quotaBytes: isSet(object.quotaBytes)
+        ? BigInt(object.quotaBytes)
+        : isSet(object.quota_bytes)
+        ? BigInt(object.quota_bytes)
+        : undefined,
     };
   },
 
@@ -620,6 +737,15 @@ export const ImageStatus: MessageFns<ImageStatus> = {
     if (message.copies?.length) {
       obj.copies = message.copies.map((e) => ImageCopy.toJSON(e));
     }
+    if (message.compression !== undefined) {
+      obj.compression = message.compression;
+    }
+    if (message.fileBytes !== undefined) {
+      obj.fileBytes = message.fileBytes.toString();
+    }
+    if (message.quotaBytes !== undefined) {
+      obj.quotaBytes = message.quotaBytes.toString();
+    }
     return obj;
   },
 
@@ -634,6 +760,13 @@ export const ImageStatus: MessageFns<ImageStatus> = {
     message.format = object.format ?? "";
     message.node = object.node ?? "";
     message.copies = object.copies?.map((e) => ImageCopy.fromPartial(e)) || [];
+    message.compression = object.compression ?? undefined;
+    message.fileBytes = (object.fileBytes !== undefined && object.fileBytes !== null)
+      ? BigInt(object.fileBytes)
+      : undefined;
+    message.quotaBytes = (object.quotaBytes !== undefined && object.quotaBytes !== null)
+      ? BigInt(object.quotaBytes)
+      : undefined;
     return message;
   },
 };
@@ -740,7 +873,7 @@ export const ImageCopy: MessageFns<ImageCopy> = {
 };
 
 function createBaseCreateImageRequest(): CreateImageRequest {
-  return { name: "", spec: undefined, labels: {}, dryRun: false };
+  return { name: "", spec: undefined, labels: {}, dryRun: false, tenant: "" };
 }
 
 export const CreateImageRequest: MessageFns<CreateImageRequest> = {
@@ -756,6 +889,9 @@ export const CreateImageRequest: MessageFns<CreateImageRequest> = {
     });
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.tenant !== "") {
+      writer.uint32(42).string(message.tenant);
     }
     return writer;
   },
@@ -808,6 +944,14 @@ export const CreateImageRequest: MessageFns<CreateImageRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -843,6 +987,7 @@ export const CreateImageRequest: MessageFns<CreateImageRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
     };
   },
 
@@ -866,6 +1011,9 @@ export const CreateImageRequest: MessageFns<CreateImageRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.tenant !== "") {
+      obj.tenant = message.tenant;
+    }
     return obj;
   },
 
@@ -886,6 +1034,7 @@ export const CreateImageRequest: MessageFns<CreateImageRequest> = {
       {},
     );
     message.dryRun = object.dryRun ?? false;
+    message.tenant = object.tenant ?? "";
     return message;
   },
 };
@@ -1045,7 +1194,7 @@ export const CreateImageResponse: MessageFns<CreateImageResponse> = {
 };
 
 function createBaseUploadImageFileRequest(): UploadImageFileRequest {
-  return { sha256: "", sizeBytes: 0n, offsetBytes: 0n, data: Buffer.alloc(0) };
+  return { sha256: "", sizeBytes: 0n, offsetBytes: 0n, data: Buffer.alloc(0), tenant: "", uploadId: "" };
 }
 
 export const UploadImageFileRequest: MessageFns<UploadImageFileRequest> = {
@@ -1067,6 +1216,12 @@ export const UploadImageFileRequest: MessageFns<UploadImageFileRequest> = {
     }
     if (message.data.length !== 0) {
       writer.uint32(34).bytes(message.data);
+    }
+    if (message.tenant !== "") {
+      writer.uint32(42).string(message.tenant);
+    }
+    if (message.uploadId !== "") {
+      writer.uint32(50).string(message.uploadId);
     }
     return writer;
   },
@@ -1116,6 +1271,22 @@ export const UploadImageFileRequest: MessageFns<UploadImageFileRequest> = {
             message.data = Buffer.from(reader.bytes());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.uploadId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1142,6 +1313,12 @@ export const UploadImageFileRequest: MessageFns<UploadImageFileRequest> = {
         ? BigInt(object.offset_bytes)
         : 0n,
       data: isSet(object.data) ? Buffer.from(bytesFromBase64(object.data)) : Buffer.alloc(0),
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+      uploadId: isSet(object.uploadId)
+        ? globalThis.String(object.uploadId)
+        : isSet(object.upload_id)
+        ? globalThis.String(object.upload_id)
+        : "",
     };
   },
 
@@ -1159,6 +1336,12 @@ export const UploadImageFileRequest: MessageFns<UploadImageFileRequest> = {
     if (message.data.length !== 0) {
       obj.data = base64FromBytes(message.data);
     }
+    if (message.tenant !== "") {
+      obj.tenant = message.tenant;
+    }
+    if (message.uploadId !== "") {
+      obj.uploadId = message.uploadId;
+    }
     return obj;
   },
 
@@ -1173,12 +1356,14 @@ export const UploadImageFileRequest: MessageFns<UploadImageFileRequest> = {
       ? BigInt(object.offsetBytes)
       : 0n;
     message.data = object.data ?? Buffer.alloc(0);
+    message.tenant = object.tenant ?? "";
+    message.uploadId = object.uploadId ?? "";
     return message;
   },
 };
 
 function createBaseUploadImageFileResponse(): UploadImageFileResponse {
-  return { receivedBytes: 0n };
+  return { receivedBytes: 0n, sha256: "" };
 }
 
 export const UploadImageFileResponse: MessageFns<UploadImageFileResponse> = {
@@ -1188,6 +1373,9 @@ export const UploadImageFileResponse: MessageFns<UploadImageFileResponse> = {
         throw new globalThis.Error("value provided for field message.receivedBytes of type uint64 too large");
       }
       writer.uint32(8).uint64(message.receivedBytes);
+    }
+    if (message.sha256 !== "") {
+      writer.uint32(18).string(message.sha256);
     }
     return writer;
   },
@@ -1213,6 +1401,14 @@ export const UploadImageFileResponse: MessageFns<UploadImageFileResponse> = {
             message.receivedBytes = reader.uint64() as bigint;
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.sha256 = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1232,6 +1428,7 @@ export const UploadImageFileResponse: MessageFns<UploadImageFileResponse> = {
         : isSet(object.received_bytes)
         ? BigInt(object.received_bytes)
         : 0n,
+      sha256: isSet(object.sha256) ? globalThis.String(object.sha256) : "",
     };
   },
 
@@ -1239,6 +1436,9 @@ export const UploadImageFileResponse: MessageFns<UploadImageFileResponse> = {
     const obj: any = {};
     if (message.receivedBytes !== 0n) {
       obj.receivedBytes = message.receivedBytes.toString();
+    }
+    if (message.sha256 !== "") {
+      obj.sha256 = message.sha256;
     }
     return obj;
   },
@@ -1251,6 +1451,7 @@ export const UploadImageFileResponse: MessageFns<UploadImageFileResponse> = {
     message.receivedBytes = (object.receivedBytes !== undefined && object.receivedBytes !== null)
       ? BigInt(object.receivedBytes)
       : 0n;
+    message.sha256 = object.sha256 ?? "";
     return message;
   },
 };
@@ -1261,6 +1462,7 @@ function createBaseListImagesRequest(): ListImagesRequest {
     nameFilter: "",
     pageSize: 0,
     pageToken: "",
+    tenant: "",
     where: [],
     orderBy: "",
     skip: 0,
@@ -1281,6 +1483,9 @@ export const ListImagesRequest: MessageFns<ListImagesRequest> = {
     }
     if (message.pageToken !== "") {
       writer.uint32(34).string(message.pageToken);
+    }
+    if (message.tenant !== "") {
+      writer.uint32(42).string(message.tenant);
     }
     for (const v of message.where) {
       writer.uint32(82).string(v!);
@@ -1340,6 +1545,14 @@ export const ListImagesRequest: MessageFns<ListImagesRequest> = {
             }
 
             message.pageToken = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.tenant = reader.string();
             continue;
           }
           case 10: {
@@ -1408,6 +1621,7 @@ export const ListImagesRequest: MessageFns<ListImagesRequest> = {
         : isSet(object.page_token)
         ? globalThis.String(object.page_token)
         : "",
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
       where: globalThis.Array.isArray(object?.where)
         ? object.where.map((e: any) => globalThis.String(e))
         : [],
@@ -1439,6 +1653,9 @@ export const ListImagesRequest: MessageFns<ListImagesRequest> = {
     if (message.pageToken !== "") {
       obj.pageToken = message.pageToken;
     }
+    if (message.tenant !== "") {
+      obj.tenant = message.tenant;
+    }
     if (message.where?.length) {
       obj.where = message.where;
     }
@@ -1463,6 +1680,7 @@ export const ListImagesRequest: MessageFns<ListImagesRequest> = {
     message.nameFilter = object.nameFilter ?? "";
     message.pageSize = object.pageSize ?? 0;
     message.pageToken = object.pageToken ?? "";
+    message.tenant = object.tenant ?? "";
     message.where = object.where?.map((e) => e) || [];
     message.orderBy = object.orderBy ?? "";
     message.skip = object.skip ?? 0;
@@ -2121,8 +2339,8 @@ export const ImageServiceService = {
   },
   /**
    * Uploads a chunk of an image file. The leader keeps the file while an image refers to it,
-   * otherwise for a day. DATA_LOSS on a checksum mismatch, RESOURCE_EXHAUSTED if there is not
-   * enough space.
+   * otherwise for a day. DATA_LOSS on a checksum mismatch (INVALID_ARGUMENT for a tenant's file),
+   * RESOURCE_EXHAUSTED if there is not enough space or storage quota.
    */
   uploadImageFile: {
     path: "/keelson.v1.ImageService/UploadImageFile" as const,
@@ -2188,8 +2406,8 @@ export interface ImageServiceServer extends UntypedServiceImplementation {
   createImage: handleUnaryCall<CreateImageRequest, CreateImageResponse>;
   /**
    * Uploads a chunk of an image file. The leader keeps the file while an image refers to it,
-   * otherwise for a day. DATA_LOSS on a checksum mismatch, RESOURCE_EXHAUSTED if there is not
-   * enough space.
+   * otherwise for a day. DATA_LOSS on a checksum mismatch (INVALID_ARGUMENT for a tenant's file),
+   * RESOURCE_EXHAUSTED if there is not enough space or storage quota.
    */
   uploadImageFile: handleUnaryCall<UploadImageFileRequest, UploadImageFileResponse>;
   /** Lists images in order of name. */
@@ -2227,8 +2445,8 @@ export interface ImageServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * Uploads a chunk of an image file. The leader keeps the file while an image refers to it,
-   * otherwise for a day. DATA_LOSS on a checksum mismatch, RESOURCE_EXHAUSTED if there is not
-   * enough space.
+   * otherwise for a day. DATA_LOSS on a checksum mismatch (INVALID_ARGUMENT for a tenant's file),
+   * RESOURCE_EXHAUSTED if there is not enough space or storage quota.
    */
   uploadImageFile(
     request: UploadImageFileRequest,
