@@ -167,6 +167,27 @@ interface Imaged {
 /** No record changes. An older coordinator would send an ID such as "shop/data" to the nodes. */
 const SCOPED_NAMES: FormChange = { adds: [] }
 
+/** Names what a record has that a coordinator before form 17 would mishandle, if anything. */
+const NEW_IN_FORM_17: {
+  readonly [K in RecordKind]?: (record: RecordTypes[K]) => string | undefined
+} = {
+  image({ meta, spec }) {
+    if (meta.tenant !== undefined) return 'image of a tenant'
+    return spec.maxSizeBytes === undefined ? undefined : 'image with a size limit'
+  },
+}
+
+const FORM_17: KindsChanged & KindsAdded = {
+  adds: [],
+  kinds: Object.keys(NEW_IN_FORM_17) as RecordKind[],
+  upgrade: (value) => value,
+  downgrade(value, kind) {
+    const feature = NEW_IN_FORM_17[kind]?.(value as never)
+    if (feature) throw notYet(feature)
+    return value
+  },
+}
+
 /** What came since. A changed form or a new kind is added here, and never taken away. */
 const CHANGES: readonly FormChange[] = [
   { adds: ['ovsBridge'] },
@@ -280,6 +301,7 @@ const CHANGES: readonly FormChange[] = [
     },
   },
   SCOPED_NAMES,
+  FORM_17,
 ]
 
 /** The first form in which new objects of tenants get qualified IDs. */
