@@ -23,8 +23,22 @@ export function repositoryName(kind: 'volume' | 'vm', uid: string): string {
 
 /** Derives a repository's password from the recovery key, which is 64 hexadecimal digits. */
 export function repositoryAccess(recoveryKey: string, name: string): RepositoryAccess {
-  const password = createHash('sha256').update(`${name}:${recoveryKey.toLowerCase()}`).digest('hex')
-  return { name, password }
+  if (SOURCE_REPOSITORY.test(name)) return sourceAccess(dataKeyOf(recoveryKey), name)
+  return { name, password: derive(name, recoveryKey) }
+}
+
+/** The key of all volume and VM repositories. It does not open backups of the cluster state. */
+export function dataKeyOf(recoveryKey: string): string {
+  return derive('data', recoveryKey)
+}
+
+/** Derives the password of a volume or VM repository from the data key. */
+export function sourceAccess(dataKey: string, name: string): RepositoryAccess {
+  return { name, password: derive(name, dataKey) }
+}
+
+function derive(name: string, key: string): string {
+  return createHash('sha256').update(`${name}:${key.toLowerCase()}`).digest('hex')
 }
 
 /** Whether a location is an S3 URL rather than a directory. */

@@ -35,7 +35,8 @@ const task = v.variant('type', [
   /** Reports one page of `found`, with `next` and `problems`. Writes nothing. */
   v.object({
     type: v.literal('Scan'),
-    recoveryKey: v.string(),
+    /** From `dataKeyOf`. No node gets the recovery key itself. */
+    dataKey: v.string(),
     /** `next` of the previous page. */
     after: v.optional(v.string()),
     /** Backups to leave out. Each manifest that is read costs a restic run. */
