@@ -17,10 +17,12 @@ export * from './policy/index.ts'
 export {
   type CompiledMachine,
   type CompiledVolume,
+  type CpuKnowledge,
   commonModel,
   compileMachine,
   compileVolume,
   idOf,
+  modelObstacle,
   type PlacedThing,
   reachingHosts,
   SHARED,

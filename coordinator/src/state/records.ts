@@ -32,6 +32,8 @@ export interface ClusterInfo {
   readonly vmEngine?: 'libvirt' | 'KubeVirt'
   /** The last report of the Kubernetes layer; absent if there was none. */
   readonly kubevirtInstalled?: boolean
+  /** The CPU model of new VMs that name none; absent for "host-model". */
+  readonly defaultCpuModel?: string
 }
 
 /** Forms of stored records, see `record-forms.ts`. */

@@ -877,6 +877,16 @@ export const setVmEngine: Method<{ readonly setting?: string; readonly dryRun?: 
   answer: () => SetVmEngineResponseShape,
 }
 
+export const getVmDefaults: Method<object, GetVmDefaultsResponse> = {
+  path: '/keelson.v1.VirtualMachineService/GetVmDefaults',
+  answer: () => GetVmDefaultsResponseShape,
+}
+
+export const setVmDefaults: Method<{ readonly cpuModel?: string; readonly dryRun?: boolean }, SetVmDefaultsResponse> = {
+  path: '/keelson.v1.VirtualMachineService/SetVmDefaults',
+  answer: () => SetVmDefaultsResponseShape,
+}
+
 export const reportKubeVirt: Method<{ readonly installed?: boolean }, ReportKubeVirtResponse> = {
   path: '/keelson.v1.VirtualMachineService/ReportKubeVirt',
   answer: () => ReportKubeVirtResponseShape,
@@ -1706,6 +1716,7 @@ export interface ListTenantUsageResponse {
 export interface CreateVirtualMachineResponse {
   readonly virtualMachine?: model.VirtualMachine
   readonly placementReport?: model.PlacementReport
+  readonly migrationWarning?: string
 }
 
 export interface BatchCreateVirtualMachinesResponse {
@@ -1717,6 +1728,7 @@ export interface BatchCreateVirtualMachineResult {
   readonly code: number
   readonly message: string
   readonly placementReport?: model.PlacementReport
+  readonly migrationWarning?: string
 }
 
 export interface ListVirtualMachinesResponse {
@@ -1765,6 +1777,14 @@ export interface GetVmEngineResponse {
 
 export interface SetVmEngineResponse {
   readonly status?: model.VmEngineStatus
+}
+
+export interface GetVmDefaultsResponse {
+  readonly cpuModel: string
+}
+
+export interface SetVmDefaultsResponse {
+  readonly cpuModel: string
 }
 
 export interface ReportKubeVirtResponse {
@@ -1927,6 +1947,7 @@ const StorageClassSpecShape: Shape = {
   failureDomainMode: { after: 'FAILURE_DOMAIN_MODE_', unset: 'PreferDifferent' },
   replication: { maybe: () => ReplicationPolicyShape },
   filesystem: { maybe: '' },
+  vmDiskLimits: { maybe: () => DiskLimitsShape },
 }
 
 const ReplicationPolicyShape: Shape = {
@@ -1936,6 +1957,11 @@ const ReplicationPolicyShape: Shape = {
   onNoQuorum: { maybe: { after: 'NO_QUORUM_POLICY_', called: { NO_QUORUM_POLICY_SUSPEND_IO: 'SuspendIO', NO_QUORUM_POLICY_IO_ERROR: 'IOError' } } },
   options: { maybe: { mapOf: '' } },
   tieBreakerMode: { maybe: { after: 'TIE_BREAKER_MODE_', unset: 'Auto' } },
+}
+
+const DiskLimitsShape: Shape = {
+  iops: 0,
+  bytesPerSecond: 0,
 }
 
 const UpdateStorageClassResponseShape: Shape = {
@@ -4130,6 +4156,7 @@ const TenantSpecShape: Shape = {
   nodeSelector: '',
   allowedStorageClasses: [''],
   maxPriority: { maybe: 0 },
+  interfaceLimitBitsPerSecond: { maybe: 0 },
 }
 
 const TenantResourcesShape: Shape = {
@@ -4218,6 +4245,7 @@ const TenantUsageShape: Shape = {
 const CreateVirtualMachineResponseShape: Shape = {
   virtualMachine: { maybe: () => VirtualMachineShape },
   placementReport: { maybe: () => PlacementReportShape },
+  migrationWarning: { maybe: '' },
 }
 
 const VirtualMachineShape: Shape = {
@@ -4253,6 +4281,7 @@ const ComputeDemandShape: Shape = {
   confidentialMode: { maybe: { after: 'CONFIDENTIAL_MODE_', inCapitals: true } },
   headless: false,
   firmware: { maybe: { after: 'FIRMWARE_' } },
+  guestOs: { maybe: { after: 'GUEST_OS_', unset: 'Generic' } },
 }
 
 const DeviceDemandShape: Shape = {
@@ -4280,6 +4309,8 @@ const VirtualMachineInterfaceShape: Shape = {
   macAddress: '',
   ipAddresses: [''],
   reservedBitsPerSecond: { maybe: 0 },
+  model: { maybe: { after: 'INTERFACE_MODEL_', unset: 'Virtio' } },
+  limitBitsPerSecond: { maybe: 0 },
 }
 
 const CloudInitShape: Shape = {
@@ -4302,6 +4333,7 @@ const VirtualMachineStatusShape: Shape = {
   engine: { maybe: () => EngineReportShape },
   starts: { maybe: 0 },
   poweredOn: { maybe: false },
+  machineType: { maybe: '' },
 }
 
 const HostReservationShape: Shape = {
@@ -4368,6 +4400,7 @@ const BatchCreateVirtualMachineResultShape: Shape = {
   code: 0,
   message: '',
   placementReport: { maybe: () => PlacementReportShape },
+  migrationWarning: { maybe: '' },
 }
 
 const ListVirtualMachinesResponseShape: Shape = {
@@ -4422,6 +4455,14 @@ const VmEngineStatusShape: Shape = {
 
 const SetVmEngineResponseShape: Shape = {
   status: { maybe: () => VmEngineStatusShape },
+}
+
+const GetVmDefaultsResponseShape: Shape = {
+  cpuModel: '',
+}
+
+const SetVmDefaultsResponseShape: Shape = {
+  cpuModel: '',
 }
 
 const ReportKubeVirtResponseShape: Shape = {

@@ -28,4 +28,11 @@ export type {
   RouterSpec,
 } from './router.ts'
 export type { GroupRuleSpec, GroupSpec } from './security-group.ts'
-export type { InterfaceSpec, MachineState, VmDiskSpec } from './vm.ts'
+export {
+  type InterfaceSpec,
+  type MachineState,
+  VM_TUNING,
+  type VmBinding,
+  type VmDiskSpec,
+  type VmLayout,
+} from './vm.ts'

@@ -4,6 +4,7 @@ import {
   displayName,
   domain,
   type Infer,
+  integer,
   ipAddress,
   ipAddressOrEmpty,
   itemUid,
@@ -26,6 +27,8 @@ const spec = v.object({
   tunnelAddress: ipAddressOrEmpty,
   /** The migration target, which receives the port's packets too. */
   next: v.optional(v.object({ node: nodeName, tunnelAddress: ipAddressOrEmpty })),
+  /** Bandwidth limit for each direction. */
+  limitKbps: v.optional(integer(1, 2 ** 32 - 1)),
 })
 
 const status = v.object({

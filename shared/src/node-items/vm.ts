@@ -6,6 +6,18 @@ import { moveOrder } from './migration.ts'
 /** XML cannot represent most control characters. */
 const label = text('name', /^\P{Cc}{1,253}$/u)
 
+/** For reads and writes together; 0 for no limit. */
+const diskLimits = v.object({ iops: integer(0), bytesPerSecond: integer(0) })
+
+/** What the guest would notice if it changed. Nodes report it, and get it back in the spec. */
+const layout = v.object({
+  machineType: text('machine type', /^[\w.-]{1,64}$/),
+  /** The PCIe root port of each device, by keys such as "disk/VOLUME" and "interface/MAC". */
+  pciBuses: v.record(v.string(), integer(1, 255)),
+  /** libvirt's name for each disk, which sets its SCSI or SATA address, by "disk/VOLUME". */
+  diskTargets: v.record(v.string(), text('disk target', /^[sv]d[a-z]{1,3}$/)),
+})
+
 /** Cloud-init data and firmware state are disks, so that an agent without them refuses the VM. */
 const disk = v.object({
   /** The serial number that the guest sees. */
@@ -16,6 +28,7 @@ const disk = v.object({
   isReadOnly: v.boolean(),
   /** Cloud-init files by name. The node builds this disk itself. */
   files: v.optional(v.record(text('file name', /^[a-z\d-]{1,32}$/), v.string())),
+  limits: v.optional(diskLimits),
 })
 
 const networkInterface = v.object({
@@ -26,6 +39,8 @@ const networkInterface = v.object({
   port: text('port UID', /^[\w.:-]{0,253}$/),
   /** 0 uses the bridge's MTU. */
   mtuBytes: v.union([v.literal(0), integer(68, 65_535)]),
+  /** Absent for virtio-net. */
+  model: v.optional(v.literal('E1000e')),
 })
 
 const spec = v.object({
@@ -42,7 +57,7 @@ const spec = v.object({
   hugepageSizeBytes: v.union([v.literal(0), v.pipe(integer(4096), v.multipleOf(1024))]),
   /** Absent for BIOS. */
   firmware: v.optional(v.picklist(['Uefi', 'UefiSecureBoot'])),
-  /** Host CPUs to pin it to; empty for shared CPUs. */
+  /** The host CPU of each vCPU, followed by any for the emulator; empty for shared CPUs. */
   cpuIds: v.array(integer(0, 65_535)),
   /** PCI devices to pass through. */
   devices: v.array(text('PCI address', /^([\da-f]{4,8}:)?[\da-f]{2}:[01][\da-f]\.[0-7]$/i)),
@@ -64,6 +79,12 @@ const spec = v.object({
   /** A higher priority starts earlier after a boot and is OOM-killed later. Default: 0. */
   priority: v.optional(integer()),
   hasTpm: v.optional(v.boolean()),
+  /** The host NUMA nodes that it is bound to, in equal parts and in the order of the vCPUs. */
+  numaNodes: v.optional(v.pipe(v.array(integer(0, 1023)), v.minLength(1))),
+  isWindows: v.optional(v.boolean()),
+  /** It has no display adapter. */
+  isHeadless: v.optional(v.boolean()),
+  layout: v.optional(layout),
   move: v.optional(moveOrder),
 })
 
@@ -78,6 +99,14 @@ const state = v.picklist([
   'Failed',
 ])
 
+/** The parts of its node that a running guest is tied to, whatever its spec says by now. */
+const binding = v.object({
+  cpuIds: v.array(integer(0, 65_535)),
+  numaNodes: v.array(integer(0, 1023)),
+  /** PCI addresses. */
+  devices: v.array(v.string()),
+})
+
 const status = v.object({
   state: v.optional(state),
   /** When the running guest was started, in epoch milliseconds. */
@@ -88,6 +117,9 @@ const status = v.object({
   gaveUp: v.optional(v.string()),
   /** The spec's generation, once it is fully applied. */
   generation: v.optional(integer(0)),
+  layout: v.optional(layout),
+  /** Reported with the layout; absent if the guest is not tied to its node. */
+  binding: v.optional(binding),
   /** From the guest agent. */
   addresses: v.optional(
     v.array(v.object({ interface: v.string(), ipAddresses: v.array(v.string()) })),
@@ -114,3 +146,10 @@ export type VmDiskSpec = Infer<typeof disk>
 export type InterfaceSpec = Infer<typeof networkInterface>
 /** What a VM is doing on a node. */
 export type MachineState = Infer<typeof state>
+/** The machine type and device addresses of a VM. */
+export type VmLayout = Infer<typeof layout>
+/** The CPUs, NUMA nodes and PCI devices that a running guest holds. */
+export type VmBinding = Infer<typeof binding>
+
+/** Capability of agents that apply disk limits, interface limits and models, and Windows settings. */
+export const VM_TUNING = 'machine-tuning'

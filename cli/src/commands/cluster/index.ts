@@ -9,11 +9,23 @@ import { restore } from './restore.ts'
 import { status } from './status.ts'
 import { token } from './token/index.ts'
 import { verify } from './verify.ts'
+import { vmDefaults } from './vm-defaults.ts'
 import { vmEngine } from './vm-engine.ts'
 
 /** The noun. */
 export const cluster: VerbGroup = {
   name: 'cluster',
   summary: 'manage cluster health, backups, tokens and replication',
-  verbs: [status, verify, backup, restore, replication, vmEngine, token, joinToken, adopt],
+  verbs: [
+    status,
+    verify,
+    backup,
+    restore,
+    replication,
+    vmEngine,
+    vmDefaults,
+    token,
+    joinToken,
+    adopt,
+  ],
 }

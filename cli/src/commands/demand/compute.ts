@@ -2,6 +2,7 @@ import {
   ComputeDemand,
   CpuPolicy,
   type DeviceDemand,
+  GuestOs,
   NumaPolicy,
   VolumeLocality,
 } from '@keelson/shared/api'
@@ -36,6 +37,18 @@ export const computeFlags = {
     parseDevice,
   ),
 } as const
+
+/** The values of `--guest-os` in the API. */
+export const GUEST_SYSTEMS = {
+  generic: GuestOs.GUEST_OS_GENERIC,
+  windows: GuestOs.GUEST_OS_WINDOWS,
+} as const
+
+/** The system that the virtual hardware is tuned for. */
+export const guestOs = choice(
+  ['generic', 'windows'],
+  'guest operating system; windows adds Hyper-V enlightenments and a local-time clock',
+)
 
 /** Where its data is. */
 export const locality = choice(

@@ -3,19 +3,34 @@ import { checkName, checkScopedName, localName, parseSize } from '@keelson/share
 import { usageError } from '../../errors/index.ts'
 import { repeated } from '../../verb/index.ts'
 
+const BUSES: ReadonlyMap<string, DiskBus> = new Map([
+  ['virtio', DiskBus.DISK_BUS_VIRTIO],
+  ['scsi', DiskBus.DISK_BUS_SCSI],
+  ['sata', DiskBus.DISK_BUS_SATA],
+  ['firmware', DiskBus.DISK_BUS_FIRMWARE],
+])
+
+/** The bus of a word; a usage error for an unknown one. */
+export function parseBus(word: string): DiskBus {
+  const bus = BUSES.get(word)
+  if (bus === undefined) throw usageError(`"${word}" is not a disk bus; use virtio, scsi or sata`)
+  return bus
+}
+
 /** A disk to be made, before it has a name. */
 export interface DiskWanted {
   readonly name: string
   readonly keep: boolean
   readonly spec: VolumeSpec
+  readonly bus?: DiskBus
 }
 
 /** A volume to be used. */
 export interface VolumeWanted {
   readonly volume: string
   readonly readOnly: boolean
-  /** The guest sees a CD, for which it needs no driver. */
-  readonly isCd: boolean
+  /** A read-only SATA disk is a CD-ROM. */
+  readonly bus: DiskBus
 }
 
 /** Disks in the order of the guest: new ones first. */
@@ -26,16 +41,20 @@ export const diskFlags = {
     parseDisk,
   ),
   volume: repeated(
-    'name[,ro|cd]',
-    'attach an existing volume; add ro for read-only or cd for a CD-ROM; may be repeated',
+    'name[,ro|cd][,bus=…]',
+    'attach an existing volume; add ro for read-only, cd for a CD-ROM, or bus=virtio|scsi|sata; may be repeated',
     (value): VolumeWanted => {
-      const [volume = '', mode, ...rest] = value.split(',')
+      const [option = '', bus] = /,bus=([^,]*)/.exec(value) ?? []
+      const [volume = '', mode, ...rest] = value.replace(option, '').split(',')
       if (rest.length > 0 || ![undefined, 'ro', 'cd'].includes(mode))
         throw usageError(`"${value}" is not name or name,ro or name,cd`)
+      if (mode === 'cd' && (bus ?? 'sata') !== 'sata')
+        throw usageError(`"${value}": a CD-ROM is always on the SATA bus`)
+      const usual = mode === 'cd' ? DiskBus.DISK_BUS_SATA : DiskBus.DISK_BUS_UNSPECIFIED
       return {
         volume: checkScopedName('volume', volume),
         readOnly: mode !== undefined,
-        isCd: mode === 'cd',
+        bus: bus === undefined ? usual : parseBus(bus),
       }
     },
     { complete: 'volume' },
@@ -48,19 +67,20 @@ export function disksOf(
   used: readonly VolumeWanted[],
   firstIndex = 0,
 ): VirtualMachineDisk[] {
-  const bus = DiskBus.DISK_BUS_UNSPECIFIED
   return [
-    ...made.map(({ keep, name, spec }, index): VirtualMachineDisk => {
-      const value = { name: '', spec, keep }
-      const called = name || defaultName(firstIndex + index)
-      return { name: called, source: { $case: 'newVolume', value }, bus, readOnly: false }
-    }),
+    ...made.map(
+      ({ bus = DiskBus.DISK_BUS_UNSPECIFIED, keep, name, spec }, index): VirtualMachineDisk => {
+        const value = { name: '', spec, keep }
+        const called = name || defaultName(firstIndex + index)
+        return { name: called, source: { $case: 'newVolume', value }, bus, readOnly: false }
+      },
+    ),
     ...used.map(
-      ({ isCd, volume, readOnly }): VirtualMachineDisk => ({
+      ({ bus, volume, readOnly }): VirtualMachineDisk => ({
         name: localName(volume),
         source: { $case: 'volume', value: volume },
         readOnly,
-        bus: isCd ? DiskBus.DISK_BUS_SATA : bus,
+        bus,
       }),
     ),
   ]
@@ -86,6 +106,7 @@ function parseDisk(value: string): DiskWanted {
   const keep = given.has('keep')
   given.delete('keep')
   const name = take('name')
+  const bus = given.has('bus') ? parseBus(take('bus')) : DiskBus.DISK_BUS_UNSPECIFIED
   const replicas = Number(take('replicas') || 0)
   if (!Number.isInteger(replicas) || replicas > 8)
     throw usageError(`"${value}": replicas is not a whole number from 1 to 8`)
@@ -98,5 +119,5 @@ function parseDisk(value: string): DiskWanted {
   })
   const [unknown] = given.keys()
   if (unknown !== undefined) throw usageError(`"${value}": unknown disk option "${unknown}"`)
-  return { name: name === '' ? '' : checkName('disk', name), keep, spec }
+  return { name: name === '' ? '' : checkName('disk', name), keep, spec, bus }
 }

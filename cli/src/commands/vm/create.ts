@@ -32,6 +32,8 @@ import {
   type DiskWanted,
   diskFlags,
   disksOf,
+  GUEST_SYSTEMS,
+  guestOs,
   type InterfaceWanted,
   interfacesOf,
   locality,
@@ -69,9 +71,10 @@ export const create = defineVerb({
     ...computeFlags,
     firmware: choice(['bios', 'uefi', 'uefi-secure-boot'], 'boot firmware (default: bios)'),
     tpm: toggle('add a virtual TPM, whose state moves with the VM'),
+    guestOs,
     cpuModel: text(
       'name',
-      'guest CPU model; "baseline" selects the newest model that all eligible nodes support',
+      'guest CPU model; "baseline" selects the newest model that all eligible nodes support (default: see cluster vm-defaults)',
     ),
     priority: wholeNumber(
       'number',
@@ -104,7 +107,8 @@ export const create = defineVerb({
     'vm create web --disk 40GiB,image=debian-13 --cpu 4 --memory 8GiB --user-data web.yaml',
     'vm create db --cpu 2 --memory 4GiB --volume data --network lan=10.1.0.5 --network public',
     'vm create gpu --cpu 8 --memory 32GiB --device 10de:1eb8=2 --node-selector tier=gold',
-    'vm create win --cpu 4 --memory 8GiB --firmware uefi-secure-boot --tpm --disk 80GiB --volume setup,cd',
+    'vm create win --cpu 4 --memory 8GiB --guest-os windows --firmware uefi-secure-boot --tpm --disk 80GiB --volume setup,cd',
+    'vm create legacy --cpu 2 --memory 4GiB --volume old,bus=sata --network lan,model=e1000e,limit=1Gbit/s',
     'vm create web --file web.yaml --dry-run',
   ],
   async run({ args: { name }, flags, session }) {
@@ -126,6 +130,7 @@ export const create = defineVerb({
     const response = await client.call(createVirtualMachine, request(name))
     const json = CreateVirtualMachineResponse.toJSON(response)
     const report = response.placementReport
+    if (response.migrationWarning) session.progress.note(`Warning: ${response.migrationWarning}`)
     if (flags.dryRun) return session.print(placementView(`vm/${name}`, { json, report }))
     await session.print(rowView(vmKind, response.virtualMachine, json))
   },
@@ -136,6 +141,7 @@ interface SpecValues extends ComputeValues, RuleValues {
   readonly image: string | undefined
   readonly firmware: keyof typeof FIRMWARE | undefined
   readonly tpm: boolean
+  readonly guestOs: keyof typeof GUEST_SYSTEMS | undefined
   readonly cpuModel: string | undefined
   readonly priority: number | undefined
   readonly volume: readonly VolumeWanted[]
@@ -183,10 +189,11 @@ function withSize(flags: SpecValues, base: ComputeDemand | undefined): SpecValue
 
 function withHardware(
   compute: ComputeDemand,
-  { cpuModel, firmware, tpm }: SpecValues,
+  { cpuModel, firmware, guestOs, tpm }: SpecValues,
 ): ComputeDemand {
   return {
     ...compute,
+    guestOs: guestOs ? GUEST_SYSTEMS[guestOs] : compute.guestOs,
     tpm: tpm || compute.tpm,
     cpuModel: cpuModel ?? compute.cpuModel,
     firmware: firmware ? FIRMWARE[firmware] : compute.firmware,
@@ -213,6 +220,8 @@ async function createMany(
   const made = results.flatMap(({ virtualMachine }) => virtualMachine ?? [])
   const json = listJson('results', BatchCreateVirtualMachinesResponse.toJSON(response))
   await session.print(listView(vmKind, made, json))
+  for (const { migrationWarning } of results)
+    if (migrationWarning) session.progress.note(`Warning: ${migrationWarning}`)
   const refused = results.flatMap((result, index) =>
     result.code === 0 ? [] : { result, name: requests[index]?.name ?? '' },
   )

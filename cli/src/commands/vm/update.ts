@@ -28,6 +28,7 @@ import {
   type VolumeWanted,
 } from '../demand/index.ts'
 import { placementView } from '../volume/index.ts'
+import { hardwareFlags, withHardwareChanges } from './hardware-flags.ts'
 import { vmKind } from './kind.ts'
 import { readSpec } from './spec-file.ts'
 import { waitForChange } from './wait.ts'
@@ -58,6 +59,7 @@ export const update = defineVerb({
     detach: texts('name', 'disks to detach, by name; their volumes are kept'),
     network,
     unplug: texts('name', 'interfaces to remove, by name, such as eth1'),
+    ...hardwareFlags,
     runPolicy: choice(
       ['always', 'halted', 'manual', 'rerun-on-failure', 'once'],
       'run policy of the VM',
@@ -71,6 +73,8 @@ export const update = defineVerb({
     'vm update web --cpu 8 --memory 32GiB',
     'vm update web --volume data --detach old',
     'vm update web --network lan=10.1.0.5 --unplug eth1',
+    'vm update web --interface eth0,limit=500Mbit/s',
+    'vm update legacy --disk-bus root=virtio --interface eth0,model=virtio',
     'vm update web --label tier=gold --remove-label spare',
     'vm update web --run-policy manual',
     'vm update web --file web.yaml --dry-run',
@@ -79,10 +83,18 @@ export const update = defineVerb({
     const client = await session.client()
     const { getVirtualMachine, updateVirtualMachine } = VirtualMachineServiceService
     const runPolicy = flags.runPolicy && RUN_POLICIES[flags.runPolicy]
-    const { cpu, file, memory } = flags
-    const lists = [flags.detach, flags.network, flags.unplug, flags.volume]
+    const { cpu, cpuModel, file, guestOs, memory } = flags
+    const lists = [
+      flags.detach,
+      flags.diskBus,
+      flags.interface,
+      flags.network,
+      flags.unplug,
+      flags.volume,
+    ]
     const changesSpec =
-      [cpu, file, memory].some((flag) => flag !== undefined) || lists.flat().length > 0
+      [cpu, cpuModel, file, guestOs, memory].some((flag) => flag !== undefined) ||
+      lists.flat().length > 0
     const request = UpdateVirtualMachineRequest.fromPartial({
       name,
       dryRun: flags.dryRun,
@@ -96,7 +108,7 @@ export const update = defineVerb({
       const { directory } = session.terminal
       const read = file === undefined ? undefined : await readSpec(directory, file)
       const base = read?.spec ?? present(machine.spec, 'spec')
-      request.spec = changed(base, flags)
+      request.spec = withHardwareChanges(changed(base, flags), flags)
       // A whole spec has its own run policy.
       if (runPolicy !== undefined) request.spec.runPolicy = runPolicy
       request.runPolicy = undefined

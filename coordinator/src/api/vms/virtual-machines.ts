@@ -17,7 +17,7 @@ import {
 } from '@keelson/shared/codec'
 import { CODES, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import type { PlacementReport } from '@keelson/shared/model'
+import type { PlacementReport, VirtualMachineSpec } from '@keelson/shared/model'
 import type { Committed } from '../../commit/index.ts'
 import {
   type CommandOf,
@@ -34,6 +34,7 @@ import { nodeOfUnmanaged } from '../../state/index.ts'
 import { changing } from '../changing.ts'
 import { left, resourceHandlers, shown } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
+import { vmDefaultsHandlers } from './defaults.ts'
 import { vmEngineHandlers } from './engine.ts'
 
 /** Most creations in one batch. */
@@ -46,6 +47,7 @@ export function virtualMachineHandlers(
   return {
     ...resourceHandlers(current, virtualMachines),
     ...vmEngineHandlers(current),
+    ...vmDefaultsHandlers(current),
 
     async createVirtualMachine(request, context) {
       const { actor, term } = changing(current, context)
@@ -131,12 +133,18 @@ function creation(
   actor: string,
   request: CreateVirtualMachineRequest,
 ): CommandOf<'CreateVirtualMachine'> {
-  const asked = required(virtualMachineSpecCodec).read(request.spec, 'spec')
+  const asked = readSpec(request.spec)
   const spec = completeMachineSpec(pipeline.state, request.name, asked, {
     tenant: request.tenant,
     ...originOf(request),
   })
   return createVirtualMachineCommand(admission, actor, { ...request, ...originOf(request) }, spec)
+}
+
+/** Keeps an empty CPU model, which the codec would replace, for the cluster's default. */
+function readSpec(wire: CreateVirtualMachineRequest['spec']): VirtualMachineSpec {
+  const spec = required(virtualMachineSpecCodec).read(wire, 'spec')
+  return { ...spec, compute: { ...spec.compute, cpuModel: wire?.compute?.cpuModel ?? '' } }
 }
 
 /** The object of Kubernetes that a request names. */
@@ -150,7 +158,7 @@ function change(
   request: UpdateVirtualMachineRequest,
 ): CommandOf<'UpdateVirtualMachine'> {
   const { dryRun, name, removeLabels, runPolicy, setLabels, spec } = request
-  const asked = spec && virtualMachineSpecCodec.read(spec, 'spec')
+  const asked = spec && readSpec(spec)
   return updateVirtualMachineCommand(admission, actor, {
     name,
     setLabels,

@@ -1,4 +1,5 @@
 /** What can be said about a machine's spec without the state. */
+
 import { isIP } from 'node:net'
 import { KeelsonError } from '@keelson/shared/errors'
 import {
@@ -20,6 +21,7 @@ import {
   type Named,
   type Owned,
 } from '../common/admission.ts'
+import { checkBandwidthLimit } from '../common/bandwidth-limit.ts'
 import type { CommandOf } from '../common/command.ts'
 import { admitKubernetesObject } from '../common/elsewhere.ts'
 import { admitRules, at, checkLength, checkUnique, refuseField } from '../common/rules.ts'
@@ -51,9 +53,13 @@ const MAC = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/
 export function admitMachineSpec(name: string, spec: VirtualMachineSpec): VirtualMachineSpec {
   checkCompute(spec.compute, 'spec.compute')
   const { disks } = spec
-  const interfaces = spec.interfaces.map((one) => ({
+  // Defaults are stored as absent fields, so that both ways to write them are the same spec.
+  const { guestOs, ...compute } = spec.compute
+  const interfaces = spec.interfaces.map(({ limitBitsPerSecond = 0, model, ...one }) => ({
     ...one,
     macAddress: one.macAddress.toLowerCase(),
+    ...(model === 'E1000e' && { model }),
+    ...(limitBitsPerSecond > 0 && { limitBitsPerSecond }),
   }))
   // A key that a client has read from a file ends with a newline.
   const cloudInit = spec.cloudInit && {
@@ -71,6 +77,7 @@ export function admitMachineSpec(name: string, spec: VirtualMachineSpec): Virtua
   )
   return {
     ...spec,
+    compute: guestOs === 'Windows' ? spec.compute : compute,
     rules: admitRules(spec.rules, 'spec.rules'),
     disks: admitDisks(name, disks),
     interfaces,
@@ -140,7 +147,7 @@ function admitDisks(
   const firmware = disks.filter(({ bus }) => bus === 'Firmware')
   if (firmware.length > 1 || firmware[0]?.readOnly)
     refuseField('spec.disks', 'at most one disk can use the bus FIRMWARE, and it must be writable')
-  const made = disks.filter(({ source }) => source.type === 'NewVolume')
+  const made = disks.filter(({ bus, source }) => source.type === 'NewVolume' && bus !== 'Firmware')
   if (made.length > MOST_NEW_VOLUMES)
     refuseField(
       'spec.disks',
@@ -172,6 +179,7 @@ function checkInterface(item: VirtualMachineInterface, path: string): void {
   const { ipAddresses, macAddress, name, network } = item
   at(`${path}.name`, () => checkName('interface', name))
   at(`${path}.network`, () => checkScopedName('network', network))
+  checkBandwidthLimit(`${path}.limit_bits_per_second`, item.limitBitsPerSecond)
   if (macAddress !== '' && !MAC.test(macAddress))
     refuseField(
       `${path}.mac_address`,

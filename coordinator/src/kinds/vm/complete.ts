@@ -1,23 +1,22 @@
 /** What a machine gets that nobody has written into its spec, by what the cluster is. */
 import {
-  parseSelector,
+  localName,
   type VirtualMachineDisk,
   type VirtualMachineSpec,
   type VolumeSpec,
 } from '@keelson/shared/model'
-import { commonModel, fleetView } from '../../placement/index.ts'
 import { defaultClassOf, type StateView } from '../../state/index.ts'
 import { findVolume, type Origin } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
 import { isAgentEngine } from './agent-engine.ts'
+import { resolveCpuModel } from './cpu-model.ts'
 import { LIBVIRT } from './libvirt.ts'
 
-/** The CPU model that stands for the newest one that all its hosts can be. */
-const BASELINE = 'baseline'
 const FIRMWARE_BYTES = 2 ** 22
+const LONGEST_NAME = 63
 
 /**
- * The spec with a CPU model for "baseline", and with a disk for what a TPM remembers. A machine
+ * The spec with a CPU model for "baseline", and with a disk for TPM and UEFI state. A machine
  * that is there keeps what it got, so that a request can be repeated. FAILED_PRECONDITION where
  * there is no such model, or no such disk can be had.
  */
@@ -34,18 +33,16 @@ export function completeMachineSpec(
     existing?.spec,
   )
   const { compute, disks } = spec
-  const had = existing?.spec.compute.cpuModel
-  const isNamed = had !== undefined && !had.startsWith('host-')
-  const cpuModel =
-    compute.cpuModel !== BASELINE ? compute.cpuModel : isNamed ? had : baselineOf(state, spec)
+  const cpuModel = resolveCpuModel(state, spec, existing, origin)
   const completed = { ...spec, compute: { ...compute, cpuModel } }
-  if (!compute.tpm || disks.some(isFirmware)) return completed
+  const hasState = compute.tpm || (compute.firmware !== undefined && disks.length > 0)
+  if (!hasState || disks.some(isFirmware)) return completed
   if (!existing)
     return !origin.kubernetes && isAgentEngine(state)
-      ? withDisk(completed, firmwareDisk(state, spec))
+      ? withDisk(completed, firmwareDisk(state, name, spec))
       : completed
   const own = existing.spec.disks.find(isFirmware)
-  if (!own && !existing.spec.compute.tpm && existing.status.engine?.name === LIBVIRT)
+  if (!own && compute.tpm && !existing.spec.compute.tpm && existing.status.engine?.name === LIBVIRT)
     forbid(
       `VM "${name}" has no disk for its TPM state`,
       'create a volume of 4MiB, and add it to the spec as a disk with the bus FIRMWARE',
@@ -79,9 +76,10 @@ function withDisk(spec: VirtualMachineSpec, disk: VirtualMachineDisk): VirtualMa
 /** It is kept as its first disk is: the machine can start wherever that can be used. */
 function firmwareDisk(
   state: StateView,
-  { disks: [first] }: VirtualMachineSpec,
+  vm: string,
+  { compute: { tpm }, disks }: VirtualMachineSpec,
 ): VirtualMachineDisk {
-  const source = first?.source
+  const source = disks[0]?.source
   const like: Partial<VolumeSpec> =
     source?.type === 'Volume'
       ? findVolume(state, source.volume).spec
@@ -96,33 +94,22 @@ function firmwareDisk(
     sourceSnapshot: '',
   }
   // What the TPM has sealed on a volume that stays is of no use without it.
-  const keep = source !== undefined && (source.type === 'Volume' || source.newVolume.keep)
-  const newVolume = { name: '', keep, spec }
+  const keep = tpm && source !== undefined && (source.type === 'Volume' || source.newVolume.keep)
+  const newVolume = { name: tpm ? '' : freeVolumeName(state, vm), keep, spec }
   return {
-    name: 'firmware',
+    name: disks.some(({ name }) => name === 'firmware') ? 'firmware-state' : 'firmware',
     source: { type: 'NewVolume', newVolume },
     bus: 'Firmware',
     readOnly: false,
   }
 }
 
-/** Hosts that are away or closed count, too: they come back. */
-function baselineOf(state: StateView, { rules }: VirtualMachineSpec): string {
-  const { excludedNodes, nodes, nodeSelector } = rules
-  const selects = parseSelector(nodeSelector)
-  const { facts, fleet } = fleetView(state)
-  const hosts = [...state.nodes.values()].flatMap(({ meta: { labels, name } }) => {
-    const isNamed = nodes.length === 0 || nodes.includes(name)
-    if (!isNamed || excludedNodes.includes(name) || !selects(labels)) return []
-    const { cpuFlags: flags, cpuVendor: vendor } = facts(fleet.hostRow(name))
-    return flags ? { labels, flags, vendor } : []
-  })
-  const model = commonModel(hosts)
-  if (model !== undefined) return model
-  const vendors = [...new Set(hosts.flatMap(({ vendor }) => vendor ?? []))].sort().join(' and ')
-  return forbid(
-    `no CPU model is common to the VM's ${hosts.length} eligible nodes`,
-    ...(vendors === '' ? [] : [`their CPUs are from ${vendors}`]),
-    'select nodes of one CPU vendor with --node-selector',
-  )
+/** An earlier VM of this name may have left its volume behind, and a long name needs shortening. */
+function freeVolumeName(state: StateView, vm: string): string {
+  for (let attempt = 1; ; attempt++) {
+    const suffix = attempt === 1 ? '-firmware' : `-firmware-${attempt}`
+    const excess = Math.max(0, localName(vm).length + suffix.length - LONGEST_NAME)
+    const name = vm.slice(0, vm.length - excess).replace(/-+$/, '') + suffix
+    if (!state.volumes.has(name)) return name
+  }
 }

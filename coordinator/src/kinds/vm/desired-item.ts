@@ -61,17 +61,21 @@ export function vmSpec(
       })),
       ...(files ? [seed] : []),
     ],
-    interfaces: status.interfaces.map((one) => {
+    interfaces: status.interfaces.map((one, index) => {
       const { macAddress, name: nic, network, portKey } = one
       const own = portKey === undefined ? undefined : state.table('network').get(network)
       const bridge = own ? OWN_BRIDGE : bridgeNamed(state, node, network)
       const mtuBytes = own?.status.mtuBytes ?? ETHERNET_BYTES
-      return { name: nic, macAddress, bridge, port: own ? `${meta.uid}-${nic}` : '', mtuBytes }
+      const port = own ? `${meta.uid}-${nic}` : ''
+      const model = spec.interfaces[index]?.model === 'E1000e' ? 'E1000e' : undefined
+      return { name: nic, macAddress, bridge, port, mtuBytes, model }
     }),
     stopSeconds: STOP_SECONDS,
     generation: meta.generation,
     starts: status.starts,
     priority: spec.priority || undefined,
     hasTpm: tpm || undefined,
+    isWindows: spec.compute.guestOs === 'Windows' || undefined,
+    isHeadless: spec.compute.headless || undefined,
   }
 }

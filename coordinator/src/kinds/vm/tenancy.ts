@@ -14,6 +14,8 @@ export const tenancy: Tenancy = {
     ReportVirtualMachine: 'closed',
     GetVmEngine: 'closed',
     SetVmEngine: 'closed',
+    GetVmDefaults: 'closed',
+    SetVmDefaults: 'closed',
     ReportKubeVirt: 'closed',
   },
   fields: {

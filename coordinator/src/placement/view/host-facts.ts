@@ -1,4 +1,5 @@
 /** What hosts have for machines, read from their records and inventories. */
+import { parseCpuList } from '@keelson/shared/hardware'
 import type {
   FactsBySection,
   HardwareSection,
@@ -126,15 +127,6 @@ function hugepagesOf(
   pages: readonly { readonly pageBytes: number; readonly total: number }[],
 ): Map<number, number> {
   return new Map(pages.map(({ pageBytes, total }) => [pageBytes, pageBytes * total]))
-}
-
-/** CPUs of a list such as "0-3,8". */
-export function parseCpuList(text: string): number[] {
-  return text.split(',').flatMap((part) => {
-    const [first = Number.NaN, last = first] = part.split('-').map(Number)
-    if (part.trim() === '' || !Number.isInteger(first) || !Number.isInteger(last)) return []
-    return Array.from({ length: Math.max(0, last - first + 1) }, (_, index) => first + index)
-  })
 }
 
 /** Devices the host keeps for guests, by PCI id; and those that labels speak of, by resource. */

@@ -16,6 +16,8 @@ export const confidentialModeCodec = to.oneOf<pb.ConfidentialMode, model.Confide
 
 export const firmwareCodec = to.oneOf<pb.Firmware, model.Firmware>({ 1: 'Uefi', 2: 'UefiSecureBoot' })
 
+export const guestOsCodec = to.defaulting(to.oneOf<pb.GuestOs, model.GuestOs>({ 1: 'Generic', 2: 'Windows' }), 0, 'Generic')
+
 export const ruleStrengthCodec = to.defaulting(to.oneOf<pb.RuleStrength, model.RuleStrength>({ 1: 'Required', 2: 'Preferred' }), 0, 'Required')
 
 export const ruleRelationCodec = to.oneOf<pb.RuleRelation, model.RuleRelation>({ 1: 'Together', 2: 'Apart' })
@@ -45,6 +47,7 @@ export const computeDemandCodec = to.record<pb.ComputeDemand, model.ComputeDeman
   confidentialMode: to.unless(0, confidentialModeCodec),
   headless: to.bool,
   firmware: to.unless(0, firmwareCodec),
+  guestOs: to.optional(guestOsCodec),
 })
 
 export const tolerationCodec = to.record<pb.Toleration, model.Toleration>({

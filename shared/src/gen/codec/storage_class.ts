@@ -9,6 +9,11 @@ import { objectMetaCodec } from './common.ts'
 
 export const failureDomainModeCodec = to.defaulting(to.oneOf<pb.FailureDomainMode, model.FailureDomainMode>({ 1: 'Different', 2: 'PreferDifferent', 3: 'Same' }), 0, 'PreferDifferent')
 
+export const diskLimitsCodec = to.record<pb.DiskLimits, model.DiskLimits>({
+  iops: to.number,
+  bytesPerSecond: to.int64,
+})
+
 export const storageClassSpecCodec = to.record<pb.StorageClassSpec, model.StorageClassSpec>({
   replicas: to.number,
   pool: to.text,
@@ -18,6 +23,7 @@ export const storageClassSpecCodec = to.record<pb.StorageClassSpec, model.Storag
   failureDomainMode: failureDomainModeCodec,
   replication: to.optional(replicationPolicyCodec),
   filesystem: to.unless('', words.filesystem),
+  vmDiskLimits: to.optional(diskLimitsCodec),
 })
 
 export const storageClassCodec = to.record<pb.StorageClass, model.StorageClass>({

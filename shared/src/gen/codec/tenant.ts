@@ -30,6 +30,7 @@ export const tenantSpecCodec = to.record<pb.TenantSpec, model.TenantSpec>({
   nodeSelector: to.text,
   allowedStorageClasses: to.texts,
   maxPriority: to.optional(to.number),
+  interfaceLimitBitsPerSecond: to.optional(to.int64),
 })
 
 export const kubernetesGrantCodec = to.record<pb.KubernetesGrant, model.KubernetesGrant>({

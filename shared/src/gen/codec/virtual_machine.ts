@@ -15,6 +15,8 @@ export const virtualMachinePhaseCodec = to.oneOf<pb.VirtualMachinePhase, model.V
 
 export const diskBusCodec = to.defaulting(to.oneOf<pb.DiskBus, model.DiskBus>({ 1: 'Virtio', 2: 'Scsi', 3: 'Sata', 4: 'Firmware' }), 0, 'Virtio')
 
+export const interfaceModelCodec = to.defaulting(to.oneOf<pb.InterfaceModel, model.InterfaceModel>({ 1: 'Virtio', 2: 'E1000e' }), 0, 'Virtio')
+
 export const powerActionCodec = to.oneOf<pb.PowerAction, model.PowerAction>({ 1: 'Start', 2: 'Stop', 3: 'Restart' })
 
 export const newVolumeCodec = to.record<pb.NewVolume, model.NewVolume>({
@@ -36,6 +38,8 @@ export const virtualMachineInterfaceCodec = to.record<pb.VirtualMachineInterface
   macAddress: to.text,
   ipAddresses: to.texts,
   reservedBitsPerSecond: to.optional(to.int64),
+  model: to.optional(interfaceModelCodec),
+  limitBitsPerSecond: to.optional(to.int64),
 })
 
 export const cloudInitCodec = to.record<pb.CloudInit, model.CloudInit>({
@@ -125,6 +129,7 @@ export const virtualMachineStatusCodec = to.record<pb.VirtualMachineStatus, mode
   engine: to.optional(engineReportCodec),
   starts: to.optional(to.number),
   poweredOn: to.optional(to.bool),
+  machineType: to.optional(to.text),
 })
 
 export const virtualMachineCodec = to.record<pb.VirtualMachine, model.VirtualMachine>({

@@ -16,6 +16,9 @@ export type ConfidentialMode = 'SEV' | 'SEV_ES' | 'SEV_SNP' | 'TDX'
 /** Boot firmware. */
 export type Firmware = 'Uefi' | 'UefiSecureBoot'
 
+/** The operating system that the virtual hardware is tuned for. */
+export type GuestOs = 'Generic' | 'Windows'
+
 /** Whether a rule is required or preferred. */
 export type RuleStrength = 'Required' | 'Preferred'
 
@@ -58,8 +61,9 @@ export interface ComputeDemand {
   /** Devices for PCI passthrough. */
   readonly devices: readonly DeviceDemand[]
   /**
-   * CPU model: "host-model" (the default), "host-passthrough" or a name such as "EPYC-Milan". At
+   * CPU model: "host-model", "host-passthrough" or a name such as "EPYC-Milan". At
    * creation, "baseline" is replaced by the newest model that all eligible nodes support.
+   * Empty takes the cluster's default, which is "host-model" unless SetVmDefaults has changed it.
    */
   readonly cpuModel: string
   /** CPU features the node must have, such as "avx512f". */
@@ -74,6 +78,8 @@ export interface ComputeDemand {
   readonly headless: boolean
   /** Boot firmware. */
   readonly firmware?: Firmware
+  /** Guest operating system; absent for Linux and others. */
+  readonly guestOs?: GuestOs
 }
 
 /** Toleration of a taint, as in Kubernetes. */

@@ -7,6 +7,14 @@ import { type ObjectMeta } from './common.ts'
 /** How replicas are spread over failure domains. */
 export type FailureDomainMode = 'Different' | 'PreferDifferent' | 'Same'
 
+/** I/O limits of one disk, for reads and writes together. */
+export interface DiskLimits {
+  /** Operations per second; 0 for no limit. */
+  readonly iops: number
+  /** Bytes per second; 0 for no limit. */
+  readonly bytesPerSecond: number
+}
+
 /** The rules of a class. */
 export interface StorageClassSpec {
   /** Diskful replicas of each volume, 1 to 8. */
@@ -25,6 +33,8 @@ export interface StorageClassSpec {
   readonly replication?: ReplicationPolicy
   /** File system a new volume gets: "ext4" or "xfs"; empty for none. */
   readonly filesystem?: words.Filesystem
+  /** Limits for each volume of the class while it is a VM's disk. Changes apply to running VMs. */
+  readonly vmDiskLimits?: DiskLimits
 }
 
 /** A named set of rules, chosen by volumes. */

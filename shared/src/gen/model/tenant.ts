@@ -75,6 +75,11 @@ export interface TenantSpec {
    * at the root. Only top-level tenants can have a higher one than their parent.
    */
   readonly maxPriority?: number
+  /**
+   * Bandwidth limit for each direction of each VM interface on a Keelson network, in bits per second;
+   * 0 for none. The lowest limit of the interface, its tenant and their ancestors applies.
+   */
+  readonly interfaceLimitBitsPerSecond?: number
 }
 
 /**

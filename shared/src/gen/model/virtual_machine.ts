@@ -15,6 +15,9 @@ export type VirtualMachinePhase = 'Pending' | 'Starting' | 'Running' | 'Migratin
 /** Disk bus. */
 export type DiskBus = 'Virtio' | 'Scsi' | 'Sata' | 'Firmware'
 
+/** The network adapter that a guest sees. */
+export type InterfaceModel = 'Virtio' | 'E1000e'
+
 /** Power action for a VM. */
 export type PowerAction = 'Start' | 'Stop' | 'Restart'
 
@@ -55,6 +58,13 @@ export interface VirtualMachineInterface {
    * unreserved bandwidth are eligible.
    */
   readonly reservedBitsPerSecond?: number
+  /** Adapter model; absent for virtio-net. */
+  readonly model?: InterfaceModel
+  /**
+   * Bandwidth limit for each direction, in bits per second; 0 for none. Needs a Keelson network.
+   * Changes apply to the running VM.
+   */
+  readonly limitBitsPerSecond?: number
 }
 
 /** cloud-init data, in addition to the VM's name and addresses. */
@@ -234,6 +244,8 @@ export interface VirtualMachineStatus {
   readonly starts?: number
   /** Whether it was started by hand, and not stopped since; only with the run policy MANUAL. */
   readonly poweredOn?: boolean
+  /** QEMU machine type that a libvirt VM keeps across restarts and nodes, such as "pc-q35-7.2". */
+  readonly machineType?: string
 }
 
 /**

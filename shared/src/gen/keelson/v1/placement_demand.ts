@@ -200,10 +200,7 @@ export function confidentialModeToJSON(object: ConfidentialMode): string {
 export const Firmware = {
   /** FIRMWARE_UNSPECIFIED - BIOS. */
   FIRMWARE_UNSPECIFIED: 0,
-  /**
-   * FIRMWARE_UEFI - UEFI. Its variables are local to the node: on another node the VM starts with new ones and
-   * boots from the removable-media path.
-   */
+  /** FIRMWARE_UEFI - UEFI. Its variables are stored on the VM's disk with the bus FIRMWARE. */
   FIRMWARE_UEFI: 1,
   /** FIRMWARE_UEFI_SECURE_BOOT - UEFI with Secure Boot. */
   FIRMWARE_UEFI_SECURE_BOOT: 2,
@@ -246,6 +243,58 @@ export function firmwareToJSON(object: Firmware): string {
     case Firmware.FIRMWARE_UEFI_SECURE_BOOT:
       return "FIRMWARE_UEFI_SECURE_BOOT";
     case Firmware.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
+/** The operating system that the virtual hardware is tuned for. */
+export const GuestOs = {
+  /** GUEST_OS_UNSPECIFIED - Defaults to GENERIC. */
+  GUEST_OS_UNSPECIFIED: 0,
+  /** GUEST_OS_GENERIC - Linux and others: the hardware clock is in UTC. */
+  GUEST_OS_GENERIC: 1,
+  /** GUEST_OS_WINDOWS - Hyper-V enlightenments and timers. With libvirt, the hardware clock is in the node's time zone. */
+  GUEST_OS_WINDOWS: 2,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type GuestOs = typeof GuestOs[keyof typeof GuestOs];
+
+export namespace GuestOs {
+  export type GUEST_OS_UNSPECIFIED = typeof GuestOs.GUEST_OS_UNSPECIFIED;
+  export type GUEST_OS_GENERIC = typeof GuestOs.GUEST_OS_GENERIC;
+  export type GUEST_OS_WINDOWS = typeof GuestOs.GUEST_OS_WINDOWS;
+  export type UNRECOGNIZED = typeof GuestOs.UNRECOGNIZED;
+}
+
+export function guestOsFromJSON(object: any): GuestOs {
+  switch (object) {
+    case 0:
+    case "GUEST_OS_UNSPECIFIED":
+      return GuestOs.GUEST_OS_UNSPECIFIED;
+    case 1:
+    case "GUEST_OS_GENERIC":
+      return GuestOs.GUEST_OS_GENERIC;
+    case 2:
+    case "GUEST_OS_WINDOWS":
+      return GuestOs.GUEST_OS_WINDOWS;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return GuestOs.UNRECOGNIZED;
+  }
+}
+
+export function guestOsToJSON(object: GuestOs): string {
+  switch (object) {
+    case GuestOs.GUEST_OS_UNSPECIFIED:
+      return "GUEST_OS_UNSPECIFIED";
+    case GuestOs.GUEST_OS_GENERIC:
+      return "GUEST_OS_GENERIC";
+    case GuestOs.GUEST_OS_WINDOWS:
+      return "GUEST_OS_WINDOWS";
+    case GuestOs.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
   }
@@ -492,8 +541,9 @@ export interface ComputeDemand {
   /** Devices for PCI passthrough. */
   devices: DeviceDemand[];
   /**
-   * CPU model: "host-model" (the default), "host-passthrough" or a name such as "EPYC-Milan". At
+   * CPU model: "host-model", "host-passthrough" or a name such as "EPYC-Milan". At
    * creation, "baseline" is replaced by the newest model that all eligible nodes support.
+   * Empty takes the cluster's default, which is "host-model" unless SetVmDefaults has changed it.
    */
   cpuModel: string;
   /** CPU features the node must have, such as "avx512f". */
@@ -508,6 +558,8 @@ export interface ComputeDemand {
   headless: boolean;
   /** Boot firmware. */
   firmware: Firmware;
+  /** Guest operating system; absent for Linux and others. */
+  guestOs?: GuestOs | undefined;
 }
 
 /** A request for passthrough devices of one type. */
@@ -670,6 +722,7 @@ function createBaseComputeDemand(): ComputeDemand {
     confidentialMode: 0,
     headless: false,
     firmware: 0,
+    guestOs: undefined,
   };
 }
 
@@ -722,6 +775,9 @@ export const ComputeDemand: MessageFns<ComputeDemand> = {
     }
     if (message.firmware !== 0) {
       writer.uint32(112).int32(message.firmware);
+    }
+    if (message.guestOs !== undefined) {
+      writer.uint32(120).int32(message.guestOs);
     }
     return writer;
   },
@@ -851,6 +907,14 @@ export const ComputeDemand: MessageFns<ComputeDemand> = {
             message.firmware = reader.int32() as any;
             continue;
           }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.guestOs = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -913,6 +977,11 @@ export const ComputeDemand: MessageFns<ComputeDemand> = {
         : 0,
       headless: isSet(object.headless) ? globalThis.Boolean(object.headless) : false,
       firmware: isSet(object.firmware) ? firmwareFromJSON(object.firmware) : 0,
+      guestOs: isSet(object.guestOs)
+        ? guestOsFromJSON(object.guestOs)
+        : isSet(object.guest_os)
+        ? guestOsFromJSON(object.guest_os)
+        : undefined,
     };
   },
 
@@ -960,6 +1029,9 @@ export const ComputeDemand: MessageFns<ComputeDemand> = {
     if (message.firmware !== 0) {
       obj.firmware = firmwareToJSON(message.firmware);
     }
+    if (message.guestOs !== undefined) {
+      obj.guestOs = guestOsToJSON(message.guestOs);
+    }
     return obj;
   },
 
@@ -986,6 +1058,7 @@ export const ComputeDemand: MessageFns<ComputeDemand> = {
     message.confidentialMode = object.confidentialMode ?? 0;
     message.headless = object.headless ?? false;
     message.firmware = object.firmware ?? 0;
+    message.guestOs = object.guestOs ?? undefined;
     return message;
   },
 };

@@ -120,6 +120,16 @@ export interface StorageClassSpec {
     | undefined;
   /** File system a new volume gets: "ext4" or "xfs"; empty for none. */
   filesystem: string;
+  /** Limits for each volume of the class while it is a VM's disk. Changes apply to running VMs. */
+  vmDiskLimits?: DiskLimits | undefined;
+}
+
+/** I/O limits of one disk, for reads and writes together. */
+export interface DiskLimits {
+  /** Operations per second; 0 for no limit. */
+  iops: number;
+  /** Bytes per second; 0 for no limit. */
+  bytesPerSecond: bigint;
 }
 
 /** A class to create. */
@@ -348,6 +358,7 @@ function createBaseStorageClassSpec(): StorageClassSpec {
     failureDomainMode: 0,
     replication: undefined,
     filesystem: "",
+    vmDiskLimits: undefined,
   };
 }
 
@@ -380,6 +391,9 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
     }
     if (message.filesystem !== "") {
       writer.uint32(66).string(message.filesystem);
+    }
+    if (message.vmDiskLimits !== undefined) {
+      DiskLimits.encode(message.vmDiskLimits, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -471,6 +485,14 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
             message.filesystem = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.vmDiskLimits = DiskLimits.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -509,6 +531,11 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
         : 0,
       replication: isSet(object.replication) ? ReplicationPolicy.fromJSON(object.replication) : undefined,
       filesystem: isSet(object.filesystem) ? globalThis.String(object.filesystem) : "",
+      vmDiskLimits: isSet(object.vmDiskLimits)
+        ? DiskLimits.fromJSON(object.vmDiskLimits)
+        : isSet(object.vm_disk_limits)
+        ? DiskLimits.fromJSON(object.vm_disk_limits)
+        : undefined,
     };
   },
 
@@ -538,6 +565,9 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
     if (message.filesystem !== "") {
       obj.filesystem = message.filesystem;
     }
+    if (message.vmDiskLimits !== undefined) {
+      obj.vmDiskLimits = DiskLimits.toJSON(message.vmDiskLimits);
+    }
     return obj;
   },
 
@@ -556,6 +586,103 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
       ? ReplicationPolicy.fromPartial(object.replication)
       : undefined;
     message.filesystem = object.filesystem ?? "";
+    message.vmDiskLimits = (object.vmDiskLimits !== undefined && object.vmDiskLimits !== null)
+      ? DiskLimits.fromPartial(object.vmDiskLimits)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseDiskLimits(): DiskLimits {
+  return { iops: 0, bytesPerSecond: 0n };
+}
+
+export const DiskLimits: MessageFns<DiskLimits> = {
+  encode(message: DiskLimits, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.iops !== 0) {
+      writer.uint32(8).uint32(message.iops);
+    }
+    if (message.bytesPerSecond !== 0n) {
+      if (BigInt.asUintN(64, message.bytesPerSecond) !== message.bytesPerSecond) {
+        throw new globalThis.Error("value provided for field message.bytesPerSecond of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.bytesPerSecond);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DiskLimits {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDiskLimits();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.iops = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.bytesPerSecond = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): DiskLimits {
+    return {
+      iops: isSet(object.iops) ? globalThis.Number(object.iops) : 0,
+      bytesPerSecond: isSet(object.bytesPerSecond)
+        ? BigInt(object.bytesPerSecond)
+        : isSet(object.bytes_per_second)
+        ? BigInt(object.bytes_per_second)
+        : 0n,
+    };
+  },
+
+  toJSON(message: DiskLimits): unknown {
+    const obj: any = {};
+    if (message.iops !== 0) {
+      obj.iops = Math.round(message.iops);
+    }
+    if (message.bytesPerSecond !== 0n) {
+      obj.bytesPerSecond = message.bytesPerSecond.toString();
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<DiskLimits>, I>>(base?: I): DiskLimits {
+    return DiskLimits.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DiskLimits>, I>>(object: I): DiskLimits {
+    const message = createBaseDiskLimits();
+    message.iops = object.iops ?? 0;
+    message.bytesPerSecond = (object.bytesPerSecond !== undefined && object.bytesPerSecond !== null)
+      ? BigInt(object.bytesPerSecond)
+      : 0n;
     return message;
   },
 };

@@ -194,7 +194,14 @@ export interface TenantSpec {
    * Highest VM priority that the tenant's tokens may set. If absent, the parent's applies, and 1000
    * at the root. Only top-level tenants can have a higher one than their parent.
    */
-  maxPriority?: number | undefined;
+  maxPriority?:
+    | number
+    | undefined;
+  /**
+   * Bandwidth limit for each direction of each VM interface on a Keelson network, in bits per second;
+   * 0 for none. The lowest limit of the interface, its tenant and their ancestors applies.
+   */
+  interfaceLimitBitsPerSecond?: bigint | undefined;
 }
 
 /**
@@ -664,6 +671,7 @@ function createBaseTenantSpec(): TenantSpec {
     nodeSelector: "",
     allowedStorageClasses: [],
     maxPriority: undefined,
+    interfaceLimitBitsPerSecond: undefined,
   };
 }
 
@@ -686,6 +694,14 @@ export const TenantSpec: MessageFns<TenantSpec> = {
     }
     if (message.maxPriority !== undefined) {
       writer.uint32(48).int32(message.maxPriority);
+    }
+    if (message.interfaceLimitBitsPerSecond !== undefined) {
+      if (BigInt.asUintN(64, message.interfaceLimitBitsPerSecond) !== message.interfaceLimitBitsPerSecond) {
+        throw new globalThis.Error(
+          "value provided for field message.interfaceLimitBitsPerSecond of type uint64 too large",
+        );
+      }
+      writer.uint32(80).uint64(message.interfaceLimitBitsPerSecond);
     }
     return writer;
   },
@@ -751,6 +767,14 @@ export const TenantSpec: MessageFns<TenantSpec> = {
             message.maxPriority = reader.int32();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.interfaceLimitBitsPerSecond = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -787,6 +811,11 @@ export const TenantSpec: MessageFns<TenantSpec> = {
         : isSet(object.max_priority)
         ? globalThis.Number(object.max_priority)
         : undefined,
+      interfaceLimitBitsPerSecond: isSet(object.interfaceLimitBitsPerSecond)
+        ? BigInt(object.interfaceLimitBitsPerSecond)
+        : isSet(object.interface_limit_bits_per_second)
+        ? BigInt(object.interface_limit_bits_per_second)
+        : undefined,
     };
   },
 
@@ -810,6 +839,9 @@ export const TenantSpec: MessageFns<TenantSpec> = {
     if (message.maxPriority !== undefined) {
       obj.maxPriority = Math.round(message.maxPriority);
     }
+    if (message.interfaceLimitBitsPerSecond !== undefined) {
+      obj.interfaceLimitBitsPerSecond = message.interfaceLimitBitsPerSecond.toString();
+    }
     return obj;
   },
 
@@ -826,6 +858,10 @@ export const TenantSpec: MessageFns<TenantSpec> = {
     message.nodeSelector = object.nodeSelector ?? "";
     message.allowedStorageClasses = object.allowedStorageClasses?.map((e) => e) || [];
     message.maxPriority = object.maxPriority ?? undefined;
+    message.interfaceLimitBitsPerSecond =
+      (object.interfaceLimitBitsPerSecond !== undefined && object.interfaceLimitBitsPerSecond !== null)
+        ? BigInt(object.interfaceLimitBitsPerSecond)
+        : undefined;
     return message;
   },
 };

@@ -307,7 +307,7 @@ export const DiskBus = {
   /** DISK_BUS_SATA - SATA. */
   DISK_BUS_SATA: 3,
   /**
-   * DISK_BUS_FIRMWARE - Hidden from the guest; stores TPM and UEFI state. A libvirt VM with a TPM gets one
+   * DISK_BUS_FIRMWARE - Hidden from the guest; stores TPM and UEFI state. A new libvirt VM with a TPM or UEFI gets one
    * automatically.
    */
   DISK_BUS_FIRMWARE: 4,
@@ -362,6 +362,58 @@ export function diskBusToJSON(object: DiskBus): string {
     case DiskBus.DISK_BUS_FIRMWARE:
       return "DISK_BUS_FIRMWARE";
     case DiskBus.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
+/** The network adapter that a guest sees. */
+export const InterfaceModel = {
+  /** INTERFACE_MODEL_UNSPECIFIED - Defaults to VIRTIO. */
+  INTERFACE_MODEL_UNSPECIFIED: 0,
+  /** INTERFACE_MODEL_VIRTIO - virtio-net. */
+  INTERFACE_MODEL_VIRTIO: 1,
+  /** INTERFACE_MODEL_E1000E - Emulated Intel 82574L, for guests without virtio drivers. */
+  INTERFACE_MODEL_E1000E: 2,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type InterfaceModel = typeof InterfaceModel[keyof typeof InterfaceModel];
+
+export namespace InterfaceModel {
+  export type INTERFACE_MODEL_UNSPECIFIED = typeof InterfaceModel.INTERFACE_MODEL_UNSPECIFIED;
+  export type INTERFACE_MODEL_VIRTIO = typeof InterfaceModel.INTERFACE_MODEL_VIRTIO;
+  export type INTERFACE_MODEL_E1000E = typeof InterfaceModel.INTERFACE_MODEL_E1000E;
+  export type UNRECOGNIZED = typeof InterfaceModel.UNRECOGNIZED;
+}
+
+export function interfaceModelFromJSON(object: any): InterfaceModel {
+  switch (object) {
+    case 0:
+    case "INTERFACE_MODEL_UNSPECIFIED":
+      return InterfaceModel.INTERFACE_MODEL_UNSPECIFIED;
+    case 1:
+    case "INTERFACE_MODEL_VIRTIO":
+      return InterfaceModel.INTERFACE_MODEL_VIRTIO;
+    case 2:
+    case "INTERFACE_MODEL_E1000E":
+      return InterfaceModel.INTERFACE_MODEL_E1000E;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return InterfaceModel.UNRECOGNIZED;
+  }
+}
+
+export function interfaceModelToJSON(object: InterfaceModel): string {
+  switch (object) {
+    case InterfaceModel.INTERFACE_MODEL_UNSPECIFIED:
+      return "INTERFACE_MODEL_UNSPECIFIED";
+    case InterfaceModel.INTERFACE_MODEL_VIRTIO:
+      return "INTERFACE_MODEL_VIRTIO";
+    case InterfaceModel.INTERFACE_MODEL_E1000E:
+      return "INTERFACE_MODEL_E1000E";
+    case InterfaceModel.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
   }
@@ -526,7 +578,18 @@ export interface VirtualMachineInterface {
    * Bandwidth to reserve on the node, in bits per second; 0 for none. Only nodes with enough
    * unreserved bandwidth are eligible.
    */
-  reservedBitsPerSecond?: bigint | undefined;
+  reservedBitsPerSecond?:
+    | bigint
+    | undefined;
+  /** Adapter model; absent for virtio-net. */
+  model?:
+    | InterfaceModel
+    | undefined;
+  /**
+   * Bandwidth limit for each direction, in bits per second; 0 for none. Needs a Keelson network.
+   * Changes apply to the running VM.
+   */
+  limitBitsPerSecond?: bigint | undefined;
 }
 
 /** Placement and observed state of a VM. */
@@ -574,7 +637,11 @@ export interface VirtualMachineStatus {
     | number
     | undefined;
   /** Whether it was started by hand, and not stopped since; only with the run policy MANUAL. */
-  poweredOn?: boolean | undefined;
+  poweredOn?:
+    | boolean
+    | undefined;
+  /** QEMU machine type that a libvirt VM keeps across restarts and nodes, such as "pc-q35-7.2". */
+  machineType?: string | undefined;
 }
 
 /** An engine's status report for a VM. */
@@ -719,7 +786,11 @@ export interface CreateVirtualMachineResponse {
     | VirtualMachine
     | undefined;
   /** Explanation of the placement, its volumes as parts; absent if the VM existed. */
-  placementReport: PlacementReport | undefined;
+  placementReport:
+    | PlacementReport
+    | undefined;
+  /** Why the new VM could not live-migrate to any other node; absent if it could. */
+  migrationWarning?: string | undefined;
 }
 
 /** VMs to create. */
@@ -745,7 +816,11 @@ export interface BatchCreateVirtualMachineResult {
   /** Why it failed; empty if it succeeded. */
   message: string;
   /** Explanation of the placement or its failure; absent if the VM existed or was invalid. */
-  placementReport: PlacementReport | undefined;
+  placementReport:
+    | PlacementReport
+    | undefined;
+  /** Why the new VM could not live-migrate to any other node; absent if it could. */
+  migrationWarning?: string | undefined;
 }
 
 /** Filter and page of a listing. */
@@ -991,6 +1066,30 @@ export interface SetVmEngineRequest {
 export interface SetVmEngineResponse {
   /** The setting and its effect on new VMs. */
   status: VmEngineStatus | undefined;
+}
+
+/** No fields. */
+export interface GetVmDefaultsRequest {
+}
+
+/** The defaults for new VMs. */
+export interface GetVmDefaultsResponse {
+  /** CPU model of VMs that name none. */
+  cpuModel: string;
+}
+
+/** Changes the defaults for new VMs. */
+export interface SetVmDefaultsRequest {
+  /** "host-model", "host-passthrough", "baseline" or a name such as "EPYC-Milan". */
+  cpuModel: string;
+  /** Validate only. */
+  dryRun: boolean;
+}
+
+/** The defaults after the change. */
+export interface SetVmDefaultsResponse {
+  /** CPU model of VMs that name none. */
+  cpuModel: string;
 }
 
 /** What the Kubernetes layer has found. */
@@ -1695,7 +1794,15 @@ export const NewVolume: MessageFns<NewVolume> = {
 };
 
 function createBaseVirtualMachineInterface(): VirtualMachineInterface {
-  return { name: "", network: "", macAddress: "", ipAddresses: [], reservedBitsPerSecond: undefined };
+  return {
+    name: "",
+    network: "",
+    macAddress: "",
+    ipAddresses: [],
+    reservedBitsPerSecond: undefined,
+    model: undefined,
+    limitBitsPerSecond: undefined,
+  };
 }
 
 export const VirtualMachineInterface: MessageFns<VirtualMachineInterface> = {
@@ -1717,6 +1824,15 @@ export const VirtualMachineInterface: MessageFns<VirtualMachineInterface> = {
         throw new globalThis.Error("value provided for field message.reservedBitsPerSecond of type uint64 too large");
       }
       writer.uint32(40).uint64(message.reservedBitsPerSecond);
+    }
+    if (message.model !== undefined) {
+      writer.uint32(48).int32(message.model);
+    }
+    if (message.limitBitsPerSecond !== undefined) {
+      if (BigInt.asUintN(64, message.limitBitsPerSecond) !== message.limitBitsPerSecond) {
+        throw new globalThis.Error("value provided for field message.limitBitsPerSecond of type uint64 too large");
+      }
+      writer.uint32(56).uint64(message.limitBitsPerSecond);
     }
     return writer;
   },
@@ -1774,6 +1890,22 @@ export const VirtualMachineInterface: MessageFns<VirtualMachineInterface> = {
             message.reservedBitsPerSecond = reader.uint64() as bigint;
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.model = reader.int32() as any;
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.limitBitsPerSecond = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1805,6 +1937,12 @@ export const VirtualMachineInterface: MessageFns<VirtualMachineInterface> = {
         : isSet(object.reserved_bits_per_second)
         ? BigInt(object.reserved_bits_per_second)
         : undefined,
+      model: isSet(object.model) ? interfaceModelFromJSON(object.model) : undefined,
+      limitBitsPerSecond: isSet(object.limitBitsPerSecond)
+        ? BigInt(object.limitBitsPerSecond)
+        : isSet(object.limit_bits_per_second)
+        ? BigInt(object.limit_bits_per_second)
+        : undefined,
     };
   },
 
@@ -1825,6 +1963,12 @@ export const VirtualMachineInterface: MessageFns<VirtualMachineInterface> = {
     if (message.reservedBitsPerSecond !== undefined) {
       obj.reservedBitsPerSecond = message.reservedBitsPerSecond.toString();
     }
+    if (message.model !== undefined) {
+      obj.model = interfaceModelToJSON(message.model);
+    }
+    if (message.limitBitsPerSecond !== undefined) {
+      obj.limitBitsPerSecond = message.limitBitsPerSecond.toString();
+    }
     return obj;
   },
 
@@ -1841,6 +1985,10 @@ export const VirtualMachineInterface: MessageFns<VirtualMachineInterface> = {
       (object.reservedBitsPerSecond !== undefined && object.reservedBitsPerSecond !== null)
         ? BigInt(object.reservedBitsPerSecond)
         : undefined;
+    message.model = object.model ?? undefined;
+    message.limitBitsPerSecond = (object.limitBitsPerSecond !== undefined && object.limitBitsPerSecond !== null)
+      ? BigInt(object.limitBitsPerSecond)
+      : undefined;
     return message;
   },
 };
@@ -1861,6 +2009,7 @@ function createBaseVirtualMachineStatus(): VirtualMachineStatus {
     engine: undefined,
     starts: undefined,
     poweredOn: undefined,
+    machineType: undefined,
   };
 }
 
@@ -1907,6 +2056,9 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     }
     if (message.poweredOn !== undefined) {
       writer.uint32(112).bool(message.poweredOn);
+    }
+    if (message.machineType !== undefined) {
+      writer.uint32(122).string(message.machineType);
     }
     return writer;
   },
@@ -2036,6 +2188,14 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
             message.poweredOn = reader.bool();
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.machineType = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2094,6 +2254,11 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
         : isSet(object.powered_on)
         ? globalThis.Boolean(object.powered_on)
         : undefined,
+      machineType: isSet(object.machineType)
+        ? globalThis.String(object.machineType)
+        : isSet(object.machine_type)
+        ? globalThis.String(object.machine_type)
+        : undefined,
     };
   },
 
@@ -2141,6 +2306,9 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     if (message.poweredOn !== undefined) {
       obj.poweredOn = message.poweredOn;
     }
+    if (message.machineType !== undefined) {
+      obj.machineType = message.machineType;
+    }
     return obj;
   },
 
@@ -2169,6 +2337,7 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
       : undefined;
     message.starts = object.starts ?? undefined;
     message.poweredOn = object.poweredOn ?? undefined;
+    message.machineType = object.machineType ?? undefined;
     return message;
   },
 };
@@ -3522,7 +3691,7 @@ export const CreateVirtualMachineRequest_LabelsEntry: MessageFns<CreateVirtualMa
 };
 
 function createBaseCreateVirtualMachineResponse(): CreateVirtualMachineResponse {
-  return { virtualMachine: undefined, placementReport: undefined };
+  return { virtualMachine: undefined, placementReport: undefined, migrationWarning: undefined };
 }
 
 export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineResponse> = {
@@ -3532,6 +3701,9 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
     }
     if (message.placementReport !== undefined) {
       PlacementReport.encode(message.placementReport, writer.uint32(18).fork()).join();
+    }
+    if (message.migrationWarning !== undefined) {
+      writer.uint32(26).string(message.migrationWarning);
     }
     return writer;
   },
@@ -3565,6 +3737,14 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
             message.placementReport = PlacementReport.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.migrationWarning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3589,6 +3769,11 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
         : isSet(object.placement_report)
         ? PlacementReport.fromJSON(object.placement_report)
         : undefined,
+      migrationWarning: isSet(object.migrationWarning)
+        ? globalThis.String(object.migrationWarning)
+        : isSet(object.migration_warning)
+        ? globalThis.String(object.migration_warning)
+        : undefined,
     };
   },
 
@@ -3599,6 +3784,9 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
     }
     if (message.placementReport !== undefined) {
       obj.placementReport = PlacementReport.toJSON(message.placementReport);
+    }
+    if (message.migrationWarning !== undefined) {
+      obj.migrationWarning = message.migrationWarning;
     }
     return obj;
   },
@@ -3614,6 +3802,7 @@ export const CreateVirtualMachineResponse: MessageFns<CreateVirtualMachineRespon
     message.placementReport = (object.placementReport !== undefined && object.placementReport !== null)
       ? PlacementReport.fromPartial(object.placementReport)
       : undefined;
+    message.migrationWarning = object.migrationWarning ?? undefined;
     return message;
   },
 };
@@ -3769,7 +3958,7 @@ export const BatchCreateVirtualMachinesResponse: MessageFns<BatchCreateVirtualMa
 };
 
 function createBaseBatchCreateVirtualMachineResult(): BatchCreateVirtualMachineResult {
-  return { virtualMachine: undefined, code: 0, message: "", placementReport: undefined };
+  return { virtualMachine: undefined, code: 0, message: "", placementReport: undefined, migrationWarning: undefined };
 }
 
 export const BatchCreateVirtualMachineResult: MessageFns<BatchCreateVirtualMachineResult> = {
@@ -3785,6 +3974,9 @@ export const BatchCreateVirtualMachineResult: MessageFns<BatchCreateVirtualMachi
     }
     if (message.placementReport !== undefined) {
       PlacementReport.encode(message.placementReport, writer.uint32(34).fork()).join();
+    }
+    if (message.migrationWarning !== undefined) {
+      writer.uint32(42).string(message.migrationWarning);
     }
     return writer;
   },
@@ -3834,6 +4026,14 @@ export const BatchCreateVirtualMachineResult: MessageFns<BatchCreateVirtualMachi
             message.placementReport = PlacementReport.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.migrationWarning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3860,6 +4060,11 @@ export const BatchCreateVirtualMachineResult: MessageFns<BatchCreateVirtualMachi
         : isSet(object.placement_report)
         ? PlacementReport.fromJSON(object.placement_report)
         : undefined,
+      migrationWarning: isSet(object.migrationWarning)
+        ? globalThis.String(object.migrationWarning)
+        : isSet(object.migration_warning)
+        ? globalThis.String(object.migration_warning)
+        : undefined,
     };
   },
 
@@ -3876,6 +4081,9 @@ export const BatchCreateVirtualMachineResult: MessageFns<BatchCreateVirtualMachi
     }
     if (message.placementReport !== undefined) {
       obj.placementReport = PlacementReport.toJSON(message.placementReport);
+    }
+    if (message.migrationWarning !== undefined) {
+      obj.migrationWarning = message.migrationWarning;
     }
     return obj;
   },
@@ -3895,6 +4103,7 @@ export const BatchCreateVirtualMachineResult: MessageFns<BatchCreateVirtualMachi
     message.placementReport = (object.placementReport !== undefined && object.placementReport !== null)
       ? PlacementReport.fromPartial(object.placementReport)
       : undefined;
+    message.migrationWarning = object.migrationWarning ?? undefined;
     return message;
   },
 };
@@ -6326,6 +6535,297 @@ export const SetVmEngineResponse: MessageFns<SetVmEngineResponse> = {
   },
 };
 
+function createBaseGetVmDefaultsRequest(): GetVmDefaultsRequest {
+  return {};
+}
+
+export const GetVmDefaultsRequest: MessageFns<GetVmDefaultsRequest> = {
+  encode(_: GetVmDefaultsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetVmDefaultsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetVmDefaultsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): GetVmDefaultsRequest {
+    return {};
+  },
+
+  toJSON(_: GetVmDefaultsRequest): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GetVmDefaultsRequest>, I>>(base?: I): GetVmDefaultsRequest {
+    return GetVmDefaultsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetVmDefaultsRequest>, I>>(_: I): GetVmDefaultsRequest {
+    const message = createBaseGetVmDefaultsRequest();
+    return message;
+  },
+};
+
+function createBaseGetVmDefaultsResponse(): GetVmDefaultsResponse {
+  return { cpuModel: "" };
+}
+
+export const GetVmDefaultsResponse: MessageFns<GetVmDefaultsResponse> = {
+  encode(message: GetVmDefaultsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cpuModel !== "") {
+      writer.uint32(10).string(message.cpuModel);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetVmDefaultsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetVmDefaultsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cpuModel = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): GetVmDefaultsResponse {
+    return {
+      cpuModel: isSet(object.cpuModel)
+        ? globalThis.String(object.cpuModel)
+        : isSet(object.cpu_model)
+        ? globalThis.String(object.cpu_model)
+        : "",
+    };
+  },
+
+  toJSON(message: GetVmDefaultsResponse): unknown {
+    const obj: any = {};
+    if (message.cpuModel !== "") {
+      obj.cpuModel = message.cpuModel;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GetVmDefaultsResponse>, I>>(base?: I): GetVmDefaultsResponse {
+    return GetVmDefaultsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetVmDefaultsResponse>, I>>(object: I): GetVmDefaultsResponse {
+    const message = createBaseGetVmDefaultsResponse();
+    message.cpuModel = object.cpuModel ?? "";
+    return message;
+  },
+};
+
+function createBaseSetVmDefaultsRequest(): SetVmDefaultsRequest {
+  return { cpuModel: "", dryRun: false };
+}
+
+export const SetVmDefaultsRequest: MessageFns<SetVmDefaultsRequest> = {
+  encode(message: SetVmDefaultsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cpuModel !== "") {
+      writer.uint32(10).string(message.cpuModel);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(16).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetVmDefaultsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetVmDefaultsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cpuModel = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SetVmDefaultsRequest {
+    return {
+      cpuModel: isSet(object.cpuModel)
+        ? globalThis.String(object.cpuModel)
+        : isSet(object.cpu_model)
+        ? globalThis.String(object.cpu_model)
+        : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: SetVmDefaultsRequest): unknown {
+    const obj: any = {};
+    if (message.cpuModel !== "") {
+      obj.cpuModel = message.cpuModel;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SetVmDefaultsRequest>, I>>(base?: I): SetVmDefaultsRequest {
+    return SetVmDefaultsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetVmDefaultsRequest>, I>>(object: I): SetVmDefaultsRequest {
+    const message = createBaseSetVmDefaultsRequest();
+    message.cpuModel = object.cpuModel ?? "";
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseSetVmDefaultsResponse(): SetVmDefaultsResponse {
+  return { cpuModel: "" };
+}
+
+export const SetVmDefaultsResponse: MessageFns<SetVmDefaultsResponse> = {
+  encode(message: SetVmDefaultsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cpuModel !== "") {
+      writer.uint32(10).string(message.cpuModel);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetVmDefaultsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetVmDefaultsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cpuModel = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SetVmDefaultsResponse {
+    return {
+      cpuModel: isSet(object.cpuModel)
+        ? globalThis.String(object.cpuModel)
+        : isSet(object.cpu_model)
+        ? globalThis.String(object.cpu_model)
+        : "",
+    };
+  },
+
+  toJSON(message: SetVmDefaultsResponse): unknown {
+    const obj: any = {};
+    if (message.cpuModel !== "") {
+      obj.cpuModel = message.cpuModel;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SetVmDefaultsResponse>, I>>(base?: I): SetVmDefaultsResponse {
+    return SetVmDefaultsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetVmDefaultsResponse>, I>>(object: I): SetVmDefaultsResponse {
+    const message = createBaseSetVmDefaultsResponse();
+    message.cpuModel = object.cpuModel ?? "";
+    return message;
+  },
+};
+
 function createBaseReportKubeVirtRequest(): ReportKubeVirtRequest {
   return { installed: false };
 }
@@ -6604,6 +7104,28 @@ export const VirtualMachineServiceService = {
     responseSerialize: (value: SetVmEngineResponse): Buffer => Buffer.from(SetVmEngineResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetVmEngineResponse => SetVmEngineResponse.decode(value),
   },
+  /** Returns the cluster's defaults for new VMs. */
+  getVmDefaults: {
+    path: "/keelson.v1.VirtualMachineService/GetVmDefaults" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetVmDefaultsRequest): Buffer => Buffer.from(GetVmDefaultsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetVmDefaultsRequest => GetVmDefaultsRequest.decode(value),
+    responseSerialize: (value: GetVmDefaultsResponse): Buffer =>
+      Buffer.from(GetVmDefaultsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetVmDefaultsResponse => GetVmDefaultsResponse.decode(value),
+  },
+  /** Changes the defaults for new VMs. INVALID_ARGUMENT for a CPU model that no node supports. */
+  setVmDefaults: {
+    path: "/keelson.v1.VirtualMachineService/SetVmDefaults" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetVmDefaultsRequest): Buffer => Buffer.from(SetVmDefaultsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetVmDefaultsRequest => SetVmDefaultsRequest.decode(value),
+    responseSerialize: (value: SetVmDefaultsResponse): Buffer =>
+      Buffer.from(SetVmDefaultsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetVmDefaultsResponse => SetVmDefaultsResponse.decode(value),
+  },
   /** Records whether KubeVirt is installed. The Kubernetes layer calls it. */
   reportKubeVirt: {
     path: "/keelson.v1.VirtualMachineService/ReportKubeVirt" as const,
@@ -6657,6 +7179,10 @@ export interface VirtualMachineServiceServer extends UntypedServiceImplementatio
   getVmEngine: handleUnaryCall<GetVmEngineRequest, GetVmEngineResponse>;
   /** Chooses the engine for new VMs. Existing VMs keep theirs. INVALID_ARGUMENT for an unknown setting. */
   setVmEngine: handleUnaryCall<SetVmEngineRequest, SetVmEngineResponse>;
+  /** Returns the cluster's defaults for new VMs. */
+  getVmDefaults: handleUnaryCall<GetVmDefaultsRequest, GetVmDefaultsResponse>;
+  /** Changes the defaults for new VMs. INVALID_ARGUMENT for a CPU model that no node supports. */
+  setVmDefaults: handleUnaryCall<SetVmDefaultsRequest, SetVmDefaultsResponse>;
   /** Records whether KubeVirt is installed. The Kubernetes layer calls it. */
   reportKubeVirt: handleUnaryCall<ReportKubeVirtRequest, ReportKubeVirtResponse>;
 }
@@ -6861,6 +7387,38 @@ export interface VirtualMachineServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetVmEngineResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the cluster's defaults for new VMs. */
+  getVmDefaults(
+    request: GetVmDefaultsRequest,
+    callback: (error: ServiceError | null, response: GetVmDefaultsResponse) => void,
+  ): ClientUnaryCall;
+  getVmDefaults(
+    request: GetVmDefaultsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetVmDefaultsResponse) => void,
+  ): ClientUnaryCall;
+  getVmDefaults(
+    request: GetVmDefaultsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetVmDefaultsResponse) => void,
+  ): ClientUnaryCall;
+  /** Changes the defaults for new VMs. INVALID_ARGUMENT for a CPU model that no node supports. */
+  setVmDefaults(
+    request: SetVmDefaultsRequest,
+    callback: (error: ServiceError | null, response: SetVmDefaultsResponse) => void,
+  ): ClientUnaryCall;
+  setVmDefaults(
+    request: SetVmDefaultsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetVmDefaultsResponse) => void,
+  ): ClientUnaryCall;
+  setVmDefaults(
+    request: SetVmDefaultsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetVmDefaultsResponse) => void,
   ): ClientUnaryCall;
   /** Records whether KubeVirt is installed. The Kubernetes layer calls it. */
   reportKubeVirt(

@@ -1,0 +1,59 @@
+/** `keelson cluster vm-defaults`: settings for new VMs that do not name their own. */
+import { GetVmDefaultsResponse, VirtualMachineServiceService } from '@keelson/shared/api'
+import { describe, type View } from '../../output/index.ts'
+import { defineVerb, mutating, required, text, type VerbGroup } from '../../verb/index.ts'
+
+const show = defineVerb({
+  name: 'show',
+  summary: 'show the defaults for new VMs',
+  examples: ['cluster vm-defaults show', 'cluster vm-defaults show -o json'],
+  async run({ session }) {
+    const client = await session.client()
+    const response = await client.call(VirtualMachineServiceService.getVmDefaults, {})
+    await session.print(defaultsView(response, false))
+  },
+})
+
+const set = defineVerb({
+  name: 'set',
+  summary: 'change the defaults for new VMs',
+  description:
+    'With "baseline", a new VM gets the newest CPU model that all its eligible nodes support, ' +
+    'so it can live-migrate between them. Existing VMs keep their model.',
+  flags: {
+    cpuModel: required(text('name', 'baseline, host-model, host-passthrough or a model name')),
+    ...mutating,
+  },
+  examples: [
+    'cluster vm-defaults set --cpu-model baseline',
+    'cluster vm-defaults set --cpu-model host-model --dry-run',
+  ],
+  async run({ flags: { cpuModel, dryRun }, session }) {
+    const client = await session.client()
+    const response = await client.call(VirtualMachineServiceService.setVmDefaults, {
+      cpuModel,
+      dryRun,
+    })
+    await session.print(defaultsView(response, dryRun))
+  },
+})
+
+function defaultsView(response: GetVmDefaultsResponse, dryRun: boolean): View {
+  return {
+    json: GetVmDefaultsResponse.toJSON(response),
+    names: ['cluster/vm-defaults'],
+    human({ paint }) {
+      const to = describe(paint)
+      to.fields([['CPU model', response.cpuModel]])
+      if (dryRun) to.line('Dry run: nothing was changed.')
+      return to.text()
+    },
+  }
+}
+
+/** The group. */
+export const vmDefaults: VerbGroup = {
+  name: 'vm-defaults',
+  summary: 'choose the default CPU model of new VMs: show, set',
+  verbs: [show, set],
+}

@@ -1,0 +1,85 @@
+/** The CPU model of a new VM: the cluster's default, and what "baseline" stands for. */
+
+import {
+  NO_RULES,
+  type PlacementRules,
+  parseSelector,
+  type VirtualMachine,
+  type VirtualMachineSpec,
+} from '@keelson/shared/model'
+import { type CpuKnowledge, commonModel, fleetView, modelObstacle } from '../../placement/index.ts'
+import type { StateView } from '../../state/index.ts'
+import type { CommandOf } from '../common/command.ts'
+import { createDraft, type Decision } from '../common/draft.ts'
+import type { Origin } from '../common/lookup.ts'
+import { forbid, invalid } from '../common/refuse.ts'
+
+/** Stands for the newest model that all eligible nodes support. */
+const BASELINE = 'baseline'
+/** The model of VMs that name none, unless the cluster has another default. */
+const HOST_MODEL = 'host-model'
+
+/** Sets the default CPU model; INVALID_ARGUMENT for one that no node supports. */
+export function decideSetVmDefaults(
+  state: StateView,
+  { cpuModel, stamp }: CommandOf<'SetVmDefaults'>,
+): Decision {
+  const keywords = [BASELINE, HOST_MODEL, 'host-passthrough']
+  const supports = (cpu: CpuKnowledge): boolean => modelObstacle(cpuModel, cpu) === null
+  if (!keywords.includes(cpuModel) && (cpuModel === '' || !cpusOf(state, NO_RULES).some(supports)))
+    invalid(
+      `cpu_model: no node supports "${cpuModel.slice(0, 80)}"; use ${keywords.join(', ')} or a name such as EPYC-Milan`,
+    )
+  const draft = createDraft(state, stamp)
+  const { defaultCpuModel = HOST_MODEL, ...info } = state.cluster.get('info')!
+  if (cpuModel !== defaultCpuModel) {
+    const next = cpuModel === HOST_MODEL ? info : { ...info, defaultCpuModel: cpuModel }
+    draft.put('cluster', 'info', next)
+    draft.event('Normal', 'VmDefaultsChanged', 'cluster/info', `the CPU model is ${cpuModel}`)
+  }
+  return draft.decision({ name: '' })
+}
+
+/** The model to store. Neither the cluster's default nor a new baseline changes an existing VM. */
+export function resolveCpuModel(
+  state: StateView,
+  { compute, rules }: VirtualMachineSpec,
+  existing: VirtualMachine | undefined,
+  origin: Origin,
+): string {
+  const stored = existing?.spec.compute.cpuModel
+  // VMInstances follow KubeVirt's own default.
+  const { kubernetes } = existing?.meta ?? origin
+  const preset = kubernetes ? undefined : state.cluster.get('info')?.defaultCpuModel
+  const model = compute.cpuModel || (preset === undefined ? HOST_MODEL : (stored ?? preset))
+  if (model !== BASELINE) return model
+  return stored === undefined || stored.startsWith('host-') ? baselineOf(state, rules) : stored
+}
+
+/** FAILED_PRECONDITION if the eligible nodes have no model in common. */
+function baselineOf(state: StateView, rules: PlacementRules): string {
+  const cpus = cpusOf(state, rules)
+  const model = commonModel(cpus)
+  if (model !== undefined) return model
+  const vendors = [...new Set(cpus.flatMap(({ vendor }) => vendor ?? []))].sort().join(' and ')
+  return forbid(
+    `no CPU model is common to the VM's ${cpus.length} eligible nodes`,
+    ...(vendors === '' ? [] : [`their CPUs are from ${vendors}`]),
+    'select nodes of one CPU vendor with --node-selector, or pass --cpu-model host-model',
+  )
+}
+
+/** Offline and cordoned nodes count too, because they come back. */
+function cpusOf(
+  state: StateView,
+  { excludedNodes, nodes, nodeSelector }: PlacementRules,
+): readonly CpuKnowledge[] {
+  const selects = parseSelector(nodeSelector)
+  const { facts, fleet } = fleetView(state)
+  return [...state.nodes.values()].flatMap(({ meta: { labels, name } }) => {
+    const isNamed = nodes.length === 0 || nodes.includes(name)
+    if (!isNamed || excludedNodes.includes(name) || !selects(labels)) return []
+    const { cpuFlags: flags, cpuVendor: vendor } = facts(fleet.hostRow(name))
+    return flags ? { labels, flags, vendor } : []
+  })
+}
