@@ -1,4 +1,5 @@
 # Every kind, each before the resources it needs, with sets unsorted and defaults left out.
+vmSnapshot: { meta: { name: fresh }, spec: { virtualMachine: template } }
 snapshots:
   - { meta: { name: nightly }, spec: { volume: data } }
   - { meta: { name: installed }, spec: { volume: web-root } }
@@ -14,6 +15,11 @@ router:
     networks: [lan, backend]
     exit: { network: public, floatingAddresses: [{ virtualMachine: web, address: 192.0.2.2 }] }
 virtualMachines:
+  - meta: { name: template, tenant: shop }
+    spec:
+      runPolicy: halted
+      compute: { vcpus: 1, memoryBytes: 1GiB }
+      disks: [{ name: root, newVolume: { spec: { sizeBytes: 8MiB, storageClass: gold } } }]
   - meta: { name: db, tenant: shop, labels: { tier: db } }
     spec:
       compute: &small { vcpus: 1, memoryBytes: 1GiB }

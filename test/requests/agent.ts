@@ -45,6 +45,7 @@ const CAPABILITIES = [
   'image-sandbox',
   'machine',
   'machine-move',
+  'machine-pause',
 ]
 const LINKS = [
   { name: 'eth0', kind: 'PHYSICAL', mtu: 1_500 },

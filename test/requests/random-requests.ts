@@ -147,6 +147,23 @@ export const RESOURCES: Readonly<Record<string, Resource>> = {
       ]
     },
   },
+  VmSnapshot: {
+    kind: 'vmSnapshot',
+    weight: 3,
+    requests({ chance, existing, fresh, state }) {
+      const [virtualMachine, snapshot] = [existing('virtualMachine'), existing('vmSnapshot')]
+      const name = state.table('vmSnapshot').get(snapshot)?.spec.virtualMachine ?? virtualMachine
+      const source = chance(0.5) ? { virtualMachine } : { snapshot }
+      return [
+        () => ['CreateVmSnapshot', { ...fresh('vmSnapshot'), virtualMachine }],
+        () => ['RollbackVirtualMachine', { name, snapshot, restart: chance(0.8) }],
+        () => [
+          'CloneVirtualMachine',
+          { ...fresh('virtualMachine'), ...source, start: chance(0.5) },
+        ],
+      ]
+    },
+  },
   Volume: {
     kind: 'volume',
     weight: 4,

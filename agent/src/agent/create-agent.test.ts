@@ -122,7 +122,15 @@ describe('an agent', () => {
     const { agent, clock, heard, peer } = setup(createFakeDisk({ totalBytes: 64 * MIB }), ledger)
     await clock.advance(1_000)
     const networks = ['network', 'port', 'router', 'securityGroup']
-    const itemKinds = ['bridge', ...networks, 'image', 'machine', 'machine-move', 'tpm']
+    const itemKinds = [
+      'bridge',
+      ...networks,
+      'image',
+      'machine',
+      'machine-move',
+      'machine-pause',
+      'tpm',
+    ]
     expect(heard).toMatchObject([{ hello: { itemKinds } }])
     peer()?.offer(welcome)
     await clock.advance(100)

@@ -37,6 +37,12 @@ export interface DriverContext extends Environment {
   readonly exclusive: <T>(uid: string, task: () => Promise<T>) => Promise<T>
 }
 
+/** Paused users of volumes. */
+export interface PauseLease {
+  /** Resumes them. False if they may have written before this call. */
+  resume(): Promise<boolean>
+}
+
 interface DriverBase {
   /** What the node can currently do, as it reports to the coordinator. */
   capabilities(): readonly string[]
@@ -47,6 +53,8 @@ interface DriverBase {
    * most. Never throws.
    */
   quiesce?(volumes: readonly string[]): Promise<() => void>
+  /** Pauses the users of the volumes for at most `leaseMs`. Throws if one cannot be paused. */
+  pause?(volumes: readonly string[], leaseMs: number): Promise<PauseLease>
   /** Ends background work that a step may be waiting for. */
   cancel?(): Promise<void>
   /** Releases resources after the last step. Whatever the driver created on the node stays. */

@@ -1,9 +1,10 @@
 /** Hands each node item to the driver of its kind, and collects the reports. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import { type DesiredItem, type ObservedItem, sameData } from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import { scheduleBatch } from './batch-scheduler.ts'
-import type { BatchDriver, CreateDriver, DriverContext, ItemDriver } from './driver.ts'
+import type { BatchDriver, CreateDriver, DriverContext, ItemDriver, PauseLease } from './driver.ts'
 import { scheduleItems } from './item-scheduler.ts'
 import type { RunnerOptions, Scheduler } from './scheduler.ts'
 
@@ -19,6 +20,8 @@ export interface Runner {
   volumesChanged(): void
   /** Freezes the users of the volumes briefly, until the returned function is called. */
   quiesce(volumes: readonly string[]): Promise<() => void>
+  /** Pauses the VMs that write to the volumes, for at most `leaseMs`. */
+  pause(volumes: readonly string[], leaseMs: number): Promise<PauseLease>
   /** Aborts running steps. Whatever is on the node stays. */
   stop(): Promise<void>
 }
@@ -47,6 +50,11 @@ export function startRunner(drivers: readonly CreateDriver[], options: RunnerOpt
       return () => {
         for (const release of releases) release?.()
       }
+    },
+    async pause(volumes, leaseMs) {
+      const driver = running.find((one) => one.driver.pause)?.driver
+      if (driver?.pause) return driver.pause(volumes, leaseMs)
+      throw new KeelsonError('FAILED_PRECONDITION', 'this agent has no VM support')
     },
     async stop() {
       abort.abort(new KeelsonError('CANCELLED', 'the agent is stopping'))

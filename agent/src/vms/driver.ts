@@ -1,12 +1,14 @@
 /** The VM driver: runs the node's VMs with libvirt. */
+
 import type { DriverContext, ItemDriver, TrackedItem } from '../reconcile/index.ts'
 import { inspectVm, type Machine, type Places, type VmStep } from './inspect.ts'
 import type { Expected } from './migration/index.ts'
 import { createLibvirtMonitor } from './monitor.ts'
+import { pauseGuests } from './pause.ts'
 import { performStep } from './perform.ts'
 import { createVmServices, type MachinesHost } from './services.ts'
 import { readDesiredVm, specOf } from './spec.ts'
-import { MOVES, TPM, WATCHDOG } from './status.ts'
+import { MOVES, PAUSES, TPM, WATCHDOG } from './status.ts'
 
 /** The VM driver of a real node. */
 export function createVmDriver(
@@ -41,6 +43,14 @@ export function createVmDriver(
     }
   }
 
+  function writersOf(volumes: readonly string[]): readonly string[] {
+    return [...machines].flatMap(([uid, { desired }]) => {
+      const { disks = [], firmwareVolume = '' } = specOf(desired) ?? {}
+      const writes = disks.some((disk) => !disk.isReadOnly && volumes.includes(disk.volume))
+      return writes || volumes.includes(firmwareVolume) ? uid : []
+    })
+  }
+
   return {
     mode: 'Item',
     kind: 'machine',
@@ -50,6 +60,7 @@ export function createVmDriver(
     capabilities: () => [
       ...(hypervisor.isAvailable ? ['machine'] : []),
       MOVES,
+      PAUSES,
       WATCHDOG,
       ...(hypervisor.hasTpm ? [TPM] : []),
     ],
@@ -70,11 +81,10 @@ export function createVmDriver(
     },
     perform: ({ action, situation }, { signal }) =>
       performStep(action, situation, services, signal),
-    quiesce(volumes) {
-      const writers = [...machines].filter(([, { desired }]) =>
-        specOf(desired)?.disks.some((disk) => !disk.isReadOnly && volumes.includes(disk.volume)),
-      )
-      return freezer.hold(writers.map(([uid]) => uid))
+    quiesce: (volumes) => freezer.hold(writersOf(volumes)),
+    pause(volumes, leaseMs) {
+      const { exclusive: run, log, signal, wake: onNews } = context
+      return pauseGuests(writersOf(volumes), leaseMs, { ...services, log, onNews, run, signal })
     },
     async cancel() {
       tending.stop()

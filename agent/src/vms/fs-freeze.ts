@@ -2,8 +2,10 @@
  * File systems of guests, held still by their guest agents while a snapshot is taken. That they are
  * is written down first: whoever finds the note and holds nothing lets them go on.
  */
+
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import type { Environment } from '../reconcile/index.ts'
+import type { Firmware } from './firmware.ts'
 import type { Libvirt } from './libvirt/index.ts'
 import type { Notebook } from './records.ts'
 
@@ -11,6 +13,7 @@ import type { Notebook } from './records.ts'
 export interface FreezerOptions extends Pick<Environment, 'log'> {
   readonly libvirt: Libvirt
   readonly notebook: Notebook
+  readonly firmware: Firmware
   readonly clock: Clock
   readonly signal: AbortSignal
   /** Does something to a machine while nobody else does. */
@@ -40,10 +43,12 @@ export function createFreezer(options: FreezerOptions): Freezer {
   async function freeze(uid: string): Promise<void> {
     const [seen, notes] = await Promise.all([libvirt.look(uid, signal), notebook.read(uid)])
     // The host that it leaves for would not know that it stands still.
-    if (seen?.power.is !== 'Running' || !seen.hasAgent || notes.leaving) return
-    if (notes.isFrozen || !holds(uid)) return
-    await notebook.write(uid, { ...notes, isFrozen: true })
-    await libvirt.call(signal, 'domfsfreeze', uid)
+    if (seen?.power.is !== 'Running' || notes.leaving || !holds(uid)) return
+    if (seen.hasAgent && !notes.isFrozen) {
+      await notebook.write(uid, { ...notes, isFrozen: true })
+      await libvirt.call(signal, 'domfsfreeze', uid)
+    }
+    await flushFirmware(uid, options)
   }
 
   return {
@@ -69,4 +74,17 @@ export function createFreezer(options: FreezerOptions): Freezer {
       return release
     },
   }
+}
+
+/** Writes a running guest's newest TPM and UEFI state to its volume. Needs the VM's lock. */
+export async function flushFirmware(
+  uid: string,
+  { firmware, notebook }: Pick<FreezerOptions, 'firmware' | 'notebook'>,
+): Promise<void> {
+  const notes = await notebook.read(uid)
+  if (!notes.firmware) return
+  const stamp = await firmware.stampOf(uid)
+  if (stamp === notes.firmware.stamp) return
+  await firmware.save(uid, notes.firmware.volume)
+  await notebook.write(uid, { ...notes, firmware: { ...notes.firmware, stamp } })
 }

@@ -65,6 +65,7 @@ const QUIET: ReadonlySet<MachineStep['type']> = new Set([
   'UnplugCard',
   'SaveFirmware',
   'Thaw',
+  'Unpause',
 ])
 
 /** Plans the next step of a VM. */

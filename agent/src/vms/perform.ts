@@ -96,6 +96,9 @@ export async function performStep(
     case 'Abandon':
       await note({ ...notes, ended: { at: now, why: step.why, isFailure: true } })
       return power('destroy', 'Off')
+    case 'Unpause':
+      if (seen?.power.is === 'Paused') await libvirt.call(signal, 'resume', uid)
+      return note({ ...notes, isPaused: false })
     case 'Thaw':
       await libvirt.call(signal, 'domfsthaw', uid).catch((error) => {
         // A guest that has started anew has no agent at first, and holds nothing.

@@ -59,7 +59,7 @@ export interface Situation {
 export type MachineStep =
   | { readonly type: 'Define'; readonly xml: string }
   | { readonly type: 'Start' | 'AskToStop' | 'SwitchOff' | 'Undefine' | 'Resume' | 'Forget' }
-  | { readonly type: 'Thaw' | 'SaveFirmware' }
+  | { readonly type: 'Thaw' | 'Unpause' | 'SaveFirmware' }
   /** It is switched off, because this host has lost the right to it. */
   | { readonly type: 'Abandon'; readonly why: string }
   | DiskStep

@@ -41,8 +41,15 @@ export function planMachine(situation: Situation): MachinePlan {
 
 /** Lets a guest go on that nobody holds any more; before all else, for it hears nothing else. */
 export function planThaw({ isHeld, notes, seen }: Situation): MachinePlan | undefined {
-  if (!notes.isFrozen || isHeld || seen?.power.is !== 'Running') return undefined
-  return { phase: 'Ready', state: 'Running', message: '', step: { type: 'Thaw' } }
+  const isFrozen = notes.isFrozen && !isHeld && seen?.power.is === 'Running'
+  // No plan is made during a snapshot's pause, so this one was left behind.
+  if (!isFrozen && !notes.isPaused) return undefined
+  return {
+    phase: 'Ready',
+    state: 'Running',
+    message: '',
+    step: { type: notes.isPaused ? 'Unpause' : 'Thaw' },
+  }
 }
 
 /** Whether somebody has asked for a start since the one that is noted. */

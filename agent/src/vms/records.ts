@@ -17,6 +17,8 @@ export interface Notes {
   readonly starts?: number
   /** Its guest was asked to hold its file systems still. */
   readonly isFrozen?: boolean
+  /** The agent paused its guest for a snapshot. */
+  readonly isPaused?: boolean
   /** Where its TPM and UEFI are kept, and their stamp when they were written there last. */
   readonly firmware?: { readonly volume: string; readonly stamp: string }
   /** The process that it is. */

@@ -3,7 +3,7 @@ import type { ItemReport, MachineState } from '@keelson/shared/node-items'
 import type { Timer } from '@keelson/shared/runtime'
 import type { BatchDriver, DriverContext } from '../reconcile/index.ts'
 import { type DesiredVm, readDesiredVm, specOf } from './spec.ts'
-import { MOVES, plainReport, TPM } from './status.ts'
+import { MOVES, PAUSES, plainReport, TPM } from './status.ts'
 
 /** Duration of a live migration. */
 const MOVE_MS = 5_000
@@ -69,7 +69,7 @@ export function simulateMachines({ clock, wake }: DriverContext): BatchDriver<'m
     mode: 'Batch',
     name: 'machines',
     kinds: ['machine'],
-    capabilities: () => ['machine', MOVES, TPM],
+    capabilities: () => ['machine', MOVES, PAUSES, TPM],
     accept(items) {
       for (const item of items) {
         const desired = readDesiredVm(item)
@@ -80,6 +80,8 @@ export function simulateMachines({ clock, wake }: DriverContext): BatchDriver<'m
       }
     },
     report: (item) => reportOf(guests.get(item.uid) ?? { desired: readDesiredVm(item) }),
+    // Simulated guests do not write.
+    pause: async () => ({ resume: async () => true }),
     async close() {
       for (const { arrival } of guests.values()) arrival?.timer.cancel()
     },

@@ -8,6 +8,8 @@ import type { MachineSpec } from './spec.ts'
 export const MOVES = 'machine-move'
 /** What agents say that end machines whose volumes have lost their majority. */
 export const WATCHDOG = 'machine-watchdog'
+/** The capability to pause a guest for a snapshot of its unreplicated disks. */
+export const PAUSES = 'machine-pause'
 /** What hosts say that can give machines a TPM. */
 export const TPM = 'tpm'
 

@@ -107,6 +107,13 @@ export const nouns: readonly Noun[] = [
     load: async () => (await import('./vm/index.ts')).vm,
   },
   {
+    name: 'vm-snapshot',
+    resource: 'VmSnapshot',
+    summary: 'manage VM snapshots',
+    heading: 'Compute:',
+    load: async () => (await import('./vm-snapshot/index.ts')).vmSnapshot,
+  },
+  {
     name: 'tenant',
     resource: 'Tenant',
     summary: 'manage tenants, quotas and usage',

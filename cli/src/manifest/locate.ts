@@ -1,10 +1,10 @@
 /** Finds the resource that a manifest describes, among namesakes in other tenants. */
-import { ClusterServiceService, type ObjectMeta, type Snapshot } from '@keelson/shared/api'
+import { ClusterServiceService, type ObjectMeta } from '@keelson/shared/api'
 import { contractOf, requestFor } from '@keelson/shared/contract'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import { localName, qualifiedName, scopeOf } from '@keelson/shared/model'
 import { usageError } from '../errors/index.ts'
-import type { AnyResource } from '../resource/index.ts'
+import type { AnyResource, Values } from '../resource/index.ts'
 import type { Session } from '../verb/index.ts'
 import type { Manifest } from './read.ts'
 
@@ -64,13 +64,17 @@ export async function locate(
     return { id: found || own ? id : name, found: own }
   }
   if (typeof found !== 'object') return { id: name, found: undefined }
-  // A snapshot gets its tenant from its volume.
-  const hasOwnVolume = others.some(
-    (one) => one.noun.name === 'volume' && one.name === spec.volume && one.tenant === '',
+  // A snapshot gets its tenant from its volume or VM.
+  const [noun, field] =
+    definition.resource === 'VmSnapshot' ? ['vm', 'virtualMachine'] : ['volume', 'volume']
+  const hasOwnSource = others.some(
+    (one) => one.noun.name === noun && one.name === spec[field] && one.tenant === '',
   )
-  const hasSameVolume =
-    spec.volume && !hasOwnVolume && spec.volume === (found as Snapshot).spec?.volume
-  if (hasSameVolume || (await get(`/${name}`))) return { id: name, found }
+  const hasSameSource =
+    spec[field] &&
+    !hasOwnSource &&
+    spec[field] === (found as { readonly spec?: Values }).spec?.[field]
+  if (hasSameSource || (await get(`/${name}`))) return { id: name, found }
   const client = await session.client()
   const identity = await client.call(ClusterServiceService.getIdentity, {})
   if (identity.tenant === owner) return { id: name, found }

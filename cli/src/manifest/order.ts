@@ -22,6 +22,7 @@ const STAGES: readonly (readonly ResourceName[])[] = [
   ['Volume'],
   ['VirtualMachine', 'LoadBalancer'],
   ['Snapshot'],
+  ['VmSnapshot'],
 ]
 
 /** Fields of a spec that name another resource, with its noun. */
@@ -43,6 +44,7 @@ const REFERENCES: Partial<Record<ResourceName, Readonly<Record<string, string>>>
     'disks.newVolume.spec.storageClass': 'class',
     'interfaces.network': 'network',
   },
+  VmSnapshot: { virtualMachine: 'vm' },
   Volume: { image: 'image', sourceSnapshot: 'snapshot', storageClass: 'class' },
 }
 

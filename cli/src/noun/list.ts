@@ -35,7 +35,8 @@ export function listVerb<R extends ResourceName>(definition: Resource<R>): Verb 
     async run({ args: { names }, flags, session }) {
       const values: Values = flags
       const given = Object.keys(filters).filter((name) => values[name] !== undefined)
-      const filter = Object.fromEntries(given.map((name) => [name, values[name]]))
+      const fields = definition.list?.fields ?? {}
+      const filter = Object.fromEntries(given.map((name) => [fields[name] ?? name, values[name]]))
       if (!flags.watch) return printList(session, definition, names, { ...flags, filter })
       const others = [...given, ...['match', 'limit', 'sortBy'].filter((name) => values[name])]
       if (names.length > 1 || others.length > 0 || flags.where.length > 0)

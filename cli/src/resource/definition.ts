@@ -49,6 +49,8 @@ export interface Address {
 export interface ListWishes<T> {
   /** Flags that are fields of the request; all take text. */
   readonly filters?: Flags
+  /** Request fields by flag, where their names differ. */
+  readonly fields?: Readonly<Record<string, string>>
   readonly examples?: readonly string[]
   /** What people are told of one after the list. */
   warningsOf?(item: T): readonly string[]

@@ -30,7 +30,7 @@ interface Route {
 
 const MAX_CALLS = 5_000
 /** Methods whose only effect is on the state. DeleteImage, for one, also removes a file. */
-const CHECKABLE = /^(Create|Update)|^(ResizeVolume|RestoreSnapshot)$/
+const CHECKABLE = /^(Create|Update)|^(ProtectVolume|ResizeVolume|RestoreSnapshot)$/
 
 /** The handler of CheckChanges; `servicesOn` builds the resource services over another term. */
 export function checkChangesHandler(

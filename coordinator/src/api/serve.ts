@@ -64,7 +64,7 @@ import {
 } from './storage/index.ts'
 import { asSeen, heldToTenants, isForTenants } from './tenancy/index.ts'
 import { tenantHandlers } from './tenants.ts'
-import { consoleHandlers, virtualMachineHandlers } from './vms/index.ts'
+import { consoleHandlers, virtualMachineHandlers, vmSnapshotHandlers } from './vms/index.ts'
 
 /** Methods of other packages are for agents and for tools. */
 const FOR_USERS = '/keelson.v1.'
@@ -94,6 +94,7 @@ function ownHandlers(options: ApiOptions, { getReadings }: ReturnType<typeof rea
     StoragePool: poolHandlers(current),
     Tenant: tenantHandlers(current),
     VirtualMachine: virtualMachineHandlers(current),
+    VmSnapshot: vmSnapshotHandlers(current),
     Volume: volumeHandlers(current),
   }
 }

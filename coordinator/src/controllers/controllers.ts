@@ -14,6 +14,7 @@
  *   healing         nodes, volumes     begins to replace what is lost, forgets lost hosts
  *   resyncs         volumes, settings  volumes (copies that wait for their turn)
  *   operations      operations, nodes  the next step of each, when it is due
+ *   vm-snapshots    snapshots          VM snapshots (phase), removes those that are empty
  *   attachments     volumes            volumes (second attachments whose time is over)
  *   lost-pools      pools              takes away what was in pools that are lost
  *   carriers        machines, networks what hosts carry, of which they are told
@@ -47,6 +48,7 @@ import { createResyncKeeper, type ResyncKeeper } from './resyncs.ts'
 import { type StandbyParts, standbyKeeper } from './standbys.ts'
 import { countUse, isNobodys, makeTenants } from './tenants.ts'
 import { createThrottle } from './throttle.ts'
+import { refreshVmSnapshots } from './vm-snapshots.ts'
 import { volumeKeeper } from './volume-state.ts'
 
 /** What controllers need. */
@@ -160,6 +162,12 @@ export function startControllers(options: ControllerOptions): Controllers {
   const resyncs = start('resyncs', RESYNCS_PERIOD_MS, () => keeper.pass)
   const carriers = start('carriers', 10_000, carrierKeeper)
   const tenants = start('tenants', 10_000, (parts) => () => makeTenants(parts))
+  const vmSnapshots = start(
+    'vm-snapshots',
+    10_000,
+    (parts) => () => refreshVmSnapshots(parts),
+    REST,
+  )
   const loops: ReconcileLoop[] = [
     start('node-liveness', LIVENESS_PERIOD_MS, nodeJudge),
     volumePhase,
@@ -173,6 +181,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     start('lost-pools', LOST_POOLS_PERIOD_MS, (parts) => (signal) => forgetPools(parts, signal)),
     start('attachments', ATTACHMENTS_PERIOD_MS, (parts) => () => expireAttachments(parts)),
     start('disks', 10_000, (parts) => () => careForDisks(parts)),
+    vmSnapshots,
     carriers,
     tenants,
     start('tenant-usage', TENANT_USAGE_PERIOD_MS, (parts) => (signal) => countUse(parts, signal)),
@@ -191,6 +200,7 @@ export function startControllers(options: ControllerOptions): Controllers {
       carriers.trigger()
     if (changes.some(({ kind }) => kind === 'settings')) resyncs.trigger()
     if (changes.some(({ value }) => isNobodys(pipeline.state, value))) tenants.trigger()
+    if (changes.some(({ kind }) => kind === 'snapshot')) vmSnapshots.trigger()
     if (changes.some(({ kind }) => kind === 'policy')) standbys.trigger()
     if (changes.some(({ kind }) => JUDGED_KINDS.has(kind))) hardware.trigger()
     if (changes.some(({ kind }) => kind === 'node')) onHosts.ask()

@@ -1,6 +1,6 @@
 /** Writes that a host has to hold back while snapshots of one moment are taken. */
 import { contentUidOf, type DesiredHold, type Snapshot } from '@keelson/shared/model'
-import { HOLD_LEASE_MS, hostsOfWriters } from '../kinds/index.ts'
+import { HOLD_LEASE_MS, holdersOf } from '../kinds/index.ts'
 import { createSelection, type StateView } from '../state/index.ts'
 
 const underWay = createSelection(
@@ -16,10 +16,9 @@ export function desiredHolds(state: StateView, node: string): DesiredHold[] {
   const names = new Set(underWay(state.snapshots).map(({ spec }) => spec.volume))
   for (const name of [...names].filter((one) => state.hosts.volumesOn(node).has(one)).sort()) {
     const volume = state.volumes.get(name)!
-    if (!hostsOfWriters(volume).includes(node)) continue
     for (const id of [...state.hosts.snapshotsOf(name)].sort()) {
       const moment = state.snapshots.get(id)?.status.moment
-      if (!moment || moment.stage === 'Taken') continue
+      if (!moment || moment.stage === 'Taken' || !holdersOf(volume, moment).includes(node)) continue
       const { uid } = moment
       const volumeUids = [...(holds.get(uid)?.volumeUids ?? []), contentUidOf(volume)]
       const intent = moment.stage === 'Releasing' ? 'Absent' : 'Present'

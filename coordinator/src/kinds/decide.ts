@@ -2,12 +2,14 @@ import type { StateView } from '../state/index.ts'
 import { decideTellCarriers } from './assignments/index.ts'
 import type { Command, CommandOf } from './common/command.ts'
 import type { Decision } from './common/draft.ts'
+import { enforceProtection } from './common/protection.ts'
 import { decideDeleteHost, decideForgetHost } from './hosts.ts'
 import type { Decisions } from './kind.ts'
 import { decideUpdateLabels } from './labels.ts'
 import { enforceLimits } from './limits/index.ts'
 import { decideRecordObserved } from './observed.ts'
 import { objectsOf, withOwners } from './ownership.ts'
+import { decideSetDeletionProtection } from './protect.ts'
 import { refuseAllocations } from './recovery/allocations.ts'
 import { KINDS } from './registry.ts'
 import { enforceIsolation } from './tenant/isolation.ts'
@@ -23,6 +25,7 @@ const EVERY = {
     decideDeleteTenant(state, command, objectsOf(state, command.name)),
   ForgetNode: decideForgetHost,
   RecordObserved: decideRecordObserved,
+  SetDeletionProtection: decideSetDeletionProtection,
   TellCarriers: decideTellCarriers,
   UpdateLabels: decideUpdateLabels,
 }
@@ -49,6 +52,7 @@ export function decide(state: StateView, command: Command): Decision {
   const decision = withOwners(state, DECISIONS[command.type](state, command as never))
   // What hosts report and controllers mend is there, whatever a quota says.
   if (command.stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine') {
+    enforceProtection(state, decision.writes)
     enforceUniqueNames(state, decision.writes)
     enforceIsolation(state, decision.writes)
     holdToQuotas(state, decision.writes)

@@ -54,6 +54,7 @@ export interface Selection {
   readonly node?: string
   readonly subject?: string
   readonly tenant?: string
+  readonly virtualMachine?: string
   readonly volume?: string
 }
 

@@ -22,6 +22,7 @@ import { securityGroup } from './security-group/index.ts'
 import { snapshot } from './snapshot/index.ts'
 import { tenant } from './tenant/index.ts'
 import { virtualMachine } from './vm/index.ts'
+import { vmSnapshot } from './vm-snapshot/index.ts'
 import { volume } from './volume/index.ts'
 
 /** All kinds. */
@@ -38,6 +39,7 @@ export const KINDS = [
   replication,
   snapshot,
   withRecovery(virtualMachine),
+  vmSnapshot,
   policy,
   rebalance,
   operation,

@@ -250,6 +250,7 @@ function storageMetrics(state: StateView): readonly Metric[] {
       counted(replicas, ({ phase, replication }) => ({ phase, disk: replication?.disk ?? '' })),
     ),
     gauge('snapshots', 'Snapshots by phase.', byPhase(state.snapshots)),
+    gauge('vm_snapshots', 'VM snapshots by phase.', byPhase(state.table('vmSnapshot'))),
     gauge('virtual_machines', 'VMs by phase.', byPhase(state.virtualMachines)),
   ]
 }

@@ -104,7 +104,7 @@ function subjectExists(state: StateView, { kind, meta, subject: about }: Operati
   // A pool that goes meanwhile is empty.
   if (kind === 'Rebalance' || kind === 'PoolDrain') return state.rebalances.has(meta.name)
   if (kind === 'NodeDrain') return state.rebalances.has(meta.name) && state.nodes.has(name)
-  if (kind === 'VirtualMachineMove') return state.virtualMachines.has(name)
+  if (about.startsWith('vm/')) return state.virtualMachines.has(name)
   return (about.startsWith('snapshot/') ? state.snapshots : state.volumes).has(name)
 }
 

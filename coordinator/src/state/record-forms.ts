@@ -175,10 +175,18 @@ const NEW_IN_FORM_17: {
     if (meta.tenant !== undefined) return 'image of a tenant'
     return spec.maxSizeBytes === undefined ? undefined : 'image with a size limit'
   },
+  operation({ kind }) {
+    const isNew = kind === 'VirtualMachineClone' || kind === 'VirtualMachineRollback'
+    return isNew ? `operation of the kind ${kind}` : undefined
+  },
+  snapshot: ({ status }) => (status.moment?.pausedNode ? 'VM snapshot' : undefined),
+  virtualMachine: ({ spec }) =>
+    spec.deletionProtection ? 'VM with deletion protection' : undefined,
+  volume: ({ spec }) => (spec.deletionProtection ? 'volume with deletion protection' : undefined),
 }
 
 const FORM_17: KindsChanged & KindsAdded = {
-  adds: [],
+  adds: ['vmSnapshot'],
   kinds: Object.keys(NEW_IN_FORM_17) as RecordKind[],
   upgrade: (value) => value,
   downgrade(value, kind) {

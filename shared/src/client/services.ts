@@ -57,6 +57,7 @@ export interface Services {
   readonly storagePools: Service<typeof api.StoragePoolServiceService>
   readonly tenants: Service<typeof api.TenantServiceService>
   readonly virtualMachines: Service<typeof api.VirtualMachineServiceService>
+  readonly vmSnapshots: Service<typeof api.VmSnapshotServiceService>
   readonly volumes: Service<typeof api.VolumeServiceService>
 }
 
@@ -83,6 +84,7 @@ const SERVICES: Readonly<Record<keyof Services, ServiceMethods>> = {
   storagePools: api.StoragePoolServiceService,
   tenants: api.TenantServiceService,
   virtualMachines: api.VirtualMachineServiceService,
+  vmSnapshots: api.VmSnapshotServiceService,
   volumes: api.VolumeServiceService,
 }
 

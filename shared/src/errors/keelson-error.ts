@@ -38,6 +38,7 @@ export type Reason =
   | 'in-use'
   | 'ambiguous'
   | 'deleting'
+  | 'protected'
   | 'compacted'
   | 'port-taken'
   | 'newer-records'

@@ -157,6 +157,11 @@ export const cloneVolume: Method<{ readonly volume?: string; readonly name?: str
   answer: () => CloneVolumeResponseShape,
 }
 
+export const protectVolume: Method<{ readonly name?: string; readonly enabled?: boolean; readonly dryRun?: boolean }, ProtectVolumeResponse> = {
+  path: '/keelson.v1.VolumeService/ProtectVolume',
+  answer: () => ProtectVolumeResponseShape,
+}
+
 export const createSnapshot: Method<{ readonly name?: string; readonly volume?: string; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateSnapshotResponse> = {
   path: '/keelson.v1.SnapshotService/CreateSnapshot',
   answer: () => CreateSnapshotResponseShape,
@@ -177,7 +182,7 @@ export const watchSnapshots: Method<{ readonly labelSelector?: string; readonly 
   answer: () => WatchSnapshotsResponseShape,
 }
 
-export const restoreSnapshot: Method<{ readonly snapshot?: string; readonly volume?: string; readonly sizeBytes?: number; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly storageClass?: string; readonly replicas?: number; readonly tenant?: string; readonly kubernetes?: object }, RestoreSnapshotResponse> = {
+export const restoreSnapshot: Method<{ readonly snapshot?: string; readonly volume?: string; readonly sizeBytes?: number; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly storageClass?: string; readonly replicas?: number; readonly tenant?: string; readonly kubernetes?: object; readonly deletionProtection?: boolean }, RestoreSnapshotResponse> = {
   path: '/keelson.v1.SnapshotService/RestoreSnapshot',
   answer: () => RestoreSnapshotResponseShape,
 }
@@ -862,6 +867,21 @@ export const deleteVirtualMachine: Method<{ readonly name?: string; readonly dry
   answer: () => DeleteVirtualMachineResponseShape,
 }
 
+export const rollbackVirtualMachine: Method<{ readonly name?: string; readonly snapshot?: string; readonly restart?: boolean; readonly dryRun?: boolean }, RollbackVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/RollbackVirtualMachine',
+  answer: () => RollbackVirtualMachineResponseShape,
+}
+
+export const cloneVirtualMachine: Method<{ readonly virtualMachine?: string; readonly name?: string; readonly snapshot?: string; readonly start?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CloneVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/CloneVirtualMachine',
+  answer: () => CloneVirtualMachineResponseShape,
+}
+
+export const protectVirtualMachine: Method<{ readonly name?: string; readonly enabled?: boolean; readonly dryRun?: boolean }, ProtectVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/ProtectVirtualMachine',
+  answer: () => ProtectVirtualMachineResponseShape,
+}
+
 export const reportVirtualMachine: Method<{ readonly name?: string; readonly report?: object; readonly gone?: boolean }, ReportVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/ReportVirtualMachine',
   answer: () => ReportVirtualMachineResponseShape,
@@ -890,6 +910,31 @@ export const setVmDefaults: Method<{ readonly cpuModel?: string; readonly dryRun
 export const reportKubeVirt: Method<{ readonly installed?: boolean }, ReportKubeVirtResponse> = {
   path: '/keelson.v1.VirtualMachineService/ReportKubeVirt',
   answer: () => ReportKubeVirtResponseShape,
+}
+
+export const createVmSnapshot: Method<{ readonly name?: string; readonly virtualMachine?: string; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateVmSnapshotResponse> = {
+  path: '/keelson.v1.VmSnapshotService/CreateVmSnapshot',
+  answer: () => CreateVmSnapshotResponseShape,
+}
+
+export const listVmSnapshots: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly virtualMachine?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListVmSnapshotsResponse> = {
+  path: '/keelson.v1.VmSnapshotService/ListVmSnapshots',
+  answer: () => ListVmSnapshotsResponseShape,
+}
+
+export const getVmSnapshot: Method<{ readonly name?: string }, GetVmSnapshotResponse> = {
+  path: '/keelson.v1.VmSnapshotService/GetVmSnapshot',
+  answer: () => GetVmSnapshotResponseShape,
+}
+
+export const watchVmSnapshots: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchVmSnapshotsResponse> = {
+  path: '/keelson.v1.VmSnapshotService/WatchVmSnapshots',
+  answer: () => WatchVmSnapshotsResponseShape,
+}
+
+export const deleteVmSnapshot: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteVmSnapshotResponse> = {
+  path: '/keelson.v1.VmSnapshotService/DeleteVmSnapshot',
+  answer: () => DeleteVmSnapshotResponseShape,
 }
 
 export interface GetReplicationSettingsResponse {
@@ -1041,6 +1086,10 @@ export interface ResolveSplitBrainResponse {
 
 export interface CloneVolumeResponse {
   readonly operation: string
+}
+
+export interface ProtectVolumeResponse {
+  readonly volume?: model.Volume
 }
 
 export interface CreateSnapshotResponse {
@@ -1768,6 +1817,21 @@ export interface DeleteVirtualMachineResponse {
   readonly deletedVolumes: readonly string[]
 }
 
+export interface RollbackVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly operation: string
+  readonly detachedVolumes: readonly string[]
+}
+
+export interface CloneVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly operation: string
+}
+
+export interface ProtectVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+}
+
 export interface ReportVirtualMachineResponse {
 }
 
@@ -1788,6 +1852,32 @@ export interface SetVmDefaultsResponse {
 }
 
 export interface ReportKubeVirtResponse {
+}
+
+export interface CreateVmSnapshotResponse {
+  readonly vmSnapshot?: model.VmSnapshot
+  readonly operation: string
+}
+
+export interface ListVmSnapshotsResponse {
+  readonly vmSnapshots: readonly model.VmSnapshot[]
+  readonly nextPageToken: string
+  readonly resourceVersion: number
+  readonly totalSize?: number
+}
+
+export interface GetVmSnapshotResponse {
+  readonly vmSnapshot?: model.VmSnapshot
+}
+
+export interface WatchVmSnapshotsResponse {
+  readonly type: model.WatchType
+  readonly vmSnapshot?: model.VmSnapshot
+  readonly resourceVersion: number
+}
+
+export interface DeleteVmSnapshotResponse {
+  readonly vmSnapshot?: model.VmSnapshot
 }
 
 const GetReplicationSettingsResponseShape: Shape = {
@@ -2010,6 +2100,7 @@ const VolumeSpecShape: Shape = {
   replicaRules: { maybe: [() => ReplicaRuleShape] },
   tieBreakerMode: { maybe: { after: 'TIE_BREAKER_MODE_', unset: 'Auto' } },
   image: { maybe: '' },
+  deletionProtection: { maybe: false },
 }
 
 const PlacementRulesShape: Shape = {
@@ -2246,6 +2337,10 @@ const CloneVolumeResponseShape: Shape = {
   operation: '',
 }
 
+const ProtectVolumeResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+}
+
 const CreateSnapshotResponseShape: Shape = {
   snapshot: { maybe: () => SnapshotShape },
   operation: '',
@@ -2268,6 +2363,7 @@ const SnapshotStatusShape: Shape = {
   sizeBytes: 0,
   moment: { maybe: () => SnapshotMomentShape },
   contentUid: { maybe: '' },
+  vmSnapshot: { maybe: '' },
 }
 
 const SnapshotReplicaShape: Shape = {
@@ -2288,6 +2384,7 @@ const SnapshotMomentShape: Shape = {
   heldMs: { mapOf: 0 },
   confirmedNodes: { maybe: [''] },
   replicasEqual: { maybe: false },
+  pausedNode: { maybe: '' },
 }
 
 const ListSnapshotsResponseShape: Shape = {
@@ -4264,6 +4361,7 @@ const VirtualMachineSpecShape: Shape = {
   evictionPolicy: { after: 'EVICTION_POLICY_', unset: 'Migrate' },
   priority: 0,
   cloudInit: { maybe: () => CloudInitShape },
+  deletionProtection: { maybe: false },
 }
 
 const ComputeDemandShape: Shape = {
@@ -4333,6 +4431,8 @@ const VirtualMachineStatusShape: Shape = {
   engine: { maybe: () => EngineReportShape },
   starts: { maybe: 0 },
   poweredOn: { maybe: false },
+  rollback: { maybe: () => VirtualMachineRollbackShape },
+  sourceUid: { maybe: '' },
   machineType: { maybe: '' },
 }
 
@@ -4391,6 +4491,14 @@ const GuestAddressesShape: Shape = {
   ipAddresses: [''],
 }
 
+const VirtualMachineRollbackShape: Shape = {
+  snapshot: '',
+  operation: '',
+  restoring: false,
+  runPolicy: { after: 'RUN_POLICY_', unset: 'Always' },
+  poweredOn: false,
+}
+
 const BatchCreateVirtualMachinesResponseShape: Shape = {
   results: [() => BatchCreateVirtualMachineResultShape],
 }
@@ -4440,6 +4548,21 @@ const DeleteVirtualMachineResponseShape: Shape = {
   deletedVolumes: [''],
 }
 
+const RollbackVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  operation: '',
+  detachedVolumes: [''],
+}
+
+const CloneVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  operation: '',
+}
+
+const ProtectVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+}
+
 const ReportVirtualMachineResponseShape: Shape = {
 }
 
@@ -4466,4 +4589,56 @@ const SetVmDefaultsResponseShape: Shape = {
 }
 
 const ReportKubeVirtResponseShape: Shape = {
+}
+
+const CreateVmSnapshotResponseShape: Shape = {
+  vmSnapshot: { maybe: () => VmSnapshotShape },
+  operation: '',
+}
+
+const VmSnapshotShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => VmSnapshotSpecShape,
+  status: () => VmSnapshotStatusShape,
+}
+
+const VmSnapshotSpecShape: Shape = {
+  virtualMachine: '',
+}
+
+const VmSnapshotStatusShape: Shape = {
+  phase: { after: 'SNAPSHOT_PHASE_' },
+  message: '',
+  disks: [() => VmSnapshotDiskShape],
+  sizeBytes: 0,
+  vmUid: '',
+  vmSpec: () => VirtualMachineSpecShape,
+  machineType: { maybe: '' },
+}
+
+const VmSnapshotDiskShape: Shape = {
+  name: '',
+  volume: '',
+  snapshot: '',
+}
+
+const ListVmSnapshotsResponseShape: Shape = {
+  vmSnapshots: [() => VmSnapshotShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetVmSnapshotResponseShape: Shape = {
+  vmSnapshot: { maybe: () => VmSnapshotShape },
+}
+
+const WatchVmSnapshotsResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  vmSnapshot: { maybe: () => VmSnapshotShape },
+  resourceVersion: 0,
+}
+
+const DeleteVmSnapshotResponseShape: Shape = {
+  vmSnapshot: { maybe: () => VmSnapshotShape },
 }

@@ -50,7 +50,14 @@ function addStorage(world: World): void {
   }
   world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec })
   for (const command of commandsOf(world, { does: 'reportAll' })) world.decide(command)
-  world.run('CreateSnapshot', 'daily', { name: 'daily', labels: {}, volume: 'data' })
+  const halted = machineSpec({
+    runPolicy: 'Halted',
+    disks: [
+      { name: 'root', source: { type: 'Volume', volume: 'data' }, bus: 'Virtio', readOnly: false },
+    ],
+  })
+  world.run('CreateVirtualMachine', 'db', { name: 'db', labels: {}, spec: halted, volumeUids: [] })
+  world.run('CreateVmSnapshot', 'daily', { name: 'daily', labels: {}, virtualMachine: 'db' })
 }
 
 function addNetworks({ run }: World): void {

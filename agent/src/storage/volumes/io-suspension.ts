@@ -27,7 +27,7 @@ interface Hold {
 
 /** A holder that holds nothing. */
 export function createHolder(options: {
-  readonly replication: Pick<ReplicationDriver, 'suspend'> | undefined
+  readonly replication: Pick<ReplicationDriver, 'suspend'>
   readonly clock: Clock
   /** Holds in the ledger at start. An earlier process may have begun them, and I/O has resumed. */
   readonly inherited?: readonly DesiredHold[] | undefined
@@ -46,9 +46,7 @@ export function createHolder(options: {
   }
 
   function begin({ uid, volumeUids, leaseMs }: DesiredHold): void {
-    const lease =
-      replication?.suspend(volumeUids, leaseMs) ??
-      Promise.reject(new KeelsonError('FAILED_PRECONDITION', 'this agent has no DRBD support'))
+    const lease = replication.suspend(volumeUids, leaseMs)
     const observed: ObservedHold = { uid, phase: 'Pending', message: '', heldMs: 0 }
     const hold: Hold = { startedAt: clock.now(), lease, observed, releasing: false }
     holds.set(uid, hold)

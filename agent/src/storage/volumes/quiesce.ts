@@ -1,4 +1,5 @@
 /** Snapshots are taken while guests hold their file systems still, so that these are whole. */
+import { KeelsonError } from '@keelson/shared/errors'
 import type { DesiredState } from '@keelson/shared/model'
 import type { Runner } from '../../reconcile/index.ts'
 import type { ReplicationDriver } from '../drbd/index.ts'
@@ -23,6 +24,44 @@ export function suspendQuietly(
         throw error
       })
       return { resume: () => lease.resume().finally(release) }
+    },
+  }
+}
+
+/** Suspends writes to replicated volumes in DRBD, and to the others by pausing their VMs. */
+export function suspendOrPause(
+  replication: Pick<ReplicationDriver, 'suspend'> | undefined,
+  pause: Runner['pause'],
+  desired: QuietOptions['desired'],
+): Pick<ReplicationDriver, 'suspend'> {
+  const suspend: ReplicationDriver['suspend'] = async (uids, leaseMs) => {
+    if (replication) return replication.suspend(uids, leaseMs)
+    throw new KeelsonError('FAILED_PRECONDITION', 'this agent has no DRBD support')
+  }
+  return {
+    async suspend(uids, leaseMs) {
+      const unreplicated = (desired()?.replicas ?? []).filter(
+        (one) => uids.includes(one.volumeUid) && one.drbdNodeId === undefined,
+      )
+      if (unreplicated.length === 0) return suspend(uids, leaseMs)
+      const others = uids.filter((uid) => !unreplicated.some((one) => one.volumeUid === uid))
+      // QEMU flushes its disks when it pauses, which a suspended DRBD device would block.
+      const paused = await pause(
+        unreplicated.map(({ volume }) => volume),
+        leaseMs,
+      )
+      if (others.length === 0) return paused
+      const resumeAndThrow = async (error: unknown): Promise<never> => {
+        await paused.resume()
+        throw error
+      }
+      const suspended = await suspend(others, leaseMs).catch(resumeAndThrow)
+      return {
+        async resume() {
+          const wasSuspended = await suspended.resume().catch(resumeAndThrow)
+          return (await paused.resume()) && wasSuspended
+        },
+      }
     },
   }
 }

@@ -30,7 +30,7 @@ import { configOf, madeBy, type Plan, plan, stepsOf } from './plan.ts'
 import type { AtRest } from './plan-cache.ts'
 import type { Abilities, Planned } from './plan-context.ts'
 import { createSurvey, LOW_AGE_MS } from './pool-scanner.ts'
-import { performQuietly, suspendQuietly } from './quiesce.ts'
+import { performQuietly, suspendOrPause, suspendQuietly } from './quiesce.ts'
 import { createRecorder } from './recorder.ts'
 import { type ItemKey, isMaking, isStorageStep, type Step } from './step.ts'
 import { createTransferSource } from './transfer-source.ts'
@@ -141,7 +141,10 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   })
 
   const holder = createHolder({
-    replication: replication && suspendQuietly(replication, quiet),
+    replication: suspendQuietly(
+      suspendOrPause(replication, itemRunner.pause, options.desired),
+      quiet,
+    ),
     inherited: options.desired()?.holds,
     clock,
     onChange: replan,

@@ -9,6 +9,8 @@ import { restore } from './restore.ts'
 import { rollback } from './rollback.ts'
 import { waitForSnapshot } from './wait.ts'
 
+export { snapshotPhase } from './kind.ts'
+
 /** The noun. */
 export const snapshot = defineNoun(
   'manage volume snapshots',

@@ -1,14 +1,21 @@
 /** `keelson vm`: create, change, start, stop, move. */
-import type { DeleteVirtualMachineResponse } from '@keelson/shared/api'
+
+import {
+  type DeleteVirtualMachineResponse,
+  VirtualMachineServiceService,
+} from '@keelson/shared/api'
 import { localName } from '@keelson/shared/model'
-import { defineNoun, readingsVerb } from '../../noun/index.ts'
+import { defineNoun, protectionVerbs, readingsVerb } from '../../noun/index.ts'
 import type { View } from '../../output/index.ts'
 import type { Values } from '../../resource/index.ts'
 import { text, toggle } from '../../verb/index.ts'
+import { snapshotGroup } from '../vm-snapshot/index.ts'
+import { clone } from './clone.ts'
 import { console } from './console.ts'
 import { create } from './create.ts'
 import { vmKind } from './kind.ts'
 import { move } from './move.ts'
+import { rollback } from './rollback.ts'
 import { restart, start, stop } from './run-policy.ts'
 import { screen } from './screen.ts'
 import { top } from './top.ts'
@@ -58,6 +65,10 @@ export const vm = defineNoun(
     stop,
     restart,
     move,
+    snapshotGroup,
+    rollback,
+    clone,
+    ...protectionVerbs('VM', 'web', VirtualMachineServiceService.protectVirtualMachine),
     console,
     vnc,
     screen,

@@ -82,6 +82,7 @@ export const vmKind: Kind<VirtualMachine> = {
       ['On node drain', word(evictionOf(machine), 'EVICTION_POLICY_')],
       ['Priority', spec?.priority ? String(spec.priority) : ''],
       ['Started', timeAndAge(status?.startedAt, nowMs)],
+      ...(spec?.deletionProtection ? [['Protection', 'deletion is refused'] as const] : []),
       ...lifeFields(meta, nowMs),
     ])
     to.section('Rules:', (inner) => inner.fields(ruleFields(spec?.rules)))

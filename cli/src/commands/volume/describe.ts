@@ -61,6 +61,7 @@ export function describeVolume(
     ['Only on nodes', spec?.nodes.join(', ') ?? ''],
     ['Copy of', source && spec?.image === undefined ? `snapshot/${source}` : source],
     ...replicationFields(volume, nowMs),
+    ...(spec?.deletionProtection ? [['Protection', 'deletion is refused'] as const] : []),
     ...lifeFields(meta, nowMs),
   ])
   describeConditions(to, status?.conditions ?? [], nowMs)

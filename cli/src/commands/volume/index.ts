@@ -1,5 +1,6 @@
 /** `keelson volume`: create, find, follow, use, grow, copy, move, mend, delete. */
-import { defineNoun, readingsVerb } from '../../noun/index.ts'
+import { VolumeServiceService } from '@keelson/shared/api'
+import { defineNoun, protectionVerbs, readingsVerb } from '../../noun/index.ts'
 import { attach, detach } from './attach.ts'
 import { clone } from './clone.ts'
 import { create } from './create.ts'
@@ -14,7 +15,7 @@ import { watch } from './watch.ts'
 
 export { copyFlags, copyWish } from './copy-flags.ts'
 export { volumeKind } from './kind.ts'
-export { snapshotManifest } from './manifest.ts'
+export { snapshotManifest, volumeReady } from './manifest.ts'
 export { placementView } from './placement.ts'
 export { waitForVolume } from './wait.ts'
 
@@ -32,4 +33,5 @@ export const volume = defineNoun('manage block volumes and their replicas', volu
   resync,
   verify,
   resolve,
+  ...protectionVerbs('volume', 'data', VolumeServiceService.protectVolume),
 ])

@@ -1,6 +1,6 @@
 /** How manifests create and change volumes and their snapshots. */
 import { SnapshotServiceService, type Volume, VolumeServiceService } from '@keelson/shared/api'
-import { isHidden, isImageCopy } from '@keelson/shared/model'
+import { isHidden, isImageCopy, isVmDiskSnapshotName } from '@keelson/shared/model'
 import type { ManifestCall, ManifestWishes, Values } from '../../resource/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { waitForSnapshot } from '../snapshot/wait.ts'
@@ -9,7 +9,7 @@ import { waitForVolume } from './wait.ts'
 /** Manifests of volumes. */
 export const volumeManifest: ManifestWishes = {
   create: restore,
-  changes: { sizeBytes: resize },
+  changes: { sizeBytes: resize, deletionProtection: protect },
   isInternal: isImageCopy,
   ignores: (spec) => (spec.image || isClone(spec) ? ['sourceSnapshot'] : []),
   caveat: (spec) =>
@@ -24,6 +24,7 @@ export const volumeManifest: ManifestWishes = {
 
 /** Manifests of snapshots. */
 export const snapshotManifest: ManifestWishes = {
+  isInternal: isVmDiskSnapshotName,
   create: (_, { volume = '' }) => ({
     method: SnapshotServiceService.createSnapshot,
     request: { volume },
@@ -31,18 +32,19 @@ export const snapshotManifest: ManifestWishes = {
   }),
 }
 
-/** A clone names the temporary snapshot through which it was copied. */
+/** A clone names a snapshot that no manifest can create. */
 function isClone({ image, sourceSnapshot }: Values): boolean {
-  return !image && isHidden(String(sourceSnapshot))
+  const name = String(sourceSnapshot)
+  return !image && (isHidden(name) || isVmDiskSnapshotName(name))
 }
 
 function restore(volume: string, { sourceSnapshot, ...spec }: Values): ManifestCall | undefined {
   if (!sourceSnapshot) return undefined
   const name = String(sourceSnapshot)
-  const { replicas = 0, sizeBytes = 0, storageClass = '' } = spec
+  const { deletionProtection, replicas = 0, sizeBytes = 0, storageClass = '' } = spec
   return {
     method: SnapshotServiceService.restoreSnapshot,
-    request: { snapshot: name, volume, replicas, sizeBytes, storageClass },
+    request: { snapshot: name, volume, replicas, sizeBytes, storageClass, deletionProtection },
     async prepare(session) {
       const client = await session.client()
       const { snapshot } = await client.call(SnapshotServiceService.getSnapshot, { name })
@@ -62,7 +64,12 @@ function resize(name: string, value: unknown): ManifestCall {
   }
 }
 
-async function volumeReady(session: Session, name: string): Promise<void> {
+function protect(name: string, value: unknown): ManifestCall {
+  return { method: VolumeServiceService.protectVolume, request: { name, enabled: value === true } }
+}
+
+/** Waits until the volume of that name is Ready. */
+export async function volumeReady(session: Session, name: string): Promise<void> {
   const client = await session.client()
   const { volume } = await client.call(VolumeServiceService.getVolume, { name })
   if (volume) await waitForVolume(session, volume, 'ready')

@@ -73,6 +73,12 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
       return { operation: operationOf(await term.pipeline.submit(command), request) }
     },
 
+    async protectVolume(request, context) {
+      const { submit, term } = changing(current, context)
+      const committed = await submit('SetDeletionProtection', { ...request, kind: 'volume' })
+      return { volume: left(term, volumes, request.name, committed) }
+    },
+
     async deleteVolume({ dryRun, name }, context) {
       const { submit, term } = changing(current, context)
       const before = findVolume(term.pipeline.state, name)

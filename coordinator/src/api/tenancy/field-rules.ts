@@ -3,6 +3,7 @@
  * declare their references and plain fields in `tenancy`; this file adds privileged fields and the
  * other services. A text field without a rule is denied, and a test names it.
  */
+
 import {
   networkSpecCodec,
   routerSpecCodec,
@@ -39,6 +40,7 @@ import {
   reserved,
   see,
 } from './references.ts'
+import { VM_SNAPSHOTS } from './vm-snapshot-rules.ts'
 
 /** Rules by message name and field name. */
 export type FieldRules = FieldTable<FieldRule>
@@ -162,6 +164,7 @@ export const FIELD_RULES: FieldRules = mergeFields(
   STORAGE,
   PLACEMENT,
   VMS,
+  VM_SNAPSHOTS,
   NETWORKS,
   APPS,
   TENANTS,

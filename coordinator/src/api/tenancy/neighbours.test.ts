@@ -68,6 +68,8 @@ async function furnish({ ask, report }: Cluster): Promise<void> {
   await report()
   for (const { labels, volume } of things)
     await ask('CreateSnapshot', { name: `${volume}-daily`, labels, volume })
+  for (const name of ['till', 'teller'])
+    await ask('CreateVmSnapshot', { name, virtualMachine: name })
   // A moment of two tenants, and a machine that reads what a tenant owns: only the operator can.
   await report()
   await ask('CreateSnapshotGroup', { name: 'all', volumes: ['vault', 'cart'] })
@@ -223,6 +225,20 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   ],
   UpdateVirtualMachine: ({ machine }) => [{ name: machine, setLabels: { a: 'b' }, dryRun }],
   PowerVirtualMachine: ({ machine }) => [{ name: machine, action: 'POWER_ACTION_RESTART', dryRun }],
+  ProtectVirtualMachine: ({ machine }) => [{ name: machine, enabled: true, dryRun }],
+  ProtectVolume: ({ volume }) => [{ name: volume, enabled: true, dryRun }],
+  CreateVmSnapshot: ({ machine }) => [{ name: 'new', virtualMachine: machine, dryRun }],
+  ListVmSnapshots: ({ machine }) => [...page(NOBODY), { virtualMachine: machine }],
+  GetVmSnapshot: ({ machine }) => [{ name: machine }],
+  DeleteVmSnapshot: ({ machine }) => [{ name: machine, dryRun }],
+  RollbackVirtualMachine: ({ machine }) => [
+    { name: machine, snapshot: 'till', restart: true, dryRun },
+    { name: 'till', snapshot: machine, restart: true, dryRun },
+  ],
+  CloneVirtualMachine: ({ machine }) => [
+    { name: 'new', virtualMachine: machine, dryRun },
+    { name: 'new', snapshot: machine, dryRun },
+  ],
   DeleteVirtualMachine: ({ machine }) => [{ name: machine, dryRun }],
   UpdateLabels: ({ machine, snapshot, volume }) =>
     Object.entries({ snapshot, vm: machine, volume }).map(([kind, name]) => ({
@@ -319,6 +335,9 @@ const isStream = (method: string) => method.startsWith('Watch')
 it('no answer and no refusal tells of a neighbour', async () => {
   const cluster = await startCluster()
   await furnish(cluster)
+  // Placement breaks ties by UID, so the requests that are compared must draw the same UIDs.
+  const twin = await startCluster()
+  await furnish(twin)
   const { ask, methods, state } = cluster
   const operation = [...state.operations.values()].find(({ meta }) => meta.tenant === 'bank')!
   const bank: Names = {
@@ -347,6 +366,7 @@ it('no answer and no refusal tells of a neighbour', async () => {
   for (const method of asked) {
     const about = QUESTIONS[method]!
     for (const question of about(own)) {
+      await outcomeOf(twin.ask(method, question, SHOP))
       const outcome = await outcomeOf(ask(method, question, SHOP))
       expect(told(outcome, secrets, question), `${method}: ${outcome}`).toEqual([])
     }
@@ -354,7 +374,7 @@ it('no answer and no refusal tells of a neighbour', async () => {
       const outcome = await outcomeOf(ask(method, question, SHOP))
       expect(told(outcome, secrets, question), `${method}: ${outcome}`).toEqual([])
       // What is the bank's is as if it did not exist.
-      const other = await outcomeOf(ask(method, about(NOBODY)[index]!, SHOP))
+      const other = await outcomeOf(twin.ask(method, about(NOBODY)[index]!, SHOP))
       expect(unnamed(outcome, bank), method).toBe(unnamed(other, NOBODY))
     }
   }

@@ -1,3 +1,4 @@
 /** Services for VMs and their consoles. */
 export { consoleHandlers } from './consoles.ts'
+export { vmSnapshotHandlers } from './snapshots.ts'
 export { virtualMachineHandlers } from './virtual-machines.ts'

@@ -36,6 +36,7 @@ import { left, resourceHandlers, shown } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 import { vmDefaultsHandlers } from './defaults.ts'
 import { vmEngineHandlers } from './engine.ts'
+import { rollbackAndCloneHandlers } from './snapshots.ts'
 
 /** Most creations in one batch. */
 const LARGEST_BATCH = 256
@@ -47,6 +48,7 @@ export function virtualMachineHandlers(
   return {
     ...resourceHandlers(current, virtualMachines),
     ...vmEngineHandlers(current),
+    ...rollbackAndCloneHandlers(current),
     ...vmDefaultsHandlers(current),
 
     async createVirtualMachine(request, context) {
@@ -93,6 +95,15 @@ export function virtualMachineHandlers(
         operation: request.dryRun ? '' : operation,
         placementReport: reportOf(committed),
       }
+    },
+
+    async protectVirtualMachine(request, context) {
+      const { submit, term } = changing(current, context)
+      const committed = await submit('SetDeletionProtection', {
+        ...request,
+        kind: 'virtualMachine',
+      })
+      return { virtualMachine: left(term, virtualMachines, request.name, committed) }
     },
 
     async deleteVirtualMachine(request, context) {

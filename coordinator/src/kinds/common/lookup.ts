@@ -107,7 +107,9 @@ export function isThere<T extends object>(
   const { deletionRequestedAt, name } = existing.meta
   if (deletionRequestedAt !== undefined) stillDeleting(kind, name)
   const owner = existing.meta.tenant ?? ''
-  const omitted = Object.fromEntries(Object.keys(existing.spec).map((key) => [key, undefined]))
+  // Protecting a volume must not break a client that repeats its original request.
+  const compared = Object.keys(existing.spec).filter((key) => key !== 'deletionProtection')
+  const omitted = Object.fromEntries(compared.map((key) => [key, undefined]))
   const changed = [
     ...differences({ tenant: owner }, { tenant: tenant ?? owner }),
     ...differences<object>(existing.spec, { ...omitted, ...wanted }),

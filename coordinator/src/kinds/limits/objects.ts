@@ -34,7 +34,13 @@ function counter(plural: string, field: 'name' | 'tenant'): Counter {
 }
 
 /** Tenant quotas limit these kinds instead. */
-const WITH_QUOTA: readonly RecordKind[] = ['network', 'snapshot', 'virtualMachine', 'volume']
+const WITH_QUOTA: readonly RecordKind[] = [
+  'network',
+  'snapshot',
+  'virtualMachine',
+  'vmSnapshot',
+  'volume',
+]
 
 const COUNTERS = new Map<RecordKind, Counter>([['tenant', counter('tenants', 'name')]])
 for (const { kind, resource } of OWNED_KINDS.values())

@@ -26,6 +26,7 @@ import type { CommandOf, Losses } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { findNode } from '../common/lookup.ts'
 import { failOperations, runningOperation } from '../common/operation.ts'
+import { refuseProtected } from '../common/protection.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { failWithHost } from '../operation/advance.ts'
 import { endDrain } from '../rebalance/life.ts'
@@ -108,6 +109,7 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
         details: ['bring the node back', 'or discard that data with --accept-data-loss'],
       },
     )
+  if (acceptDataLoss) for (const id of lost) refuseProtected('volume', state.volumes.get(id))
   refuseMachines(state, name)
   endDrain(draft, `node/${name}`, 'Failed', `${name} is lost`)
   draft.put('node', name, { ...node, meta: { ...node.meta, deletionRequestedAt: stamp.now } })

@@ -4,6 +4,7 @@
  * concern so much that each is a decision of its own, so that a report stays small whatever it
  * completes.
  */
+
 import type { ObservedState, OperationKind, Volume } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
@@ -19,6 +20,8 @@ import { volumeVerify } from '../replica/verify.ts'
 import { momentOperation, snapshotCreate } from '../snapshot/moment.ts'
 import { volumeRollback } from '../snapshot/rollback.ts'
 import { machineMove } from '../vm/move.ts'
+import { vmClone } from '../vm-snapshot/clone.ts'
+import { vmRollback } from '../vm-snapshot/rollback.ts'
 import { snapshotRestore, volumeClone } from '../volume/copy.ts'
 import { volumeResize } from '../volume/resize.ts'
 
@@ -36,6 +39,8 @@ export const LIVES: Readonly<Record<OperationKind, AnyLife>> = {
   NodeDrain: rebalancing,
   PoolDrain: rebalancing,
   VirtualMachineMove: machineMove,
+  VirtualMachineRollback: vmRollback,
+  VirtualMachineClone: vmClone,
 }
 
 /** Takes the next step of an operation; asking for one that is not due writes nothing. */

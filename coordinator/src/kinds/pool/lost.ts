@@ -3,11 +3,13 @@
  * its host is only told to let go of what it still has of it: devices, not disks. That can be too
  * much for one transaction: the first marks the pool, further ones take what is noted in it away.
  */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import { isDiskful, type Replica, type StoragePool, type Volume } from '@keelson/shared/model'
 import { poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { refuseProtected } from '../common/protection.ts'
 import { inUse } from '../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import {
@@ -61,6 +63,7 @@ export function requireLost(
       ([volume, replica]) => !isImageCopy(volume.meta.name) && isLastCopy(state, volume, replica),
     )
     .map(([volume]) => volume.meta.name)
+  if (acceptDataLoss) for (const name of lost) refuseProtected('volume', state.volumes.get(name))
   lost.push(...snapshotsLostWith(state, lost, node, pool.meta.name))
   if (lost.length === 0 || acceptDataLoss || dryRun) return
   const some = `${lost.slice(0, 10).join(', ')}${lost.length > 10 ? ` and ${lost.length - 10} more` : ''}`

@@ -17,7 +17,7 @@ const MAXIMUM_REPLICAS = 8
 export function admitVolumeSpec(spec: VolumeSpec, path = 'spec'): VolumeSpec {
   if (spec.sourceSnapshot !== '')
     invalid('source_snapshot is set by RestoreSnapshot, not by CreateVolume')
-  const { replicaRules, rules, tieBreakerMode, ...others } = spec
+  const { deletionProtection, replicaRules, rules, tieBreakerMode, ...others } = spec
   const admittedRules = rules && admitRules(rules, `${path}.rules`)
   return {
     ...others,
@@ -28,6 +28,7 @@ export function admitVolumeSpec(spec: VolumeSpec, path = 'spec'): VolumeSpec {
     ...(replicaRules && {
       replicaRules: admitReplicaRules(replicaRules, `${path}.replica_rules`),
     }),
+    ...(deletionProtection && { deletionProtection }),
     ...(tieBreakerMode === 'Never' && { tieBreakerMode }),
   }
 }

@@ -48,6 +48,15 @@ export function hostsOfWriters({ status }: Volume): readonly string[] {
   return (status.attachments ?? []).map(({ node }) => node)
 }
 
+/** Nodes that suspend writes to the volume for a snapshot: through DRBD, or by pausing its VM. */
+export function holdersOf(
+  volume: Volume,
+  { pausedNode }: Pick<SnapshotMoment, 'pausedNode'>,
+): readonly string[] {
+  const isUnreplicated = volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId === undefined)
+  return isUnreplicated && pausedNode !== undefined ? [pausedNode] : hostsOfWriters(volume)
+}
+
 /** A moment with what belongs to it. */
 interface Taking {
   readonly moment: SnapshotMoment
@@ -67,7 +76,7 @@ function openMoment(draft: Draft, snapshot: Snapshot | undefined): Taking | unde
   })
   const holders = snapshots.flatMap(({ spec }) => {
     const volume = draft.get('volume', spec.volume)
-    return volume ? hostsOfWriters(volume) : []
+    return volume ? holdersOf(volume, moment) : []
   })
   return { moment, snapshots, holders: [...new Set(holders)] }
 }
@@ -243,7 +252,7 @@ function dropMoment(draft: Draft, { holders, moment, snapshots }: Taking): void 
 export function touchHolders(draft: Draft, { spec, status }: Snapshot): void {
   if (!status.moment || status.moment.stage === 'Taken') return
   const volume = draft.get('volume', spec.volume)
-  for (const node of volume ? hostsOfWriters(volume) : []) draft.touchNode(node)
+  for (const node of volume ? holdersOf(volume, status.moment) : []) draft.touchNode(node)
 }
 
 /** The operation that takes the snapshot of that uid together with others; undefined if over. */

@@ -14,6 +14,7 @@ import {
   type Replica,
   type Snapshot,
   snapshotCopies,
+  type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
@@ -73,7 +74,13 @@ export const volumeRollback: Life<Volume, 'Emptying' | 'Making'> = {
   past: (_, { message, subject }) => `${subject} is ${message}; this can no longer be cancelled`,
 }
 
-function refuseRollback(state: StateView, volume: Volume, snapshot: Snapshot): void {
+/** FAILED_PRECONDITION unless the volume can be rolled back, once `stopping` has released it. */
+export function refuseRollback(
+  state: StateView,
+  volume: Volume,
+  snapshot: Snapshot,
+  stopping?: VirtualMachine,
+): void {
   const { meta, spec, status } = volume
   const refuse = (problem: string, ...details: string[]) =>
     forbid(
@@ -86,8 +93,11 @@ function refuseRollback(state: StateView, volume: Volume, snapshot: Snapshot): v
   refuseDuringMove(volume, 'cannot be rolled back')
   refuseDuringSnapshot(state, meta.name)
   const user = hostInUse(volume)
-  if (user !== undefined) refuse(`it is in use on ${user}`, `detach it from ${user} first`)
+  const released = stopping?.status.node || stopping?.status.lastNode
+  if (user !== undefined && user !== released)
+    refuse(`it is in use on ${user}`, `detach it from ${user} first`)
   const machine = [...state.hosts.machinesOf(meta.name)]
+    .filter((name) => name !== stopping?.meta.name)
     .sort()
     .find((name) => state.virtualMachines.get(name)?.spec.runPolicy !== 'Halted')
   if (machine !== undefined) refuse(`VM "${machine}" uses it`, 'stop the VM first')
@@ -111,7 +121,7 @@ function refuseRollback(state: StateView, volume: Volume, snapshot: Snapshot): v
 }
 
 /** A host where the volume is used, or was and has not let go of it yet. */
-function hostInUse({ status }: Volume): string | undefined {
+export function hostInUse({ status }: Volume): string | undefined {
   const primary = status.replicas.find(({ replication }) => replication?.role === 'Primary')
   return status.attachments?.[0]?.node ?? primary?.node
 }

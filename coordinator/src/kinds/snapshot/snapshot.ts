@@ -122,16 +122,18 @@ const MAXIMUM_HOSTS = MAXIMUM_WRITES - 24
 
 /**
  * Writes the snapshots, those of one moment if it is shared, and starts the operation that takes
- * them. Returns its name.
+ * them. Returns its name. `pausedNode` runs the VM that writes to the unreplicated volumes.
  */
 export function takeSnapshots(
   draft: Draft,
   items: readonly Wanted[],
   labels: Readonly<Record<string, string>>,
   shared: boolean,
+  pausedNode?: string,
 ): string {
   const { state, stamp } = draft
   const writers = shared ? items.flatMap(({ volume }) => hostsOfWriters(volume)) : []
+  if (pausedNode !== undefined) writers.push(pausedNode)
   const hosts = new Set([...writers, ...items.flatMap(({ sources }) => sources.map((s) => s.node))])
   if (hosts.size > MAXIMUM_HOSTS)
     invalid(
@@ -144,6 +146,7 @@ export function takeSnapshots(
     stage: writers.length > 0 ? 'Holding' : 'Taking',
     snapshots: items.map(({ name }) => name),
     heldMs: {},
+    ...(pausedNode !== undefined && { pausedNode }),
   }
   for (const { name, sources, uid, volume } of items) {
     const { contentUid } = volume.status
@@ -201,7 +204,22 @@ export function decideDeleteSnapshot(
   const snapshot = findSnapshot(state, name)
   const draft = createDraft(state, stamp)
   if (snapshot.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
+  const { vmSnapshot } = snapshot.status
+  if (vmSnapshot !== undefined)
+    occupied(
+      `snapshot "${name}" is part of VM snapshot "${vmSnapshot}"`,
+      `keelson vm snapshot delete ${vmSnapshot}`,
+    )
   refuseShared(snapshot)
+  refuseWhileRead(state, snapshot)
+  giveUpSnapshot(draft, snapshot, 'the snapshot was deleted')
+  draft.event('Normal', 'SnapshotDeleting', `snapshot/${name}`, 'deletion requested')
+  return draft.decision({ name })
+}
+
+/** FAILED_PRECONDITION while a transfer, restore or rollback reads the snapshot. */
+export function refuseWhileRead(state: StateView, snapshot: Snapshot): void {
+  const { name } = snapshot.meta
   const transfer = state.volumes.get(snapshot.spec.volume)?.status.move?.transfer
   if (transfer?.snapshotUids.includes(snapshot.meta.uid))
     occupied(
@@ -214,9 +232,6 @@ export function decideDeleteSnapshot(
       `snapshot "${name}" is being restored to volume "${reader}"`,
       'wait for the restore, or cancel its operation',
     )
-  giveUpSnapshot(draft, snapshot, 'the snapshot was deleted')
-  draft.event('Normal', 'SnapshotDeleting', `snapshot/${name}`, 'deletion requested')
-  return draft.decision({ name })
 }
 
 /** One of several that are being taken cannot go alone. */

@@ -18,6 +18,7 @@ import { notPlaceable } from '../common/refuse.ts'
 import { keepFloatingIps } from '../network/floating-ips.ts'
 import { plugIn, withObserved } from '../network/plug.ts'
 import { volumeOf } from '../volume/writers.ts'
+import { refuseDuringRollback, refuseStartDuringSnapshot } from './busy.ts'
 import { canGo, endDeletion } from './delete.ts'
 import { checkHotplug } from './hotplug.ts'
 import { LIBVIRT } from './libvirt.ts'
@@ -39,11 +40,13 @@ export function decideUpdateVirtualMachine(
   const { name, stamp } = command
   const before = findMachine(state, name)
   refuseOutdated(before, command.expectedResourceVersion)
+  if (command.spec || command.runPolicy) refuseDuringRollback(before)
   const kubernetes = changedOrigin(before, command)
   const labels: Record<string, string> = { ...before.meta.labels, ...command.setLabels }
   for (const key of command.removeLabels) delete labels[key]
   checkLabels(labels)
   const spec = changedSpec(state, before, command)
+  if (before.status.node === '' && wantsPlace(spec)) refuseStartDuringSnapshot(state, before)
   const draft = createDraft(state, stamp)
   const changed = !sameData(spec, before.spec)
   const isElsewhere = !sameData(kubernetes, before.meta.kubernetes)

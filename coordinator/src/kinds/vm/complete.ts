@@ -28,7 +28,7 @@ export function completeMachineSpec(
 ): VirtualMachineSpec {
   const existing = state.virtualMachines.get(name)
   const spec = withDefaultClass(
-    asked,
+    withProtection(asked, existing?.spec),
     defaultClassOf(state, (existing?.meta ?? origin).tenant ?? ''),
     existing?.spec,
   )
@@ -48,6 +48,15 @@ export function completeMachineSpec(
       'create a volume of 4MiB, and add it to the spec as a disk with the bus FIRMWARE',
     )
   return own ? withDisk(completed, own) : completed
+}
+
+/** An omitted setting is kept, so that an update from an older client does not turn it off. */
+function withProtection(
+  { deletionProtection: asked, ...spec }: VirtualMachineSpec,
+  stored: VirtualMachineSpec | undefined,
+): VirtualMachineSpec {
+  if (!asked && stored?.deletionProtection === undefined) return spec
+  return { ...spec, deletionProtection: asked ?? stored?.deletionProtection ?? false }
 }
 
 /** Gives new volumes the tenant's only class, unless the VM was created with none for that disk. */

@@ -12,10 +12,12 @@ import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { refuseElsewhere } from '../common/elsewhere.ts'
 import { findMachine, findVolume, isOnline } from '../common/lookup.ts'
 import { failOperations } from '../common/operation.ts'
+import { refuseProtected } from '../common/protection.ts'
 import { releaseFloatingIps } from '../network/floating-ips.ts'
 import { refuseAttached, refuseWithSnapshots } from '../replica/busy.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
 import { markDeleting } from '../volume/volume.ts'
+import { refuseDuringRollback } from './busy.ts'
 import { withTruth } from './place.ts'
 import { newVolumesOf } from './volumes.ts'
 
@@ -26,11 +28,14 @@ export function decideDeleteVirtualMachine(
 ): Decision {
   const { force = false, keepVolumes, name, stamp } = command
   const machine = findMachine(state, name)
+  refuseProtected('VM', machine)
   const help = `if its cluster is gone: keelson vm delete ${name} --force`
   if (!force) refuseElsewhere('VM', machine.meta, stamp, 'delete', help)
+  if (!force) refuseDuringRollback(machine)
   const draft = createDraft(state, stamp)
   const volumes = keepVolumes ? [] : volumesOfItsOwn(machine)
   for (const volume of volumes) {
+    refuseProtected('volume', state.volumes.get(volume), 'or delete the VM with --keep-volumes')
     refuseShared(state, volume, name)
     refuseWithSnapshots(state, volume)
   }
@@ -94,6 +99,7 @@ export function endDeletion(draft: Draft, machine: VirtualMachine): void {
   const { state } = draft
   const isFree = (volume: string) =>
     state.volumes.has(volume) &&
+    !state.volumes.get(volume)?.spec.deletionProtection &&
     state.hosts.machinesOf(volume).size === 1 &&
     state.hosts.snapshotsOf(volume).size === 0
   removeMachine(draft, machine, volumesOfItsOwn(machine).filter(isFree))

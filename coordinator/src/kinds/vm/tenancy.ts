@@ -6,6 +6,7 @@ export const tenancy: Tenancy = {
   methods: {
     BatchCreateVirtualMachines: { batchOf: 'CreateVirtualMachine' },
     PowerVirtualMachine: 'change',
+    ProtectVirtualMachine: 'change',
     OpenConsole: 'change',
     OpenDisplay: 'change',
     CaptureScreen: 'change',
@@ -20,6 +21,7 @@ export const tenancy: Tenancy = {
   },
   fields: {
     PowerVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
+    ProtectVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
     MoveVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
     ReportVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
     ExplainVirtualMachineRequest: { name: ref('see', 'virtualMachine') },

@@ -61,7 +61,8 @@ export function decideRestoreSnapshot(
   const source = findVolume(state, snapshot.spec.volume)
   const sizeBytes = atLeast(least, command.sizeBytes, `snapshot "${command.snapshot}"`, 'a volume')
   const base = copiedSpec(state, source.spec, command)
-  const spec = { ...base, sizeBytes, sourceSnapshot: command.snapshot }
+  const protection = command.deletionProtection && { deletionProtection: true }
+  const spec = { ...base, ...protection, sizeBytes, sourceSnapshot: command.snapshot }
   const draft = createDraft(state, stamp)
   const { tenant = '' } = originOf(command, source)
   if (isThere('volume', state.volumes.get(name), spec, tenant)) return draft.decision({ name })
@@ -116,6 +117,23 @@ export function decideCloneVolume(state: StateView, command: CommandOf<'CloneVol
   return draft.decision({ name, operation })
 }
 
+/** Like a clone, from a hidden snapshot that the caller has started. The clone deletes it. */
+export function decideCloneFromHidden(
+  state: StateView,
+  command: CommandOf<'RestoreSnapshot'>,
+): Decision {
+  const { labels, stamp, volume: name } = command
+  const snapshot = state.snapshots.get(command.snapshot)!
+  const source = findVolume(state, snapshot.spec.volume)
+  const spec = { ...copiedSpec(state, source.spec, command), sourceSnapshot: command.snapshot }
+  const meta = newMeta(name, labels, stamp, originOf(command, source))
+  const draft = createDraft(state, stamp)
+  makeOf(draft, snapshot.status.replicas, { meta, spec }, spec.sizeBytes)
+  const message = `copying ${source.meta.name} (${formatSize(spec.sizeBytes)})`
+  const operation = startOperation(draft, 'VolumeClone', `volume/${name}`, message)
+  return draft.decision({ name, operation })
+}
+
 /** Reports of the new volume and of the snapshot carry it on. */
 export const volumeClone: Life<Volume, 'Copying'> = {
   ...ON_VOLUME,
@@ -141,6 +159,8 @@ function hasNoSource(draft: Draft, volume: Volume, operation: Operation): Taken<
       draft.put('operation', operation.meta.name, { ...operation, message })
     return undefined
   }
+  // A VM cannot lose a disk. If the VM is a clone, its own operation deletes both.
+  if (draft.state.hosts.machinesOf(volume.meta.name).size > 0) return undefined
   markDeleting(draft, volume)
   return [volume, 'the snapshot for the clone could not be taken']
 }
@@ -159,7 +179,7 @@ function isRestored(_: Draft, volume: Volume): Taken<Volume> {
 }
 
 /** Whether all that a volume is to begin with is copied. */
-function isMade({ status }: Volume): boolean {
+export function isMade({ status }: Volume): boolean {
   return status.replicas.filter(isDiskful).every(({ phase }) => phase === 'Ready')
 }
 
@@ -233,7 +253,7 @@ function requireReplication(state: StateView, node: string, name: string): void 
  */
 function copiedSpec(
   state: StateView,
-  { image: _, ...spec }: Volume['spec'],
+  { deletionProtection: _protection, image: _, ...spec }: Volume['spec'],
   {
     replicas: asked = 0,
     storageClass: name = '',

@@ -7,6 +7,7 @@ import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { findVolume, isThere, newMeta } from '../common/lookup.ts'
 import { endOperation, runningOperation } from '../common/operation.ts'
+import { refuseProtected } from '../common/protection.ts'
 import { notPlaceable } from '../common/refuse.ts'
 import { tellWarnings } from '../common/warn.ts'
 import { beginWithImage, requireImage } from '../image-copy/index.ts'
@@ -76,6 +77,7 @@ export function decideDeleteVolume(state: StateView, command: CommandOf<'DeleteV
   const volume = findVolume(state, name)
   const draft = createDraft(state, stamp)
   if (volume.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
+  refuseProtected('volume', volume)
   refuseInUse(state, name)
   refuseAttached(state, volume)
   refuseWithSnapshots(state, name)

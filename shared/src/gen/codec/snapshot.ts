@@ -32,6 +32,7 @@ export const snapshotMomentCodec = to.record<pb.SnapshotMoment, model.SnapshotMo
   heldMs: to.int64Map,
   confirmedNodes: to.unlessEmpty(to.texts),
   replicasEqual: to.optional(to.bool),
+  pausedNode: to.optional(to.text),
 })
 
 export const snapshotStatusCodec = to.record<pb.SnapshotStatus, model.SnapshotStatus>({
@@ -41,6 +42,7 @@ export const snapshotStatusCodec = to.record<pb.SnapshotStatus, model.SnapshotSt
   sizeBytes: to.int64,
   moment: to.optional(snapshotMomentCodec),
   contentUid: to.unless('', to.text),
+  vmSnapshot: to.optional(to.text),
 })
 
 export const snapshotCodec = to.record<pb.Snapshot, model.Snapshot>({

@@ -57,6 +57,7 @@ export const virtualMachineSpecCodec = to.record<pb.VirtualMachineSpec, model.Vi
   evictionPolicy: evictionPolicyCodec,
   priority: to.number,
   cloudInit: to.optional(cloudInitCodec),
+  deletionProtection: to.optional(to.bool),
 })
 
 export const numaReservationCodec = to.record<pb.NumaReservation, model.NumaReservation>({
@@ -114,6 +115,14 @@ export const engineReportCodec = to.record<pb.EngineReport, model.EngineReport>(
   observedGeneration: to.optional(to.int64),
 })
 
+export const virtualMachineRollbackCodec = to.record<pb.VirtualMachineRollback, model.VirtualMachineRollback>({
+  snapshot: to.text,
+  operation: to.text,
+  restoring: to.bool,
+  runPolicy: runPolicyCodec,
+  poweredOn: to.bool,
+})
+
 export const virtualMachineStatusCodec = to.record<pb.VirtualMachineStatus, model.VirtualMachineStatus>({
   phase: virtualMachinePhaseCodec,
   conditions: to.list(conditionCodec),
@@ -129,6 +138,8 @@ export const virtualMachineStatusCodec = to.record<pb.VirtualMachineStatus, mode
   engine: to.optional(engineReportCodec),
   starts: to.optional(to.number),
   poweredOn: to.optional(to.bool),
+  rollback: to.optional(virtualMachineRollbackCodec),
+  sourceUid: to.optional(to.text),
   machineType: to.optional(to.text),
 })
 

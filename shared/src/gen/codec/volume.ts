@@ -23,6 +23,7 @@ export const volumeSpecCodec = to.record<pb.VolumeSpec, model.VolumeSpec>({
   replicaRules: to.unlessEmpty(to.list(replicaRuleCodec)),
   tieBreakerMode: to.unless(0, tieBreakerModeCodec),
   image: to.optional(to.text),
+  deletionProtection: to.optional(to.bool),
 })
 
 export const replicaCodec = to.record<pb.Replica, model.Replica>({

@@ -53,6 +53,8 @@ export interface SnapshotMoment {
    * resyncs all replicas from one of them.
    */
   readonly replicasEqual?: boolean
+  /** Node that pauses a VM to suspend writes to its unreplicated volumes, if any. */
+  readonly pausedNode?: string
 }
 
 /** Observed state. */
@@ -69,6 +71,8 @@ export interface SnapshotStatus {
   readonly moment?: SnapshotMoment
   /** Uid of the volume's content it was taken of. */
   readonly contentUid?: string
+  /** VM snapshot that it is part of, if any. It is deleted only with that snapshot. */
+  readonly vmSnapshot?: string
 }
 
 /** A point-in-time snapshot of a volume. */

@@ -98,6 +98,8 @@ export interface VirtualMachineSpec {
   readonly priority: number
   /** cloud-init data for the first boot; optional. Readable by everyone who can read the VM. */
   readonly cloudInit?: CloudInit
+  /** Whether deleting the VM is refused. An update that omits it keeps the current setting. */
+  readonly deletionProtection?: boolean
 }
 
 /** Resources reserved for a VM on one NUMA node. */
@@ -208,6 +210,20 @@ export interface EngineReport {
   readonly observedGeneration?: number
 }
 
+/** A rollback in progress. The VM is halted until it ends. */
+export interface VirtualMachineRollback {
+  /** Name of the VM snapshot. */
+  readonly snapshot: string
+  /** Name of the operation. */
+  readonly operation: string
+  /** Whether the VM has stopped and its disks are being replaced. */
+  readonly restoring: boolean
+  /** Run policy that the VM gets back afterward. */
+  readonly runPolicy: RunPolicy
+  /** Whether a VM with the run policy MANUAL is started afterward. */
+  readonly poweredOn: boolean
+}
+
 /** Placement and observed state of a VM. */
 export interface VirtualMachineStatus {
   /** Lifecycle phase of the VM. */
@@ -244,6 +260,10 @@ export interface VirtualMachineStatus {
   readonly starts?: number
   /** Whether it was started by hand, and not stopped since; only with the run policy MANUAL. */
   readonly poweredOn?: boolean
+  /** Rollback in progress, if any. */
+  readonly rollback?: VirtualMachineRollback
+  /** UID of the VM or VM snapshot that this VM was cloned from, if any. */
+  readonly sourceUid?: string
   /** QEMU machine type that a libvirt VM keeps across restarts and nodes, such as "pc-q35-7.2". */
   readonly machineType?: string
 }

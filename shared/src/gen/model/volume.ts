@@ -34,6 +34,8 @@ export interface VolumeSpec {
   readonly tieBreakerMode?: TieBreakerMode
   /** Image to create the volume from; optional. */
   readonly image?: string
+  /** Whether deleting the volume is refused. ProtectVolume changes it. */
+  readonly deletionProtection?: boolean
 }
 
 /** A replica or tie-breaker of a volume on one node. */

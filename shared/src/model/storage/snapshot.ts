@@ -35,6 +35,17 @@ export function isHidden(name: string): boolean {
   return HIDDEN.test(name)
 }
 
+/** Name of the volume snapshot with this UID that holds one disk of a VM snapshot. */
+export function vmDiskSnapshotName(vmSnapshot: string, disk: string, uid: string): string {
+  const local = vmSnapshot.slice(vmSnapshot.indexOf('/') + 1)
+  return `${local.slice(0, 31)}-${disk.slice(0, 20)}-vm${uid.slice(0, 8)}`
+}
+
+/** Whether a name has the form that `vmDiskSnapshotName` gives. */
+export function isVmDiskSnapshotName(name: string): boolean {
+  return /-.+-vm[0-9a-f]{8}$/.test(name)
+}
+
 /** Whether a moment is still being taken, so that its volumes have to stay as they are. */
 export function isMomentOpen({ meta, status }: Snapshot): boolean {
   if (meta.deletionRequestedAt !== undefined || !status.moment) return false

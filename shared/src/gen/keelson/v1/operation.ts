@@ -57,6 +57,10 @@ export const OperationKind = {
   OPERATION_KIND_POOL_DRAIN: 11,
   /** OPERATION_KIND_VIRTUAL_MACHINE_MOVE - Migrates a running VM. Can be cancelled until the migration completes. */
   OPERATION_KIND_VIRTUAL_MACHINE_MOVE: 12,
+  /** OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK - Rolls a VM back to a VM snapshot. Can be cancelled until the VM has stopped. */
+  OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK: 30,
+  /** OPERATION_KIND_VIRTUAL_MACHINE_CLONE - Copies the disks of a cloned VM. Cancelling removes the clone. */
+  OPERATION_KIND_VIRTUAL_MACHINE_CLONE: 31,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -76,6 +80,8 @@ export namespace OperationKind {
   export type OPERATION_KIND_NODE_DRAIN = typeof OperationKind.OPERATION_KIND_NODE_DRAIN;
   export type OPERATION_KIND_POOL_DRAIN = typeof OperationKind.OPERATION_KIND_POOL_DRAIN;
   export type OPERATION_KIND_VIRTUAL_MACHINE_MOVE = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_MOVE;
+  export type OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK;
+  export type OPERATION_KIND_VIRTUAL_MACHINE_CLONE = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE;
   export type UNRECOGNIZED = typeof OperationKind.UNRECOGNIZED;
 }
 
@@ -120,6 +126,12 @@ export function operationKindFromJSON(object: any): OperationKind {
     case 12:
     case "OPERATION_KIND_VIRTUAL_MACHINE_MOVE":
       return OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_MOVE;
+    case 30:
+    case "OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK":
+      return OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK;
+    case 31:
+    case "OPERATION_KIND_VIRTUAL_MACHINE_CLONE":
+      return OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -155,6 +167,10 @@ export function operationKindToJSON(object: OperationKind): string {
       return "OPERATION_KIND_POOL_DRAIN";
     case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_MOVE:
       return "OPERATION_KIND_VIRTUAL_MACHINE_MOVE";
+    case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK:
+      return "OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK";
+    case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE:
+      return "OPERATION_KIND_VIRTUAL_MACHINE_CLONE";
     case OperationKind.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";

@@ -110,8 +110,8 @@ export interface CheckChangesRequest {
 /** One call of a dry run. */
 export interface ProposedCall {
   /**
-   * A Create or Update method of a resource, such as "CreateVolume", or UpdateLabels, ResizeVolume
-   * or RestoreSnapshot.
+   * A Create or Update method of a resource, such as "CreateVolume", or UpdateLabels, ResizeVolume,
+   * ProtectVolume or RestoreSnapshot.
    */
   method: string;
   /** The request in proto3 JSON. */

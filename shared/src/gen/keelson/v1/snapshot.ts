@@ -256,6 +256,8 @@ export interface SnapshotStatus {
     | undefined;
   /** Uid of the volume's content it was taken of. */
   contentUid: string;
+  /** VM snapshot that it is part of, if any. It is deleted only with that snapshot. */
+  vmSnapshot?: string | undefined;
 }
 
 /** A consistency group: snapshots of several replicas or volumes, taken while writes are suspended. */
@@ -274,7 +276,11 @@ export interface SnapshotMoment {
    * Whether the snapshot is known to be identical on all nodes. Otherwise a restore or rollback
    * resyncs all replicas from one of them.
    */
-  replicasEqual?: boolean | undefined;
+  replicasEqual?:
+    | boolean
+    | undefined;
+  /** Node that pauses a VM to suspend writes to its unreplicated volumes, if any. */
+  pausedNode?: string | undefined;
 }
 
 export interface SnapshotMoment_HeldMsEntry {
@@ -463,7 +469,11 @@ export interface RestoreSnapshotRequest {
   /** Tenant that owns the new volume; empty takes the snapshot's. */
   tenant: string;
   /** PersistentVolumeClaim of the new volume, as in CreateVolumeRequest. */
-  kubernetes?: KubernetesObject | undefined;
+  kubernetes?:
+    | KubernetesObject
+    | undefined;
+  /** Whether the new volume has deletion protection. */
+  deletionProtection?: boolean | undefined;
 }
 
 export interface RestoreSnapshotRequest_LabelsEntry {
@@ -670,7 +680,15 @@ export const SnapshotSpec: MessageFns<SnapshotSpec> = {
 };
 
 function createBaseSnapshotStatus(): SnapshotStatus {
-  return { phase: 0, conditions: [], replicas: [], sizeBytes: 0n, moment: undefined, contentUid: "" };
+  return {
+    phase: 0,
+    conditions: [],
+    replicas: [],
+    sizeBytes: 0n,
+    moment: undefined,
+    contentUid: "",
+    vmSnapshot: undefined,
+  };
 }
 
 export const SnapshotStatus: MessageFns<SnapshotStatus> = {
@@ -695,6 +713,9 @@ export const SnapshotStatus: MessageFns<SnapshotStatus> = {
     }
     if (message.contentUid !== "") {
       writer.uint32(50).string(message.contentUid);
+    }
+    if (message.vmSnapshot !== undefined) {
+      writer.uint32(162).string(message.vmSnapshot);
     }
     return writer;
   },
@@ -760,6 +781,14 @@ export const SnapshotStatus: MessageFns<SnapshotStatus> = {
             message.contentUid = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.vmSnapshot = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -792,6 +821,11 @@ export const SnapshotStatus: MessageFns<SnapshotStatus> = {
         : isSet(object.content_uid)
         ? globalThis.String(object.content_uid)
         : "",
+      vmSnapshot: isSet(object.vmSnapshot)
+        ? globalThis.String(object.vmSnapshot)
+        : isSet(object.vm_snapshot)
+        ? globalThis.String(object.vm_snapshot)
+        : undefined,
     };
   },
 
@@ -815,6 +849,9 @@ export const SnapshotStatus: MessageFns<SnapshotStatus> = {
     if (message.contentUid !== "") {
       obj.contentUid = message.contentUid;
     }
+    if (message.vmSnapshot !== undefined) {
+      obj.vmSnapshot = message.vmSnapshot;
+    }
     return obj;
   },
 
@@ -831,12 +868,21 @@ export const SnapshotStatus: MessageFns<SnapshotStatus> = {
       ? SnapshotMoment.fromPartial(object.moment)
       : undefined;
     message.contentUid = object.contentUid ?? "";
+    message.vmSnapshot = object.vmSnapshot ?? undefined;
     return message;
   },
 };
 
 function createBaseSnapshotMoment(): SnapshotMoment {
-  return { uid: "", stage: 0, snapshots: [], heldMs: {}, confirmedNodes: [], replicasEqual: undefined };
+  return {
+    uid: "",
+    stage: 0,
+    snapshots: [],
+    heldMs: {},
+    confirmedNodes: [],
+    replicasEqual: undefined,
+    pausedNode: undefined,
+  };
 }
 
 export const SnapshotMoment: MessageFns<SnapshotMoment> = {
@@ -858,6 +904,9 @@ export const SnapshotMoment: MessageFns<SnapshotMoment> = {
     }
     if (message.replicasEqual !== undefined) {
       writer.uint32(48).bool(message.replicasEqual);
+    }
+    if (message.pausedNode !== undefined) {
+      writer.uint32(58).string(message.pausedNode);
     }
     return writer;
   },
@@ -926,6 +975,14 @@ export const SnapshotMoment: MessageFns<SnapshotMoment> = {
             message.replicasEqual = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.pausedNode = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -982,6 +1039,11 @@ export const SnapshotMoment: MessageFns<SnapshotMoment> = {
         : isSet(object.replicas_equal)
         ? globalThis.Boolean(object.replicas_equal)
         : undefined,
+      pausedNode: isSet(object.pausedNode)
+        ? globalThis.String(object.pausedNode)
+        : isSet(object.paused_node)
+        ? globalThis.String(object.paused_node)
+        : undefined,
     };
   },
 
@@ -1011,6 +1073,9 @@ export const SnapshotMoment: MessageFns<SnapshotMoment> = {
     if (message.replicasEqual !== undefined) {
       obj.replicasEqual = message.replicasEqual;
     }
+    if (message.pausedNode !== undefined) {
+      obj.pausedNode = message.pausedNode;
+    }
     return obj;
   },
 
@@ -1033,6 +1098,7 @@ export const SnapshotMoment: MessageFns<SnapshotMoment> = {
     );
     message.confirmedNodes = object.confirmedNodes?.map((e) => e) || [];
     message.replicasEqual = object.replicasEqual ?? undefined;
+    message.pausedNode = object.pausedNode ?? undefined;
     return message;
   },
 };
@@ -2893,6 +2959,7 @@ function createBaseRestoreSnapshotRequest(): RestoreSnapshotRequest {
     replicas: 0,
     tenant: "",
     kubernetes: undefined,
+    deletionProtection: undefined,
   };
 }
 
@@ -2927,6 +2994,9 @@ export const RestoreSnapshotRequest: MessageFns<RestoreSnapshotRequest> = {
     }
     if (message.kubernetes !== undefined) {
       KubernetesObject.encode(message.kubernetes, writer.uint32(74).fork()).join();
+    }
+    if (message.deletionProtection !== undefined) {
+      writer.uint32(80).bool(message.deletionProtection);
     }
     return writer;
   },
@@ -3019,6 +3089,14 @@ export const RestoreSnapshotRequest: MessageFns<RestoreSnapshotRequest> = {
             message.kubernetes = KubernetesObject.decode(reader, reader.uint32());
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.deletionProtection = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3067,6 +3145,11 @@ export const RestoreSnapshotRequest: MessageFns<RestoreSnapshotRequest> = {
       replicas: isSet(object.replicas) ? globalThis.Number(object.replicas) : 0,
       tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
       kubernetes: isSet(object.kubernetes) ? KubernetesObject.fromJSON(object.kubernetes) : undefined,
+      deletionProtection: isSet(object.deletionProtection)
+        ? globalThis.Boolean(object.deletionProtection)
+        : isSet(object.deletion_protection)
+        ? globalThis.Boolean(object.deletion_protection)
+        : undefined,
     };
   },
 
@@ -3105,6 +3188,9 @@ export const RestoreSnapshotRequest: MessageFns<RestoreSnapshotRequest> = {
     if (message.kubernetes !== undefined) {
       obj.kubernetes = KubernetesObject.toJSON(message.kubernetes);
     }
+    if (message.deletionProtection !== undefined) {
+      obj.deletionProtection = message.deletionProtection;
+    }
     return obj;
   },
 
@@ -3132,6 +3218,7 @@ export const RestoreSnapshotRequest: MessageFns<RestoreSnapshotRequest> = {
     message.kubernetes = (object.kubernetes !== undefined && object.kubernetes !== null)
       ? KubernetesObject.fromPartial(object.kubernetes)
       : undefined;
+    message.deletionProtection = object.deletionProtection ?? undefined;
     return message;
   },
 };

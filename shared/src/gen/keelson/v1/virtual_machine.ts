@@ -522,7 +522,11 @@ export interface VirtualMachineSpec {
   /** Priority when capacity is short, such as after the loss of a rack; higher goes first. */
   priority: number;
   /** cloud-init data for the first boot; optional. Readable by everyone who can read the VM. */
-  cloudInit?: CloudInit | undefined;
+  cloudInit?:
+    | CloudInit
+    | undefined;
+  /** Whether deleting the VM is refused. An update that omits it keeps the current setting. */
+  deletionProtection?: boolean | undefined;
 }
 
 /** cloud-init data, in addition to the VM's name and addresses. */
@@ -640,8 +644,30 @@ export interface VirtualMachineStatus {
   poweredOn?:
     | boolean
     | undefined;
+  /** Rollback in progress, if any. */
+  rollback?:
+    | VirtualMachineRollback
+    | undefined;
+  /** UID of the VM or VM snapshot that this VM was cloned from, if any. */
+  sourceUid?:
+    | string
+    | undefined;
   /** QEMU machine type that a libvirt VM keeps across restarts and nodes, such as "pc-q35-7.2". */
   machineType?: string | undefined;
+}
+
+/** A rollback in progress. The VM is halted until it ends. */
+export interface VirtualMachineRollback {
+  /** Name of the VM snapshot. */
+  snapshot: string;
+  /** Name of the operation. */
+  operation: string;
+  /** Whether the VM has stopped and its disks are being replaced. */
+  restoring: boolean;
+  /** Run policy that the VM gets back afterward. */
+  runPolicy: RunPolicy;
+  /** Whether a VM with the run policy MANUAL is started afterward. */
+  poweredOn: boolean;
 }
 
 /** An engine's status report for a VM. */
@@ -1102,6 +1128,77 @@ export interface ReportKubeVirtRequest {
 export interface ReportKubeVirtResponse {
 }
 
+/** A VM to roll back. */
+export interface RollbackVirtualMachineRequest {
+  /** Name of the VM. */
+  name: string;
+  /** Name of one of its VM snapshots. */
+  snapshot: string;
+  /** If the VM is running, shut it down first and start it afterward. */
+  restart: boolean;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+}
+
+/** The VM being rolled back. */
+export interface RollbackVirtualMachineResponse {
+  /** The VM. */
+  virtualMachine:
+    | VirtualMachine
+    | undefined;
+  /** Name of the operation to watch; empty after a dry run. */
+  operation: string;
+  /** Volumes that were attached after the snapshot. The rollback detaches and keeps them. */
+  detachedVolumes: string[];
+}
+
+/** A VM or VM snapshot to clone. */
+export interface CloneVirtualMachineRequest {
+  /** Name of the source VM; may be empty if snapshot is set. */
+  virtualMachine: string;
+  /** Name of the new VM. It belongs to the source's tenant, and its volumes are "<name>-<disk>". */
+  name: string;
+  /** VM snapshot to clone; empty clones the VM's current disks. */
+  snapshot: string;
+  /** Whether the clone gets the run policy ALWAYS instead of HALTED. */
+  start: boolean;
+  /** Labels of the new VM. */
+  labels: { [key: string]: string };
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+}
+
+export interface CloneVirtualMachineRequest_LabelsEntry {
+  key: string;
+  value: string;
+}
+
+/** The clone. */
+export interface CloneVirtualMachineResponse {
+  /** The new VM. */
+  virtualMachine:
+    | VirtualMachine
+    | undefined;
+  /** Name of the operation to watch; empty if the clone is complete, or after a dry run. */
+  operation: string;
+}
+
+/** A change of a VM's deletion protection. */
+export interface ProtectVirtualMachineRequest {
+  /** Name of the VM. */
+  name: string;
+  /** Whether deletion is refused from now on. */
+  enabled: boolean;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+}
+
+/** The changed VM. */
+export interface ProtectVirtualMachineResponse {
+  /** The VM after the change. */
+  virtualMachine: VirtualMachine | undefined;
+}
+
 function createBaseVirtualMachine(): VirtualMachine {
   return { meta: undefined, spec: undefined, status: undefined };
 }
@@ -1220,6 +1317,7 @@ function createBaseVirtualMachineSpec(): VirtualMachineSpec {
     evictionPolicy: 0,
     priority: 0,
     cloudInit: undefined,
+    deletionProtection: undefined,
   };
 }
 
@@ -1251,6 +1349,9 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
     }
     if (message.cloudInit !== undefined) {
       CloudInit.encode(message.cloudInit, writer.uint32(74).fork()).join();
+    }
+    if (message.deletionProtection !== undefined) {
+      writer.uint32(160).bool(message.deletionProtection);
     }
     return writer;
   },
@@ -1340,6 +1441,14 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
             message.cloudInit = CloudInit.decode(reader, reader.uint32());
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.deletionProtection = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1383,6 +1492,11 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
         : isSet(object.cloud_init)
         ? CloudInit.fromJSON(object.cloud_init)
         : undefined,
+      deletionProtection: isSet(object.deletionProtection)
+        ? globalThis.Boolean(object.deletionProtection)
+        : isSet(object.deletion_protection)
+        ? globalThis.Boolean(object.deletion_protection)
+        : undefined,
     };
   },
 
@@ -1415,6 +1529,9 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
     if (message.cloudInit !== undefined) {
       obj.cloudInit = CloudInit.toJSON(message.cloudInit);
     }
+    if (message.deletionProtection !== undefined) {
+      obj.deletionProtection = message.deletionProtection;
+    }
     return obj;
   },
 
@@ -1438,6 +1555,7 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
     message.cloudInit = (object.cloudInit !== undefined && object.cloudInit !== null)
       ? CloudInit.fromPartial(object.cloudInit)
       : undefined;
+    message.deletionProtection = object.deletionProtection ?? undefined;
     return message;
   },
 };
@@ -2009,6 +2127,8 @@ function createBaseVirtualMachineStatus(): VirtualMachineStatus {
     engine: undefined,
     starts: undefined,
     poweredOn: undefined,
+    rollback: undefined,
+    sourceUid: undefined,
     machineType: undefined,
   };
 }
@@ -2056,6 +2176,12 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     }
     if (message.poweredOn !== undefined) {
       writer.uint32(112).bool(message.poweredOn);
+    }
+    if (message.rollback !== undefined) {
+      VirtualMachineRollback.encode(message.rollback, writer.uint32(162).fork()).join();
+    }
+    if (message.sourceUid !== undefined) {
+      writer.uint32(170).string(message.sourceUid);
     }
     if (message.machineType !== undefined) {
       writer.uint32(122).string(message.machineType);
@@ -2188,6 +2314,22 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
             message.poweredOn = reader.bool();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.rollback = VirtualMachineRollback.decode(reader, reader.uint32());
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.sourceUid = reader.string();
+            continue;
+          }
           case 15: {
             if (tag !== 122) {
               break;
@@ -2254,6 +2396,12 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
         : isSet(object.powered_on)
         ? globalThis.Boolean(object.powered_on)
         : undefined,
+      rollback: isSet(object.rollback) ? VirtualMachineRollback.fromJSON(object.rollback) : undefined,
+      sourceUid: isSet(object.sourceUid)
+        ? globalThis.String(object.sourceUid)
+        : isSet(object.source_uid)
+        ? globalThis.String(object.source_uid)
+        : undefined,
       machineType: isSet(object.machineType)
         ? globalThis.String(object.machineType)
         : isSet(object.machine_type)
@@ -2306,6 +2454,12 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     if (message.poweredOn !== undefined) {
       obj.poweredOn = message.poweredOn;
     }
+    if (message.rollback !== undefined) {
+      obj.rollback = VirtualMachineRollback.toJSON(message.rollback);
+    }
+    if (message.sourceUid !== undefined) {
+      obj.sourceUid = message.sourceUid;
+    }
     if (message.machineType !== undefined) {
       obj.machineType = message.machineType;
     }
@@ -2337,7 +2491,152 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
       : undefined;
     message.starts = object.starts ?? undefined;
     message.poweredOn = object.poweredOn ?? undefined;
+    message.rollback = (object.rollback !== undefined && object.rollback !== null)
+      ? VirtualMachineRollback.fromPartial(object.rollback)
+      : undefined;
+    message.sourceUid = object.sourceUid ?? undefined;
     message.machineType = object.machineType ?? undefined;
+    return message;
+  },
+};
+
+function createBaseVirtualMachineRollback(): VirtualMachineRollback {
+  return { snapshot: "", operation: "", restoring: false, runPolicy: 0, poweredOn: false };
+}
+
+export const VirtualMachineRollback: MessageFns<VirtualMachineRollback> = {
+  encode(message: VirtualMachineRollback, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.snapshot !== "") {
+      writer.uint32(10).string(message.snapshot);
+    }
+    if (message.operation !== "") {
+      writer.uint32(18).string(message.operation);
+    }
+    if (message.restoring !== false) {
+      writer.uint32(24).bool(message.restoring);
+    }
+    if (message.runPolicy !== 0) {
+      writer.uint32(32).int32(message.runPolicy);
+    }
+    if (message.poweredOn !== false) {
+      writer.uint32(40).bool(message.poweredOn);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VirtualMachineRollback {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVirtualMachineRollback();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.snapshot = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.restoring = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.runPolicy = reader.int32() as any;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.poweredOn = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): VirtualMachineRollback {
+    return {
+      snapshot: isSet(object.snapshot) ? globalThis.String(object.snapshot) : "",
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      restoring: isSet(object.restoring) ? globalThis.Boolean(object.restoring) : false,
+      runPolicy: isSet(object.runPolicy)
+        ? runPolicyFromJSON(object.runPolicy)
+        : isSet(object.run_policy)
+        ? runPolicyFromJSON(object.run_policy)
+        : 0,
+      poweredOn: isSet(object.poweredOn)
+        ? globalThis.Boolean(object.poweredOn)
+        : isSet(object.powered_on)
+        ? globalThis.Boolean(object.powered_on)
+        : false,
+    };
+  },
+
+  toJSON(message: VirtualMachineRollback): unknown {
+    const obj: any = {};
+    if (message.snapshot !== "") {
+      obj.snapshot = message.snapshot;
+    }
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    if (message.restoring !== false) {
+      obj.restoring = message.restoring;
+    }
+    if (message.runPolicy !== 0) {
+      obj.runPolicy = runPolicyToJSON(message.runPolicy);
+    }
+    if (message.poweredOn !== false) {
+      obj.poweredOn = message.poweredOn;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<VirtualMachineRollback>, I>>(base?: I): VirtualMachineRollback {
+    return VirtualMachineRollback.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<VirtualMachineRollback>, I>>(object: I): VirtualMachineRollback {
+    const message = createBaseVirtualMachineRollback();
+    message.snapshot = object.snapshot ?? "";
+    message.operation = object.operation ?? "";
+    message.restoring = object.restoring ?? false;
+    message.runPolicy = object.runPolicy ?? 0;
+    message.poweredOn = object.poweredOn ?? false;
     return message;
   },
 };
@@ -6945,6 +7244,791 @@ export const ReportKubeVirtResponse: MessageFns<ReportKubeVirtResponse> = {
   },
 };
 
+function createBaseRollbackVirtualMachineRequest(): RollbackVirtualMachineRequest {
+  return { name: "", snapshot: "", restart: false, dryRun: false };
+}
+
+export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineRequest> = {
+  encode(message: RollbackVirtualMachineRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.snapshot !== "") {
+      writer.uint32(18).string(message.snapshot);
+    }
+    if (message.restart !== false) {
+      writer.uint32(24).bool(message.restart);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(32).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RollbackVirtualMachineRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRollbackVirtualMachineRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.snapshot = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.restart = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RollbackVirtualMachineRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      snapshot: isSet(object.snapshot) ? globalThis.String(object.snapshot) : "",
+      restart: isSet(object.restart) ? globalThis.Boolean(object.restart) : false,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: RollbackVirtualMachineRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.snapshot !== "") {
+      obj.snapshot = message.snapshot;
+    }
+    if (message.restart !== false) {
+      obj.restart = message.restart;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<RollbackVirtualMachineRequest>, I>>(base?: I): RollbackVirtualMachineRequest {
+    return RollbackVirtualMachineRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RollbackVirtualMachineRequest>, I>>(
+    object: I,
+  ): RollbackVirtualMachineRequest {
+    const message = createBaseRollbackVirtualMachineRequest();
+    message.name = object.name ?? "";
+    message.snapshot = object.snapshot ?? "";
+    message.restart = object.restart ?? false;
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseRollbackVirtualMachineResponse(): RollbackVirtualMachineResponse {
+  return { virtualMachine: undefined, operation: "", detachedVolumes: [] };
+}
+
+export const RollbackVirtualMachineResponse: MessageFns<RollbackVirtualMachineResponse> = {
+  encode(message: RollbackVirtualMachineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.virtualMachine !== undefined) {
+      VirtualMachine.encode(message.virtualMachine, writer.uint32(10).fork()).join();
+    }
+    if (message.operation !== "") {
+      writer.uint32(18).string(message.operation);
+    }
+    for (const v of message.detachedVolumes) {
+      writer.uint32(26).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RollbackVirtualMachineResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRollbackVirtualMachineResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.virtualMachine = VirtualMachine.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.detachedVolumes.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RollbackVirtualMachineResponse {
+    return {
+      virtualMachine: isSet(object.virtualMachine)
+        ? VirtualMachine.fromJSON(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? VirtualMachine.fromJSON(object.virtual_machine)
+        : undefined,
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+      detachedVolumes: globalThis.Array.isArray(object?.detachedVolumes)
+        ? object.detachedVolumes.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.detached_volumes)
+        ? object.detached_volumes.map((e: any) => globalThis.String(e))
+        : [],
+    };
+  },
+
+  toJSON(message: RollbackVirtualMachineResponse): unknown {
+    const obj: any = {};
+    if (message.virtualMachine !== undefined) {
+      obj.virtualMachine = VirtualMachine.toJSON(message.virtualMachine);
+    }
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    if (message.detachedVolumes?.length) {
+      obj.detachedVolumes = message.detachedVolumes;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<RollbackVirtualMachineResponse>, I>>(base?: I): RollbackVirtualMachineResponse {
+    return RollbackVirtualMachineResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RollbackVirtualMachineResponse>, I>>(
+    object: I,
+  ): RollbackVirtualMachineResponse {
+    const message = createBaseRollbackVirtualMachineResponse();
+    message.virtualMachine = (object.virtualMachine !== undefined && object.virtualMachine !== null)
+      ? VirtualMachine.fromPartial(object.virtualMachine)
+      : undefined;
+    message.operation = object.operation ?? "";
+    message.detachedVolumes = object.detachedVolumes?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseCloneVirtualMachineRequest(): CloneVirtualMachineRequest {
+  return { virtualMachine: "", name: "", snapshot: "", start: false, labels: {}, dryRun: false };
+}
+
+export const CloneVirtualMachineRequest: MessageFns<CloneVirtualMachineRequest> = {
+  encode(message: CloneVirtualMachineRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.virtualMachine !== "") {
+      writer.uint32(10).string(message.virtualMachine);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.snapshot !== "") {
+      writer.uint32(26).string(message.snapshot);
+    }
+    if (message.start !== false) {
+      writer.uint32(32).bool(message.start);
+    }
+    globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
+      CloneVirtualMachineRequest_LabelsEntry.encode({ key: key as any, value }, writer.uint32(42).fork()).join();
+    });
+    if (message.dryRun !== false) {
+      writer.uint32(48).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CloneVirtualMachineRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCloneVirtualMachineRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.virtualMachine = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.snapshot = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.start = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            const entry5 = CloneVirtualMachineRequest_LabelsEntry.decode(reader, reader.uint32());
+            if (entry5.value !== undefined) {
+              message.labels[entry5.key] = entry5.value;
+            }
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CloneVirtualMachineRequest {
+    return {
+      virtualMachine: isSet(object.virtualMachine)
+        ? globalThis.String(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? globalThis.String(object.virtual_machine)
+        : "",
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      snapshot: isSet(object.snapshot) ? globalThis.String(object.snapshot) : "",
+      start: isSet(object.start) ? globalThis.Boolean(object.start) : false,
+      labels: isObject(object.labels)
+        ? (globalThis.Object.entries(object.labels) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: CloneVirtualMachineRequest): unknown {
+    const obj: any = {};
+    if (message.virtualMachine !== "") {
+      obj.virtualMachine = message.virtualMachine;
+    }
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.snapshot !== "") {
+      obj.snapshot = message.snapshot;
+    }
+    if (message.start !== false) {
+      obj.start = message.start;
+    }
+    if (message.labels) {
+      const entries = globalThis.Object.entries(message.labels) as [string, string][];
+      if (entries.length > 0) {
+        obj.labels = {};
+        entries.forEach(([k, v]) => {
+          obj.labels[k] = v;
+        });
+      }
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<CloneVirtualMachineRequest>, I>>(base?: I): CloneVirtualMachineRequest {
+    return CloneVirtualMachineRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CloneVirtualMachineRequest>, I>>(object: I): CloneVirtualMachineRequest {
+    const message = createBaseCloneVirtualMachineRequest();
+    message.virtualMachine = object.virtualMachine ?? "";
+    message.name = object.name ?? "";
+    message.snapshot = object.snapshot ?? "";
+    message.start = object.start ?? false;
+    message.labels = (globalThis.Object.entries(object.labels ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseCloneVirtualMachineRequest_LabelsEntry(): CloneVirtualMachineRequest_LabelsEntry {
+  return { key: "", value: "" };
+}
+
+export const CloneVirtualMachineRequest_LabelsEntry: MessageFns<CloneVirtualMachineRequest_LabelsEntry> = {
+  encode(message: CloneVirtualMachineRequest_LabelsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CloneVirtualMachineRequest_LabelsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCloneVirtualMachineRequest_LabelsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CloneVirtualMachineRequest_LabelsEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: CloneVirtualMachineRequest_LabelsEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<CloneVirtualMachineRequest_LabelsEntry>, I>>(
+    base?: I,
+  ): CloneVirtualMachineRequest_LabelsEntry {
+    return CloneVirtualMachineRequest_LabelsEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CloneVirtualMachineRequest_LabelsEntry>, I>>(
+    object: I,
+  ): CloneVirtualMachineRequest_LabelsEntry {
+    const message = createBaseCloneVirtualMachineRequest_LabelsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseCloneVirtualMachineResponse(): CloneVirtualMachineResponse {
+  return { virtualMachine: undefined, operation: "" };
+}
+
+export const CloneVirtualMachineResponse: MessageFns<CloneVirtualMachineResponse> = {
+  encode(message: CloneVirtualMachineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.virtualMachine !== undefined) {
+      VirtualMachine.encode(message.virtualMachine, writer.uint32(10).fork()).join();
+    }
+    if (message.operation !== "") {
+      writer.uint32(18).string(message.operation);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CloneVirtualMachineResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCloneVirtualMachineResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.virtualMachine = VirtualMachine.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CloneVirtualMachineResponse {
+    return {
+      virtualMachine: isSet(object.virtualMachine)
+        ? VirtualMachine.fromJSON(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? VirtualMachine.fromJSON(object.virtual_machine)
+        : undefined,
+      operation: isSet(object.operation) ? globalThis.String(object.operation) : "",
+    };
+  },
+
+  toJSON(message: CloneVirtualMachineResponse): unknown {
+    const obj: any = {};
+    if (message.virtualMachine !== undefined) {
+      obj.virtualMachine = VirtualMachine.toJSON(message.virtualMachine);
+    }
+    if (message.operation !== "") {
+      obj.operation = message.operation;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<CloneVirtualMachineResponse>, I>>(base?: I): CloneVirtualMachineResponse {
+    return CloneVirtualMachineResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CloneVirtualMachineResponse>, I>>(object: I): CloneVirtualMachineResponse {
+    const message = createBaseCloneVirtualMachineResponse();
+    message.virtualMachine = (object.virtualMachine !== undefined && object.virtualMachine !== null)
+      ? VirtualMachine.fromPartial(object.virtualMachine)
+      : undefined;
+    message.operation = object.operation ?? "";
+    return message;
+  },
+};
+
+function createBaseProtectVirtualMachineRequest(): ProtectVirtualMachineRequest {
+  return { name: "", enabled: false, dryRun: false };
+}
+
+export const ProtectVirtualMachineRequest: MessageFns<ProtectVirtualMachineRequest> = {
+  encode(message: ProtectVirtualMachineRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.enabled !== false) {
+      writer.uint32(16).bool(message.enabled);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(24).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProtectVirtualMachineRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProtectVirtualMachineRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.enabled = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ProtectVirtualMachineRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      enabled: isSet(object.enabled) ? globalThis.Boolean(object.enabled) : false,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: ProtectVirtualMachineRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.enabled !== false) {
+      obj.enabled = message.enabled;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ProtectVirtualMachineRequest>, I>>(base?: I): ProtectVirtualMachineRequest {
+    return ProtectVirtualMachineRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ProtectVirtualMachineRequest>, I>>(object: I): ProtectVirtualMachineRequest {
+    const message = createBaseProtectVirtualMachineRequest();
+    message.name = object.name ?? "";
+    message.enabled = object.enabled ?? false;
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseProtectVirtualMachineResponse(): ProtectVirtualMachineResponse {
+  return { virtualMachine: undefined };
+}
+
+export const ProtectVirtualMachineResponse: MessageFns<ProtectVirtualMachineResponse> = {
+  encode(message: ProtectVirtualMachineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.virtualMachine !== undefined) {
+      VirtualMachine.encode(message.virtualMachine, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProtectVirtualMachineResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProtectVirtualMachineResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.virtualMachine = VirtualMachine.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ProtectVirtualMachineResponse {
+    return {
+      virtualMachine: isSet(object.virtualMachine)
+        ? VirtualMachine.fromJSON(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? VirtualMachine.fromJSON(object.virtual_machine)
+        : undefined,
+    };
+  },
+
+  toJSON(message: ProtectVirtualMachineResponse): unknown {
+    const obj: any = {};
+    if (message.virtualMachine !== undefined) {
+      obj.virtualMachine = VirtualMachine.toJSON(message.virtualMachine);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ProtectVirtualMachineResponse>, I>>(base?: I): ProtectVirtualMachineResponse {
+    return ProtectVirtualMachineResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ProtectVirtualMachineResponse>, I>>(
+    object: I,
+  ): ProtectVirtualMachineResponse {
+    const message = createBaseProtectVirtualMachineResponse();
+    message.virtualMachine = (object.virtualMachine !== undefined && object.virtualMachine !== null)
+      ? VirtualMachine.fromPartial(object.virtualMachine)
+      : undefined;
+    return message;
+  },
+};
+
 /** Virtual machines: create, list, watch, change, move, delete. */
 export type VirtualMachineServiceService = typeof VirtualMachineServiceService;
 export const VirtualMachineServiceService = {
@@ -7072,6 +8156,49 @@ export const VirtualMachineServiceService = {
       Buffer.from(DeleteVirtualMachineResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteVirtualMachineResponse => DeleteVirtualMachineResponse.decode(value),
   },
+  /**
+   * Restores a VM's disks, firmware state and compute from a VM snapshot, discarding later writes.
+   * FAILED_PRECONDITION if the VM is running and restart is not set, or if a replica is offline.
+   */
+  rollbackVirtualMachine: {
+    path: "/keelson.v1.VirtualMachineService/RollbackVirtualMachine" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RollbackVirtualMachineRequest): Buffer =>
+      Buffer.from(RollbackVirtualMachineRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RollbackVirtualMachineRequest => RollbackVirtualMachineRequest.decode(value),
+    responseSerialize: (value: RollbackVirtualMachineResponse): Buffer =>
+      Buffer.from(RollbackVirtualMachineResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RollbackVirtualMachineResponse =>
+      RollbackVirtualMachineResponse.decode(value),
+  },
+  /**
+   * Creates a copy of a VM or VM snapshot with new addresses, all or nothing; idempotent by name for
+   * the same source. RESOURCE_EXHAUSTED if a pool or quota is too small.
+   */
+  cloneVirtualMachine: {
+    path: "/keelson.v1.VirtualMachineService/CloneVirtualMachine" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CloneVirtualMachineRequest): Buffer =>
+      Buffer.from(CloneVirtualMachineRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CloneVirtualMachineRequest => CloneVirtualMachineRequest.decode(value),
+    responseSerialize: (value: CloneVirtualMachineResponse): Buffer =>
+      Buffer.from(CloneVirtualMachineResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CloneVirtualMachineResponse => CloneVirtualMachineResponse.decode(value),
+  },
+  /** Turns deletion protection on or off. FAILED_PRECONDITION if Kubernetes manages the VM. */
+  protectVirtualMachine: {
+    path: "/keelson.v1.VirtualMachineService/ProtectVirtualMachine" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ProtectVirtualMachineRequest): Buffer =>
+      Buffer.from(ProtectVirtualMachineRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ProtectVirtualMachineRequest => ProtectVirtualMachineRequest.decode(value),
+    responseSerialize: (value: ProtectVirtualMachineResponse): Buffer =>
+      Buffer.from(ProtectVirtualMachineResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ProtectVirtualMachineResponse => ProtectVirtualMachineResponse.decode(value),
+  },
   /** Reports a VM's status; called by its engine. */
   reportVirtualMachine: {
     path: "/keelson.v1.VirtualMachineService/ReportVirtualMachine" as const,
@@ -7173,6 +8300,18 @@ export interface VirtualMachineServiceServer extends UntypedServiceImplementatio
    * first.
    */
   deleteVirtualMachine: handleUnaryCall<DeleteVirtualMachineRequest, DeleteVirtualMachineResponse>;
+  /**
+   * Restores a VM's disks, firmware state and compute from a VM snapshot, discarding later writes.
+   * FAILED_PRECONDITION if the VM is running and restart is not set, or if a replica is offline.
+   */
+  rollbackVirtualMachine: handleUnaryCall<RollbackVirtualMachineRequest, RollbackVirtualMachineResponse>;
+  /**
+   * Creates a copy of a VM or VM snapshot with new addresses, all or nothing; idempotent by name for
+   * the same source. RESOURCE_EXHAUSTED if a pool or quota is too small.
+   */
+  cloneVirtualMachine: handleUnaryCall<CloneVirtualMachineRequest, CloneVirtualMachineResponse>;
+  /** Turns deletion protection on or off. FAILED_PRECONDITION if Kubernetes manages the VM. */
+  protectVirtualMachine: handleUnaryCall<ProtectVirtualMachineRequest, ProtectVirtualMachineResponse>;
   /** Reports a VM's status; called by its engine. */
   reportVirtualMachine: handleUnaryCall<ReportVirtualMachineRequest, ReportVirtualMachineResponse>;
   /** Returns the engine that runs new VMs, or one VM; NOT_FOUND if that VM does not exist. */
@@ -7339,6 +8478,60 @@ export interface VirtualMachineServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Restores a VM's disks, firmware state and compute from a VM snapshot, discarding later writes.
+   * FAILED_PRECONDITION if the VM is running and restart is not set, or if a replica is offline.
+   */
+  rollbackVirtualMachine(
+    request: RollbackVirtualMachineRequest,
+    callback: (error: ServiceError | null, response: RollbackVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  rollbackVirtualMachine(
+    request: RollbackVirtualMachineRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RollbackVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  rollbackVirtualMachine(
+    request: RollbackVirtualMachineRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RollbackVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Creates a copy of a VM or VM snapshot with new addresses, all or nothing; idempotent by name for
+   * the same source. RESOURCE_EXHAUSTED if a pool or quota is too small.
+   */
+  cloneVirtualMachine(
+    request: CloneVirtualMachineRequest,
+    callback: (error: ServiceError | null, response: CloneVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  cloneVirtualMachine(
+    request: CloneVirtualMachineRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CloneVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  cloneVirtualMachine(
+    request: CloneVirtualMachineRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CloneVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  /** Turns deletion protection on or off. FAILED_PRECONDITION if Kubernetes manages the VM. */
+  protectVirtualMachine(
+    request: ProtectVirtualMachineRequest,
+    callback: (error: ServiceError | null, response: ProtectVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  protectVirtualMachine(
+    request: ProtectVirtualMachineRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ProtectVirtualMachineResponse) => void,
+  ): ClientUnaryCall;
+  protectVirtualMachine(
+    request: ProtectVirtualMachineRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ProtectVirtualMachineResponse) => void,
   ): ClientUnaryCall;
   /** Reports a VM's status; called by its engine. */
   reportVirtualMachine(

@@ -281,7 +281,11 @@ export interface VolumeSpec {
   /** Whether it gets a tie-breaker. */
   tieBreakerMode: TieBreakerMode;
   /** Image to create the volume from; optional. */
-  image?: string | undefined;
+  image?:
+    | string
+    | undefined;
+  /** Whether deleting the volume is refused. ProtectVolume changes it. */
+  deletionProtection?: boolean | undefined;
 }
 
 /** Placement and observed state of a volume. */
@@ -771,6 +775,22 @@ export interface DeleteVolumeResponse {
   volume: Volume | undefined;
 }
 
+/** A change of a volume's deletion protection. */
+export interface ProtectVolumeRequest {
+  /** Name of the volume. */
+  name: string;
+  /** Whether deletion is refused from now on. */
+  enabled: boolean;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+}
+
+/** The changed volume. */
+export interface ProtectVolumeResponse {
+  /** The volume after the change. */
+  volume: Volume | undefined;
+}
+
 function createBaseVolume(): Volume {
   return { meta: undefined, spec: undefined, status: undefined };
 }
@@ -890,6 +910,7 @@ function createBaseVolumeSpec(): VolumeSpec {
     replicaRules: [],
     tieBreakerMode: 0,
     image: undefined,
+    deletionProtection: undefined,
   };
 }
 
@@ -927,6 +948,9 @@ export const VolumeSpec: MessageFns<VolumeSpec> = {
     }
     if (message.image !== undefined) {
       writer.uint32(82).string(message.image);
+    }
+    if (message.deletionProtection !== undefined) {
+      writer.uint32(160).bool(message.deletionProtection);
     }
     return writer;
   },
@@ -1024,6 +1048,14 @@ export const VolumeSpec: MessageFns<VolumeSpec> = {
             message.image = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.deletionProtection = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1068,6 +1100,11 @@ export const VolumeSpec: MessageFns<VolumeSpec> = {
         ? tieBreakerModeFromJSON(object.tie_breaker_mode)
         : 0,
       image: isSet(object.image) ? globalThis.String(object.image) : undefined,
+      deletionProtection: isSet(object.deletionProtection)
+        ? globalThis.Boolean(object.deletionProtection)
+        : isSet(object.deletion_protection)
+        ? globalThis.Boolean(object.deletion_protection)
+        : undefined,
     };
   },
 
@@ -1103,6 +1140,9 @@ export const VolumeSpec: MessageFns<VolumeSpec> = {
     if (message.image !== undefined) {
       obj.image = message.image;
     }
+    if (message.deletionProtection !== undefined) {
+      obj.deletionProtection = message.deletionProtection;
+    }
     return obj;
   },
 
@@ -1123,6 +1163,7 @@ export const VolumeSpec: MessageFns<VolumeSpec> = {
     message.replicaRules = object.replicaRules?.map((e) => ReplicaRule.fromPartial(e)) || [];
     message.tieBreakerMode = object.tieBreakerMode ?? 0;
     message.image = object.image ?? undefined;
+    message.deletionProtection = object.deletionProtection ?? undefined;
     return message;
   },
 };
@@ -5859,6 +5900,180 @@ export const DeleteVolumeResponse: MessageFns<DeleteVolumeResponse> = {
   },
 };
 
+function createBaseProtectVolumeRequest(): ProtectVolumeRequest {
+  return { name: "", enabled: false, dryRun: false };
+}
+
+export const ProtectVolumeRequest: MessageFns<ProtectVolumeRequest> = {
+  encode(message: ProtectVolumeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.enabled !== false) {
+      writer.uint32(16).bool(message.enabled);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(24).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProtectVolumeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProtectVolumeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.enabled = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ProtectVolumeRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      enabled: isSet(object.enabled) ? globalThis.Boolean(object.enabled) : false,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: ProtectVolumeRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.enabled !== false) {
+      obj.enabled = message.enabled;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ProtectVolumeRequest>, I>>(base?: I): ProtectVolumeRequest {
+    return ProtectVolumeRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ProtectVolumeRequest>, I>>(object: I): ProtectVolumeRequest {
+    const message = createBaseProtectVolumeRequest();
+    message.name = object.name ?? "";
+    message.enabled = object.enabled ?? false;
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseProtectVolumeResponse(): ProtectVolumeResponse {
+  return { volume: undefined };
+}
+
+export const ProtectVolumeResponse: MessageFns<ProtectVolumeResponse> = {
+  encode(message: ProtectVolumeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.volume !== undefined) {
+      Volume.encode(message.volume, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProtectVolumeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProtectVolumeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.volume = Volume.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ProtectVolumeResponse {
+    return { volume: isSet(object.volume) ? Volume.fromJSON(object.volume) : undefined };
+  },
+
+  toJSON(message: ProtectVolumeResponse): unknown {
+    const obj: any = {};
+    if (message.volume !== undefined) {
+      obj.volume = Volume.toJSON(message.volume);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ProtectVolumeResponse>, I>>(base?: I): ProtectVolumeResponse {
+    return ProtectVolumeResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ProtectVolumeResponse>, I>>(object: I): ProtectVolumeResponse {
+    const message = createBaseProtectVolumeResponse();
+    message.volume = (object.volume !== undefined && object.volume !== null)
+      ? Volume.fromPartial(object.volume)
+      : undefined;
+    return message;
+  },
+};
+
 /** Volumes: create, list, watch, resize, delete. */
 export type VolumeServiceService = typeof VolumeServiceService;
 export const VolumeServiceService = {
@@ -6035,6 +6250,17 @@ export const VolumeServiceService = {
     responseSerialize: (value: CloneVolumeResponse): Buffer => Buffer.from(CloneVolumeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CloneVolumeResponse => CloneVolumeResponse.decode(value),
   },
+  /** Turns deletion protection on or off. FAILED_PRECONDITION if the volume is being deleted. */
+  protectVolume: {
+    path: "/keelson.v1.VolumeService/ProtectVolume" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ProtectVolumeRequest): Buffer => Buffer.from(ProtectVolumeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ProtectVolumeRequest => ProtectVolumeRequest.decode(value),
+    responseSerialize: (value: ProtectVolumeResponse): Buffer =>
+      Buffer.from(ProtectVolumeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ProtectVolumeResponse => ProtectVolumeResponse.decode(value),
+  },
 } as const;
 
 export interface VolumeServiceServer extends UntypedServiceImplementation {
@@ -6079,6 +6305,8 @@ export interface VolumeServiceServer extends UntypedServiceImplementation {
   resolveSplitBrain: handleUnaryCall<ResolveSplitBrainRequest, ResolveSplitBrainResponse>;
   /** Creates a point-in-time clone of a volume. */
   cloneVolume: handleUnaryCall<CloneVolumeRequest, CloneVolumeResponse>;
+  /** Turns deletion protection on or off. FAILED_PRECONDITION if the volume is being deleted. */
+  protectVolume: handleUnaryCall<ProtectVolumeRequest, ProtectVolumeResponse>;
 }
 
 export interface VolumeServiceClient extends Client {
@@ -6326,6 +6554,22 @@ export interface VolumeServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CloneVolumeResponse) => void,
+  ): ClientUnaryCall;
+  /** Turns deletion protection on or off. FAILED_PRECONDITION if the volume is being deleted. */
+  protectVolume(
+    request: ProtectVolumeRequest,
+    callback: (error: ServiceError | null, response: ProtectVolumeResponse) => void,
+  ): ClientUnaryCall;
+  protectVolume(
+    request: ProtectVolumeRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ProtectVolumeResponse) => void,
+  ): ClientUnaryCall;
+  protectVolume(
+    request: ProtectVolumeRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ProtectVolumeResponse) => void,
   ): ClientUnaryCall;
 }
 

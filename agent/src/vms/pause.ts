@@ -1,0 +1,65 @@
+/**
+ * Pauses guests while their unreplicated disks are snapshotted together. QEMU completes and flushes
+ * all writes when it pauses. The pause is recorded first, so that a restarted agent ends it.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { PauseLease } from '../reconcile/index.ts'
+import { type FreezerOptions, flushFirmware } from './fs-freeze.ts'
+
+/** Pauses the guests for at most `leaseMs`. If one cannot be paused, none stays paused. */
+export async function pauseGuests(
+  uids: readonly string[],
+  leaseMs: number,
+  options: FreezerOptions,
+): Promise<PauseLease> {
+  const leases: PauseLease[] = []
+  const resume = async (): Promise<boolean> =>
+    (await Promise.all(leases.map((lease) => lease.resume()))).every(Boolean)
+  try {
+    for (const uid of uids) leases.push(await pauseGuest(uid, leaseMs, options))
+  } catch (error) {
+    await resume()
+    throw error
+  }
+  return { resume }
+}
+
+/** Holds the VM's lock throughout, so that no step starts or resumes the guest meanwhile. */
+function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Promise<PauseLease> {
+  const { clock, libvirt, notebook, onNews, run, signal } = options
+  const paused = Promise.withResolvers<PauseLease>()
+  const released = Promise.withResolvers<boolean>()
+  const isRunning = async (): Promise<boolean> =>
+    (await libvirt.look(uid, signal))?.power.is === 'Running'
+
+  async function hold(): Promise<boolean> {
+    const notes = await notebook.read(uid)
+    if (notes.leaving) throw new KeelsonError('FAILED_PRECONDITION', 'the VM is migrating')
+    const wasRunning = await isRunning()
+    if (wasRunning) {
+      await notebook.write(uid, { ...notes, isPaused: true })
+      await libvirt.call(signal, 'suspend', uid)
+      await flushFirmware(uid, options)
+    }
+    const timer = clock.after(leaseMs, () => released.resolve(false))
+    paused.resolve({ resume })
+    const isInTime = await released.promise
+    timer.cancel()
+    const stayedPaused = !(await isRunning())
+    if (wasRunning) {
+      if (stayedPaused) await libvirt.call(signal, 'resume', uid)
+      await notebook.write(uid, { ...(await notebook.read(uid)), isPaused: false })
+    }
+    return isInTime && stayedPaused
+  }
+
+  function resume(): Promise<boolean> {
+    released.resolve(true)
+    return held
+  }
+
+  // After a failure, the planner resumes the guest.
+  const held = run(uid, hold).finally(() => onNews(uid))
+  held.catch(paused.reject)
+  return paused.promise
+}

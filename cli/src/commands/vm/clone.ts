@@ -1,0 +1,69 @@
+import { CloneVirtualMachineResponse, VirtualMachineServiceService } from '@keelson/shared/api'
+import { scopeOf } from '@keelson/shared/model'
+import { usageError } from '../../errors/index.ts'
+import { inTenant, tenantFlag } from '../../noun/index.ts'
+import { outcomeView, present, rowView } from '../../resource/index.ts'
+import {
+  defineVerb,
+  labels,
+  mutating,
+  optionalArgument,
+  required,
+  text,
+  toggle,
+  type Verb,
+  waiting,
+} from '../../verb/index.ts'
+import { waitForOperation } from '../operation/index.ts'
+import { vmKind } from './kind.ts'
+import { waitForStart } from './wait.ts'
+
+/** `vm clone`. */
+export const clone: Verb = defineVerb({
+  name: 'clone',
+  summary: 'clone a VM or a VM snapshot',
+  description:
+    'The source can keep running. The clone gets copies of the writable disks, new MAC and IP ' +
+    'addresses and a new cloud-init instance ID. Labels are not copied, so security groups and ' +
+    'load balancers that select the source by label do not select the clone.',
+  args: { name: optionalArgument('name of the VM; optional with --snapshot', 'vm') },
+  flags: {
+    to: required(text('name', 'name of the new VM')),
+    snapshot: text('name', 'clone this VM snapshot (default: the current disks)', {
+      complete: 'vm-snapshot',
+    }),
+    start: toggle('start the clone (default: leave it stopped)'),
+    label: labels('labels of the new VM; may be repeated'),
+    tenant: tenantFlag,
+    ...mutating,
+    ...waiting,
+  },
+  examples: ['vm clone web --to web-2 --start', 'vm clone --snapshot before-upgrade --to web-old'],
+  async run({ args, flags, session }) {
+    if (!args.name && !flags.snapshot)
+      throw usageError('name a VM, or a VM snapshot with --snapshot')
+    const source = inTenant(flags.tenant, args.name ?? '')
+    const client = await session.client()
+    const { cloneVirtualMachine, getVirtualMachine } = VirtualMachineServiceService
+    const response = await client.call(cloneVirtualMachine, {
+      virtualMachine: source,
+      snapshot: inTenant(scopeOf(source) || flags.tenant, flags.snapshot ?? ''),
+      name: flags.to,
+      labels: { ...flags.label },
+      start: flags.start,
+      dryRun: flags.dryRun,
+    })
+    const name = vmKind.id(present(response.virtualMachine, `VM "${flags.to}"`))
+    if (flags.dryRun || !flags.wait) {
+      const from = flags.snapshot ? `vm-snapshot/${flags.snapshot}` : `vm/${source}`
+      const outcome = `${flags.dryRun ? 'would be' : 'is being'} cloned from ${from}`
+      const json = CloneVirtualMachineResponse.toJSON(response)
+      return session.print(outcomeView(`vm/${name}`, outcome, json))
+    }
+    if (response.operation !== '') await waitForOperation(session, response.operation)
+    await waitForStart(session, name)
+    const { virtualMachine } = await client.call(getVirtualMachine, { name })
+    const json = CloneVirtualMachineResponse.toJSON({ ...response, virtualMachine })
+    await session.print(rowView(vmKind, virtualMachine, json))
+  },
+})

@@ -1,0 +1,59 @@
+import {
+  RollbackVirtualMachineResponse,
+  RunPolicy,
+  VirtualMachineServiceService,
+} from '@keelson/shared/api'
+import { KeelsonError } from '@keelson/shared/errors'
+import { qualifiedName, scopeOf } from '@keelson/shared/model'
+import { outcomeView, rowView } from '../../resource/index.ts'
+import { argument, defineVerb, mutating, toggle, type Verb, waiting } from '../../verb/index.ts'
+import { waitForOperation } from '../operation/index.ts'
+import { vmKind } from './kind.ts'
+
+const HALTED = RunPolicy.RUN_POLICY_HALTED
+
+/** `vm rollback`. */
+export const rollback: Verb = defineVerb({
+  name: 'rollback',
+  summary: 'roll a VM back to one of its snapshots',
+  description:
+    'Restores the disks, firmware state, CPUs and memory size. Data written after the snapshot ' +
+    'is lost. Disks added since are detached, and their volumes are kept. Addresses and ' +
+    'placement rules do not change.',
+  args: {
+    name: argument('name of the VM', 'vm'),
+    snapshot: argument('name of the VM snapshot', 'vm-snapshot'),
+  },
+  flags: {
+    restart: toggle('if the VM is running, shut it down first and start it afterward'),
+    ...mutating,
+    ...waiting,
+  },
+  examples: [
+    'vm rollback web before-upgrade --dry-run',
+    'vm rollback web before-upgrade --restart',
+  ],
+  async run({ args, flags: { dryRun, restart, wait }, session }) {
+    const { name } = args
+    const snapshot = qualifiedName(scopeOf(name), args.snapshot)
+    const client = await session.client()
+    const { getVirtualMachine, rollbackVirtualMachine } = VirtualMachineServiceService
+    const response = await client.call(rollbackVirtualMachine, { name, snapshot, restart, dryRun })
+    for (const volume of response.detachedVolumes)
+      session.progress.warn(`volume/${volume} is not in the snapshot: the rollback detaches it`)
+    if (dryRun || !wait) {
+      const outcome = `${dryRun ? 'would be' : 'is being'} rolled back to vm-snapshot/${snapshot}`
+      const json = RollbackVirtualMachineResponse.toJSON(response)
+      return session.print(outcomeView(`vm/${name}`, outcome, json))
+    }
+    const { message } = await waitForOperation(session, response.operation)
+    const { virtualMachine } = await client.call(getVirtualMachine, { name })
+    const wasHalted = response.virtualMachine?.status?.rollback?.runPolicy === HALTED
+    if (!wasHalted && virtualMachine?.spec?.runPolicy === HALTED)
+      throw new KeelsonError('ABORTED', `VM "${name}" was ${message}`, {
+        details: [`keelson vm start ${name}`],
+      })
+    const json = RollbackVirtualMachineResponse.toJSON({ ...response, virtualMachine })
+    await session.print(rowView(vmKind, virtualMachine, json))
+  },
+})

@@ -1,0 +1,36 @@
+/** `protect` and `unprotect`, for the kinds that have deletion protection. */
+import { answerJson } from '@keelson/shared/contract'
+import type { UnaryMethod } from '@keelson/shared/grpc'
+import { outcomeView } from '../resource/index.ts'
+import { argument, defineVerb, mutating, type Verb } from '../verb/index.ts'
+
+interface ProtectRequest {
+  readonly name: string
+  readonly enabled: boolean
+  readonly dryRun: boolean
+}
+
+/** Both verbs. `example` is a name for the help text. */
+export function protectionVerbs<Response extends object>(
+  title: 'VM' | 'volume',
+  example: string,
+  method: UnaryMethod<ProtectRequest, Response>,
+): readonly Verb[] {
+  const noun = title.toLowerCase()
+  return [true, false].map((enabled) => {
+    const verb = enabled ? 'protect' : 'unprotect'
+    return defineVerb({
+      name: verb,
+      summary: `turn ${enabled ? 'on' : 'off'} deletion protection for a ${title}`,
+      args: { name: argument(`name of the ${title}`, noun) },
+      flags: mutating,
+      examples: [`${noun} ${verb} ${example}`],
+      async run({ args: { name }, flags: { dryRun }, session }) {
+        const client = await session.client()
+        const json = answerJson(method, await client.call(method, { name, enabled, dryRun }))
+        const outcome = `${dryRun ? 'would be ' : ''}${verb}ed`
+        await session.print(outcomeView(`${noun}/${name}`, outcome, json))
+      },
+    })
+  })
+}

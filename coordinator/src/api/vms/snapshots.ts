@@ -1,0 +1,67 @@
+import type { VirtualMachineServiceService, VmSnapshotServiceService } from '@keelson/shared/api'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { checkLabels } from '@keelson/shared/model'
+import type { Committed } from '../../commit/index.ts'
+import { virtualMachines, vmSnapshots } from '../../kinds/index.ts'
+import { changing } from '../changing.ts'
+import { left, resourceHandlers } from '../resource.ts'
+import type { CurrentTerm } from '../term.ts'
+
+/** VmSnapshotService. */
+export function vmSnapshotHandlers(
+  current: CurrentTerm,
+): ServiceHandlers<typeof VmSnapshotServiceService> {
+  return {
+    ...resourceHandlers(current, vmSnapshots),
+
+    async createVmSnapshot(request, context) {
+      const { submit, term } = changing(current, context)
+      checkLabels(request.labels)
+      const committed = await submit('CreateVmSnapshot', request)
+      return {
+        vmSnapshot: left(term, vmSnapshots, request.name, committed),
+        operation: operationOf(committed, request.dryRun),
+      }
+    },
+
+    async deleteVmSnapshot(request, context) {
+      const { submit, term } = changing(current, context)
+      const committed = await submit('DeleteVmSnapshot', request)
+      return { vmSnapshot: left(term, vmSnapshots, request.name, committed) }
+    },
+  }
+}
+
+/** The methods of VirtualMachineService that read snapshots. */
+export function rollbackAndCloneHandlers(
+  current: CurrentTerm,
+): Pick<
+  ServiceHandlers<typeof VirtualMachineServiceService>,
+  'rollbackVirtualMachine' | 'cloneVirtualMachine'
+> {
+  return {
+    async rollbackVirtualMachine(request, context) {
+      const { submit, term } = changing(current, context)
+      const committed = await submit('RollbackVirtualMachine', request)
+      return {
+        virtualMachine: left(term, virtualMachines, request.name, committed),
+        operation: operationOf(committed, request.dryRun),
+        detachedVolumes: [...(committed.outcome.volumes ?? [])],
+      }
+    },
+
+    async cloneVirtualMachine(request, context) {
+      const { submit, term } = changing(current, context)
+      checkLabels(request.labels)
+      const committed = await submit('CloneVirtualMachine', request)
+      return {
+        virtualMachine: left(term, virtualMachines, request.name, committed),
+        operation: operationOf(committed, request.dryRun),
+      }
+    },
+  }
+}
+
+function operationOf({ outcome }: Committed, dryRun: boolean): string {
+  return dryRun ? '' : (outcome.operation ?? '')
+}

@@ -1,0 +1,46 @@
+/** Turns deletion protection on and off. */
+import type { StateView } from '../state/index.ts'
+import type { CommandOf } from './common/command.ts'
+import { createDraft, type Decision } from './common/draft.ts'
+import { findMachine, findVolume, stillDeleting } from './common/lookup.ts'
+import { forbid } from './common/refuse.ts'
+import { isImageCopy } from './image-copy/index.ts'
+
+declare module './common/command.ts' {
+  interface Commands {
+    readonly SetDeletionProtection: {
+      readonly kind: 'volume' | 'virtualMachine'
+      readonly name: string
+      readonly enabled: boolean
+    }
+  }
+}
+
+/** Changes nothing else, so it also works during a migration or rollback. */
+export function decideSetDeletionProtection(
+  state: StateView,
+  { enabled, kind, name, stamp }: CommandOf<'SetDeletionProtection'>,
+): Decision {
+  const noun = kind === 'volume' ? 'volume' : 'VM'
+  const record = kind === 'volume' ? findVolume(state, name) : findMachine(state, name)
+  const { meta } = record
+  const { deletionProtection = false, ...spec } = record.spec
+  const draft = createDraft(state, stamp)
+  if (deletionProtection === enabled) return draft.decision({ name })
+  if (meta.deletionRequestedAt !== undefined) stillDeleting(noun, name)
+  if (kind === 'volume' && isImageCopy(name))
+    forbid(`volume "${name}" is a cached image, which Keelson deletes and recreates as needed`)
+  if (kind === 'virtualMachine' && meta.kubernetes && enabled)
+    forbid(
+      `VM "${name}" is managed by Kubernetes, where Keelson cannot prevent its deletion`,
+      'protect its volumes instead: keelson volume protect',
+    )
+  draft.put(kind, name, {
+    ...record,
+    meta: { ...meta, generation: meta.generation + 1 },
+    spec: enabled ? { ...spec, deletionProtection: true } : spec,
+  } as typeof record)
+  const message = `deletion protection is ${enabled ? 'on' : 'off'}`
+  draft.event('Normal', 'DeletionProtectionChanged', `${noun.toLowerCase()}/${name}`, message)
+  return draft.decision({ name })
+}

@@ -1,0 +1,178 @@
+/**
+ * Clones a VM or a VM snapshot. The new VM and its volumes are written in one transaction, so a
+ * refusal leaves nothing behind. If the copy fails later, its operation deletes them again.
+ */
+import {
+  checkScopedName,
+  hiddenName,
+  localName,
+  plural,
+  subjectName,
+  type VirtualMachine,
+  type VirtualMachineDisk,
+  type VirtualMachineSpec,
+  type VmSnapshot,
+  type VmSnapshotDisk,
+  type Volume,
+  wasMade,
+} from '@keelson/shared/model'
+import type { StateView } from '../../state/index.ts'
+import type { CommandOf } from '../common/command.ts'
+import { derivedUid, include } from '../common/compose.ts'
+import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { idFor } from '../common/ids.ts'
+import type { Life, Taken } from '../common/life.ts'
+import { conflicting, findMachine, stillDeleting } from '../common/lookup.ts'
+import { startOperation } from '../common/operation.ts'
+import { forbid, invalid } from '../common/refuse.ts'
+import { refuseCopyName } from '../image-copy/index.ts'
+import { MOST_NEW_VOLUMES } from '../vm/admit.ts'
+import { endDeletion } from '../vm/delete.ts'
+import { createVmFromVolumes } from '../vm/from-volumes.ts'
+import { decideCloneFromHidden, decideRestoreSnapshot, isMade } from '../volume/copy.ts'
+import { volumeOf } from '../volume/writers.ts'
+import { snapshotVmDisks, writableDisks } from './disks.ts'
+import { findVmSnapshot, requireUsable } from './status.ts'
+
+type Clone = CommandOf<'CloneVirtualMachine'>
+
+/** Creates the clone. Repeating the request returns the same one. */
+export function decideCloneVm(state: StateView, command: Clone): Decision {
+  const { labels, name, stamp, start } = command
+  checkScopedName('VM', name)
+  const source = findSource(state, command)
+  const { tenant = '', uid: sourceUid } = source.meta
+  const draft = createDraft(state, stamp)
+  const subject = `vm/${name}`
+  const existing = state.virtualMachines.get(name)
+  if (existing) {
+    if (existing.meta.deletionRequestedAt !== undefined) stillDeleting('VM', name)
+    if (existing.status.sourceUid !== sourceUid)
+      conflicting('VM', name, [`it is not a clone of "${source.meta.name}"`])
+    const operation = state.runningOperation('VirtualMachineClone', subject)?.meta.name ?? ''
+    return draft.decision({ name, operation })
+  }
+  const saved = isSnapshot(source) ? source.status.vmSpec : source.spec
+  const count = writableDisks(saved).length
+  if (count > MOST_NEW_VOLUMES)
+    forbid(
+      `cannot clone "${source.meta.name}": it has ${count} writable disks, and the limit is ${MOST_NEW_VOLUMES}`,
+      'take a VM snapshot, and restore its volume snapshots one by one',
+    )
+  const disks = isSnapshot(source)
+    ? source.status.disks
+    : snapshotVmDisks(draft, source, (_, uid) => hiddenName(sourceUid, uid), {}).disks
+  const copies = new Map(disks.map((disk) => [disk.name, copyDisk(draft, command, disk, tenant)]))
+  const spec = clonedSpec(saved, copies, start)
+  createVmFromVolumes(draft, { name, labels, tenant, spec, ownedVolumes: [...copies.values()] })
+  const vm = draft.get('virtualMachine', name)!
+  const { machineType } = source.status
+  const status = { ...vm.status, sourceUid, ...(machineType && { machineType }) }
+  draft.put('virtualMachine', name, { ...vm, status })
+  const message = `copying ${plural(count, 'disk')} of ${source.meta.name}`
+  const operation = startOperation(draft, 'VirtualMachineClone', subject, message)
+  return draft.decision({ name, operation })
+}
+
+function findSource(state: StateView, command: Clone): VirtualMachine | VmSnapshot {
+  const vm = command.virtualMachine === '' ? undefined : findMachine(state, command.virtualMachine)
+  if (command.snapshot === '') return vm ?? invalid('name a VM or a VM snapshot to clone')
+  const snapshot = findVmSnapshot(state, command.snapshot)
+  requireUsable(state, snapshot, vm)
+  return snapshot
+}
+
+function isSnapshot(source: VirtualMachine | VmSnapshot): source is VmSnapshot {
+  return 'vmSpec' in source.status
+}
+
+/** Adds the disk's new volume to the draft, and returns its ID. */
+function copyDisk(draft: Draft, clone: Clone, disk: VmSnapshotDisk, tenant: string): string {
+  const volume = idFor(draft.state, 'volume', tenant, `${localName(clone.name)}-${disk.name}`)
+  refuseCopyName(checkScopedName('volume', volume))
+  if (draft.get('volume', volume))
+    conflicting('volume', volume, ['it is not a disk of the clone, which needs another name'])
+  const copy = clone.snapshot === '' ? decideCloneFromHidden : decideRestoreSnapshot
+  include(draft, (state) =>
+    copy(state, {
+      type: 'RestoreSnapshot',
+      stamp: { ...draft.stamp, uid: derivedUid(draft.stamp.uid, `volume/${volume}`) },
+      snapshot: disk.snapshot,
+      volume,
+      tenant,
+      labels: {},
+      sizeBytes: 0,
+    }),
+  )
+  return volume
+}
+
+/** Addresses are assigned afresh. The cloud-init identity follows from the new UID and name. */
+function clonedSpec(
+  { deletionProtection: _, ...spec }: VirtualMachineSpec,
+  copies: ReadonlyMap<string, string>,
+  start: boolean,
+): VirtualMachineSpec {
+  const disks = spec.disks.map(
+    (disk): VirtualMachineDisk => ({
+      ...disk,
+      source: { type: 'Volume', volume: copies.get(disk.name) ?? volumeOf(disk) },
+    }),
+  )
+  const interfaces = spec.interfaces.map((one) => ({ ...one, macAddress: '', ipAddresses: [] }))
+  return { ...spec, disks, interfaces, runPolicy: start ? 'Always' : 'Halted' }
+}
+
+/** The state machine of a clone. Each volume has an operation of its own that copies the data. */
+export const vmClone: Life<VirtualMachine, 'Copying'> = {
+  kind: 'VirtualMachineClone',
+  find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
+  put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
+  stageOf: () => 'Copying',
+  stages: { Copying: { Succeeded: finish, Failed: failWithoutSource, Cancelled: cancel } },
+  percentOf(vm, state) {
+    const volumes = volumesOf(state, vm)
+    return Math.floor((100 * volumes.filter(isMade).length) / volumes.length)
+  },
+  past: ({ meta }) => `VM "${meta.name}" may already be running; delete it instead`,
+}
+
+function volumesOf(state: StateView, { spec }: VirtualMachine): Volume[] {
+  return writableDisks(spec).flatMap((disk) => state.volumes.get(volumeOf(disk)) ?? [])
+}
+
+/** The volumes whose own operation still runs. */
+function unfinished(state: StateView, vm: VirtualMachine): Volume[] {
+  return volumesOf(state, vm).filter(
+    ({ meta }) =>
+      state.runningOperation('VolumeClone', `volume/${meta.name}`) ??
+      state.runningOperation('SnapshotRestore', `volume/${meta.name}`),
+  )
+}
+
+/** Whether a disk has no usable replica yet, so that no guest can have written anything. */
+function cannotHaveRun(state: StateView, vm: VirtualMachine): boolean {
+  const isEmpty = ({ status }: Volume): boolean =>
+    !status.initialized && status.replicas.every((one) => one.role !== 'Diskful' || !wasMade(one))
+  return vm.status.startedAt === undefined && unfinished(state, vm).some(isEmpty)
+}
+
+function finish({ state }: Draft, vm: VirtualMachine): Taken<VirtualMachine> {
+  if (unfinished(state, vm).length > 0) return undefined
+  return [vm, `copied ${plural(volumesOf(state, vm).length, 'disk')}`]
+}
+
+function failWithoutSource(draft: Draft, vm: VirtualMachine): Taken<VirtualMachine> {
+  const isLost = (volume: Volume): boolean => {
+    const source = draft.get('snapshot', volume.spec.sourceSnapshot)
+    return !isMade(volume) && (!source || source.status.phase === 'Deleting')
+  }
+  if (!unfinished(draft.state, vm).some(isLost) || !cancel(draft, vm)) return undefined
+  return [vm, 'the snapshot for the clone failed or was lost, so the clone was deleted']
+}
+
+function cancel(draft: Draft, vm: VirtualMachine): Taken<VirtualMachine> {
+  if (!cannotHaveRun(draft.state, vm)) return undefined
+  endDeletion(draft, vm)
+  return [vm]
+}

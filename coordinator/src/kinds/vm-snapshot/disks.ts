@@ -1,0 +1,127 @@
+/** Snapshots all writable disks of a VM at one point in time. */
+import type {
+  VirtualMachine,
+  VirtualMachineDisk,
+  VirtualMachineSpec,
+  VmSnapshotDisk,
+} from '@keelson/shared/model'
+import { poolId, type StateView } from '../../state/index.ts'
+import type { Labels } from '../common/command.ts'
+import { derivedUid } from '../common/compose.ts'
+import type { Draft } from '../common/draft.ts'
+import { conflicting, findNode, findVolume, stillDeleting } from '../common/lookup.ts'
+import { forbid } from '../common/refuse.ts'
+import { refuseDuringSnapshot } from '../replica/busy.ts'
+import { requireRoom } from '../replica/numbers.ts'
+import { sourcesOf, takeSnapshots, type Wanted } from '../snapshot/snapshot.ts'
+import { refuseDuringRollback } from '../vm/busy.ts'
+import { LIBVIRT } from '../vm/libvirt.ts'
+import { wantsPlace } from '../vm/phase.ts'
+import { isReplicated } from '../volume/attach.ts'
+import { volumeOf } from '../volume/writers.ts'
+
+/** The snapshots, or the rollback, of all disks must fit in one transaction. */
+const MAX_DISKS = 16
+/** Reported by agents that can pause a guest for a snapshot. */
+const PAUSE_CAPABILITY = 'machine-pause'
+
+/** Snapshots that are being taken. */
+export interface DiskSnapshots {
+  /** The SnapshotCreate operation. If it fails, all the snapshots are deleted. */
+  readonly operation: string
+  readonly disks: readonly VmSnapshotDisk[]
+}
+
+/** The disks that a snapshot covers, including the firmware disk. */
+export function writableDisks({ disks }: VirtualMachineSpec): readonly VirtualMachineDisk[] {
+  return disks.filter(({ readOnly }) => !readOnly)
+}
+
+/**
+ * Adds a volume snapshot of each writable disk to the draft. `nameOf` gets the snapshot's UID and
+ * returns its ID. Raises FAILED_PRECONDITION and RESOURCE_EXHAUSTED.
+ */
+export function snapshotVmDisks(
+  draft: Draft,
+  vm: VirtualMachine,
+  nameOf: (disk: VirtualMachineDisk, uid: string) => string,
+  labels: Labels,
+): DiskSnapshots {
+  const { stamp, state } = draft
+  checkVm(vm)
+  const items = writableDisks(vm.spec).map((disk) => {
+    const volume = findVolume(state, volumeOf(disk))
+    const uid = derivedUid(stamp.uid, `snapshot/${volume.meta.uid}`)
+    const name = nameOf(disk, uid)
+    if (draft.get('snapshot', name)) conflicting('snapshot', name, ['it was taken earlier'])
+    refuseDuringSnapshot(state, volume.meta.name)
+    return { disk, name, uid, volume, sources: sourcesOf(state, volume) }
+  })
+  const isCoordinated = items.flatMap(({ sources }) => sources).length > 1
+  checkPools(state, vm, items, isCoordinated && vm.status.node !== '')
+  const needsPause = items.length > 1 && !items.every(({ volume }) => isReplicated(volume))
+  const pausedNode = needsPause ? nodeToPause(state, vm) : undefined
+  return {
+    operation: takeSnapshots(draft, items, labels, isCoordinated, pausedNode),
+    disks: items.map(({ disk, name }) => ({
+      name: disk.name,
+      volume: volumeOf(disk),
+      snapshot: name,
+    })),
+  }
+}
+
+function refuse({ meta }: VirtualMachine, problem: string, ...details: string[]): never {
+  forbid(`cannot take a snapshot of VM "${meta.name}": ${problem}`, ...details)
+}
+
+function checkVm(vm: VirtualMachine): void {
+  const { meta, spec, status } = vm
+  if (meta.deletionRequestedAt !== undefined) stillDeleting('VM', meta.name)
+  refuseDuringRollback(vm)
+  if (status.targetNode !== '') refuse(vm, 'it is migrating', 'wait for the migration to finish')
+  const count = writableDisks(spec).length
+  if (count === 0) refuse(vm, 'it has no writable disk')
+  if (count > MAX_DISKS) refuse(vm, `it has ${count} writable disks, and the limit is ${MAX_DISKS}`)
+}
+
+function checkPools(
+  state: StateView,
+  vm: VirtualMachine,
+  items: readonly Wanted[],
+  suspendsWrites: boolean,
+): void {
+  const neededBytes = new Map<string, number>()
+  for (const { sources, volume } of items)
+    for (const source of sources) {
+      const id = poolId(source.node, source.pool)
+      neededBytes.set(id, (neededBytes.get(id) ?? 0) + volume.spec.sizeBytes)
+      requireRoom(state, source, neededBytes.get(id)!)
+      if (suspendsWrites && !state.pools.get(id)?.status.reflink)
+        refuse(
+          vm,
+          `pool ${id} takes snapshots as full copies, and writes cannot be suspended that long`,
+          'stop the VM first, or use a pool with copy-on-write snapshots',
+        )
+    }
+}
+
+/** Without DRBD, only pausing the guest suspends its writes. Undefined for a halted VM. */
+function nodeToPause(state: StateView, vm: VirtualMachine): string | undefined {
+  const { engine, node, phase } = vm.status
+  if (node === '' && !wantsPlace(vm.spec)) return undefined
+  if (node === '' || !engine) refuse(vm, `it is ${phase}`, 'wait until it runs, or stop it')
+  if (engine.name !== LIBVIRT)
+    refuse(
+      vm,
+      `it has unreplicated disks, and ${engine.name} guests cannot be paused for a snapshot`,
+      'stop the VM first, or use replicated volumes',
+    )
+  if (!findNode(state, node).status.capabilities.includes(PAUSE_CAPABILITY))
+    refuse(
+      vm,
+      `it has unreplicated disks, and the agent on ${node} cannot pause guests`,
+      'stop the VM first, or upgrade the agent',
+    )
+  return node
+}

@@ -1,0 +1,83 @@
+/** Creates and deletes VM snapshots. */
+import {
+  checkScopedName,
+  plural,
+  type VirtualMachineDisk,
+  type VmSnapshot,
+  vmDiskSnapshotName,
+} from '@keelson/shared/model'
+import type { StateView } from '../../state/index.ts'
+import type { CommandOf } from '../common/command.ts'
+import { createDraft, type Decision } from '../common/draft.ts'
+import { idFor } from '../common/ids.ts'
+import { conflicting, findMachine, findVolume, isThere, newMeta } from '../common/lookup.ts'
+import { occupied } from '../common/refuse.ts'
+import { refuseWhileRead } from '../snapshot/snapshot.ts'
+import { volumeOf } from '../volume/writers.ts'
+import { snapshotVmDisks } from './disks.ts'
+import { findVmSnapshot, markVmSnapshotDeleting, volumeSnapshotsOf } from './status.ts'
+
+/** Takes a VM snapshot. Repeating the request returns the same one. */
+export function decideCreateVmSnapshot(
+  state: StateView,
+  { labels, name, stamp, virtualMachine }: CommandOf<'CreateVmSnapshot'>,
+): Decision {
+  checkScopedName('VM snapshot', name)
+  const vm = findMachine(state, virtualMachine)
+  const draft = createDraft(state, stamp)
+  const existing = state.table('vmSnapshot').get(name)
+  if (existing && isThere('VM snapshot', existing, { virtualMachine })) {
+    if (existing.status.vmUid !== vm.meta.uid)
+      conflicting('VM snapshot', name, ['it was taken of an earlier VM with this name'])
+    return draft.decision({ name, operation: takingOperation(state, existing) })
+  }
+  function nameOf(disk: VirtualMachineDisk, uid: string): string {
+    const { tenant = '' } = findVolume(state, volumeOf(disk)).meta
+    return idFor(state, 'snapshot', tenant, vmDiskSnapshotName(name, disk.name, uid))
+  }
+  const { disks, operation } = snapshotVmDisks(draft, vm, nameOf, labels)
+  const members = disks.map(({ snapshot }) => draft.get('snapshot', snapshot)!)
+  for (const one of members)
+    draft.put('snapshot', one.meta.name, { ...one, status: { ...one.status, vmSnapshot: name } })
+  draft.put('vmSnapshot', name, {
+    meta: newMeta(name, labels, stamp, { tenant: vm.meta.tenant ?? '' }),
+    spec: { virtualMachine },
+    status: {
+      phase: 'Pending',
+      message: '',
+      disks,
+      sizeBytes: members.reduce((sum, { status }) => sum + status.sizeBytes, 0),
+      vmUid: vm.meta.uid,
+      vmSpec: vm.spec,
+      ...(vm.status.machineType && { machineType: vm.status.machineType }),
+    },
+  })
+  const message = `${plural(disks.length, 'disk')} of vm/${virtualMachine}`
+  draft.event('Normal', 'VmSnapshotCreated', `vm-snapshot/${name}`, message)
+  return draft.decision({ name, operation })
+}
+
+function takingOperation(state: StateView, { status }: VmSnapshot): string {
+  const subject = `snapshot/${status.disks[0]?.snapshot}`
+  return state.runningOperation('SnapshotCreate', subject)?.meta.name ?? ''
+}
+
+/** Marks a VM snapshot for deletion. Its record stays until its volume snapshots are gone. */
+export function decideDeleteVmSnapshot(
+  state: StateView,
+  { name, stamp }: CommandOf<'DeleteVmSnapshot'>,
+): Decision {
+  const snapshot = findVmSnapshot(state, name)
+  const draft = createDraft(state, stamp)
+  if (snapshot.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
+  const rollback = state.virtualMachines.get(snapshot.spec.virtualMachine)?.status.rollback
+  if (rollback?.snapshot === name)
+    occupied(
+      `VM snapshot "${name}" is in use by a rollback`,
+      `wait for operation ${rollback.operation}`,
+    )
+  for (const member of volumeSnapshotsOf(state, snapshot)) refuseWhileRead(state, member)
+  markVmSnapshotDeleting(draft, snapshot)
+  draft.event('Normal', 'VmSnapshotDeleting', `vm-snapshot/${name}`, 'deletion requested')
+  return draft.decision({ name })
+}
