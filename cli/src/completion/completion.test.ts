@@ -61,7 +61,7 @@ async function complete(...words: string[]): Promise<string[]> {
 
 describe('what completion offers', () => {
   it.each<[string, string[]]>([
-    ['v', ['volume', 'vm', 'version']],
+    ['v', ['vm-snapshot', 'volume', 'vm', 'version']],
     ['volume re', ['readings', 'resize', 'replica', 'resync', 'resolve']],
     ['volume replica a', ['add']],
     ['node remove n1 --lo', ['--lost']],
@@ -107,6 +107,8 @@ describe('what completion offers', () => {
       'resync',
       'verify',
       'resolve',
+      'protect',
+      'unprotect',
       'label',
       'edit',
       'delete',

@@ -17,6 +17,8 @@ export async function withExactNames(session: Session, plans: readonly Plan[]): 
     if (action !== 'create') return {}
     if (definition.resource === 'Snapshot' && spec.volume)
       return { volume: qualifiedName(tenant, String(spec.volume)) }
+    if (definition.resource === 'VmSnapshot' && spec.virtualMachine)
+      return { virtualMachine: qualifiedName(tenant, String(spec.virtualMachine)) }
     if (!spec.sourceSnapshot) return {}
     const sourceSnapshot = qualifiedName(tenant, String(spec.sourceSnapshot))
     const isOwn =

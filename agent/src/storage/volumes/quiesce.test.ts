@@ -1,6 +1,6 @@
 import type { DesiredState } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { performQuietly, suspendQuietly } from './quiesce.ts'
+import { performQuietly, suspendOrPause, suspendQuietly } from './quiesce.ts'
 import type { Step } from './step.ts'
 
 const SNAPSHOT = { type: 'CreateSnapshot', snapshot: { volumeUid: 'a' } } as Step
@@ -37,4 +37,38 @@ it('does not ask a guest whose writes are held back: it could not answer', async
   const { options, story, tell } = begin([{ volumeUids: ['a'] }])
   await performQuietly(SNAPSHOT, () => tell('taken'), options)
   expect(story).toEqual(['taken'])
+})
+
+function mixedDisks(drbd: () => Promise<boolean>, stayedPaused = true) {
+  const { story, tell } = begin()
+  const replicas = [
+    { volumeUid: 'a', volume: 'root', drbdNodeId: 0 },
+    { volumeUid: 'b', volume: 'data' },
+  ]
+  const { suspend } = suspendOrPause(
+    {
+      suspend: (uids) =>
+        tell(`suspend ${uids}`)
+          .then(drbd)
+          .then(() => ({ resume: () => tell('resume') })),
+    },
+    (volumes) =>
+      tell(`pause ${volumes}`).then(() => ({
+        resume: () => tell('unpause').then(() => stayedPaused),
+      })),
+    () => ({ replicas }) as unknown as DesiredState,
+  )
+  return { story, suspend }
+}
+
+it.each([true, false])('pauses a VM around the DRBD suspension; pause held: %s', async (held) => {
+  const { story, suspend } = mixedDisks(async () => true, held)
+  expect(await (await suspend(['a', 'b'], 1)).resume()).toBe(held)
+  expect(story).toEqual(['pause data', 'suspend a', 'resume', 'unpause'])
+})
+
+it('resumes the VM if DRBD cannot be suspended', async () => {
+  const { story, suspend } = mixedDisks(() => Promise.reject(new Error('no')))
+  await expect(suspend(['a', 'b'], 1)).rejects.toThrow('no')
+  expect(story.at(-1)).toBe('unpause')
 })

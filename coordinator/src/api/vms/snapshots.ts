@@ -4,8 +4,9 @@ import { checkLabels } from '@keelson/shared/model'
 import type { Committed } from '../../commit/index.ts'
 import { virtualMachines, vmSnapshots } from '../../kinds/index.ts'
 import { changing } from '../changing.ts'
+import { refuseInUse } from '../in-use.ts'
 import { left, resourceHandlers } from '../resource.ts'
-import type { CurrentTerm } from '../term.ts'
+import type { CurrentTerm, Term } from '../term.ts'
 
 /** VmSnapshotService. */
 export function vmSnapshotHandlers(
@@ -42,6 +43,7 @@ export function rollbackAndCloneHandlers(
   return {
     async rollbackVirtualMachine(request, context) {
       const { submit, term } = changing(current, context)
+      await refuseOpenDisks(term, request.name, request.snapshot)
       const committed = await submit('RollbackVirtualMachine', request)
       return {
         virtualMachine: left(term, virtualMachines, request.name, committed),
@@ -60,6 +62,18 @@ export function rollbackAndCloneHandlers(
       }
     },
   }
+}
+
+/** A halted VM's unreplicated disk can be mounted on its node, and no record shows that. */
+async function refuseOpenDisks(term: Term, name: string, snapshot: string): Promise<void> {
+  const { state } = term.pipeline
+  const status = state.virtualMachines.get(name)?.status
+  if (status?.node !== '' || status.rollback) return
+  const disks = state.table('vmSnapshot').get(snapshot)?.status.disks ?? []
+  const unreplicated = disks
+    .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+    .filter((volume) => volume.status.replicas[0]?.drbdNodeId === undefined)
+  await Promise.all(unreplicated.map((volume) => refuseInUse(term, volume)))
 }
 
 function operationOf({ outcome }: Committed, dryRun: boolean): string {

@@ -1,5 +1,4 @@
 /** Combines several decisions into one transaction. */
-import { createHash } from 'node:crypto'
 import { createTrial, type StateView } from '../../state/index.ts'
 import type { Outcome } from './command.ts'
 import type { Decision, Draft } from './draft.ts'
@@ -21,8 +20,14 @@ export function include(draft: Draft, decide: (state: StateView) => Decision): O
   return outcome
 }
 
+/** An odd 128-bit constant that spreads each character over the whole hash. */
+const MULTIPLIER = 0x2360ed051fc65da44385df649fccf645n
+
 /** A UUID for one of several objects that a command creates, derived from the command's own. */
 export function derivedUid(uid: string, key: string): string {
-  const hex = createHash('sha256').update(`${uid}/${key}`).digest('hex')
+  let hash = 0n
+  for (const char of `${uid}/${key}/${uid}`)
+    hash = BigInt.asUintN(128, (hash ^ (hash >> 64n) ^ BigInt(char.charCodeAt(0))) * MULTIPLIER)
+  const hex = hash.toString(16).padStart(32, '0')
   return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, '$1-$2-4$3-8$4-$5')
 }
