@@ -69,6 +69,13 @@ function recalledTerm(
       stop: () => undefined,
     },
     layers: { accept: refuse, ask: refuseLater, stop: () => undefined },
+    power: {
+      accept: refuse,
+      check: refuseLater,
+      change: refuseLater,
+      status: refuse,
+      stop: async () => undefined,
+    },
     controllers: { status: () => [], resyncs: () => [], stop: async () => undefined },
   }
 }

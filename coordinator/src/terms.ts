@@ -21,6 +21,7 @@ import { createDispatcher } from './dispatch/index.ts'
 import type { Admission } from './kinds/index.ts'
 import { createLayers } from './layer/index.ts'
 import { followState, prepareView } from './placement/index.ts'
+import { startPowerControl } from './power/index.ts'
 import type { ReadingHistory } from './readings/index.ts'
 import {
   type AuthorityRecord,
@@ -260,8 +261,26 @@ async function startTerm(
     lost?.addEventListener('abort', () => onFailure(lost.reason), { once: true })
     const servingSince = clock.now()
     const layers = createLayers(clock)
+    const power = startPowerControl({
+      pipeline,
+      admission,
+      clock,
+      rng,
+      startGraceMs: limits.startGraceMs,
+      onError: (err) => log.warn({ err }, 'power control failed'),
+    })
     hasBegun = true
-    return { store, pipeline, dispatcher, layers, controllers, admission, servingSince, isHeld }
+    return {
+      store,
+      pipeline,
+      dispatcher,
+      layers,
+      power,
+      controllers,
+      admission,
+      servingSince,
+      isHeld,
+    }
   } catch (error) {
     await store.close()
     // Whoever was too slow to begin waits for its turn again, also at the first start.
@@ -289,10 +308,10 @@ async function initialize(
 }
 
 async function endTerm(term: Term): Promise<void> {
-  const { controllers, dispatcher, layers, pipeline, store } = term
+  const { controllers, dispatcher, layers, pipeline, power, store } = term
   const over = new KeelsonError('UNAVAILABLE', 'this coordinator is no longer the leader')
   dispatcher.stop(over)
   layers.stop(over)
-  await Promise.all([controllers.stop(), pipeline.stop()])
+  await Promise.all([power.stop(over), controllers.stop(), pipeline.stop()])
   await store.close()
 }

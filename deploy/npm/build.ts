@@ -15,6 +15,7 @@ const PACKED: readonly string[] = JSON.parse(readFileSync(join(ROOT, 'package.js
 /** Programs, and what they start as threads, by the names they have in the package. */
 const MODULES: Readonly<Record<string, string>> = {
   coordinator: 'coordinator/src/main.ts',
+  fencer: 'coordinator/src/fencer/main.ts',
   kubernetes: 'kubernetes/src/main.ts',
   'health-probe': 'coordinator/src/health-probe.ts',
   worker: 'coordinator/src/aside/worker.ts',

@@ -16,6 +16,8 @@ export interface LabHost {
   readonly name: string
   /** Address on the network between the hosts. */
   readonly address: string
+  /** Process ID of its QEMU; undefined while it has no power. */
+  readonly pid: number | undefined
   /** Ports of this machine that lead to the guest; another process may use them, too. */
   readonly ports: Guest['ports']
   /** Port of this machine that leads to one of the `openPorts`. */
@@ -91,6 +93,9 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
   const host: LabHost = {
     name,
     address: `10.77.0.${id}`,
+    get pid() {
+      return guest?.pid
+    },
     get ports() {
       return ports
     },

@@ -101,6 +101,8 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   UpdateLabels: { kind: 'volume', name: 'pair', setLabels: { a: 'b' }, dryRun },
   DeleteNode: { name: 'sim-c-02', lost: true, dryRun },
   ConfirmNodeOff: { name: 'sim-c-02', reason: 'no power', dryRun },
+  CheckNodePower: { name: 'sim-c-02' },
+  SetNodePower: { name: 'sim-c-02', action: 'NODE_POWER_ACTION_ON', dryRun },
   DrainNode: { name: 'sim-a-02', dryRun },
   SetVmDefaults: { cpuModel: 'baseline', dryRun },
   SetVmEngine: { setting: 'auto', dryRun },

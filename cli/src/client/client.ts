@@ -16,8 +16,8 @@ import type { Target } from '../context/index.ts'
 
 /** What verbs call. Both raise what the coordinator answers, and UNAVAILABLE without one. */
 export interface Client {
-  /** One answer, within the user's `--timeout`. */
-  call<Req, Res>(method: UnaryMethod<Req, Res>, request: Req): Promise<Res>
+  /** One answer, within the user's `--timeout` unless `timeoutMs` is given. */
+  call<Req, Res>(method: UnaryMethod<Req, Res>, request: Req, timeoutMs?: number): Promise<Res>
   /** Many answers, for as long as they come or until `signal` aborts. */
   stream<Req, Res>(
     method: StreamMethod<Req, Res>,
@@ -62,7 +62,7 @@ export function createClient(target: Target, options: ClientOptions): Client {
     onRecall?.(`the cluster has no leader; showing the last known state, revision ${revision}`)
   }
   return {
-    async call(method, request) {
+    async call(method, request, timeoutMs = options.timeoutMs) {
       const isRead = READS.test(method.path) && target.servers.length > 1
       const isPatient = !isRead || onRecall === undefined
       const firstMs = isPatient ? timeoutMs : Math.min(timeoutMs, LEADER_MS)

@@ -15,6 +15,7 @@ const user = (role: Role) => ({ kind: 'user', name: 'ada', role }) as const
 const CALLERS: Readonly<Record<string, CallContext['identity']>> = {
   admin: user('admin'),
   kubernetes: user('kubernetes'),
+  fencer: user('fencer'),
   viewer: user('viewer'),
   host: { kind: 'node', node: 'n1' },
   coordinator: { kind: 'coordinator' },

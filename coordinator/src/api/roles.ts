@@ -7,6 +7,7 @@ import type { Role } from '@keelson/shared/model'
 /** Names of methods; a role that is not here may call all. */
 const CHANGES: Readonly<Partial<Record<Role, ReadonlySet<string>>>> = {
   viewer: new Set(),
+  fencer: new Set(['ServeBmcs']),
   kubernetes: new Set([
     'CreateVolume',
     'BatchCreateVolumes',
@@ -66,6 +67,6 @@ export function mayCall(role: Role, method: string): boolean {
 
 /** Roles that may. */
 export function rolesFor(method: string): readonly Role[] {
-  const roles: readonly Role[] = ['admin', 'kubernetes', 'viewer']
+  const roles: readonly Role[] = ['admin', 'kubernetes', 'fencer', 'viewer']
   return roles.filter((role) => mayCall(role, method))
 }

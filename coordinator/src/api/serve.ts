@@ -8,6 +8,7 @@ import {
   DiskServiceService,
   EnrollmentServiceService,
   EventServiceService,
+  FencerServiceService,
   LayerServiceService,
   PlacementServiceService,
   ReplicationServiceService,
@@ -43,6 +44,7 @@ import { networkHandlers } from './networks.ts'
 import {
   coordinatorHandlers,
   diskHandlers,
+  fencerHandlers,
   hardwareProfileHandlers,
   nodeHandlers,
   type ReadingApiOptions,
@@ -172,6 +174,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
     ...imageFileHandlers(options),
   })
   serve(LayerServiceService, layerHandlers(current))
+  serve(FencerServiceService, fencerHandlers(current))
   serveReflection(held)
   return serveHealth(held)
 }

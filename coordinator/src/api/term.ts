@@ -9,6 +9,7 @@ import type { Controllers } from '../controllers/index.ts'
 import type { Dispatcher } from '../dispatch/index.ts'
 import type { Admission } from '../kinds/index.ts'
 import type { Layers } from '../layer/index.ts'
+import type { PowerControl } from '../power/index.ts'
 import type { StateView } from '../state/index.ts'
 import type { Store } from '../store/index.ts'
 
@@ -19,6 +20,7 @@ export interface Term {
   readonly dispatcher: Dispatcher
   /** Who answers for Kubernetes. */
   readonly layers: Layers
+  readonly power: PowerControl
   readonly controllers: Controllers
   readonly admission: Admission
   /** When it began to serve. */

@@ -9,10 +9,12 @@ import { type Trouble, withCases } from './trouble.ts'
 const casesOfNodes = createFinder<Node>(({ meta, status }) => {
   const { conditions, offlineSince: since, phase } = status
   const subject = `node/${meta.name}`
+  const bmcProblem = status.power?.problem
   return [
     ...(phase === 'Offline' ? ([['HostOffline', { subject, since }]] as const) : []),
     ...failing('HostUnsound', SOUND, subject, conditions),
     ...failing('HostDeviates', CONFORMANT, subject, conditions),
+    ...(bmcProblem ? ([['BmcUnusable', { subject, message: bmcProblem }]] as const) : []),
   ]
 })
 
@@ -44,6 +46,14 @@ export function hostTroubles(state: StateView): readonly Trouble[] {
       many: '{} nodes deviate from their hardware profiles',
       command: 'keelson node hardware {} --diff @profile',
       commandOfMany: 'keelson node list',
+    },
+    {
+      reason: 'BmcUnusable',
+      urgency: 'Soon',
+      one: '{} fails its fencing check',
+      many: '{} nodes fail their fencing check',
+      command: 'keelson node power status {}',
+      commandOfMany: 'keelson node power status',
     },
   ])
   const ofHardware = withCases(casesInHardware(state.inventory), [

@@ -5,6 +5,7 @@ import { bridge } from './bridge/index.ts'
 import { storageClass } from './class/index.ts'
 import { cluster } from './cluster/index.ts'
 import { disk } from './disk/index.ts'
+import { fencing } from './fencing/index.ts'
 import { image } from './image/index.ts'
 import { loadBalancer } from './load-balancer/index.ts'
 import { network } from './network/index.ts'
@@ -29,6 +30,7 @@ import { volume } from './volume/index.ts'
 export const KINDS = [
   cluster,
   node,
+  fencing,
   profile,
   disk,
   pool,

@@ -20,6 +20,7 @@ import {
   usedBy,
 } from '../state/index.ts'
 import { gauge, type Metric, type Sample } from './exposition.ts'
+import { fencingMetrics } from './fencing.ts'
 import { networkMetrics } from './networks.ts'
 import { readingMetrics } from './readings.ts'
 import { useMetrics } from './use.ts'
@@ -41,6 +42,7 @@ export async function clusterMetrics(
   const readings = readingsOf(term)
   return [
     ...nodeMetrics(term, readings),
+    ...fencingMetrics(term),
     ...storageMetrics(pipeline.state),
     ...resyncMetrics(term),
     ...controllerMetrics(term),

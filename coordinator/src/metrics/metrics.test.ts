@@ -110,6 +110,8 @@ async function leaderMetrics(): Promise<string> {
   await pipeline.submit(made(scene, 'CreateNetwork', 'lan', { name: 'lan', labels: {}, spec: lan }))
   const offline = { node: 'n1', phase: 'Offline' as const, reason: 'silent' }
   await pipeline.submit(made(scene, 'SetNodePhase', 'n1', offline))
+  const power = { problem: 'no fencer is connected' }
+  await pipeline.submit(made(scene, 'RecordNodePower', 'n1', { node: 'n1', power }))
   const admission = createAdmission({ clock, rng: seededRng(1) })
   const dispatcher = createDispatcher({
     pipeline,
@@ -135,6 +137,7 @@ async function leaderMetrics(): Promise<string> {
     dispatcher,
     store: { status: async () => ({ ...(await store.status()), freeBytes: 5, members: [member] }) },
     controllers: { status: () => [controller], resyncs: () => [{ state: 'Running' }] },
+    power: { status: () => ({ attempts: { succeeded: 1, failed: 0 }, fencerCount: 1 }) },
   } as unknown as Term
   const text = await renderMetrics({
     version: '1.0',
@@ -160,6 +163,7 @@ describe('the metrics of a coordinator that leads', () => {
       'keelson_network_addresses{network="lan",subnet="10.1.0.0/30"} 2',
       'keelson_nodes{phase="Offline"} 1',
       'keelson_node_online{node="n1"} 0',
+      'keelson_node_bmc_usable{node="n1"} 0',
       'keelson_agent_sessions 1',
       'keelson_controller_failing{controller="healing"} 1',
       'keelson_store_member_healthy{endpoint="etcd-1:2379"} 1',

@@ -171,6 +171,8 @@ const SCOPED_NAMES: FormChange = { adds: [] }
 const NEW_IN_FORM_17: {
   readonly [K in RecordKind]?: (record: RecordTypes[K]) => string | undefined
 } = {
+  // An older coordinator would give a role that it does not know every permission.
+  userToken: ({ role }) => (role === 'fencer' ? 'token of the role fencer' : undefined),
   image({ meta, spec }) {
     if (meta.tenant !== undefined) return 'image of a tenant'
     return spec.maxSizeBytes === undefined ? undefined : 'image with a size limit'

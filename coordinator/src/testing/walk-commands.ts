@@ -24,8 +24,8 @@ import { createWorld, type Fields, made, type Scene, type World } from './world.
 
 const GIB = 2 ** 30
 
-/** Four hosts in three racks, each with a pool of 8 GiB, and three classes. */
-export function* populate(scene: Scene): Generator<Command, void, undefined> {
+/** Nodes in three racks, each with a pool of 8 GiB, and three classes. */
+export function* populate(scene: Scene, nodeCount = 4): Generator<Command, void, undefined> {
   yield made(scene, 'CreateJoinToken', TOKEN, {
     id: TOKEN,
     secretSha256: 'secret',
@@ -35,7 +35,8 @@ export function* populate(scene: Scene): Generator<Command, void, undefined> {
   // Walks are short: who does not answer for three steps is gone.
   const settings = { healAfterMs: 3_000, healMaximumOfflinePercent: 60 }
   yield made(scene, 'UpdateReplicationSettings', 'settings', { settings })
-  for (const [index, node] of NODES.slice(0, 4).entries()) {
+  for (let index = 0; index < nodeCount; index++) {
+    const node = `n${index}` as (typeof NODES)[number]
     yield* commandsOf(scene, { does: 'enroll', node })
     yield* commandsOf(scene, { does: 'hello', node, ledger: 0 })
     yield* commandsOf(scene, { does: 'label', node, rack: `r${index % 3}` })

@@ -27,6 +27,11 @@ export {
 } from '../gen/keelson/agent/v1/agent.ts'
 export * from '../gen/keelson/coordinator/v1/coordinator.ts'
 export {
+  FencerServiceService,
+  ServeBmcsRequest,
+  ServeBmcsResponse,
+} from '../gen/keelson/fencer/v1/fencer.ts'
+export {
   AnswerQuestionsRequest,
   AnswerQuestionsResponse,
   LayerRefusal,

@@ -13,6 +13,8 @@ export interface Command {
   readonly args: readonly string[]
   /** Variables besides PATH and LC_ALL. */
   readonly env?: Readonly<Record<string, string>>
+  /** Written to stdin before it is closed. Local tools only. */
+  readonly input?: string
   /** Open files that the tool inherits as descriptors 3, 4 and so on. Local tools only. */
   readonly descriptors?: readonly number[]
   /** Longest run, whatever the tool does meanwhile. */

@@ -49,10 +49,17 @@ async function runChild(
 ): Promise<CommandResult> {
   const startedAt = clock.now()
   const child = spawn(line[0] ?? '', line.slice(1), {
-    stdio: ['ignore', 'pipe', 'pipe', ...(command.descriptors ?? [])],
+    stdio: [
+      command.input === undefined ? 'ignore' : 'pipe',
+      'pipe',
+      'pipe',
+      ...(command.descriptors ?? []),
+    ],
     detached: true,
     env: { ...command.env, PATH: toolPath(), LC_ALL: 'C' },
   })
+  // A tool may exit without reading its input; its exit code says why.
+  child.stdin?.on('error', () => undefined).end(command.input)
   const output = collectOutput(command, child)
   const { exitCode, signalName } = await superviseChild(command, child, output, clock, startedAt)
   const result = {

@@ -202,6 +202,96 @@ export const rollbackSnapshot: Method<{ readonly snapshot?: string; readonly dry
   answer: () => RollbackSnapshotResponseShape,
 }
 
+export const listNodes: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListNodesResponse> = {
+  path: '/keelson.v1.NodeService/ListNodes',
+  answer: () => ListNodesResponseShape,
+}
+
+export const summarizeNodes: Method<{ readonly failureDomain?: string; readonly labelSelector?: string; readonly domains?: readonly string[]; readonly withNodes?: boolean }, SummarizeNodesResponse> = {
+  path: '/keelson.v1.NodeService/SummarizeNodes',
+  answer: () => SummarizeNodesResponseShape,
+}
+
+export const getNode: Method<{ readonly name?: string }, GetNodeResponse> = {
+  path: '/keelson.v1.NodeService/GetNode',
+  answer: () => GetNodeResponseShape,
+}
+
+export const watchNodes: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchNodesResponse> = {
+  path: '/keelson.v1.NodeService/WatchNodes',
+  answer: () => WatchNodesResponseShape,
+}
+
+export const updateNode: Method<{ readonly name?: string; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly schedulable?: boolean; readonly dryRun?: boolean; readonly setTaints?: readonly object[]; readonly removeTaints?: readonly string[]; readonly profile?: string }, UpdateNodeResponse> = {
+  path: '/keelson.v1.NodeService/UpdateNode',
+  answer: () => UpdateNodeResponseShape,
+}
+
+export const deleteNode: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly lost?: boolean; readonly acceptDataLoss?: boolean }, DeleteNodeResponse> = {
+  path: '/keelson.v1.NodeService/DeleteNode',
+  answer: () => DeleteNodeResponseShape,
+}
+
+export const getNodeHardware: Method<{ readonly node?: string; readonly sections?: readonly string[] }, GetNodeHardwareResponse> = {
+  path: '/keelson.v1.NodeService/GetNodeHardware',
+  answer: () => GetNodeHardwareResponseShape,
+}
+
+export const getHardwareHistory: Method<{ readonly node?: string; readonly sections?: readonly string[]; readonly since?: number }, GetHardwareHistoryResponse> = {
+  path: '/keelson.v1.NodeService/GetHardwareHistory',
+  answer: () => GetHardwareHistoryResponseShape,
+}
+
+export const getReadings: Method<{ readonly node?: string; readonly nameFilter?: string; readonly periodSeconds?: number }, GetReadingsResponse> = {
+  path: '/keelson.v1.NodeService/GetReadings',
+  answer: () => GetReadingsResponseShape,
+}
+
+export const drainNode: Method<{ readonly name?: string; readonly concurrency?: number; readonly dryRun?: boolean; readonly planId?: string; readonly bandwidthBytesPerSecond?: number }, DrainNodeResponse> = {
+  path: '/keelson.v1.NodeService/DrainNode',
+  answer: () => DrainNodeResponseShape,
+}
+
+export const reportEviction: Method<{ readonly name?: string; readonly podsLeft?: number; readonly message?: string }, ReportEvictionResponse> = {
+  path: '/keelson.v1.NodeService/ReportEviction',
+  answer: () => ReportEvictionResponseShape,
+}
+
+export const reportPodUse: Method<{ readonly name?: string; readonly podUse?: object }, ReportPodUseResponse> = {
+  path: '/keelson.v1.NodeService/ReportPodUse',
+  answer: () => ReportPodUseResponseShape,
+}
+
+export const restoreNode: Method<{ readonly name?: string; readonly dryRun?: boolean }, RestoreNodeResponse> = {
+  path: '/keelson.v1.NodeService/RestoreNode',
+  answer: () => RestoreNodeResponseShape,
+}
+
+export const confirmNodeOff: Method<{ readonly name?: string; readonly reason?: string; readonly dryRun?: boolean }, ConfirmNodeOffResponse> = {
+  path: '/keelson.v1.NodeService/ConfirmNodeOff',
+  answer: () => ConfirmNodeOffResponseShape,
+}
+
+export const checkNodePower: Method<{ readonly name?: string }, CheckNodePowerResponse> = {
+  path: '/keelson.v1.NodeService/CheckNodePower',
+  answer: () => CheckNodePowerResponseShape,
+}
+
+export const setNodePower: Method<{ readonly name?: string; readonly action?: model.NodePowerAction; readonly force?: boolean; readonly dryRun?: boolean }, SetNodePowerResponse> = {
+  path: '/keelson.v1.NodeService/SetNodePower',
+  answer: () => SetNodePowerResponseShape,
+}
+
+export const checkReboot: Method<{ readonly name?: string }, CheckRebootResponse> = {
+  path: '/keelson.v1.NodeService/CheckReboot',
+  answer: () => CheckRebootResponseShape,
+}
+
+export const planMaintenance: Method<{ readonly names?: readonly string[]; readonly labelSelector?: string; readonly drain?: boolean; readonly maxUnavailable?: number }, PlanMaintenanceResponse> = {
+  path: '/keelson.v1.NodeService/PlanMaintenance',
+  answer: () => PlanMaintenanceResponseShape,
+}
+
 export const listAppKinds: Method<object, ListAppKindsResponse> = {
   path: '/keelson.v1.AppService/ListAppKinds',
   answer: () => ListAppKindsResponseShape,
@@ -365,86 +455,6 @@ export const writeConsole: Method<{ readonly console?: string; readonly input?: 
 export const captureScreen: Method<{ readonly virtualMachine?: string }, CaptureScreenResponse> = {
   path: '/keelson.v1.ConsoleService/CaptureScreen',
   answer: () => CaptureScreenResponseShape,
-}
-
-export const listNodes: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListNodesResponse> = {
-  path: '/keelson.v1.NodeService/ListNodes',
-  answer: () => ListNodesResponseShape,
-}
-
-export const summarizeNodes: Method<{ readonly failureDomain?: string; readonly labelSelector?: string; readonly domains?: readonly string[]; readonly withNodes?: boolean }, SummarizeNodesResponse> = {
-  path: '/keelson.v1.NodeService/SummarizeNodes',
-  answer: () => SummarizeNodesResponseShape,
-}
-
-export const getNode: Method<{ readonly name?: string }, GetNodeResponse> = {
-  path: '/keelson.v1.NodeService/GetNode',
-  answer: () => GetNodeResponseShape,
-}
-
-export const watchNodes: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchNodesResponse> = {
-  path: '/keelson.v1.NodeService/WatchNodes',
-  answer: () => WatchNodesResponseShape,
-}
-
-export const updateNode: Method<{ readonly name?: string; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly schedulable?: boolean; readonly dryRun?: boolean; readonly setTaints?: readonly object[]; readonly removeTaints?: readonly string[]; readonly profile?: string }, UpdateNodeResponse> = {
-  path: '/keelson.v1.NodeService/UpdateNode',
-  answer: () => UpdateNodeResponseShape,
-}
-
-export const deleteNode: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly lost?: boolean; readonly acceptDataLoss?: boolean }, DeleteNodeResponse> = {
-  path: '/keelson.v1.NodeService/DeleteNode',
-  answer: () => DeleteNodeResponseShape,
-}
-
-export const getNodeHardware: Method<{ readonly node?: string; readonly sections?: readonly string[] }, GetNodeHardwareResponse> = {
-  path: '/keelson.v1.NodeService/GetNodeHardware',
-  answer: () => GetNodeHardwareResponseShape,
-}
-
-export const getHardwareHistory: Method<{ readonly node?: string; readonly sections?: readonly string[]; readonly since?: number }, GetHardwareHistoryResponse> = {
-  path: '/keelson.v1.NodeService/GetHardwareHistory',
-  answer: () => GetHardwareHistoryResponseShape,
-}
-
-export const getReadings: Method<{ readonly node?: string; readonly nameFilter?: string; readonly periodSeconds?: number }, GetReadingsResponse> = {
-  path: '/keelson.v1.NodeService/GetReadings',
-  answer: () => GetReadingsResponseShape,
-}
-
-export const drainNode: Method<{ readonly name?: string; readonly concurrency?: number; readonly dryRun?: boolean; readonly planId?: string; readonly bandwidthBytesPerSecond?: number }, DrainNodeResponse> = {
-  path: '/keelson.v1.NodeService/DrainNode',
-  answer: () => DrainNodeResponseShape,
-}
-
-export const reportEviction: Method<{ readonly name?: string; readonly podsLeft?: number; readonly message?: string }, ReportEvictionResponse> = {
-  path: '/keelson.v1.NodeService/ReportEviction',
-  answer: () => ReportEvictionResponseShape,
-}
-
-export const reportPodUse: Method<{ readonly name?: string; readonly podUse?: object }, ReportPodUseResponse> = {
-  path: '/keelson.v1.NodeService/ReportPodUse',
-  answer: () => ReportPodUseResponseShape,
-}
-
-export const restoreNode: Method<{ readonly name?: string; readonly dryRun?: boolean }, RestoreNodeResponse> = {
-  path: '/keelson.v1.NodeService/RestoreNode',
-  answer: () => RestoreNodeResponseShape,
-}
-
-export const confirmNodeOff: Method<{ readonly name?: string; readonly reason?: string; readonly dryRun?: boolean }, ConfirmNodeOffResponse> = {
-  path: '/keelson.v1.NodeService/ConfirmNodeOff',
-  answer: () => ConfirmNodeOffResponseShape,
-}
-
-export const checkReboot: Method<{ readonly name?: string }, CheckRebootResponse> = {
-  path: '/keelson.v1.NodeService/CheckReboot',
-  answer: () => CheckRebootResponseShape,
-}
-
-export const planMaintenance: Method<{ readonly names?: readonly string[]; readonly labelSelector?: string; readonly drain?: boolean; readonly maxUnavailable?: number }, PlanMaintenanceResponse> = {
-  path: '/keelson.v1.NodeService/PlanMaintenance',
-  answer: () => PlanMaintenanceResponseShape,
 }
 
 export const listDisks: Method<{ readonly node?: string; readonly pageSize?: number; readonly pageToken?: string }, ListDisksResponse> = {
@@ -1133,6 +1143,117 @@ export interface RollbackSnapshotResponse {
   readonly operation: string
 }
 
+export interface ListNodesResponse {
+  readonly nodes: readonly model.Node[]
+  readonly nextPageToken: string
+  readonly resourceVersion: number
+  readonly totalSize?: number
+}
+
+export interface SummarizeNodesResponse {
+  readonly domains: readonly model.DomainSummary[]
+}
+
+export interface GetNodeResponse {
+  readonly node?: model.Node
+}
+
+export interface WatchNodesResponse {
+  readonly type: model.WatchType
+  readonly node?: model.Node
+  readonly resourceVersion: number
+}
+
+export interface UpdateNodeResponse {
+  readonly node?: model.Node
+}
+
+export interface DeleteNodeResponse {
+  readonly lostVolumes: readonly string[]
+  readonly degradedVolumes: readonly string[]
+}
+
+export interface GetNodeHardwareResponse {
+  readonly hardware?: HardwareInventory
+  readonly readings?: model.HardwareReadings
+}
+
+export interface HardwareInventory {
+  readonly node: string
+  readonly collectedAt?: number
+  readonly sections: readonly HardwareSection[]
+}
+
+export interface HardwareSection {
+  readonly meta?: model.SectionMeta
+  readonly system?: model.SystemFacts
+  readonly cpu?: model.CpuFacts
+  readonly numa?: model.NumaFacts
+  readonly memory?: model.MemoryFacts
+  readonly disks?: model.DiskFacts
+  readonly nics?: model.NicFacts
+  readonly pci?: model.PciFacts
+  readonly os?: model.OsFacts
+  readonly bmc?: model.BmcFacts
+  readonly health?: model.HealthFacts
+}
+
+export interface GetHardwareHistoryResponse {
+  readonly sections: readonly model.SectionTimeline[]
+}
+
+export interface GetReadingsResponse {
+  readonly series: readonly model.ReadingSeries[]
+  readonly intervalSeconds: number
+}
+
+export interface DrainNodeResponse {
+  readonly operation: string
+  readonly steps: readonly model.DrainStep[]
+  readonly blockers: readonly model.DrainBlocker[]
+  readonly copyBytes: number
+  readonly planId?: string
+  readonly expiresAt?: number
+  readonly durationMs?: number
+  readonly durationAssumed?: boolean
+}
+
+export interface ReportEvictionResponse {
+  readonly waiting: boolean
+}
+
+export interface ReportPodUseResponse {
+}
+
+export interface RestoreNodeResponse {
+  readonly node?: model.Node
+}
+
+export interface ConfirmNodeOffResponse {
+  readonly node?: model.Node
+  readonly releasedVolumes: readonly string[]
+  readonly waitingVolumes: readonly string[]
+  readonly virtualMachines: readonly string[]
+}
+
+export interface CheckNodePowerResponse {
+  readonly node?: model.Node
+}
+
+export interface SetNodePowerResponse {
+  readonly node?: model.Node
+  readonly warnings: readonly string[]
+}
+
+export interface CheckRebootResponse {
+  readonly safe: boolean
+  readonly reasons: readonly string[]
+}
+
+export interface PlanMaintenanceResponse {
+  readonly steps: readonly model.MaintenanceStep[]
+}
+
 export interface ListAppKindsResponse {
   readonly appKinds: readonly model.AppKind[]
 }
@@ -1279,108 +1400,6 @@ export interface WriteConsoleResponse {
 
 export interface CaptureScreenResponse {
   readonly png: string
-}
-
-export interface ListNodesResponse {
-  readonly nodes: readonly model.Node[]
-  readonly nextPageToken: string
-  readonly resourceVersion: number
-  readonly totalSize?: number
-}
-
-export interface SummarizeNodesResponse {
-  readonly domains: readonly model.DomainSummary[]
-}
-
-export interface GetNodeResponse {
-  readonly node?: model.Node
-}
-
-export interface WatchNodesResponse {
-  readonly type: model.WatchType
-  readonly node?: model.Node
-  readonly resourceVersion: number
-}
-
-export interface UpdateNodeResponse {
-  readonly node?: model.Node
-}
-
-export interface DeleteNodeResponse {
-  readonly lostVolumes: readonly string[]
-  readonly degradedVolumes: readonly string[]
-}
-
-export interface GetNodeHardwareResponse {
-  readonly hardware?: HardwareInventory
-  readonly readings?: model.HardwareReadings
-}
-
-export interface HardwareInventory {
-  readonly node: string
-  readonly collectedAt?: number
-  readonly sections: readonly HardwareSection[]
-}
-
-export interface HardwareSection {
-  readonly meta?: model.SectionMeta
-  readonly system?: model.SystemFacts
-  readonly cpu?: model.CpuFacts
-  readonly numa?: model.NumaFacts
-  readonly memory?: model.MemoryFacts
-  readonly disks?: model.DiskFacts
-  readonly nics?: model.NicFacts
-  readonly pci?: model.PciFacts
-  readonly os?: model.OsFacts
-  readonly bmc?: model.BmcFacts
-  readonly health?: model.HealthFacts
-}
-
-export interface GetHardwareHistoryResponse {
-  readonly sections: readonly model.SectionTimeline[]
-}
-
-export interface GetReadingsResponse {
-  readonly series: readonly model.ReadingSeries[]
-  readonly intervalSeconds: number
-}
-
-export interface DrainNodeResponse {
-  readonly operation: string
-  readonly steps: readonly model.DrainStep[]
-  readonly blockers: readonly model.DrainBlocker[]
-  readonly copyBytes: number
-  readonly planId?: string
-  readonly expiresAt?: number
-  readonly durationMs?: number
-  readonly durationAssumed?: boolean
-}
-
-export interface ReportEvictionResponse {
-  readonly waiting: boolean
-}
-
-export interface ReportPodUseResponse {
-}
-
-export interface RestoreNodeResponse {
-  readonly node?: model.Node
-}
-
-export interface ConfirmNodeOffResponse {
-  readonly node?: model.Node
-  readonly releasedVolumes: readonly string[]
-  readonly waitingVolumes: readonly string[]
-  readonly virtualMachines: readonly string[]
-}
-
-export interface CheckRebootResponse {
-  readonly safe: boolean
-  readonly reasons: readonly string[]
-}
-
-export interface PlanMaintenanceResponse {
-  readonly steps: readonly model.MaintenanceStep[]
 }
 
 export interface ListDisksResponse {
@@ -2423,296 +2442,6 @@ const RollbackSnapshotResponseShape: Shape = {
   operation: '',
 }
 
-const ListAppKindsResponseShape: Shape = {
-  appKinds: [() => AppKindShape],
-}
-
-const AppKindShape: Shape = {
-  kind: '',
-  description: '',
-  forTenants: false,
-  schema: '',
-  example: '',
-}
-
-const GetAppKindResponseShape: Shape = {
-  appKind: { maybe: () => AppKindShape },
-}
-
-const ListAppsResponseShape: Shape = {
-  apps: [() => AppShape],
-  nextPageToken: '',
-  totalSize: { maybe: 0 },
-}
-
-const AppShape: Shape = {
-  meta: () => ObjectMetaShape,
-  spec: '',
-  status: () => AppStatusShape,
-}
-
-const AppStatusShape: Shape = {
-  phase: { after: 'APP_PHASE_' },
-  conditions: [() => ConditionShape],
-  version: '',
-  storage: '',
-  lastBackupAt: { maybe: TIME },
-  endpoints: [''],
-  secrets: [''],
-  objects: [() => KubernetesObjectShape],
-}
-
-const GetAppResponseShape: Shape = {
-  app: { maybe: () => AppShape },
-}
-
-const ApplyAppResponseShape: Shape = {
-  app: { maybe: () => AppShape },
-  warnings: [''],
-}
-
-const DeleteAppResponseShape: Shape = {
-  app: { maybe: () => AppShape },
-}
-
-const GetAppSecretResponseShape: Shape = {
-  entries: [() => AppSecretEntryShape],
-}
-
-const AppSecretEntryShape: Shape = {
-  key: '',
-  value: '',
-}
-
-const ListBundleComponentsResponseShape: Shape = {
-  components: [() => BundleComponentShape],
-}
-
-const BundleComponentShape: Shape = {
-  name: '',
-  namespace: '',
-  version: '',
-  state: { after: 'COMPONENT_STATE_' },
-  message: '',
-}
-
-const CreateBridgeResponseShape: Shape = {
-  bridge: { maybe: () => BridgeShape },
-}
-
-const BridgeShape: Shape = {
-  meta: () => ObjectMetaShape,
-  spec: () => BridgeSpecShape,
-  status: () => BridgeStatusShape,
-}
-
-const BridgeSpecShape: Shape = {
-  node: '',
-  ports: [''],
-  datapath: { after: 'BRIDGE_DATAPATH_', unset: 'System' },
-  bonds: { maybe: [() => BridgeBondShape] },
-  accessVlans: { maybe: { mapOf: 0 } },
-  mtuBytes: { maybe: 0 },
-  trial: { maybe: false },
-}
-
-const BridgeBondShape: Shape = {
-  name: '',
-  links: [''],
-  mode: { after: 'BOND_MODE_', unset: 'ActiveBackup' },
-  lacp: { after: 'LACP_MODE_', unset: 'Off' },
-}
-
-const BridgeStatusShape: Shape = {
-  phase: { after: 'BRIDGE_PHASE_' },
-  message: '',
-}
-
-const UpdateBridgeResponseShape: Shape = {
-  bridge: { maybe: () => BridgeShape },
-}
-
-const ListBridgesResponseShape: Shape = {
-  bridges: [() => BridgeShape],
-  nextPageToken: '',
-  resourceVersion: 0,
-  totalSize: { maybe: 0 },
-}
-
-const GetBridgeResponseShape: Shape = {
-  bridge: { maybe: () => BridgeShape },
-}
-
-const WatchBridgesResponseShape: Shape = {
-  type: { after: 'WATCH_TYPE_' },
-  bridge: { maybe: () => BridgeShape },
-  resourceVersion: 0,
-}
-
-const DeleteBridgeResponseShape: Shape = {
-  bridge: { maybe: () => BridgeShape },
-}
-
-const GetClusterStatusResponseShape: Shape = {
-  status: { maybe: () => ClusterStatusShape },
-}
-
-const ClusterStatusShape: Shape = {
-  clusterId: '',
-  version: '',
-  storeEngine: '',
-  revision: 0,
-  storeSizeBytes: 0,
-  servingSince: TIME,
-  startMs: 0,
-  counts: { mapOf: 0 },
-  caExpiresAt: TIME,
-  lastBackupAt: { maybe: TIME },
-  controllers: [() => ControllerStatusShape],
-  storeMembers: [() => StoreMemberShape],
-  leader: '',
-  coordinators: [() => CoordinatorMemberShape],
-  recordForm: 0,
-  findings: { maybe: [() => FindingShape] },
-}
-
-const ControllerStatusShape: Shape = {
-  name: '',
-  passes: 0,
-  lastStartedAt: { maybe: TIME },
-  lastDurationMs: 0,
-  lastError: '',
-}
-
-const StoreMemberShape: Shape = {
-  endpoint: '',
-  version: '',
-  leader: false,
-  sizeBytes: 0,
-  problem: '',
-}
-
-const CoordinatorMemberShape: Shape = {
-  address: '',
-  version: '',
-  revision: 0,
-  recordForm: 0,
-}
-
-const FindingShape: Shape = {
-  reason: '',
-  urgency: { after: 'URGENCY_' },
-  summary: '',
-  effect: '',
-  subjects: [''],
-  count: 0,
-  since: { maybe: TIME },
-  command: '',
-}
-
-const VerifyClusterResponseShape: Shape = {
-  violations: [() => ViolationShape],
-  recordsChecked: 0,
-  resourceVersion: 0,
-}
-
-const ViolationShape: Shape = {
-  rule: '',
-  subject: '',
-  message: '',
-}
-
-const ReportViolationsResponseShape: Shape = {
-}
-
-const BackupClusterResponseShape: Shape = {
-  data: '',
-  resourceVersion: 0,
-}
-
-const CreateJoinTokenResponseShape: Shape = {
-  token: '',
-  joinToken: { maybe: () => JoinTokenShape },
-}
-
-const JoinTokenShape: Shape = {
-  id: '',
-  expiresAt: TIME,
-  usesLeft: { maybe: 0 },
-  node: '',
-}
-
-const ListJoinTokensResponseShape: Shape = {
-  joinTokens: [() => JoinTokenShape],
-}
-
-const DeleteJoinTokenResponseShape: Shape = {
-}
-
-const CreateUserTokenResponseShape: Shape = {
-  token: '',
-  userToken: { maybe: () => UserTokenShape },
-}
-
-const UserTokenShape: Shape = {
-  id: '',
-  user: '',
-  role: { after: 'ROLE_', called: { ROLE_ADMIN: 'admin', ROLE_VIEWER: 'viewer', ROLE_KUBERNETES: 'kubernetes' } },
-  createdAt: TIME,
-  expiresAt: { maybe: TIME },
-  tenant: { maybe: '' },
-  parentId: { maybe: '' },
-}
-
-const ListUserTokensResponseShape: Shape = {
-  userTokens: [() => UserTokenShape],
-}
-
-const DeleteUserTokenResponseShape: Shape = {
-}
-
-const GetIdentityResponseShape: Shape = {
-  user: '',
-  role: { after: 'ROLE_', called: { ROLE_ADMIN: 'admin', ROLE_VIEWER: 'viewer', ROLE_KUBERNETES: 'kubernetes' } },
-  tenant: { maybe: '' },
-  methods: [''],
-}
-
-const CreateSignInCodeResponseShape: Shape = {
-  code: '',
-  expiresAt: { maybe: TIME },
-}
-
-const SignInResponseShape: Shape = {
-  expiresAt: { maybe: TIME },
-}
-
-const SignOutResponseShape: Shape = {
-}
-
-const WatchChangesResponseShape: Shape = {
-  resourceVersion: 0,
-  kinds: [''],
-}
-
-const OpenConsoleResponseShape: Shape = {
-  console: '',
-  output: '',
-}
-
-const OpenDisplayResponseShape: Shape = {
-  console: '',
-  output: '',
-  migrated: false,
-}
-
-const WriteConsoleResponseShape: Shape = {
-}
-
-const CaptureScreenResponseShape: Shape = {
-  png: '',
-}
-
 const ListNodesResponseShape: Shape = {
   nodes: [() => NodeShape],
   nextPageToken: '',
@@ -2757,6 +2486,7 @@ const NodeStatusShape: Shape = {
   confirmedOff: { maybe: () => OffConfirmationShape },
   podUse: { maybe: () => PodUseShape },
   transferAddress: { maybe: '' },
+  power: { maybe: () => NodePowerShape },
 }
 
 const NodeResourcesShape: Shape = {
@@ -2784,6 +2514,16 @@ const OffConfirmationShape: Shape = {
 const PodUseShape: Shape = {
   cpuMillis: 0,
   memoryBytes: 0,
+}
+
+const NodePowerShape: Shape = {
+  state: { after: 'NODE_POWER_STATE_' },
+  bmcAddress: '',
+  fencers: [''],
+  automatic: false,
+  problem: '',
+  notFencedReason: '',
+  poweredOnAt: { maybe: TIME },
 }
 
 const SummarizeNodesResponseShape: Shape = {
@@ -3492,6 +3232,15 @@ const ConfirmNodeOffResponseShape: Shape = {
   virtualMachines: [''],
 }
 
+const CheckNodePowerResponseShape: Shape = {
+  node: { maybe: () => NodeShape },
+}
+
+const SetNodePowerResponseShape: Shape = {
+  node: { maybe: () => NodeShape },
+  warnings: [''],
+}
+
 const CheckRebootResponseShape: Shape = {
   safe: false,
   reasons: [''],
@@ -3507,6 +3256,296 @@ const MaintenanceStepShape: Shape = {
   exposedVolumes: [''],
   copyBytes: 0,
   durationMs: { maybe: 0 },
+}
+
+const ListAppKindsResponseShape: Shape = {
+  appKinds: [() => AppKindShape],
+}
+
+const AppKindShape: Shape = {
+  kind: '',
+  description: '',
+  forTenants: false,
+  schema: '',
+  example: '',
+}
+
+const GetAppKindResponseShape: Shape = {
+  appKind: { maybe: () => AppKindShape },
+}
+
+const ListAppsResponseShape: Shape = {
+  apps: [() => AppShape],
+  nextPageToken: '',
+  totalSize: { maybe: 0 },
+}
+
+const AppShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: '',
+  status: () => AppStatusShape,
+}
+
+const AppStatusShape: Shape = {
+  phase: { after: 'APP_PHASE_' },
+  conditions: [() => ConditionShape],
+  version: '',
+  storage: '',
+  lastBackupAt: { maybe: TIME },
+  endpoints: [''],
+  secrets: [''],
+  objects: [() => KubernetesObjectShape],
+}
+
+const GetAppResponseShape: Shape = {
+  app: { maybe: () => AppShape },
+}
+
+const ApplyAppResponseShape: Shape = {
+  app: { maybe: () => AppShape },
+  warnings: [''],
+}
+
+const DeleteAppResponseShape: Shape = {
+  app: { maybe: () => AppShape },
+}
+
+const GetAppSecretResponseShape: Shape = {
+  entries: [() => AppSecretEntryShape],
+}
+
+const AppSecretEntryShape: Shape = {
+  key: '',
+  value: '',
+}
+
+const ListBundleComponentsResponseShape: Shape = {
+  components: [() => BundleComponentShape],
+}
+
+const BundleComponentShape: Shape = {
+  name: '',
+  namespace: '',
+  version: '',
+  state: { after: 'COMPONENT_STATE_' },
+  message: '',
+}
+
+const CreateBridgeResponseShape: Shape = {
+  bridge: { maybe: () => BridgeShape },
+}
+
+const BridgeShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => BridgeSpecShape,
+  status: () => BridgeStatusShape,
+}
+
+const BridgeSpecShape: Shape = {
+  node: '',
+  ports: [''],
+  datapath: { after: 'BRIDGE_DATAPATH_', unset: 'System' },
+  bonds: { maybe: [() => BridgeBondShape] },
+  accessVlans: { maybe: { mapOf: 0 } },
+  mtuBytes: { maybe: 0 },
+  trial: { maybe: false },
+}
+
+const BridgeBondShape: Shape = {
+  name: '',
+  links: [''],
+  mode: { after: 'BOND_MODE_', unset: 'ActiveBackup' },
+  lacp: { after: 'LACP_MODE_', unset: 'Off' },
+}
+
+const BridgeStatusShape: Shape = {
+  phase: { after: 'BRIDGE_PHASE_' },
+  message: '',
+}
+
+const UpdateBridgeResponseShape: Shape = {
+  bridge: { maybe: () => BridgeShape },
+}
+
+const ListBridgesResponseShape: Shape = {
+  bridges: [() => BridgeShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetBridgeResponseShape: Shape = {
+  bridge: { maybe: () => BridgeShape },
+}
+
+const WatchBridgesResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  bridge: { maybe: () => BridgeShape },
+  resourceVersion: 0,
+}
+
+const DeleteBridgeResponseShape: Shape = {
+  bridge: { maybe: () => BridgeShape },
+}
+
+const GetClusterStatusResponseShape: Shape = {
+  status: { maybe: () => ClusterStatusShape },
+}
+
+const ClusterStatusShape: Shape = {
+  clusterId: '',
+  version: '',
+  storeEngine: '',
+  revision: 0,
+  storeSizeBytes: 0,
+  servingSince: TIME,
+  startMs: 0,
+  counts: { mapOf: 0 },
+  caExpiresAt: TIME,
+  lastBackupAt: { maybe: TIME },
+  controllers: [() => ControllerStatusShape],
+  storeMembers: [() => StoreMemberShape],
+  leader: '',
+  coordinators: [() => CoordinatorMemberShape],
+  recordForm: 0,
+  findings: { maybe: [() => FindingShape] },
+}
+
+const ControllerStatusShape: Shape = {
+  name: '',
+  passes: 0,
+  lastStartedAt: { maybe: TIME },
+  lastDurationMs: 0,
+  lastError: '',
+}
+
+const StoreMemberShape: Shape = {
+  endpoint: '',
+  version: '',
+  leader: false,
+  sizeBytes: 0,
+  problem: '',
+}
+
+const CoordinatorMemberShape: Shape = {
+  address: '',
+  version: '',
+  revision: 0,
+  recordForm: 0,
+}
+
+const FindingShape: Shape = {
+  reason: '',
+  urgency: { after: 'URGENCY_' },
+  summary: '',
+  effect: '',
+  subjects: [''],
+  count: 0,
+  since: { maybe: TIME },
+  command: '',
+}
+
+const VerifyClusterResponseShape: Shape = {
+  violations: [() => ViolationShape],
+  recordsChecked: 0,
+  resourceVersion: 0,
+}
+
+const ViolationShape: Shape = {
+  rule: '',
+  subject: '',
+  message: '',
+}
+
+const ReportViolationsResponseShape: Shape = {
+}
+
+const BackupClusterResponseShape: Shape = {
+  data: '',
+  resourceVersion: 0,
+}
+
+const CreateJoinTokenResponseShape: Shape = {
+  token: '',
+  joinToken: { maybe: () => JoinTokenShape },
+}
+
+const JoinTokenShape: Shape = {
+  id: '',
+  expiresAt: TIME,
+  usesLeft: { maybe: 0 },
+  node: '',
+}
+
+const ListJoinTokensResponseShape: Shape = {
+  joinTokens: [() => JoinTokenShape],
+}
+
+const DeleteJoinTokenResponseShape: Shape = {
+}
+
+const CreateUserTokenResponseShape: Shape = {
+  token: '',
+  userToken: { maybe: () => UserTokenShape },
+}
+
+const UserTokenShape: Shape = {
+  id: '',
+  user: '',
+  role: { after: 'ROLE_', called: { ROLE_ADMIN: 'admin', ROLE_VIEWER: 'viewer', ROLE_KUBERNETES: 'kubernetes', ROLE_FENCER: 'fencer' } },
+  createdAt: TIME,
+  expiresAt: { maybe: TIME },
+  tenant: { maybe: '' },
+  parentId: { maybe: '' },
+}
+
+const ListUserTokensResponseShape: Shape = {
+  userTokens: [() => UserTokenShape],
+}
+
+const DeleteUserTokenResponseShape: Shape = {
+}
+
+const GetIdentityResponseShape: Shape = {
+  user: '',
+  role: { after: 'ROLE_', called: { ROLE_ADMIN: 'admin', ROLE_VIEWER: 'viewer', ROLE_KUBERNETES: 'kubernetes', ROLE_FENCER: 'fencer' } },
+  tenant: { maybe: '' },
+  methods: [''],
+}
+
+const CreateSignInCodeResponseShape: Shape = {
+  code: '',
+  expiresAt: { maybe: TIME },
+}
+
+const SignInResponseShape: Shape = {
+  expiresAt: { maybe: TIME },
+}
+
+const SignOutResponseShape: Shape = {
+}
+
+const WatchChangesResponseShape: Shape = {
+  resourceVersion: 0,
+  kinds: [''],
+}
+
+const OpenConsoleResponseShape: Shape = {
+  console: '',
+  output: '',
+}
+
+const OpenDisplayResponseShape: Shape = {
+  console: '',
+  output: '',
+  migrated: false,
+}
+
+const WriteConsoleResponseShape: Shape = {
+}
+
+const CaptureScreenResponseShape: Shape = {
+  png: '',
 }
 
 const ListDisksResponseShape: Shape = {
@@ -4431,6 +4470,7 @@ const VirtualMachineStatusShape: Shape = {
   engine: { maybe: () => EngineReportShape },
   starts: { maybe: 0 },
   poweredOn: { maybe: false },
+  failover: { maybe: () => FailoverVerdictShape },
   rollback: { maybe: () => VirtualMachineRollbackShape },
   sourceUid: { maybe: '' },
   machineType: { maybe: '' },
@@ -4489,6 +4529,12 @@ const EngineReportShape: Shape = {
 const GuestAddressesShape: Shape = {
   interface: '',
   ipAddresses: [''],
+}
+
+const FailoverVerdictShape: Shape = {
+  automatic: false,
+  reason: '',
+  message: '',
 }
 
 const VirtualMachineRollbackShape: Shape = {

@@ -10,7 +10,7 @@ import type { prettyFactory } from 'pino-pretty'
 import { loggable } from './redact.ts'
 
 /** Processes of the project that log. */
-export type ProcessName = 'coordinator' | 'agent' | 'sim-agent' | 'cli' | 'kubernetes'
+export type ProcessName = 'coordinator' | 'agent' | 'sim-agent' | 'cli' | 'kubernetes' | 'fencer'
 
 /** From the least important to the most; `silent` writes nothing. */
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal' | 'silent'

@@ -26,6 +26,7 @@ export function sampleTerm(): Term {
   addNetworks(world)
   addTenantAndVm(world)
   addFailingHardware(world)
+  world.run('RecordNodePower', NODE, { node: NODE, power: { state: 'On' } })
   const presence = { connected: true, lastSeenAt: 0, readings: usageOf(world.state) }
   const members = [{ endpoint: 'etcd', problem: '' }]
   return {
@@ -36,6 +37,7 @@ export function sampleTerm(): Term {
       status: () => [{ name: 'healing', passes: 1, lastError: '' }],
       resyncs: () => [{ state: 'Running', remainingBytes: 1 }],
     },
+    power: { status: () => ({ attempts: { succeeded: 1, failed: 0 }, fencerCount: 1 }) },
   } as unknown as Term
 }
 

@@ -9,6 +9,7 @@ import { enroll } from './enroll.ts'
 import { exportHardware } from './export.ts'
 import { hardware } from './hardware.ts'
 import { outliers } from './outliers.ts'
+import { power } from './power.ts'
 import { reboot } from './reboot.ts'
 import { taint } from './taint.ts'
 import { unenroll } from './unenroll.ts'
@@ -31,6 +32,7 @@ export const node = defineNoun(
     drain,
     restore,
     confirmOff,
+    power,
     enroll,
     upgrade,
     unenroll,

@@ -25,6 +25,7 @@ import {
   lifeFields,
   metaColumns,
 } from '../../resource/index.ts'
+import { powerFields } from './power-fields.ts'
 
 const ZONE_LABEL = 'topology.kubernetes.io/zone'
 
@@ -67,6 +68,7 @@ export const nodeKind: Kind<Node> = {
       ['Last seen', timeAndAge(status?.lastSeenAt, nowMs)],
       ['Offline since', timeAndAge(status?.offlineSince, nowMs), 'warning'],
       ['Confirmed off', wordOf(status?.confirmedOff, nowMs), 'warning'],
+      ...powerFields(status?.power),
       ['Schedulable', yesNo(spec?.schedulable), spec?.schedulable ? 'plain' : 'warning'],
       ['Taints', (spec?.taints ?? []).map(taintOf).join(', '), 'warning'],
       ['Hardware profile', spec?.profile ?? ''],

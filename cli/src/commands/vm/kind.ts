@@ -76,6 +76,7 @@ export const vmKind: Kind<VirtualMachine> = {
       ['Node', status?.node ?? ''],
       ['Migrating to', status?.targetNode ?? '', 'warning'],
       ...engineFields(status?.engine),
+      ...failoverFields(machine),
       ['Standby', status?.standbyNode ?? ''],
       ['Last node', status?.node ? '' : (status?.lastNode ?? '')],
       ...computeFields(spec?.compute),
@@ -120,6 +121,12 @@ function mainAddress({ status }: VirtualMachine): string {
 
 function evictionOf({ spec }: VirtualMachine): string {
   return evictionPolicyToJSON(spec?.evictionPolicy ?? 0)
+}
+
+function failoverFields({ status }: VirtualMachine): readonly Field[] {
+  if (!status?.failover) return []
+  const { automatic, message } = status.failover
+  return [['Failover', automatic ? `automatic, ${message}` : `no: ${message}`]]
 }
 
 function computeFields(compute: ComputeDemand | undefined): Field[] {

@@ -2,4 +2,5 @@
 export { diskHandlers } from './disks.ts'
 export { hardwareProfileHandlers } from './hardware-profiles.ts'
 export { nodeHandlers } from './nodes.ts'
+export { fencerHandlers } from './power.ts'
 export { coordinatorHandlers, type ReadingApiOptions, readingHandlers } from './readings.ts'

@@ -9,6 +9,7 @@ import type { CurrentTerm } from '../term.ts'
 import { drainHandlers } from './drain.ts'
 import { hardwareHandlers } from './hardware.ts'
 import { maintenanceHandlers } from './maintenance.ts'
+import { powerHandlers } from './power.ts'
 import { summaryHandlers } from './summary.ts'
 
 /** NodeService. */
@@ -84,6 +85,7 @@ export function nodeHandlers(
 
     ...drainHandlers(current),
     ...maintenanceHandlers(current),
+    ...powerHandlers(current),
     ...summaryHandlers(current),
     ...hardwareHandlers(current),
   }

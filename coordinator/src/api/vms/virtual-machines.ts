@@ -36,6 +36,7 @@ import { left, resourceHandlers, shown } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 import { vmDefaultsHandlers } from './defaults.ts'
 import { vmEngineHandlers } from './engine.ts'
+import { getVmHandler } from './get.ts'
 import { rollbackAndCloneHandlers } from './snapshots.ts'
 
 /** Most creations in one batch. */
@@ -47,6 +48,7 @@ export function virtualMachineHandlers(
 ): ServiceHandlers<typeof VirtualMachineServiceService> {
   return {
     ...resourceHandlers(current, virtualMachines),
+    getVirtualMachine: getVmHandler(current),
     ...vmEngineHandlers(current),
     ...rollbackAndCloneHandlers(current),
     ...vmDefaultsHandlers(current),

@@ -39,8 +39,10 @@ export function createUserTokenCommand(
 ): CommandOf<'CreateUserToken'> {
   checkName('user', request.user)
   const owner = admitOwner(request)
-  if (request.role === 'kubernetes' && owner.tenant !== undefined)
-    invalid('tenant: the role kubernetes is cluster-wide; use admin or viewer for a tenant token')
+  if ((request.role === 'kubernetes' || request.role === 'fencer') && owner.tenant !== undefined)
+    invalid(
+      `tenant: the role ${request.role} is cluster-wide; use admin or viewer for a tenant token`,
+    )
   const at = stamp(actor)
   return {
     type: 'CreateUserToken',

@@ -5,7 +5,16 @@ export type { Decision } from './draft.ts'
 export { subjectOf } from './host-item.ts'
 export * from './ids.ts'
 export * from './item-size.ts'
-export { findMachine, findNode, findPool, findSnapshot, findVolume, found } from './lookup.ts'
+export {
+  findMachine,
+  findNode,
+  findPool,
+  findSnapshot,
+  findVolume,
+  found,
+  isOnline,
+  offWord,
+} from './lookup.ts'
 export type { OnFault, TrackedOnNodes } from './on-nodes.ts'
 export { notPlaceable } from './refuse.ts'
 export { admitReplicaRules, admitRules, at, checkLength, refuseField } from './rules.ts'

@@ -62,7 +62,8 @@ function refuseHeard(state: StateView, { meta, status }: Node): void {
   }
 }
 
-function releasedBy(state: StateView, node: string): Released {
+/** What a confirmation that the node is off would release. */
+export function releasedBy(state: StateView, node: string): Released {
   const { lost: waiting } = lossesWith(state, node)
   const isHeld = (name: string) => {
     const volume = state.volumes.get(name)!

@@ -14,16 +14,17 @@ const CAPABILITY = 'machine-watchdog'
 /** So long it has to be outvoted: twice the time after which its host ends it. */
 export const OUTVOTED_MS = 60_000
 
+/** Whether the VM's agent stops it when its volumes lose quorum. */
+export function hasSelfFencing(state: StateView, { status }: VirtualMachine): boolean {
+  const capabilities = state.nodes.get(status.node)?.status.capabilities ?? []
+  return status.engine?.name === LIBVIRT && capabilities.includes(CAPABILITY)
+}
+
 /** Why its silent host may go on running it; undefined if that is outvoted at this moment. */
-export function whyNotOutvoted(
-  state: StateView,
-  { spec, status }: VirtualMachine,
-): string | undefined {
-  const { engine, node } = status
-  const capabilities = state.nodes.get(node)?.status.capabilities ?? []
-  if (engine?.name !== LIBVIRT || !capabilities.includes(CAPABILITY))
-    return `${node} does not support self-fencing`
-  const written = spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
+export function whyNotOutvoted(state: StateView, vm: VirtualMachine): string | undefined {
+  const { node } = vm.status
+  if (!hasSelfFencing(state, vm)) return `${node} does not support self-fencing`
+  const written = vm.spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
   if (written.length === 0) return 'it writes to no volume that is protected by quorum'
   const open = written.find((name) => {
     const volume = state.volumes.get(name)

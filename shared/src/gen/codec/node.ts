@@ -8,6 +8,10 @@ import { nodeReplicationCodec } from './replication.ts'
 
 export const nodePhaseCodec = to.oneOf<pb.NodePhase, model.NodePhase>({ 1: 'Pending', 2: 'Online', 3: 'Offline' })
 
+export const nodePowerStateCodec = to.oneOf<pb.NodePowerState, model.NodePowerState>({ 1: 'Unknown', 2: 'On', 3: 'Off' })
+
+export const nodePowerActionCodec = to.oneOf<pb.NodePowerAction, model.NodePowerAction>({ 1: 'On', 2: 'Off', 3: 'Cycle' })
+
 export const taintCodec = to.record<pb.Taint, model.Taint>({
   key: to.text,
   value: to.text,
@@ -38,6 +42,16 @@ export const podUseCodec = to.record<pb.PodUse, model.PodUse>({
   memoryBytes: to.int64,
 })
 
+export const nodePowerCodec = to.record<pb.NodePower, model.NodePower>({
+  state: nodePowerStateCodec,
+  bmcAddress: to.text,
+  fencers: to.texts,
+  automatic: to.bool,
+  problem: to.text,
+  notFencedReason: to.text,
+  poweredOnAt: to.optional(to.time),
+})
+
 export const nodeStatusCodec = to.record<pb.NodeStatus, model.NodeStatus>({
   phase: nodePhaseCodec,
   conditions: to.list(conditionCodec),
@@ -57,6 +71,7 @@ export const nodeStatusCodec = to.record<pb.NodeStatus, model.NodeStatus>({
   confirmedOff: to.optional(offConfirmationCodec),
   podUse: to.optional(podUseCodec),
   transferAddress: to.optional(to.text),
+  power: to.optional(nodePowerCodec),
 })
 
 export const nodeCodec = to.record<pb.Node, model.Node>({

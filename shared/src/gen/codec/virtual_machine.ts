@@ -115,6 +115,12 @@ export const engineReportCodec = to.record<pb.EngineReport, model.EngineReport>(
   observedGeneration: to.optional(to.int64),
 })
 
+export const failoverVerdictCodec = to.record<pb.FailoverVerdict, model.FailoverVerdict>({
+  automatic: to.bool,
+  reason: to.text,
+  message: to.text,
+})
+
 export const virtualMachineRollbackCodec = to.record<pb.VirtualMachineRollback, model.VirtualMachineRollback>({
   snapshot: to.text,
   operation: to.text,
@@ -138,6 +144,7 @@ export const virtualMachineStatusCodec = to.record<pb.VirtualMachineStatus, mode
   engine: to.optional(engineReportCodec),
   starts: to.optional(to.number),
   poweredOn: to.optional(to.bool),
+  failover: to.optional(failoverVerdictCodec),
   rollback: to.optional(virtualMachineRollbackCodec),
   sourceUid: to.optional(to.text),
   machineType: to.optional(to.text),

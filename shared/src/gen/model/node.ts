@@ -6,6 +6,12 @@ import { type NodeReplication } from './replication.ts'
 /** Liveness of a node's agent, from its session with the coordinator. */
 export type NodePhase = 'Pending' | 'Online' | 'Offline'
 
+/** Power state of a node, according to its BMC. */
+export type NodePowerState = 'Unknown' | 'On' | 'Off'
+
+/** A change of a node's power. */
+export type NodePowerAction = 'On' | 'Off' | 'Cycle'
+
 /** A taint of a node, as in Kubernetes. */
 export interface Taint {
   /** Key, with the syntax of a label key; unique among the taints of a node with the same effect. */
@@ -62,6 +68,24 @@ export interface PodUse {
   readonly memoryBytes: number
 }
 
+/** The result of the latest contact with a node's BMC. */
+export interface NodePower {
+  /** Power state. The node cannot be fenced while it is Unknown. */
+  readonly state: NodePowerState
+  /** An ipmi:// or redfish:// URL. */
+  readonly bmcAddress: string
+  /** Names of the fencers that are configured for the node. */
+  readonly fencers: readonly string[]
+  /** Whether automatic fencing is enabled. */
+  readonly automatic: boolean
+  /** Why a fencer cannot use the BMC; empty if all can. */
+  readonly problem: string
+  /** Why the node is not fenced although it is Offline; otherwise empty. */
+  readonly notFencedReason: string
+  /** When a user powered the node on; absent once its agent has reconnected. */
+  readonly poweredOnAt?: number
+}
+
 /** Observed state of a node. */
 export interface NodeStatus {
   /** Liveness. */
@@ -100,6 +124,8 @@ export interface NodeStatus {
   readonly podUse?: PodUse
   /** IP address for snapshot transfers and offline moves; absent if the agent is too old for them. */
   readonly transferAddress?: string
+  /** Power and BMC state; absent if no fencer is configured for the node. */
+  readonly power?: NodePower
 }
 
 /** A node that runs a Keelson agent. */

@@ -210,6 +210,19 @@ export interface EngineReport {
   readonly observedGeneration?: number
 }
 
+/** Whether a VM would restart on another node if its node failed now. */
+export interface FailoverVerdict {
+  /** Whether it would, without an administrator. */
+  readonly automatic: boolean
+  /**
+   * If automatic, "Fencing" or "Quorum". Otherwise "NotMovable", "NotReplicated", "NoCapacity" or
+   * "NoFencing".
+   */
+  readonly reason: string
+  /** Human-readable explanation. */
+  readonly message: string
+}
+
 /** A rollback in progress. The VM is halted until it ends. */
 export interface VirtualMachineRollback {
   /** Name of the VM snapshot. */
@@ -260,6 +273,8 @@ export interface VirtualMachineStatus {
   readonly starts?: number
   /** Whether it was started by hand, and not stopped since; only with the run policy MANUAL. */
   readonly poweredOn?: boolean
+  /** Whether the VM would fail over. Set only by GetVirtualMachine, for a VM that has a node. */
+  readonly failover?: FailoverVerdict
   /** Rollback in progress, if any. */
   readonly rollback?: VirtualMachineRollback
   /** UID of the VM or VM snapshot that this VM was cloned from, if any. */

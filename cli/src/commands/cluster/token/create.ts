@@ -7,6 +7,7 @@ const ROLES = {
   admin: Role.ROLE_ADMIN,
   viewer: Role.ROLE_VIEWER,
   kubernetes: Role.ROLE_KUBERNETES,
+  fencer: Role.ROLE_FENCER,
 } as const
 
 /** `cluster token create`. */
@@ -16,7 +17,7 @@ export const create = defineVerb({
   description: 'The token is shown only once; the cluster stores only its hash.',
   flags: {
     user: required(text('name', 'user name to record in events')),
-    role: required(choice(['admin', 'viewer', 'kubernetes'], 'RBAC role of the token')),
+    role: required(choice(['admin', 'viewer', 'kubernetes', 'fencer'], 'RBAC role of the token')),
     tenant: text(
       'name',
       'restrict the token to this tenant and its descendants (default: the whole cluster)',

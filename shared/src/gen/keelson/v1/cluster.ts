@@ -41,6 +41,8 @@ export const Role = {
    * attachments, its own labels and manual fencing.
    */
   ROLE_KUBERNETES: 3,
+  /** ROLE_FENCER - Viewer access plus running BMC commands for the coordinator, as keelson-fencer does. */
+  ROLE_FENCER: 4,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -51,6 +53,7 @@ export namespace Role {
   export type ROLE_ADMIN = typeof Role.ROLE_ADMIN;
   export type ROLE_VIEWER = typeof Role.ROLE_VIEWER;
   export type ROLE_KUBERNETES = typeof Role.ROLE_KUBERNETES;
+  export type ROLE_FENCER = typeof Role.ROLE_FENCER;
   export type UNRECOGNIZED = typeof Role.UNRECOGNIZED;
 }
 
@@ -68,6 +71,9 @@ export function roleFromJSON(object: any): Role {
     case 3:
     case "ROLE_KUBERNETES":
       return Role.ROLE_KUBERNETES;
+    case 4:
+    case "ROLE_FENCER":
+      return Role.ROLE_FENCER;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -85,6 +91,8 @@ export function roleToJSON(object: Role): string {
       return "ROLE_VIEWER";
     case Role.ROLE_KUBERNETES:
       return "ROLE_KUBERNETES";
+    case Role.ROLE_FENCER:
+      return "ROLE_FENCER";
     case Role.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";

@@ -92,6 +92,126 @@ export function nodePhaseToJSON(object: NodePhase): string {
   }
 }
 
+/** Power state of a node, according to its BMC. */
+export const NodePowerState = {
+  /** NODE_POWER_STATE_UNSPECIFIED - Not set. */
+  NODE_POWER_STATE_UNSPECIFIED: 0,
+  /** NODE_POWER_STATE_UNKNOWN - The BMC could not be read. */
+  NODE_POWER_STATE_UNKNOWN: 1,
+  /** NODE_POWER_STATE_ON - Powered on. */
+  NODE_POWER_STATE_ON: 2,
+  /** NODE_POWER_STATE_OFF - Powered off. */
+  NODE_POWER_STATE_OFF: 3,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type NodePowerState = typeof NodePowerState[keyof typeof NodePowerState];
+
+export namespace NodePowerState {
+  export type NODE_POWER_STATE_UNSPECIFIED = typeof NodePowerState.NODE_POWER_STATE_UNSPECIFIED;
+  export type NODE_POWER_STATE_UNKNOWN = typeof NodePowerState.NODE_POWER_STATE_UNKNOWN;
+  export type NODE_POWER_STATE_ON = typeof NodePowerState.NODE_POWER_STATE_ON;
+  export type NODE_POWER_STATE_OFF = typeof NodePowerState.NODE_POWER_STATE_OFF;
+  export type UNRECOGNIZED = typeof NodePowerState.UNRECOGNIZED;
+}
+
+export function nodePowerStateFromJSON(object: any): NodePowerState {
+  switch (object) {
+    case 0:
+    case "NODE_POWER_STATE_UNSPECIFIED":
+      return NodePowerState.NODE_POWER_STATE_UNSPECIFIED;
+    case 1:
+    case "NODE_POWER_STATE_UNKNOWN":
+      return NodePowerState.NODE_POWER_STATE_UNKNOWN;
+    case 2:
+    case "NODE_POWER_STATE_ON":
+      return NodePowerState.NODE_POWER_STATE_ON;
+    case 3:
+    case "NODE_POWER_STATE_OFF":
+      return NodePowerState.NODE_POWER_STATE_OFF;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return NodePowerState.UNRECOGNIZED;
+  }
+}
+
+export function nodePowerStateToJSON(object: NodePowerState): string {
+  switch (object) {
+    case NodePowerState.NODE_POWER_STATE_UNSPECIFIED:
+      return "NODE_POWER_STATE_UNSPECIFIED";
+    case NodePowerState.NODE_POWER_STATE_UNKNOWN:
+      return "NODE_POWER_STATE_UNKNOWN";
+    case NodePowerState.NODE_POWER_STATE_ON:
+      return "NODE_POWER_STATE_ON";
+    case NodePowerState.NODE_POWER_STATE_OFF:
+      return "NODE_POWER_STATE_OFF";
+    case NodePowerState.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
+/** A change of a node's power. */
+export const NodePowerAction = {
+  /** NODE_POWER_ACTION_UNSPECIFIED - Not set. */
+  NODE_POWER_ACTION_UNSPECIFIED: 0,
+  /** NODE_POWER_ACTION_ON - Power on. */
+  NODE_POWER_ACTION_ON: 1,
+  /** NODE_POWER_ACTION_OFF - Cut the power without a shutdown. */
+  NODE_POWER_ACTION_OFF: 2,
+  /** NODE_POWER_ACTION_CYCLE - Power off, then on. */
+  NODE_POWER_ACTION_CYCLE: 3,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type NodePowerAction = typeof NodePowerAction[keyof typeof NodePowerAction];
+
+export namespace NodePowerAction {
+  export type NODE_POWER_ACTION_UNSPECIFIED = typeof NodePowerAction.NODE_POWER_ACTION_UNSPECIFIED;
+  export type NODE_POWER_ACTION_ON = typeof NodePowerAction.NODE_POWER_ACTION_ON;
+  export type NODE_POWER_ACTION_OFF = typeof NodePowerAction.NODE_POWER_ACTION_OFF;
+  export type NODE_POWER_ACTION_CYCLE = typeof NodePowerAction.NODE_POWER_ACTION_CYCLE;
+  export type UNRECOGNIZED = typeof NodePowerAction.UNRECOGNIZED;
+}
+
+export function nodePowerActionFromJSON(object: any): NodePowerAction {
+  switch (object) {
+    case 0:
+    case "NODE_POWER_ACTION_UNSPECIFIED":
+      return NodePowerAction.NODE_POWER_ACTION_UNSPECIFIED;
+    case 1:
+    case "NODE_POWER_ACTION_ON":
+      return NodePowerAction.NODE_POWER_ACTION_ON;
+    case 2:
+    case "NODE_POWER_ACTION_OFF":
+      return NodePowerAction.NODE_POWER_ACTION_OFF;
+    case 3:
+    case "NODE_POWER_ACTION_CYCLE":
+      return NodePowerAction.NODE_POWER_ACTION_CYCLE;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return NodePowerAction.UNRECOGNIZED;
+  }
+}
+
+export function nodePowerActionToJSON(object: NodePowerAction): string {
+  switch (object) {
+    case NodePowerAction.NODE_POWER_ACTION_UNSPECIFIED:
+      return "NODE_POWER_ACTION_UNSPECIFIED";
+    case NodePowerAction.NODE_POWER_ACTION_ON:
+      return "NODE_POWER_ACTION_ON";
+    case NodePowerAction.NODE_POWER_ACTION_OFF:
+      return "NODE_POWER_ACTION_OFF";
+    case NodePowerAction.NODE_POWER_ACTION_CYCLE:
+      return "NODE_POWER_ACTION_CYCLE";
+    case NodePowerAction.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** A node that runs a Keelson agent. */
 export interface Node {
   /**
@@ -186,7 +306,29 @@ export interface NodeStatus {
     | PodUse
     | undefined;
   /** IP address for snapshot transfers and offline moves; absent if the agent is too old for them. */
-  transferAddress?: string | undefined;
+  transferAddress?:
+    | string
+    | undefined;
+  /** Power and BMC state; absent if no fencer is configured for the node. */
+  power?: NodePower | undefined;
+}
+
+/** The result of the latest contact with a node's BMC. */
+export interface NodePower {
+  /** Power state. The node cannot be fenced while it is Unknown. */
+  state: NodePowerState;
+  /** An ipmi:// or redfish:// URL. */
+  bmcAddress: string;
+  /** Names of the fencers that are configured for the node. */
+  fencers: string[];
+  /** Whether automatic fencing is enabled. */
+  automatic: boolean;
+  /** Why a fencer cannot use the BMC; empty if all can. */
+  problem: string;
+  /** Why the node is not fenced although it is Offline; otherwise empty. */
+  notFencedReason: string;
+  /** When a user powered the node on; absent once its agent has reconnected. */
+  poweredOnAt?: Date | undefined;
 }
 
 /** Total resource requests of a node's pods. */
@@ -457,6 +599,40 @@ export interface ConfirmNodeOffResponse {
   waitingVolumes: string[];
   /** Virtual machines that were there, and can be moved. */
   virtualMachines: string[];
+}
+
+/** A node whose BMC to read. */
+export interface CheckNodePowerRequest {
+  /** Resource name. */
+  name: string;
+}
+
+/** The result of the check. */
+export interface CheckNodePowerResponse {
+  /** The node, with the result in `status.power`. */
+  node: Node | undefined;
+}
+
+/** A node whose power to switch. */
+export interface SetNodePowerRequest {
+  /** Resource name. */
+  name: string;
+  /** The change to make. */
+  action: NodePowerAction;
+  /** Cut the power even if the node is Online or still replicates with other nodes. */
+  force: boolean;
+  /** Check the request and the BMC without switching the power. */
+  dryRun: boolean;
+}
+
+/** The result of a power change. */
+export interface SetNodePowerResponse {
+  /** The node after the change. */
+  node:
+    | Node
+    | undefined;
+  /** Effects of cutting the power on VMs and volumes. */
+  warnings: string[];
 }
 
 /** A node to reboot. */
@@ -1017,6 +1193,7 @@ function createBaseNodeStatus(): NodeStatus {
     confirmedOff: undefined,
     podUse: undefined,
     transferAddress: undefined,
+    power: undefined,
   };
 }
 
@@ -1081,6 +1258,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     }
     if (message.transferAddress !== undefined) {
       writer.uint32(146).string(message.transferAddress);
+    }
+    if (message.power !== undefined) {
+      NodePower.encode(message.power, writer.uint32(202).fork()).join();
     }
     return writer;
   },
@@ -1242,6 +1422,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             message.transferAddress = reader.string();
             continue;
           }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.power = NodePower.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1314,6 +1502,7 @@ export const NodeStatus: MessageFns<NodeStatus> = {
         : isSet(object.transfer_address)
         ? globalThis.String(object.transfer_address)
         : undefined,
+      power: isSet(object.power) ? NodePower.fromJSON(object.power) : undefined,
     };
   },
 
@@ -1373,6 +1562,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     if (message.transferAddress !== undefined) {
       obj.transferAddress = message.transferAddress;
     }
+    if (message.power !== undefined) {
+      obj.power = NodePower.toJSON(message.power);
+    }
     return obj;
   },
 
@@ -1413,6 +1605,194 @@ export const NodeStatus: MessageFns<NodeStatus> = {
       ? PodUse.fromPartial(object.podUse)
       : undefined;
     message.transferAddress = object.transferAddress ?? undefined;
+    message.power = (object.power !== undefined && object.power !== null)
+      ? NodePower.fromPartial(object.power)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseNodePower(): NodePower {
+  return {
+    state: 0,
+    bmcAddress: "",
+    fencers: [],
+    automatic: false,
+    problem: "",
+    notFencedReason: "",
+    poweredOnAt: undefined,
+  };
+}
+
+export const NodePower: MessageFns<NodePower> = {
+  encode(message: NodePower, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.state !== 0) {
+      writer.uint32(8).int32(message.state);
+    }
+    if (message.bmcAddress !== "") {
+      writer.uint32(18).string(message.bmcAddress);
+    }
+    for (const v of message.fencers) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.automatic !== false) {
+      writer.uint32(32).bool(message.automatic);
+    }
+    if (message.problem !== "") {
+      writer.uint32(42).string(message.problem);
+    }
+    if (message.notFencedReason !== "") {
+      writer.uint32(50).string(message.notFencedReason);
+    }
+    if (message.poweredOnAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.poweredOnAt), writer.uint32(58).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodePower {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodePower();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.bmcAddress = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.fencers.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.automatic = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.problem = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.notFencedReason = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.poweredOnAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): NodePower {
+    return {
+      state: isSet(object.state) ? nodePowerStateFromJSON(object.state) : 0,
+      bmcAddress: isSet(object.bmcAddress)
+        ? globalThis.String(object.bmcAddress)
+        : isSet(object.bmc_address)
+        ? globalThis.String(object.bmc_address)
+        : "",
+      fencers: globalThis.Array.isArray(object?.fencers) ? object.fencers.map((e: any) => globalThis.String(e)) : [],
+      automatic: isSet(object.automatic) ? globalThis.Boolean(object.automatic) : false,
+      problem: isSet(object.problem) ? globalThis.String(object.problem) : "",
+      notFencedReason: isSet(object.notFencedReason)
+        ? globalThis.String(object.notFencedReason)
+        : isSet(object.not_fenced_reason)
+        ? globalThis.String(object.not_fenced_reason)
+        : "",
+      poweredOnAt: isSet(object.poweredOnAt)
+        ? fromJsonTimestamp(object.poweredOnAt)
+        : isSet(object.powered_on_at)
+        ? fromJsonTimestamp(object.powered_on_at)
+        : undefined,
+    };
+  },
+
+  toJSON(message: NodePower): unknown {
+    const obj: any = {};
+    if (message.state !== 0) {
+      obj.state = nodePowerStateToJSON(message.state);
+    }
+    if (message.bmcAddress !== "") {
+      obj.bmcAddress = message.bmcAddress;
+    }
+    if (message.fencers?.length) {
+      obj.fencers = message.fencers;
+    }
+    if (message.automatic !== false) {
+      obj.automatic = message.automatic;
+    }
+    if (message.problem !== "") {
+      obj.problem = message.problem;
+    }
+    if (message.notFencedReason !== "") {
+      obj.notFencedReason = message.notFencedReason;
+    }
+    if (message.poweredOnAt !== undefined) {
+      obj.poweredOnAt = message.poweredOnAt.toISOString();
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<NodePower>, I>>(base?: I): NodePower {
+    return NodePower.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<NodePower>, I>>(object: I): NodePower {
+    const message = createBaseNodePower();
+    message.state = object.state ?? 0;
+    message.bmcAddress = object.bmcAddress ?? "";
+    message.fencers = object.fencers?.map((e) => e) || [];
+    message.automatic = object.automatic ?? false;
+    message.problem = object.problem ?? "";
+    message.notFencedReason = object.notFencedReason ?? "";
+    message.poweredOnAt = object.poweredOnAt ?? undefined;
     return message;
   },
 };
@@ -3996,6 +4376,346 @@ export const ConfirmNodeOffResponse: MessageFns<ConfirmNodeOffResponse> = {
   },
 };
 
+function createBaseCheckNodePowerRequest(): CheckNodePowerRequest {
+  return { name: "" };
+}
+
+export const CheckNodePowerRequest: MessageFns<CheckNodePowerRequest> = {
+  encode(message: CheckNodePowerRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckNodePowerRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckNodePowerRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CheckNodePowerRequest {
+    return { name: isSet(object.name) ? globalThis.String(object.name) : "" };
+  },
+
+  toJSON(message: CheckNodePowerRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<CheckNodePowerRequest>, I>>(base?: I): CheckNodePowerRequest {
+    return CheckNodePowerRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CheckNodePowerRequest>, I>>(object: I): CheckNodePowerRequest {
+    const message = createBaseCheckNodePowerRequest();
+    message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseCheckNodePowerResponse(): CheckNodePowerResponse {
+  return { node: undefined };
+}
+
+export const CheckNodePowerResponse: MessageFns<CheckNodePowerResponse> = {
+  encode(message: CheckNodePowerResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== undefined) {
+      Node.encode(message.node, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckNodePowerResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckNodePowerResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.node = Node.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CheckNodePowerResponse {
+    return { node: isSet(object.node) ? Node.fromJSON(object.node) : undefined };
+  },
+
+  toJSON(message: CheckNodePowerResponse): unknown {
+    const obj: any = {};
+    if (message.node !== undefined) {
+      obj.node = Node.toJSON(message.node);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<CheckNodePowerResponse>, I>>(base?: I): CheckNodePowerResponse {
+    return CheckNodePowerResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CheckNodePowerResponse>, I>>(object: I): CheckNodePowerResponse {
+    const message = createBaseCheckNodePowerResponse();
+    message.node = (object.node !== undefined && object.node !== null) ? Node.fromPartial(object.node) : undefined;
+    return message;
+  },
+};
+
+function createBaseSetNodePowerRequest(): SetNodePowerRequest {
+  return { name: "", action: 0, force: false, dryRun: false };
+}
+
+export const SetNodePowerRequest: MessageFns<SetNodePowerRequest> = {
+  encode(message: SetNodePowerRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.action !== 0) {
+      writer.uint32(16).int32(message.action);
+    }
+    if (message.force !== false) {
+      writer.uint32(24).bool(message.force);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(32).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetNodePowerRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetNodePowerRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.action = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SetNodePowerRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      action: isSet(object.action) ? nodePowerActionFromJSON(object.action) : 0,
+      force: isSet(object.force) ? globalThis.Boolean(object.force) : false,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: SetNodePowerRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.action !== 0) {
+      obj.action = nodePowerActionToJSON(message.action);
+    }
+    if (message.force !== false) {
+      obj.force = message.force;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SetNodePowerRequest>, I>>(base?: I): SetNodePowerRequest {
+    return SetNodePowerRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetNodePowerRequest>, I>>(object: I): SetNodePowerRequest {
+    const message = createBaseSetNodePowerRequest();
+    message.name = object.name ?? "";
+    message.action = object.action ?? 0;
+    message.force = object.force ?? false;
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseSetNodePowerResponse(): SetNodePowerResponse {
+  return { node: undefined, warnings: [] };
+}
+
+export const SetNodePowerResponse: MessageFns<SetNodePowerResponse> = {
+  encode(message: SetNodePowerResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== undefined) {
+      Node.encode(message.node, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.warnings) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetNodePowerResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetNodePowerResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.node = Node.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.warnings.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SetNodePowerResponse {
+    return {
+      node: isSet(object.node) ? Node.fromJSON(object.node) : undefined,
+      warnings: globalThis.Array.isArray(object?.warnings) ? object.warnings.map((e: any) => globalThis.String(e)) : [],
+    };
+  },
+
+  toJSON(message: SetNodePowerResponse): unknown {
+    const obj: any = {};
+    if (message.node !== undefined) {
+      obj.node = Node.toJSON(message.node);
+    }
+    if (message.warnings?.length) {
+      obj.warnings = message.warnings;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SetNodePowerResponse>, I>>(base?: I): SetNodePowerResponse {
+    return SetNodePowerResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetNodePowerResponse>, I>>(object: I): SetNodePowerResponse {
+    const message = createBaseSetNodePowerResponse();
+    message.node = (object.node !== undefined && object.node !== null) ? Node.fromPartial(object.node) : undefined;
+    message.warnings = object.warnings?.map((e) => e) || [];
+    return message;
+  },
+};
+
 function createBaseCheckRebootRequest(): CheckRebootRequest {
   return { name: "" };
 }
@@ -6522,6 +7242,36 @@ export const NodeServiceService = {
       Buffer.from(ConfirmNodeOffResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ConfirmNodeOffResponse => ConfirmNodeOffResponse.decode(value),
   },
+  /**
+   * Reads the power state from a node's BMC now. A BMC error is returned as `power.problem`.
+   * FAILED_PRECONDITION if no fencer is configured for the node.
+   */
+  checkNodePower: {
+    path: "/keelson.v1.NodeService/CheckNodePower" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CheckNodePowerRequest): Buffer =>
+      Buffer.from(CheckNodePowerRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CheckNodePowerRequest => CheckNodePowerRequest.decode(value),
+    responseSerialize: (value: CheckNodePowerResponse): Buffer =>
+      Buffer.from(CheckNodePowerResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CheckNodePowerResponse => CheckNodePowerResponse.decode(value),
+  },
+  /**
+   * Switches a node's power through its BMC and waits for the result, for up to 3 minutes. An
+   * Offline node that is powered off is also confirmed off. FAILED_PRECONDITION if the BMC cannot
+   * be used, or if the node is alive and `force` is not set; ABORTED during another power change.
+   */
+  setNodePower: {
+    path: "/keelson.v1.NodeService/SetNodePower" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetNodePowerRequest): Buffer => Buffer.from(SetNodePowerRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetNodePowerRequest => SetNodePowerRequest.decode(value),
+    responseSerialize: (value: SetNodePowerResponse): Buffer =>
+      Buffer.from(SetNodePowerResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetNodePowerResponse => SetNodePowerResponse.decode(value),
+  },
   /** Checks whether a node is safe to reboot. */
   checkReboot: {
     path: "/keelson.v1.NodeService/CheckReboot" as const,
@@ -6592,6 +7342,17 @@ export interface NodeServiceServer extends UntypedServiceImplementation {
    * reach it.
    */
   confirmNodeOff: handleUnaryCall<ConfirmNodeOffRequest, ConfirmNodeOffResponse>;
+  /**
+   * Reads the power state from a node's BMC now. A BMC error is returned as `power.problem`.
+   * FAILED_PRECONDITION if no fencer is configured for the node.
+   */
+  checkNodePower: handleUnaryCall<CheckNodePowerRequest, CheckNodePowerResponse>;
+  /**
+   * Switches a node's power through its BMC and waits for the result, for up to 3 minutes. An
+   * Offline node that is powered off is also confirmed off. FAILED_PRECONDITION if the BMC cannot
+   * be used, or if the node is alive and `force` is not set; ABORTED during another power change.
+   */
+  setNodePower: handleUnaryCall<SetNodePowerRequest, SetNodePowerResponse>;
   /** Checks whether a node is safe to reboot. */
   checkReboot: handleUnaryCall<CheckRebootRequest, CheckRebootResponse>;
   /**
@@ -6830,6 +7591,45 @@ export interface NodeServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ConfirmNodeOffResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Reads the power state from a node's BMC now. A BMC error is returned as `power.problem`.
+   * FAILED_PRECONDITION if no fencer is configured for the node.
+   */
+  checkNodePower(
+    request: CheckNodePowerRequest,
+    callback: (error: ServiceError | null, response: CheckNodePowerResponse) => void,
+  ): ClientUnaryCall;
+  checkNodePower(
+    request: CheckNodePowerRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CheckNodePowerResponse) => void,
+  ): ClientUnaryCall;
+  checkNodePower(
+    request: CheckNodePowerRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CheckNodePowerResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Switches a node's power through its BMC and waits for the result, for up to 3 minutes. An
+   * Offline node that is powered off is also confirmed off. FAILED_PRECONDITION if the BMC cannot
+   * be used, or if the node is alive and `force` is not set; ABORTED during another power change.
+   */
+  setNodePower(
+    request: SetNodePowerRequest,
+    callback: (error: ServiceError | null, response: SetNodePowerResponse) => void,
+  ): ClientUnaryCall;
+  setNodePower(
+    request: SetNodePowerRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetNodePowerResponse) => void,
+  ): ClientUnaryCall;
+  setNodePower(
+    request: SetNodePowerRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetNodePowerResponse) => void,
   ): ClientUnaryCall;
   /** Checks whether a node is safe to reboot. */
   checkReboot(

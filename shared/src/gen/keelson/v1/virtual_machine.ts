@@ -644,6 +644,10 @@ export interface VirtualMachineStatus {
   poweredOn?:
     | boolean
     | undefined;
+  /** Whether the VM would fail over. Set only by GetVirtualMachine, for a VM that has a node. */
+  failover?:
+    | FailoverVerdict
+    | undefined;
   /** Rollback in progress, if any. */
   rollback?:
     | VirtualMachineRollback
@@ -895,6 +899,19 @@ export interface ListVirtualMachinesResponse {
 export interface GetVirtualMachineRequest {
   /** Resource name. */
   name: string;
+}
+
+/** Whether a VM would restart on another node if its node failed now. */
+export interface FailoverVerdict {
+  /** Whether it would, without an administrator. */
+  automatic: boolean;
+  /**
+   * If automatic, "Fencing" or "Quorum". Otherwise "NotMovable", "NotReplicated", "NoCapacity" or
+   * "NoFencing".
+   */
+  reason: string;
+  /** Human-readable explanation. */
+  message: string;
 }
 
 /** One VM. */
@@ -2127,6 +2144,7 @@ function createBaseVirtualMachineStatus(): VirtualMachineStatus {
     engine: undefined,
     starts: undefined,
     poweredOn: undefined,
+    failover: undefined,
     rollback: undefined,
     sourceUid: undefined,
     machineType: undefined,
@@ -2176,6 +2194,9 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     }
     if (message.poweredOn !== undefined) {
       writer.uint32(112).bool(message.poweredOn);
+    }
+    if (message.failover !== undefined) {
+      FailoverVerdict.encode(message.failover, writer.uint32(202).fork()).join();
     }
     if (message.rollback !== undefined) {
       VirtualMachineRollback.encode(message.rollback, writer.uint32(162).fork()).join();
@@ -2314,6 +2335,14 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
             message.poweredOn = reader.bool();
             continue;
           }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.failover = FailoverVerdict.decode(reader, reader.uint32());
+            continue;
+          }
           case 20: {
             if (tag !== 162) {
               break;
@@ -2396,6 +2425,7 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
         : isSet(object.powered_on)
         ? globalThis.Boolean(object.powered_on)
         : undefined,
+      failover: isSet(object.failover) ? FailoverVerdict.fromJSON(object.failover) : undefined,
       rollback: isSet(object.rollback) ? VirtualMachineRollback.fromJSON(object.rollback) : undefined,
       sourceUid: isSet(object.sourceUid)
         ? globalThis.String(object.sourceUid)
@@ -2454,6 +2484,9 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     if (message.poweredOn !== undefined) {
       obj.poweredOn = message.poweredOn;
     }
+    if (message.failover !== undefined) {
+      obj.failover = FailoverVerdict.toJSON(message.failover);
+    }
     if (message.rollback !== undefined) {
       obj.rollback = VirtualMachineRollback.toJSON(message.rollback);
     }
@@ -2491,6 +2524,9 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
       : undefined;
     message.starts = object.starts ?? undefined;
     message.poweredOn = object.poweredOn ?? undefined;
+    message.failover = (object.failover !== undefined && object.failover !== null)
+      ? FailoverVerdict.fromPartial(object.failover)
+      : undefined;
     message.rollback = (object.rollback !== undefined && object.rollback !== null)
       ? VirtualMachineRollback.fromPartial(object.rollback)
       : undefined;
@@ -4858,6 +4894,107 @@ export const GetVirtualMachineRequest: MessageFns<GetVirtualMachineRequest> = {
   fromPartial<I extends Exact<DeepPartial<GetVirtualMachineRequest>, I>>(object: I): GetVirtualMachineRequest {
     const message = createBaseGetVirtualMachineRequest();
     message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseFailoverVerdict(): FailoverVerdict {
+  return { automatic: false, reason: "", message: "" };
+}
+
+export const FailoverVerdict: MessageFns<FailoverVerdict> = {
+  encode(message: FailoverVerdict, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.automatic !== false) {
+      writer.uint32(8).bool(message.automatic);
+    }
+    if (message.reason !== "") {
+      writer.uint32(18).string(message.reason);
+    }
+    if (message.message !== "") {
+      writer.uint32(26).string(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FailoverVerdict {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFailoverVerdict();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.automatic = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): FailoverVerdict {
+    return {
+      automatic: isSet(object.automatic) ? globalThis.Boolean(object.automatic) : false,
+      reason: isSet(object.reason) ? globalThis.String(object.reason) : "",
+      message: isSet(object.message) ? globalThis.String(object.message) : "",
+    };
+  },
+
+  toJSON(message: FailoverVerdict): unknown {
+    const obj: any = {};
+    if (message.automatic !== false) {
+      obj.automatic = message.automatic;
+    }
+    if (message.reason !== "") {
+      obj.reason = message.reason;
+    }
+    if (message.message !== "") {
+      obj.message = message.message;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<FailoverVerdict>, I>>(base?: I): FailoverVerdict {
+    return FailoverVerdict.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FailoverVerdict>, I>>(object: I): FailoverVerdict {
+    const message = createBaseFailoverVerdict();
+    message.automatic = object.automatic ?? false;
+    message.reason = object.reason ?? "";
+    message.message = object.message ?? "";
     return message;
   },
 };

@@ -1,0 +1,24 @@
+/** GetVirtualMachine, which adds the failover verdict that lists and watches omit. */
+import type { VirtualMachineServiceService } from '@keelson/shared/api'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { failoverVerdict, found, virtualMachines } from '../../kinds/index.ts'
+import { reader } from '../access.ts'
+import { shown } from '../resource.ts'
+import type { CurrentTerm } from '../term.ts'
+
+/** Replaces the generic handler. */
+export function getVmHandler(
+  current: CurrentTerm,
+): NonNullable<ServiceHandlers<typeof VirtualMachineServiceService>['getVirtualMachine']> {
+  return async ({ name }, context) => {
+    reader(context)
+    const term = current(context)
+    const { state } = term.pipeline
+    const vm = found(state.table('virtualMachine').get(name), virtualMachines.noun, name)
+    const failover = term.isRecalled ? undefined : failoverVerdict(term.whole ?? state, vm)
+    const status = failover ? { ...vm.status, failover } : vm.status
+    const virtualMachine = shown(term, virtualMachines, { ...vm, status })
+    await term.pipeline.settled()
+    return { virtualMachine }
+  }
+}

@@ -1,0 +1,90 @@
+/** Predicts whether a VM would restart elsewhere if its node failed now. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { FailoverVerdict, VirtualMachine, Volume } from '@keelson/shared/model'
+import { needsQuorum, type StateView, votersOf } from '../../state/index.ts'
+import { isOnline, offWord } from '../common/lookup.ts'
+import { hasSelfFencing } from '../vm/outvoted.ts'
+import { wantsPlace } from '../vm/phase.ts'
+import { placeAgain } from '../vm/place.ts'
+import { volumeOf } from '../volume/writers.ts'
+import { exceedsOfflineLimit, hasSurvivor } from './policy.ts'
+
+/**
+ * Undefined for a VM without a node. Runs the scheduler, so it is too slow for lists. Tenants read
+ * the message, which therefore names no BMC and no other workload.
+ */
+export function failoverVerdict(state: StateView, vm: VirtualMachine): FailoverVerdict | undefined {
+  const { node } = vm.status
+  if (node === '') return undefined
+  const immovable = whyNotMovable(vm)
+  if (immovable) return no('NotMovable', immovable)
+  const unreplicated = whyNotReplicated(state, vm)
+  if (unreplicated) return no('NotReplicated', unreplicated)
+  if (!fitsElsewhere(state, vm))
+    return no('NoCapacity', 'no other node has the capacity and satisfies its placement rules')
+  const unfenced = whyNoFencing(state, node)
+  if (!unfenced) return { automatic: true, reason: 'Fencing', message: `after ${node} is fenced` }
+  if (isProtectedByQuorum(state, vm))
+    return { automatic: true, reason: 'Quorum', message: `after ${node} has lost DRBD quorum` }
+  return no('NoFencing', `${unfenced}, and DRBD quorum does not protect the VM`)
+}
+
+function no(reason: string, message: string): FailoverVerdict {
+  return { automatic: false, reason, message }
+}
+
+function whyNotMovable({ meta, spec, status }: VirtualMachine): string | undefined {
+  if (meta.deletionRequestedAt !== undefined) return 'it is being deleted'
+  if (!wantsPlace(spec)) return 'it is being stopped'
+  if (spec.rules.pinned) return 'it is pinned to its node'
+  if (spec.evictionPolicy === 'Block') return 'its eviction policy is Block'
+  return status.engine ? undefined : 'it has not started yet'
+}
+
+function whyNotReplicated(state: StateView, { status }: VirtualMachine): string | undefined {
+  if (status.disks.length === 0) return 'it has no replicated disk'
+  const exposed = status.disks.find((disk) => {
+    const volume = state.volumes.get(disk.volume)
+    return !volume || !hasSurvivor(state, volume, status.node)
+  })
+  return exposed && `disk "${exposed.name}" has no up-to-date replica on another online node`
+}
+
+function fitsElsewhere(state: StateView, vm: VirtualMachine): boolean {
+  try {
+    return placeAgain(state, vm, { excludedNodes: [vm.status.node] }, false).node !== ''
+  } catch (error) {
+    // The scheduler rejects contradictory rules, such as excluding the only allowed node.
+    if (error instanceof KeelsonError) return false
+    throw error
+  }
+}
+
+function whyNoFencing(state: StateView, name: string): string | undefined {
+  const node = state.nodes.get(name)
+  if (offWord(node)) return undefined
+  const power = node?.status.power
+  if (!power) return `no fencer is configured for ${name}`
+  if (!power.automatic) return `automatic fencing is disabled for ${name}`
+  if (power.state === 'Unknown') return `no fencer can use the BMC of ${name}`
+  return exceedsOfflineLimit(state, name) ? 'too many nodes are offline for fencing' : undefined
+}
+
+function isProtectedByQuorum(state: StateView, vm: VirtualMachine): boolean {
+  const written = vm.spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
+  return (
+    hasSelfFencing(state, vm) &&
+    written.length > 0 &&
+    written.every((name) => keepsQuorum(state, state.volumes.get(name), vm.status.node))
+  )
+}
+
+function keepsQuorum(state: StateView, volume: Volume | undefined, lost: string): boolean {
+  if (!volume || !needsQuorum(state, volume)) return false
+  if (state.classes.get(volume.spec.storageClass)?.spec.replication?.protocol === 'A') return false
+  const voters = votersOf(state, volume)
+  const left = voters.filter(
+    ({ node, phase }) => node !== lost && phase === 'Ready' && isOnline(state, node),
+  )
+  return left.length * 2 > voters.length
+}

@@ -1,0 +1,69 @@
+/** Assembles power control for one term. */
+import type { KeelsonError } from '@keelson/shared/errors'
+import { type Clock, type Rng, startReconcileLoop } from '@keelson/shared/runtime'
+import { type AutoFence, createAutoFence } from './auto-fence.ts'
+import { type Bmcs, createBmcs, type PowerParts } from './bmcs.ts'
+import { changePower, type PowerChange } from './changes.ts'
+import { createFencers, type Fencers } from './fencers.ts'
+import { createMonitor } from './monitor.ts'
+
+const PERIOD_MS = 1_000
+
+/** What power control needs of its term. */
+export interface PowerControlOptions extends Omit<PowerParts, 'fencers'> {
+  readonly clock: Clock
+  readonly rng: Rng
+  /** Time for agents and fencers to find a new leader. */
+  readonly startGraceMs: number
+  onError(error: unknown): void
+}
+
+/** Power control, as the API and the metrics use it. */
+export interface PowerControl extends Pick<Fencers, 'accept'>, Pick<Bmcs, 'check'> {
+  change(change: PowerChange): Promise<void>
+  status(): Pick<AutoFence, 'attempts'> & { readonly fencerCount: number }
+  /** Disconnects the fencers, which abort their commands. */
+  stop(error: KeelsonError): Promise<void>
+}
+
+/** Starts the regular BMC check and automatic fencing. */
+export function startPowerControl(options: PowerControlOptions): PowerControl {
+  const { clock, onError, rng } = options
+  let isStarting = true
+  const grace = clock.after(options.startGraceMs, () => {
+    isStarting = false
+  })
+  const fencers = createFencers(clock, () => {
+    monitor.recheckAll()
+    autoFence.retryNow()
+  })
+  const parts = { ...options, fencers }
+  const bmcs = createBmcs(parts)
+  const autoFence = createAutoFence(parts, bmcs, clock)
+  // A successful read must not hide that the BMC refuses to switch the power.
+  const isSuspended = (node: string): boolean =>
+    autoFence.isRetrying(node) || (isStarting && fencers.of(node).length === 0)
+  const monitor = createMonitor({ ...parts, isSuspended }, bmcs)
+  const loop = startReconcileLoop({
+    name: 'fencing',
+    clock,
+    rng,
+    periodMs: PERIOD_MS,
+    onError,
+    async pass() {
+      if (!isStarting) await autoFence.pass()
+      monitor.pass()
+    },
+  })
+  return {
+    accept: fencers.accept,
+    check: bmcs.check,
+    change: (change) => changePower(parts, bmcs, change),
+    status: () => ({ attempts: autoFence.attempts, fencerCount: fencers.all().length }),
+    stop(error) {
+      grace.cancel()
+      fencers.stop(error)
+      return loop.stop()
+    },
+  }
+}
