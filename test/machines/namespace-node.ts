@@ -28,6 +28,7 @@ const SET_UP_NETWORK = `
   ovsdb-tool create /var/lib/openvswitch/conf.db /usr/share/openvswitch/vswitch.ovsschema
   ovsdb-server /var/lib/openvswitch/conf.db --remote=punix:/run/openvswitch/db.sock --pidfile --detach
   ovs-vsctl --no-wait init
+  ovs-vsctl --no-wait set Open_vSwitch . other_config:userspace-tso-enable=true
   ovs-vswitchd --pidfile --detach
   ip netns add outside
   ip link add eth1 up type veth peer name eth0 netns outside

@@ -1,6 +1,8 @@
 /** Somebody sits down at a guest that runs, from a terminal and from a pipe. */
 import { spawn } from 'node:child_process'
+import { existsSync, statSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
+import { connect } from 'node:net'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
@@ -53,6 +55,24 @@ it('whoever comes later takes over, also from a pipe', async () => {
   expect(String(await buffer(child.stdout))).toMatch(/^54\r$/m)
   expect(child.exitCode ?? 0).toBe(0)
   await expect.poll(shown).toMatch(/another client has taken over .*ended with 6\r\n icanon/s)
+})
+
+it('serves the display to a VNC viewer on a private socket', async () => {
+  const path = join(cluster.directory, 'web.vnc')
+  const { shown, type } = sitDown(`vm vnc web --socket ${path}`)
+  await expect.poll(shown).toContain(`is available at ${path}`)
+  expect(statSync(path).mode & 0o777).toBe(0o600)
+  const viewer = connect(path)
+  let received = ''
+  viewer.setEncoding('latin1').on('data', (text) => (received += text))
+  await expect.poll(() => received).toBe('RFB 003.008\n')
+  // The version, the security type "None" and a shared session. The reply names the desktop.
+  viewer.write('RFB 003.008\n\x01\x01')
+  await expect.poll(() => received).toContain('QEMU')
+  viewer.destroy()
+  await expect.poll(shown).toContain('The viewer has disconnected.')
+  type('\x03')
+  await expect.poll(() => existsSync(path)).toBe(false)
 })
 
 it('shows the screen, and ends with the machine', async () => {

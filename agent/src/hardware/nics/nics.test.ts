@@ -99,6 +99,12 @@ describe('the links of a two-socket server', () => {
     expect(link('ens1f0v0')).not.toHaveProperty('speedMbps')
   })
 
+  it('lists a bridge on the userspace datapath, although it is a tap device', async () => {
+    using tree = tempTree('r660-2s')
+    tree.write('/sys/class/net/br-data/tun_flags', '0x1802')
+    expect((await linksOf(tree.root)).link('br-data').kind).toBe('OVS_INTERNAL')
+  })
+
   it('without the database an Open vSwitch port is still one, with a gap', async () => {
     using tree = tempTree('r660-2s')
     tree.write('/etc/openvswitch/conf.db', 'not a database')

@@ -28,10 +28,13 @@ import type { OvsLinks, OvsReader } from './ovs-database.ts'
 const NET = '/sys/class/net'
 
 /** Names of the links that are facts, in order. */
-export function linkNames(reader: SysReader): readonly string[] {
+export function linkNames(reader: SysReader, ovs?: OvsLinks): readonly string[] {
+  // On the userspace datapath a bridge is a tap device, like a guest's interface.
+  const isBridge = (name: string) => ovs?.ports.get(name)?.bridge === name
   return reader
     .names(NET)
-    .filter((name) => reader.exists(`${NET}/${name}/ifindex`) && !isGuestLink(reader, name))
+    .filter((name) => reader.exists(`${NET}/${name}/ifindex`))
+    .filter((name) => isBridge(name) || !isGuestLink(reader, name))
     .sort(byName)
 }
 
@@ -59,7 +62,7 @@ export async function collectNics(
   const ovs = ovsReader.read(reader)
   if (typeof ovs === 'string') gap('links.ovs', ovs)
   const known = typeof ovs === 'string' ? undefined : ovs
-  const names = linkNames(reader)
+  const names = linkNames(reader, known)
   const shown = new Set(names)
   const links: NetworkLink[] = []
   for (const name of names) {
