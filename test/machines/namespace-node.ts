@@ -1,5 +1,5 @@
 /**
- * A one-node cluster with nothing simulated: coordinator, agent, libvirt, Open vSwitch and OVN share
+ * A one-node cluster of real parts: coordinator, agent, libvirt, Open vSwitch and OVN share
  * private namespaces. Guests are emulated once, not twice as on a lab node, so Debian can boot.
  */
 import { writeFile } from 'node:fs/promises'
@@ -43,7 +43,7 @@ const MOUNT_POOL = `
   mkfs.xfs -q "$0.img"
   mount --mkdir -o loop "$0.img" "$0"`
 
-/** Loop devices outlive the namespaces. The agent is killed first, or it would attach them again. */
+/** Loop devices outlive the namespaces. A running agent would attach them again. */
 const RELEASE_POOL = `
   kill -9 $(cat "$0/../agent.pid")
   losetup --noheadings --output NAME,BACK-FILE | grep -F "$0/" | cut -d' ' -f1 | xargs -r losetup -d`

@@ -1,6 +1,7 @@
-/** What the serial console and the display share: ordered input, and the reason for a disconnect. */
+/** Input and error handling for the serial console and the display. */
 import { ask, Refusal, writeConsole } from '@keelson/shared/web'
 
+/** Sends input in order. */
 export interface Input {
   /** Starts sending, to the console with this ID. */
   open(console: string): void
@@ -44,6 +45,7 @@ export function createInput(signal: AbortSignal): Input {
   }
 }
 
+/** Decodes a `bytes` field of a JSON response. */
 export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0))
 }

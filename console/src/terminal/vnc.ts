@@ -3,8 +3,10 @@ import { follow, openDisplay } from '@keelson/shared/web'
 import RFB from '@novnc/novnc'
 import { createInput, describeFailure, fromBase64 } from './relay.ts'
 
+/** Controls of a connected display. */
 export type Viewer = Pick<RFB, 'focus' | 'sendCtrlAltDel'>
 
+/** Which VM to show, and in which element. */
 export interface DisplayOptions {
   readonly virtualMachine: string
   readonly target: HTMLElement

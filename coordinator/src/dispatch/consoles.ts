@@ -6,6 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ConsoleInput, ConsoleOutput, CoordinatorMessage } from '@keelson/shared/model'
 import type { AgentLink } from './session.ts'
 
+/** The serial port or the VNC server. */
 export type ConsoleKind = 'serial' | 'display'
 
 /** An open console. */
@@ -36,7 +37,7 @@ export interface Consoles {
   lost(link: Link): void
 }
 
-/** Older unread output is dropped. A display stays below this: its agent waits for acknowledgments. */
+/** Older unread output is dropped. Flow control keeps a display below this. */
 const MOST_UNREAD_BYTES = 1 << 20
 const ACKNOWLEDGE_BYTES = 128 * 1024
 
