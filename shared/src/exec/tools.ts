@@ -8,8 +8,9 @@ import { KeelsonError } from '../errors/index.ts'
 
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   coreutils: ['cp', 'dd', 'sync', 'timeout', 'true'],
+  dmsetup: ['dmsetup'],
   'drbd-utils': ['drbdadm', 'drbdmeta', 'drbdsetup'],
-  e2fsprogs: ['mkfs.ext4', 'resize2fs'],
+  e2fsprogs: ['filefrag', 'mkfs.ext4', 'resize2fs'],
   ethtool: ['ethtool'],
   gzip: ['gzip'],
   ipmitool: ['ipmitool'],
@@ -34,8 +35,9 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   'ovn-central': ['ovn-nbctl', 'ovn-northd'],
   'ovn-host': ['ovn-controller'],
   'qemu-utils': ['qemu-img'],
+  restic: ['restic'],
   smartmontools: ['smartctl'],
-  'thin-provisioning-tools': ['thin_check', 'thin_repair'],
+  'thin-provisioning-tools': ['thin_check', 'thin_delta', 'thin_dump', 'thin_repair'],
   'util-linux': [
     'blkdiscard',
     'blkid',
@@ -52,7 +54,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   ],
   xfsprogs: ['mkfs.xfs', 'xfs_db', 'xfs_growfs'],
   'xz-utils': ['xz'],
-  'zfsutils-linux': ['/lib/udev/zvol_id', 'zfs', 'zpool'],
+  'zfsutils-linux': ['/lib/udev/zvol_id', 'zfs', 'zpool', 'zstream'],
   zstd: ['zstd'],
 }
 const PACKAGE_OF: ReadonlyMap<string, string> = new Map(

@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest'
+import { type StreamCommand, streamLines } from './streaming.ts'
+
+async function shell(script: string, options?: Partial<StreamCommand>): Promise<string[]> {
+  const lines: string[] = []
+  for await (const line of streamLines({ file: 'sh', args: ['-c', script], ...options }))
+    lines.push(line)
+  return lines
+}
+
+it('joins lines that span chunks', async () => {
+  const long = 'x'.repeat(200_000)
+  expect(await shell('cat', { input: [Buffer.from(`${long}\nend`)] })).toEqual([long, 'end'])
+})
+
+it('fails with the stderr of a tool that fails after its output', async () => {
+  await expect(shell('echo a; echo why >&2; exit 3')).rejects.toMatchObject({ details: ['why'] })
+})
+
+it('fails if the tool leaves input unread', async () => {
+  await expect(shell('true', { input: [Buffer.alloc(2 ** 24)] })).rejects.toThrow(
+    'before the end of its input',
+  )
+})
+
+it('stops a tool that makes no progress', async () => {
+  await expect(shell('exec sleep 900', { stallMs: 10 })).rejects.toThrow('made no progress')
+})

@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest'
+import { resticCommand } from './command.ts'
+
+const TARGET = {
+  location: 'http://127.0.0.1:9000/bucket/',
+  accessKeyId: 'secret-id',
+  secretAccessKey: 'secret-key',
+}
+const REPOSITORY = { name: 'vm-1', password: 'secret-password' }
+
+it('passes secrets only in the environment', () => {
+  const { args, env } = resticCommand(TARGET, REPOSITORY, {}, ['init'])
+  expect(args.join(' ')).not.toContain('secret')
+  expect(env).toMatchObject({
+    RESTIC_REPOSITORY: 's3:http://127.0.0.1:9000/bucket/vm-1',
+    RESTIC_PASSWORD: 'secret-password',
+    AWS_ACCESS_KEY_ID: 'secret-id',
+    AWS_SECRET_ACCESS_KEY: 'secret-key',
+  })
+})
+
+it.each(['accessKeyId', 'secretAccessKey'])('builds no S3 command without %s', (field) => {
+  for (const value of ['', undefined])
+    expect(() => resticCommand({ ...TARGET, [field]: value }, REPOSITORY, {}, [])).toThrow(
+      'needs an access key ID and a secret key',
+    )
+})
+
+it('does not round a small bandwidth limit down to unlimited', () => {
+  const { args } = resticCommand({ ...TARGET, bandwidthBytesPerSecond: 100 }, REPOSITORY, {}, [])
+  expect(args).toEqual(expect.arrayContaining(['--limit-upload=1', '--limit-download=1']))
+})

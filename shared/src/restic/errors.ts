@@ -1,0 +1,80 @@
+/** Failures of a backup target. restic 0.14 exits with 1 for all of them, so its text decides. */
+import { type Code, type ErrorOptions, KeelsonError } from '../errors/index.ts'
+import type { BackupFailure } from '../node-items/index.ts'
+
+const CODES: Readonly<Record<BackupFailure, Code>> = {
+  Unreachable: 'UNAVAILABLE',
+  Denied: 'PERMISSION_DENIED',
+  WrongKey: 'PERMISSION_DENIED',
+  Locked: 'ABORTED',
+  Full: 'RESOURCE_EXHAUSTED',
+  Damaged: 'DATA_LOSS',
+  Other: 'FAILED_PRECONDITION',
+}
+
+/** A failure of the target, as opposed to one of the node's own disks. */
+export class BackupError extends KeelsonError {
+  readonly failure: BackupFailure
+
+  constructor(failure: BackupFailure, message: string, options?: ErrorOptions) {
+    super(CODES[failure], message, options)
+    this.failure = failure
+  }
+}
+
+type Meaning = readonly [failure: BackupFailure, pattern: RegExp, message: string]
+
+/** The first match counts. Damaged is last, because an outage also makes reads fail. */
+const MEANINGS: readonly Meaning[] = [
+  [
+    'WrongKey',
+    /wrong password/,
+    'the recovery key does not open the backup target; use the key that it was created with',
+  ],
+  [
+    'Locked',
+    /already locked/,
+    'another restic process has locked the repository; an abandoned lock expires after 30 minutes',
+  ],
+  [
+    'Other',
+    /restic-temp-pack.*(no space left|read-only)/,
+    "restic cannot write its temporary files; free space on the node's disk",
+  ],
+  [
+    'Full',
+    /no space left|quota ?exceeded|exceeded.*quota|storage ?full|insufficient storage|minimum free/i,
+    'the backup target is full; delete backups or add space',
+  ],
+  [
+    'Denied',
+    /access ?denied|permission denied|forbidden|read-only file system|access ?key ?id|signature/i,
+    'the backup target denied access; check its credentials and permissions',
+  ],
+  [
+    'Unreachable',
+    /dial tcp|connection (refused|reset|closed)|broken pipe|timeout|no progress|x509|stale (NFS )?file|service ?unavailable|bad gateway|internal ?(server )?error/i,
+    'the backup target is unreachable; check the server and the network',
+  ],
+  [
+    'Damaged',
+    /ciphertext verification failed|invalid data|invalid hash|not found in (repository|index)|<data\/.*(no such file|does not exist|too short|ReadFull|unexpected EOF)|ReadFull\(<data/,
+    'data in the backup target is missing or corrupt; use another backup, and run "restic check"',
+  ],
+]
+
+/** Explains a failure by its text. Tenants see the result, so it omits `location`. */
+export function explainFailure(error: KeelsonError, location: string): BackupError {
+  const lines = [error.message, ...error.details].map((line) => redact(line, location))
+  for (const [failure, pattern, message] of MEANINGS) {
+    const line = lines.findLast((candidate) => pattern.test(candidate))
+    if (line !== undefined) return new BackupError(failure, message, { details: [line] })
+  }
+  return new BackupError('Other', lines[0]!, { details: lines.slice(1, 4) })
+}
+
+function redact(line: string, location: string): string {
+  const text = line.replaceAll(location, '<target>').replace(/https?:\/\/[^\s"]+/g, '<target>')
+  const host = URL.parse(location)?.hostname
+  return (host ? text.replaceAll(host, '<server>') : text).trim().slice(0, 300)
+}

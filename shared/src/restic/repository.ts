@@ -1,0 +1,157 @@
+/** One restic repository, in which each snapshot holds a single file. */
+import { existsSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { text } from 'node:stream/consumers'
+import type { RepositoryAccess } from '../backup-format/index.ts'
+import { type Chunks, type StreamCommand, streamTool } from '../exec/index.ts'
+import type { BackupTargetAccess } from '../node-items/index.ts'
+import { createKeyedQueue } from '../runtime/index.ts'
+import { type ResticOptions, resticCommand } from './command.ts'
+import { BackupError } from './errors.ts'
+import { deleteFile, deletePartialPacks, listTarget, locate } from './target.ts'
+
+/** A stored file. */
+export interface ResticSnapshot {
+  readonly id: string
+  readonly file: string
+  readonly tags: readonly string[]
+  /** Epoch milliseconds. */
+  readonly createdAt: number
+}
+
+/** Methods throw BackupError. Reading takes no lock, so it works on a full or read-only target. */
+export interface Repository {
+  exists(): Promise<boolean>
+  /** Creates the repository if it is missing. Two hosts must not create it at the same time. */
+  ensure(): Promise<void>
+  /**
+   * Stores a file and returns its snapshot ID. Tags must not contain commas or secrets. If this
+   * process is killed, restic may store a truncated file: trust only IDs that were returned.
+   */
+  store(file: string, chunks: Chunks, tags?: readonly string[]): Promise<string>
+  /** The IDs of all snapshots, without a restic run. */
+  snapshotIds(): Promise<ReadonlySet<string>>
+  /** Oldest first. */
+  snapshots(): Promise<ResticSnapshot[]>
+  read(id: string, file: string): AsyncGenerator<Buffer>
+  forget(ids: readonly string[]): Promise<void>
+  /** Frees the space of forgotten snapshots and interrupted uploads. */
+  prune(): Promise<void>
+}
+
+/** An entry of `restic snapshots --json`. */
+interface SnapshotJson {
+  readonly id: string
+  readonly time: string
+  readonly paths: readonly string[]
+  readonly tags?: readonly string[]
+}
+
+const LOCK_EXPIRY_MS = 30 * 60_000
+const PRUNE_TIMEOUT_MS = 24 * 3_600_000
+
+/** Two concurrent runs of `restic init` leave a repository with conflicting keys. */
+const initializations = createKeyedQueue(Number.POSITIVE_INFINITY)
+
+/** Returns a handle without contacting the target. */
+export function openRepository(
+  target: BackupTargetAccess,
+  access: RepositoryAccess,
+  options: ResticOptions = {},
+): Repository {
+  const list = (path: string): Promise<string[]> =>
+    listTarget(target, `${access.name}/${path}`, options.signal)
+  const exists = async (): Promise<boolean> => (await list('')).includes('config')
+
+  function run(args: readonly string[], overrides?: Partial<StreamCommand>): Promise<string> {
+    return text(streamTool({ ...resticCommand(target, access, options, args), ...overrides }))
+  }
+
+  async function initialize(): Promise<void> {
+    if (await exists()) return
+    if ((await list('snapshots')).length > 0 || (await list('index')).length > 0)
+      throw new BackupError('Damaged', `repository ${access.name} has lost its config file`)
+    // An interrupted init leaves a key that would not open the new repository.
+    for (const key of await list('keys'))
+      await deleteFile(target, `${access.name}/keys/${key}`, options.signal)
+    await run(['init'])
+  }
+
+  /** Runs a command that locks the repository, after removing the locks of dead processes. */
+  async function runLocking(
+    args: readonly string[],
+    overrides?: Partial<StreamCommand>,
+  ): Promise<string> {
+    const locks = (await list('locks')).filter(isId)
+    if (locks.length > 0 && !(await namesLiveProcess(locks))) await run(['unlock'])
+    return run(args, overrides)
+  }
+
+  /** `restic unlock` probes a lock's PID with SIGHUP, and after a reboot that PID may be a VM's. */
+  async function namesLiveProcess(locks: readonly string[]): Promise<boolean> {
+    for (const id of locks) {
+      // restic retries for a long time if the lock has been released in the meantime.
+      const json = await run(['cat', 'lock', id, '--no-lock'], { stallMs: 20_000 }).catch(() => '')
+      if (json === '') continue
+      const lock: { time: string; hostname: string; pid: number } = JSON.parse(json)
+      const isRecent = Date.now() - Date.parse(lock.time) <= LOCK_EXPIRY_MS
+      if (isRecent && lock.hostname === hostname() && existsSync(`/proc/${lock.pid}`)) return true
+    }
+    return false
+  }
+
+  return {
+    exists,
+    ensure: () => initializations.run(locate(target, access.name), initialize),
+    async store(file, input, tags = []) {
+      const args = ['backup', '--json', '--force', '--stdin', `--stdin-filename=${file}`]
+      const output = await runLocking([...args, ...tags.map((tag) => `--tag=${tag}`)], { input })
+      // restic 0.14 prints only the first digits.
+      const prefix = /"snapshot_id":"([\da-f]+)"/.exec(output)?.[1]
+      const matches = (await list('snapshots')).filter(
+        (id) => prefix && isId(id) && id.startsWith(prefix),
+      )
+      if (matches.length === 1) return matches[0]!
+      throw new BackupError('Other', `the backup target does not list ${file} after its upload`)
+    },
+    snapshotIds: async () => new Set((await list('snapshots')).filter(isId)),
+    async snapshots() {
+      const found: SnapshotJson[] | null = JSON.parse(
+        await run(['snapshots', '--json', '--no-lock']),
+      )
+      return (found ?? []).map(toSnapshot).sort((a, b) => a.createdAt - b.createdAt)
+    },
+    read: (id, file) =>
+      streamTool(resticCommand(target, access, options, ['dump', '--no-lock', id, `/${file}`])),
+    async forget(ids) {
+      if (ids.length === 0) return
+      await runLocking(['forget', ...ids])
+      // restic can exit with 0 although a snapshot was not removed.
+      if ((await list('snapshots')).some((id) => ids.includes(id)))
+        throw new BackupError(
+          'Denied',
+          'the backup target did not delete the data; check its permissions',
+        )
+    },
+    async prune() {
+      const limits = { stallMs: PRUNE_TIMEOUT_MS }
+      try {
+        await runLocking(['prune'], limits)
+      } catch (error) {
+        if (!(error instanceof BackupError) || error.failure !== 'Full') throw error
+        // Repacking needs free space, but deleting whole packs does not.
+        await runLocking(['prune', '--max-repack-size=0'], limits)
+      }
+      await deletePartialPacks(target, access.name, options.signal)
+    },
+  }
+}
+
+/** A directory also lists the temporary files of interrupted writes. */
+function isId(name: string): boolean {
+  return /^[\da-f]{64}$/.test(name)
+}
+
+function toSnapshot({ id, paths, tags = [], time }: SnapshotJson): ResticSnapshot {
+  return { id, file: paths[0]?.slice(1) ?? '', tags, createdAt: Date.parse(time) }
+}
