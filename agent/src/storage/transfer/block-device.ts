@@ -11,14 +11,24 @@ export interface BlockDevice extends AsyncDisposable {
   flush(): Promise<void>
 }
 
+const OPEN_FLAGS = {
+  read: constants.O_RDONLY,
+  write: constants.O_RDWR,
+  /** Fails if the device is mounted, and keeps it from being mounted. */
+  exclusive: constants.O_RDWR | constants.O_EXCL,
+} as const
+
 /** A page-aligned buffer, as O_DIRECT requires. V8 maps resizable buffers in whole pages. */
 export function alignedBuffer(sizeBytes: number): Buffer {
   return Buffer.from(new ArrayBuffer(sizeBytes, { maxByteLength: sizeBytes }), 0, sizeBytes)
 }
 
 /** Opens a device or file, with buffered I/O if its file system lacks direct I/O. */
-export async function openBlockDevice(path: string, mode: 'read' | 'write'): Promise<BlockDevice> {
-  const flags = mode === 'read' ? constants.O_RDONLY : constants.O_RDWR
+export async function openBlockDevice(
+  path: string,
+  mode: keyof typeof OPEN_FLAGS,
+): Promise<BlockDevice> {
+  const flags = OPEN_FLAGS[mode]
   const file = await attempt(`open ${path}`, () =>
     open(path, flags | constants.O_DIRECT).catch((error) => {
       if (errnoOf(error) !== 'EINVAL') throw error

@@ -1,4 +1,5 @@
 /** Copies snapshots and unreplicated volumes between nodes, across all pool kinds. */
+export * from './block-device.ts'
 export * from './fake.ts'
 export * from './receive.ts'
 export * from './tls-transport.ts'

@@ -1,0 +1,40 @@
+/** A set of block numbers. Its size does not depend on how fragmented the set is. */
+
+/** Ranges exclude their end. */
+export interface Bitmap {
+  has(index: number): boolean
+  add(start: number, end: number): void
+  /** The maximal ranges of members, or of non-members, in order. */
+  runs(value?: boolean, start?: number, end?: number): Generator<readonly [number, number]>
+}
+
+/** An empty bitmap. Numbers from `length` on are ignored. */
+export function createBitmap(length: number): Bitmap {
+  const bytes = new Uint8Array(Math.ceil(length / 8))
+  // Indexes can exceed 32 bits, so they are divided rather than shifted.
+  const has = (index: number): boolean =>
+    ((bytes[Math.floor(index / 8)] ?? 0) & (1 << (index % 8))) !== 0
+
+  function find(value: boolean, start: number, end: number): number {
+    const without = value ? 0 : 0xff
+    let index = start
+    while (index < end && has(index) !== value)
+      index += index % 8 === 0 && bytes[index / 8] === without ? 8 : 1
+    return Math.min(index, end)
+  }
+
+  return {
+    has,
+    add(start, end) {
+      for (let index = start; index < Math.min(end, length); index++)
+        bytes[Math.floor(index / 8)]! |= 1 << (index % 8)
+    },
+    *runs(value = true, start = 0, end = length) {
+      for (let first = find(value, start, end); first < end; ) {
+        const after = find(!value, first, end)
+        yield [first, after]
+        first = find(value, after, end)
+      }
+    },
+  }
+}

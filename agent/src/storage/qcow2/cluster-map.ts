@@ -1,0 +1,88 @@
+/** Which clusters of a disk an image stores, zeroes, or leaves to its backing file. */
+import { alignedBuffer } from '../transfer/index.ts'
+import { type Bitmap, createBitmap } from './bitmap.ts'
+
+/** A cluster in both bitmaps is stored. */
+export interface ClusterMap {
+  readonly sizeBytes: number
+  readonly clusterBytes: number
+  readonly data: Bitmap
+  readonly zero: Bitmap
+  /** Adds a byte range, in any order. A partly zeroed cluster is stored. */
+  mark(kind: 'Data' | 'Zero', offsetBytes: number, lengthBytes: number): void
+}
+
+/** Consecutive bytes of a disk. */
+export interface Extent {
+  readonly offsetBytes: number
+  readonly data: Buffer
+}
+
+/** The largest cluster of qcow2, and the size of the buffers that data moves in. */
+export const BATCH_BYTES = 2 * 2 ** 20
+
+/** Keeps each bitmap within 4 MiB for disks of up to 64 TiB. */
+const MAX_CLUSTERS = 2 ** 25
+
+/** The cluster size for a disk: `preferredBytes`, or more if the disk is large. */
+export function clusterSizeFor(sizeBytes: number, preferredBytes: number): number {
+  const neededBytes = 2 ** Math.ceil(Math.log2(sizeBytes / MAX_CLUSTERS))
+  return Math.min(BATCH_BYTES, Math.max(preferredBytes, neededBytes))
+}
+
+/** An empty map. `clusterBytes` is a power of two from 4 KiB to 2 MiB. */
+export function createClusterMap(
+  sizeBytes: number,
+  clusterBytes: number = clusterSizeFor(sizeBytes, 65_536),
+): ClusterMap {
+  const count = Math.ceil(sizeBytes / clusterBytes)
+  const data = createBitmap(count)
+  const zero = createBitmap(count)
+  return {
+    sizeBytes,
+    clusterBytes,
+    data,
+    zero,
+    mark(kind, offsetBytes, lengthBytes) {
+      if (offsetBytes >= sizeBytes || lengthBytes <= 0) return
+      const start = offsetBytes / clusterBytes
+      const endBytes = offsetBytes + lengthBytes
+      const end = endBytes >= sizeBytes ? count : endBytes / clusterBytes
+      if (kind === 'Data') return data.add(Math.floor(start), Math.ceil(end))
+      zero.add(Math.ceil(start), Math.floor(end))
+      for (const edge of [start, end]) data.add(Math.floor(edge), Math.ceil(edge))
+    },
+  }
+}
+
+/** Stored clusters that are adjacent in the file. */
+export interface Batch {
+  /** Whole clusters. */
+  readonly buffer: Buffer
+  /** Views of `buffer`, without the padding after the end of the disk. */
+  readonly extents: readonly Extent[]
+}
+
+/** Lays out the stored clusters in file order, alternating between two buffers. */
+export function* batchesOf({ clusterBytes, data, sizeBytes }: ClusterMap): Generator<Batch> {
+  const buffers = [alignedBuffer(BATCH_BYTES), alignedBuffer(BATCH_BYTES)]
+  let extents: Extent[] = []
+  let usedBytes = 0
+  for (const [start, end] of data.runs()) {
+    for (let offsetBytes = start * clusterBytes; offsetBytes < end * clusterBytes; ) {
+      const buffer = buffers[0]!
+      const lengthBytes = Math.min(end * clusterBytes - offsetBytes, BATCH_BYTES - usedBytes)
+      const dataEnd = usedBytes + Math.min(lengthBytes, sizeBytes - offsetBytes)
+      extents.push({ offsetBytes, data: buffer.subarray(usedBytes, dataEnd) })
+      offsetBytes += lengthBytes
+      usedBytes += lengthBytes
+      buffer.fill(0, dataEnd, usedBytes)
+      if (usedBytes < BATCH_BYTES) continue
+      yield { buffer, extents }
+      buffers.reverse()
+      extents = []
+      usedBytes = 0
+    }
+  }
+  if (usedBytes > 0) yield { buffer: buffers[0]!.subarray(0, usedBytes), extents }
+}

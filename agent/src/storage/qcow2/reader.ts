@@ -1,0 +1,119 @@
+/** Decodes the writer's layout in one pass. It never opens a backing file. */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  BATCH_BYTES,
+  batchesOf,
+  type ClusterMap,
+  createClusterMap,
+  type Extent,
+} from './cluster-map.ts'
+import { ENTRY_BYTES, entryFor, HEADER, HEADER_BYTES, MAGIC, ZERO_ENTRY } from './format.ts'
+
+/** Receives stored data. The next batch is decoded meanwhile, but calls do not overlap. */
+export type ExtentSink = (extents: readonly Extent[]) => Promise<void>
+
+interface ByteReader extends AsyncDisposable {
+  position(): number
+  fill(buffer: Buffer): Promise<Buffer>
+  isAtEnd(): Promise<boolean>
+}
+
+/** Reads a whole image and returns its map. Throws DATA_LOSS if it is truncated or malformed. */
+export async function readQcow2(
+  chunks: AsyncIterable<Buffer>,
+  maxSizeBytes: number,
+  sink: ExtentSink,
+): Promise<ClusterMap> {
+  await using input = createByteReader(chunks)
+  const map = await readMetadata(input, maxSizeBytes)
+  let ready: readonly Extent[] = []
+  for (const { buffer, extents } of batchesOf(map)) {
+    for (const result of await Promise.allSettled([sink(ready), input.fill(buffer)]))
+      if (result.status === 'rejected') throw result.reason
+    ready = extents
+  }
+  check(await input.isAtEnd(), 'it has trailing data')
+  await sink(ready)
+  return map
+}
+
+async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<ClusterMap> {
+  const header = await input.fill(Buffer.alloc(HEADER_BYTES))
+  check(header.readUInt32BE(HEADER.magic) === MAGIC, 'it has no qcow2 header')
+  check(header.readUInt32BE(HEADER.version) === 3, 'its version is not 3')
+  check(header.readBigUInt64BE(HEADER.incompatibleFeatures) === 0n, 'it has unknown features')
+  const clusterBytes = 2 ** header.readUInt32BE(HEADER.clusterBits)
+  const sizeBytes = Number(header.readBigUInt64BE(HEADER.size))
+  check(clusterBytes >= 4096 && clusterBytes <= BATCH_BYTES, 'its cluster size is unsupported')
+  check(sizeBytes <= maxSizeBytes, 'it is larger than the disk')
+
+  const cluster = Buffer.alloc(clusterBytes)
+  const l1Offset = Number(header.readBigUInt64BE(HEADER.l1Offset))
+  await input.fill(cluster.subarray(HEADER_BYTES))
+  while (input.position() < l1Offset) await input.fill(cluster)
+  const perTable = clusterBytes / ENTRY_BYTES
+  const l1Entries = Math.ceil(sizeBytes / clusterBytes / perTable)
+  const l1 = await input.fill(Buffer.alloc(Math.ceil(l1Entries / perTable) * clusterBytes))
+
+  let nextOffset = input.position()
+  function expectNext(entry: bigint): void {
+    check(entry === entryFor(nextOffset), 'its clusters are not in order')
+    nextOffset += clusterBytes
+  }
+
+  const tables = [...entriesOf(l1)]
+  for (const [, entry] of tables) expectNext(entry)
+  const map = createClusterMap(sizeBytes, clusterBytes)
+  for (const [table] of tables) {
+    for (const [index, entry] of entriesOf(await input.fill(cluster))) {
+      if (entry !== ZERO_ENTRY) expectNext(entry)
+      const offsetBytes = (table * perTable + index) * clusterBytes
+      map.mark(entry === ZERO_ENTRY ? 'Zero' : 'Data', offsetBytes, clusterBytes)
+    }
+  }
+  return map
+}
+
+function* entriesOf(table: Buffer): Generator<readonly [index: number, entry: bigint]> {
+  for (let offset = 0; offset < table.length; offset += ENTRY_BYTES) {
+    const entry = table.readBigUInt64BE(offset)
+    if (entry !== 0n) yield [offset / ENTRY_BYTES, entry]
+  }
+}
+
+function createByteReader(chunks: AsyncIterable<Buffer>): ByteReader {
+  const iterator = chunks[Symbol.asyncIterator]()
+  let rest: Buffer = Buffer.alloc(0)
+  let position = 0
+
+  async function isAtEnd(): Promise<boolean> {
+    while (rest.length === 0) {
+      const next = await iterator.next()
+      if (next.done) return true
+      rest = next.value
+    }
+    return false
+  }
+
+  return {
+    position: () => position,
+    isAtEnd,
+    async fill(buffer) {
+      for (let filled = 0; filled < buffer.length; ) {
+        check(!(await isAtEnd()), 'it is truncated')
+        const copied = rest.copy(buffer, filled)
+        rest = rest.subarray(copied)
+        filled += copied
+      }
+      position += buffer.length
+      return buffer
+    },
+    async [Symbol.asyncDispose]() {
+      await iterator.return?.()
+    },
+  }
+}
+
+function check(condition: boolean, problem: string): void {
+  if (!condition) throw new KeelsonError('DATA_LOSS', `cannot read the qcow2 image: ${problem}`)
+}

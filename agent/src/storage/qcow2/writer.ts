@@ -1,0 +1,147 @@
+/** Streams an image in this order: header, refcount table and blocks, L1 table, L2 tables, data. */
+import { type Batch, batchesOf, type ClusterMap } from './cluster-map.ts'
+import { ENTRY_BYTES, entryFor, HEADER, HEADER_BYTES, MAGIC, ZERO_ENTRY } from './format.ts'
+
+/** The disk to read. Buffers are aligned for direct I/O. */
+export interface ImageSource {
+  read(buffer: Buffer, offsetBytes: number): Promise<void>
+}
+
+/** An image whose length is known before any data is read. */
+export interface Qcow2Stream {
+  readonly lengthBytes: number
+  /** A chunk is valid only until the next one is requested. */
+  readonly chunks: AsyncGenerator<Buffer>
+}
+
+/** Positions are cluster numbers in the file. The refcount table starts at 1. */
+interface Layout {
+  readonly l1Entries: number
+  /** The L1 indexes that have an L2 table, in order. */
+  readonly tables: readonly number[]
+  readonly refcountBlocks: number
+  readonly l1: number
+  readonly l2: number
+  readonly data: number
+  readonly end: number
+}
+
+const REFCOUNT_ONE = Buffer.from([0, 1])
+const BACKING_FORMAT_EXTENSION = 0xe2_79_2a_ca
+const BACKING_FILE_OFFSET = 128
+
+/** Encodes the clusters in `map`. All others read from the qcow2 `backingFile`, or as zeros. */
+export function writeQcow2(
+  map: ClusterMap,
+  source: ImageSource,
+  backingFile?: string,
+): Qcow2Stream {
+  const layout = layoutOf(map)
+  async function* chunks(): AsyncGenerator<Buffer> {
+    yield header(map, layout, backingFile)
+    yield* refcounts(map, layout)
+    yield* mappingTables(map, layout)
+    for await (const { buffer } of readBatches(map, source)) yield buffer
+  }
+  return { lengthBytes: layout.end * map.clusterBytes, chunks: chunks() }
+}
+
+function layoutOf({ clusterBytes, data, sizeBytes, zero }: ClusterMap): Layout {
+  const perTable = clusterBytes / ENTRY_BYTES
+  const l1Entries = Math.ceil(sizeBytes / clusterBytes / perTable)
+  const isUsed = (table: number): boolean =>
+    [data, zero].some(
+      (bits) => !bits.runs(true, table * perTable, (table + 1) * perTable).next().done,
+    )
+  const tables = Array.from({ length: l1Entries }, (_, table) => table).filter(isUsed)
+  let stored = 0
+  for (const [start, end] of data.runs()) stored += end - start
+  // The refcount blocks also count themselves.
+  for (let blocks = 1; ; blocks++) {
+    const refcountBlocks = 1 + Math.ceil(blocks / perTable)
+    const l1 = refcountBlocks + blocks
+    const l2 = l1 + Math.ceil(l1Entries / perTable)
+    const end = l2 + tables.length + stored
+    if (end * REFCOUNT_ONE.length <= blocks * clusterBytes)
+      return { l1Entries, tables, refcountBlocks, l1, l2, data: l2 + tables.length, end }
+  }
+}
+
+function header(
+  { clusterBytes, sizeBytes }: ClusterMap,
+  layout: Layout,
+  backingFile?: string,
+): Buffer {
+  const buffer = Buffer.alloc(clusterBytes)
+  buffer.writeUInt32BE(MAGIC, HEADER.magic)
+  buffer.writeUInt32BE(3, HEADER.version)
+  buffer.writeUInt32BE(Math.log2(clusterBytes), HEADER.clusterBits)
+  buffer.writeBigUInt64BE(BigInt(sizeBytes), HEADER.size)
+  buffer.writeUInt32BE(layout.l1Entries, HEADER.l1Entries)
+  buffer.writeBigUInt64BE(BigInt(layout.l1 * clusterBytes), HEADER.l1Offset)
+  buffer.writeBigUInt64BE(BigInt(clusterBytes), HEADER.refcountTableOffset)
+  buffer.writeUInt32BE(layout.refcountBlocks - 1, HEADER.refcountTableClusters)
+  buffer.writeUInt32BE(Math.log2(8 * REFCOUNT_ONE.length), HEADER.refcountOrder)
+  buffer.writeUInt32BE(HEADER_BYTES, HEADER.headerLength)
+  if (backingFile === undefined) return buffer
+  const formatLength = buffer.write('qcow2', HEADER_BYTES + 8)
+  buffer.writeUInt32BE(BACKING_FORMAT_EXTENSION, HEADER_BYTES)
+  buffer.writeUInt32BE(formatLength, HEADER_BYTES + 4)
+  const nameLength = buffer.write(backingFile, BACKING_FILE_OFFSET)
+  buffer.writeBigUInt64BE(BigInt(BACKING_FILE_OFFSET), HEADER.backingFileOffset)
+  buffer.writeUInt32BE(nameLength, HEADER.backingFileLength)
+  return buffer
+}
+
+function* refcounts(
+  { clusterBytes }: ClusterMap,
+  { end, l1, refcountBlocks }: Layout,
+): Generator<Buffer> {
+  const blocks = l1 - refcountBlocks
+  const table = Buffer.alloc((refcountBlocks - 1) * clusterBytes)
+  for (let index = 0; index < blocks; index++)
+    table.writeBigUInt64BE(BigInt((refcountBlocks + index) * clusterBytes), index * ENTRY_BYTES)
+  yield table
+  const block = Buffer.alloc(clusterBytes, REFCOUNT_ONE)
+  for (let index = 0; index < blocks; index++) {
+    const remainingBytes = end * REFCOUNT_ONE.length - index * clusterBytes
+    yield block.fill(0, Math.min(clusterBytes, remainingBytes))
+  }
+}
+
+function* mappingTables(
+  { clusterBytes, data, zero }: ClusterMap,
+  layout: Layout,
+): Generator<Buffer> {
+  const l1 = Buffer.alloc((layout.l2 - layout.l1) * clusterBytes)
+  for (const [position, table] of layout.tables.entries())
+    l1.writeBigUInt64BE(entryFor((layout.l2 + position) * clusterBytes), table * ENTRY_BYTES)
+  yield l1
+  const perTable = clusterBytes / ENTRY_BYTES
+  const l2 = Buffer.alloc(clusterBytes)
+  let next = layout.data
+  for (const table of layout.tables) {
+    l2.fill(0)
+    for (let index = 0; index < perTable; index++) {
+      const cluster = table * perTable + index
+      if (data.has(cluster))
+        l2.writeBigUInt64BE(entryFor(next++ * clusterBytes), index * ENTRY_BYTES)
+      else if (zero.has(cluster)) l2.writeBigUInt64BE(ZERO_ENTRY, index * ENTRY_BYTES)
+    }
+    yield l2
+  }
+}
+
+/** Reads the stored clusters, each batch while the previous one is being consumed. */
+export async function* readBatches(map: ClusterMap, source: ImageSource): AsyncGenerator<Batch> {
+  let ready: Batch | undefined
+  for (const { buffer, extents } of batchesOf(map)) {
+    const reads = Promise.allSettled(
+      extents.map(({ data, offsetBytes }) => source.read(data, offsetBytes)),
+    )
+    if (ready) yield ready
+    for (const read of await reads) if (read.status === 'rejected') throw read.reason
+    ready = { buffer, extents }
+  }
+  if (ready) yield ready
+}
