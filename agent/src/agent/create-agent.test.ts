@@ -130,6 +130,7 @@ describe('an agent', () => {
       'machine-move',
       'machine-pause',
       'tpm',
+      'backupJob',
     ]
     expect(heard).toMatchObject([{ hello: { itemKinds } }])
     peer()?.offer(welcome)

@@ -6,6 +6,7 @@ import type { Logger } from '@keelson/shared/logging'
 import type { DesiredItem } from '@keelson/shared/model'
 import type { ItemKind, ItemReport, ItemStatus } from '@keelson/shared/node-items'
 import type { Clock, Rng } from '@keelson/shared/runtime'
+import type { NodeStorage } from './node-storage.ts'
 import type { Standing } from './volume-access.ts'
 
 /** What the node currently knows about the cluster. */
@@ -25,6 +26,8 @@ export interface Environment {
   readonly log: Pick<Logger, 'debug' | 'info' | 'warn'>
   /** Absent in tests without a cluster. */
   readonly cluster?: ClusterView
+  /** Absent in tests without pools. */
+  readonly storage?: NodeStorage
 }
 
 /** A driver's handle on the runner. */

@@ -70,7 +70,13 @@ const task = v.variant('type', [
    * Removes complete or partial backups, except for layers that others need, and frees the space.
    * It must not overlap with other jobs on the same repository.
    */
-  v.object({ type: v.literal('Delete'), repository, backups: v.array(backupUid) }),
+  v.object({
+    type: v.literal('Delete'),
+    repository,
+    backups: v.array(backupUid),
+    /** Keep those that have a manifest. */
+    partialOnly: v.optional(v.boolean()),
+  }),
 ])
 
 const failure = v.picklist([

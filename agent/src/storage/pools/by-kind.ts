@@ -46,6 +46,7 @@ export function createStorageByKind(
     createSnapshot: async (pool, snapshot, options) =>
       of(pool).createSnapshot(pool, snapshot, options),
     readSnapshot: async (pool, uid, read) => of(pool).readSnapshot(pool, uid, read),
+    scanSnapshot: async (pool, uid, options) => of(pool).scanSnapshot(pool, uid, options),
     removeSnapshot: async (pool, uid, options) => of(pool).removeSnapshot(pool, uid, options),
     reclaim: async (pool, options) => of(pool).reclaim(pool, options),
   }

@@ -74,6 +74,8 @@ export function driverOf<Context>(context: Context, parts: DriverParts<Context>)
       ),
     readSnapshot: (pool, uid, read) =>
       attempt(`read snapshot ${uid}`, () => parts.readSnapshot(context, pool, uid, read)),
+    scanSnapshot: (pool, uid, options) =>
+      attempt(`scan snapshot ${uid}`, () => parts.scanSnapshot(context, pool, uid, options)),
     removeSnapshot: (pool, uid, call = {}) =>
       attempt(`remove snapshot ${uid}`, () => parts.removeSnapshot(context, pool, uid, call)),
     reclaim: (pool, call = {}) =>

@@ -19,6 +19,7 @@ import {
   type StoragePoolKind,
   VOLUME_ALIGNMENT_BYTES,
 } from '@keelson/shared/model'
+import type { ScanOptions, ScanResult } from '../../reconcile/index.ts'
 
 /** How a pool keeps its volumes. */
 export type PoolKind = StoragePoolKind
@@ -219,6 +220,12 @@ export interface StorageDriver {
    * Needs no free space. Raises NOT_FOUND when there is no such snapshot.
    */
   readSnapshot(pool: PoolConfig, uid: string, read: (path: string) => Promise<void>): Promise<void>
+
+  /**
+   * Reports a snapshot's allocated or changed ranges. Call it during `readSnapshot`, which keeps
+   * the pool active. Raises UNIMPLEMENTED if the pool cannot tell, or NOT_FOUND.
+   */
+  scanSnapshot(pool: PoolConfig, uid: string, options: ScanOptions): Promise<ScanResult>
 
   /** Puts the snapshot in the trash. One that is not there counts as removed. */
   removeSnapshot(pool: PoolConfig, uid: string, options?: CallOptions): Promise<void>

@@ -107,6 +107,9 @@ export function createFakeStorage(options: FakeStorageOptions): StorageDriver {
       if (!openPool(context, pool).snapshots.has(uid)) throw missingSnapshot(pool, uid)
       await read(`/dev/fake-${uid}`)
     },
+    async scanSnapshot(pool) {
+      throw new KeelsonError('UNIMPLEMENTED', `pool ${pool.name} tracks no changes`)
+    },
     removeSnapshot: ofItem('removeSnapshot', removeSnapshot),
   }
 }

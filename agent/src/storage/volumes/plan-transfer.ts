@@ -11,6 +11,7 @@ import type {
   ObservedReplica,
   ObservedSnapshot,
 } from '@keelson/shared/model'
+import { presentSpecs } from '@keelson/shared/node-items'
 import { type PoolConfig, SCRATCH_PREFIX, type VolumeConfig } from '../pools/driver.ts'
 import { keyOf, only, type PlanContext, type Planned } from './plan-context.ts'
 import type { Receive, RemoveReplica } from './step.ts'
@@ -90,17 +91,20 @@ function nextSnapshot({ snapshotUids }: DesiredTransfer, listing: PoolListing): 
   return snapshotUids.findIndex((uid) => !listing.snapshots.has(uid))
 }
 
-/** Removes the scratch volumes of transfers that have ended. */
+/** Removes the scratch volumes of transfers and backups that have ended. */
 export function planScratchRemoval(context: PlanContext, poolUid: string): RemoveReplica[] {
   const pool = context.pool(poolUid)
   if (pool?.view?.kind !== 'Listed') return []
   const { missing, volumes } = pool.view.listing
-  const { transfers = [] } = context.desired
+  const scratch = [...volumes.keys(), ...missing].filter((uid) => uid.startsWith(SCRATCH_PREFIX))
+  if (scratch.length === 0) return []
+  const { items = [], transfers = [] } = context.desired
   const needed = new Set(transfers.flatMap(({ id, snapshotUids }) => [id, ...snapshotUids]))
-  return [...volumes.keys(), ...missing]
-    .filter(
-      (uid) => uid.startsWith(SCRATCH_PREFIX) && !needed.has(uid.slice(SCRATCH_PREFIX.length)),
-    )
+  for (const { task } of presentSpecs('backupJob', items).values()) {
+    if (task.type === 'Upload') needed.add(task.snapshotUid)
+  }
+  return scratch
+    .filter((uid) => !needed.has(uid.slice(SCRATCH_PREFIX.length)))
     .map((volumeUid) => ({
       type: 'RemoveReplica',
       item: `replica/${volumeUid}`,

@@ -24,6 +24,7 @@ import { type CreateDriver, describeError, startRunner } from '../../reconcile/i
 import { createDiskTasks, type DiskTools, NO_DISK_TOOLS } from './disk-tasks.ts'
 import { createExecutor, type Executor, type StepOutcome } from './executor.ts'
 import { createHolder } from './io-suspension.ts'
+import { createNodeStorage } from './node-storage.ts'
 import { createItemBook, type ItemBook } from './observed-items.ts'
 import { performStep, type StepTools } from './perform.ts'
 import { configOf, madeBy, type Plan, plan, stepsOf } from './plan.ts'
@@ -109,7 +110,8 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     findApart: (volumes: readonly string[], node: string) =>
       findApart(options.desired(), replication, volumes, node),
   }
-  const runnerOptions = { clock, cluster, rng, log, onChange: replanSoon }
+  const storage = createNodeStorage(driver, options.desired, book)
+  const runnerOptions = { clock, cluster, storage, rng, log, onChange: replanSoon }
   const itemRunner = startRunner(options.itemDrivers ?? [], runnerOptions)
   const quiet = { quiesce: itemRunner.quiesce, desired: options.desired }
   const survey = createSurvey({

@@ -5,6 +5,7 @@
  */
 import type { CallOptions, PoolConfig, StorageDriver } from '../driver.ts'
 import { type DriverOptions, driverContext, driverOf } from '../driver-base.ts'
+import { scanSnapshot } from './changed-ranges.ts'
 import type { FileContext } from './context.ts'
 import { openPoolDirectory } from './pool-directory.ts'
 import { listPool, preparePool, removePool } from './pools.ts'
@@ -27,6 +28,7 @@ export function createFileDriver(options: DriverOptions): StorageDriver {
     removeVolume,
     createSnapshot,
     readSnapshot,
+    scanSnapshot,
     removeSnapshot,
     reclaim,
   })

@@ -55,14 +55,15 @@ export interface TestFilesystem {
 
 /** Makes and mounts a file system; `sectorBytes` is that of the disk it believes to be on. */
 export async function mountTestFilesystem(
-  kind: 'ext4' | 'xfs',
+  kind: 'btrfs' | 'ext4' | 'xfs',
   sectorBytes = 512,
+  capacityBytes: number = CAPACITY_BYTES,
 ): Promise<TestFilesystem> {
   const base = await mkdtemp(join(tmpdir(), `keelson-${kind}-`))
   const image = join(base, 'image')
   const directory = join(base, 'mount')
   await mkdir(directory)
-  await runTool('truncate', '--size', String(CAPACITY_BYTES), image)
+  await runTool('truncate', '--size', String(capacityBytes), image)
   const size = ['--sector-size', String(sectorBytes)]
   const device = await runTool('losetup', '--find', '--show', ...size, image)
   await runTool(`mkfs.${kind}`, '-q', device)

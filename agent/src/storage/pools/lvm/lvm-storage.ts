@@ -5,6 +5,7 @@
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import type { StorageDriver } from '../driver.ts'
 import { type DriverOptions, driverContext, driverOf } from '../driver-base.ts'
+import { scanSnapshot } from './changed-ranges.ts'
 import { CHANGING, runLvmTool } from './command.ts'
 import type { LvmContext } from './context.ts'
 import { lvmConfiguration } from './filter.ts'
@@ -26,6 +27,7 @@ export function createLvmStorage(options: DriverOptions): StorageDriver {
     removeVolume,
     createSnapshot,
     readSnapshot,
+    scanSnapshot,
     removeSnapshot,
     reclaim,
   })

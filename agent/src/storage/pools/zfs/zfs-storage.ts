@@ -7,6 +7,7 @@ import { createKeyedQueue } from '@keelson/shared/runtime'
 import type { CallOptions, PoolConfig, StorageDriver } from '../driver.ts'
 import { type DriverOptions, driverContext, driverOf } from '../driver-base.ts'
 import { shareCalls } from '../share-calls.ts'
+import { scanSnapshot } from './changed-ranges.ts'
 import type { ZfsContext } from './context.ts'
 import { listTree } from './listing.ts'
 import { listPool, preparePool, removePool } from './pools.ts'
@@ -31,6 +32,7 @@ export function createZfsStorage(options: DriverOptions): StorageDriver {
     removeVolume,
     createSnapshot,
     readSnapshot,
+    scanSnapshot,
     removeSnapshot,
     reclaim,
   })

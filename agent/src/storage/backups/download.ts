@@ -1,0 +1,48 @@
+/** Reads layers from a repository and checks them against the manifest. */
+import { createHash } from 'node:crypto'
+import type { ManifestDisk } from '@keelson/shared/backup-format'
+import { BackupError, type Repository } from '@keelson/shared/restic'
+import { readQcow2 } from '../qcow2/index.ts'
+import { layerFile } from './catalog.ts'
+import { type JobContext, startProgress } from './context.ts'
+import { listSnapshots, readManifest, requireLayers } from './manifests.ts'
+
+/** The length of all layers of the disks. */
+export function downloadBytes(disks: readonly ManifestDisk[]): number {
+  return disks.flatMap(({ layers }) => layers).reduce((sum, one) => sum + one.lengthBytes, 0)
+}
+
+/** Yields one layer, and throws at its end if the checksum differs. */
+export async function* downloadLayer(
+  repository: Repository,
+  disk: ManifestDisk,
+  index: number,
+  advance: (bytes: number) => void,
+): AsyncGenerator<Buffer> {
+  const { id, sha256 } = disk.layers[index]!
+  const hash = createHash('sha256')
+  for await (const chunk of repository.read(id, layerFile(index))) {
+    hash.update(chunk)
+    advance(chunk.length)
+    yield chunk
+  }
+  if (hash.digest('hex') !== sha256)
+    throw new BackupError('Damaged', `layer ${index} of disk "${disk.name}" has a wrong checksum`)
+}
+
+/** Decodes everything that a restore would, and discards it. */
+export async function verifyBackup(
+  repository: Repository,
+  backup: string,
+  context: JobContext,
+): Promise<void> {
+  const { disks } = await readManifest(repository, await listSnapshots(repository), backup)
+  await requireLayers(repository, disks)
+  const advance = startProgress(context, 'verifying', downloadBytes(disks))
+  for (const disk of disks) {
+    for (const index of disk.layers.keys()) {
+      const chunks = downloadLayer(repository, disk, index, advance)
+      await readQcow2(chunks, disk.sizeBytes, async () => undefined)
+    }
+  }
+}

@@ -1,0 +1,161 @@
+/** Queues, starts and cancels the backup jobs of a node. */
+import { mkdir } from 'node:fs/promises'
+import { assert, KeelsonError } from '@keelson/shared/errors'
+import { findTool } from '@keelson/shared/exec'
+import type { DesiredItem } from '@keelson/shared/model'
+import { decodeItem, type ItemSpec } from '@keelson/shared/node-items'
+import { BackupError } from '@keelson/shared/restic'
+import type { Timer } from '@keelson/shared/runtime'
+import { type BatchDriver, type DriverContext, describeError } from '../../reconcile/index.ts'
+import type { JobContext } from './context.ts'
+import { type JobReport, openResultStore } from './results.ts'
+import { runTask } from './tasks.ts'
+
+type JobSpec = ItemSpec<'backupJob'>
+
+interface RunningJob {
+  readonly spec: JobSpec
+  readonly abort: AbortController
+  readonly ended: Promise<void>
+}
+
+const DEFAULT_MAX_JOBS = 2
+/** Each report is a transaction in the coordinator's store. */
+const PROGRESS_MS = 2_000
+const QUEUE_POLL_MS = 1_000
+/** Only these tasks count toward the limit, so that the short ones do not wait for hours. */
+const BULK_TASKS: ReadonlySet<JobSpec['task']['type']> = new Set([
+  'Upload',
+  'Restore',
+  'Verify',
+  'Delete',
+])
+
+/** `directory` holds the results of jobs and restic's temporary files. */
+export function createBackupDriver(
+  directory: string,
+  context: DriverContext,
+): BatchDriver<'backupJob'> {
+  const { clock, cluster, log, storage, wake } = context
+  const results = openResultStore(directory)
+  const reports = new Map<string, JobReport>()
+  const running = new Map<string, RunningJob>()
+  let wanted: ReadonlyMap<string, DesiredItem> | undefined
+  let hasRestic = false
+  let poll: Timer | undefined
+
+  function waitingFor({ target, task }: JobSpec): string | undefined {
+    // The stored desired state may name a job that has since been cancelled.
+    if (cluster?.isHeard() === false) return 'the coordinator'
+    if (task.type === 'Upload' && !storage?.snapshot(task.snapshotUid)) return 'the snapshot'
+    if (task.type === 'Restore' && !storage?.writableDevice(task.volumeUid)) return 'the volume'
+    const others = [...running.values()]
+      .map(({ spec }) => spec)
+      .filter((spec) => spec.target.location === target.location)
+    const bulk = others.filter((spec) => BULK_TASKS.has(spec.task.type))
+    const isFull = BULK_TASKS.has(task.type) && bulk.length >= (target.maxJobs || DEFAULT_MAX_JOBS)
+    return isFull || others.some((spec) => conflicts(spec.task, task))
+      ? 'other backup jobs on the node'
+      : undefined
+  }
+
+  async function execute(uid: string, spec: JobSpec, signal: AbortSignal): Promise<JobReport> {
+    assert(storage, "backup jobs need the node's storage")
+    let progress: JobReport['status'] = {}
+    let reportedAt = 0
+    const onProgress: JobContext['onProgress'] = (message, doneBytes, totalBytes) => {
+      progress = { doneBytes, totalBytes }
+      if (doneBytes > 0 && clock.now() - reportedAt < PROGRESS_MS) return
+      reportedAt = clock.now()
+      reports.set(uid, { phase: 'Pending', message, status: progress })
+      wake()
+    }
+    await mkdir(directory, { recursive: true, mode: 0o700 })
+    const result = await runTask(spec, {
+      signal,
+      storage,
+      log,
+      onProgress,
+      temporaryDirectory: directory,
+    })
+    return { phase: 'Ready', message: '', status: { ...progress, ...result } }
+  }
+
+  async function run(uid: string, spec: JobSpec, signal: AbortSignal): Promise<void> {
+    const report = await execute(uid, spec, signal).catch(failed)
+    if (signal.aborted) return
+    await results.write(uid, report)
+    reports.set(uid, report)
+    const fields = { job: uid, task: spec.task.type }
+    if (report.phase === 'Ready') log.info(fields, 'backup job done')
+    else log.warn({ ...fields, reason: report.message }, 'backup job failed')
+  }
+
+  /** Starts a job unless it has ended or must wait, and returns its report. */
+  async function advance({ spec: encoded, uid }: DesiredItem): Promise<JobReport> {
+    const known = reports.get(uid) ?? (await results.read(uid))
+    if (known && known.phase !== 'Pending') return known
+    const spec = decodeItem('backupJob', 'spec', encoded)
+    const obstacle = wanted?.has(uid) ? waitingFor(spec) : 'cancellation'
+    if (obstacle) {
+      poll ??= clock.after(QUEUE_POLL_MS, () => wake())
+      return { phase: 'Pending', message: `waiting for ${obstacle}`, status: {} }
+    }
+    const abort = new AbortController()
+    const ended = run(uid, spec, AbortSignal.any([abort.signal, context.signal]))
+      .catch((error) => void reports.set(uid, failed(error)))
+      .finally(() => {
+        running.delete(uid)
+        wake()
+      })
+    running.set(uid, { spec, abort, ended })
+    return { phase: 'Pending', message: 'starting', status: {} }
+  }
+
+  return {
+    mode: 'Batch',
+    name: 'backups',
+    kinds: ['backupJob'],
+    capabilities: () => (hasRestic ? ['backupJob'] : []),
+    accept(items) {
+      const present = items.filter(({ intent }) => intent === 'Present')
+      wanted = new Map(present.map((item) => [item.uid, item]))
+      for (const [uid, { abort }] of running) {
+        if (!wanted.has(uid)) abort.abort(new KeelsonError('CANCELLED', 'the job was cancelled'))
+      }
+    },
+    volumesChanged() {
+      if (poll) wake()
+    },
+    async apply() {
+      poll?.cancel()
+      poll = undefined
+      hasRestic ||= (await findTool('restic')) !== undefined
+      if (!wanted) return
+      for (const uid of reports.keys()) if (!wanted.has(uid)) reports.delete(uid)
+      await results.retain([...wanted.keys()])
+      for (const [uid, item] of wanted) {
+        if (!running.has(uid)) reports.set(uid, await advance(item).catch(failed))
+      }
+    },
+    report({ intent, uid }) {
+      if (intent === 'Present') return reports.get(uid)
+      return { phase: running.has(uid) ? 'Pending' : 'Absent', message: '', status: {} }
+    },
+    async close() {
+      poll?.cancel()
+      await Promise.all([...running.values()].map(({ ended }) => ended))
+    },
+  }
+}
+
+/** A cancelled job holds its lock for a moment, and the deletion of its data must wait for that. */
+function conflicts(a: JobSpec['task'], b: JobSpec['task']): boolean {
+  if (a.type === 'Scan' || b.type === 'Scan') return false
+  return a.repository.name === b.repository.name && (a.type === 'Delete' || b.type === 'Delete')
+}
+
+function failed(error: unknown): JobReport {
+  const failure = error instanceof BackupError ? error.failure : 'Other'
+  return { phase: 'Failed', message: describeError(error), status: { failure } }
+}

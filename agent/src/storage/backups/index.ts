@@ -1,0 +1,13 @@
+/** Backup jobs: the changed ranges of snapshots are stored as qcow2 layers in restic. */
+import { join } from 'node:path'
+import type { DriverModule } from '../../reconcile/index.ts'
+import { createBackupDriver } from './driver.ts'
+import { simulateBackups } from './simulated.ts'
+
+export { createBackupDriver }
+
+/** The kind "backupJob". */
+export const backups: DriverModule = {
+  real: (host) => (context) => createBackupDriver(join(host.dataDirectory, 'backups'), context),
+  simulated: () => simulateBackups,
+}

@@ -1,0 +1,89 @@
+/** Completes, reads and deletes the backups in one repository. */
+import { text } from 'node:stream/consumers'
+import {
+  type BackupManifest,
+  type ManifestDisk,
+  parseManifest,
+} from '@keelson/shared/backup-format'
+import { isCode } from '@keelson/shared/errors'
+import type { BackupTask } from '@keelson/shared/node-items'
+import { BackupError, type Repository, type ResticSnapshot } from '@keelson/shared/restic'
+import { backupOf, committedBackups, MANIFEST_FILE, planDeletion, tagsFor } from './catalog.ts'
+
+/** Stores the manifest, which makes the backup complete. */
+export async function commitBackup(
+  repository: Repository,
+  manifest: BackupManifest,
+): Promise<void> {
+  await requireLayers(repository, manifest.disks)
+  await repository.ensure()
+  const tops = manifest.disks.flatMap(({ layers }) => layers.slice(-1))
+  const tags = [
+    `name=${manifest.name}`,
+    `source=${manifest.source}`,
+    ...tagsFor(manifest.uid, tops),
+  ]
+  const json = `${JSON.stringify(manifest, undefined, 2)}\n`
+  await repository.store(MANIFEST_FILE, [Buffer.from(json)], tags)
+}
+
+/** Throws unless the repository lists all layers of the disks. */
+export async function requireLayers(
+  repository: Repository,
+  disks: readonly ManifestDisk[],
+): Promise<void> {
+  const stored = await repository.snapshotIds()
+  for (const { layers, name } of disks) {
+    const index = layers.findIndex(({ id }) => !stored.has(id))
+    if (index >= 0)
+      throw new BackupError(
+        'Damaged',
+        `layer ${index} of disk "${name}" is missing from the target`,
+      )
+  }
+}
+
+/** The snapshots of a repository, which may not exist. */
+export async function listSnapshots(repository: Repository): Promise<ResticSnapshot[]> {
+  return (await repository.snapshotIds()).size === 0 ? [] : repository.snapshots()
+}
+
+/** Reads a backup's newest intact manifest. An interrupted commit can leave a truncated one. */
+export async function readManifest(
+  repository: Repository,
+  snapshots: readonly ResticSnapshot[],
+  backup: string,
+): Promise<BackupManifest> {
+  const copies = snapshots.filter((one) => one.file === MANIFEST_FILE && backupOf(one) === backup)
+  let failure = new BackupError('Damaged', "the backup's manifest is missing from the target")
+  for (const { id } of copies.toReversed()) {
+    try {
+      return parseManifest(await text(repository.read(id, MANIFEST_FILE)))
+    } catch (error) {
+      if (!isCode(error, 'DATA_LOSS')) throw error
+      failure = new BackupError('Damaged', error.message, { details: error.details })
+    }
+  }
+  throw failure
+}
+
+/** Deletes backups and frees their space. Safe to repeat after an interruption. */
+export async function deleteBackups(
+  repository: Repository,
+  { backups, partialOnly }: BackupTask<'Delete'>,
+): Promise<void> {
+  if (!(await repository.exists())) return
+  const snapshots = await listSnapshots(repository)
+  // restic skips a snapshot that it cannot read, whose layers would then look unused.
+  const read = new Set(snapshots.map(({ id }) => id))
+  const unread = [...(await repository.snapshotIds())].find((id) => !read.has(id))
+  if (unread !== undefined)
+    throw new BackupError(
+      'Other',
+      `nothing was deleted, because restic snapshot ${unread.slice(0, 8)} is unreadable; run "restic check"`,
+    )
+  const kept = partialOnly ? committedBackups(snapshots) : new Set<string>()
+  const deleted = backups.filter((backup) => !kept.has(backup))
+  for (const ids of planDeletion(snapshots, deleted)) await repository.forget(ids)
+  await repository.prune()
+}

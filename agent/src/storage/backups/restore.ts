@@ -1,0 +1,158 @@
+/**
+ * Restores a disk to a new volume. Layers are applied newest first, so each block is written at
+ * most once, and zeros are skipped so that a thin volume stays thin.
+ */
+import { crc32 } from 'node:zlib'
+import type { ManifestDisk } from '@keelson/shared/backup-format'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { BackupTask } from '@keelson/shared/node-items'
+import type { Repository } from '@keelson/shared/restic'
+import {
+  BATCH_BYTES,
+  type Bitmap,
+  createBitmap,
+  createClusterMap,
+  type Extent,
+  readBatches,
+  readQcow2,
+} from '../qcow2/index.ts'
+import { type BlockDevice, openBlockDevice } from '../transfer/index.ts'
+import { type JobContext, startProgress } from './context.ts'
+import { downloadBytes, downloadLayer } from './download.ts'
+import { listSnapshots, readManifest, requireLayers } from './manifests.ts'
+
+const BLOCK_BYTES = 4096
+/** Shorter runs of zeros are written, because splitting the write would cost more. */
+const HOLE_BYTES = 65_536
+const ZEROS = Buffer.alloc(BATCH_BYTES)
+
+/** Resolves once the volume has been flushed and reads back as the backup. */
+export async function restoreDisk(
+  repository: Repository,
+  task: BackupTask<'Restore'>,
+  context: JobContext,
+): Promise<void> {
+  const { disks } = await readManifest(repository, await listSnapshots(repository), task.backup)
+  const disk = disks.find(({ name }) => name === task.disk)
+  if (!disk) throw new KeelsonError('NOT_FOUND', `the backup has no disk "${task.disk}"`)
+  await requireLayers(repository, [disk])
+  const path = context.storage.writableDevice(task.volumeUid)
+  if (!path) throw new KeelsonError('UNAVAILABLE', 'the new volume is no longer writable')
+  await using device = await openBlockDevice(path, 'exclusive')
+  if ((await device.sizeBytes()) < disk.sizeBytes)
+    throw new KeelsonError('OUT_OF_RANGE', `the new volume is smaller than disk "${disk.name}"`)
+
+  if (await writeAndCompare(repository, disk, device, context)) return
+  // A pool that does not zero new blocks leaves old data where nothing was written.
+  context.log.warn({ path }, 'the restored volume differs from the backup; erasing it to try again')
+  for await (const extent of readDevice(device, disk, 'erasing', context)) {
+    for (const { data, offsetBytes } of withoutHoles(extent))
+      await device.write(data.fill(0), offsetBytes)
+  }
+  if (await writeAndCompare(repository, disk, device, context)) return
+  throw new KeelsonError(
+    'DATA_LOSS',
+    `disk "${disk.name}" does not read back as it was written; check the disks of the pool`,
+  )
+}
+
+async function writeAndCompare(
+  repository: Repository,
+  disk: ManifestDisk,
+  device: BlockDevice,
+  context: JobContext,
+): Promise<boolean> {
+  const expected = await writeLayers(repository, disk, device, context)
+  await device.flush()
+  let actual = 0
+  for await (const extent of readDevice(device, disk, 'reading back', context))
+    actual = addChecksum(actual, extent)
+  return actual === expected
+}
+
+/** Returns the checksum that the device should now have. */
+async function writeLayers(
+  repository: Repository,
+  disk: ManifestDisk,
+  device: BlockDevice,
+  context: JobContext,
+): Promise<number> {
+  const advance = startProgress(context, 'restoring', downloadBytes([disk]))
+  const covered = createBitmap(disk.sizeBytes / BLOCK_BYTES)
+  let checksum = 0
+
+  async function write(extents: readonly Extent[]): Promise<void> {
+    const visible = extents.flatMap((extent) => uncovered(extent, covered)).flatMap(withoutHoles)
+    const writes = visible.map(({ data, offsetBytes }) => device.write(data, offsetBytes))
+    checksum = visible.reduce(addChecksum, checksum)
+    await Promise.all(writes)
+  }
+
+  for (let index = disk.layers.length - 1; index >= 0; index--) {
+    const chunks = downloadLayer(repository, disk, index, advance)
+    const { clusterBytes, data, zero } = await readQcow2(chunks, disk.sizeBytes, write)
+    if (index === 0) break
+    const blocks = clusterBytes / BLOCK_BYTES
+    for (const clusters of [data, zero]) {
+      for (const [start, end] of clusters.runs()) covered.add(start * blocks, end * blocks)
+    }
+  }
+  return checksum
+}
+
+async function* readDevice(
+  device: BlockDevice,
+  { sizeBytes }: ManifestDisk,
+  activity: string,
+  context: JobContext,
+): AsyncGenerator<Extent> {
+  const advance = startProgress(context, activity, sizeBytes)
+  const whole = createClusterMap(sizeBytes, BATCH_BYTES)
+  whole.mark('Data', 0, sizeBytes)
+  for await (const { extents } of readBatches(whole, device)) {
+    context.signal.throwIfAborted()
+    for (const extent of extents) {
+      yield extent
+      advance(extent.data.length)
+    }
+  }
+}
+
+/** The parts that no newer layer has replaced. */
+function uncovered(extent: Extent, covered: Bitmap): Extent[] {
+  const first = extent.offsetBytes / BLOCK_BYTES
+  const runs = covered.runs(false, first, first + extent.data.length / BLOCK_BYTES)
+  return Array.from(runs, ([start, end]) =>
+    slice(extent, (start - first) * BLOCK_BYTES, (end - first) * BLOCK_BYTES),
+  )
+}
+
+function withoutHoles(extent: Extent): Extent[] {
+  const parts: Extent[] = []
+  let start = 0
+  for (let offset = 0; start < extent.data.length; offset += HOLE_BYTES) {
+    if (!isZero(extent.data.subarray(offset, offset + HOLE_BYTES))) continue
+    if (offset > start) parts.push(slice(extent, start, offset))
+    start = offset + HOLE_BYTES
+  }
+  return parts
+}
+
+/** Sums a CRC of each non-zero block, seeded with its position, so the order does not matter. */
+function addChecksum(checksum: number, { data, offsetBytes }: Extent): number {
+  if (isZero(data)) return checksum
+  let sum = checksum
+  for (let offset = 0; offset < data.length; offset += BLOCK_BYTES) {
+    const block = data.subarray(offset, offset + BLOCK_BYTES)
+    if (!isZero(block)) sum += crc32(block, ((offsetBytes + offset) / BLOCK_BYTES) >>> 0)
+  }
+  return sum % 2 ** 48
+}
+
+function slice({ data, offsetBytes }: Extent, start: number, end: number): Extent {
+  return { offsetBytes: offsetBytes + start, data: data.subarray(start, end) }
+}
+
+function isZero(data: Buffer): boolean {
+  return !data[0] && data.compare(ZEROS, 0, data.length) === 0
+}

@@ -1,0 +1,90 @@
+/**
+ * Backup jobs on a simulated node. They end at once and move no data. All simulated nodes of a
+ * process share their targets, which hold manifests in memory.
+ */
+import { createHash } from 'node:crypto'
+import { type BackupLayer, type BackupManifest, MAX_LAYERS } from '@keelson/shared/backup-format'
+import {
+  type BackupFailure,
+  type BackupTask,
+  type ItemSpec,
+  presentSpecs,
+} from '@keelson/shared/node-items'
+import type { BatchDriver } from '../../reconcile/index.ts'
+import type { JobResult } from './context.ts'
+import type { JobReport } from './results.ts'
+
+interface SimulatedTarget {
+  password?: string
+  readonly backups: Map<string, { repository: string; manifest: BackupManifest }>
+}
+
+const targets = new Map<string, SimulatedTarget>()
+
+/** A location that ends in /unreachable, /full or /damaged fails in that way. */
+export function simulateBackups(): BatchDriver<'backupJob'> {
+  let reports = new Map<string, JobReport>()
+  return {
+    mode: 'Batch',
+    name: 'backups',
+    kinds: ['backupJob'],
+    capabilities: () => ['backupJob'],
+    accept(items) {
+      const specs = [...presentSpecs('backupJob', items)]
+      reports = new Map(specs.map(([uid, spec]) => [uid, reports.get(uid) ?? simulate(spec)]))
+    },
+    report: ({ intent, uid }) =>
+      intent === 'Absent' ? { phase: 'Absent', message: '', status: {} } : reports.get(uid),
+  }
+}
+
+function simulate({ target: { location }, task }: ItemSpec<'backupJob'>): JobReport {
+  if (location.endsWith('/unreachable'))
+    return failed('Unreachable', 'the backup target is unreachable')
+  const target: SimulatedTarget = targets.get(location) ?? { backups: new Map() }
+  targets.set(location, target)
+  const stored = [...target.backups.values()]
+  switch (task.type) {
+    case 'Check':
+      target.password ??= task.repository.password
+      if (target.password !== task.repository.password)
+        return failed('WrongKey', 'the recovery key does not open the backup target')
+      return ready({ repositories: new Set(stored.map(({ repository }) => repository)).size })
+    case 'Scan':
+      return ready({ found: stored.filter(({ manifest }) => !task.known?.includes(manifest.uid)) })
+    case 'Upload':
+      if (location.endsWith('/full')) return failed('Full', 'the backup target is full')
+      return ready({ layers: layersOf(task), canBeBase: true })
+    case 'Commit':
+      target.backups.set(task.manifest.uid, {
+        repository: task.repository.name,
+        manifest: task.manifest,
+      })
+      return ready({})
+    case 'Delete':
+      if (task.partialOnly) return ready({})
+      for (const backup of task.backups) target.backups.delete(backup)
+      return ready({})
+    case 'Restore':
+    case 'Verify':
+      return location.endsWith('/damaged')
+        ? failed('Damaged', 'data in the backup target is missing or corrupt')
+        : ready({})
+  }
+}
+
+/** Volumes are a quarter full, and 1/64 of them changes between backups. */
+function layersOf({ base, sizeBytes, snapshotUid }: BackupTask<'Upload'>): BackupLayer[] {
+  const below = base && base.layers.length < MAX_LAYERS ? base.layers : []
+  const id = createHash('sha256').update(snapshotUid).digest('hex')
+  const lengthBytes = Math.ceil(sizeBytes / (below.length === 0 ? 4 : 64))
+  return [...below, { id, sha256: id, lengthBytes }]
+}
+
+function ready(status: JobResult): JobReport {
+  return { phase: 'Ready', message: '', status }
+}
+
+function failed(failure: BackupFailure, message: string): JobReport {
+  return { phase: 'Failed', message, status: { failure } }
+}

@@ -1,0 +1,113 @@
+/** Stores a snapshot as a full or incremental layer. */
+import { createHash } from 'node:crypto'
+import { type BackupLayer, MAX_LAYERS } from '@keelson/shared/backup-format'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import type { BackupTask } from '@keelson/shared/node-items'
+import type { Repository } from '@keelson/shared/restic'
+import type { RangeSink, SnapshotSource } from '../../reconcile/index.ts'
+import { type ClusterMap, clusterSizeFor, createClusterMap, writeQcow2 } from '../qcow2/index.ts'
+import { openBlockDevice } from '../transfer/index.ts'
+import { layerFile, tagsFor } from './catalog.ts'
+import { type JobContext, type JobResult, startProgress } from './context.ts'
+
+type Upload = BackupTask<'Upload'>
+
+interface LayerPlan {
+  readonly map: ClusterMap
+  /** Empty for a full layer. */
+  readonly below: readonly BackupLayer[]
+  readonly canBeBase: boolean
+}
+
+/** The layer is part of a backup only once a manifest names it. */
+export async function uploadLayer(
+  repository: Repository,
+  task: Upload,
+  context: JobContext,
+): Promise<JobResult> {
+  const snapshot = context.storage.snapshot(task.snapshotUid)
+  if (!snapshot) throw new KeelsonError('NOT_FOUND', 'the snapshot to back up was deleted')
+  await repository.ensure()
+  const stored = await repository.snapshotIds()
+  let result: JobResult = {}
+  await snapshot.read(async (path) => {
+    const plan =
+      (await planIncremental(snapshot, task, stored, context)) ??
+      (await planFull(snapshot, task, context))
+    const layer = await storeLayer(repository, task.backup, path, plan, context)
+    result = { layers: [...plan.below, layer], canBeBase: plan.canBeBase }
+  })
+  return result
+}
+
+async function planIncremental(
+  snapshot: SnapshotSource,
+  { base, sizeBytes }: Upload,
+  stored: ReadonlySet<string>,
+  context: JobContext,
+): Promise<LayerPlan | undefined> {
+  if (!base || base.sizeBytes > sizeBytes || base.layers.length >= MAX_LAYERS) return undefined
+  if (!base.layers.every(({ id }) => stored.has(id))) return undefined
+  const { signal } = context
+  const map = createClusterMap(sizeBytes, clusterSizeFor(sizeBytes, 4096))
+  const markGrowth: RangeSink = (kind, offsetBytes, lengthBytes) => {
+    const start = Math.max(offsetBytes, base.sizeBytes)
+    map.mark(kind, start, offsetBytes + lengthBytes - start)
+  }
+  try {
+    await snapshot.scan({ baseUid: base.snapshotUid, onRange: map.mark, signal })
+    // Growth exposes unchanged blocks that no earlier layer has, such as old DRBD metadata.
+    if (sizeBytes > base.sizeBytes) await snapshot.scan({ onRange: markGrowth, signal })
+    return { map, below: base.layers, canBeBase: true }
+  } catch (error) {
+    noteFallback(error, 'cannot find the changed ranges; storing a full layer', context)
+    return undefined
+  }
+}
+
+async function planFull(
+  snapshot: SnapshotSource,
+  { sizeBytes }: Upload,
+  context: JobContext,
+): Promise<LayerPlan> {
+  const map = createClusterMap(sizeBytes)
+  try {
+    const { tracksChanges } = await snapshot.scan({ onRange: map.mark, signal: context.signal })
+    return { map, below: [], canBeBase: tracksChanges }
+  } catch (error) {
+    noteFallback(error, 'cannot find the allocated ranges; reading the whole snapshot', context)
+    map.mark('Data', 0, sizeBytes)
+    return { map, below: [], canBeBase: false }
+  }
+}
+
+function noteFallback(error: unknown, message: string, { log, signal }: JobContext): void {
+  signal.throwIfAborted()
+  const isExpected = isCode(error, 'UNIMPLEMENTED') || isCode(error, 'NOT_FOUND')
+  log[isExpected ? 'debug' : 'warn']({ err: error }, message)
+}
+
+async function storeLayer(
+  repository: Repository,
+  backup: string,
+  path: string,
+  { below, map }: LayerPlan,
+  context: JobContext,
+): Promise<BackupLayer> {
+  await using device = await openBlockDevice(path, 'read')
+  if ((await device.sizeBytes()) < map.sizeBytes)
+    throw new KeelsonError('FAILED_PRECONDITION', 'the snapshot is smaller than its volume')
+  const backingFile = below.length === 0 ? undefined : layerFile(below.length - 1)
+  const { chunks, lengthBytes } = writeQcow2(map, device, backingFile)
+  const advance = startProgress(context, 'uploading', lengthBytes)
+  const hash = createHash('sha256')
+  async function* hashed(): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      hash.update(chunk)
+      yield chunk
+      advance(chunk.length)
+    }
+  }
+  const id = await repository.store(layerFile(below.length), hashed(), tagsFor(backup, below))
+  return { id, lengthBytes, sha256: hash.digest('hex') }
+}

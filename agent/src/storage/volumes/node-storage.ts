@@ -1,0 +1,36 @@
+/** Resolves UIDs to the snapshots and devices of this node. */
+import type { DesiredState } from '@keelson/shared/model'
+import type { NodeStorage } from '../../reconcile/index.ts'
+import type { StorageDriver } from '../pools/driver.ts'
+import type { ItemBook } from './observed-items.ts'
+import { configOf } from './plan.ts'
+
+/** Follows the desired and the observed state. */
+export function createNodeStorage(
+  driver: StorageDriver,
+  desired: () => DesiredState | undefined,
+  observed: ItemBook,
+): NodeStorage {
+  return {
+    snapshot(uid) {
+      const state = desired()
+      const snapshot = state?.snapshots.find((one) => one.uid === uid && one.intent === 'Present')
+      const pool = state?.pools.find((one) => one.uid === snapshot?.poolUid)
+      if (!state || !pool || observed.snapshots.get(uid)?.phase !== 'Ready') return undefined
+      const config = configOf(state, pool)
+      return {
+        read: (use) => driver.readSnapshot(config, uid, use),
+        scan: (options) => driver.scanSnapshot(config, uid, options),
+      }
+    },
+    writableDevice(volumeUid) {
+      const replica = desired()?.replicas.find((one) => one.volumeUid === volumeUid)
+      const seen = observed.replicas.get(volumeUid)
+      if (replica?.intent !== 'Present' || seen?.phase !== 'Ready') return undefined
+      // The initial sync also promotes the device, but only briefly.
+      const isPrimary = replica.replication?.primary && seen.replication?.role === 'Primary'
+      if (replica.replication && !isPrimary) return undefined
+      return seen.devicePath || undefined
+    },
+  }
+}
