@@ -12,7 +12,8 @@ type Tool = readonly [tool: string, debianPackage: string, users: readonly strin
 
 /** Tests that run agents or inspect processes. */
 const AGENTS = ['agent', 'shared/src/exec', 'test/']
-const FILE_SYSTEMS = ['agent', 'coordinator/src/store', 'test/kubernetes']
+const BACKUPS = ['test/backups', 'test/bench/backups']
+const FILE_SYSTEMS = ['agent', 'coordinator/src/store', 'test/kubernetes', ...BACKUPS]
 /** Tests that boot guests. */
 const GUESTS = ['agent/src/vms', 'test/machines', 'test/bench/machines']
 const OVN = ['agent/src/networks/ovn', 'agent/src/vms/metadata', 'test/machines', 'test/networks']
@@ -30,12 +31,13 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['drbdadm', 'drbd-utils', ['agent/src/storage/drbd', 'test/lab/drbd']],
   ['xz', 'xz-utils', ['agent/src/storage/images']],
   ['zstd', 'zstd', ['agent/src/storage/images']],
-  ['qemu-img', 'qemu-utils', ['agent/src/storage/images', ...GUESTS]],
+  ['qemu-img', 'qemu-utils', ['agent/src/storage', ...BACKUPS, ...GUESTS]],
   [
     'etcd',
     'etcd-server',
     ['coordinator', 'test/chaos', 'test/e2e', 'test/kubernetes', 'test/released'],
   ],
+  ['restic', 'restic', ['coordinator', 'test/']],
   ['protoc', 'protobuf-compiler', [WALKTHROUGHS]],
   ['grpc_python_plugin', 'protobuf-compiler-grpc', [WALKTHROUGHS]],
   ['/usr/include/google/protobuf/timestamp.proto', 'libprotobuf-dev', [WALKTHROUGHS]],

@@ -26,6 +26,7 @@ const RULES = [
     part: 'switches',
     fixture: /\b(createTestHosts|plugGuest)\(|\/(switch|host)-fixture\.ts'|'ovsdb-tool'/,
   },
+  { part: 'backups to S3', fixture: /\bstartSeaweedFs\(/ },
   { part: 'packages', path: /^test\/package\/(debian|npm)\./ },
   { part: 'etcd network faults', path: /^test\/chaos\/bad-network\./ },
   { part: 'browser', path: /^test\/console\/lists\./ },
