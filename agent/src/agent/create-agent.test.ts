@@ -126,6 +126,7 @@ describe('an agent', () => {
       'bridge',
       ...networks,
       'image',
+      'image-sandbox',
       'machine',
       'machine-move',
       'machine-pause',
