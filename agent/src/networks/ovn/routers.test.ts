@@ -1,3 +1,5 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
 import type { DesiredItem } from '@keelson/shared/model'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
@@ -10,6 +12,8 @@ import {
   type TestHost,
   type TestHosts,
 } from './testing/index.ts'
+
+const run = promisify(execFile)
 
 /** Two networks for each of two tenants; the tenants have the same addresses. */
 const [red, redToo] = [createTenant('red', 51, 1), createTenant('red-too', 52, 2)]
@@ -55,6 +59,15 @@ describe('routers of two tenants on three hosts', () => {
     ])
   })
 
+  it('advertise themselves again to guests that have lost their IPv6 route', async () => {
+    const guests = [first!, second!, third!]
+    for (const guest of guests) await guest.run('ip', '-6', 'route', 'flush', 'default')
+    for (const guest of guests)
+      await expect
+        .poll(() => guest.run('ip', '-6', 'route', 'show', 'default'), { interval: 500 })
+        .toContain('proto ra')
+  })
+
   it('lead outside from every host, by the one that has the exit', async () => {
     connectBridges(h1!, h2!)
     await world.want((host) => items(host, h1))
@@ -79,6 +92,27 @@ describe('routers of two tenants on three hosts', () => {
       return outside!.run('ip', 'route', 'get', '192.0.2.11')
     }
     await expect.poll(largestPacket).toContain('mtu 1442')
+  })
+
+  it('forget the MAC address of an upstream router that was replaced silently', async () => {
+    const sbctl = async (...args: string[]): Promise<string> =>
+      (
+        await run('ovn-sbctl', [`--db=unix:${h1!.runDirectory}/sb.sock`, '--bare', ...args])
+      ).stdout.trim()
+    const binding = () => sbctl('--columns=_uuid', 'find', 'MAC_Binding', 'ip=192.0.2.1')
+    const learned = await binding()
+    const sixMinutesAgo = Date.now() - 360_000
+    await sbctl(
+      'set',
+      'MAC_Binding',
+      learned,
+      'mac="02:00:00:00:00:99"',
+      `timestamp=${sixMinutesAgo}`,
+    )
+    // ovn-northd has planned its next check by the real timestamp. The agent restarts it.
+    process.kill(Number(h1!.daemons().get('northd')), 'SIGKILL')
+    await expect.poll(binding).not.toBe(learned)
+    await expect.poll(() => first!.shownTo('192.0.2.1')).toBe('192.0.2.10')
   })
 
   it('lead outside again when another host has the exit', async () => {

@@ -19,7 +19,7 @@ import {
 /** Mark of a row: uid of the network that it belongs to. */
 const NETWORK_KEY = 'keelson-network'
 
-type Texts = Readonly<Record<string, string>>
+type Texts = Readonly<Record<string, string | number>>
 type Members = readonly (string | number)[]
 
 /** A row that should be there. */

@@ -18,7 +18,7 @@ export function textsByKey(value: unknown): ReadonlyMap<string, string> {
 }
 
 /** Texts by key, to be written. */
-export function mapOf(texts: Readonly<Record<string, string>>): unknown {
+export function mapOf(texts: Readonly<Record<string, string | number>>): unknown {
   return ['map', Object.entries(texts)]
 }
 

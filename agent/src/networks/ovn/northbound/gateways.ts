@@ -26,6 +26,8 @@ const ENDS = {
 type End = keyof typeof ENDS
 
 const EVERYWHERE = ['0.0.0.0/0', '::/0']
+/** An upstream router that is replaced without a gratuitous ARP is unreachable for this long. */
+const MAC_AGE_SECONDS = 300
 
 /** The port of router or exit in their join. */
 export function joinEndRow(
@@ -93,7 +95,10 @@ export function exitRows(
     ...subnets.flatMap((subnet) => routeRows(uid, subnet, addressesOf('inner'))),
   ]
   const nat = natRows(uid, exit, subnets)
-  const options = { chassis: chassisOf(exit.node) }
+  const options = {
+    chassis: chassisOf(exit.node),
+    mac_binding_age_threshold: String(MAC_AGE_SECONDS),
+  }
   const links = {
     ports: marksOf(ports),
     static_routes: marksOf(routes),

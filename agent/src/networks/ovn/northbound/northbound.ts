@@ -2,10 +2,12 @@
  * Networks as rows of OVN's northbound database. Each host has a database of its own, with the same
  * keys as on all others: a packet says by them where it belongs.
  */
+
 import { type OvsTables, textsByKey, UID_KEY } from '../../ovsdb/index.ts'
 import { chassisOf } from '../chassis.ts'
 import type { Network, Port, Router, Wanted } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
+import { bandwidthRows } from './bandwidth.ts'
 import { dhcpFor, dhcpRows } from './dhcp.ts'
 import { namePortOf, nameRows, namesOf } from './dns.ts'
 import { isolationRows } from './isolation.ts'
@@ -20,7 +22,15 @@ export const NORTHBOUND = 'OVN_Northbound'
 /** What has to be known of it. */
 export const NORTHBOUND_COLUMNS = {
   NB_Global: ['nb_cfg', 'hv_cfg'],
-  Logical_Switch: ['name', 'ports', 'other_config', 'load_balancer', 'dns_records', 'external_ids'],
+  Logical_Switch: [
+    'name',
+    'ports',
+    'other_config',
+    'load_balancer',
+    'dns_records',
+    'qos_rules',
+    'external_ids',
+  ],
   Logical_Switch_Port: [
     'name',
     'type',
@@ -66,6 +76,7 @@ export const NORTHBOUND_COLUMNS = {
   DHCP_Options: ['cidr', 'options', 'external_ids'],
   Port_Group: ['name', 'ports', 'acls', 'external_ids'],
   Address_Set: ['name', 'addresses', 'external_ids'],
+  QoS: ['direction', 'priority', 'match', 'bandwidth', 'external_ids'],
   ACL: ['direction', 'priority', 'match', 'action', 'external_ids'],
 } as const
 
@@ -117,10 +128,12 @@ function networkRows(network: Network, routers: readonly Router[]): readonly Row
     ...(physical === undefined && { 'interconn-ts': uid }),
   }
   const names = nameRows(network)
+  const limits = bandwidthRows(network)
   const near = nearRouters(uid, routers)
   const links = {
     ports: [...marksOf(inside), ...(names.length > 0 ? [namePortOf(uid)] : [])],
     load_balancer: near.flatMap((router) => balancerMarks(router)),
+    qos_rules: marksOf(limits),
     dns_records: nearNames(network, near),
   }
   return [
@@ -133,6 +146,7 @@ function networkRows(network: Network, routers: readonly Router[]): readonly Row
     },
     ...inside,
     ...names,
+    ...limits,
     ...dhcpRows(network),
     ...(isolatePorts ? isolationRows(network) : []),
   ]

@@ -7,6 +7,9 @@ import { balancedAddresses, balancerRows } from './load-balancers.ts'
 import { peerRows } from './peering.ts'
 import { doorRow, marksOf, routerPortRow } from './ports.ts'
 
+/** The longest that a running guest waits to learn of a new IPv6 router. */
+const ADVERTISEMENT_SECONDS = 15
+
 /** Everything that a router needs on the host `node`, besides its ports in networks. */
 export function routerRows(router: Router, node: string): readonly Row[] {
   const { interfaces, spec, uid } = router
@@ -50,7 +53,13 @@ function interfaceRow(router: Router, { network, spec }: Interface): Row {
   const { macAddress } = spec
   const addresses = [...spec.addresses, ...balancedAddresses(router, network.uid)]
   // Of a way out over IPv6 guests hear from nobody else. They are not to invent addresses.
-  const ipv6_ra_configs = { address_mode: 'dhcpv6_stateful', mtu: String(network.spec.mtuBytes) }
+  const ipv6_ra_configs = {
+    address_mode: 'dhcpv6_stateful',
+    mtu: String(network.spec.mtuBytes),
+    // Guests solicit only when their link comes up, and drop the route after 18 hours.
+    send_periodic: 'true',
+    max_interval: String(ADVERTISEMENT_SECONDS),
+  }
   const hasVersionSix = addresses.some((address) => address.includes(':'))
   const name = nameOf(router.uid, network.uid)
   return routerPortRow(name, macAddress, addresses, hasVersionSix ? { ipv6_ra_configs } : {})
