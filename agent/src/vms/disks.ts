@@ -1,12 +1,14 @@
-/** Disks of a machine that runs: plugged in, told that they have grown, unplugged. Pure. */
+/** Disks of a machine that runs: plugged in, told that they have grown, limited, unplugged. Pure. */
+
 import { join } from 'node:path'
+import { sameData } from '@keelson/shared/model'
+import type { VmLayout } from '@keelson/shared/node-items'
 import {
   type DomainHost,
   escapeXml,
   renderDisk,
   type SeenDisk,
   type SeenMachine,
-  targetsOf,
 } from './libvirt/index.ts'
 import type { DiskSpec } from './spec.ts'
 
@@ -14,6 +16,7 @@ import type { DiskSpec } from './spec.ts'
 export type DiskStep =
   | { readonly type: 'Plug' | 'Unplug'; readonly device: string; readonly xml: string }
   | { readonly type: 'Resize'; readonly target: string; readonly sizeBytes: number }
+  | { readonly type: 'Throttle'; readonly target: string; readonly limits: DiskSpec['limits'] }
 
 /** What disks need. */
 export interface DiskPlan {
@@ -29,23 +32,23 @@ export function planDisks(
   wanted: readonly DiskSpec[],
   seen: readonly SeenDisk[],
   volumes: ReadonlyMap<string, number>,
+  layout: VmLayout,
   host: DomainHost,
 ): DiskPlan {
-  const targets = targetsOf(wanted, seen, host)
   const deviceOf = ({ volume }: DiskSpec) => join(host.deviceDirectory, volume)
   const plan = { waitsFor: '', isForStart: false }
-  for (const [index, disk] of wanted.entries()) {
+  for (const disk of wanted) {
     const device = deviceOf(disk)
     const sizeBytes = volumes.get(disk.volume)
     const own = seen.find((one) => one.device === device)
     if (own) {
-      const isGrown = !disk.isReadOnly && (own.sizeBytes ?? Number.NaN) < (sizeBytes ?? 0)
-      if (isGrown)
-        return { ...plan, step: { type: 'Resize', target: own.target, sizeBytes: sizeBytes! } }
+      const step = planAttached(disk, own, sizeBytes)
+      if (step) return { ...plan, step }
+      plan.isForStart ||= own.bus !== disk.bus.toLowerCase()
     } else if (disk.bus === 'Sata') plan.isForStart = true
     else if (sizeBytes === undefined) plan.waitsFor = `waits for volume ${disk.volume}`
     else {
-      const xml = renderDisk(disk, targets[index]!, host)
+      const xml = renderDisk(disk, layout, host)
       return { ...plan, step: { type: 'Plug', device, xml } }
     }
   }
@@ -59,6 +62,17 @@ export function planDisks(
     plan.isForStart = true
   }
   return plan
+}
+
+function planAttached(
+  { isReadOnly, limits }: DiskSpec,
+  seen: SeenDisk,
+  sizeBytes = 0,
+): DiskStep | undefined {
+  const { target } = seen
+  if (!isReadOnly && (seen.sizeBytes ?? Number.NaN) < sizeBytes)
+    return { type: 'Resize', target, sizeBytes }
+  return sameData(limits, seen.limits) ? undefined : { type: 'Throttle', target, limits }
 }
 
 /** What a machine waits for that is paused because a disk could not be written. */

@@ -1,5 +1,6 @@
 /** The VM driver: runs the node's VMs with libvirt. */
 
+import { VM_TUNING } from '@keelson/shared/node-items'
 import type { DriverContext, ItemDriver, TrackedItem } from '../reconcile/index.ts'
 import { inspectVm, type Machine, type Places, type VmStep } from './inspect.ts'
 import type { Expected } from './migration/index.ts'
@@ -62,6 +63,8 @@ export function createVmDriver(
       MOVES,
       PAUSES,
       WATCHDOG,
+      VM_TUNING,
+      ...hypervisor.machineTypes.slice(0, 1),
       ...(hypervisor.hasTpm ? [TPM] : []),
     ],
     accept,
@@ -69,13 +72,18 @@ export function createVmDriver(
     async scan() {
       await monitor.scan()
       // A failure here must not keep VMs from being started or stopped.
-      await tending.follow().catch((err) => context.log.warn({ err }, 'cannot set OOM scores'))
+      await tending
+        .follow()
+        .catch((err) =>
+          context.log.warn({ err }, 'cannot set the OOM scores or CPU affinity of VMs'),
+        )
     },
     plan({ uid }, signal) {
       const places: Places = {
         deviceDirectory: host.deviceDirectory,
         consoleDirectory: host.runDirectory,
         virtualization: hypervisor.virtualization,
+        machineTypes: hypervisor.machineTypes,
       }
       return inspectVm(machines.get(uid)!, places, services, signal)
     },

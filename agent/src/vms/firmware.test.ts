@@ -58,3 +58,23 @@ it('is the one before after a torn write, and never made anew once it was whole'
   await tear(1)
   await expect(n2.start()).rejects.toMatchObject({ code: 'DATA_LOSS' })
 })
+
+it('resets the UEFI variables, but not the TPM, when Secure Boot is turned on', async () => {
+  const libvirtDirectory = join(directory, 'n1')
+  const firmware = openFirmware({ node: 'n1', libvirtDirectory, deviceDirectory: directory })
+  const variables = join(libvirtDirectory, 'qemu/nvram', `${uid}_VARS.fd`)
+  const start = async (mode: string): Promise<string> => {
+    await rm(libvirtDirectory, { recursive: true, force: true })
+    await firmware.restore(uid, 'state', mode)
+    return readFile(variables, 'utf8').catch(() => 'nothing')
+  }
+  await mkdir(dirname(variables), { recursive: true })
+  await writeFile(variables, 'no keys')
+  await hostOf('n1').save('sealed')
+  expect([await start('Uefi'), await start('Uefi')]).toEqual(['no keys', 'no keys'])
+  expect([await start('UefiSecureBoot'), await start('UefiSecureBoot')]).toEqual([
+    'nothing',
+    'nothing',
+  ])
+  expect(await hostOf('n2').start()).toBe('sealed')
+})

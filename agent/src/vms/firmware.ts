@@ -4,7 +4,7 @@
  * places which are written by turns, so that a loss of power leaves one of them whole.
  */
 import { createHash } from 'node:crypto'
-import { type FileHandle, open, readFile, stat } from 'node:fs/promises'
+import { type FileHandle, open, readFile, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
@@ -16,8 +16,11 @@ export interface Firmware {
   stampOf(uid: string): Promise<string>
   /** Writes the files of a machine to its volume. */
   save(uid: string, volume: string): Promise<void>
-  /** Makes them what the volume has, unless they are as new. DATA_LOSS if that is damaged. */
-  restore(uid: string, volume: string): Promise<void>
+  /**
+   * Makes them what the volume has, unless they are as new. DATA_LOSS if that is damaged. Another
+   * `mode` than before resets the UEFI variables, because they hold the keys of Secure Boot.
+   */
+  restore(uid: string, volume: string, mode?: string): Promise<void>
 }
 
 /** Where things are on a host. */
@@ -33,6 +36,8 @@ interface Saved {
   readonly sequence: number
   /** The host that wrote it. */
   readonly node: string
+  /** The firmware that the UEFI variables are for; absent if unknown. */
+  readonly mode?: string | undefined
   /** In base64, by their kinds. */
   readonly files: Readonly<Record<string, string>>
 }
@@ -43,10 +48,11 @@ const HEAD = new RegExp(`^${MARK} (\\d+) ([\\da-f]{64})\n`)
 
 /** The memories on a host. */
 export function openFirmware({ deviceDirectory, libvirtDirectory, node }: FirmwareHost): Firmware {
+  const variablesOf = (uid: string) => join(libvirtDirectory, 'qemu/nvram', `${uid}_VARS.fd`)
   const pathsOf = (uid: string) =>
     Object.entries({
       tpm: join(libvirtDirectory, 'swtpm', uid, 'tpm2/tpm2-00.permall'),
-      uefi: join(libvirtDirectory, 'qemu/nvram', `${uid}_VARS.fd`),
+      uefi: variablesOf(uid),
     })
   return {
     async stampOf(uid) {
@@ -61,19 +67,10 @@ export function openFirmware({ deviceDirectory, libvirtDirectory, node }: Firmwa
         const content = await orNothing(readFile(path, 'base64'))
         if (content !== undefined) files[kind] = content
       }
-      const sequence = (before?.sequence ?? -1) + 1
-      const body = JSON.stringify({ sequence, node, files } satisfies Saved)
-      const all = Buffer.from(`${MARK} ${Buffer.byteLength(body)} ${sumOf(body)}\n${body}`)
-      if (all.length > PLACE_BYTES)
-        throw new KeelsonError(
-          'RESOURCE_EXHAUSTED',
-          `the TPM and UEFI state needs ${all.length} bytes, but volume ${volume} holds only ${PLACE_BYTES}`,
-        )
-      await device.write(all, 0, all.length, (sequence % 2) * PLACE_BYTES)
-      await device.sync()
+      await writeNext(device, volume, before, { node, mode: before?.mode, files })
     },
-    async restore(uid, volume) {
-      await using device = await open(join(deviceDirectory, volume), 'r')
+    async restore(uid, volume, mode) {
+      await using device = await open(join(deviceDirectory, volume), 'r+')
       const saved = await readNewest(device, volume)
       for (const [kind, path] of pathsOf(uid)) {
         const content = saved?.files[kind]
@@ -82,8 +79,33 @@ export function openFirmware({ deviceDirectory, libvirtDirectory, node }: Firmwa
         await makePublicDirectory(dirname(path))
         await writeFileDurably(path, Buffer.from(content, 'base64'))
       }
+      if (mode === undefined || mode === saved?.mode) return
+      const files = { ...saved?.files }
+      if (saved?.mode !== undefined) {
+        delete files.uefi
+        await rm(variablesOf(uid), { force: true })
+      }
+      await writeNext(device, volume, saved, { node, mode, files })
     },
   }
+}
+
+async function writeNext(
+  device: FileHandle,
+  volume: string,
+  before: Saved | undefined,
+  next: Omit<Saved, 'sequence'>,
+): Promise<void> {
+  const sequence = (before?.sequence ?? -1) + 1
+  const body = JSON.stringify({ sequence, ...next } satisfies Saved)
+  const all = Buffer.from(`${MARK} ${Buffer.byteLength(body)} ${sumOf(body)}\n${body}`)
+  if (all.length > PLACE_BYTES)
+    throw new KeelsonError(
+      'RESOURCE_EXHAUSTED',
+      `the TPM and UEFI state needs ${all.length} bytes, but volume ${volume} holds only ${PLACE_BYTES}`,
+    )
+  await device.write(all, 0, all.length, (sequence % 2) * PLACE_BYTES)
+  await device.sync()
 }
 
 /** Undefined for a volume that was never written whole. */

@@ -1,6 +1,6 @@
 /** Processors, memory and network cards of a machine that runs. Pure. */
 
-import type { InterfaceSpec } from '@keelson/shared/node-items'
+import type { InterfaceSpec, VmLayout } from '@keelson/shared/node-items'
 import {
   aliasOf,
   type DomainHost,
@@ -26,6 +26,7 @@ const BLOCK_BYTES = 2 ** 27
 export function planHardware(
   wanted: MachineSpec,
   { cards, size }: SeenMachine,
+  layout: VmLayout,
   { kernelBridges }: DomainHost,
 ): HardwareStep | undefined {
   const { interfaces, memoryBytes, vcpus } = wanted
@@ -44,7 +45,7 @@ export function planHardware(
     }
   }
   const card = interfaces.find((one) => !cards.some((seen) => isSame(one, seen)))
-  return card && { type: 'PlugCard', card, xml: renderInterface(card, kernelBridges) }
+  return card && { type: 'PlugCard', card, xml: renderInterface(card, layout, kernelBridges) }
 }
 
 /** Whether a guest has the processors and the memory that it is to have. */

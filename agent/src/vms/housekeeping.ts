@@ -1,9 +1,11 @@
-/** What running guests need and libvirt tells nothing of: their rank, and a look at their TPM. */
+/** What running guests need and libvirt tells nothing of: their rank, their CPUs, and a look at their TPM. */
+import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock, Timer } from '@keelson/shared/runtime'
+import { type AffinityGuest, createCpuAffinity } from './cpu-affinity.ts'
 import type { Firmware } from './firmware.ts'
+import type { Machine } from './inspect.ts'
 import { scoresOf, setScore } from './oom.ts'
 import type { Notebook } from './records.ts'
-import type { Claimant } from './run-permission.ts'
 import { specOf } from './spec.ts'
 
 /** What tending needs. */
@@ -11,6 +13,7 @@ export interface TendingOptions {
   readonly notebook: Notebook
   readonly firmware: Firmware
   readonly clock: Clock
+  readonly runner: CommandRunner
   readonly sysroot: string
   readonly onNews: (uid: string) => void
 }
@@ -27,13 +30,14 @@ const FIRMWARE_MS = 1_000
 
 /** Tends `machines`, which are by uid. */
 export function createTending(
-  machines: ReadonlyMap<string, Claimant>,
-  { clock, firmware, notebook, onNews, sysroot }: TendingOptions,
+  machines: ReadonlyMap<string, Machine>,
+  { clock, firmware, notebook, onNews, runner, sysroot }: TendingOptions,
 ): Tending {
   /** What the kernel was told, by process. */
   let scores = new Map<number, number>()
   let timer: Timer | undefined
   let isStopped = false
+  const setAffinity = createCpuAffinity(runner, sysroot)
 
   const running = () =>
     [...machines].flatMap(([uid, { desired, item }]) => {
@@ -54,6 +58,15 @@ export function createTending(
     scores = next
   }
 
+  async function affinityOf([uid, { binding, desired }]: [
+    string,
+    Machine,
+  ]): Promise<AffinityGuest> {
+    const { cpuIds = [], vcpus = 1 } = specOf(desired) ?? {}
+    const { pid } = await notebook.read(uid)
+    return { uid, pid, vcpus, cpuIds, binding }
+  }
+
   function watchFirmware(): void {
     const keepers = running().filter(({ firmwareVolume }) => firmwareVolume !== undefined)
     if (timer || isStopped || keepers.length === 0) return
@@ -71,6 +84,7 @@ export function createTending(
     async follow() {
       watchFirmware()
       await rank()
+      await setAffinity(await Promise.all([...machines].map(affinityOf)))
     },
     stop() {
       isStopped = true

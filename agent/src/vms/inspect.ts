@@ -1,9 +1,12 @@
+import type { Logger } from '@keelson/shared/logging'
+import type { ItemReport, VmBinding } from '@keelson/shared/node-items'
 import type { ItemPlan } from '../reconcile/index.ts'
+import { linkDisplay } from './display-link.ts'
 import type { Freezer } from './fs-freeze.ts'
 import type { DomainHost, Power } from './libvirt/index.ts'
 import { type Arrivals, planMove } from './migration/index.ts'
 import type { PerformOptions } from './perform.ts'
-import { planMachine, planThaw } from './plan.ts'
+import { layoutOf, planMachine, planThaw } from './plan.ts'
 import type { MachineStep, Situation } from './plan-context.ts'
 import { planWatchdog } from './plan-fencing.ts'
 import { findKernelBridges } from './ports.ts'
@@ -22,6 +25,8 @@ export interface Machine extends Claimant {
   arrivedAt?: number | undefined
   /** libvirt has a domain with this uid that the agent did not define. */
   isForeign?: boolean
+  /** As of the last inspection. */
+  binding?: VmBinding | undefined
 }
 
 /** What is the same for all machines of a host. */
@@ -32,6 +37,7 @@ export interface InspectOptions extends PerformOptions {
   readonly arrivals: Arrivals
   readonly freezer: Freezer
   readonly rights: Rights
+  readonly log: Pick<Logger, 'warn'>
 }
 
 /** A step with the situation that it was planned for. */
@@ -58,6 +64,7 @@ const QUIET: ReadonlySet<MachineStep['type']> = new Set([
   'NoteStart',
   'Plug',
   'Resize',
+  'Throttle',
   'AddMemory',
   'AddProcessors',
   'PlugCard',
@@ -84,6 +91,10 @@ export async function inspectVm(
   const { notes, now, seen, uid } = situation
   machine.isForeign = seen !== undefined && seen.mark === undefined
   machine.arrivedAt = notes.arrival?.takenAt ?? machine.arrivedAt
+  machine.binding = seen?.binding
+  await linkDisplay(situation, options.sysroot).catch((err) =>
+    options.log.warn({ err, uid }, 'cannot link the VNC socket'),
+  )
   const plan =
     planWatchdog(situation) ?? planThaw(situation) ?? planMove(situation) ?? planMachine(situation)
   if (plan.step) {
@@ -102,9 +113,16 @@ export async function inspectVm(
   const soonMs = isNew ? SETTLE_MS : ADDRESSES_MS
   const waitMs = (hasAgent && addresses.size === 0) || lacksDiskSizes(situation) ? soonMs : usualMs
   return {
-    report: reportOf(plan, desired.spec, notes.startedAt, addresses),
+    report: withHardware(reportOf(plan, desired.spec, notes.startedAt, addresses), situation),
     nextAt: Math.min(plan.nextAt ?? Number.POSITIVE_INFINITY, now + waitMs),
   }
+}
+
+function withHardware(report: ItemReport<'machine'>, situation: Situation): ItemReport<'machine'> {
+  const { seen, wanted } = situation
+  if (!wanted || !seen?.mark) return report
+  const layout = layoutOf(wanted, situation)
+  return { ...report, status: { ...report.status, layout, binding: seen.binding } }
 }
 
 /** QEMU was too busy to report them, so a volume may have grown unnoticed. */

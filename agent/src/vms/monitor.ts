@@ -11,6 +11,7 @@ import type { VmServices } from './services.ts'
 interface Hypervisor {
   isAvailable: boolean
   virtualization: 'kvm' | 'qemu'
+  machineTypes: readonly string[]
   hasTpm: boolean
 }
 
@@ -35,7 +36,12 @@ export function createLibvirtMonitor(
   { arrivals, departures, libvirt }: VmServices,
   { clock, log, signal, wake }: DriverContext,
 ): LibvirtMonitor {
-  const hypervisor: Hypervisor = { isAvailable: false, virtualization: 'qemu', hasTpm: false }
+  const hypervisor: Hypervisor = {
+    isAvailable: false,
+    virtualization: 'qemu',
+    machineTypes: [],
+    hasTpm: false,
+  }
   let probedAt = 0
   let listening: Promise<void> | undefined
   let events: LineStream | undefined
@@ -64,6 +70,7 @@ export function createLibvirtMonitor(
       })
     if (!hypervisor.isAvailable || clock.now() - probedAt >= PROBE_MS) {
       hypervisor.virtualization = await libvirt.virtualization(signal)
+      hypervisor.machineTypes = await libvirt.machineTypes(signal)
       hypervisor.hasTpm = (await findTool('swtpm_setup')) !== undefined
       hypervisor.isAvailable = true
       probedAt = clock.now()

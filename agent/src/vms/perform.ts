@@ -37,7 +37,7 @@ const RESUME_MS = 500
 /** Carries out a step of the plan for `situation`. Raises what is against it. */
 export async function performStep(
   step: MachineStep,
-  { bootId, firmwareStamp = '', host, notes, right, seen, uid, wanted }: Situation,
+  { bootId, firmwareStamp = '', host, isDeleted, notes, right, seen, uid, wanted }: Situation,
   { clock, departures, firmware, libvirt, notebook, plugs, runner, sysroot }: PerformOptions,
   signal: AbortSignal,
 ): Promise<void> {
@@ -55,6 +55,8 @@ export async function performStep(
     if ((await whyClosed(disk, host.deviceDirectory)) === undefined)
       await firmware.save(uid, volume)
   }
+  // Users write passwords into cloud-init data.
+  const removeSeed = () => rm(seedPath(host.deviceDirectory, `cloud-init.${uid}`), { force: true })
   const isOurs = ({ bridge }: InterfaceSpec) => !host.kernelBridges.has(bridge)
   /** What counts is the state: libvirt also refuses what it has just done. */
   const power = (command: 'start' | 'destroy', result: Power['is']) =>
@@ -67,12 +69,12 @@ export async function performStep(
     case 'Define':
       return libvirt.give(signal, step.xml, ['define'])
     case 'Undefine': {
-      const extras = ['--managed-save', '--snapshots-metadata', '--checkpoints-metadata', '--nvram']
+      const nvram = seen?.mark?.keepsNvram && !isDeleted ? '--keep-nvram' : '--nvram'
+      const extras = ['--managed-save', '--snapshots-metadata', '--checkpoints-metadata', nvram]
       await saveFirmware()
       await plugs.unplug(seen?.links ?? [], signal)
       await libvirt.call(signal, 'undefine', uid, ...extras)
-      // Users write passwords into what the guest was told.
-      await rm(seedPath(host.deviceDirectory, `cloud-init.${uid}`), { force: true })
+      await removeSeed()
       return notebook.remove(uid)
     }
     case 'Start': {
@@ -82,7 +84,8 @@ export async function performStep(
         if (why !== undefined) throw new KeelsonError('UNAVAILABLE', message)
       }
       await mkdir(host.consoleDirectory, { recursive: true, mode: 0o700 })
-      if (wanted?.firmwareVolume) await firmware.restore(uid, wanted.firmwareVolume)
+      if (wanted?.firmwareVolume)
+        await firmware.restore(uid, wanted.firmwareVolume, wanted.firmware)
       await plugs.plug((wanted?.interfaces ?? []).filter(isOurs), signal)
       await power('start', 'Running')
       return noteStart(clock.now())
@@ -113,6 +116,7 @@ export async function performStep(
     case 'Forget':
       await saveFirmware()
       await plugs.unplug(seen?.links ?? notes.links ?? [], signal)
+      await removeSeed()
       return notebook.remove(uid)
     case 'NoteStart': {
       const isSame = notes.bootId === bootId && notes.ended === undefined
@@ -151,6 +155,11 @@ export async function performStep(
     }
     case 'Resize':
       return libvirt.call(signal, 'blockresize', uid, step.target, `${step.sizeBytes}B`)
+    case 'Throttle': {
+      const { bytesPerSecond = 0, iops = 0 } = step.limits ?? {}
+      const limits = [`--total-iops-sec=${iops}`, `--total-bytes-sec=${bytesPerSecond}`]
+      return libvirt.call(signal, 'blkdeviotune', uid, step.target, ...limits, '--live')
+    }
     case 'AddProcessors':
       return libvirt.call(signal, 'setvcpus', uid, String(step.vcpus), '--live')
     case 'PlugCard':

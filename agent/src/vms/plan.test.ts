@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { End, Power } from './libvirt/domain-state.ts'
 import { renderDomain } from './libvirt/domain-xml.ts'
+import { assignLayout } from './libvirt/layout.ts'
 import { scoresOf, tellsOfKill } from './oom.ts'
 import { planMachine, planThaw } from './plan.ts'
 import type { Situation } from './plan-context.ts'
@@ -27,6 +28,7 @@ const host = {
   deviceDirectory: '/run/volumes',
   consoleDirectory: '/run/machines',
   virtualization: 'kvm' as const,
+  machineTypes: ['pc-q35-7.2'],
   kernelBridges: new Set<string>(),
 }
 const NOW = 1_000_000
@@ -39,7 +41,8 @@ function plan(
   more: Partial<Situation> = {},
 ) {
   const wanted = { ...spec, ...change }
-  const { mark } = renderDomain(uid, wanted, [], host)
+  const layout = assignLayout(wanted, [], host.machineTypes)
+  const { mark } = renderDomain(uid, wanted, layout, host)
   const { compute } = mark
   const size = { vcpus: 1, mostVcpus: 4, memoryBytes: 2 ** 27, mostMemoryBytes: 2 ** 29 }
   const devices = {
@@ -50,7 +53,7 @@ function plan(
     hasAgent: false,
     isEmulated: false,
   }
-  const seen = { power, mark, compute, size, ...devices }
+  const seen = { power, mark, compute, size, layout, ...devices }
   const situation: Situation = {
     uid,
     wanted,

@@ -1,10 +1,10 @@
 /** The next step of a machine towards what is wanted, and how it fares. Pure. */
 
-import type { MachineState } from '@keelson/shared/node-items'
+import type { MachineState, VmLayout } from '@keelson/shared/node-items'
 import { faultOf, planDisks } from './disks.ts'
 import { endOf, restartPauseMs, staysOff } from './exits.ts'
 import { hasItsSize, planHardware } from './hotplug.ts'
-import { renderDomain, type SeenMachine } from './libvirt/index.ts'
+import { assignLayout, renderDomain, type SeenMachine } from './libvirt/index.ts'
 import type { MachinePlan, Situation } from './plan-context.ts'
 import { planWait } from './plan-fencing.ts'
 import { type MachineSpec, volumesOf } from './spec.ts'
@@ -27,7 +27,7 @@ export function planMachine(situation: Situation): MachinePlan {
       'libvirt has a domain with this UUID that Keelson does not manage; it is left alone'
     return { phase: 'Failed', state: 'Failed', message }
   }
-  const { mark, xml } = renderDomain(uid, wanted, seen?.disks ?? [], host)
+  const { mark, xml } = renderDomain(uid, wanted, layoutOf(wanted, situation), host)
   if (seen?.mark?.definition !== mark.definition) {
     const state = seen && seen.power.is !== 'Off' ? 'Running' : 'Starting'
     return { ...pending(wanted.isRunning ? state : 'Stopped', ''), step: { type: 'Define', xml } }
@@ -37,6 +37,12 @@ export function planMachine(situation: Situation): MachinePlan {
   if (!wanted.isRunning || isOfEarlierStart(situation))
     return planStop(situation, wanted.stopSeconds)
   return planRun(situation, wanted, seen, mark.compute)
+}
+
+/** A running guest has the last word. A stopped one may have run on another node since. */
+export function layoutOf(wanted: MachineSpec, { host, seen }: Situation): VmLayout {
+  const known = [wanted.layout, seen?.layout].filter((one) => one !== undefined)
+  return assignLayout(wanted, seen?.power.is === 'Off' ? known : known.reverse(), host.machineTypes)
 }
 
 /** Lets a guest go on that nobody holds any more; before all else, for it hears nothing else. */
@@ -122,8 +128,15 @@ function planRun(
     return { ...pending('Running', faultOf(seen, wanted.disks, host)), step: { type: 'Resume' } }
   if (firmwareStamp !== undefined && firmwareStamp !== notes.firmware?.stamp)
     return { ...running, step: { type: 'SaveFirmware' } }
-  const { isForStart, waitsFor, ...disks } = planDisks(wanted.disks, seen.disks, volumes, host)
-  const step = disks.step ?? planHardware(wanted, seen, host)
+  const layout = layoutOf(wanted, situation)
+  const { isForStart, waitsFor, ...disks } = planDisks(
+    wanted.disks,
+    seen.disks,
+    volumes,
+    layout,
+    host,
+  )
+  const step = disks.step ?? planHardware(wanted, seen, layout, host)
   if (step) return { ...running, step }
   if (waitsFor !== '') return pending('Running', waitsFor)
   const remarks = [

@@ -9,6 +9,7 @@ import {
   powerOf,
   readAddresses,
   readMachine,
+  readMachineTypes,
   readStats,
   readVirtualization,
   type SeenMachine,
@@ -19,6 +20,8 @@ import { openVirsh } from './virsh.ts'
 export interface Libvirt {
   /** How guests are run; raises if there is no QEMU for machines as ours. */
   virtualization(signal: AbortSignal): Promise<'kvm' | 'qemu'>
+  /** The Q35 machine types, with the default first. */
+  machineTypes(signal: AbortSignal): Promise<readonly string[]>
   /** What every machine does, also those of others, by name. */
   states(signal: AbortSignal): Promise<ReadonlyMap<string, Power>>
   /** Looks at one machine; undefined if there is none of this name. */
@@ -124,6 +127,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       const text = await virsh(signal, ['domcapabilities', '--machine', 'q35'])
       return readVirtualization(text)
     },
+    machineTypes: async (signal) => readMachineTypes(await virsh(signal, ['capabilities'])),
     async states(signal) {
       const all = readStats(await virsh(signal, ['domstats', '--raw', '--state']))
       return new Map([...all].map(([name, stats]) => [name, powerOf(stats)]))

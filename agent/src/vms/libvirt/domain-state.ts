@@ -1,4 +1,6 @@
 /** What libvirt says of a machine, read from what virsh prints. */
+import type { VmBinding, VmDiskSpec, VmLayout } from '@keelson/shared/node-items'
+import { readBinding, readLayout } from './domain-hardware.ts'
 import type { DomainDisk, Mark } from './domain-xml.ts'
 import { attributeAt, findAll, parseRoot, textAt, type XmlElement } from './xml.ts'
 
@@ -19,6 +21,7 @@ export interface SeenDisk extends DomainDisk {
   readonly bus: string
   /** As the guest sees it. */
   readonly sizeBytes: number | undefined
+  readonly limits?: VmDiskSpec['limits']
 }
 
 /** A network card. */
@@ -52,6 +55,11 @@ export interface SeenMachine {
   /** The same. */
   readonly cards: readonly SeenCard[]
   readonly size: SeenSize
+  readonly layout: VmLayout
+  /** Absent while it is off. */
+  readonly binding?: VmBinding | undefined
+  /** Where QEMU serves VNC; absent while it is off, or if it has no display. */
+  readonly displaySocket?: string | undefined
   /** What is wrong with disks that paused it, by target. */
   readonly faults: ReadonlyMap<string, string>
   /** Links that Open vSwitch was told of. */
@@ -117,7 +125,10 @@ export function readMachine(
     const device = attributeAt(disk, 'source', 'dev')
     const target = attributeAt(disk, 'target', 'dev')
     const bus = attributeAt(disk, 'target', 'bus')
-    return { device, target, bus, sizeBytes: sizes.get(target) }
+    const iops = Number(textAt(disk, 'iotune/total_iops_sec'))
+    const bytesPerSecond = Number(textAt(disk, 'iotune/total_bytes_sec'))
+    const limits = iops + bytesPerSecond > 0 ? { iops, bytesPerSecond } : undefined
+    return { device, target, bus, sizeBytes: sizes.get(target), limits }
   })
   const cards = cardsOf(live)
   const plugged = [...cards, ...cardsOf(defined)].filter(({ type }) => type === 'ethernet')
@@ -129,6 +140,9 @@ export function readMachine(
     faults: new Map(errors.split('\n').map((line) => line.split(': ', 2) as [string, string])),
     cards,
     size: sizeOf(live),
+    layout: readLayout(live),
+    binding: powerOf(stats).is === 'Off' ? undefined : readBinding(live),
+    displaySocket: attributeAt(live, 'devices/graphics/listen', 'socket') || undefined,
     links: [...new Set(plugged.map(({ link }) => link))],
     isEmulated: live.attributes.type === 'qemu',
     hasAgent: findAll(live, 'devices/channel/target').some(
@@ -171,12 +185,28 @@ function markOf(domain: XmlElement): Mark | undefined {
   const [mark] = findAll(domain, 'metadata/keelson:machine')
   if (mark === undefined) return undefined
   const { definition = '', compute = '', 'stop-seconds': stopSeconds = '0' } = mark.attributes
-  return { definition, compute, stopSeconds: Number(stopSeconds) }
+  const keepsNvram = mark.attributes.nvram === 'keep'
+  return {
+    definition,
+    compute,
+    stopSeconds: Number(stopSeconds),
+    ...(keepsNvram && { keepsNvram }),
+  }
 }
 
 /** Whether guests run on KVM or are emulated, from the output of `domcapabilities`. */
 export function readVirtualization(xml: string): 'kvm' | 'qemu' {
   return textAt(parseRoot(xml), 'domain') === 'kvm' ? 'kvm' : 'qemu'
+}
+
+/** The Q35 machine types in the output of `capabilities`, with the default first. */
+export function readMachineTypes(xml: string): readonly string[] {
+  const machines = findAll(parseRoot(xml), 'guest/arch')
+    .filter(({ attributes }) => attributes.name === 'x86_64')
+    .flatMap((arch) => findAll(arch, 'machine'))
+  const newest = machines.find(({ text }) => text === 'q35')?.attributes.canonical ?? 'q35'
+  const all = machines.map(({ text }) => text).filter((name) => name.startsWith('pc-q35-'))
+  return [...new Set([newest, ...all])]
 }
 
 /** Addresses by MAC address, from what `guestinfo --interface` prints. */

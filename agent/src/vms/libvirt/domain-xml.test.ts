@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import { readMachineSpec } from '../spec.ts'
 import { renderDomain } from './domain-xml.ts'
+import { assignLayout } from './layout.ts'
 
 const uid = '00000000-0000-4000-8000-000000000001'
 const machine = {
@@ -21,15 +22,17 @@ const host = {
   deviceDirectory: '/run/volumes',
   consoleDirectory: '/run/machines',
   virtualization: 'kvm' as const,
+  machineTypes: ['pc-q35-7.2'],
   kernelBridges: new Set<string>(),
 }
 const render = (change: object) => {
-  const { mark, xml } = renderDomain(uid, readMachineSpec({ ...machine, ...change }), [], host)
+  const spec = readMachineSpec({ ...machine, ...change })
+  const { mark, xml } = renderDomain(uid, spec, assignLayout(spec, [], host.machineTypes), host)
   return { mark, os: /<os.*<\/os>/.exec(xml)?.[0], xml }
 }
 
 it('starts from BIOS, from UEFI, or from UEFI that knows who signed the system', () => {
-  const type = "<type arch='x86_64' machine='q35'>hvm</type>"
+  const type = "<type arch='x86_64' machine='pc-q35-7.2'>hvm</type>"
   const features = (enabled: string) =>
     `<firmware><feature enabled='${enabled}' name='secure-boot'/>` +
     `<feature enabled='${enabled}' name='enrolled-keys'/></firmware>`
@@ -48,4 +51,15 @@ it('has its seed as a CD, which is no reason to define it anew', () => {
   expect(xml).not.toContain("boot order='2'")
   expect(withSeed('two').mark).toEqual(mark)
   expect(() => withSeed(5 as never)).toThrow('disks[1].files')
+})
+
+it('pins the emulator to the CPU that follows those of the vCPUs', () => {
+  const { xml } = render({ vcpus: 2, cpuIds: [4, 5, 6] })
+  expect(xml).toContain("<vcpupin vcpu='1' cpuset='5'/><emulatorpin cpuset='6'/>")
+})
+
+it("falls back to the node's machine type if its QEMU lacks the stored one", () => {
+  const stored = { machineType: 'pc-q35-10.0', pciBuses: { 'disk/root': 9 }, diskTargets: {} }
+  const layout = assignLayout(readMachineSpec(machine), [stored], host.machineTypes)
+  expect(layout).toMatchObject({ ...stored, machineType: 'pc-q35-7.2' })
 })

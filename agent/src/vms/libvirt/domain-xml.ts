@@ -8,9 +8,12 @@
  */
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
-import type { InterfaceSpec } from '@keelson/shared/node-items'
+import type { InterfaceSpec, VmLayout } from '@keelson/shared/node-items'
 import { seedPath } from '../cloud-init/index.ts'
-import type { DiskBus, DiskSpec, MachineSpec, Seed } from '../spec.ts'
+import type { DiskSpec, MachineSpec, Seed } from '../spec.ts'
+import { renderCompute } from './compute-xml.ts'
+import { diskKey, interfaceKey, SEED_TARGET } from './layout.ts'
+import { escapeXml } from './xml.ts'
 
 /** What the definition of a machine takes from its host. */
 export interface DomainHost {
@@ -20,6 +23,8 @@ export interface DomainHost {
   readonly consoleDirectory: string
   /** Runs guests on the processor, or emulates it. */
   readonly virtualization: 'kvm' | 'qemu'
+  /** The Q35 machine types of its QEMU, with the default first. */
+  readonly machineTypes: readonly string[]
   /** Bridges of the kernel; all others are those of Open vSwitch. */
   readonly kernelBridges: ReadonlySet<string>
 }
@@ -31,6 +36,8 @@ export interface Mark {
   /** Changes with what takes effect at the next start only. */
   readonly compute: string
   readonly stopSeconds: number
+  /** No volume has its UEFI variables, so the node keeps them while the VM is stopped. */
+  readonly keepsNvram?: true
 }
 
 /** A disk that a machine has. */
@@ -45,61 +52,41 @@ export interface DomainDisk {
 const PORTS = 20
 /** What can change while it runs is compared with the guest itself, and is in no mark. */
 const WHILE_RUNNING = { vcpus: 1, memoryBytes: 0, interfaces: [] } as const
-/** A guest can grow to so many times what it began with: each place that is kept costs it some. */
-const GROWTH = 4
-const MOST_GROWN_VCPUS = 128
-/**
- * Memory grows within these sizes: a smaller guest would lose 64 MiB to buffers for addresses above
- * 4 GiB, and QEMU's processors address 1 TiB.
- */
-const GROWING_BYTES = { least: 2 ** 30, most: 2 ** 39 }
-const MEMORY_SLOTS = 16
+const NO_LAYOUT: VmLayout = { machineType: '', pciBuses: {}, diskTargets: {} }
 /** Of seeds, which stand apart: Linux does not look for what comes after a place that is empty. */
-const SEED_TARGET = 'sdo'
 const SEED_ADDRESS = "<address type='drive' controller='0' bus='0' target='1' unit='0'/>"
-const BUSES: Readonly<Record<DiskBus, { readonly bus: string; readonly prefix: string }>> = {
-  Virtio: { bus: 'virtio', prefix: 'vd' },
-  Scsi: { bus: 'scsi', prefix: 'sd' },
-  Sata: { bus: 'sata', prefix: 'sd' },
-}
-const ENTITIES: Readonly<Record<string, string>> = {
-  '&': '&amp;',
-  '<': '&lt;',
-  '>': '&gt;',
-  "'": '&apos;',
-  '"': '&quot;',
-}
+/** libvirt chooses the socket, in a directory that QEMU may write to. No TCP port is opened. */
+const DISPLAY = [
+  "<graphics type='vnc'><listen type='socket'/></graphics>",
+  "<video><model type='vga'/></video><input type='tablet' bus='usb'/>",
+].join('')
 
-/** A text or number as XML has it, also between quotes. */
-export function escapeXml(value: string | number): string {
-  return String(value).replace(/[&<>'"]/g, (character) => ENTITIES[character]!)
-}
-
-/** The definition of a machine, with its mark; disks that it has keep what they are called. */
+/** The definition of a machine, with its mark. */
 export function renderDomain(
   uid: string,
   spec: MachineSpec,
-  disks: readonly DomainDisk[],
+  layout: VmLayout,
   host: DomainHost,
 ): { readonly xml: string; readonly mark: Mark } {
   const { stopSeconds } = spec
-  const targets = targetsOf(spec.disks, disks, host)
-  const body = renderBody(uid, spec, host)
+  const body = renderBody(uid, spec, layout, host)
   const plugs = spec.disks.flatMap((disk, index) => [
-    renderDisk(disk, targets[index]!, host, `<boot order='${index + 1}'/>`),
+    renderDisk(disk, layout, host, `<boot order='${index + 1}'/>`),
     ...(disk.seed ? [renderSeed(disk.seed, host)] : []),
   ])
   const title = `<title>${escapeXml(spec.name)}</title>`
-  const fixed = renderBody(uid, { ...spec, ...WHILE_RUNNING }, host)
+  const fixed = renderBody(uid, { ...spec, ...WHILE_RUNNING }, NO_LAYOUT, host)
   const compute = digest(host.virtualization, ...fixed)
-  const definition = digest(compute, title, String(stopSeconds), ...body, ...plugs)
-  const mark = { definition, compute, stopSeconds }
+  const nvram = spec.firmware && !spec.firmwareVolume ? " nvram='keep'" : ''
+  const definition = digest(compute, title, String(stopSeconds), nvram, ...body, ...plugs)
+  const mark: Mark = { definition, compute, stopSeconds, ...(nvram && { keepsNvram: true }) }
   const xml = [
     `<domain type='${host.virtualization}'>`,
     `<name>${escapeXml(uid)}</name><uuid>${escapeXml(uid)}</uuid>${title}`,
     `<metadata><keelson:machine xmlns:keelson='urn:keelson:machine' definition='${mark.definition}'`,
-    ` compute='${mark.compute}' stop-seconds='${stopSeconds}'/></metadata>`,
+    ` compute='${mark.compute}' stop-seconds='${stopSeconds}'${nvram}/></metadata>`,
     body[0],
+    '<on_poweroff>destroy</on_poweroff><on_reboot>restart</on_reboot><on_crash>destroy</on_crash>',
     '<devices>',
     ...plugs,
     body[1],
@@ -110,8 +97,8 @@ export function renderDomain(
 
 /** The element of one disk; `boot` says when it is booted from. */
 export function renderDisk(
-  { bus, isReadOnly, name, volume }: DiskSpec,
-  target: string,
+  { bus, isReadOnly, limits, name, volume }: DiskSpec,
+  layout: VmLayout,
   { deviceDirectory }: DomainHost,
   boot = '',
 ): string {
@@ -124,7 +111,10 @@ export function renderDisk(
     `<disk type='block' device='${device}'>`,
     `<driver name='qemu' type='raw' cache='none' io='native' error_policy='stop'${space}${thread}/>`,
     `<source dev='${escapeXml(join(deviceDirectory, volume))}'/>`,
-    `<target dev='${target}' bus='${BUSES[bus].bus}'/>`,
+    `<target dev='${layout.diskTargets[diskKey(volume)]}' bus='${bus.toLowerCase()}'/>`,
+    renderAddress(layout, diskKey(volume)),
+    limits ? `<iotune><total_iops_sec>${limits.iops}</total_iops_sec>` : '',
+    limits ? `<total_bytes_sec>${limits.bytesPerSecond}</total_bytes_sec></iotune>` : '',
     `${isReadOnly ? '<readonly/>' : ''}${serial}${boot}</disk>`,
   ].join('')
 }
@@ -139,108 +129,43 @@ function renderSeed({ name }: Seed, { deviceDirectory }: DomainHost): string {
   ].join('')
 }
 
-/** What libvirt calls the disks: what it does already, else the next free name. */
-export function targetsOf(
-  disks: readonly DiskSpec[],
-  known: readonly DomainDisk[],
-  { deviceDirectory }: DomainHost,
-): readonly string[] {
-  const taken = new Set([SEED_TARGET, ...known.map(({ target }) => target)])
-  return disks.map(({ bus, volume }) => {
-    const { prefix } = BUSES[bus]
-    const device = join(deviceDirectory, volume)
-    const own = known.find((disk) => disk.device === device)?.target
-    if (own?.startsWith(prefix)) return own
-    let index = 0
-    while (taken.has(prefix + letters(index))) index++
-    const target = prefix + letters(index)
-    taken.add(target)
-    return target
-  })
-}
-
-/** "a" to "z", then "aa", "ab", … */
-function letters(index: number): string {
-  const last = String.fromCharCode(97 + (index % 26))
-  return index < 26 ? last : letters(Math.floor(index / 26) - 1) + last
+/** Empty for a device that is not on a PCIe root port. */
+function renderAddress({ pciBuses }: VmLayout, key: string): string {
+  const bus = pciBuses[key]
+  return bus === undefined ? '' : `<address type='pci' bus='${bus}' slot='0' function='0'/>`
 }
 
 /** Everything but disks: what stands before the devices, and the devices. */
 function renderBody(
   uid: string,
   spec: MachineSpec,
-  { consoleDirectory, kernelBridges }: DomainHost,
+  layout: VmLayout,
+  { consoleDirectory, kernelBridges, virtualization }: DomainHost,
 ): readonly [string, string] {
-  const { cpuIds, cpuModel, devices, hugepageSizeBytes, interfaces, memoryBytes, vcpus } = spec
-  const cpuset = cpuIds.length > 0 ? ` cpuset='${cpuIds.join()}'` : ''
-  const pins = cpuIds.length === vcpus ? cpuIds : []
-  const cpu =
-    cpuModel === 'host-model' || cpuModel === 'host-passthrough'
-      ? `mode='${cpuModel}'>`
-      : `mode='custom' match='exact'><model fallback='forbid'>${escapeXml(cpuModel)}</model>`
-  const pages = `<hugepages><page size='${hugepageSizeBytes / 1024}' unit='KiB'/></hugepages>`
-  const mostVcpus =
-    cpuIds.length > 0 ? vcpus : Math.max(vcpus, Math.min(GROWTH * vcpus, MOST_GROWN_VCPUS))
-  const [growth, cells] = renderGrowth(spec, mostVcpus)
-  const head = [
-    growth,
-    `<memory unit='b'>${memoryBytes}</memory>`,
-    hugepageSizeBytes > 0 ? `<memoryBacking>${pages}</memoryBacking>` : '',
-    `<vcpu placement='static'${cpuset} current='${vcpus}'>${mostVcpus}</vcpu><iothreads>1</iothreads>`,
-    `<cputune>${pins.map((id, index) => `<vcpupin vcpu='${index}' cpuset='${id}'/>`).join('')}`,
-    `</cputune>${renderFirmware(spec)}`,
-    '<features><acpi/><apic/></features>',
-    `<cpu ${cpu}<topology sockets='1' dies='1' cores='${mostVcpus}' threads='1'/>${cells}</cpu>`,
-    "<clock offset='utc'/><on_poweroff>destroy</on_poweroff><on_reboot>restart</on_reboot>",
-    '<on_crash>destroy</on_crash>',
-  ]
+  const { devices, interfaces } = spec
+  const at = (key: string): string => renderAddress(layout, key)
+  const ports = Math.max(
+    PORTS + interfaces.length + devices.length,
+    ...Object.values(layout.pciBuses),
+  )
   const console = escapeXml(join(consoleDirectory, `${uid}.console`))
   const all = [
-    "<controller type='scsi' model='virtio-scsi'/><controller type='pci' model='pcie-root'/>",
-    "<controller type='pci' model='pcie-root-port'/>".repeat(
-      PORTS + interfaces.length + devices.length,
-    ),
-    ...interfaces.map((one) => renderInterface(one, kernelBridges)),
-    ...devices.map(renderDevice),
+    `<controller type='scsi' model='virtio-scsi'>${at('scsi/0')}</controller>`,
+    "<controller type='pci' model='pcie-root'/>",
+    "<controller type='pci' model='pcie-root-port'/>".repeat(ports),
+    `<controller type='usb' model='qemu-xhci'>${at('usb/0')}</controller>`,
+    `<controller type='virtio-serial'>${at('virtio-serial/0')}</controller>`,
+    ...interfaces.map((one) => renderInterface(one, layout, kernelBridges)),
+    ...devices.map((address, index) => renderDevice(address, at(`hostdev/${index}`))),
     spec.hasTpm ? "<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>" : '',
     `<serial type='unix'><source mode='bind' path='${console}'/></serial>`,
     "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>",
-    "<video><model type='vga'/></video><panic model='isa'/>",
-    "<memballoon model='virtio'><stats period='10'/></memballoon>",
-    "<rng model='virtio'><backend model='random'>/dev/urandom</backend></rng>",
+    spec.isHeadless ? '' : DISPLAY,
+    "<panic model='isa'/>",
+    `<memballoon model='virtio'><stats period='10'/>${at('memballoon/0')}</memballoon>`,
+    `<rng model='virtio'><backend model='random'>/dev/urandom</backend>${at('rng/0')}</rng>`,
   ]
-  return [head.join(''), all.join('')]
-}
-
-/** Room for more memory, and the NUMA node that it is plugged into; empty where there is none. */
-function renderGrowth(
-  { hugepageSizeBytes, memoryBytes }: MachineSpec,
-  mostVcpus: number,
-): readonly [string, string] {
-  const mostBytes = Math.min(GROWTH * memoryBytes, GROWING_BYTES.most)
-  if (hugepageSizeBytes > 0 || memoryBytes < GROWING_BYTES.least || mostBytes <= memoryBytes)
-    return ['', '']
-  return [
-    `<maxMemory slots='${MEMORY_SLOTS}' unit='b'>${mostBytes}</maxMemory>`,
-    `<numa><cell id='0' cpus='0-${mostVcpus - 1}' memory='${memoryBytes}' unit='b'/></numa>`,
-  ]
-}
-
-/** The element of more memory. */
-export function renderMemory(sizeBytes: number): string {
-  const target = `<target><size unit='b'>${sizeBytes}</size><node>0</node></target>`
-  return `<memory model='dimm'>${target}</memory>`
-}
-
-/** libvirt finds the files of UEFI, and keeps the variables of each machine on its host. */
-function renderFirmware({ firmware }: MachineSpec): string {
-  const type = "<type arch='x86_64' machine='q35'>hvm</type>"
-  if (firmware === undefined) return `<os>${type}</os>`
-  const enabled = firmware === 'UefiSecureBoot' ? 'yes' : 'no'
-  const features = ['secure-boot', 'enrolled-keys'].map(
-    (name) => `<feature enabled='${enabled}' name='${name}'/>`,
-  )
-  return `<os firmware='efi'>${type}<firmware>${features.join('')}</firmware></os>`
+  return [renderCompute(spec, layout.machineType, virtualization), all.join('')]
 }
 
 /** What the host calls the link of an interface. */
@@ -249,28 +174,32 @@ export function linkOf({ macAddress }: InterfaceSpec): string {
 }
 
 /** What libvirt calls a network card: another one whenever anything about it differs. */
-export function aliasOf({ bridge, macAddress, mtuBytes, port }: InterfaceSpec): string {
-  return `ua-${digest(macAddress.toLowerCase(), bridge, port, String(mtuBytes))}`
+export function aliasOf({ bridge, macAddress, model, mtuBytes, port }: InterfaceSpec): string {
+  return `ua-${digest(macAddress.toLowerCase(), bridge, port, `${mtuBytes}${model ?? ''}`)}`
 }
 
 /** The element of a network card. */
-export function renderInterface(one: InterfaceSpec, kernelBridges: ReadonlySet<string>): string {
-  const { bridge, macAddress, mtuBytes } = one
+export function renderInterface(
+  one: InterfaceSpec,
+  layout: VmLayout,
+  kernelBridges: ReadonlySet<string>,
+): string {
+  const { bridge, macAddress, model = 'Virtio', mtuBytes } = one
   const place = kernelBridges.has(bridge)
     ? `type='bridge'><source bridge='${escapeXml(bridge)}'/>`
     : "type='ethernet'>"
   return [
     `<interface ${place}<mac address='${escapeXml(macAddress)}'/><target dev='${linkOf(one)}'/>`,
-    `<alias name='${aliasOf(one)}'/>`,
-    `<model type='virtio'/>${mtuBytes > 0 ? `<mtu size='${mtuBytes}'/>` : ''}</interface>`,
+    `<alias name='${aliasOf(one)}'/>${renderAddress(layout, interfaceKey(macAddress))}`,
+    `<model type='${model.toLowerCase()}'/>${mtuBytes > 0 ? `<mtu size='${mtuBytes}'/>` : ''}</interface>`,
   ].join('')
 }
 
-function renderDevice(address: string): string {
+function renderDevice(address: string, guestAddress: string): string {
   const [part, slot, bus, domain = '0'] = address.split(/[:.]/).reverse()
   const place = `domain='0x${domain}' bus='0x${bus}' slot='0x${slot}' function='0x${part}'`
   const source = `<source><address ${place}/></source>`
-  return `<hostdev mode='subsystem' type='pci' managed='yes'>${source}</hostdev>`
+  return `<hostdev mode='subsystem' type='pci' managed='yes'>${source}${guestAddress}</hostdev>`
 }
 
 function digest(...texts: readonly string[]): string {

@@ -1,5 +1,6 @@
 /** Defines, controls and inspects libvirt domains through virsh. */
 export { type Libvirt, openLibvirt } from './client.ts'
+export { renderMemory } from './compute-xml.ts'
 export {
   type End,
   type Power,
@@ -11,12 +12,11 @@ export {
 export {
   aliasOf,
   type DomainHost,
-  escapeXml,
   linkOf,
   renderDisk,
   renderDomain,
   renderInterface,
-  renderMemory,
-  targetsOf,
 } from './domain-xml.ts'
+export { assignLayout } from './layout.ts'
 export { openVirsh } from './virsh.ts'
+export { escapeXml } from './xml.ts'

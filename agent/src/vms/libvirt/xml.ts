@@ -1,4 +1,4 @@
-/** Parses libvirt's XML documents and finds elements in them. */
+/** Parses libvirt's XML documents, finds elements in them, and escapes text for them. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { parseXml, XmlElement } from '@rgrove/parse-xml'
 
@@ -31,4 +31,17 @@ export function attributeAt(parent: XmlElement, path: string, name: string): str
 /** The text of the first element at a path; empty if there is none. */
 export function textAt(parent: XmlElement, path: string): string {
   return findAll(parent, path)[0]?.text ?? ''
+}
+
+const ENTITIES: Readonly<Record<string, string>> = {
+  '&': '&amp;',
+  '<': '&lt;',
+  '>': '&gt;',
+  "'": '&apos;',
+  '"': '&quot;',
+}
+
+/** A text or number as XML has it, also between quotes. */
+export function escapeXml(value: string | number): string {
+  return String(value).replace(/[&<>'"]/g, (character) => ENTITIES[character]!)
 }

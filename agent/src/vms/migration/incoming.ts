@@ -3,6 +3,7 @@
  * no further than to the libvirt of this one, while it brings that machine. A guest that is whole
  * waits until its old host has said that nothing is left of it there.
  */
+
 import { constants } from 'node:fs'
 import { access, mkdir, open } from 'node:fs/promises'
 import { createConnection } from 'node:net'
@@ -11,6 +12,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { MoveOrder } from '@keelson/shared/node-items'
 import type { Clock } from '@keelson/shared/runtime'
 import { type Door, openDoor, type Passage, type Proof } from '../../connection/peers/index.ts'
+import { seedPath, writeSeed } from '../cloud-init/index.ts'
 import { type Libvirt, linkOf } from '../libvirt/index.ts'
 import type { Readiness } from '../migration-state.ts'
 import { findKernelBridges, type Plugs } from '../ports.ts'
@@ -100,7 +102,8 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
       )
     // What is left of an earlier try is older than the guest by now.
     if (seen && seen.power.is !== 'Off') await libvirt.call(signal.signal, 'destroy', uid)
-    for (const { isReadOnly, volume } of spec.disks) {
+    for (const { isReadOnly, seed, volume } of spec.disks) {
+      if (seed) await writeSeed(seedPath(options.deviceDirectory, seed.name), seed.files)
       const mode = isReadOnly ? constants.O_RDONLY : constants.O_RDWR
       const file = await open(join(options.deviceDirectory, volume), mode).catch(({ code }) => {
         throw new KeelsonError('UNAVAILABLE', `waits for volume ${volume} (${code})`)

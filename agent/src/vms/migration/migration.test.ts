@@ -1,11 +1,12 @@
 /** Guests that change hosts while they run, and what is killed meanwhile: real libvirt and QEMU. */
 
-import { mkdtempSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { DesiredItem } from '@keelson/shared/model'
 import { decodeItem } from '@keelson/shared/node-items'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { seedPath } from '../cloud-init/index.ts'
 import type { MachineSpec } from '../spec.ts'
 import { createTwoHosts, type MovingHost, type TwoHosts } from '../testing/index.ts'
 
@@ -27,20 +28,27 @@ const spec: MachineSpec = {
   stopSeconds: 1,
   disks: [
     { ...disk, name: 'boot', volume: 'boot', isReadOnly: true },
-    { ...disk, name: 'data', volume: 'data' },
+    { ...disk, name: 'data', volume: 'data', limits: { iops: 5_000, bytesPerSecond: 0 } },
   ],
+}
+const seed = {
+  ...disk,
+  name: 'cloud-init',
+  volume: `cloud-init.${uid}`,
+  files: { 'user-data': '' },
 }
 const present = (change: object = {}): DesiredItem => ({
   kind: 'machine',
   uid,
   intent: 'Present',
-  spec: { ...spec, ...change },
+  spec: { ...spec, disks: [...spec.disks, seed], ...change },
 })
 const absent: DesiredItem = { kind: 'machine', uid, intent: 'Absent', spec: {} }
 
 describe('a guest', () => {
   let two: TwoHosts
   let moves = 0
+  const directory = mkdtempSync(join(tmpdir(), 'keelson-moves-'))
   const stateOf = (host: MovingHost) =>
     decodeItem('machine', 'status', host.told()?.status ?? {}).state
   const goesOn = (after = two.counted()) =>
@@ -96,7 +104,7 @@ describe('a guest', () => {
   }
 
   beforeAll(async () => {
-    two = await createTwoHosts(mkdtempSync(join(tmpdir(), 'keelson-moves-')), uid)
+    two = await createTwoHosts(directory, uid)
   })
   afterAll(() => two.stop())
 
@@ -104,10 +112,15 @@ describe('a guest', () => {
     const [from, to] = two.hosts
     from.want(present())
     await expect.poll(two.counted).toBeGreaterThan(3)
+    // The hosts share this directory, which real nodes do not.
+    rmSync(seedPath(join(directory, 'devices'), seed.volume))
     expect(await stateOnTheWay(from, to)).toMatch(/^running/)
     await expect.poll(() => stateOf(to)).toBe('Running')
     await goesOn()
     expect(await follow(from, to)).toBe(to)
+    const disks = to.libvirt.virsh('qemu-monitor-command', uid, '--hmp', 'info block')
+    expect(disks).toContain(seed.volume)
+    expect(disks).toContain('iops=5000')
     // It was moved, not started: a guest that starts takes seconds to count.
     expect(to.state()).toMatch(/^running \((unpaused|migrated)\)/)
   })

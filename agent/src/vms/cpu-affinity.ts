@@ -1,0 +1,77 @@
+/**
+ * Keeps VMs with shared CPUs off the dedicated CPUs of others, and on their own NUMA nodes. This is
+ * set on QEMU's threads: a CPU set in the domain XML would migrate to nodes with other CPUs.
+ */
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { CommandRunner } from '@keelson/shared/exec'
+import { parseCpuList } from '@keelson/shared/hardware'
+import type { VmBinding } from '@keelson/shared/node-items'
+import { isProcessOf } from './process.ts'
+
+/** A VM on this node. */
+export interface AffinityGuest {
+  readonly uid: string
+  /** Undefined unless it has been started. */
+  readonly pid: number | undefined
+  readonly vcpus: number
+  /** The dedicated CPUs of its spec. */
+  readonly cpuIds: readonly number[]
+  readonly binding: VmBinding | undefined
+}
+
+/** Returns a function that corrects the affinity of all guests which libvirt does not pin. */
+export function createCpuAffinity(
+  runner: CommandRunner,
+  sysroot: string,
+): (guests: readonly AffinityGuest[]) => Promise<void> {
+  let wasRestricted = false
+  const read = (path: string): Promise<string> =>
+    readFile(join(sysroot, path), 'utf8').catch(() => '')
+  const readCpus = async (path: string): Promise<readonly number[]> =>
+    parseCpuList(await read(`sys/devices/system/${path}`))
+
+  async function confine(guest: AffinityGuest, shared: readonly number[]): Promise<void> {
+    const { binding, cpuIds, pid, uid, vcpus } = guest
+    if (!pid || binding?.cpuIds.length || !(await isProcessOf(uid, pid, sysroot))) return
+    const cells = await Promise.all(
+      (binding?.numaNodes ?? []).map((id) => readCpus(`node/node${id}/cpulist`)),
+    )
+    const usable = cpuIds.length > 0 ? cpuIds.toSorted((a, b) => a - b) : shared
+    for (const thread of await readdir(join(sysroot, `proc/${pid}/task`)).catch(() => [])) {
+      const status = await read(`proc/${pid}/task/${thread}/status`)
+      const current = parseCpuList(/^Cpus_allowed_list:\s*(\S+)/m.exec(status)?.[1] ?? '')
+      const vcpu = /^Name:\s*CPU (\d+)\//m.exec(status)?.[1]
+      const wanted = threadCpus(usable, cells, Number(vcpu) / vcpus).join()
+      if (wanted === '' || wanted === current.join()) continue
+      const args = ['--pid', '--cpu-list', wanted, thread]
+      // Worker threads come and go.
+      await runner.run({ file: 'taskset', args, timeoutMs: 5_000, acceptExitCodes: [0, 1] })
+    }
+  }
+
+  return async (guests) => {
+    const dedicated = guests.flatMap(({ binding, cpuIds }) => cpuIds.concat(binding?.cpuIds ?? []))
+    const isRestricted =
+      dedicated.length > 0 || guests.some(({ binding }) => binding?.numaNodes.length)
+    if (!isRestricted && !wasRestricted) return
+    const excluded = new Set(dedicated.concat(await readCpus('cpu/isolated')))
+    const shared = (await readCpus('cpu/online')).filter((id) => !excluded.has(id))
+    for (const guest of guests) await confine(guest, shared)
+    wasRestricted = isRestricted
+  }
+}
+
+/**
+ * The usable CPUs of a thread's NUMA node, or all of them if it has none left. `position` is the
+ * vCPU's number divided by the number of vCPUs, and NaN for other threads.
+ */
+export function threadCpus(
+  usable: readonly number[],
+  cells: readonly (readonly number[])[],
+  position: number,
+): readonly number[] {
+  const cell = cells[Math.floor(position * cells.length)] ?? cells.flat()
+  const local = usable.filter((id) => cell.includes(id))
+  return local.length > 0 ? local : usable
+}

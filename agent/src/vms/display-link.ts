@@ -1,0 +1,25 @@
+/** Gives a VM's VNC socket, whose path libvirt chooses at each start, a fixed name. */
+import { access, rm, symlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Situation } from './plan-context.ts'
+import { findProcess } from './process.ts'
+
+/** Points "<uid>.vnc" in the console directory at the socket, or removes it if there is none. */
+export async function linkDisplay({ host, seen, uid }: Situation, sysroot: string): Promise<void> {
+  const link = join(host.consoleDirectory, `${uid}.vnc`)
+  const socket = seen?.mark && seen.displaySocket
+  if (socket && (await exists(link))) return
+  await rm(link, { force: true })
+  if (!socket) return
+  if (await exists(socket)) return symlink(socket, link)
+  // libvirt is in another mount namespace than the agent.
+  const pid = await findProcess(uid, sysroot)
+  if (pid !== undefined) await symlink(join(sysroot, 'proc', String(pid), 'root', socket), link)
+}
+
+function exists(path: string): Promise<boolean> {
+  return access(path).then(
+    () => true,
+    () => false,
+  )
+}

@@ -1,0 +1,180 @@
+/** Virtual hardware on real libvirt and QEMU. The disks are empty, so no guest boots. */
+import { once } from 'node:events'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { open } from 'node:fs/promises'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseCpuList } from '@keelson/shared/hardware'
+import type { DesiredItem } from '@keelson/shared/model'
+import {
+  decodeItem,
+  type InterfaceSpec,
+  type ItemSpec,
+  type ItemStatus,
+  type VmDiskSpec,
+} from '@keelson/shared/node-items'
+import { MINIMAL_VM } from '@keelson/shared/testing'
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { readLayout } from './libvirt/domain-hardware.ts'
+import { parseRoot } from './libvirt/xml.ts'
+import { findProcess } from './process.ts'
+import { createTestHost, type TestHost } from './testing/index.ts'
+
+type Change = Partial<ItemSpec<'machine'>>
+
+const WEB = crypto.randomUUID()
+const DB = crypto.randomUUID()
+const directory = mkdtempSync(join(tmpdir(), 'keelson-hardware-'))
+const items = new Map<string, DesiredItem>()
+let host: TestHost
+
+function disk(name: string, more: Partial<VmDiskSpec> = {}): VmDiskSpec {
+  return { name, volume: name, bus: 'Virtio', isReadOnly: false, ...more }
+}
+
+function nic(id: number, model?: 'E1000e'): InterfaceSpec {
+  const macAddress = `02:00:00:00:00:0${id}`
+  return { name: `eth${id}`, macAddress, bridge: 'br0', port: '', mtuBytes: 1442, model }
+}
+
+async function send(item: DesiredItem, phase: string): Promise<ItemStatus<'machine'>> {
+  host.want(...items.set(item.uid, item).values())
+  await expect.poll(() => JSON.stringify(host.told(item.uid))).toContain(`"phase":"${phase}"`)
+  return decodeItem('machine', 'status', host.told(item.uid)!.status)
+}
+
+function apply(change: Change, uid: string = WEB): Promise<ItemStatus<'machine'>> {
+  const spec = { ...MINIMAL_VM, isRunning: true, cpuModel: 'qemu64', stopSeconds: 0, ...change }
+  return send({ kind: 'machine', uid, intent: 'Present', spec }, 'Ready')
+}
+
+const remove = (uid: string, spec: object = {}) =>
+  send({ kind: 'machine', uid, intent: 'Absent', spec }, 'Absent')
+const monitor = (command: string): string =>
+  host.libvirt.virsh('qemu-monitor-command', WEB, '--hmp', command)
+const liveLayout = () => readLayout(parseRoot(host.libvirt.virsh('dumpxml', WEB)))
+const readProcess = async (uid: string, file: string): Promise<string> =>
+  readFileSync(`/proc/${await findProcess(uid, '/')}/${file}`, 'utf8')
+const allowedCpus = (task: string): readonly number[] =>
+  parseCpuList(/Cpus_allowed_list:\s*(\S+)/.exec(readFileSync(`${task}/status`, 'utf8'))![1]!)
+
+/** The CPUs that any thread of a VM may use. */
+async function cpusOf(uid: string): Promise<readonly number[]> {
+  const tasks = `/proc/${await findProcess(uid, '/')}/task`
+  return [...new Set(readdirSync(tasks).flatMap((id) => allowedCpus(join(tasks, id))))]
+}
+
+beforeAll(async () => {
+  host = await createTestHost(directory)
+  host.vswitch.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
+  for (const name of ['root', 'data', 'logs']) host.makeVolume(name, { sizeBytes: 2 ** 22 })
+})
+afterEach(() => remove(WEB, { isDeleted: true }))
+afterAll(() => host.stop())
+
+it('gives Windows SATA, e1000e, Hyper-V, local time, a tablet and VNC on a Unix socket', async () => {
+  const windows: Change = { isWindows: true, interfaces: [nic(1, 'E1000e')] }
+  await apply({ ...windows, disks: [disk('root', { bus: 'Sata' })] })
+  const command = await readProcess(WEB, 'cmdline')
+  for (const part of [
+    'ide-hd',
+    'e1000e',
+    'hv-relaxed=on',
+    'hv-time=on',
+    'base=localtime',
+    'usb-tablet',
+  ])
+    expect(command).toContain(part)
+  expect(monitor('info vnc').match(/Server: .*/g)).toEqual([expect.stringContaining('(unix)')])
+  const socket = join(directory, 'run', `${WEB}.vnc`)
+  expect(statSync(socket).mode & 0o002).toBe(0)
+  const viewer = connect(socket)
+  expect(String(await once(viewer, 'data'))).toBe('RFB 003.008\n')
+  viewer.destroy()
+
+  await apply({ ...windows, disks: [disk('root')] })
+  expect(host.told(WEB)?.message).toContain('at the next start')
+  await remove(WEB)
+  expect(readdirSync(join(directory, 'run'))).not.toContain(`${WEB}.vnc`)
+})
+
+it('sets, changes and removes disk limits while QEMU runs', async () => {
+  const limit = async (limits: VmDiskSpec['limits']) => {
+    const { startedAt } = await apply({ disks: [disk('root', { limits }), disk('data')] })
+    const found = monitor('info block').matchAll(/ bps=(\d+).* iops=(\d+)/g)
+    return { startedAt, limits: [...found].map(([, bps, iops]) => `${iops} ${bps}`) }
+  }
+  const { limits, startedAt } = await limit({ iops: 100, bytesPerSecond: 0 })
+  expect(limits).toEqual(['100 0'])
+  expect(await limit({ iops: 0, bytesPerSecond: 5e9 })).toEqual({
+    startedAt,
+    limits: ['0 5000000000'],
+  })
+  expect(await limit(undefined)).toEqual({ startedAt, limits: [] })
+})
+
+it('keeps the machine type and addresses over hotplug, removal and a start on a new node', async () => {
+  const first = { machineType: 'pc-q35-6.2', pciBuses: {}, diskTargets: {} }
+  await apply({ layout: first, disks: [disk('root')], interfaces: [nic(1)] })
+  const { layout } = await apply({
+    disks: [disk('root'), disk('data')],
+    interfaces: [nic(1), nic(2)],
+  })
+  expect(liveLayout()).toEqual(layout)
+  expect(host.told(WEB)?.message).not.toContain('at the next start')
+  await remove(WEB)
+
+  await apply({ layout, disks: [disk('logs'), disk('data'), disk('root')], interfaces: [nic(2)] })
+  const { 'interface/02:00:00:00:00:01': _, ...pciBuses } = layout!.pciBuses
+  expect(liveLayout()).toMatchObject({ ...layout, machineType: 'pc-q35-6.2', pciBuses })
+})
+
+it('assigns the addresses that libvirt chose for VMs of earlier releases', async () => {
+  const disks = [disk('root'), disk('logs', { bus: 'Scsi' }), disk('data')]
+  const { layout } = await apply({
+    isRunning: false,
+    disks,
+    interfaces: [nic(1), nic(2)],
+    devices: ['0000:3b:00.1'],
+  })
+  const xml = host.libvirt.virsh('dumpxml', WEB)
+  host.libvirt.define(xml.replaceAll(/<address type='pci'[^>]*>/g, ''))
+  expect(liveLayout()).toEqual(layout)
+})
+
+it('pins and binds a VM, and keeps other VMs off its CPU until it is gone', async () => {
+  const cpu = allowedCpus('/proc/self').at(-1)!
+  await apply({ isHeadless: true })
+  const { binding } = await apply({ cpuIds: [cpu], numaNodes: [0] }, DB)
+  expect(binding).toEqual({ cpuIds: [cpu], numaNodes: [0], devices: [] })
+  expect(await readProcess(DB, 'numa_maps')).toContain('bind:0')
+  await expect.poll(() => cpusOf(DB)).toEqual([cpu])
+  await expect.poll(() => cpusOf(WEB)).not.toContain(cpu)
+  await remove(DB)
+  await expect.poll(() => cpusOf(WEB)).toContain(cpu)
+})
+
+it('shows a spread VM its NUMA nodes', async () => {
+  await apply({ vcpus: 4, memoryBytes: 129 * 2 ** 20, numaNodes: [0, 0] })
+  expect(monitor('info numa')).toMatch(
+    /0 cpus: 0 1\s+node 0 size: 65 MB.*1 cpus: 2 3\s+node 1 size: 64 MB/s,
+  )
+})
+
+it('keeps UEFI variables over a stop: on the node, or on a firmware volume', async () => {
+  const variables = join(directory, 'libvirt/lib/qemu/nvram', `${WEB}_VARS.fd`)
+  await apply({ firmware: 'Uefi' })
+  await remove(WEB)
+  const marker = 'enrolled by the owner'
+  await using file = await open(variables, 'r+')
+  // The firmware uses neither the variable store nor its spare area at this offset.
+  await file.write(marker, 0x40800)
+
+  const withVolume: Change = { firmware: 'Uefi', disks: [disk('logs', { bus: 'Firmware' })] }
+  await apply(withVolume)
+  await remove(WEB)
+  expect(existsSync(variables)).toBe(false)
+  await apply(withVolume)
+  expect(readFileSync(variables).includes(marker)).toBe(true)
+})

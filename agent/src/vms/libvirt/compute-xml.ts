@@ -1,0 +1,133 @@
+/** The CPUs, memory, firmware and clock of a libvirt domain. */
+import type { MachineSpec } from '../spec.ts'
+import { escapeXml } from './xml.ts'
+
+/** A guest can grow to so many times what it began with: each place that is kept costs it some. */
+const GROWTH = 4
+const MOST_GROWN_VCPUS = 128
+/**
+ * Memory grows within these sizes: a smaller guest would lose 64 MiB to buffers for addresses above
+ * 4 GiB, and QEMU's processors address 1 TiB.
+ */
+const GROWING_BYTES = { least: 2 ** 30, most: 2 ** 39 }
+const MEMORY_SLOTS = 16
+/** The enlightenments that do not depend on the CPU vendor and do not restrict live migration. */
+const HYPER_V = {
+  kvm: ['relaxed', 'vapic', 'vpindex', 'runtime', 'synic', 'stimer', 'reset', 'ipi'],
+  // Without KVM, QEMU refuses to start with vpindex, on which most others depend.
+  qemu: ['relaxed', 'vapic'],
+} as const
+const WINDOWS_CLOCK = [
+  "<clock offset='localtime'><timer name='rtc' tickpolicy='catchup'/>",
+  "<timer name='pit' tickpolicy='delay'/><timer name='hpet' present='no'/>",
+  "<timer name='hypervclock' present='yes'/></clock>",
+].join('')
+
+/** The elements that come before the devices. */
+export function renderCompute(
+  spec: MachineSpec,
+  machineType: string,
+  virtualization: keyof typeof HYPER_V,
+): string {
+  const { cpuIds, hugepageSizeBytes, isWindows, memoryBytes, vcpus } = spec
+  const cpuset = cpuIds.length > 0 ? ` cpuset='${cpuIds.join()}'` : ''
+  const pages = `<hugepages><page size='${hugepageSizeBytes / 1024}' unit='KiB'/></hugepages>`
+  const maxBytes = maxMemoryBytes(spec)
+  return [
+    maxBytes > memoryBytes
+      ? `<maxMemory slots='${MEMORY_SLOTS}' unit='b'>${maxBytes}</maxMemory>`
+      : '',
+    `<memory unit='b'>${memoryBytes}</memory>`,
+    hugepageSizeBytes > 0 ? `<memoryBacking>${pages}</memoryBacking>` : '',
+    `<vcpu placement='static'${cpuset} current='${vcpus}'>${maxVcpus(spec)}</vcpu>`,
+    '<iothreads>1</iothreads>',
+    renderPinning(spec),
+    renderNumaBinding(spec),
+    renderFirmware(spec, machineType),
+    `<features><acpi/><apic/>${isWindows ? renderHyperV(HYPER_V[virtualization]) : ''}</features>`,
+    renderCpu(spec),
+    isWindows ? WINDOWS_CLOCK : "<clock offset='utc'/>",
+  ].join('')
+}
+
+/** The element of more memory. */
+export function renderMemory(sizeBytes: number): string {
+  const target = `<target><size unit='b'>${sizeBytes}</size><node>0</node></target>`
+  return `<memory model='dimm'>${target}</memory>`
+}
+
+function renderHyperV(features: readonly string[]): string {
+  const elements = features.map((name) => `<${name} state='on'/>`)
+  return `<hyperv><spinlocks state='on' retries='8191'/>${elements.join('')}</hyperv>`
+}
+
+/** The guest has one socket and NUMA node for each host NUMA node. */
+function cellCount({ numaNodes }: MachineSpec): number {
+  return numaNodes?.length ?? 1
+}
+
+function maxVcpus(spec: MachineSpec): number {
+  const { cpuIds, vcpus } = spec
+  if (cpuIds.length > 0 || cellCount(spec) > 1) return vcpus
+  return Math.max(vcpus, Math.min(GROWTH * vcpus, MOST_GROWN_VCPUS))
+}
+
+function maxMemoryBytes(spec: MachineSpec): number {
+  const { hugepageSizeBytes, memoryBytes } = spec
+  const isFixed = hugepageSizeBytes > 0 || cellCount(spec) > 1 || memoryBytes < GROWING_BYTES.least
+  return isFixed ? memoryBytes : Math.min(GROWTH * memoryBytes, GROWING_BYTES.most)
+}
+
+function renderCpu(spec: MachineSpec): string {
+  const { cpuModel, memoryBytes } = spec
+  const model =
+    cpuModel === 'host-model' || cpuModel === 'host-passthrough'
+      ? `mode='${cpuModel}'>`
+      : `mode='custom' match='exact'><model fallback='forbid'>${escapeXml(cpuModel)}</model>`
+  const sockets = cellCount(spec)
+  const cores = maxVcpus(spec) / sockets
+  const topology = `<topology sockets='${sockets}' dies='1' cores='${cores}' threads='1'/>`
+  // Memory hotplug needs a NUMA node to plug into.
+  const hasCells = sockets > 1 || maxMemoryBytes(spec) > memoryBytes
+  return `<cpu ${model}${topology}${hasCells ? renderCells(spec, cores) : ''}</cpu>`
+}
+
+function renderCells(spec: MachineSpec, cores: number): string {
+  const count = cellCount(spec)
+  const unitBytes = Math.max(2 ** 20, spec.hugepageSizeBytes)
+  const startOf = (cell: number): number =>
+    Math.ceil(((spec.memoryBytes / unitBytes) * cell) / count) * unitBytes
+  const cells = Array.from({ length: count }, (_, id) => {
+    const cpus = `${id * cores}-${(id + 1) * cores - 1}`
+    return `<cell id='${id}' cpus='${cpus}' memory='${startOf(id + 1) - startOf(id)}' unit='b'/>`
+  })
+  return `<numa>${cells.join('')}</numa>`
+}
+
+/** Without CPUs of their own, QEMU's other threads share those of the vCPUs. */
+function renderPinning({ cpuIds, vcpus }: MachineSpec): string {
+  if (cpuIds.length === 0) return ''
+  const pins = cpuIds.slice(0, vcpus).map((id, vcpu) => `<vcpupin vcpu='${vcpu}' cpuset='${id}'/>`)
+  const cpuset = `cpuset='${(cpuIds.length > vcpus ? cpuIds.slice(vcpus) : cpuIds).join()}'`
+  return `<cputune>${pins.join('')}<emulatorpin ${cpuset}/><iothreadpin iothread='1' ${cpuset}/></cputune>`
+}
+
+function renderNumaBinding({ numaNodes }: MachineSpec): string {
+  if (numaNodes === undefined) return ''
+  const cells = numaNodes.map(
+    (id, cell) => `<memnode cellid='${cell}' mode='strict' nodeset='${id}'/>`,
+  )
+  const whole = `<memory mode='strict' nodeset='${numaNodes.join()}'/>`
+  return `<numatune>${whole}${cells.length > 1 ? cells.join('') : ''}</numatune>`
+}
+
+/** libvirt finds the files of UEFI, and keeps the variables of each machine on its host. */
+function renderFirmware({ firmware }: MachineSpec, machineType: string): string {
+  const type = `<type arch='x86_64' machine='${escapeXml(machineType)}'>hvm</type>`
+  if (firmware === undefined) return `<os>${type}</os>`
+  const enabled = firmware === 'UefiSecureBoot' ? 'yes' : 'no'
+  const features = ['secure-boot', 'enrolled-keys'].map(
+    (name) => `<feature enabled='${enabled}' name='${name}'/>`,
+  )
+  return `<os firmware='efi'>${type}<firmware>${features.join('')}</firmware></os>`
+}
