@@ -1,5 +1,6 @@
 # Every kind, each before the resources it needs, with sets unsorted and defaults left out.
 vmSnapshot: { meta: { name: fresh }, spec: { virtualMachine: template } }
+backupTarget: { meta: { name: nas }, spec: { location: /mnt/backups/ } }
 snapshots:
   - { meta: { name: nightly }, spec: { volume: data } }
   - { meta: { name: installed }, spec: { volume: web-root } }

@@ -58,6 +58,20 @@ export const nouns: readonly Noun[] = [
     load: async () => (await import('./snapshot/index.ts')).snapshot,
   },
   {
+    name: 'backup',
+    resource: 'Backup',
+    summary: 'back up and restore volumes and VMs',
+    heading: 'Storage:',
+    load: async () => (await import('./backup/index.ts')).backup,
+  },
+  {
+    name: 'backup-target',
+    resource: 'BackupTarget',
+    summary: 'manage backup targets: S3 buckets and directories',
+    heading: 'Storage:',
+    load: async () => (await import('./backup-target/index.ts')).backupTarget,
+  },
+  {
     name: 'image',
     resource: 'Image',
     summary: 'manage VM disk images',

@@ -14,6 +14,7 @@ const STAGES: readonly (readonly ResourceName[])[] = [
   ['Bridge'],
   ['StoragePool'],
   ['StorageClass'],
+  ['BackupTarget'],
   ['Tenant'],
   ['Image'],
   ['Network'],

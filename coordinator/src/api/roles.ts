@@ -46,6 +46,7 @@ const NO_READS: ReadonlySet<string> = new Set([
   'GetAppSecret',
   'ListJoinTokens',
   'ListUserTokens',
+  'VerifyBackup',
   'VerifyVolume',
 ])
 /** What every user may do to their own sign-in. */

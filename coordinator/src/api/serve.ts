@@ -56,6 +56,8 @@ import { resourceHandlers } from './resource.ts'
 import { withReturnedQuota } from './returned-quota.ts'
 import { isFor } from './roles.ts'
 import {
+  backupHandlers,
+  backupTargetHandlers,
   type ImageApiOptions,
   imageFileHandlers,
   imageHandlers,
@@ -87,6 +89,8 @@ export interface ApiOptions
 function ownHandlers(options: ApiOptions, { getReadings }: ReturnType<typeof readingHandlers>) {
   const { current, library } = options
   return {
+    Backup: backupHandlers(current),
+    BackupTarget: backupTargetHandlers(current),
     HardwareProfile: hardwareProfileHandlers(current, library),
     Image: imageHandlers(options),
     Network: networkHandlers(current),

@@ -23,6 +23,7 @@
  *   history         events, operations removes the oldest
  *   record-forms    coordinators       the form of stored records, once all know a newer one
  *   readings        hosts, pools, volumes, machines   files of readings, nothing in the store
+ *   backups         backups, jobs      backups, targets, restores, jobs, expendable snapshots
  *   recovery        nodes, machines    machines (ends their hold after a restore)
  */
 
@@ -31,6 +32,7 @@ import type { ControllerStatus } from '@keelson/shared/model'
 import { type ReconcileLoop, type Rng, startReconcileLoop } from '@keelson/shared/runtime'
 import { TRACKED_KINDS } from '../kinds/index.ts'
 import { expireAttachments } from './attachments.ts'
+import { advanceBackups, concernsBackups } from './backups.ts'
 import { carrierKeeper } from './carriers.ts'
 import { careForDisks } from './disks.ts'
 import { hardwareJudge } from './hardware.ts'
@@ -168,6 +170,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     (parts) => () => refreshVmSnapshots(parts),
     REST,
   )
+  const backups = start('backups', 1_000, (parts) => () => advanceBackups(parts), REST)
   const loops: ReconcileLoop[] = [
     start('node-liveness', LIVENESS_PERIOD_MS, nodeJudge),
     volumePhase,
@@ -188,6 +191,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     start('history', 10_000, (parts) => (signal) => pruneHistory(parts, signal)),
     start('record-forms', RECORD_FORMS_PERIOD_MS, createFormKeeper),
     start('readings', READINGS_PERIOD_MS, (parts) => () => keepReadings(parts)),
+    backups,
     start('recovery', 2_000, (parts) => () => releaseVms(parts)),
   ]
   const onHosts = createThrottle(clock, HOSTS_MS, () => {
@@ -201,6 +205,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     if (changes.some(({ kind }) => kind === 'settings')) resyncs.trigger()
     if (changes.some(({ value }) => isNobodys(pipeline.state, value))) tenants.trigger()
     if (changes.some(({ kind }) => kind === 'snapshot')) vmSnapshots.trigger()
+    if (changes.some(concernsBackups)) backups.trigger()
     if (changes.some(({ kind }) => kind === 'policy')) standbys.trigger()
     if (changes.some(({ kind }) => JUDGED_KINDS.has(kind))) hardware.trigger()
     if (changes.some(({ kind }) => kind === 'node')) onHosts.ask()

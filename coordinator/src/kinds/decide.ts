@@ -1,5 +1,6 @@
 import type { StateView } from '../state/index.ts'
 import { decideTellCarriers } from './assignments/index.ts'
+import { protectRestores } from './backup/restore-guard.ts'
 import type { Command, CommandOf } from './common/command.ts'
 import type { Decision } from './common/draft.ts'
 import { enforceProtection } from './common/protection.ts'
@@ -53,6 +54,7 @@ export function decide(state: StateView, command: Command): Decision {
   // What hosts report and controllers mend is there, whatever a quota says.
   if (command.stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine') {
     enforceProtection(state, decision.writes)
+    protectRestores(state, command, decision.writes)
     enforceUniqueNames(state, decision.writes)
     enforceIsolation(state, decision.writes)
     holdToQuotas(state, decision.writes)

@@ -1,6 +1,9 @@
 /** Every room. A new kind is a line here. */
 
 import { app } from './app/index.ts'
+import { backup } from './backup/index.ts'
+import { backupJob } from './backup-job/index.ts'
+import { backupTarget } from './backup-target/index.ts'
 import { bridge } from './bridge/index.ts'
 import { storageClass } from './class/index.ts'
 import { cluster } from './cluster/index.ts'
@@ -42,6 +45,9 @@ export const KINDS = [
   snapshot,
   withRecovery(virtualMachine),
   vmSnapshot,
+  backupTarget,
+  backup,
+  backupJob,
   policy,
   rebalance,
   operation,

@@ -105,6 +105,8 @@ function subjectExists(state: StateView, { kind, meta, subject: about }: Operati
   if (kind === 'Rebalance' || kind === 'PoolDrain') return state.rebalances.has(meta.name)
   if (kind === 'NodeDrain') return state.rebalances.has(meta.name) && state.nodes.has(name)
   if (about.startsWith('vm/')) return state.virtualMachines.has(name)
+  if (about.startsWith('backup/')) return state.table('dataBackup').has(name)
+  if (kind === 'BackupRestore') return state.table('dataBackupRestore').has(meta.name)
   return (about.startsWith('snapshot/') ? state.snapshots : state.volumes).has(name)
 }
 
@@ -192,7 +194,8 @@ function phasesFollowReplicas(state: StateView, report: Report): void {
     const phase = phaseOfVolume(volume)
     if (phase !== volume.status.phase)
       report('volume-phase-derived', subject(volume), `is ${volume.status.phase}, not ${phase}`)
-    if (volume.status.replicas.length === 0)
+    // A deleted volume can outlast its replicas, until its expendable snapshots are gone.
+    if (volume.status.replicas.length === 0 && phase !== 'Deleting')
       report('volume-has-replicas', subject(volume), 'has no replicas')
   }
 }

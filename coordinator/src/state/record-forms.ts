@@ -188,7 +188,14 @@ const NEW_IN_FORM_17: {
 }
 
 const FORM_17: KindsChanged & KindsAdded = {
-  adds: ['vmSnapshot'],
+  adds: [
+    'vmSnapshot',
+    'dataBackupTarget',
+    'dataBackupSecret',
+    'dataBackup',
+    'dataBackupJob',
+    'dataBackupRestore',
+  ],
   kinds: Object.keys(NEW_IN_FORM_17) as RecordKind[],
   upgrade: (value) => value,
   downgrade(value, kind) {

@@ -36,6 +36,8 @@ export type Service<Methods> = { readonly [Name in keyof Methods]: Call<Methods[
 /** Every service of the API by what it is about. */
 export interface Services {
   readonly apps: Service<typeof api.AppServiceService>
+  readonly backups: Service<typeof api.BackupServiceService>
+  readonly backupTargets: Service<typeof api.BackupTargetServiceService>
   readonly bridges: Service<typeof api.BridgeServiceService>
   readonly cluster: Service<typeof api.ClusterServiceService>
   readonly consoles: Service<typeof api.ConsoleServiceService>
@@ -63,6 +65,8 @@ export interface Services {
 
 const SERVICES: Readonly<Record<keyof Services, ServiceMethods>> = {
   apps: api.AppServiceService,
+  backups: api.BackupServiceService,
+  backupTargets: api.BackupTargetServiceService,
   bridges: api.BridgeServiceService,
   cluster: api.ClusterServiceService,
   consoles: api.ConsoleServiceService,

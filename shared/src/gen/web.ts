@@ -332,6 +332,171 @@ export const listBundleComponents: Method<object, ListBundleComponentsResponse> 
   answer: () => ListBundleComponentsResponseShape,
 }
 
+export const createVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string; readonly kubernetes?: object }, CreateVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/CreateVirtualMachine',
+  answer: () => CreateVirtualMachineResponseShape,
+}
+
+export const batchCreateVirtualMachines: Method<{ readonly requests?: readonly object[] }, BatchCreateVirtualMachinesResponse> = {
+  path: '/keelson.v1.VirtualMachineService/BatchCreateVirtualMachines',
+  answer: () => BatchCreateVirtualMachinesResponseShape,
+}
+
+export const listVirtualMachines: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly tenant?: string; readonly node?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListVirtualMachinesResponse> = {
+  path: '/keelson.v1.VirtualMachineService/ListVirtualMachines',
+  answer: () => ListVirtualMachinesResponseShape,
+}
+
+export const getVirtualMachine: Method<{ readonly name?: string }, GetVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/GetVirtualMachine',
+  answer: () => GetVirtualMachineResponseShape,
+}
+
+export const watchVirtualMachines: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly name?: string }, WatchVirtualMachinesResponse> = {
+  path: '/keelson.v1.VirtualMachineService/WatchVirtualMachines',
+  answer: () => WatchVirtualMachinesResponseShape,
+}
+
+export const updateVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly runPolicy?: model.RunPolicy; readonly dryRun?: boolean; readonly kubernetes?: object }, UpdateVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/UpdateVirtualMachine',
+  answer: () => UpdateVirtualMachineResponseShape,
+}
+
+export const powerVirtualMachine: Method<{ readonly name?: string; readonly action?: model.PowerAction; readonly seenStarts?: number; readonly dryRun?: boolean }, PowerVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/PowerVirtualMachine',
+  answer: () => PowerVirtualMachineResponseShape,
+}
+
+export const moveVirtualMachine: Method<{ readonly name?: string; readonly toNode?: string; readonly allowRestart?: boolean; readonly dryRun?: boolean }, MoveVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/MoveVirtualMachine',
+  answer: () => MoveVirtualMachineResponseShape,
+}
+
+export const deleteVirtualMachine: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly keepVolumes?: boolean; readonly force?: boolean }, DeleteVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/DeleteVirtualMachine',
+  answer: () => DeleteVirtualMachineResponseShape,
+}
+
+export const rollbackVirtualMachine: Method<{ readonly name?: string; readonly snapshot?: string; readonly restart?: boolean; readonly dryRun?: boolean }, RollbackVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/RollbackVirtualMachine',
+  answer: () => RollbackVirtualMachineResponseShape,
+}
+
+export const cloneVirtualMachine: Method<{ readonly virtualMachine?: string; readonly name?: string; readonly snapshot?: string; readonly start?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CloneVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/CloneVirtualMachine',
+  answer: () => CloneVirtualMachineResponseShape,
+}
+
+export const protectVirtualMachine: Method<{ readonly name?: string; readonly enabled?: boolean; readonly dryRun?: boolean }, ProtectVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/ProtectVirtualMachine',
+  answer: () => ProtectVirtualMachineResponseShape,
+}
+
+export const reportVirtualMachine: Method<{ readonly name?: string; readonly report?: object; readonly gone?: boolean }, ReportVirtualMachineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/ReportVirtualMachine',
+  answer: () => ReportVirtualMachineResponseShape,
+}
+
+export const getVmEngine: Method<{ readonly virtualMachine?: string }, GetVmEngineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/GetVmEngine',
+  answer: () => GetVmEngineResponseShape,
+}
+
+export const setVmEngine: Method<{ readonly setting?: string; readonly dryRun?: boolean }, SetVmEngineResponse> = {
+  path: '/keelson.v1.VirtualMachineService/SetVmEngine',
+  answer: () => SetVmEngineResponseShape,
+}
+
+export const getVmDefaults: Method<object, GetVmDefaultsResponse> = {
+  path: '/keelson.v1.VirtualMachineService/GetVmDefaults',
+  answer: () => GetVmDefaultsResponseShape,
+}
+
+export const setVmDefaults: Method<{ readonly cpuModel?: string; readonly dryRun?: boolean }, SetVmDefaultsResponse> = {
+  path: '/keelson.v1.VirtualMachineService/SetVmDefaults',
+  answer: () => SetVmDefaultsResponseShape,
+}
+
+export const reportKubeVirt: Method<{ readonly installed?: boolean }, ReportKubeVirtResponse> = {
+  path: '/keelson.v1.VirtualMachineService/ReportKubeVirt',
+  answer: () => ReportKubeVirtResponseShape,
+}
+
+export const createBackup: Method<{ readonly name?: string; readonly target?: string; readonly volume?: string; readonly virtualMachine?: string; readonly full?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateBackupResponse> = {
+  path: '/keelson.v1.BackupService/CreateBackup',
+  answer: () => CreateBackupResponseShape,
+}
+
+export const listBackups: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly tenant?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListBackupsResponse> = {
+  path: '/keelson.v1.BackupService/ListBackups',
+  answer: () => ListBackupsResponseShape,
+}
+
+export const getBackup: Method<{ readonly name?: string }, GetBackupResponse> = {
+  path: '/keelson.v1.BackupService/GetBackup',
+  answer: () => GetBackupResponseShape,
+}
+
+export const watchBackups: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchBackupsResponse> = {
+  path: '/keelson.v1.BackupService/WatchBackups',
+  answer: () => WatchBackupsResponseShape,
+}
+
+export const restoreBackup: Method<{ readonly backup?: string; readonly name?: string; readonly disk?: string; readonly storageClass?: string; readonly pool?: string; readonly replicas?: number; readonly start?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, RestoreBackupResponse> = {
+  path: '/keelson.v1.BackupService/RestoreBackup',
+  answer: () => RestoreBackupResponseShape,
+}
+
+export const verifyBackup: Method<{ readonly name?: string }, VerifyBackupResponse> = {
+  path: '/keelson.v1.BackupService/VerifyBackup',
+  answer: () => VerifyBackupResponseShape,
+}
+
+export const deleteBackup: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteBackupResponse> = {
+  path: '/keelson.v1.BackupService/DeleteBackup',
+  answer: () => DeleteBackupResponseShape,
+}
+
+export const createBackupTarget: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateBackupTargetResponse> = {
+  path: '/keelson.v1.BackupTargetService/CreateBackupTarget',
+  answer: () => CreateBackupTargetResponseShape,
+}
+
+export const updateBackupTarget: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateBackupTargetResponse> = {
+  path: '/keelson.v1.BackupTargetService/UpdateBackupTarget',
+  answer: () => UpdateBackupTargetResponseShape,
+}
+
+export const setBackupTargetSecrets: Method<{ readonly name?: string; readonly recoveryKey?: string; readonly accessKeyId?: string; readonly secretAccessKey?: string; readonly dryRun?: boolean }, SetBackupTargetSecretsResponse> = {
+  path: '/keelson.v1.BackupTargetService/SetBackupTargetSecrets',
+  answer: () => SetBackupTargetSecretsResponseShape,
+}
+
+export const scanBackupTarget: Method<{ readonly name?: string }, ScanBackupTargetResponse> = {
+  path: '/keelson.v1.BackupTargetService/ScanBackupTarget',
+  answer: () => ScanBackupTargetResponseShape,
+}
+
+export const listBackupTargets: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListBackupTargetsResponse> = {
+  path: '/keelson.v1.BackupTargetService/ListBackupTargets',
+  answer: () => ListBackupTargetsResponseShape,
+}
+
+export const getBackupTarget: Method<{ readonly name?: string }, GetBackupTargetResponse> = {
+  path: '/keelson.v1.BackupTargetService/GetBackupTarget',
+  answer: () => GetBackupTargetResponseShape,
+}
+
+export const watchBackupTargets: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchBackupTargetsResponse> = {
+  path: '/keelson.v1.BackupTargetService/WatchBackupTargets',
+  answer: () => WatchBackupTargetsResponseShape,
+}
+
+export const deleteBackupTarget: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteBackupTargetResponse> = {
+  path: '/keelson.v1.BackupTargetService/DeleteBackupTarget',
+  answer: () => DeleteBackupTargetResponseShape,
+}
+
 export const createBridge: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateBridgeResponse> = {
   path: '/keelson.v1.BridgeService/CreateBridge',
   answer: () => CreateBridgeResponseShape,
@@ -832,96 +997,6 @@ export const listTenantUsage: Method<{ readonly tenant?: string; readonly fromDa
   answer: () => ListTenantUsageResponseShape,
 }
 
-export const createVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string; readonly kubernetes?: object }, CreateVirtualMachineResponse> = {
-  path: '/keelson.v1.VirtualMachineService/CreateVirtualMachine',
-  answer: () => CreateVirtualMachineResponseShape,
-}
-
-export const batchCreateVirtualMachines: Method<{ readonly requests?: readonly object[] }, BatchCreateVirtualMachinesResponse> = {
-  path: '/keelson.v1.VirtualMachineService/BatchCreateVirtualMachines',
-  answer: () => BatchCreateVirtualMachinesResponseShape,
-}
-
-export const listVirtualMachines: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly tenant?: string; readonly node?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListVirtualMachinesResponse> = {
-  path: '/keelson.v1.VirtualMachineService/ListVirtualMachines',
-  answer: () => ListVirtualMachinesResponseShape,
-}
-
-export const getVirtualMachine: Method<{ readonly name?: string }, GetVirtualMachineResponse> = {
-  path: '/keelson.v1.VirtualMachineService/GetVirtualMachine',
-  answer: () => GetVirtualMachineResponseShape,
-}
-
-export const watchVirtualMachines: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number; readonly name?: string }, WatchVirtualMachinesResponse> = {
-  path: '/keelson.v1.VirtualMachineService/WatchVirtualMachines',
-  answer: () => WatchVirtualMachinesResponseShape,
-}
-
-export const updateVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly runPolicy?: model.RunPolicy; readonly dryRun?: boolean; readonly kubernetes?: object }, UpdateVirtualMachineResponse> = {
-  path: '/keelson.v1.VirtualMachineService/UpdateVirtualMachine',
-  answer: () => UpdateVirtualMachineResponseShape,
-}
-
-export const powerVirtualMachine: Method<{ readonly name?: string; readonly action?: model.PowerAction; readonly seenStarts?: number; readonly dryRun?: boolean }, PowerVirtualMachineResponse> = {
-  path: '/keelson.v1.VirtualMachineService/PowerVirtualMachine',
-  answer: () => PowerVirtualMachineResponseShape,
-}
-
-export const moveVirtualMachine: Method<{ readonly name?: string; readonly toNode?: string; readonly allowRestart?: boolean; readonly dryRun?: boolean }, MoveVirtualMachineResponse> = {
-  path: '/keelson.v1.VirtualMachineService/MoveVirtualMachine',
-  answer: () => MoveVirtualMachineResponseShape,
-}
-
-export const deleteVirtualMachine: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly keepVolumes?: boolean; readonly force?: boolean }, DeleteVirtualMachineResponse> = {
-  path: '/keelson.v1.VirtualMachineService/DeleteVirtualMachine',
-  answer: () => DeleteVirtualMachineResponseShape,
-}
-
-export const rollbackVirtualMachine: Method<{ readonly name?: string; readonly snapshot?: string; readonly restart?: boolean; readonly dryRun?: boolean }, RollbackVirtualMachineResponse> = {
-  path: '/keelson.v1.VirtualMachineService/RollbackVirtualMachine',
-  answer: () => RollbackVirtualMachineResponseShape,
-}
-
-export const cloneVirtualMachine: Method<{ readonly virtualMachine?: string; readonly name?: string; readonly snapshot?: string; readonly start?: boolean; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CloneVirtualMachineResponse> = {
-  path: '/keelson.v1.VirtualMachineService/CloneVirtualMachine',
-  answer: () => CloneVirtualMachineResponseShape,
-}
-
-export const protectVirtualMachine: Method<{ readonly name?: string; readonly enabled?: boolean; readonly dryRun?: boolean }, ProtectVirtualMachineResponse> = {
-  path: '/keelson.v1.VirtualMachineService/ProtectVirtualMachine',
-  answer: () => ProtectVirtualMachineResponseShape,
-}
-
-export const reportVirtualMachine: Method<{ readonly name?: string; readonly report?: object; readonly gone?: boolean }, ReportVirtualMachineResponse> = {
-  path: '/keelson.v1.VirtualMachineService/ReportVirtualMachine',
-  answer: () => ReportVirtualMachineResponseShape,
-}
-
-export const getVmEngine: Method<{ readonly virtualMachine?: string }, GetVmEngineResponse> = {
-  path: '/keelson.v1.VirtualMachineService/GetVmEngine',
-  answer: () => GetVmEngineResponseShape,
-}
-
-export const setVmEngine: Method<{ readonly setting?: string; readonly dryRun?: boolean }, SetVmEngineResponse> = {
-  path: '/keelson.v1.VirtualMachineService/SetVmEngine',
-  answer: () => SetVmEngineResponseShape,
-}
-
-export const getVmDefaults: Method<object, GetVmDefaultsResponse> = {
-  path: '/keelson.v1.VirtualMachineService/GetVmDefaults',
-  answer: () => GetVmDefaultsResponseShape,
-}
-
-export const setVmDefaults: Method<{ readonly cpuModel?: string; readonly dryRun?: boolean }, SetVmDefaultsResponse> = {
-  path: '/keelson.v1.VirtualMachineService/SetVmDefaults',
-  answer: () => SetVmDefaultsResponseShape,
-}
-
-export const reportKubeVirt: Method<{ readonly installed?: boolean }, ReportKubeVirtResponse> = {
-  path: '/keelson.v1.VirtualMachineService/ReportKubeVirt',
-  answer: () => ReportKubeVirtResponseShape,
-}
-
 export const createVmSnapshot: Method<{ readonly name?: string; readonly virtualMachine?: string; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateVmSnapshotResponse> = {
   path: '/keelson.v1.VmSnapshotService/CreateVmSnapshot',
   answer: () => CreateVmSnapshotResponseShape,
@@ -1287,6 +1362,172 @@ export interface GetAppSecretResponse {
 
 export interface ListBundleComponentsResponse {
   readonly components: readonly model.BundleComponent[]
+}
+
+export interface CreateVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly placementReport?: model.PlacementReport
+  readonly migrationWarning?: string
+}
+
+export interface BatchCreateVirtualMachinesResponse {
+  readonly results: readonly BatchCreateVirtualMachineResult[]
+}
+
+export interface BatchCreateVirtualMachineResult {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly code: number
+  readonly message: string
+  readonly placementReport?: model.PlacementReport
+  readonly migrationWarning?: string
+}
+
+export interface ListVirtualMachinesResponse {
+  readonly virtualMachines: readonly model.VirtualMachine[]
+  readonly nextPageToken: string
+  readonly resourceVersion: number
+  readonly totalSize?: number
+}
+
+export interface GetVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+}
+
+export interface WatchVirtualMachinesResponse {
+  readonly type: model.WatchType
+  readonly virtualMachine?: model.VirtualMachine
+  readonly resourceVersion: number
+}
+
+export interface UpdateVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly placementReport?: model.PlacementReport
+}
+
+export interface PowerVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+}
+
+export interface MoveVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly operation: string
+  readonly placementReport?: model.PlacementReport
+}
+
+export interface DeleteVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly deletedVolumes: readonly string[]
+}
+
+export interface RollbackVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly operation: string
+  readonly detachedVolumes: readonly string[]
+}
+
+export interface CloneVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+  readonly operation: string
+}
+
+export interface ProtectVirtualMachineResponse {
+  readonly virtualMachine?: model.VirtualMachine
+}
+
+export interface ReportVirtualMachineResponse {
+}
+
+export interface GetVmEngineResponse {
+  readonly status?: model.VmEngineStatus
+}
+
+export interface SetVmEngineResponse {
+  readonly status?: model.VmEngineStatus
+}
+
+export interface GetVmDefaultsResponse {
+  readonly cpuModel: string
+}
+
+export interface SetVmDefaultsResponse {
+  readonly cpuModel: string
+}
+
+export interface ReportKubeVirtResponse {
+}
+
+export interface CreateBackupResponse {
+  readonly backup?: model.Backup
+  readonly operation: string
+}
+
+export interface ListBackupsResponse {
+  readonly backups: readonly model.Backup[]
+  readonly nextPageToken: string
+  readonly resourceVersion: number
+  readonly totalSize?: number
+}
+
+export interface GetBackupResponse {
+  readonly backup?: model.Backup
+}
+
+export interface WatchBackupsResponse {
+  readonly type: model.WatchType
+  readonly backup?: model.Backup
+  readonly resourceVersion: number
+}
+
+export interface RestoreBackupResponse {
+  readonly volume?: model.Volume
+  readonly virtualMachine?: model.VirtualMachine
+  readonly operation: string
+  readonly notes: readonly string[]
+}
+
+export interface VerifyBackupResponse {
+  readonly operation: string
+}
+
+export interface DeleteBackupResponse {
+  readonly backup?: model.Backup
+}
+
+export interface CreateBackupTargetResponse {
+  readonly backupTarget?: model.BackupTarget
+}
+
+export interface UpdateBackupTargetResponse {
+  readonly backupTarget?: model.BackupTarget
+}
+
+export interface SetBackupTargetSecretsResponse {
+  readonly backupTarget?: model.BackupTarget
+}
+
+export interface ScanBackupTargetResponse {
+  readonly backupTarget?: model.BackupTarget
+}
+
+export interface ListBackupTargetsResponse {
+  readonly backupTargets: readonly model.BackupTarget[]
+  readonly nextPageToken: string
+  readonly resourceVersion: number
+  readonly totalSize?: number
+}
+
+export interface GetBackupTargetResponse {
+  readonly backupTarget?: model.BackupTarget
+}
+
+export interface WatchBackupTargetsResponse {
+  readonly type: model.WatchType
+  readonly backupTarget?: model.BackupTarget
+  readonly resourceVersion: number
+}
+
+export interface DeleteBackupTargetResponse {
+  readonly backupTarget?: model.BackupTarget
 }
 
 export interface CreateBridgeResponse {
@@ -1779,98 +2020,6 @@ export interface GrantQuotaResponse {
 export interface ListTenantUsageResponse {
   readonly usage: readonly model.TenantUsage[]
   readonly nextPageToken: string
-}
-
-export interface CreateVirtualMachineResponse {
-  readonly virtualMachine?: model.VirtualMachine
-  readonly placementReport?: model.PlacementReport
-  readonly migrationWarning?: string
-}
-
-export interface BatchCreateVirtualMachinesResponse {
-  readonly results: readonly BatchCreateVirtualMachineResult[]
-}
-
-export interface BatchCreateVirtualMachineResult {
-  readonly virtualMachine?: model.VirtualMachine
-  readonly code: number
-  readonly message: string
-  readonly placementReport?: model.PlacementReport
-  readonly migrationWarning?: string
-}
-
-export interface ListVirtualMachinesResponse {
-  readonly virtualMachines: readonly model.VirtualMachine[]
-  readonly nextPageToken: string
-  readonly resourceVersion: number
-  readonly totalSize?: number
-}
-
-export interface GetVirtualMachineResponse {
-  readonly virtualMachine?: model.VirtualMachine
-}
-
-export interface WatchVirtualMachinesResponse {
-  readonly type: model.WatchType
-  readonly virtualMachine?: model.VirtualMachine
-  readonly resourceVersion: number
-}
-
-export interface UpdateVirtualMachineResponse {
-  readonly virtualMachine?: model.VirtualMachine
-  readonly placementReport?: model.PlacementReport
-}
-
-export interface PowerVirtualMachineResponse {
-  readonly virtualMachine?: model.VirtualMachine
-}
-
-export interface MoveVirtualMachineResponse {
-  readonly virtualMachine?: model.VirtualMachine
-  readonly operation: string
-  readonly placementReport?: model.PlacementReport
-}
-
-export interface DeleteVirtualMachineResponse {
-  readonly virtualMachine?: model.VirtualMachine
-  readonly deletedVolumes: readonly string[]
-}
-
-export interface RollbackVirtualMachineResponse {
-  readonly virtualMachine?: model.VirtualMachine
-  readonly operation: string
-  readonly detachedVolumes: readonly string[]
-}
-
-export interface CloneVirtualMachineResponse {
-  readonly virtualMachine?: model.VirtualMachine
-  readonly operation: string
-}
-
-export interface ProtectVirtualMachineResponse {
-  readonly virtualMachine?: model.VirtualMachine
-}
-
-export interface ReportVirtualMachineResponse {
-}
-
-export interface GetVmEngineResponse {
-  readonly status?: model.VmEngineStatus
-}
-
-export interface SetVmEngineResponse {
-  readonly status?: model.VmEngineStatus
-}
-
-export interface GetVmDefaultsResponse {
-  readonly cpuModel: string
-}
-
-export interface SetVmDefaultsResponse {
-  readonly cpuModel: string
-}
-
-export interface ReportKubeVirtResponse {
 }
 
 export interface CreateVmSnapshotResponse {
@@ -3331,6 +3480,393 @@ const BundleComponentShape: Shape = {
   message: '',
 }
 
+const CreateVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  placementReport: { maybe: () => PlacementReportShape },
+  migrationWarning: { maybe: '' },
+}
+
+const VirtualMachineShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => VirtualMachineSpecShape,
+  status: () => VirtualMachineStatusShape,
+}
+
+const VirtualMachineSpecShape: Shape = {
+  runPolicy: { after: 'RUN_POLICY_', unset: 'Always' },
+  compute: () => ComputeDemandShape,
+  rules: () => PlacementRulesShape,
+  disks: [() => VirtualMachineDiskShape],
+  interfaces: [() => VirtualMachineInterfaceShape],
+  volumeLocality: { after: 'VOLUME_LOCALITY_', unset: 'Preferred' },
+  evictionPolicy: { after: 'EVICTION_POLICY_', unset: 'Migrate' },
+  priority: 0,
+  cloudInit: { maybe: () => CloudInitShape },
+  deletionProtection: { maybe: false },
+}
+
+const ComputeDemandShape: Shape = {
+  vcpus: 0,
+  cpuPolicy: { after: 'CPU_POLICY_', unset: 'Shared' },
+  isolateEmulatorThread: false,
+  memoryBytes: 0,
+  hugepageSizeBytes: 0,
+  numaPolicy: { after: 'NUMA_POLICY_', unset: 'Any' },
+  devices: [() => DeviceDemandShape],
+  cpuModel: 'host-model',
+  cpuFeatures: [''],
+  architecture: 'amd64',
+  tpm: false,
+  confidentialMode: { maybe: { after: 'CONFIDENTIAL_MODE_', inCapitals: true } },
+  headless: false,
+  firmware: { maybe: { after: 'FIRMWARE_' } },
+  guestOs: { maybe: { after: 'GUEST_OS_', unset: 'Generic' } },
+}
+
+const DeviceDemandShape: Shape = {
+  resource: '',
+  pciId: '',
+  count: 1,
+}
+
+const VirtualMachineDiskShape: Shape = {
+  name: '',
+  source: { oneOf: { volume: '', newVolume: () => NewVolumeShape } },
+  bus: { after: 'DISK_BUS_', unset: 'Virtio' },
+  readOnly: false,
+}
+
+const NewVolumeShape: Shape = {
+  name: '',
+  spec: () => VolumeSpecShape,
+  keep: false,
+}
+
+const VirtualMachineInterfaceShape: Shape = {
+  name: '',
+  network: '',
+  macAddress: '',
+  ipAddresses: [''],
+  reservedBitsPerSecond: { maybe: 0 },
+  model: { maybe: { after: 'INTERFACE_MODEL_', unset: 'Virtio' } },
+  limitBitsPerSecond: { maybe: 0 },
+}
+
+const CloudInitShape: Shape = {
+  sshKeys: [''],
+  userData: '',
+}
+
+const VirtualMachineStatusShape: Shape = {
+  phase: { after: 'VIRTUAL_MACHINE_PHASE_' },
+  conditions: [() => ConditionShape],
+  node: '',
+  targetNode: '',
+  reserved: { maybe: () => HostReservationShape },
+  targetReserved: { maybe: () => HostReservationShape },
+  disks: [() => VirtualMachineDiskStatusShape],
+  interfaces: [() => VirtualMachineInterfaceStatusShape],
+  startedAt: { maybe: TIME },
+  standbyNode: '',
+  lastNode: { maybe: '' },
+  engine: { maybe: () => EngineReportShape },
+  starts: { maybe: 0 },
+  poweredOn: { maybe: false },
+  failover: { maybe: () => FailoverVerdictShape },
+  rollback: { maybe: () => VirtualMachineRollbackShape },
+  sourceUid: { maybe: '' },
+  machineType: { maybe: '' },
+}
+
+const HostReservationShape: Shape = {
+  cpuMillis: 0,
+  memoryBytes: 0,
+  overheadBytes: 0,
+  hugepageBytes: 0,
+  hugepageSizeBytes: 0,
+  numaNodes: [() => NumaReservationShape],
+  devices: [() => DeviceReservationShape],
+  heldCompute: { maybe: () => ComputeDemandShape },
+}
+
+const NumaReservationShape: Shape = {
+  numaNode: 0,
+  cpuIds: [0],
+  memoryBytes: 0,
+}
+
+const DeviceReservationShape: Shape = {
+  demandIndex: 0,
+  pciAddress: '',
+}
+
+const VirtualMachineDiskStatusShape: Shape = {
+  name: '',
+  volume: '',
+  local: false,
+  message: '',
+}
+
+const VirtualMachineInterfaceStatusShape: Shape = {
+  name: '',
+  network: '',
+  macAddress: '',
+  ipAddresses: [''],
+  observedIpAddresses: [''],
+  message: '',
+  portKey: { maybe: 0 },
+  outside: { maybe: false },
+}
+
+const EngineReportShape: Shape = {
+  name: '',
+  phase: { after: 'VIRTUAL_MACHINE_PHASE_' },
+  node: '',
+  message: '',
+  startedAt: { maybe: TIME },
+  addresses: [() => GuestAddressesShape],
+  observedGeneration: { maybe: 0 },
+}
+
+const GuestAddressesShape: Shape = {
+  interface: '',
+  ipAddresses: [''],
+}
+
+const FailoverVerdictShape: Shape = {
+  automatic: false,
+  reason: '',
+  message: '',
+}
+
+const VirtualMachineRollbackShape: Shape = {
+  snapshot: '',
+  operation: '',
+  restoring: false,
+  runPolicy: { after: 'RUN_POLICY_', unset: 'Always' },
+  poweredOn: false,
+}
+
+const BatchCreateVirtualMachinesResponseShape: Shape = {
+  results: [() => BatchCreateVirtualMachineResultShape],
+}
+
+const BatchCreateVirtualMachineResultShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  code: 0,
+  message: '',
+  placementReport: { maybe: () => PlacementReportShape },
+  migrationWarning: { maybe: '' },
+}
+
+const ListVirtualMachinesResponseShape: Shape = {
+  virtualMachines: [() => VirtualMachineShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+}
+
+const WatchVirtualMachinesResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  resourceVersion: 0,
+}
+
+const UpdateVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  placementReport: { maybe: () => PlacementReportShape },
+}
+
+const PowerVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+}
+
+const MoveVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  operation: '',
+  placementReport: { maybe: () => PlacementReportShape },
+}
+
+const DeleteVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  deletedVolumes: [''],
+}
+
+const RollbackVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  operation: '',
+  detachedVolumes: [''],
+}
+
+const CloneVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  operation: '',
+}
+
+const ProtectVirtualMachineResponseShape: Shape = {
+  virtualMachine: { maybe: () => VirtualMachineShape },
+}
+
+const ReportVirtualMachineResponseShape: Shape = {
+}
+
+const GetVmEngineResponseShape: Shape = {
+  status: { maybe: () => VmEngineStatusShape },
+}
+
+const VmEngineStatusShape: Shape = {
+  setting: '',
+  kubevirtInstalled: false,
+  engine: '',
+}
+
+const SetVmEngineResponseShape: Shape = {
+  status: { maybe: () => VmEngineStatusShape },
+}
+
+const GetVmDefaultsResponseShape: Shape = {
+  cpuModel: '',
+}
+
+const SetVmDefaultsResponseShape: Shape = {
+  cpuModel: '',
+}
+
+const ReportKubeVirtResponseShape: Shape = {
+}
+
+const CreateBackupResponseShape: Shape = {
+  backup: { maybe: () => BackupShape },
+  operation: '',
+}
+
+const BackupShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => BackupSpecShape,
+  status: () => BackupStatusShape,
+}
+
+const BackupSpecShape: Shape = {
+  target: '',
+  volume: '',
+  virtualMachine: '',
+  full: false,
+}
+
+const BackupStatusShape: Shape = {
+  phase: { after: 'BACKUP_PHASE_' },
+  message: '',
+  sourceUid: '',
+  disks: [() => BackupDiskShape],
+  completedAt: { maybe: TIME },
+  verifiedAt: { maybe: TIME },
+  restoredAt: { maybe: TIME },
+  damaged: false,
+}
+
+const BackupDiskShape: Shape = {
+  name: '',
+  volume: '',
+  sizeBytes: 0,
+  node: '',
+  layers: 0,
+  layerBytes: 0,
+}
+
+const ListBackupsResponseShape: Shape = {
+  backups: [() => BackupShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetBackupResponseShape: Shape = {
+  backup: { maybe: () => BackupShape },
+}
+
+const WatchBackupsResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  backup: { maybe: () => BackupShape },
+  resourceVersion: 0,
+}
+
+const RestoreBackupResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+  virtualMachine: { maybe: () => VirtualMachineShape },
+  operation: '',
+  notes: [''],
+}
+
+const VerifyBackupResponseShape: Shape = {
+  operation: '',
+}
+
+const DeleteBackupResponseShape: Shape = {
+  backup: { maybe: () => BackupShape },
+}
+
+const CreateBackupTargetResponseShape: Shape = {
+  backupTarget: { maybe: () => BackupTargetShape },
+}
+
+const BackupTargetShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => BackupTargetSpecShape,
+  status: () => BackupTargetStatusShape,
+}
+
+const BackupTargetSpecShape: Shape = {
+  location: '',
+  region: '',
+  bandwidthBytesPerSecond: 0,
+  maxJobsPerNode: 0,
+  readOnly: false,
+}
+
+const BackupTargetStatusShape: Shape = {
+  phase: { after: 'BACKUP_TARGET_PHASE_' },
+  message: '',
+  scanning: false,
+  scannedAt: { maybe: TIME },
+}
+
+const UpdateBackupTargetResponseShape: Shape = {
+  backupTarget: { maybe: () => BackupTargetShape },
+}
+
+const SetBackupTargetSecretsResponseShape: Shape = {
+  backupTarget: { maybe: () => BackupTargetShape },
+}
+
+const ScanBackupTargetResponseShape: Shape = {
+  backupTarget: { maybe: () => BackupTargetShape },
+}
+
+const ListBackupTargetsResponseShape: Shape = {
+  backupTargets: [() => BackupTargetShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetBackupTargetResponseShape: Shape = {
+  backupTarget: { maybe: () => BackupTargetShape },
+}
+
+const WatchBackupTargetsResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  backupTarget: { maybe: () => BackupTargetShape },
+  resourceVersion: 0,
+}
+
+const DeleteBackupTargetResponseShape: Shape = {
+  backupTarget: { maybe: () => BackupTargetShape },
+}
+
 const CreateBridgeResponseShape: Shape = {
   bridge: { maybe: () => BridgeShape },
 }
@@ -4376,265 +4912,6 @@ const TenantUsageShape: Shape = {
   storageGibHours: { mapOf: 0 },
   snapshotGibHours: 0,
   deviceHours: { mapOf: 0 },
-}
-
-const CreateVirtualMachineResponseShape: Shape = {
-  virtualMachine: { maybe: () => VirtualMachineShape },
-  placementReport: { maybe: () => PlacementReportShape },
-  migrationWarning: { maybe: '' },
-}
-
-const VirtualMachineShape: Shape = {
-  meta: () => ObjectMetaShape,
-  spec: () => VirtualMachineSpecShape,
-  status: () => VirtualMachineStatusShape,
-}
-
-const VirtualMachineSpecShape: Shape = {
-  runPolicy: { after: 'RUN_POLICY_', unset: 'Always' },
-  compute: () => ComputeDemandShape,
-  rules: () => PlacementRulesShape,
-  disks: [() => VirtualMachineDiskShape],
-  interfaces: [() => VirtualMachineInterfaceShape],
-  volumeLocality: { after: 'VOLUME_LOCALITY_', unset: 'Preferred' },
-  evictionPolicy: { after: 'EVICTION_POLICY_', unset: 'Migrate' },
-  priority: 0,
-  cloudInit: { maybe: () => CloudInitShape },
-  deletionProtection: { maybe: false },
-}
-
-const ComputeDemandShape: Shape = {
-  vcpus: 0,
-  cpuPolicy: { after: 'CPU_POLICY_', unset: 'Shared' },
-  isolateEmulatorThread: false,
-  memoryBytes: 0,
-  hugepageSizeBytes: 0,
-  numaPolicy: { after: 'NUMA_POLICY_', unset: 'Any' },
-  devices: [() => DeviceDemandShape],
-  cpuModel: 'host-model',
-  cpuFeatures: [''],
-  architecture: 'amd64',
-  tpm: false,
-  confidentialMode: { maybe: { after: 'CONFIDENTIAL_MODE_', inCapitals: true } },
-  headless: false,
-  firmware: { maybe: { after: 'FIRMWARE_' } },
-  guestOs: { maybe: { after: 'GUEST_OS_', unset: 'Generic' } },
-}
-
-const DeviceDemandShape: Shape = {
-  resource: '',
-  pciId: '',
-  count: 1,
-}
-
-const VirtualMachineDiskShape: Shape = {
-  name: '',
-  source: { oneOf: { volume: '', newVolume: () => NewVolumeShape } },
-  bus: { after: 'DISK_BUS_', unset: 'Virtio' },
-  readOnly: false,
-}
-
-const NewVolumeShape: Shape = {
-  name: '',
-  spec: () => VolumeSpecShape,
-  keep: false,
-}
-
-const VirtualMachineInterfaceShape: Shape = {
-  name: '',
-  network: '',
-  macAddress: '',
-  ipAddresses: [''],
-  reservedBitsPerSecond: { maybe: 0 },
-  model: { maybe: { after: 'INTERFACE_MODEL_', unset: 'Virtio' } },
-  limitBitsPerSecond: { maybe: 0 },
-}
-
-const CloudInitShape: Shape = {
-  sshKeys: [''],
-  userData: '',
-}
-
-const VirtualMachineStatusShape: Shape = {
-  phase: { after: 'VIRTUAL_MACHINE_PHASE_' },
-  conditions: [() => ConditionShape],
-  node: '',
-  targetNode: '',
-  reserved: { maybe: () => HostReservationShape },
-  targetReserved: { maybe: () => HostReservationShape },
-  disks: [() => VirtualMachineDiskStatusShape],
-  interfaces: [() => VirtualMachineInterfaceStatusShape],
-  startedAt: { maybe: TIME },
-  standbyNode: '',
-  lastNode: { maybe: '' },
-  engine: { maybe: () => EngineReportShape },
-  starts: { maybe: 0 },
-  poweredOn: { maybe: false },
-  failover: { maybe: () => FailoverVerdictShape },
-  rollback: { maybe: () => VirtualMachineRollbackShape },
-  sourceUid: { maybe: '' },
-  machineType: { maybe: '' },
-}
-
-const HostReservationShape: Shape = {
-  cpuMillis: 0,
-  memoryBytes: 0,
-  overheadBytes: 0,
-  hugepageBytes: 0,
-  hugepageSizeBytes: 0,
-  numaNodes: [() => NumaReservationShape],
-  devices: [() => DeviceReservationShape],
-  heldCompute: { maybe: () => ComputeDemandShape },
-}
-
-const NumaReservationShape: Shape = {
-  numaNode: 0,
-  cpuIds: [0],
-  memoryBytes: 0,
-}
-
-const DeviceReservationShape: Shape = {
-  demandIndex: 0,
-  pciAddress: '',
-}
-
-const VirtualMachineDiskStatusShape: Shape = {
-  name: '',
-  volume: '',
-  local: false,
-  message: '',
-}
-
-const VirtualMachineInterfaceStatusShape: Shape = {
-  name: '',
-  network: '',
-  macAddress: '',
-  ipAddresses: [''],
-  observedIpAddresses: [''],
-  message: '',
-  portKey: { maybe: 0 },
-  outside: { maybe: false },
-}
-
-const EngineReportShape: Shape = {
-  name: '',
-  phase: { after: 'VIRTUAL_MACHINE_PHASE_' },
-  node: '',
-  message: '',
-  startedAt: { maybe: TIME },
-  addresses: [() => GuestAddressesShape],
-  observedGeneration: { maybe: 0 },
-}
-
-const GuestAddressesShape: Shape = {
-  interface: '',
-  ipAddresses: [''],
-}
-
-const FailoverVerdictShape: Shape = {
-  automatic: false,
-  reason: '',
-  message: '',
-}
-
-const VirtualMachineRollbackShape: Shape = {
-  snapshot: '',
-  operation: '',
-  restoring: false,
-  runPolicy: { after: 'RUN_POLICY_', unset: 'Always' },
-  poweredOn: false,
-}
-
-const BatchCreateVirtualMachinesResponseShape: Shape = {
-  results: [() => BatchCreateVirtualMachineResultShape],
-}
-
-const BatchCreateVirtualMachineResultShape: Shape = {
-  virtualMachine: { maybe: () => VirtualMachineShape },
-  code: 0,
-  message: '',
-  placementReport: { maybe: () => PlacementReportShape },
-  migrationWarning: { maybe: '' },
-}
-
-const ListVirtualMachinesResponseShape: Shape = {
-  virtualMachines: [() => VirtualMachineShape],
-  nextPageToken: '',
-  resourceVersion: 0,
-  totalSize: { maybe: 0 },
-}
-
-const GetVirtualMachineResponseShape: Shape = {
-  virtualMachine: { maybe: () => VirtualMachineShape },
-}
-
-const WatchVirtualMachinesResponseShape: Shape = {
-  type: { after: 'WATCH_TYPE_' },
-  virtualMachine: { maybe: () => VirtualMachineShape },
-  resourceVersion: 0,
-}
-
-const UpdateVirtualMachineResponseShape: Shape = {
-  virtualMachine: { maybe: () => VirtualMachineShape },
-  placementReport: { maybe: () => PlacementReportShape },
-}
-
-const PowerVirtualMachineResponseShape: Shape = {
-  virtualMachine: { maybe: () => VirtualMachineShape },
-}
-
-const MoveVirtualMachineResponseShape: Shape = {
-  virtualMachine: { maybe: () => VirtualMachineShape },
-  operation: '',
-  placementReport: { maybe: () => PlacementReportShape },
-}
-
-const DeleteVirtualMachineResponseShape: Shape = {
-  virtualMachine: { maybe: () => VirtualMachineShape },
-  deletedVolumes: [''],
-}
-
-const RollbackVirtualMachineResponseShape: Shape = {
-  virtualMachine: { maybe: () => VirtualMachineShape },
-  operation: '',
-  detachedVolumes: [''],
-}
-
-const CloneVirtualMachineResponseShape: Shape = {
-  virtualMachine: { maybe: () => VirtualMachineShape },
-  operation: '',
-}
-
-const ProtectVirtualMachineResponseShape: Shape = {
-  virtualMachine: { maybe: () => VirtualMachineShape },
-}
-
-const ReportVirtualMachineResponseShape: Shape = {
-}
-
-const GetVmEngineResponseShape: Shape = {
-  status: { maybe: () => VmEngineStatusShape },
-}
-
-const VmEngineStatusShape: Shape = {
-  setting: '',
-  kubevirtInstalled: false,
-  engine: '',
-}
-
-const SetVmEngineResponseShape: Shape = {
-  status: { maybe: () => VmEngineStatusShape },
-}
-
-const GetVmDefaultsResponseShape: Shape = {
-  cpuModel: '',
-}
-
-const SetVmDefaultsResponseShape: Shape = {
-  cpuModel: '',
-}
-
-const ReportKubeVirtResponseShape: Shape = {
 }
 
 const CreateVmSnapshotResponseShape: Shape = {

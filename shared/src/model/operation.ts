@@ -18,6 +18,9 @@ export const OPERATION_KINDS = Object.keys({
   NodeDrain: 0,
   PoolDrain: 0,
   VirtualMachineMove: 0,
+  BackupCreate: 0,
+  BackupVerify: 0,
+  BackupRestore: 0,
   VirtualMachineRollback: 0,
   VirtualMachineClone: 0,
 } satisfies Record<OperationKind, 0>) as readonly OperationKind[]

@@ -10,7 +10,11 @@ import type { CurrentTerm } from '../term.ts'
 const TOGETHER_MS = 250
 
 /** Kinds that are called otherwise in subjects of events. */
-const WORDS: Readonly<Partial<Record<RecordKind, string>>> = { virtualMachine: 'vm' }
+const WORDS: Readonly<Partial<Record<RecordKind, string>>> = {
+  virtualMachine: 'vm',
+  dataBackup: 'backup',
+  dataBackupTarget: 'backup-target',
+}
 
 /** The handler of ClusterService for changes. */
 export function changeHandlers(

@@ -1,4 +1,5 @@
 /** Services for pools, volumes, snapshots, replication and images. */
+export { backupHandlers, backupTargetHandlers } from './backups.ts'
 export { type ImageApiOptions, imageFileHandlers, imageHandlers } from './images.ts'
 export { poolHandlers } from './pools.ts'
 export { replicationHandlers } from './replication.ts'

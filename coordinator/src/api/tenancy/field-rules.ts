@@ -83,6 +83,12 @@ const STORAGE: FieldRules = {
   CreateSnapshotGroupRequest: { volumes: snapshotGroupVolumes },
   RestoreSnapshotRequest: VOLUME_COPY,
   ImageSpec: { url: reserved('cannot make nodes download a URL', 'upload the file instead') },
+  RestoreBackupRequest: {
+    storageClass: see,
+    pool,
+    replicas: reserved('cannot choose the replica count', 'name a storage class instead'),
+  },
+  GetBackupTargetRequest: { name: see },
   GetStorageClassRequest: { name: see },
 }
 

@@ -56,6 +56,16 @@ export const RULES: Readonly<Record<string, Rule>> = {
   ...Object.fromEntries([...DECLARED_METHODS].map(([method, access]) => [method, ruleFor(access)])),
   TracePackets: { reach: 'seen', hold: ownPackets },
 
+  // Tenants choose among the administrator's backup targets.
+  ListBackupTargets: SEEN,
+  GetBackupTarget: SEEN,
+  WatchBackupTargets: SEEN,
+  CreateBackupTarget: 'closed',
+  UpdateBackupTarget: 'closed',
+  SetBackupTargetSecrets: 'closed',
+  ScanBackupTarget: 'closed',
+  DeleteBackupTarget: 'closed',
+
   // Apps in Kubernetes. The layer is told the tenant, too, and looks by itself.
   ListAppKinds: SEEN,
   GetAppKind: SEEN,

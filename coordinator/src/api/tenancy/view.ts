@@ -29,7 +29,7 @@ const OWNERS: Owners = {
 }
 
 /** Kinds that every tenant sees; what is said of the cluster is its id. */
-const SHARED: readonly RecordKind[] = ['class', 'cluster']
+const SHARED: readonly RecordKind[] = ['class', 'cluster', 'dataBackupTarget']
 
 /** Tenant that a caller is limited to; undefined for everybody else. */
 export function tenantOf({ identity }: Pick<CallContext, 'identity'>): string | undefined {

@@ -16,6 +16,8 @@ import { OWNED_KINDS } from '../ownership.ts'
 const MAX_SPEC_BYTES = 512 * 1024
 /** Of each kind, for a top-level tenant and its descendants together. */
 const MAX_OBJECTS = 500
+/** Every volume and VM can have dozens. */
+const MAX_BACKUPS = 20_000
 
 interface Stored {
   readonly meta: ObjectMeta
@@ -64,10 +66,11 @@ export function checkObjectLimits(state: StateView, { id, kind, value }: Write):
     )
   const counted = COUNTERS.get(kind)
   const owner = counted?.ownerOf(record)
-  if (before || !counted || !owner || (counted.count(table).get(owner) ?? 0) < MAX_OBJECTS) return
+  const limit = kind === 'dataBackup' ? MAX_BACKUPS : MAX_OBJECTS
+  if (before || !counted || !owner || (counted.count(table).get(owner) ?? 0) < limit) return
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',
-    `cannot create "${id}": a top-level tenant and its descendants are limited to ${MAX_OBJECTS} ${counted.plural}`,
+    `cannot create "${id}": a top-level tenant and its descendants are limited to ${limit} ${counted.plural}`,
     { reason: 'over-quota', details: [`delete unused ${counted.plural} first`] },
   )
 }

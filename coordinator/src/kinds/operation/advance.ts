@@ -7,6 +7,9 @@
 
 import type { ObservedState, OperationKind, Volume } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
+import { backupRestore } from '../backup/restore-steps.ts'
+import { backupCreate } from '../backup/upload.ts'
+import { backupVerify } from '../backup/verify.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { type AnyLife, takeStep } from '../common/life.ts'
@@ -39,6 +42,9 @@ export const LIVES: Readonly<Record<OperationKind, AnyLife>> = {
   NodeDrain: rebalancing,
   PoolDrain: rebalancing,
   VirtualMachineMove: machineMove,
+  BackupCreate: backupCreate,
+  BackupVerify: backupVerify,
+  BackupRestore: backupRestore,
   VirtualMachineRollback: vmRollback,
   VirtualMachineClone: vmClone,
 }

@@ -1,6 +1,6 @@
 /** What is left of a host or a pool that is emptied, and how its drain ends. */
 
-import { isDiskful, isHidden } from '@keelson/shared/model'
+import { isDiskful, isExpendable, isHidden } from '@keelson/shared/model'
 import { poolId, type RebalanceRecord, type StateView } from '../../state/index.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { copyOn } from '../replica/snapshot-copies.ts'
@@ -51,7 +51,7 @@ export function thingsOn(state: StateView, { node, pool }: Emptied): readonly st
   )
   const withSnapshot = [...state.hosts.snapshotsOn(node)].flatMap((name) => {
     const snapshot = state.snapshots.get(name)!
-    const copy = isHidden(name) ? undefined : copyOn(snapshot, node)
+    const copy = isHidden(name) || isExpendable(snapshot) ? undefined : copyOn(snapshot, node)
     return copy && (pool === undefined || copy.pool === pool) ? snapshot.spec.volume : []
   })
   const volumes = [...new Set([...withReplica, ...withSnapshot])]

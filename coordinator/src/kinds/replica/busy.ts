@@ -1,10 +1,11 @@
 /** What a volume is in the middle of, and must not be disturbed in. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Volume } from '@keelson/shared/model'
-import { isMomentOpen, wasTaken } from '@keelson/shared/model'
+import { isExpendable, isMomentOpen, isRestoring, wasTaken } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { found, isOnline } from '../common/lookup.ts'
 import { inUse } from '../common/refuse.ts'
+import { restoreInProgress } from './snapshot-copies.ts'
 
 /**
  * FAILED_PRECONDITION while a snapshot of the volume is being taken. The hosts do that in their own
@@ -45,9 +46,29 @@ export function refuseDuringMove({ meta, status }: Volume, problem: string): voi
   )
 }
 
+/** FAILED_PRECONDITION while a backup is written to the volume. */
+export function refuseDuringRestore(volume: Volume): void {
+  if (isRestoring(volume))
+    inUse(
+      volume,
+      'is being restored from a backup',
+      'wait for the restore, or cancel its operation',
+    )
+}
+
+/** The snapshots that keep a volume from being deleted. Expendable ones do only while in use. */
+export function blockingSnapshots(state: StateView, name: string): ReadonlySet<string> {
+  const ids = [...state.hosts.snapshotsOf(name)].filter((id) => {
+    const snapshot = state.snapshots.get(id)!
+    if (!isExpendable(snapshot)) return true
+    return (restoreInProgress(state, snapshot) ?? name) !== name
+  })
+  return new Set(ids)
+}
+
 /** FAILED_PRECONDITION while a volume has snapshots: their data would go with it. */
 export function refuseWithSnapshots(state: StateView, name: string): void {
-  const told = toldOf(state.hosts.snapshotsOf(name), 'snapshot')
+  const told = toldOf(blockingSnapshots(state, name), 'snapshot')
   if (told !== '') inUse({ meta: { name } }, `has ${told}`, 'delete the snapshots first')
 }
 

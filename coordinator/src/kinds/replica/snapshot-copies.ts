@@ -4,6 +4,7 @@
  */
 import {
   isDiskful,
+  isExpendable,
   isHidden,
   type ReplicaMove,
   type Snapshot,
@@ -22,12 +23,13 @@ import { isOnline } from '../common/lookup.ts'
 /** Snapshots that one transaction updates; a volume may have hundreds. */
 const BATCH = 16
 
-/** The user's snapshots of a volume, oldest first. Those behind clones disappear by themselves. */
+/** The user's snapshots of a volume, oldest first. Hidden and expendable ones do not move. */
 export function snapshotsOf(state: StateView, { meta }: Volume): readonly Snapshot[] {
   return [...state.hosts.snapshotsOf(meta.name)]
     .filter((name) => !isHidden(name))
     .sort()
     .map((name) => state.snapshots.get(name)!)
+    .filter((snapshot) => !isExpendable(snapshot))
     .sort((a, b) => a.status.sizeBytes - b.status.sizeBytes || a.meta.createdAt - b.meta.createdAt)
 }
 

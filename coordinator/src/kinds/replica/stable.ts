@@ -7,7 +7,12 @@ import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { isPair, type StateView } from '../../state/index.ts'
 import { isOnline, stillDeleting } from '../common/lookup.ts'
 import { inUse, refuse } from '../common/refuse.ts'
-import { machineBesideIt, refuseDuringMove, refuseDuringSnapshot } from './busy.ts'
+import {
+  machineBesideIt,
+  refuseDuringMove,
+  refuseDuringRestore,
+  refuseDuringSnapshot,
+} from './busy.ts'
 import { hasNewest, newerThan } from './newer-data.ts'
 import { isUsedOn } from './silent-host.ts'
 
@@ -21,6 +26,7 @@ export function requireIdle(state: StateView, volume: Volume, problem: string): 
   if (status.rollback)
     refuse(volume, `${problem}: it is rolling back to snapshot "${status.rollback.snapshot}"`)
   refuseDuringMove(volume, problem)
+  refuseDuringRestore(volume)
   refuseDuringSnapshot(state, meta.name)
   const adding = state.runningOperation('ReplicaAdd', `volume/${meta.name}`)
   if (adding)

@@ -23,7 +23,7 @@ import {
 } from '../common/lookup.ts'
 import { startOperation } from '../common/operation.ts'
 import { invalid, occupied, refuse } from '../common/refuse.ts'
-import { refuseDuringMove, refuseDuringSnapshot } from '../replica/busy.ts'
+import { refuseDuringMove, refuseDuringRestore, refuseDuringSnapshot } from '../replica/busy.ts'
 import { partedCopies } from '../replica/newer-data.ts'
 import { requireRoom } from '../replica/numbers.ts'
 import { restoreInProgress } from '../replica/snapshot-copies.ts'
@@ -82,6 +82,7 @@ function groupMemberId(state: StateView, group: string, { meta }: Volume): strin
 export function sourcesOf(state: StateView, volume: Volume): readonly Replica[] {
   const { name } = volume.meta
   if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', name)
+  refuseDuringRestore(volume)
   refuseDuringMove(volume, 'cannot have a snapshot taken')
   const { rollback } = volume.status
   if (rollback) refuse(volume, `is rolling back to snapshot "${rollback.snapshot}"`)

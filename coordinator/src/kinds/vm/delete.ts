@@ -14,7 +14,7 @@ import { findMachine, findVolume, isOnline } from '../common/lookup.ts'
 import { failOperations } from '../common/operation.ts'
 import { refuseProtected } from '../common/protection.ts'
 import { releaseFloatingIps } from '../network/floating-ips.ts'
-import { refuseAttached, refuseWithSnapshots } from '../replica/busy.ts'
+import { blockingSnapshots, refuseAttached, refuseWithSnapshots } from '../replica/busy.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
 import { markDeleting } from '../volume/volume.ts'
 import { refuseDuringRollback } from './busy.ts'
@@ -101,7 +101,7 @@ export function endDeletion(draft: Draft, machine: VirtualMachine): void {
     state.volumes.has(volume) &&
     !state.volumes.get(volume)?.spec.deletionProtection &&
     state.hosts.machinesOf(volume).size === 1 &&
-    state.hosts.snapshotsOf(volume).size === 0
+    blockingSnapshots(state, volume).size === 0
   removeMachine(draft, machine, volumesOfItsOwn(machine).filter(isFree))
 }
 

@@ -5,7 +5,7 @@ import { isBeingEmptied, sameData, wasMade } from '@keelson/shared/model'
 import type { Draft } from '../common/draft.ts'
 import type { Life } from '../common/life.ts'
 import { failOperations } from '../common/operation.ts'
-import { forgetCopy } from '../image-copy/index.ts'
+import { forgetCopy, isImageCopy } from '../image-copy/index.ts'
 import { replicaAdd } from '../replica/add.ts'
 import { volumeMove } from '../replica/move.ts'
 import { firstFree } from '../replica/numbers.ts'
@@ -95,6 +95,16 @@ function dropReplica(draft: Draft, volume: Volume, node: string): void {
   if (isClient) for (const other of replicas) draft.touchNode(other.node)
   if (replicas.length > 0)
     return putVolume(draft, follow(draft, volumeMove, withStatus(volume, { replicas })))
+  // Nodes learn of a snapshot's deletion only while its volume has a record.
+  const hasSnapshots = [...draft.state.hosts.snapshotsOf(name)].some((id) =>
+    draft.get('snapshot', id),
+  )
+  if (hasSnapshots && !isImageCopy(name)) putVolume(draft, withStatus(volume, { replicas }))
+  else removeVolume(draft, name)
+}
+
+/** Removes the record of a volume that is gone from all nodes. */
+export function removeVolume(draft: Draft, name: string): void {
   draft.remove('volume', name)
   draft.event('Normal', 'VolumeDeleted', `volume/${name}`, 'removed from all nodes')
   failOperations(draft, `volume/${name}`, 'the volume was deleted')

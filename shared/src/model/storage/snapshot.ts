@@ -22,12 +22,25 @@ export function hasSnapshotCopy(
   )
 }
 
-/** Names of snapshots that are only there for a copy that is being made; users cannot give them. */
-const HIDDEN = /^clone-[0-9a-f]{8}-[0-9a-f]{8}$/
+/** Names of snapshots that are only there for a clone or a backup; users cannot give them. */
+const HIDDEN = /^(clone|backup-base)-[0-9a-f]{8}-[0-9a-f]{8}$/
 
 /** Name of the snapshot by way of which a volume is copied to another; says which they are. */
 export function hiddenName(fromUid: string, toUid: string): string {
   return `clone-${fromUid.slice(0, 8)}-${toUid.slice(0, 8)}`
+}
+
+/** The hidden name of a snapshot that a backup reads. */
+export function backupSnapshotName(uid: string): string {
+  return `backup-base-${uid.slice(0, 8)}-${uid.slice(-8)}`
+}
+
+/** Set to "true" on the snapshots of backups and schedules. */
+export const EXPENDABLE_LABEL = 'keelson.io/expendable'
+
+/** Whether a snapshot is deleted, instead of blocking the move or deletion of its volume. */
+export function isExpendable({ meta }: Pick<Snapshot, 'meta'>): boolean {
+  return meta.labels[EXPENDABLE_LABEL] === 'true'
 }
 
 /** Whether a snapshot of that name is not for users. */

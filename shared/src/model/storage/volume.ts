@@ -98,7 +98,16 @@ export function phaseOfVolume(volume: Volume): contract.VolumePhase {
   const { meta, spec, status } = volume
   const deleting = meta.deletionRequestedAt !== undefined
   const phase = volumePhase(deleting, countedReplicas(volume), spec.replicas)
+  if ((phase === 'Ready' || phase === 'Degraded') && isRestoring(volume)) return 'Pending'
   return phase === 'Ready' && status.discardingNode !== undefined ? 'Degraded' : phase
+}
+
+/** The condition of a volume while a backup is written to it. */
+export const RESTORING = 'Restoring'
+
+/** Whether the volume holds only a part of its backup so far. */
+export function isRestoring({ status }: Volume): boolean {
+  return status.conditions.some(({ type }) => type === RESTORING)
 }
 
 /** Whether a replica holds data. */

@@ -57,6 +57,12 @@ export const OperationKind = {
   OPERATION_KIND_POOL_DRAIN: 11,
   /** OPERATION_KIND_VIRTUAL_MACHINE_MOVE - Migrates a running VM. Can be cancelled until the migration completes. */
   OPERATION_KIND_VIRTUAL_MACHINE_MOVE: 12,
+  /** OPERATION_KIND_BACKUP_CREATE - Backs up a volume or VM. Cancelling fails the backup and removes its data. */
+  OPERATION_KIND_BACKUP_CREATE: 20,
+  /** OPERATION_KIND_BACKUP_VERIFY - Compares the checksums of a backup. Can be cancelled. */
+  OPERATION_KIND_BACKUP_VERIFY: 21,
+  /** OPERATION_KIND_BACKUP_RESTORE - Restores a backup. Cancelling removes the new volume or VM. */
+  OPERATION_KIND_BACKUP_RESTORE: 22,
   /** OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK - Rolls a VM back to a VM snapshot. Can be cancelled until the VM has stopped. */
   OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK: 30,
   /** OPERATION_KIND_VIRTUAL_MACHINE_CLONE - Copies the disks of a cloned VM. Cancelling removes the clone. */
@@ -80,6 +86,9 @@ export namespace OperationKind {
   export type OPERATION_KIND_NODE_DRAIN = typeof OperationKind.OPERATION_KIND_NODE_DRAIN;
   export type OPERATION_KIND_POOL_DRAIN = typeof OperationKind.OPERATION_KIND_POOL_DRAIN;
   export type OPERATION_KIND_VIRTUAL_MACHINE_MOVE = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_MOVE;
+  export type OPERATION_KIND_BACKUP_CREATE = typeof OperationKind.OPERATION_KIND_BACKUP_CREATE;
+  export type OPERATION_KIND_BACKUP_VERIFY = typeof OperationKind.OPERATION_KIND_BACKUP_VERIFY;
+  export type OPERATION_KIND_BACKUP_RESTORE = typeof OperationKind.OPERATION_KIND_BACKUP_RESTORE;
   export type OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK;
   export type OPERATION_KIND_VIRTUAL_MACHINE_CLONE = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE;
   export type UNRECOGNIZED = typeof OperationKind.UNRECOGNIZED;
@@ -126,6 +135,15 @@ export function operationKindFromJSON(object: any): OperationKind {
     case 12:
     case "OPERATION_KIND_VIRTUAL_MACHINE_MOVE":
       return OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_MOVE;
+    case 20:
+    case "OPERATION_KIND_BACKUP_CREATE":
+      return OperationKind.OPERATION_KIND_BACKUP_CREATE;
+    case 21:
+    case "OPERATION_KIND_BACKUP_VERIFY":
+      return OperationKind.OPERATION_KIND_BACKUP_VERIFY;
+    case 22:
+    case "OPERATION_KIND_BACKUP_RESTORE":
+      return OperationKind.OPERATION_KIND_BACKUP_RESTORE;
     case 30:
     case "OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK":
       return OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK;
@@ -167,6 +185,12 @@ export function operationKindToJSON(object: OperationKind): string {
       return "OPERATION_KIND_POOL_DRAIN";
     case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_MOVE:
       return "OPERATION_KIND_VIRTUAL_MACHINE_MOVE";
+    case OperationKind.OPERATION_KIND_BACKUP_CREATE:
+      return "OPERATION_KIND_BACKUP_CREATE";
+    case OperationKind.OPERATION_KIND_BACKUP_VERIFY:
+      return "OPERATION_KIND_BACKUP_VERIFY";
+    case OperationKind.OPERATION_KIND_BACKUP_RESTORE:
+      return "OPERATION_KIND_BACKUP_RESTORE";
     case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK:
       return "OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK";
     case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE:

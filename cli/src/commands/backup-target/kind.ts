@@ -1,0 +1,39 @@
+/** How backup targets are shown. */
+import { type BackupTarget, backupTargetPhaseToJSON } from '@keelson/shared/api'
+import { count, size, timeAndAge, toneOf, word, yesNo } from '../../output/index.ts'
+import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
+
+function phaseOf({ status }: BackupTarget): string {
+  return word(backupTargetPhaseToJSON(status?.phase ?? 0), 'BACKUP_TARGET_PHASE_')
+}
+
+/** How backup targets are shown. */
+export const backupTargetKind: Kind<BackupTarget> = {
+  singular: 'backup-target',
+  plural: 'backup-targets',
+  id: ({ meta }) => meta?.name ?? '',
+  columns: (nowMs) => [
+    { title: 'NAME', cell: ({ meta }) => meta?.name ?? '' },
+    { title: 'LOCATION', cell: ({ spec }) => spec?.location ?? '' },
+    { title: 'PHASE', cell: phaseOf, tone: toneOf },
+    { title: 'READ-ONLY', cell: ({ spec }) => yesNo(spec?.readOnly) },
+    ...metaColumns<BackupTarget>(nowMs),
+    { title: 'MESSAGE', cell: ({ status }) => status?.message ?? '' },
+  ],
+  describe(target, to, nowMs) {
+    const { meta, spec, status } = target
+    const bandwidth = spec?.bandwidthBytesPerSecond
+    to.fields([
+      ...identityFields(meta),
+      ['Location', spec?.location ?? ''],
+      ['Region', spec?.region ?? ''],
+      ['Phase', phaseOf(target), toneOf(phaseOf(target))],
+      ['Message', status?.message ?? ''],
+      ['Read-only', yesNo(spec?.readOnly)],
+      ['Bandwidth per job', bandwidth ? `${size(bandwidth)}/s` : 'unlimited'],
+      ['Jobs per node', count(spec?.maxJobsPerNode)],
+      ['Last scan', status?.scanning ? 'in progress' : timeAndAge(status?.scannedAt, nowMs)],
+      ...lifeFields(meta, nowMs),
+    ])
+  },
+}

@@ -1,0 +1,85 @@
+/** The recovery key and S3 credentials. They come from files, never from arguments. */
+import { randomBytes } from 'node:crypto'
+import { writeFile } from 'node:fs/promises'
+import { type BackupTarget, BackupTargetServiceService } from '@keelson/shared/api'
+import { errorChain } from '@keelson/shared/errors'
+import { usageError } from '../../errors/index.ts'
+import { readText } from '../../files/index.ts'
+import { present } from '../../resource/index.ts'
+import { type Arguments, type Invocation, type Session, text } from '../../verb/index.ts'
+
+const FILE = { complete: 'file' }
+
+/** Shared by `create` and `update`. */
+export const secretFlags = {
+  saveKey: text('file', 'generate a recovery key and write it to this new file', FILE),
+  keyFile: text('file', 'read an existing recovery key from this file', FILE),
+  credentialsFile: text('file', 'file that sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY', FILE),
+}
+
+type SecretFlags = Invocation<Arguments, typeof secretFlags>['flags']
+
+/** An empty field keeps the stored value. */
+export interface Secrets {
+  readonly recoveryKey: string
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+}
+
+/** Reads the files that the flags name. A generated key still needs `saveKey`. */
+export async function readSecrets(flags: SecretFlags): Promise<Secrets> {
+  const { credentialsFile, keyFile } = flags
+  if (keyFile && flags.saveKey) throw usageError('--save-key and --key-file exclude each other')
+  const generated = flags.saveKey ? randomBytes(32).toString('hex') : ''
+  const recoveryKey = keyFile ? await readKey(keyFile) : generated
+  if (!credentialsFile) return { recoveryKey, accessKeyId: '', secretAccessKey: '' }
+  const content = await readText(credentialsFile)
+  return {
+    recoveryKey,
+    accessKeyId: setting(content, 'AWS_ACCESS_KEY_ID', credentialsFile),
+    secretAccessKey: setting(content, 'AWS_SECRET_ACCESS_KEY', credentialsFile),
+  }
+}
+
+async function readKey(path: string): Promise<string> {
+  const key = (await readText(path)).trim().toLowerCase()
+  if (/^[0-9a-f]{64}$/.test(key)) return key
+  throw usageError(`${path} is not a recovery key, which has 64 hexadecimal digits`)
+}
+
+/** Accepts an environment file, and an AWS credentials file with one profile. */
+function setting(content: string, name: string, path: string): string {
+  const assignment = new RegExp(`^(?:export )?${name}[ \\t]*=(.+)`, 'i')
+  const values = content.split('\n').flatMap((line) => assignment.exec(line.trim())?.[1] ?? [])
+  if (values.length !== 1)
+    throw usageError(`${path} must have one line ${name}=…, but has ${values.length}`)
+  return values[0]!.trim().replace(/^(["'])(.*)\1$/, '$2')
+}
+
+/** Writes a new key durably. An existing file may be the only key to other backups. */
+export async function saveKey({ terminal }: Session, path: string, key: string): Promise<void> {
+  try {
+    await writeFile(path, `${key}\n`, { flag: 'wx', mode: 0o600, flush: true })
+  } catch (error) {
+    const exists = (error as NodeJS.ErrnoException).code === 'EEXIST'
+    const cause = exists ? 'it exists; pass --key-file to use the key in it' : errorChain(error)
+    throw usageError(`cannot save the recovery key to ${path}: ${cause}`)
+  }
+  terminal.stderr.write(
+    `Saved the recovery key to ${path}. Keep a copy outside the cluster: ` +
+      'if the cluster is lost, no backup can be restored without it.\n',
+  )
+}
+
+/** Stores the secrets in the cluster, which starts a scan. */
+export async function sendSecrets(
+  session: Session,
+  name: string,
+  secrets: Secrets,
+  dryRun = false,
+): Promise<BackupTarget> {
+  const client = await session.client()
+  const request = { ...secrets, name, dryRun }
+  const response = await client.call(BackupTargetServiceService.setBackupTargetSecrets, request)
+  return present(response.backupTarget, `backup target "${name}"`)
+}

@@ -1,0 +1,31 @@
+/** The flags that set a backup target's spec. */
+import type { BackupTargetSpec } from '@keelson/shared/api'
+import { parseSize } from '@keelson/shared/model'
+import { type Arguments, eitherWay, type Invocation, text, wholeNumber } from '../../verb/index.ts'
+
+/** Shared by `create` and `update`. */
+export const specFlags = {
+  location: text('url|path', 'S3 URL with the bucket, or a directory that all nodes share'),
+  region: text('name', 'S3 region'),
+  bandwidth: text('size', 'bytes per second for each job, such as 50MiB; 0 for no limit'),
+  jobsPerNode: wholeNumber('count', 'jobs that a node runs at a time (default: 2)', [1, 16]),
+  readOnly: eitherWay('allow creating and deleting backups (default); --read-only refuses both'),
+}
+
+/** The spec with the given flags applied. */
+export function changedSpec(
+  spec: BackupTargetSpec,
+  flags: Invocation<Arguments, typeof specFlags>['flags'],
+): BackupTargetSpec {
+  const { bandwidth } = flags
+  return {
+    location: flags.location ?? spec.location,
+    region: flags.region ?? spec.region,
+    bandwidthBytesPerSecond:
+      bandwidth === undefined
+        ? spec.bandwidthBytesPerSecond
+        : BigInt(parseSize(bandwidth.replace(/\/s$/, ''))),
+    maxJobsPerNode: flags.jobsPerNode ?? spec.maxJobsPerNode,
+    readOnly: flags.readOnly ?? spec.readOnly,
+  }
+}

@@ -1,0 +1,42 @@
+import { BackupTargetServiceService, UpdateBackupTargetResponse } from '@keelson/shared/api'
+import { outcomeView, present } from '../../resource/index.ts'
+import { argument, defineVerb, mutating, waiting } from '../../verb/index.ts'
+import { readSecrets, saveKey, secretFlags, sendSecrets } from './secrets.ts'
+import { changedSpec, specFlags } from './spec.ts'
+import { printTarget } from './wait.ts'
+
+/** `backup-target update`. */
+export const update = defineVerb({
+  name: 'update',
+  summary: "change a backup target's limits or credentials",
+  description:
+    'Omitted settings are unchanged. The location and the recovery key can change only until ' +
+    'the target has been opened successfully.',
+  args: { name: argument('name of the backup target', 'backup-target') },
+  flags: { ...specFlags, ...secretFlags, ...mutating, ...waiting },
+  examples: [
+    'backup-target update offsite --bandwidth 50MiB --jobs-per-node 1',
+    'backup-target update offsite --credentials-file s3.env',
+  ],
+  async run({ args: { name }, flags, session }) {
+    const secrets = await readSecrets(flags)
+    const hasSecrets = Object.values(secrets).some((value) => value !== '')
+    const client = await session.client()
+    const { getBackupTarget, updateBackupTarget } = BackupTargetServiceService
+    const { backupTarget } = await client.call(getBackupTarget, { name })
+    if (hasSecrets) await sendSecrets(session, name, secrets, true)
+    const response = await client.call(updateBackupTarget, {
+      name,
+      spec: changedSpec(present(backupTarget?.spec, 'spec'), flags),
+      expectedResourceVersion: backupTarget?.meta?.resourceVersion ?? 0n,
+      dryRun: flags.dryRun,
+    })
+    if (flags.dryRun) {
+      const json = UpdateBackupTargetResponse.toJSON(response)
+      return session.print(outcomeView(`backup-target/${name}`, 'would be changed', json))
+    }
+    if (flags.saveKey) await saveKey(session, flags.saveKey, secrets.recoveryKey)
+    const target = hasSecrets ? await sendSecrets(session, name, secrets) : response.backupTarget
+    await printTarget(session, present(target, `backup target "${name}"`), flags.wait)
+  },
+})

@@ -1,0 +1,42 @@
+import { BackupTarget, BackupTargetPhase } from '@keelson/shared/api'
+import { KeelsonError } from '@keelson/shared/errors'
+import { waiterFor } from '../../noun/index.ts'
+import { rowView } from '../../resource/index.ts'
+import type { Session } from '../../verb/index.ts'
+import { backupTargetKind } from './kind.ts'
+
+/** A scan opens every repository in the target. */
+const SCAN_TIMEOUT_MS = 3_600_000
+
+/** Waits until the target has no running scan, or is gone. */
+export const waitForScan = waiterFor({
+  resource: 'BackupTarget',
+  kind: backupTargetKind,
+  isReady: ({ status }) => !status?.scanning,
+  standing: ({ status }) => ({ summary: status?.message || 'scanning', troubles: [] }),
+})
+
+/** Prints a target, with `wait` after its running scan. FAILED_PRECONDITION if that fails. */
+export async function printTarget(
+  session: Session,
+  begun: BackupTarget,
+  wait: boolean,
+): Promise<void> {
+  const waits = wait && begun.status?.scanning
+  const timeoutMs = session.givenTimeoutMs ?? SCAN_TIMEOUT_MS
+  const target = waits ? await waitForScan({ ...session, timeoutMs }, begun, 'ready') : begun
+  const { meta, status } = target
+  if (waits && status?.phase === BackupTargetPhase.BACKUP_TARGET_PHASE_FAILED)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `cannot open backup target "${meta?.name}": ${status.message}`,
+      {
+        details: [
+          `to correct the location, key or credentials: keelson backup-target update ${meta?.name}`,
+          `to try again: keelson backup-target scan ${meta?.name}`,
+        ],
+      },
+    )
+  const json = { backupTarget: BackupTarget.toJSON(target) }
+  await session.print(rowView(backupTargetKind, target, json))
+}

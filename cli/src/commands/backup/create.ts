@@ -1,0 +1,70 @@
+import { BackupServiceService, CreateBackupResponse } from '@keelson/shared/api'
+import { localName, scopeOf } from '@keelson/shared/model'
+import { usageError } from '../../errors/index.ts'
+import { inTenant, tenantFlag } from '../../noun/index.ts'
+import { outcomeView, present, rowView } from '../../resource/index.ts'
+import {
+  defineVerb,
+  labels,
+  mutating,
+  optionalArgument,
+  text,
+  toggle,
+  waiting,
+} from '../../verb/index.ts'
+import { backupKind } from './kind.ts'
+import { waitForBackup } from './wait.ts'
+
+/** `backup create`. */
+export const create = defineVerb({
+  name: 'create',
+  summary: 'back up a volume or a whole VM',
+  description:
+    'The source stays in use. A VM backup has all disks from one point in time, the spec and ' +
+    'the networks. After the first backup, only changed blocks are read on thin LVM, ZFS and ' +
+    'file pools with reflinks. To cancel a backup, delete it.',
+  args: { name: optionalArgument('name of the backup (default: the source and the UTC time)') },
+  flags: {
+    volume: text('name', 'volume to back up', { complete: 'volume' }),
+    vm: text('name', 'VM to back up', { complete: 'vm' }),
+    target: text('name', 'backup target (default: the only writable one)', {
+      complete: 'backup-target',
+    }),
+    full: toggle('read all data, even if an incremental backup is possible'),
+    tenant: tenantFlag,
+    label: labels('labels to set; may be repeated'),
+    ...mutating,
+    ...waiting,
+  },
+  examples: ['backup create --volume data', 'backup create web-monday --vm web --target offsite'],
+  async run({ args, flags, session }) {
+    const { dryRun, full, target = '', vm = '', volume = '' } = flags
+    if ((vm === '') === (volume === '')) throw usageError('pass either --volume or --vm')
+    const name = args.name ?? defaultName(vm || volume, session.terminal.clock.now())
+    const tenant = scopeOf(inTenant(flags.tenant, name)) || undefined
+    const client = await session.client()
+    const response = await client.call(BackupServiceService.createBackup, {
+      name: localName(name),
+      target,
+      volume: inTenant(tenant, volume),
+      virtualMachine: inTenant(tenant, vm),
+      full,
+      labels: { ...flags.label },
+      dryRun,
+    })
+    if (dryRun) {
+      const json = CreateBackupResponse.toJSON(response)
+      return session.print(outcomeView(`backup/${name}`, 'would be created', json))
+    }
+    const begun = present(response.backup, `backup "${name}"`)
+    const backup = flags.wait ? await waitForBackup(session, begun, 'ready') : begun
+    const json = CreateBackupResponse.toJSON({ ...response, backup })
+    await session.print(rowView(backupKind, backup, json))
+  },
+})
+
+/** "web-20260105-020000", within the 63 characters of a name. */
+function defaultName(source: string, nowMs: number): string {
+  const time = new Date(nowMs).toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '-')
+  return `${localName(source).slice(0, 47)}-${time}`
+}

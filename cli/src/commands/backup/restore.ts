@@ -1,0 +1,107 @@
+import {
+  BackupServiceService,
+  type RestoreBackupRequest,
+  RestoreBackupResponse,
+  VirtualMachineServiceService,
+  VolumeServiceService,
+} from '@keelson/shared/api'
+import { usageError } from '../../errors/index.ts'
+import { forEach, inTenant, tenantFlag } from '../../noun/index.ts'
+import type { View } from '../../output/index.ts'
+import { outcomeView } from '../../resource/index.ts'
+import {
+  defineVerb,
+  labels,
+  mutating,
+  optionalArgument,
+  type Session,
+  text,
+  toggle,
+  waiting,
+} from '../../verb/index.ts'
+import { waitForOperation } from '../operation/index.ts'
+import { copyFlags } from '../volume/index.ts'
+import { backupsOfMissing } from './missing.ts'
+
+/** `backup restore`. */
+export const restore = defineVerb({
+  name: 'restore',
+  summary: 'restore a backup to a new volume or VM',
+  description:
+    'Nothing is overwritten. A VM that is restored under its original name gets its UUID and ' +
+    'addresses back; under another name it gets new ones. Missing overlay networks are created ' +
+    'with their routers, security groups and load balancers. For disaster recovery, --all ' +
+    'restores the newest backup of every VM and volume that does not exist.',
+  args: { name: optionalArgument('name of the backup', 'backup') },
+  flags: {
+    to: text('name', "name of the new volume or VM (default: the source's name)"),
+    disk: text('name', 'restore only this disk of a VM, to a volume'),
+    all: toggle('restore every missing VM and volume'),
+    start: toggle('start a restored VM, unless it was stopped when it was backed up'),
+    class: copyFlags.class,
+    pool: text('name', 'pool of the new volumes', { complete: 'pool' }),
+    replicas: copyFlags.replicas,
+    tenant: tenantFlag,
+    label: labels("labels of the new object (default: the source's); may be repeated"),
+    ...mutating,
+    ...waiting,
+  },
+  examples: [
+    'backup restore web-monday --start',
+    'backup restore web-monday --disk root --to old-root',
+    'backup restore --all --tenant shop --dry-run',
+  ],
+  async run({ args: { name }, flags, session }) {
+    if (flags.all === (name !== undefined)) throw usageError('name a backup, or pass --all')
+    if (flags.all && (flags.to || flags.disk)) throw usageError('--all excludes --to and --disk')
+    const names =
+      name === undefined
+        ? await backupsOfMissing(session, flags.tenant)
+        : [inTenant(flags.tenant, name)]
+    const request = {
+      name: flags.to ?? '',
+      disk: flags.disk ?? '',
+      storageClass: flags.class ?? '',
+      pool: flags.pool ?? '',
+      replicas: flags.replicas ?? 0,
+      start: flags.start,
+      labels: { ...flags.label },
+      dryRun: flags.dryRun,
+    }
+    await forEach(session, names, (backup) => begin(session, { ...request, backup }, flags.wait))
+  },
+})
+
+/** Starts one restore. With `wait`, returns the function that waits for it. */
+async function begin(
+  session: Session,
+  request: RestoreBackupRequest,
+  wait: boolean,
+): Promise<View | (() => Promise<View>)> {
+  const client = await session.client()
+  const begun = await client.call(BackupServiceService.restoreBackup, request)
+  const name = (begun.virtualMachine ?? begun.volume)?.meta?.name ?? ''
+  const subject = `${begun.virtualMachine ? 'vm' : 'volume'}/${name}`
+  for (const note of begun.notes) session.progress.note(`${subject}: ${note}`)
+  const view = (outcome: string, response: RestoreBackupResponse): View =>
+    outcomeView(
+      subject,
+      `${outcome} from backup/${request.backup}`,
+      RestoreBackupResponse.toJSON(response),
+    )
+  if (request.dryRun) return view('would be restored', begun)
+  if (!wait) return view('is being restored', begun)
+  return async () => {
+    const { message } = await waitForOperation(session, begun.operation)
+    if (!begun.virtualMachine) {
+      const { volume } = await client.call(VolumeServiceService.getVolume, { name })
+      return view('restored', { ...begun, volume })
+    }
+    const { virtualMachine } = await client.call(VirtualMachineServiceService.getVirtualMachine, {
+      name,
+    })
+    if (request.start && !virtualMachine?.status?.node)
+      session.progress.note(`${subject} is stopped: ${message}`)
+    return view('restored', { ...begun, virtualMachine })
+  }
+}

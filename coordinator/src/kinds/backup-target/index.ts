@@ -1,0 +1,40 @@
+/** Backup targets: locations outside the cluster, with their secrets. */
+import type { BackupTargetSpec } from '@keelson/shared/model'
+import type { BackupSecrets } from '../backup-job/records.ts'
+import type { Creation, Replacement } from '../common/command.ts'
+import { defineKind } from '../kind.ts'
+import { backupTargets } from './resource.ts'
+import { decideSetSecrets } from './secrets.ts'
+import {
+  decideAdvanceTarget,
+  decideCreateTarget,
+  decideDeleteTarget,
+  decideScanTarget,
+  decideUpdateTarget,
+} from './target.ts'
+
+export { backupTargets }
+
+declare module '../common/command.ts' {
+  interface Commands {
+    readonly CreateBackupTarget: Creation<BackupTargetSpec>
+    readonly UpdateBackupTarget: Replacement<BackupTargetSpec>
+    readonly SetBackupTargetSecrets: BackupSecrets & { readonly name: string }
+    readonly ScanBackupTarget: { readonly name: string }
+    readonly DeleteBackupTarget: { readonly name: string }
+    readonly AdvanceBackupTarget: { readonly name: string }
+  }
+}
+
+/** The kind. */
+export const backupTarget = defineKind({
+  resource: backupTargets,
+  decisions: {
+    CreateBackupTarget: decideCreateTarget,
+    UpdateBackupTarget: decideUpdateTarget,
+    SetBackupTargetSecrets: decideSetSecrets,
+    ScanBackupTarget: decideScanTarget,
+    DeleteBackupTarget: decideDeleteTarget,
+    AdvanceBackupTarget: decideAdvanceTarget,
+  },
+})

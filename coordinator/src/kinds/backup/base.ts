@@ -1,0 +1,114 @@
+/**
+ * A backup reads hidden snapshots. Afterwards each stays, on one replica, as the base from which
+ * the next backup finds the changed blocks. Losing a base only makes the next backup a full one.
+ */
+import {
+  contentUidOf,
+  EXPENDABLE_LABEL,
+  flatName,
+  isDiskful,
+  isHidden,
+  type Replica,
+  type Snapshot,
+  type Volume,
+} from '@keelson/shared/model'
+import type { StateView } from '../../state/index.ts'
+import { canRunJobs } from '../backup-job/jobs.ts'
+import type { BackupRecord } from '../backup-job/records.ts'
+import type { Labels } from '../common/command.ts'
+import type { Draft } from '../common/draft.ts'
+import { idOfFlatName } from '../common/ids.ts'
+import { refuse } from '../common/refuse.ts'
+import { copyOn } from '../replica/snapshot-copies.ts'
+import { hostsOfWriters } from '../snapshot/moment.ts'
+import { backupsIn, isSameRepository, putBackup } from './lookup.ts'
+import type { Chain } from './manifest.ts'
+
+const BACKUP_LABEL = 'keelson.io/backup'
+
+/** A snapshot with the backup that took it. */
+export interface BackupSnapshot {
+  readonly snapshot: Snapshot
+  readonly backup: BackupRecord
+  /** The node that uploads it. */
+  readonly node: string
+  readonly layers: Chain | undefined
+}
+
+/** The labels of a backup's snapshots. */
+export function snapshotLabels({ meta }: BackupRecord): Labels {
+  return { [EXPENDABLE_LABEL]: 'true', [BACKUP_LABEL]: flatName(meta.name) }
+}
+
+/** Whether a backup took the snapshot. */
+export function isBackupSnapshot({ meta }: Snapshot): boolean {
+  return isHidden(meta.name) && BACKUP_LABEL in meta.labels
+}
+
+/** Undefined for other snapshots, and if the backup is gone. */
+export function withBackup(state: StateView, snapshot: Snapshot): BackupSnapshot | undefined {
+  if (!isBackupSnapshot(snapshot)) return undefined
+  const id = idOfFlatName(state, 'dataBackup', snapshot.meta.labels[BACKUP_LABEL]!)
+  const backup = state.table('dataBackup').get(id ?? '')
+  const index = backup?.uploads.findIndex((one) => one.snapshot === snapshot.meta.name) ?? -1
+  if (!backup || index < 0) return undefined
+  const { node } = backup.status.disks[index]!
+  return { snapshot, backup, node, layers: backup.uploads[index]!.layers }
+}
+
+/** The newest usable base of a volume in the repository of `backup`. */
+export function baseOf(
+  state: StateView,
+  volume: Volume,
+  backup: BackupRecord,
+): BackupSnapshot | undefined {
+  return [...state.hosts.snapshotsOf(volume.meta.name)]
+    .flatMap((name) => withBackup(state, state.snapshots.get(name)!) ?? [])
+    .filter((one) => isSameRepository(one.backup, backup) && isUsable(one, volume))
+    .sort((a, b) => b.backup.meta.createdAt - a.backup.meta.createdAt)[0]
+}
+
+function isUsable({ backup, layers, node, snapshot }: BackupSnapshot, volume: Volume): boolean {
+  const copy = copyOn(snapshot, node)
+  const isRolledBack = (snapshot.status.contentUid ?? volume.meta.uid) !== contentUidOf(volume)
+  if (!layers || backup.status.phase !== 'Ready' || backup.endsChain || isRolledBack) return false
+  return copy !== undefined && copy.phase !== 'Failed' && hasReplicaAt(volume, copy)
+}
+
+/** Whether the volume has data in this pool, even if the replica is leaving. */
+export function hasReplicaAt({ status }: Volume, place: Pick<Replica, 'node' | 'pool'>): boolean {
+  return status.replicas.some(
+    (one) => isDiskful(one) && one.node === place.node && one.pool === place.pool,
+  )
+}
+
+/** The replica to read: the one with the base, or else a secondary on an uncordoned node. */
+export function chooseReplica(
+  state: StateView,
+  volume: Volume,
+  replicas: readonly Replica[],
+  backup: BackupRecord,
+): Replica {
+  const able = replicas.filter(({ node }) => canRunJobs(state, node))
+  if (able.length === 0)
+    refuse(
+      volume,
+      `cannot be backed up: restic is not installed on ${replicas.map(({ node }) => node).join(', ')}`,
+      'install restic there, and restart or upgrade the agent',
+    )
+  const base = backup.spec.full ? undefined : baseOf(state, volume, backup)
+  const cost = ({ node }: Replica): number =>
+    Number(hostsOfWriters(volume).includes(node)) +
+    (state.nodes.get(node)?.spec.schedulable ? 0 : 2)
+  return able.find(({ node }) => node === base?.node) ?? able.sort((a, b) => cost(a) - cost(b))[0]!
+}
+
+/** Makes the next backup in the repository of `backup` a full one. */
+export function endChain(draft: Draft, backup: BackupRecord): void {
+  const { state } = draft
+  for (const other of backupsIn(state, backup.spec.target)) {
+    const hasBase = other.uploads.some(({ snapshot }) => state.snapshots.has(snapshot))
+    if (hasBase && isSameRepository(other, backup))
+      putBackup(draft, { ...draft.get('dataBackup', other.meta.name)!, endsChain: true })
+  }
+}

@@ -1,0 +1,154 @@
+/** Starts a backup: records the source and takes its snapshots. `upload.ts` continues. */
+import { repositoryName } from '@keelson/shared/backup-format'
+import {
+  backupSnapshotName,
+  checkLabels,
+  checkScopedName,
+  formatSize,
+  type VirtualMachine,
+  type Volume,
+} from '@keelson/shared/model'
+import { createSelection, type StateView } from '../../state/index.ts'
+import type { BackupRecord, DiskUpload } from '../backup-job/records.ts'
+import type { CommandOf } from '../common/command.ts'
+import { derivedUid } from '../common/compose.ts'
+import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { findMachine, findVolume, isThere, newMeta } from '../common/lookup.ts'
+import { startOperation } from '../common/operation.ts'
+import { forbid, invalid, occupied } from '../common/refuse.ts'
+import { refuseCopyName } from '../image-copy/index.ts'
+import { copiesOf } from '../replica/stable.ts'
+import { sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'
+import { snapshotVmDisks } from '../vm-snapshot/disks.ts'
+import { volumeOf } from '../volume/writers.ts'
+import { chooseReplica, snapshotLabels } from './base.ts'
+import {
+  findTarget,
+  isInProgress,
+  isSameRepository,
+  putBackup,
+  requireWritable,
+  subjectOf,
+} from './lookup.ts'
+import { describeSource } from './source.ts'
+
+/** A restore creates the VM, its volumes and its networks in one transaction. */
+const MAX_DISKS = 16
+const MAX_SOURCE_BYTES = 512 * 1024
+
+const backupsInProgress = createSelection(isInProgress)
+
+interface TakenDisk extends DiskUpload {
+  readonly node: string
+}
+
+/** Starts a backup. The same name with the same parameters is the same backup. */
+export function decideCreateBackup(state: StateView, command: CommandOf<'CreateBackup'>): Decision {
+  const { full, name, stamp, virtualMachine, volume } = command
+  checkScopedName('backup', name)
+  if ((volume === '') === (virtualMachine === '')) invalid('set one of volume and virtual_machine')
+  refuseCopyName(volume)
+  const draft = createDraft(state, stamp)
+  const existing = state.table('dataBackup').get(name)
+  const target = command.target || existing?.spec.target || defaultTarget(state)
+  const spec = { target, volume, virtualMachine, full }
+  if (isThere('backup', existing, spec)) {
+    const operation = state.runningOperation('BackupCreate', `backup/${name}`)?.meta.name ?? ''
+    return draft.decision({ name, operation })
+  }
+  const vm = volume === '' ? findMachine(state, virtualMachine) : undefined
+  const volumes = (vm?.spec.disks.map(volumeOf) ?? [volume]).map((one) => findVolume(state, one))
+  const source = describeSource(state, volumes, vm)
+  const message = 'taking snapshots'
+  const backup: BackupRecord = {
+    meta: newMeta(name, checkLabels(command.labels), stamp, source),
+    spec,
+    status: { phase: 'Pending', message, sourceUid: source.uid, disks: [], damaged: false },
+    repository: repositoryName(vm ? 'vm' : 'volume', source.uid),
+    source,
+    uploads: [],
+    hasData: false,
+  }
+  checkBackup(state, backup, volumes.length)
+  const taken = vm ? snapshotVm(draft, backup, vm) : [snapshotVolume(draft, backup, volumes[0]!)]
+  const disks = volumes.map((one, index) => ({
+    name: vm?.spec.disks[index]?.name ?? 'data',
+    volume: one.meta.name,
+    sizeBytes: one.spec.sizeBytes,
+    node: taken[index]!.node,
+    layers: 0,
+    layerBytes: 0,
+  }))
+  putBackup(draft, { ...backup, uploads: taken.map(({ node: _, ...upload }) => upload) }, { disks })
+  const operation = startOperation(draft, 'BackupCreate', subjectOf(backup), message)
+  draft.event('Normal', 'BackupStarted', subjectOf(backup), `${nameSource(backup)} to ${target}`)
+  return draft.decision({ name, operation })
+}
+
+function nameSource({ spec }: BackupRecord): string {
+  return spec.volume === '' ? `VM "${spec.virtualMachine}"` : `volume "${spec.volume}"`
+}
+
+function defaultTarget(state: StateView): string {
+  const names = [...state.table('dataBackupTarget').values()]
+    .filter(({ spec }) => !spec.readOnly)
+    .map(({ meta }) => meta.name)
+  if (names.length > 1) invalid(`target: choose one of ${names.sort().join(', ')}`)
+  return (
+    names[0] ??
+    forbid(
+      'the cluster has no writable backup target',
+      'an administrator can add one: keelson backup-target create NAME --save-key FILE',
+    )
+  )
+}
+
+function checkBackup(state: StateView, backup: BackupRecord, diskCount: number): void {
+  const target = findTarget(state, backup.spec.target)
+  const { name } = target.meta
+  requireWritable(target)
+  if (target.status.phase !== 'Ready')
+    forbid(
+      `backup target "${name}" is ${target.status.phase}`,
+      `keelson backup-target show ${name}`,
+    )
+  if (diskCount > MAX_DISKS)
+    forbid(
+      `${nameSource(backup)} has ${diskCount} disks, and the limit for a backup is ${MAX_DISKS}`,
+      'back up its volumes instead',
+    )
+  if (JSON.stringify(backup.source).length > MAX_SOURCE_BYTES)
+    forbid(
+      `the specs of ${nameSource(backup)} and its networks exceed ${formatSize(MAX_SOURCE_BYTES)}`,
+      'back up its volumes instead',
+    )
+  const running = backupsInProgress(state.table('dataBackup'))
+  const other = running.find((one) => isSameRepository(one, backup))
+  if (other)
+    occupied(
+      `${nameSource(backup)} is already being backed up to "${name}"`,
+      `wait for backup "${other.meta.name}", or delete it`,
+    )
+}
+
+function snapshotVolume(draft: Draft, backup: BackupRecord, volume: Volume): TakenDisk {
+  const replicas = sourcesOf(draft.state, volume)
+  const replica = chooseReplica(draft.state, volume, replicas, backup)
+  const uid = derivedUid(backup.meta.uid, volume.meta.uid)
+  const wanted = { name: backupSnapshotName(uid), uid, volume, sources: [replica] }
+  const operation = takeSnapshots(draft, [wanted], snapshotLabels(backup), replicas.length > 1)
+  return { snapshot: wanted.name, snapshotOperation: operation, node: replica.node }
+}
+
+function snapshotVm(draft: Draft, backup: BackupRecord, vm: VirtualMachine): readonly TakenDisk[] {
+  const labels = snapshotLabels(backup)
+  const group = snapshotVmDisks(draft, vm, (_, uid) => backupSnapshotName(uid), labels)
+  return vm.spec.disks.map((disk) => {
+    const volume = findVolume(draft.state, volumeOf(disk))
+    const snapshot = group.disks.find(({ name }) => name === disk.name)?.snapshot
+    // The group leaves out read-only disks, but a new cluster needs them too.
+    if (!snapshot) return snapshotVolume(draft, backup, volume)
+    const { node } = chooseReplica(draft.state, volume, copiesOf(volume), backup)
+    return { snapshot, snapshotOperation: group.operation, node }
+  })
+}

@@ -1,0 +1,33 @@
+import type { StateView } from '../../state/index.ts'
+import { endJobs } from '../backup-job/jobs.ts'
+import type { CommandOf } from '../common/command.ts'
+import { createDraft, type Decision } from '../common/draft.ts'
+import { found } from '../common/lookup.ts'
+import { endOperation, runningOperation } from '../common/operation.ts'
+import { occupied } from '../common/refuse.ts'
+import { findTarget, putBackup, requireWritable, restoreOf, subjectOf } from './lookup.ts'
+import { removeBackup } from './prune.ts'
+
+/** Cancels the backup's upload or verification, and marks it for `prune.ts`. */
+export function decideDeleteBackup(
+  state: StateView,
+  { name, stamp }: CommandOf<'DeleteBackup'>,
+): Decision {
+  const backup = found(state.table('dataBackup').get(name), 'backup', name)
+  const draft = createDraft(state, stamp)
+  if (backup.status.phase === 'Deleting') return draft.decision({ name })
+  if (backup.hasData) requireWritable(findTarget(state, backup.spec.target))
+  const restore = restoreOf(state, backup)
+  if (restore)
+    occupied(`backup "${name}" is being restored`, `wait for operation ${restore}, or cancel it`)
+  for (const kind of ['BackupCreate', 'BackupVerify'] as const) {
+    const operation = runningOperation(draft, kind, subjectOf(backup))
+    if (operation) endOperation(draft, operation, 'Cancelled', 'the backup was deleted')
+  }
+  endJobs(draft, backup.meta.uid)
+  const meta = { ...backup.meta, deletionRequestedAt: stamp.now }
+  putBackup(draft, { ...backup, meta }, { phase: 'Deleting', message: '' })
+  draft.event('Normal', 'BackupDeleting', subjectOf(backup), 'deletion requested')
+  if (!backup.hasData) removeBackup(draft, backup)
+  return draft.decision({ name })
+}

@@ -1,0 +1,168 @@
+/**
+ * The steps of a backup: wait for the snapshots, upload a layer of each disk, commit the manifest.
+ * Each step follows from stored records, so a new leader continues where the last one stopped.
+ */
+import { formatSize, type Operation, subjectName } from '@keelson/shared/model'
+import type { BackupTask } from '@keelson/shared/node-items'
+import {
+  chooseNode,
+  endJobs,
+  failureOf,
+  jobsOf,
+  nodeFailure,
+  progressOf,
+  recordProgress,
+  repositoryOf,
+  startJob,
+} from '../backup-job/jobs.ts'
+import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
+import type { Draft } from '../common/draft.ts'
+import { elsewhere, type Life, type Taken } from '../common/life.ts'
+import { endOperation } from '../common/operation.ts'
+import { copyOn } from '../replica/snapshot-copies.ts'
+import { baseOf, endChain } from './base.ts'
+import { putBackup } from './lookup.ts'
+import { manifestOf, summarize } from './manifest.ts'
+import { isPruning } from './prune.ts'
+
+/** The backup controller takes the other steps. */
+export const backupCreate: Life<BackupRecord, 'Running'> = {
+  kind: 'BackupCreate',
+  find: (draft, operation) => draft.get('dataBackup', subjectName(operation)),
+  put: putBackup,
+  stageOf: () => 'Running',
+  stages: {
+    Running: {
+      Succeeded: elsewhere,
+      Failed: elsewhere,
+      Cancelled: (draft, backup) => abandon(draft, backup, 'cancelled'),
+    },
+  },
+}
+
+function abandon(draft: Draft, backup: BackupRecord, message: string): Taken<BackupRecord> {
+  endJobs(draft, backup.meta.uid)
+  // If the base was the cause, the next attempt must not fail in the same way.
+  const isDamaged = jobsOf(draft.state, backup.meta.uid).some(
+    ({ status }) => status.failure === 'Damaged',
+  )
+  if (isDamaged) endChain(draft, backup)
+  putBackup(draft, backup, { phase: 'Failed', message })
+  return [backup]
+}
+
+/** Takes the next step of a backup in progress, if one is due. */
+export function advanceUpload(draft: Draft, backup: BackupRecord, operation: Operation): void {
+  const { state } = draft
+  const jobs = jobsOf(state, backup.meta.uid)
+  const failure = failureOf(draft, jobs) ?? snapshotFailure(draft, backup)
+  if (failure) {
+    abandon(draft, backup, failure)
+    return endOperation(draft, operation, 'Failed', failure)
+  }
+  const areTaken = backup.uploads.every(
+    ({ snapshot }) => state.snapshots.get(snapshot)?.status.phase === 'Ready',
+  )
+  if (backup.status.phase === 'Pending' && !areTaken) return
+  if (isPruning(state, backup))
+    return putBackup(draft, backup, { phase: 'Running', message: 'waiting for a deletion' })
+  const uploaded = backup.uploads.flatMap((_, index) => finishedUpload(draft, backup, index) ?? [])
+  const commit = draft.get('dataBackupJob', jobId(backup, 'commit'))
+  if (commit?.phase === 'Ready') return complete(draft, backup, uploaded, operation)
+  if (uploaded.length < backup.uploads.length) startUploads(draft, backup, uploaded.length > 0)
+  else if (!commit) startCommit(draft, backup, uploaded)
+  const progress = progressOf(state, 'uploading', jobs)
+  recordProgress(draft, operation.meta.name, progress)
+  putBackup(draft, { ...backup, hasData: true }, { phase: 'Running', message: progress.message })
+}
+
+function jobId({ meta }: BackupRecord, step: number | 'commit'): string {
+  return `${meta.uid}/${step}`
+}
+
+function finishedUpload(draft: Draft, backup: BackupRecord, index: number): BackupJob | undefined {
+  const job = draft.get('dataBackupJob', jobId(backup, index))
+  return job?.phase === 'Ready' && job.status.layers ? job : undefined
+}
+
+function snapshotFailure(draft: Draft, backup: BackupRecord): string | undefined {
+  for (const [index, upload] of backup.uploads.entries()) {
+    if (finishedUpload(draft, backup, index)) continue
+    const { node, volume } = backup.status.disks[index]!
+    const snapshot = draft.get('snapshot', upload.snapshot)
+    const copy = snapshot && copyOn(snapshot, node)
+    const failed = `the snapshot of volume "${volume}" failed`
+    if (!copy) {
+      const taking = draft.get('operation', upload.snapshotOperation)
+      return `${failed}: ${taking && taking.phase !== 'Succeeded' ? taking.message : 'it was lost'}`
+    }
+    const needed = backup.status.phase === 'Pending' ? snapshot.status.replicas : [copy]
+    const broken = needed.find(({ phase }) => phase === 'Failed')
+    const failure = broken
+      ? `${failed} on ${broken.node}: ${broken.message}`
+      : nodeFailure(draft, node)
+    if (failure) return failure
+  }
+  return undefined
+}
+
+function startUploads(draft: Draft, backup: BackupRecord, hasUploaded: boolean): void {
+  const { disks } = backup.status
+  for (const [index, { node, sizeBytes }] of disks.entries()) {
+    const id = jobId(backup, index)
+    if (draft.get('dataBackupJob', id)) continue
+    const base = uploadBase(draft, backup, index)
+    // Two nodes must not initialize the repository at the same time.
+    if (!base && !hasUploaded && node !== disks[0]!.node) continue
+    const task: BackupTask = {
+      type: 'Upload',
+      repository: repositoryOf(draft.state, backup),
+      backup: backup.meta.uid,
+      snapshotUid: draft.get('snapshot', backup.uploads[index]!.snapshot)!.meta.uid,
+      sizeBytes,
+      base,
+    }
+    startJob(draft, { id, node, target: backup.spec.target }, task)
+  }
+}
+
+function uploadBase(
+  { state }: Draft,
+  backup: BackupRecord,
+  index: number,
+): BackupTask<'Upload'>['base'] {
+  const { node, volume } = backup.status.disks[index]!
+  const base = baseOf(state, state.volumes.get(volume)!, backup)
+  if (backup.spec.full || !base?.layers || base.node !== node) return undefined
+  const { meta, status } = base.snapshot
+  return { snapshotUid: meta.uid, sizeBytes: status.sizeBytes, layers: base.layers }
+}
+
+function startCommit(draft: Draft, backup: BackupRecord, uploaded: readonly BackupJob[]): void {
+  const node = chooseNode(draft.state, uploaded[0]!.node) ?? uploaded[0]!.node
+  const chains = uploaded.map(({ status }) => status.layers!)
+  const repository = repositoryOf(draft.state, backup)
+  const job = { id: jobId(backup, 'commit'), node, target: backup.spec.target }
+  startJob(draft, job, { type: 'Commit', repository, manifest: manifestOf(backup, chains) })
+}
+
+function complete(
+  draft: Draft,
+  backup: BackupRecord,
+  uploaded: readonly BackupJob[],
+  operation: Operation,
+): void {
+  const disks = uploaded.map(({ status }, index) => ({
+    ...backup.status.disks[index]!,
+    ...summarize(status.layers!),
+  }))
+  const uploads = uploaded.map(({ status }, index) => ({
+    ...backup.uploads[index]!,
+    ...(status.canBeBase && { layers: status.layers }),
+  }))
+  endJobs(draft, backup.meta.uid)
+  const completedAt = draft.stamp.now
+  putBackup(draft, { ...backup, uploads }, { phase: 'Ready', message: '', disks, completedAt })
+  const bytes = disks.reduce((sum, { layerBytes }) => sum + layerBytes, 0)
+  endOperation(draft, operation, 'Succeeded', `backed up ${formatSize(bytes)}`)
+}

@@ -1,0 +1,66 @@
+// Made of keelson/v1/backup.proto by `make gen`.
+import { type ObjectMeta } from './common.ts'
+
+/** Lifecycle phase of a backup. */
+export type BackupPhase = 'Pending' | 'Running' | 'Ready' | 'Failed' | 'Deleting'
+
+/** Desired state of a backup. Immutable. */
+export interface BackupSpec {
+  /** Backup target. May be empty in a request if only one target is writable. */
+  readonly target: string
+  /** Volume to back up; empty for a VM. */
+  readonly volume: string
+  /** VM to back up, with all its disks, firmware state, spec and networks; empty for a volume. */
+  readonly virtualMachine: string
+  /** Read all data, even if an incremental backup is possible. */
+  readonly full: boolean
+}
+
+/** One volume in a backup. */
+export interface BackupDisk {
+  /** Name of the VM's disk; "data" in the backup of a volume. */
+  readonly name: string
+  /** The source volume. */
+  readonly volume: string
+  /** Size of the volume. */
+  readonly sizeBytes: number
+  /** Node that read the data. */
+  readonly node: string
+  /**
+   * Layers that a restore applies: 1 for a full backup, more for an incremental one, and 0 before
+   * the upload has completed.
+   */
+  readonly layers: number
+  /** Size of this backup's own layer, before compression and deduplication. */
+  readonly layerBytes: number
+}
+
+/** Observed state of a backup. */
+export interface BackupStatus {
+  /** Lifecycle phase. */
+  readonly phase: BackupPhase
+  /** Progress or error message. */
+  readonly message: string
+  /** UID of the volume or VM. */
+  readonly sourceUid: string
+  /** The volumes in the backup. */
+  readonly disks: readonly BackupDisk[]
+  /** When the backup became Ready. Its data is from meta.created_at. */
+  readonly completedAt?: number
+  /** When a verification last succeeded. */
+  readonly verifiedAt?: number
+  /** When a restore last succeeded. A restore compares the checksums of all data. */
+  readonly restoredAt?: number
+  /** A verification or restore found missing or corrupt data. A later success clears it. */
+  readonly damaged: boolean
+}
+
+/** A point-in-time copy of a volume or VM in a backup target. It outlives its source. */
+export interface Backup {
+  /** Resource metadata. The tenant is that of the source. */
+  readonly meta: ObjectMeta
+  /** Desired state. */
+  readonly spec: BackupSpec
+  /** Observed state. */
+  readonly status: BackupStatus
+}
