@@ -19,6 +19,7 @@ const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void
   'many-volumes': async () => (await import('./creates.ts')).benchManyVolumes,
   joining: async () => (await import('./scale/joining.ts')).benchJoining,
   kubernetes: async () => (await import('./kubernetes.ts')).benchKubernetes,
+  limits: async () => (await import('./limits.ts')).benchLimits,
   lists: async () => (await import('./lists.ts')).benchLists,
   machines: async () => (await import('./machines.ts')).benchMachines,
   'many-machines': async () => (await import('./many-machines.ts')).benchManyMachines,

@@ -112,6 +112,46 @@ describe('update', () => {
     })
   })
 
+  it('changes buses, interface models and limits, which apply can set back', async () => {
+    await cluster.ok('class create slow --replicas 1 --iops 500 --bandwidth 50MiB/s')
+    const created = await cluster.run(
+      `vm create legacy ${SMALL} --guest-os windows --disk 1GiB,class=slow,bus=sata --network lan,model=e1000e,limit=1Gbit/s`,
+    )
+    expect(created.stderr).toContain('Warning: VM "legacy" cannot live-migrate')
+    expect(await cluster.ok('vm show legacy')).toMatch(/Windows.*sata.*e1000e +1 Gbit\/s/s)
+    const specs = async () => [
+      (await cluster.show('class', 'slow')).spec,
+      (await cluster.show('vm', 'legacy')).spec,
+    ]
+    const before = await specs()
+
+    expect(await cluster.ok('class limit slow --bandwidth none')).toMatch(/each VM disk 500 IOPS$/m)
+    await cluster.ok(
+      'vm update legacy --guest-os generic --disk-bus root=virtio --interface eth0,model=virtio,limit=none',
+    )
+    expect(await cluster.ok('vm show legacy')).not.toMatch(/Windows|sata|e1000e|Gbit/)
+    await cluster.ok(
+      'apply',
+      `storageClass: {meta: {name: slow}, spec: {vmDiskLimits: {bytesPerSecond: 52428800}}}
+virtualMachine:
+  meta: {name: legacy}
+  spec:
+    compute: {guestOs: windows}
+    disks: [{name: root, bus: sata}]
+    interfaces: [{name: eth0, model: e1000e, limitBitsPerSecond: 1000000000}]`,
+    )
+    expect(await specs()).toEqual(before)
+  })
+
+  it("gives an applied VM the cluster's CPU model, and finds no change afterwards", async () => {
+    const manifest = `virtualMachine: {meta: {name: preset}, spec: {${COMPUTE}}}`
+    await cluster.ok('cluster vm-defaults set --cpu-model host-passthrough')
+    await cluster.ok('apply', manifest)
+    await cluster.ok('cluster vm-defaults set --cpu-model host-model')
+    expect(await cluster.ok('apply', manifest)).toContain('is as it should be')
+    expect((await cluster.show('vm', 'preset')).spec.compute.cpuModel).toBe('host-passthrough')
+  })
+
   it('keeps the gateway of a widened subnet, and empties each list of a network', async () => {
     const lists =
       '--dns 10.5.1.2 --ntp 10.5.1.3 --domain a.example --exclude 10.5.1.4 --route 10.9.0.0/16=10.5.1.9 --bridge bond0'

@@ -45,6 +45,7 @@ const CAPABILITIES = [
   'image-sandbox',
   'machine',
   'machine-move',
+  'machine-tuning',
   'machine-pause',
 ]
 const LINKS = [

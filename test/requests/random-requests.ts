@@ -49,6 +49,10 @@ function vmSpec(draw: Draw): object {
       return {
         name: `eth${index}`,
         network,
+        ...(index % 2 === 1 && {
+          model: 'INTERFACE_MODEL_E1000E',
+          limitBitsPerSecond: index * 1e6,
+        }),
         ...maybe(0.15, () => ({ ipAddresses: [address(network)] })),
         ...maybe(0.05, () => ({ macAddress: pick(macs) })),
       }

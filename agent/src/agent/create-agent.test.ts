@@ -131,6 +131,7 @@ describe('an agent', () => {
       'machine-move',
       'machine-pause',
       'tpm',
+      'machine-tuning',
       'backupJob',
     ]
     expect(heard).toMatchObject([{ hello: { itemKinds } }])

@@ -1,4 +1,4 @@
-/** Disks of a machine that runs: plugged in, told that they have grown, limited, unplugged. Pure. */
+/** Hotplugs, resizes and throttles the disks of a running VM. Pure. */
 
 import { join } from 'node:path'
 import { sameData } from '@keelson/shared/model'

@@ -1,4 +1,4 @@
-/** What running guests need and libvirt tells nothing of: their rank, their CPUs, and a look at their TPM. */
+/** Sets the OOM score and CPU affinity of running VMs, and watches their firmware state. */
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 import { type AffinityGuest, createCpuAffinity } from './cpu-affinity.ts'

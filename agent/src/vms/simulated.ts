@@ -1,5 +1,5 @@
 /** VMs on a simulated node. They are validated as on a real one, and start at once. */
-import type { ItemReport, MachineState } from '@keelson/shared/node-items'
+import { type ItemReport, type MachineState, VM_TUNING } from '@keelson/shared/node-items'
 import type { Timer } from '@keelson/shared/runtime'
 import type { BatchDriver, DriverContext } from '../reconcile/index.ts'
 import { type DesiredVm, readDesiredVm, specOf } from './spec.ts'
@@ -69,7 +69,7 @@ export function simulateMachines({ clock, wake }: DriverContext): BatchDriver<'m
     mode: 'Batch',
     name: 'machines',
     kinds: ['machine'],
-    capabilities: () => ['machine', MOVES, PAUSES, TPM],
+    capabilities: () => ['machine', MOVES, PAUSES, TPM, VM_TUNING],
     accept(items) {
       for (const item of items) {
         const desired = readDesiredVm(item)

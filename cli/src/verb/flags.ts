@@ -34,7 +34,8 @@ export interface FlagExtras {
   readonly complete?: Completion
 }
 
-function valueFlag<T>(
+/** A flag with one value, which `parse` checks and converts. */
+export function valueFlag<T>(
   placeholder: string,
   summary: string,
   parse: (text: string) => T,

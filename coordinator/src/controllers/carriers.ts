@@ -36,19 +36,20 @@ interface Selector {
 
 function createSelector(
   state: StateView,
-  { item: kind, table, waiting }: TrackedOnNodes,
+  { dependsOn = [], item: kind, table, waiting }: TrackedOnNodes,
 ): Selector {
   const all = (): readonly string[] => state.table(table).sortedIds()
   const resourceOf = (name: string): Carried => ({ kind, name })
   if (!waiting) return { take: () => all().map(resourceOf), putBack: () => undefined }
   const changed = state.table(table).follow?.() ?? new Set<string>()
+  const dependencies = dependsOn.flatMap((other) => state.table(other).follow?.() ?? [])
   const inTurn = takeTurns<string>(UNCHANGED_PER_PASS)
   for (const name of all()) changed.add(name)
   let taken: readonly string[] = []
   return {
     take() {
-      taken = [...changed]
-      changed.clear()
+      taken = dependencies.some(({ size }) => size > 0) ? [...all(), ...changed] : [...changed]
+      for (const ids of [changed, ...dependencies]) ids.clear()
       return [...new Set([...taken, ...waiting(state), ...inTurn(all())])].map(resourceOf)
     },
     putBack() {

@@ -27,6 +27,7 @@ export {
   reachingHosts,
   SHARED,
   SWITCH_LABEL,
+  standingMachineRules,
   type Thing,
   whyMtuTooLarge,
   whyUnreachable,

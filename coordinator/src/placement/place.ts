@@ -15,6 +15,9 @@ import type { Choice, Fleet } from './fleet/index.ts'
 import type { KeepingChoice } from './keep-guarantees.ts'
 import { chooseParts } from './keep-parts.ts'
 import {
+  assignCpus,
+  assignDevices,
+  assignmentsOn,
   type CompiledMachine,
   type CompiledVolume,
   compileMachine,
@@ -222,10 +225,17 @@ export function placementOf(decided: Decided, options: PlaceOptions): MachinePla
 function reservationOf({ demand, machine, others, view }: Decided, host: number): HostReservation {
   const { compute } = demand
   const { cpuOvercommitPercent } = machine.policy
-  if (compute.numaPolicy === 'Any') return reservationFor(compute, cpuOvercommitPercent)
+  const { cpuPolicy, devices, numaPolicy } = compute
+  const plain = reservationFor(compute, cpuOvercommitPercent)
+  if (numaPolicy === 'Any' && cpuPolicy === 'Shared' && devices.length === 0) return plain
   const { name } = machine.request
-  const fit = fitNuma(view, host, compute, cpuOvercommitPercent, name, others)
-  return reservationFor(compute, cpuOvercommitPercent, 'cells' in fit ? fit.cells : [])
+  const assigned = assignmentsOn(view, host, name, others)
+  const fit =
+    numaPolicy === 'Any'
+      ? { cells: assignCpus(view, host, compute, assigned) }
+      : fitNuma(view, host, compute, cpuOvercommitPercent, name, others)
+  const numaNodes = 'cells' in fit ? fit.cells : []
+  return { ...plain, numaNodes, devices: assignDevices(view, host, compute, assigned) }
 }
 
 /** The machine and its new volumes as neighbours of those that come after. */

@@ -35,6 +35,8 @@ export interface Port {
   readonly targetNode: string
   /** The machine runs, as far as anybody knows. */
   readonly isUp: boolean
+  /** The interface's own bandwidth limit. */
+  readonly limitBitsPerSecond?: number | undefined
 }
 
 /** What is plugged into one network. The same object as long as nothing of it changes. */
@@ -103,7 +105,7 @@ export function tunnelAddressOf(node: Node | undefined): string {
 }
 
 /** Interfaces that only hosts know have no seat. */
-function seatsOfMachine({ meta, status }: VirtualMachine): readonly Seat[] {
+function seatsOfMachine({ meta, spec, status }: VirtualMachine): readonly Seat[] {
   const { engine, node, phase, targetNode } = status
   // What no engine runs is somebody else's: it is taken for started.
   const isUp = phase === 'Running' || phase === 'Migrating' || (phase === 'Starting' && !engine)
@@ -123,6 +125,7 @@ function seatsOfMachine({ meta, status }: VirtualMachine): readonly Seat[] {
     node,
     targetNode,
     isUp,
+    limitBitsPerSecond: spec.interfaces.find((one) => one.name === name)?.limitBitsPerSecond,
   })
   return status.interfaces.flatMap(({ portKey: key, ...one }) =>
     key === undefined

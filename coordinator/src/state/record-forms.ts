@@ -182,8 +182,16 @@ const NEW_IN_FORM_17: {
     return isNew ? `operation of the kind ${kind}` : undefined
   },
   snapshot: ({ status }) => (status.moment?.pausedNode ? 'VM snapshot' : undefined),
-  virtualMachine: ({ spec }) =>
-    spec.deletionProtection ? 'VM with deletion protection' : undefined,
+  class: ({ spec }) => spec.vmDiskLimits && 'storage class with disk limits',
+  cluster: ({ defaultCpuModel }) => defaultCpuModel && 'default CPU model',
+  tenant: ({ spec }) =>
+    spec.interfaceLimitBitsPerSecond ? 'tenant with a bandwidth limit' : undefined,
+  virtualMachine({ spec }) {
+    if (spec.compute.guestOs) return 'VM with Windows settings'
+    if (spec.interfaces.some((one) => one.model ?? one.limitBitsPerSecond))
+      return 'VM with an interface model or bandwidth limit'
+    return spec.deletionProtection ? 'VM with deletion protection' : undefined
+  },
   volume: ({ spec }) => (spec.deletionProtection ? 'volume with deletion protection' : undefined),
 }
 

@@ -1,5 +1,7 @@
 /** Marks on the records of nodes and VMs after a restore from a backup. They are not in the API. */
+
 import type { Node, VirtualMachine } from '@keelson/shared/model'
+import type { VmBinding, VmLayout } from '@keelson/shared/node-items'
 import { createSelection, createTally } from './selections.ts'
 import type { ReadonlyTable } from './table.ts'
 
@@ -28,6 +30,10 @@ export interface VmRecord extends VirtualMachine {
    * Missing: in addition, its own node no longer has it.
    */
   readonly recovery?: 'Unconfirmed' | 'Missing'
+  /** Where the guest finds its devices, as its node last reported. */
+  readonly deviceAddresses?: Omit<VmLayout, 'machineType'>
+  /** What its running guest is tied to. It differs from the reservation until the next start. */
+  readonly binding?: VmBinding & { readonly node: string }
 }
 
 /** Nodes that may run VMs which the records do not show. */

@@ -1,4 +1,4 @@
-/** Limits that a tenant inherits besides its quotas: storage classes and VM priority. */
+/** Limits that a tenant inherits besides its quotas: storage classes, VM priority and bandwidth. */
 import { lineOfTenant, parentTenant, ROOT_TENANT } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 
@@ -26,4 +26,13 @@ export function maxPriorityOf(state: StateView, tenant: string): number {
   if (parent === '') return own ?? DEFAULT_MAX_PRIORITY
   const inherited = maxPriorityOf(state, parent)
   return parent === ROOT_TENANT ? (own ?? inherited) : Math.min(own ?? inherited, inherited)
+}
+
+/** The lowest limit of an interface, its tenant and their ancestors, in bit/s; 0 for none. */
+export function interfaceLimitOf(state: StateView, tenant: string, own = 0): number {
+  const limits = (tenant === '' ? [] : lineOfTenant(tenant))
+    .map((name) => state.table('tenant').get(name)?.spec.interfaceLimitBitsPerSecond ?? 0)
+    .concat(own)
+    .filter((limit) => limit > 0)
+  return limits.length > 0 ? Math.min(...limits) : 0
 }

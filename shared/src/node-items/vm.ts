@@ -151,5 +151,5 @@ export type VmLayout = Infer<typeof layout>
 /** The CPUs, NUMA nodes and PCI devices that a running guest holds. */
 export type VmBinding = Infer<typeof binding>
 
-/** Capability of agents that apply disk limits, interface limits and models, and Windows settings. */
+/** Capability of agents that apply limits, interface models and Windows settings. */
 export const VM_TUNING = 'machine-tuning'

@@ -13,6 +13,7 @@ import {
 } from '../../verb/index.ts'
 import { POOL_KINDS, poolKindValue } from '../pool/kind.ts'
 import { classKind, MODES, modeValue } from './kind.ts'
+import { limitFlags, limitsOf } from './limit.ts'
 import { policyOf, replicationFlags } from './replication.ts'
 
 /** `class create`. */
@@ -34,6 +35,7 @@ export const create = defineVerb({
     ),
     ...replicationFlags,
     filesystem: choice(['ext4', 'xfs'], 'file system to create on new volumes (default: none)'),
+    ...limitFlags,
     label: labels('labels of the class; may be repeated'),
     ...mutating,
   },
@@ -41,6 +43,7 @@ export const create = defineVerb({
     'class create replicated --replicas 3 --failure-domain-mode different',
     'class create gold --replicas 2 --pool-selector tier=gold --kind FILE',
     'class create safe --replicas 3 --quorum majority --on-no-quorum io-error --filesystem xfs',
+    'class create bronze --replicas 2 --iops 500 --bandwidth 50MiB/s',
     'class create far --replicas 2 --protocol A --drbd-option net.ping-int=20',
     'class create zonal --replicas 2 --failure-domain topology.kubernetes.io/zone',
   ],
@@ -57,6 +60,7 @@ export const create = defineVerb({
         failureDomainMode: modeValue(flags.failureDomainMode),
         replication: policyOf(flags),
         filesystem: flags.filesystem ?? '',
+        vmDiskLimits: limitsOf(flags),
       },
       labels: { ...flags.label },
       dryRun: flags.dryRun,

@@ -1,7 +1,9 @@
 /** `keelson class`: what the storage classes of volumes have of their own. */
+
 import { defineNoun } from '../../noun/index.ts'
 import { create } from './create.ts'
 import { classKind } from './kind.ts'
+import { limit } from './limit.ts'
 
 /** The noun. */
 export const storageClass = defineNoun(
@@ -15,5 +17,5 @@ export const storageClass = defineNoun(
     remove: { summary: 'delete a storage class that no volume uses' },
     manifest: { spec: 'completed' },
   },
-  [create],
+  [create, limit],
 )

@@ -1,7 +1,12 @@
 /** How storage classes are shown. */
-import { FailureDomainMode, failureDomainModeToJSON, type StorageClass } from '@keelson/shared/api'
+import {
+  type DiskLimits,
+  FailureDomainMode,
+  failureDomainModeToJSON,
+  type StorageClass,
+} from '@keelson/shared/api'
 import { RACK_LABEL } from '@keelson/shared/model'
-import { count } from '../../output/index.ts'
+import { count, size } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
 import { poolKindName } from '../pool/kind.ts'
 import { policyFields } from './replication.ts'
@@ -46,9 +51,18 @@ export const classKind: Kind<StorageClass> = {
       ['Failure domain', `${domain(item)} (${mode(item)})`],
       ...policyFields(spec?.replication),
       ['File system', spec?.filesystem || 'none'],
+      ['VM disk limits', limitsText(spec?.vmDiskLimits)],
       ...lifeFields(meta, nowMs),
     ])
   },
+}
+
+/** Such as "500 IOPS and 50 MiB/s"; empty without limits. */
+export function limitsText(limits: DiskLimits | undefined): string {
+  const { bytesPerSecond, iops } = limits ?? {}
+  return [iops && `${iops} IOPS`, bytesPerSecond && `${size(bytesPerSecond)}/s`]
+    .filter(Boolean)
+    .join(' and ')
 }
 
 function kinds({ spec }: StorageClass): string {

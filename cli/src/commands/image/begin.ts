@@ -21,7 +21,7 @@ export const imageDiskFlags = {
   disk: repeated(
     'size[,…]',
     'add a disk on a new volume: size, then optional name=, image=, replicas=, class=, pool=, ' +
-      'keep; may be repeated',
+      'bus=virtio|scsi|sata, keep; may be repeated',
     (value): DiskWanted => {
       const image = IMAGE.exec(value)?.[1]
       const [disk] = diskFlags.disk.parse(value.replace(IMAGE, ''), [])

@@ -1,9 +1,11 @@
 /** Amounts of what tenants use: as flags, and as rows for people. */
+
 import type { TenantResources } from '@keelson/shared/api'
 import { parseSize } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { count, size } from '../../output/index.ts'
-import { decimal, repeated, sizeBytes, wholeNumber } from '../../verb/index.ts'
+import { decimal, repeated, sizeBytes, valueFlag, wholeNumber } from '../../verb/index.ts'
+import { parseBandwidthLimit } from '../demand/index.ts'
 
 /** What a tenant may use; what is left out stays, or has no bound. */
 export const amountFlags = {
@@ -122,4 +124,11 @@ export const maxPriority = wholeNumber(
   'number',
   "highest VM priority that the tenant may set (default: the parent's, or 1000)",
   [0, 2 ** 31 - 1],
+)
+
+/** The bandwidth limit of the tenant's VMs. */
+export const interfaceLimit = valueFlag(
+  'rate',
+  'bandwidth limit for each VM interface, such as 1Gbit/s, or "none"',
+  parseBandwidthLimit,
 )

@@ -1,7 +1,7 @@
 import { CreateTenantResponse, TenantResources, TenantServiceService } from '@keelson/shared/api'
 import { outcomeView, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, labels, mutating, text, texts } from '../../verb/index.ts'
-import { amountFlags, maxPriority, withAmounts } from './amounts.ts'
+import { amountFlags, interfaceLimit, maxPriority, withAmounts } from './amounts.ts'
 import { tenantKind } from './kind.ts'
 
 /** `tenant create`. */
@@ -15,6 +15,7 @@ export const create = defineVerb({
   flags: {
     ...amountFlags,
     maxPriority,
+    interfaceLimit,
     class: texts('name', 'allow only these storage classes; may be repeated', {
       complete: 'class',
     }),
@@ -36,6 +37,7 @@ export const create = defineVerb({
         quota: withAmounts(TenantResources.fromPartial({}), flags),
         isolationLevel: 0,
         maxPriority: flags.maxPriority,
+        interfaceLimitBitsPerSecond: flags.interfaceLimit,
         nodeSelector: flags.nodeSelector ?? '',
         allowedStorageClasses: [...flags.class],
       },

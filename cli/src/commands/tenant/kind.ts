@@ -1,5 +1,7 @@
 /** How tenants are shown: of each sort what they may use, use, have handed down, and have left. */
+
 import type { Tenant, TenantResources } from '@keelson/shared/api'
+import { formatBitRate } from '@keelson/shared/bit-rate'
 import { type Column, count, size } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
 import { cpus, sortsOf } from './amounts.ts'
@@ -51,6 +53,12 @@ export const tenantKind: Kind<Tenant> = {
       ['Trouble', trouble(item), 'warning'],
       ['Classes', spec?.allowedStorageClasses.join(', ') || 'all'],
       ['Hosts', spec?.nodeSelector || 'all'],
+      [
+        'Interface limit',
+        spec?.interfaceLimitBitsPerSecond
+          ? formatBitRate(Number(spec.interfaceLimitBitsPerSecond))
+          : '',
+      ],
       ['Max priority', String(spec?.maxPriority ?? '')],
       ...lifeFields(meta, nowMs),
     ])

@@ -1,7 +1,7 @@
 import { TenantResources, TenantServiceService, UpdateTenantResponse } from '@keelson/shared/api'
 import { outcomeView, present, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, mutating, texts } from '../../verb/index.ts'
-import { amountFlags, maxPriority, withAmounts } from './amounts.ts'
+import { amountFlags, interfaceLimit, maxPriority, withAmounts } from './amounts.ts'
 import { tenantKind } from './kind.ts'
 
 /** `tenant quota`. */
@@ -15,6 +15,7 @@ export const quota = defineVerb({
   flags: {
     ...amountFlags,
     maxPriority,
+    interfaceLimit,
     unbounded: texts('resource', 'quota limits to remove, such as "storage"', {
       complete: [
         'cpu',
@@ -46,6 +47,7 @@ export const quota = defineVerb({
       spec: {
         ...spec!,
         maxPriority: flags.maxPriority ?? spec?.maxPriority,
+        interfaceLimitBitsPerSecond: flags.interfaceLimit ?? spec?.interfaceLimitBitsPerSecond,
         quota: without(changed, flags.unbounded),
       },
     })

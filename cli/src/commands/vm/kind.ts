@@ -4,15 +4,20 @@ import {
   affinityTargetToJSON,
   type ComputeDemand,
   cpuPolicyToJSON,
+  DiskBus,
+  diskBusToJSON,
   type EngineReport,
   evictionPolicyToJSON,
   type GroupRule,
+  GuestOs,
   type HostReservation,
+  InterfaceModel,
   numaPolicyToJSON,
   type PlacementRules,
   RuleRelation,
   runPolicyToJSON,
   type VirtualMachine,
+  type VirtualMachineDisk,
   type VirtualMachineDiskStatus,
   type VirtualMachineInterface,
   type VirtualMachineInterfaceStatus,
@@ -80,6 +85,7 @@ export const vmKind: Kind<VirtualMachine> = {
       ['Standby', status?.standbyNode ?? ''],
       ['Last node', status?.node ? '' : (status?.lastNode ?? '')],
       ...computeFields(spec?.compute),
+      ['Machine type', status?.machineType ?? ''],
       ['On node drain', word(evictionOf(machine), 'EVICTION_POLICY_')],
       ['Priority', spec?.priority ? String(spec.priority) : ''],
       ['Started', timeAndAge(status?.startedAt, nowMs)],
@@ -89,7 +95,9 @@ export const vmKind: Kind<VirtualMachine> = {
     to.section('Rules:', (inner) => inner.fields(ruleFields(spec?.rules)))
     to.section('Reserved on its node:', (inner) => inner.fields(reservedFields(status?.reserved)))
     describeConditions(to, status?.conditions ?? [], nowMs)
-    to.section('Disks:', (inner) => inner.table(diskColumns, status?.disks ?? []))
+    to.section('Disks:', (inner) =>
+      inner.table(diskColumns(spec?.disks ?? []), status?.disks ?? []),
+    )
     to.section('Interfaces:', (inner) =>
       inner.table(interfaceColumns(spec?.interfaces ?? []), status?.interfaces ?? []),
     )
@@ -137,6 +145,8 @@ function computeFields(compute: ComputeDemand | undefined): Field[] {
   )
   return [
     ['CPUs', `${vcpus} ${word(cpuPolicyToJSON(cpuPolicy), 'CPU_POLICY_').toLowerCase()}`],
+    ['CPU model', compute.cpuModel === 'host-model' ? '' : compute.cpuModel],
+    ['Guest OS', compute.guestOs === GuestOs.GUEST_OS_WINDOWS ? 'Windows' : ''],
     ['CPU features', compute.cpuFeatures.join(', ')],
     ['Memory', exactSize(compute.memoryBytes)],
     ['Hugepages', hugepageSizeBytes > 0n ? size(hugepageSizeBytes) : ''],
@@ -185,29 +195,49 @@ function reservedFields(reserved: HostReservation | undefined): Field[] {
       `${size(reserved.memoryBytes)}, including ${size(reserved.overheadBytes)} of overhead`,
     ],
     ['Hugepages', hugepageBytes > 0n ? `${size(hugepageBytes)} of ${size(hugepageSizeBytes)}` : ''],
+    ['Pinned CPUs', numaNodes.flatMap(({ cpuIds }) => cpuIds).join(', ')],
     ['NUMA nodes', numaNodes.map(({ numaNode }) => String(numaNode)).join(', ')],
     ['Devices', devices.map(({ pciAddress }) => pciAddress || 'to be chosen').join(', ')],
   ]
 }
 
-const diskColumns: readonly Column<VirtualMachineDiskStatus>[] = [
+/** Shows the bus unless all disks use virtio. */
+function diskColumns(
+  wanted: readonly VirtualMachineDisk[],
+): readonly Column<VirtualMachineDiskStatus>[] {
+  if (wanted.every(({ bus }) => !bus || bus === DiskBus.DISK_BUS_VIRTIO)) return DISK_COLUMNS
+  const buses = new Map(
+    wanted.map(({ bus, name }) => [name, word(diskBusToJSON(bus), 'DISK_BUS_').toLowerCase()]),
+  )
+  return DISK_COLUMNS.toSpliced(2, 0, { title: 'BUS', cell: ({ name }) => buses.get(name) ?? '' })
+}
+
+const DISK_COLUMNS: readonly Column<VirtualMachineDiskStatus>[] = [
   { title: 'NAME', cell: ({ name }) => name },
   { title: 'VOLUME', cell: ({ volume }) => volume },
   { title: 'LOCAL', cell: ({ local }) => yesNo(local) },
   { title: 'MESSAGE', cell: ({ message }) => message },
 ]
 
-/** What is reserved stands in the spec, by the name of the interface. */
+const rateText = (rate = 0n): string => (rate > 0n ? formatBitRate(Number(rate)) : '')
+
+const INTERFACE_OPTIONS: Readonly<Record<string, (one: VirtualMachineInterface) => string>> = {
+  MODEL: ({ model }) => (model === InterfaceModel.INTERFACE_MODEL_E1000E ? 'e1000e' : ''),
+  RESERVED: ({ reservedBitsPerSecond }) => rateText(reservedBitsPerSecond),
+  LIMIT: ({ limitBitsPerSecond }) => rateText(limitBitsPerSecond),
+}
+
+/** Adds a column for each option that an interface has in the spec. */
 function interfaceColumns(
   wanted: readonly VirtualMachineInterface[],
 ): readonly Column<VirtualMachineInterfaceStatus>[] {
-  const rates = new Map(
-    wanted.flatMap(({ name, reservedBitsPerSecond: rate = 0n }) =>
-      rate > 0n ? [[name, formatBitRate(Number(rate))] as const] : [],
-    ),
+  const used = Object.entries(INTERFACE_OPTIONS).filter(([, textOf]) => wanted.some(textOf))
+  return INTERFACE_COLUMNS.concat(
+    used.map(([title, textOf]) => {
+      const texts = new Map(wanted.map((one) => [one.name, textOf(one)]))
+      return { title, cell: ({ name }) => texts.get(name) ?? '' }
+    }),
   )
-  if (rates.size === 0) return INTERFACE_COLUMNS
-  return [...INTERFACE_COLUMNS, { title: 'RESERVED', cell: ({ name }) => rates.get(name) ?? '' }]
 }
 
 const INTERFACE_COLUMNS: readonly Column<VirtualMachineInterfaceStatus>[] = [

@@ -59,6 +59,7 @@ export function virtualMachineHandlers(
       return {
         virtualMachine: left(term, virtualMachines, request.name, committed),
         placementReport: reportOf(committed),
+        migrationWarning: committed.outcome.migrationWarning,
       }
     },
 
@@ -238,6 +239,7 @@ async function createPlanned(
   return {
     virtualMachine: left(term, virtualMachines, command.name, committed),
     code: 0,
+    migrationWarning: committed.outcome.migrationWarning,
     message: '',
     placementReport: report && placementReportCodec.write(report),
   }

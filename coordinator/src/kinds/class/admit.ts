@@ -1,13 +1,16 @@
 /** What can be said about classes without the state. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   checkLabelKey,
   checkName,
+  type DiskLimits,
   parseSelector,
   RACK_LABEL,
   type ReplicationPolicy,
   type StorageClassSpec,
 } from '@keelson/shared/model'
+import { refuseField } from '../common/rules.ts'
 import { checkReplicas } from '../replica/admit.ts'
 
 /** Options of DRBD by section and name. Commands of its handlers would run as root. */
@@ -65,6 +68,7 @@ function checkOption(name: string, value: string): void {
 /** The rules in one of the ways they can be written. Raises INVALID_ARGUMENT. */
 export function admitClassSpec({
   replication: policy,
+  vmDiskLimits,
   ...spec
 }: StorageClassSpec): StorageClassSpec {
   parseSelector(spec.poolSelector)
@@ -72,8 +76,22 @@ export function admitClassSpec({
   return {
     ...spec,
     ...(replication && { replication }),
+    ...(vmDiskLimits && admitDiskLimits(vmDiskLimits)),
     replicas: checkReplicas(spec.replicas || 1),
     pool: spec.pool === '' ? '' : checkName('pool', spec.pool),
     failureDomain: checkLabelKey(spec.failureDomain || RACK_LABEL),
   }
+}
+
+/** Below these, a guest's requests time out. */
+const MIN_LIMITS: DiskLimits = { iops: 10, bytesPerSecond: 2 ** 20 }
+const MAX_BYTES_PER_SECOND = 2 ** 40
+
+function admitDiskLimits(limits: DiskLimits): Pick<StorageClassSpec, 'vmDiskLimits'> {
+  const { bytesPerSecond: bytes, iops } = limits
+  if (iops > 0 && iops < MIN_LIMITS.iops)
+    refuseField('spec.vm_disk_limits.iops', `${iops} is below the minimum of ${MIN_LIMITS.iops}`)
+  if (bytes > 0 && (bytes < MIN_LIMITS.bytesPerSecond || bytes > MAX_BYTES_PER_SECOND))
+    refuseField('spec.vm_disk_limits.bytes_per_second', `${bytes} is not between 1 MiB and 1 TiB`)
+  return iops > 0 || bytes > 0 ? { vmDiskLimits: limits } : {}
 }

@@ -1,10 +1,13 @@
 /** Another set of rules under the name of a class. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import { canonicalJson } from '@keelson/shared/hardware'
-import type { StateView } from '../../state/index.ts'
+import { VM_TUNING } from '@keelson/shared/node-items'
+import { engineOf, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision } from '../common/draft.ts'
 import { checkVersion, found } from '../common/lookup.ts'
+import { forbid } from '../common/refuse.ts'
 
 /** Parts that hosts read from the class for volumes that exist: what has data keeps them. */
 const OF_ITS_VOLUMES = ['replication', 'filesystem'] as const
@@ -26,8 +29,27 @@ export function decideUpdateClass(state: StateView, command: CommandOf<'UpdateCl
       `spec.${bound[0]}: it cannot change while ${users.length} volumes use class "${name}"`,
       { reason: 'in-use', details: ['create another class and clone the volumes into it'] },
     )
+  if (spec.vmDiskLimits && !before.vmDiskLimits)
+    for (const volume of users) checkLimitable(state, name, volume.meta.name)
   const generation = meta.generation + 1
   draft.put('class', name, { meta: { ...meta, generation }, spec })
   draft.event('Normal', 'ClassUpdated', `class/${name}`, `version ${generation}`)
   return draft.decision({ name })
+}
+
+/** FAILED_PRECONDITION if a VM that uses the volume would ignore disk limits. */
+function checkLimitable(state: StateView, storageClass: string, volume: string): void {
+  for (const name of state.hosts.machinesOf(volume)) {
+    const vm = state.virtualMachines.get(name)!
+    const { node } = vm.status
+    const refusal = `class "${storageClass}" cannot have disk limits: VM "${name}" uses it`
+    if (engineOf(state, vm) === 'KubeVirt')
+      forbid(
+        `${refusal}, and KubeVirt cannot limit disk I/O`,
+        'use a separate class for libvirt VMs',
+      )
+    const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
+    if (capabilities.includes('machine') && !capabilities.includes(VM_TUNING))
+      forbid(`${refusal}, and the agent of ${node} is too old`, `keelson node upgrade ${node}`)
+  }
 }

@@ -129,6 +129,8 @@ export interface Outcome {
   readonly operation?: string
   /** Why it is where it is. */
   readonly report?: PlacementReport
+  /** Why a new VM could not live-migrate. */
+  readonly migrationWarning?: string
   /** What making a pool does to disks. */
   readonly diskPlans?: readonly DiskPlan[]
   /** Something to do to a disk that the host was told. */

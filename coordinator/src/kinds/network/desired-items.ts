@@ -1,7 +1,12 @@
 /** The items of a network. Its port items are cached, because all of its nodes get the same. */
 import type { NetworkSpec, PortSpec, PresentItem, SubnetSpec } from '@keelson/shared/node-items'
 import { bridgeTo, SHARED, SWITCH_LABEL } from '../../placement/index.ts'
-import { type Plugged, type StateView, tunnelAddressOf } from '../../state/index.ts'
+import {
+  interfaceLimitOf,
+  type Plugged,
+  type StateView,
+  tunnelAddressOf,
+} from '../../state/index.ts'
 import { checksumOf, type Desired } from '../common/on-nodes.ts'
 import { groupItems } from './firewall.ts'
 import { portNamer } from './port-names.ts'
@@ -13,6 +18,8 @@ interface PortItems {
   /** What it was made of. */
   readonly addresses: string
   readonly metadata: boolean
+  /** The bandwidth limit of each tenant with a port. */
+  readonly limits: ReadonlyMap<string, number>
 }
 
 const ofPorts = new WeakMap<Plugged, PortItems>()
@@ -44,7 +51,10 @@ function portItems(
   const places = plugged.nodes.map((node) => tunnelAddressOf(state.nodes.get(node)))
   const addresses = places.join(' ')
   const known = ofPorts.get(plugged)
-  if (known?.addresses === addresses && known.metadata === metadata) return known
+  if (known?.addresses === addresses && known.metadata === metadata && hasLimits(state, known))
+    return known
+  const tenants = new Set([...plugged.ports.values()].map(({ tenant }) => tenant))
+  const limits = new Map([...tenants].map((tenant) => [tenant, interfaceLimitOf(state, tenant)]))
   const at = new Map(plugged.nodes.map((node, index) => [node, places[index]!]))
   const namesOf = portNamer([...plugged.ports.values()], metadata)
   const items = [...plugged.ports.values()]
@@ -53,6 +63,7 @@ function portItems(
       const { id, ipAddresses, key, macAddress, node, targetNode } = port
       const placeOf = (one: string) => ({ node: one, tunnelAddress: at.get(one)! })
       const { hostnames, name } = namesOf(port)
+      const limit = interfaceLimitOf(state, port.tenant, port.limitBitsPerSecond)
       const spec: PortSpec = {
         network: meta.uid,
         name,
@@ -62,12 +73,17 @@ function portItems(
         addresses: ipAddresses,
         ...placeOf(node),
         next: targetNode === '' ? undefined : placeOf(targetNode),
+        limitKbps: Math.round(limit / 1_000) || undefined,
       }
       return { kind: 'port', uid: id, intent: 'Present', spec }
     })
-  const next = { addresses, metadata, items, checksum: checksumOf(items) }
+  const next = { addresses, metadata, limits, items, checksum: checksumOf(items) }
   ofPorts.set(plugged, next)
   return next
+}
+
+function hasLimits(state: StateView, { limits }: PortItems): boolean {
+  return [...limits].every(([tenant, limit]) => limit === interfaceLimitOf(state, tenant))
 }
 
 /** The network itself, without its ports and security groups. */

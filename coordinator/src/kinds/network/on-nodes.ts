@@ -8,7 +8,7 @@ import { hostsOf } from './routing.ts'
 export const onNodes: TrackedOnNodes<'network'> = {
   item: 'network',
   table: 'network',
-  dependsOn: ['router', 'securityGroup', 'virtualMachine'],
+  dependsOn: ['router', 'securityGroup', 'tenant', 'virtualMachine'],
   // Without its items, a network would keep its ports and lose their security groups.
   isEssential: true,
   nodesOf: (state, name) => hostsOf(state, { kind: 'network', name }),

@@ -1,4 +1,5 @@
 /** What can be said about tenants without the state. */
+
 import {
   checkName,
   parentTenant,
@@ -6,6 +7,7 @@ import {
   ROOT_TENANT,
   type TenantSpec,
 } from '@keelson/shared/model'
+import { checkBandwidthLimit } from '../common/bandwidth-limit.ts'
 import { at, refuseField } from '../common/rules.ts'
 
 /** "tenant-" and the name is a namespace, which has 63 characters at most. */
@@ -31,5 +33,11 @@ export function admitTenantSpec(name: string, spec: TenantSpec): TenantSpec {
   at('spec.node_selector', () => parseSelector(spec.nodeSelector))
   if (name === ROOT_TENANT && spec.allowedStorageClasses.length > 0)
     refuseField('spec.allowed_storage_classes', 'the root tenant cannot be restricted')
-  return { ...spec, parent, allowedStorageClasses: [...new Set(spec.allowedStorageClasses)].sort() }
+  const { interfaceLimitBitsPerSecond: limit, ...unlimited } = spec
+  checkBandwidthLimit('spec.interface_limit_bits_per_second', limit)
+  return {
+    ...(limit ? spec : unlimited),
+    parent,
+    allowedStorageClasses: [...new Set(spec.allowedStorageClasses)].sort(),
+  }
 }

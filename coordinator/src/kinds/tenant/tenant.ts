@@ -30,6 +30,7 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
     const changed = differences<object>(existing.spec, {
       isolationLevel: undefined,
       maxPriority: undefined,
+      interfaceLimitBitsPerSecond: undefined,
       ...spec,
     })
     if (changed.length > 0) conflicting('tenant', name, changed)

@@ -27,6 +27,7 @@ import { isOnHost, machinePhase, wantsPlace } from './phase.ts'
 import { placeAgain, refuseMachine, withoutPlace, withPlace, withTruth } from './place.ts'
 import { withPower } from './power.ts'
 import { heldAfterResize, roomWithGuest } from './room.ts'
+import { refuseUnsupported } from './unsupported.ts'
 import { checkAttachable, completeDisks, diskStatuses } from './volumes.ts'
 
 /**
@@ -81,6 +82,7 @@ export function decideUpdateVirtualMachine(
   if (command.spec) {
     keepFloatingIps(draft, before)
     checkHotplug(state, before, next)
+    refuseUnsupported(state, next, before)
   }
   sayChange(draft, before, next)
   return draft.decision({ name, ...(placement && { report: tellCosts(draft, next, placement) }) })

@@ -6,7 +6,9 @@ import { bridgeNamed } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { seedOf } from '../cloud-init/index.ts'
 import { ETHERNET_BYTES, OWN_BRIDGE } from '../network/records.ts'
+import { desiredLayout } from './layout.ts'
 import { wantsPlace } from './phase.ts'
+import { diskLimitsOf } from './unsupported.ts'
 
 /** How long a guest may take to shut down before it is switched off. */
 const STOP_SECONDS = 120
@@ -38,6 +40,7 @@ export function vmSpec(
   const { meta, spec, status } = machine
   const { cpuModel, firmware, memoryBytes, tpm, vcpus } = spec.compute
   const { devices = [], hugepageSizeBytes = 0, numaNodes = [] } = status.reserved ?? {}
+  const isNumaBound = spec.compute.numaPolicy !== 'Any' && numaNodes.length > 0
   const volumes = new Map(status.disks.map((disk) => [disk.name, flatName(disk.volume)]))
   const files = seedOf(state, machine)
   const seed: VmDiskSpec = { ...SEED, volume: `cloud-init.${meta.uid}`, files }
@@ -50,7 +53,7 @@ export function vmSpec(
     cpuModel,
     hugepageSizeBytes,
     firmware,
-    cpuIds: numaNodes.flatMap(({ cpuIds }) => cpuIds),
+    cpuIds: pinnedCpus(machine),
     devices: devices.flatMap(({ pciAddress }) => pciAddress || []),
     disks: [
       ...spec.disks.map((disk) => ({
@@ -58,6 +61,7 @@ export function vmSpec(
         volume: volumes.get(disk.name) ?? '',
         bus: disk.bus,
         isReadOnly: disk.readOnly,
+        limits: diskLimitsOf(state, disk),
       })),
       ...(files ? [seed] : []),
     ],
@@ -75,7 +79,17 @@ export function vmSpec(
     starts: status.starts,
     priority: spec.priority || undefined,
     hasTpm: tpm || undefined,
+    numaNodes: isNumaBound ? numaNodes.map(({ numaNode }) => numaNode) : undefined,
+    layout: desiredLayout(state, machine),
     isWindows: spec.compute.guestOs === 'Windows' || undefined,
     isHeadless: spec.compute.headless || undefined,
   }
+}
+
+/** The CPUs of the vCPUs, equally many from each NUMA node of a spread VM, then the emulator's. */
+function pinnedCpus({ spec: { compute }, status }: VirtualMachine): readonly number[] {
+  const cells = status.reserved?.numaNodes.map(({ cpuIds }) => cpuIds) ?? []
+  if (compute.numaPolicy !== 'Spread') return cells.flat()
+  const each = compute.vcpus / cells.length
+  return cells.flatMap((ids) => ids.slice(0, each)).concat(cells.flatMap((ids) => ids.slice(each)))
 }

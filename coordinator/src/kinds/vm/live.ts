@@ -1,11 +1,14 @@
 /** Whether a running guest can get to another host without being shut down. */
+
 import type { VirtualMachine } from '@keelson/shared/model'
 import { bridgeNamed, fleetView } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
+import type { StateView, VmRecord } from '../../state/index.ts'
 import { hostItemId } from '../common/host-item.ts'
 import { isReplicated } from '../volume/attach.ts'
+import { whyQemuTooOld } from './layout.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { wantsPlace } from './phase.ts'
+import { whyAgentTooOld } from './unsupported.ts'
 
 /** What agents call it when they can move machines that run. */
 const CAPABILITY = 'machine-move'
@@ -19,7 +22,7 @@ export interface Obstacle {
 /** What keeps a machine from being migrated live; undefined if nothing is known to. */
 export function whyNotLive(
   state: StateView,
-  { spec, status }: VirtualMachine,
+  { binding, spec, status }: VmRecord,
 ): Obstacle | undefined {
   const { confidentialMode, devices } = spec.compute
   const isOnAgent = status.engine?.name === LIBVIRT
@@ -36,6 +39,11 @@ export function whyNotLive(
     return { reason: 'Confidential', message: `its memory is encrypted with ${confidentialMode}` }
   if (isOnAgent && status.reserved?.numaNodes.some(({ cpuIds }) => cpuIds.length > 0))
     return { reason: 'Processors', message: 'it has pinned CPUs' }
+  if (binding?.node === status.node)
+    return {
+      reason: 'Processors',
+      message: 'it is bound to NUMA nodes, CPUs or devices of its node',
+    }
   const alone = status.disks.find(({ volume }) => {
     const record = state.volumes.get(volume)
     return record !== undefined && !isReplicated(record)
@@ -52,12 +60,11 @@ function canMove(state: StateView, node: string): boolean {
  * Why a guest that agents run cannot go on at that host, which could start it; undefined if it can.
  * Says the same as long as the hosts are what they are, so that nobody thinks better of it midway.
  */
-export function whyNotTo(
-  state: StateView,
-  { spec, status }: VirtualMachine,
-  to: string,
-): string | undefined {
+export function whyNotTo(state: StateView, vm: VirtualMachine, to: string): string | undefined {
   if (!canMove(state, to)) return 'its agent does not support live migration'
+  const { spec, status } = vm
+  const tooOld = whyQemuTooOld(state, vm, to)
+  if (tooOld) return tooOld
   const missing = missingFeatures(state, status.node, to)
   if (FROM_HOST.has(spec.compute.cpuModel) && missing.length > 0)
     return `its CPU lacks ${missing.join(', ')}, which the guest may use`
@@ -73,13 +80,14 @@ export function whyNotTo(
 export function unfitHosts(state: StateView, machine: VirtualMachine): ReadonlyMap<string, string> {
   if (machine.status.engine?.name !== LIBVIRT) return new Map()
   const unfit = new Map<string, string>()
+  const { meta, spec } = machine
   for (const [name, { status }] of state.nodes.entries()) {
-    const item = hostItemId(name, { kind: 'machine', name: machine.meta.name })
+    const item = hostItemId(name, { kind: 'machine', name: meta.name })
     const why = !status.capabilities.includes('machine')
       ? 'it cannot run VMs now'
       : state.table('hostItem').has(item)
         ? 'it has not released the VM yet'
-        : whyNotTo(state, machine, name)
+        : (whyNotTo(state, machine, name) ?? whyAgentTooOld(state, spec, meta.tenant ?? '', name))
     if (why !== undefined) unfit.set(name, why)
   }
   return unfit

@@ -12,8 +12,10 @@ import { tellWarnings } from '../common/warn.ts'
 import { plugIn } from '../network/plug.ts'
 import { checkVolumeNames } from '../replica/volume.ts'
 import { checkEngine } from './agent-engine.ts'
+import { migrationWarning } from './migration-warning.ts'
 import { wantsPlace } from './phase.ts'
 import { demandOf, NOWHERE, placeNew, withPlace } from './place.ts'
+import { refuseUnsupported } from './unsupported.ts'
 import {
   checkAttachable,
   checkNewNames,
@@ -47,6 +49,7 @@ export function decideCreateVirtualMachine(
   checkCloudInitContent(spec.cloudInit)
   const halted = !wantsPlace(spec)
   const machine = newMachine(draft, command, spec)
+  refuseUnsupported(state, machine)
   if (halted && volumeUids.length === 0) {
     checkRules(state, machine.meta, demandOf(spec, tenant))
     draft.put('virtualMachine', name, withPlace(state, machine, NOWHERE, stamp.now))
@@ -64,10 +67,14 @@ export function decideCreateVirtualMachine(
   const placed = { ...placement, ...place }
   const warnings = machineWarnings(state, machine.meta, demand, names, placed)
   const report = tellWarnings(draft, `vm/${name}`, placement.report, warnings)
-  draft.put('virtualMachine', name, withPlace(state, machine, place, stamp.now))
+  const created = withPlace(state, machine, place, stamp.now)
+  refuseUnsupported(state, created)
+  draft.put('virtualMachine', name, created)
   const message = halted ? 'the VM is not running' : `placed on ${placement.node}`
   draft.event('Normal', 'VirtualMachineCreated', `vm/${name}`, message)
-  return draft.decision({ name, report })
+  const onNode = { ...created, status: { ...created.status, node: placement.node } }
+  const warning = migrationWarning(draft, onNode)
+  return draft.decision({ name, report, ...(warning && { migrationWarning: warning }) })
 }
 
 function newMachine(
@@ -105,7 +112,12 @@ function refuseOther(
   const changed = [
     ...differences({ tenant: meta.tenant ?? '' }, { tenant }),
     ...differences({ kubernetes: meta.kubernetes }, { kubernetes }),
-    ...differences<object>(has, { confidentialMode: undefined, firmware: undefined, ...wants }),
+    ...differences<object>(has, {
+      confidentialMode: undefined,
+      firmware: undefined,
+      guestOs: undefined,
+      ...wants,
+    }),
     ...differences(others, wanted),
     // Not what it says: users write passwords into it.
     ...(sameData(told, cloudInit) ? [] : ['cloudInit differs']),

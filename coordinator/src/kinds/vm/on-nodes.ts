@@ -8,6 +8,7 @@ import type { Report, TrackedOnNodes } from '../common/on-nodes.ts'
 import { detachFrom, isReplicated } from '../volume/attach.ts'
 import { isRunByAgent } from './agent-engine.ts'
 import { isToRun, vmSpec } from './desired-item.ts'
+import { recordLayout } from './layout.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { liveTarget } from './live.ts'
 import { arrivedOn, noteFailure, orderFor, rememberHolder, waitingMachines } from './live-moves.ts'
@@ -17,6 +18,7 @@ import { recordReport } from './report.ts'
 export const onNodes: TrackedOnNodes<'machine'> = {
   item: 'machine',
   table: 'virtualMachine',
+  dependsOn: ['class'],
   nodesOf,
   waiting: waitingMachines,
   desired(state, name, node) {
@@ -76,6 +78,7 @@ function observed(draft: Draft, assignment: HostItem, report: Report<'machine'>)
   if (draft.get('virtualMachine', name)?.status.node !== node) return
   // The source's report of the finished migration has overtaken this one.
   if (state === 'Arriving') return
+  recordLayout(draft, name, report.status)
   const phase = state ?? (report.phase === 'Failed' ? 'Failed' : 'Starting')
   recordReport(draft, name, {
     name: LIBVIRT,

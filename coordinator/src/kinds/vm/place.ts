@@ -24,7 +24,9 @@ import type { StateView } from '../../state/index.ts'
 import { hasSeedRoom } from '../cloud-init/index.ts'
 import type { CommandOf, MachinePlan } from '../common/command.ts'
 import { engineConditions, OF_ENGINES } from './engine.ts'
+import { whyQemuTooOld } from './layout.ts'
 import { machinePhase, wantsPlace } from './phase.ts'
+import { unsupportedSettings, whyAgentTooOld } from './unsupported.ts'
 import { newVolumesOf } from './volumes.ts'
 
 /** What a machine that does not exist yet demands. */
@@ -53,20 +55,20 @@ export function placeNew(
   const volumes = newVolumesOf(spec).map((volume) => volume.name)
   const subject = { name, uid: stamp.uid, labels }
   const options = { explain: dryRun === true }
+  const suits = (node: string): boolean =>
+    hasSeedRoom(state, node, name, spec) && !whyAgentTooOld(state, spec, tenant, node)
   if (plan) {
     const narrowed = asPlanned(demand, plan)
     const again = { ...options, asked: demand }
     const planned = placeMachine(state, subject, narrowed, volumes, again)
-    if (planned.node !== '' && hasSeedRoom(state, planned.node, name, spec)) return planned
+    if (planned.node !== '' && suits(planned.node)) return planned
   }
-  return avoidFullNodes(
-    demand,
-    (node) => hasSeedRoom(state, node, name, spec),
-    (narrowed) => placeMachine(state, subject, narrowed, volumes, options),
+  return avoidFullNodes(demand, suits, (narrowed) =>
+    placeMachine(state, subject, narrowed, volumes, options),
   )
 }
 
-/** Prefers a node with space for the VM's cloud-init data; the first choice if there is none. */
+/** Prefers a node that passes `hasRoom`; the first choice if there is none. */
 function avoidFullNodes(
   demand: VirtualMachineDemand,
   hasRoom: (node: string) => boolean,
@@ -105,10 +107,11 @@ function asPlanned(demand: VirtualMachineDemand, plan: MachinePlan): VirtualMach
  */
 export function placeAgain(
   state: StateView,
-  { meta, spec, status }: VirtualMachine,
+  vm: VirtualMachine,
   limits: { readonly nodes?: readonly string[]; readonly excludedNodes?: readonly string[] },
   explain: boolean,
 ): MachinePlacement {
+  const { meta, spec, status } = vm
   const { nodes = spec.rules.nodes, excludedNodes = [] } = limits
   const only = limits.nodes?.length === 1 ? limits.nodes[0] : undefined
   const stays = status.node !== '' && nodes.length === 1 && nodes[0] === status.node
@@ -129,7 +132,10 @@ export function placeAgain(
   if (only !== undefined) return placeMachineOn(state, meta, demand, only, { explain })
   return avoidFullNodes(
     demand,
-    (node) => hasSeedRoom(state, node, meta.name, spec),
+    (node) =>
+      hasSeedRoom(state, node, meta.name, spec) &&
+      !whyAgentTooOld(state, spec, demand.tenant, node) &&
+      !whyQemuTooOld(state, vm, node),
     (narrowed) => placeMachineAgain(state, meta, narrowed, { explain }),
   )
 }
@@ -230,7 +236,7 @@ function compliantCondition(state: StateView, machine: VirtualMachine) {
     message,
   })
   if (machine.status.node === '') return condition('Unknown', 'NoPlace', 'the VM is not placed')
-  const broken = brokenRules(state, machine)
+  const broken = brokenRules(state, machine).concat(unsupportedSettings(state, machine))
   if (broken.length === 0) return condition('True', 'RulesKept', '')
   return condition('False', 'RulesBroken', broken.join('; '))
 }

@@ -1,9 +1,12 @@
 /** Rules by name: what keeps a host or a pool out, in words and as masks, and what is preferred. */
+
+export { assignCpus, assignDevices, assignmentsOn } from './assignments.ts'
 export * from './compile-machine.ts'
 export { compileVolume, domainRule, volumeRules, withClass } from './compile-volume.ts'
 export * from './compiled.ts'
 export * from './contradictions.ts'
 export { type CpuKnowledge, commonModel, modelObstacle } from './cpu-models.ts'
+export { standingMachineRules } from './machine-rules.ts'
 export { whyMtuTooLarge } from './mtu.ts'
 export { idOf, neighbourRules, type PlacedThing, shortLabel, type Thing } from './neighbours.ts'
 export { linkRule, reachingHosts, SHARED, SWITCH_LABEL, whyUnreachable } from './networks.ts'

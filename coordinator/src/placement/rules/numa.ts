@@ -1,11 +1,8 @@
 /** Whether and where a machine lies on the NUMA nodes of a host. */
-import {
-  type ComputeDemand,
-  formatSize,
-  type HostReservation,
-  type NumaReservation,
-} from '@keelson/shared/model'
+
+import { type ComputeDemand, formatSize, type NumaReservation } from '@keelson/shared/model'
 import { cpuMillis, dedicatedCpus, type FleetView, overheadBytes } from '../view/index.ts'
+import { assignmentsOn, freeCpus } from './assignments.ts'
 import type { PlacedThing } from './neighbours.ts'
 
 /** What a NUMA node has left. */
@@ -15,6 +12,8 @@ interface FreeCell {
   readonly cpuIds: readonly number[]
   /** Memory, or hugepages of the size asked for. */
   readonly memoryBytes: number
+  /** The VM is on it already. */
+  readonly isOwn: boolean
 }
 
 /** The cells it would lie on, or why there are none. */
@@ -45,7 +44,8 @@ export function fitNuma(
       }
     )
   for (let parts = 2; parts <= cells.length; parts++) {
-    if (compute.vcpus % parts !== 0) continue
+    const pages = compute.hugepageSizeBytes > 0 ? memoryBytes / compute.hugepageSizeBytes : 0
+    if (compute.vcpus % parts !== 0 || pages % parts !== 0) continue
     const fit = fitParts(
       cells,
       parts,
@@ -62,42 +62,29 @@ export function fitNuma(
 }
 
 function freeCells(
-  { facts, fleet, state }: FleetView,
+  view: FleetView,
   host: number,
   pageBytes: number,
   except: string,
   others: readonly PlacedThing[],
 ): FreeCell[] {
-  const { name } = fleet.hosts[host]!
-  const taken = new Map<number, { cpuIds: Set<number>; memoryBytes: number }>()
-  const here: (HostReservation | undefined)[] = others
-    .filter(({ hosts }) => hosts.includes(host))
-    .map(({ reserved }) => reserved)
-  for (const id of state.hosts.machinesOn(name)) {
-    if (id === except) continue
-    const { status } = state.virtualMachines.get(id)!
-    if (status.node === name) here.push(status.reserved)
-    if (status.targetNode === name) here.push(status.targetReserved)
-  }
-  for (const reserved of here)
-    for (const cell of reserved?.numaNodes ?? []) {
-      const sum = taken.get(cell.numaNode) ?? { cpuIds: new Set(), memoryBytes: 0 }
-      for (const cpu of cell.cpuIds) sum.cpuIds.add(cpu)
-      if (reserved?.hugepageSizeBytes === pageBytes) sum.memoryBytes += cell.memoryBytes
-      taken.set(cell.numaNode, sum)
-    }
-  return facts(host).cells.map(({ cpuIds, hugepages, id, memoryBytes }) => {
-    const used = taken.get(id)
+  const assigned = assignmentsOn(view, host, except, others)
+  const taken = assigned.others
+    .filter(({ hugepageSizeBytes }) => hugepageSizeBytes === pageBytes)
+    .flatMap(({ numaNodes }) => numaNodes)
+  return view.facts(host).cells.map(({ cpuIds, hugepages, id, memoryBytes }) => {
+    const isHere = ({ numaNode }: NumaReservation): boolean => numaNode === id
     const all = pageBytes > 0 ? (hugepages.get(pageBytes) ?? 0) : memoryBytes
     return {
       id,
-      cpuIds: cpuIds.filter((cpu) => !used?.cpuIds.has(cpu)),
-      memoryBytes: all - (used?.memoryBytes ?? 0),
+      cpuIds: freeCpus(cpuIds, assigned),
+      memoryBytes: taken.filter(isHere).reduce((free, cell) => free - cell.memoryBytes, all),
+      isOwn: assigned.own?.numaNodes.some(isHere) ?? false,
     }
   })
 }
 
-/** The fullest cells that take a part each, so that empty ones stay whole. */
+/** Its current cells, or else the fullest that take a part each, so that empty ones stay whole. */
 function fitParts(
   cells: readonly FreeCell[],
   parts: number,
@@ -107,8 +94,11 @@ function fitParts(
 ): NumaFit | undefined {
   const fitting = cells
     .filter((cell) => cell.memoryBytes >= memoryBytes && cell.cpuIds.length >= cpus)
-    .sort((a, b) => a.memoryBytes - b.memoryBytes || a.id - b.id)
+    .sort(
+      (a, b) => Number(b.isOwn) - Number(a.isOwn) || a.memoryBytes - b.memoryBytes || a.id - b.id,
+    )
     .slice(0, parts)
+    .sort((a, b) => a.id - b.id)
   if (fitting.length < parts) return undefined
   return {
     cells: fitting.map(({ cpuIds, id }) => ({

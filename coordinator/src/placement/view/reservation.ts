@@ -1,5 +1,5 @@
 /** What a host sets aside for a machine. */
-import type { ComputeDemand, HostReservation, NumaReservation } from '@keelson/shared/model'
+import type { ComputeDemand, HostReservation } from '@keelson/shared/model'
 import type { Amount, Fleet } from '../fleet/index.ts'
 import { CPU, MEMORY } from '../fleet/index.ts'
 import { deviceColumn, hugepageColumn } from './host-facts.ts'
@@ -39,11 +39,7 @@ export function cpuMillis(compute: ComputeDemand, overcommitPercent: number): nu
 }
 
 /** What a host would set aside; which NUMA nodes and devices depends on the host. */
-export function reservationFor(
-  compute: ComputeDemand,
-  overcommitPercent: number,
-  numaNodes: readonly NumaReservation[] = [],
-): HostReservation {
+export function reservationFor(compute: ComputeDemand, overcommitPercent: number): HostReservation {
   const paged = compute.hugepageSizeBytes > 0
   const overhead = overheadBytes(compute)
   return {
@@ -52,7 +48,7 @@ export function reservationFor(
     overheadBytes: overhead,
     hugepageBytes: paged ? compute.memoryBytes : 0,
     hugepageSizeBytes: compute.hugepageSizeBytes,
-    numaNodes,
+    numaNodes: [],
     devices: compute.devices.flatMap(({ count }, demandIndex) =>
       Array.from({ length: count }, () => ({ demandIndex, pciAddress: '' })),
     ),

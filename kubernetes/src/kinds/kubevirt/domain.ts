@@ -1,9 +1,43 @@
 /** CPUs, memory and devices of a guest in KubeVirt's words. */
-import { type ComputeDemand, ConfidentialMode, CpuPolicy, NumaPolicy } from '@keelson/shared/api'
+import {
+  type ComputeDemand,
+  ConfidentialMode,
+  CpuPolicy,
+  InterfaceModel,
+  NumaPolicy,
+} from '@keelson/shared/api'
 import type { Guest, GuestDisk, GuestNetwork } from './guest.ts'
 
 const MIB = 2n ** 20n
 const GIB = 2n ** 30n
+
+/** Hyper-V enlightenments and timers, as with libvirt. KubeVirt has no clock in the node's zone. */
+export const WINDOWS = {
+  features: {
+    acpi: {},
+    apic: {},
+    hyperv: {
+      relaxed: {},
+      vapic: {},
+      spinlocks: { spinlocks: 8191 },
+      vpindex: {},
+      runtime: {},
+      synic: {},
+      synictimer: {},
+      reset: {},
+      ipi: {},
+    },
+  },
+  clock: {
+    utc: {},
+    timer: {
+      rtc: { tickPolicy: 'catchup' },
+      pit: { tickPolicy: 'delay' },
+      hpet: { present: false },
+      hyperv: {},
+    },
+  },
+} as const
 
 /** CPUs and memory, for a machine whose type KubeVirt does not know. */
 export function sizeOf(compute: ComputeDemand, sockets = 1) {
@@ -61,9 +95,10 @@ export function devicesOf({ headless, tpm }: ComputeDemand, guest: Guest) {
   const cloudInit = guest.cloudInit ? [{ name: 'cloudinitdisk', disk: { bus: 'virtio' } }] : []
   return {
     disks: [...guest.disks.map((disk, index) => deviceOf(disk, index, guest)), ...cloudInit],
-    interfaces: [...podNetwork(guest), ...guest.networks].map(({ macAddress, name }) => ({
+    interfaces: [...podNetwork(guest), ...guest.networks].map(({ macAddress, model, name }) => ({
       name,
       bridge: {},
+      ...(model === InterfaceModel.INTERFACE_MODEL_E1000E && { model: 'e1000e' }),
       ...(macAddress && { macAddress }),
     })),
     ...(guest.devices.length > 0 && {

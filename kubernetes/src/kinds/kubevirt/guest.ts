@@ -1,4 +1,5 @@
 /** What KubeVirt has to know of a machine besides its record. */
+import type { InterfaceModel } from '@keelson/shared/api'
 import type { OwnerReference } from '../../api-server/index.ts'
 
 /** A disk as the guest sees it. */
@@ -23,6 +24,7 @@ export interface GuestNetwork {
   readonly network: string
   /** Empty lets KubeVirt choose. */
   readonly macAddress?: string
+  readonly model?: InterfaceModel | undefined
 }
 
 /** A guest. */

@@ -1,4 +1,11 @@
-import { CpuPolicy, NumaPolicy, RunPolicy, VirtualMachine } from '@keelson/shared/api'
+import {
+  CpuPolicy,
+  GuestOs,
+  InterfaceModel,
+  NumaPolicy,
+  RunPolicy,
+  VirtualMachine,
+} from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import { askingProblem } from './domain.ts'
 import type { Guest } from './guest.ts'
@@ -124,4 +131,17 @@ it('finds the object of a machine', () => {
   expect(engineKey(machine)).toBe('tenant-root/shop-web-1')
   expect(of({ kind: 'VMInstance', namespace: 'shop', name: 'web' })).toBe('shop/vm-instance-web')
   expect(of({ kind: 'VirtualMachine', namespace: 'shop', name: 'node' })).toBe('shop/node')
+})
+
+it('passes Windows settings and the interface model to KubeVirt', () => {
+  const compute = { ...machine.spec!.compute!, guestOs: GuestOs.GUEST_OS_WINDOWS }
+  const windows = { ...machine, spec: { ...machine.spec!, compute } }
+  const networks = [{ name: 'lan', network: 'lan', model: InterfaceModel.INTERFACE_MODEL_E1000E }]
+  expect(engineMachine(windows, { ...guest, networks }, ['n1']).spec.template.spec).toMatchObject({
+    domain: {
+      features: { hyperv: { synictimer: {} } },
+      clock: { timer: { hyperv: {} } },
+      devices: { interfaces: [{ name: 'default' }, { name: 'lan', model: 'e1000e' }] },
+    },
+  })
 })

@@ -1,8 +1,8 @@
 /** A machine of Keelson as KubeVirt runs it: bound to the hosts that keep room for it. */
-import type { VirtualMachine } from '@keelson/shared/api'
+import { GuestOs, type VirtualMachine } from '@keelson/shared/api'
 import { MACHINE } from '../../cluster/index.ts'
 import { OURS } from '../published/index.ts'
-import { devicesOf, podNetwork, sizeOf } from './domain.ts'
+import { devicesOf, podNetwork, sizeOf, WINDOWS } from './domain.ts'
 import type { Guest } from './guest.ts'
 import type { EngineMachine, Instance } from './objects.ts'
 import { runStrategyOf } from './strategy.ts'
@@ -62,6 +62,7 @@ export function engineMachine(
             ...(instanceType
               ? cpuModel && { cpu: { model: cpuModel } }
               : sizeOf(compute, guest.sockets)),
+            ...(compute.guestOs === GuestOs.GUEST_OS_WINDOWS && WINDOWS),
             ...firmwareOf(guest),
             devices: devicesOf(compute, guest),
           },

@@ -90,7 +90,7 @@ export function createPlugs(world: World) {
           return `${ATTACHMENTS.kind} ${keyOf(wanted)} is not managed by Keelson: delete or rename it`
         await (seen ? apply(ATTACHMENTS, wanted, seen) : api.apply(ATTACHMENTS, wanted))
         const { name } = wanted.metadata
-        networks.push({ name: port.name, network: name, macAddress: port.macAddress })
+        networks.push({ ...network, network: name, macAddress: port.macAddress })
       }
       return { ...guest, networks }
     },

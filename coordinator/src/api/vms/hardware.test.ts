@@ -1,0 +1,236 @@
+/** Virtual hardware from the request to the node's item: it is delivered or refused. */
+import type { HardwareSection, VirtualMachine } from '@keelson/shared/model'
+import { type ItemSpec, type ItemStatus, VM_TUNING } from '@keelson/shared/node-items'
+import { beforeEach, describe, expect, it } from 'vitest'
+import { vmSpec } from '../../kinds/vm/desired-item.ts'
+import { faithfulReport, replicatingHello } from '../../testing/index.ts'
+import { type Cluster, startCluster } from '../tenancy/fixture.ts'
+
+const GIB = 2 ** 30
+const OLD_AGENT = ['machine', 'machine-move', 'network']
+const HASWELL = ['ssse3', 'sse4_2', 'popcnt', 'avx2', 'bmi1', 'bmi2', 'fma', 'movbe']
+const DEDICATED = { cpuPolicy: 'CPU_POLICY_DEDICATED' }
+const WINDOWS = { guestOs: 'GUEST_OS_WINDOWS' }
+const ON_N0 = { rules: { nodes: ['n0'] } }
+let cluster: Cluster
+
+const vm = (name: string): VirtualMachine => cluster.state.virtualMachines.get(name)!
+const item = (name: string): ItemSpec<'machine'> =>
+  vmSpec(cluster.state, vm(name), vm(name).status.node)
+const specOf = (compute: object, more: object): object => ({
+  compute: { vcpus: 2, memoryBytes: GIB, ...compute },
+  ...more,
+})
+const create = (name: string, compute: object = {}, more: object = ON_N0): Promise<object> =>
+  cluster.ask('CreateVirtualMachine', { name, spec: specOf(compute, more) })
+const update = (name: string, compute: object, more: object = ON_N0): Promise<object> =>
+  cluster.ask('UpdateVirtualMachine', {
+    name,
+    spec: specOf(compute, more),
+    expectedResourceVersion: vm(name).meta.resourceVersion,
+  })
+const withDisk = (spec: object): object => ({
+  disks: [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 24, ...spec } } }],
+})
+
+async function connect(node: string, ...capabilities: string[]): Promise<void> {
+  const { admission, pipeline } = cluster.term
+  const plain = replicatingHello(node, 0)
+  const hello = {
+    ...plain,
+    cpuCount: 12,
+    memoryBytes: 16 * GIB,
+    capabilities: plain.capabilities.concat(OLD_AGENT, capabilities),
+  }
+  await pipeline.submit(admission.plain('RecordHello', `node/${node}`, { hello, address: '' }))
+}
+
+/** Two NUMA nodes and two GPUs. Only n0 has a Broadwell CPU. */
+async function reportInventory(node: string): Promise<void> {
+  const flags = node === 'n0' ? [...HASWELL, 'adx', 'rdseed', 'sev'] : HASWELL
+  const gpu = { vendorId: '0x10de', deviceId: '0x1eb8', driver: 'vfio-pci' }
+  const sections = Object.entries({
+    cpu: { flags, packages: [], caches: [], vulnerabilities: {} },
+    numa: {
+      nodes: ['0-5', '6-11'].map((cpus, id) => ({ id, cpus, memoryBytes: 8 * GIB, hugePages: [] })),
+    },
+    pci: { devices: ['0000:3b:00.0', '0000:3c:00.0'].map((address) => ({ ...gpu, address })) },
+  }).map(([name, facts]) => {
+    const meta = { name, sha256: '1', collectedAt: 0, collectMs: 1, status: 'OK', gaps: [] }
+    return { name, meta, facts } as unknown as HardwareSection
+  })
+  const { admission, pipeline } = cluster.term
+  await pipeline.submit(admission.plain('RecordInventory', `node/${node}`, { node, sections }))
+}
+
+async function reportRunning(name: string, more: ItemStatus<'machine'>): Promise<void> {
+  const { admission, pipeline } = cluster.term
+  const { node } = vm(name).status
+  await pipeline.submit(
+    admission.plain('TellCarriers', 'test', { carriers: [{ kind: 'machine', name, node }] }),
+  )
+  const status = { state: 'Running', startedAt: 1, layout: item(name).layout, ...more }
+  const items = [
+    { kind: 'machine', uid: vm(name).meta.uid, phase: 'Ready' as const, message: '', status },
+  ]
+  const observed = { ...faithfulReport(cluster.state, node), items }
+  await pipeline.submit(admission.plain('RecordObserved', `node/${node}`, { node, observed }))
+}
+
+beforeEach(async () => {
+  cluster = await startCluster()
+  for (const node of cluster.state.nodes.sortedIds()) {
+    await connect(node, VM_TUNING, 'pc-q35-10.0')
+    await reportInventory(node)
+  }
+})
+
+describe('dedicated resources', () => {
+  it('are pinned without a NUMA policy, and no CPU or device is given twice', async () => {
+    const wanted = { ...DEDICATED, devices: [{ pciId: '10de:1eb8' }] }
+    const requests = ['a', 'b'].map((name) => ({ name, spec: specOf(wanted, ON_N0) }))
+    await cluster.ask('BatchCreateVirtualMachines', { requests })
+    const second = { cpuIds: [2, 3], devices: ['0000:3c:00.0'], numaNodes: undefined }
+    expect([item('a'), item('b')]).toMatchObject([
+      { cpuIds: [0, 1], devices: ['0000:3b:00.0'] },
+      second,
+    ])
+    await cluster.ask('DeleteVirtualMachine', { name: 'a' })
+    await update('b', { ...wanted, memoryBytes: 2 * GIB })
+    expect(item('b')).toMatchObject(second)
+  })
+
+  it("are spread over NUMA nodes, with the emulator's CPUs last", async () => {
+    await create('db', {
+      ...DEDICATED,
+      numaPolicy: 'NUMA_POLICY_SPREAD',
+      isolateEmulatorThread: true,
+    })
+    expect(item('db')).toMatchObject({ cpuIds: [0, 6, 1, 7], numaNodes: [0, 1] })
+  })
+
+  it('stay with a running guest whose spec has given them up', async () => {
+    await create('a', DEDICATED)
+    await reportRunning('a', { binding: { cpuIds: [0, 1], numaNodes: [], devices: [] } })
+    await update('a', {}, {})
+    await create('b', DEDICATED)
+    expect(item('b').cpuIds).toEqual([2, 3])
+    await expect(cluster.ask('MoveVirtualMachine', { name: 'a' })).rejects.toThrow('is bound to')
+  })
+})
+
+describe('settings that would be ignored', () => {
+  const limitedBridge = { interfaces: [{ name: 'eth0', network: 'br0', limitBitsPerSecond: 1e9 }] }
+
+  it.each([
+    [
+      'libvirt',
+      'does not encrypt memory with SEV',
+      { confidentialMode: 'CONFIDENTIAL_MODE_SEV' },
+      {},
+    ],
+    ['libvirt', 'at most 255 vCPUs', { vcpus: 256 }, {}],
+    ['libvirt', 'only amd64', { architecture: 'arm64' }, {}],
+    ['libvirt', 'request it by PCI ID', { devices: [{ resource: 'nvidia.com/gpu' }] }, {}],
+    ['libvirt', 'needs a Keelson network', {}, limitedBridge],
+    [
+      'kubevirt',
+      'does not encrypt memory with TDX',
+      { confidentialMode: 'CONFIDENTIAL_MODE_TDX' },
+      {},
+    ],
+    ['kubevirt', 'only with --dedicated and --hugepages', { numaPolicy: 'NUMA_POLICY_SINGLE' }, {}],
+    ['kubevirt', 'by resource name', { devices: [{ pciId: '10de:1eb8' }] }, {}],
+  ])('are refused in a create and an update: %s %s', async (setting, problem, compute, more) => {
+    const halted = { runPolicy: 'RUN_POLICY_HALTED' }
+    await cluster.ask('SetVmEngine', { setting })
+    await expect(create('web', compute, more)).rejects.toThrow(problem)
+    await create('web', {}, halted)
+    await expect(update('web', compute, { ...halted, ...more })).rejects.toThrow(problem)
+  })
+
+  it('include disk limits under KubeVirt, whether the VM or the limit comes first', async () => {
+    const spec = { replicas: 1, vmDiskLimits: { iops: 100 } }
+    await cluster.ask('SetVmEngine', { setting: 'kubevirt' })
+    await cluster.ask('CreateStorageClass', { name: 'slow', spec })
+    await expect(create('web', {}, withDisk({ storageClass: 'slow' }))).rejects.toThrow(
+      'cannot limit',
+    )
+    await cluster.ask('UpdateStorageClass', { name: 'slow', spec: { replicas: 1 } })
+    await create('web', {}, withDisk({ storageClass: 'slow' }))
+    await expect(cluster.ask('UpdateStorageClass', { name: 'slow', spec })).rejects.toThrow(
+      'VM "web" uses it',
+    )
+  })
+
+  it('keep a VM away from agents of 0.2.0', async () => {
+    for (const node of ['n0', 'n1', 'n3']) await connect(node)
+    await expect(create('win', WINDOWS)).rejects.toThrow('does not support Windows settings')
+    await create('win', WINDOWS, {})
+    expect([vm('win').status.node, item('win').isWindows]).toEqual(['n2', true])
+    await reportRunning('win', {})
+    await expect(cluster.ask('MoveVirtualMachine', { name: 'win' })).rejects.toThrow('node upgrade')
+  })
+})
+
+it('keeps the reported layout, and gives new VMs a machine type that every node has', async () => {
+  const layout = { machineType: 'pc-q35-10.0', pciBuses: { 'rng/0': 9 }, diskTargets: {} }
+  await create('web')
+  await reportRunning('web', { layout })
+  await connect('n1', VM_TUNING, 'pc-q35-7.2')
+  await update('web', { vcpus: 3 }, {})
+  await create('new')
+  expect([item('web').layout, item('new').layout?.machineType]).toEqual([layout, 'pc-q35-7.2'])
+  const move = cluster.ask('MoveVirtualMachine', { name: 'web', toNode: 'n1' })
+  await expect(move).rejects.toThrow('machine types up to pc-q35-7.2')
+})
+
+it('gives a UEFI VM a firmware volume, also if its predecessor has left one', async () => {
+  const uefi = { firmware: 'FIRMWARE_UEFI' }
+  await create('web', uefi, withDisk({}))
+  expect(item('web').disks[1]).toMatchObject({ bus: 'Firmware', volume: 'web-firmware' })
+  await cluster.ask('DeleteVirtualMachine', { name: 'web', keepVolumes: true })
+  for (let times = 0; times < 2; times++)
+    await create('web', uefi, { disks: [{ name: 'root', volume: 'web-root' }] })
+  expect(item('web').disks.map(({ volume }) => volume)).toEqual(['web-root', 'web-firmware-2'])
+})
+
+it('applies the default CPU model only to new VMs that name none', async () => {
+  await create('old', {}, {})
+  await expect(cluster.ask('SetVmDefaults', { cpuModel: 'EPYC' })).rejects.toThrow(
+    'no node supports',
+  )
+  await cluster.ask('SetVmDefaults', { cpuModel: 'baseline' })
+  expect(await cluster.ask('GetVmDefaults', {})).toEqual({ cpuModel: 'baseline' })
+  for (const name of ['old', 'new', 'new']) await create(name, {}, {})
+  await update('new', { vcpus: 3 }, {})
+  await create('own', { cpuModel: 'host-model' })
+  expect(['old', 'new', 'own'].map((name) => item(name).cpuModel)).toEqual([
+    'host-model',
+    'Haswell-noTSX',
+    'host-model',
+  ])
+})
+
+it.each([
+  ['volume "web-root" is not replicated', {}, withDisk({ replicas: 1 })],
+  ['it has pinned CPUs', DEDICATED, {}],
+  ['no other node meets its placement rules', {}, ON_N0],
+  ['its CPU lacks adx, rdseed', {}, {}],
+  [undefined, { cpuModel: 'baseline' }, {}],
+])('warns when a new VM cannot live-migrate: %s', async (why, compute, more) => {
+  for (const name of ['n1', 'n2', 'n3'])
+    await cluster.ask('UpdateNode', { name, schedulable: false })
+  const { migrationWarning } = (await create('web', compute, more)) as { migrationWarning?: string }
+  expect(migrationWarning).toEqual(why && expect.stringContaining(why))
+})
+
+it.each([
+  ['CreateVirtualMachine', { name: 'win', spec: specOf(WINDOWS, {}) }],
+  ['CreateStorageClass', { name: 'slow', spec: { vmDiskLimits: { iops: 100 } } }],
+  ['CreateTenant', { name: 'shop', spec: { quota: {}, interfaceLimitBitsPerSecond: 1e9 } }],
+  ['SetVmDefaults', { cpuModel: 'baseline' }],
+])('%s with a new field waits for the upgrade of all coordinators', async (method, request) => {
+  const old = await startCluster(16)
+  await expect(old.ask(method, request)).rejects.toThrow('until all coordinators are upgraded')
+})
