@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type TemporaryDirectory, temporaryDirectory } from '../programs/index.ts'
 import { type Machine, startMachine } from './machine.ts'
@@ -51,6 +52,18 @@ it('installs, starts what is configured, upgrades under volumes, and leaves the 
   expect(before).toMatch(/^\/dev\/loop\d+$/)
   await host.ok(`echo precious | dd of=${before} conv=notrunc oflag=sync status=none`)
 
+  // Nothing listens at the BMC's address, which the fencer can only report once it is connected.
+  const fenced = await host.ok(`
+    cd /etc/keelson/fencer && umask 027
+    ${keelson} cluster token create --user fencer --role fencer | sed -n 's/^Token: *//p' >token
+    sed -n '/BEGIN/,/END/s/^ *//p' /var/lib/keelson/config.yaml >ca.pem
+    echo 'nodes: { n1: { address: "redfish://127.0.0.1:${await freePort()}/Systems/1", username: a, password: b } }' >bmcs.yaml
+    echo 'OPTIONS=--name f1' >/etc/keelson/fencer.env
+    systemctl enable --now keelson-fencer
+    until ${keelson} node power status | grep redfish; do sleep 0.5; done
+    test -x /opt/keelson/deploy/bin/ipmitool-env && ! runuser -u keelson cat bmcs.yaml`)
+  expect(fenced).toContain('fencer f1: cannot connect to the BMC')
+
   const pids = 'systemctl show -P MainPID keelson-coordinator keelson-agent | xargs'
   const old = (await host.ok(pids)).split(' ')
   await host.ok('dpkg -i *.deb')
@@ -60,10 +73,12 @@ it('installs, starts what is configured, upgrades under volumes, and leaves the 
   expect(await host.ok(`head -c 8 $(${device})`)).toBe('precious')
   expect(await host.ok(device)).toBe(before)
 
-  await host.ok('dpkg -r keelson keelson-agent')
+  await host.ok('dpkg -r keelson keelson-agent keelson-fencer')
   expect((await state()).output).toBe('inactive\ninactive')
   expect(await host.ok(`head -c 8 ${before}; ls /etc/keelson`)).toMatch(/precious[\s\S]*agent.env/)
-  const purged = await host.ok('rm /etc/keelson/join-token; dpkg -P keelson keelson-agent')
+  const purged = await host.ok(
+    'rm /etc/keelson/join-token; dpkg -P keelson keelson-agent keelson-fencer',
+  )
   expect(purged).toMatch(/\/var\/lib\/keelson stays[\s\S]*\/var\/lib\/keelson-agent stays/)
   expect(await host.ok('find /opt /etc /usr -name "*keelson*"')).toBe('')
   await host.ok(`losetup -d ${before}`)
