@@ -2,6 +2,30 @@
 rule_files: [keelson.rules.yaml]
 evaluation_interval: 1m
 tests:
+  - name: fencing
+    interval: 1m
+    input_series:
+      - { series: 'keelson_node_bmc_usable{node="n1"}', values: "0x20" }
+      - { series: 'keelson_node_bmc_usable{node="n2"}', values: "1x20" }
+      - { series: 'keelson_fencing_attempts_total{result="succeeded"}', values: "0+1x20" }
+      - { series: 'keelson_fencing_attempts_total{result="failed"}', values: "0x10 1+1x9" }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: KeelsonBmcUnusable }
+      - { eval_time: 9m, alertname: KeelsonFencingFails }
+      - eval_time: 12m
+        alertname: KeelsonBmcUnusable
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: Node n1 fails its fencing check, so its VMs may not fail over.
+              command: keelson node power status n1
+      - eval_time: 12m
+        alertname: KeelsonFencingFails
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: An offline node could not be fenced. Its VMs and volumes may be waiting for it.
+              command: keelson node power status
   - name: coordinators
     interval: 1m
     input_series:

@@ -70,6 +70,19 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} has been offline for five minutes.
           command: keelson node show {{ $labels.node }}
+      - alert: KeelsonBmcUnusable
+        expr: min by (node) (keelson_node_bmc_usable) == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.node }} fails its fencing check, so its VMs may not fail over.
+          command: keelson node power status {{ $labels.node }}
+      - alert: KeelsonFencingFails
+        expr: sum(increase(keelson_fencing_attempts_total{result="failed"}[5m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: An offline node could not be fenced. Its VMs and volumes may be waiting for it.
+          command: keelson node power status
       # It tells nobody: Alertmanager has it keep back what a lost host makes others say, until its
       # copies should have been replaced.
       - alert: KeelsonNodeJustLost
@@ -196,7 +209,7 @@ groups:
       # What cluster status and the console list for a person, and no alert above is about.
       - alert: KeelsonNeedsPerson
         expr: >-
-          max by (reason) (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|MachineFailed|QuotaNearlyUsed"}) > 0
+          max by (reason) (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|BmcUnusable|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|MachineFailed|QuotaNearlyUsed"}) > 0
         for: 15m
         labels: { severity: warning }
         annotations:

@@ -17,6 +17,7 @@ import {
   type Hardware,
   Machines,
   Pools,
+  Power,
   RebootAnswer,
   useHardware,
   usePools,
@@ -40,6 +41,7 @@ export function Host({ path: [, name = ''], query }: Address) {
         />
         <RebootAnswer host={name} />
       </div>
+      {node && <Power of={node} />}
       <div class="grid host-b">
         <Board of={hardware} />
         <Cables of={hardware} />

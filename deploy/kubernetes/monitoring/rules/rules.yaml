@@ -23,8 +23,7 @@ spec:
             summary: Coordinator {{ $labels.instance }} is not responding.
             command: keelson cluster status
         - alert: KeelsonCommitsSlow
-          expr:
-            histogram_quantile(0.99, sum by (le) (rate(keelson_commit_duration_seconds_bucket[10m]))) >
+          expr: histogram_quantile(0.99, sum by (le) (rate(keelson_commit_duration_seconds_bucket[10m]))) >
             0.5
           for: 10m
           labels:
@@ -79,6 +78,21 @@ spec:
           annotations:
             summary: Node {{ $labels.node }} has been offline for five minutes.
             command: keelson node show {{ $labels.node }}
+        - alert: KeelsonBmcUnusable
+          expr: min by (node) (keelson_node_bmc_usable) == 0
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: Node {{ $labels.node }} fails its fencing check, so its VMs may not fail over.
+            command: keelson node power status {{ $labels.node }}
+        - alert: KeelsonFencingFails
+          expr: sum(increase(keelson_fencing_attempts_total{result="failed"}[5m])) > 0
+          labels:
+            severity: critical
+          annotations:
+            summary: An offline node could not be fenced. Its VMs and volumes may be waiting for it.
+            command: keelson node power status
         - alert: KeelsonNodeJustLost
           expr: max by (node) (keelson_node_online) == 0 and max by (node)
             (max_over_time(keelson_node_online[90m])) == 1
@@ -118,8 +132,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              Disk {{ $labels.disk }} of node {{ $labels.node }} has used {{ $value | humanizePercentage
+            summary: Disk {{ $labels.disk }} of node {{ $labels.node }} has used {{ $value | humanizePercentage
               }} of its endurance.
             command: keelson disk list --troubled --node {{ $labels.node }}
         - alert: KeelsonHardwareFails
@@ -135,8 +148,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              Link {{ $labels.link }} of node {{ $labels.node }} changed carrier state {{ $value |
+            summary: Link {{ $labels.link }} of node {{ $labels.node }} changed carrier state {{ $value |
               humanize }} times within an hour.
             command: keelson node hardware {{ $labels.node }} --section nics
         - alert: KeelsonVolumesFailed
@@ -181,8 +193,7 @@ spec:
             summary: Pool {{ $labels.node }}/{{ $labels.pool }} has {{ $value | humanizePercentage }} left.
             command: keelson pool show {{ $labels.node }}/{{ $labels.pool }}
         - alert: KeelsonNoRoomForLostHost
-          expr:
-            max by (pool) (keelson_pool_size_bytes) > sum by (pool) (keelson_pool_free_bytes) and count by
+          expr: max by (pool) (keelson_pool_size_bytes) > sum by (pool) (keelson_pool_free_bytes) and count by
             (pool) (keelson_pool_size_bytes) > 1
           for: 30m
           labels:
@@ -210,7 +221,7 @@ spec:
             command: keelson tenant show {{ $labels.tenant }}
         - alert: KeelsonNeedsPerson
           expr: max by (reason)
-            (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|MachineFailed|QuotaNearlyUsed"})
+            (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|BmcUnusable|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|MachineFailed|QuotaNearlyUsed"})
             > 0
           for: 15m
           labels:
