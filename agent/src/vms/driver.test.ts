@@ -176,6 +176,23 @@ describe('machines', () => {
     await run('umount /files')
   })
 
+  it('are paused for a snapshot until it ends, the agent restarts or the lease expires', async () => {
+    for (const end of [() => undefined, host.killAgent]) {
+      host.tell({ still: ['data'], pauseMs: 600_000 })
+      await expect.poll(() => host.told(web)).toBeDefined()
+      expect(host.libvirt.virsh('domstate', web)).toContain('paused')
+      await end()
+      host.tell({ still: [], pauseMs: 0 })
+      await goesOn()
+      await expect.poll(() => host.told(web)).toMatchObject({ phase: 'Ready' })
+    }
+    host.tell({ still: ['data'], pauseMs: 1 })
+    await expect.poll(() => host.told(web)).toBeDefined()
+    await expect.poll(() => host.libvirt.virsh('domstate', web)).toContain('running')
+    host.tell({ still: [], pauseMs: 0 })
+    await expect.poll(() => host.told(web)).toMatchObject({ phase: 'Ready' })
+  })
+
   it('are left paused by who paused them', async () => {
     host.libvirt.virsh('suspend', web)
     const paused = { phase: 'Pending', message: 'paused outside Keelson' }

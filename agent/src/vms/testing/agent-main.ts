@@ -6,7 +6,7 @@ import { createLocalRunner } from '@keelson/shared/exec'
 import { createLogger } from '@keelson/shared/logging'
 import { sameData } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
-import { type ClusterView, startRunner } from '../../reconcile/index.ts'
+import { type ClusterView, type PauseLease, startRunner } from '../../reconcile/index.ts'
 import { createVmDriver } from '../driver.ts'
 import { isProcessOf } from '../process.ts'
 import { openNotebook } from '../records.ts'
@@ -20,6 +20,7 @@ let document: Document | undefined
 /** Number of the newest document that is in force. */
 let number = 0
 let said: Told | undefined
+let pause: PauseLease | undefined
 let release: (() => void) | undefined
 
 const cluster: ClusterView = {
@@ -55,8 +56,10 @@ process.on('message', async (message: Document) => {
   document = message
   runner.offer(message.items)
   runner.volumesChanged()
+  await pause?.resume()
   release?.()
   release = message.still.length > 0 ? await runner.quiesce(message.still) : undefined
+  pause = message.pauseMs ? await runner.pause(message.still, message.pauseMs) : undefined
   number = Math.max(number, message.number)
   tell()
 })

@@ -20,6 +20,8 @@ export interface Document {
   readonly apartOnceGone?: readonly string[]
   /** Volumes of which a snapshot is being taken. */
   readonly still: readonly string[]
+  /** Pauses the VMs of those volumes for at most this long. */
+  readonly pauseMs?: number
 }
 
 /** What an agent tells. */
