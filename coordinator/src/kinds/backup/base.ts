@@ -18,8 +18,11 @@ import type { BackupRecord } from '../backup-job/records.ts'
 import type { Labels } from '../common/command.ts'
 import type { Draft } from '../common/draft.ts'
 import { idOfFlatName } from '../common/ids.ts'
+import { isOnline } from '../common/lookup.ts'
 import { refuse } from '../common/refuse.ts'
+import { newerThan, partedFromWriter } from '../replica/newer-data.ts'
 import { copyOn } from '../replica/snapshot-copies.ts'
+import { copiesOf } from '../replica/stable.ts'
 import { hostsOfWriters } from '../snapshot/moment.ts'
 import { backupsIn, isSameRepository, putBackup } from './lookup.ts'
 import type { Chain } from './manifest.ts'
@@ -82,13 +85,28 @@ export function hasReplicaAt({ status }: Volume, place: Pick<Replica, 'node' | '
   )
 }
 
+/** One such replica is enough: a degraded volume needs its backups most. */
+function isCurrent(state: StateView, volume: Volume, replica: Replica): boolean {
+  const { node, phase, replication } = replica
+  return (
+    phase === 'Ready' &&
+    isOnline(state, node) &&
+    (replication?.disk ?? 'UpToDate') === 'UpToDate' &&
+    volume.status.discardingNode !== node &&
+    !partedFromWriter(volume, node) &&
+    newerThan(state, volume, replica).length === 0
+  )
+}
+
 /** The replica to read: the one with the base, or else a secondary on an uncordoned node. */
-export function chooseReplica(
-  state: StateView,
-  volume: Volume,
-  replicas: readonly Replica[],
-  backup: BackupRecord,
-): Replica {
+export function chooseReplica(state: StateView, volume: Volume, backup: BackupRecord): Replica {
+  const replicas = copiesOf(volume).filter((one) => isCurrent(state, volume, one))
+  if (replicas.length === 0)
+    refuse(
+      volume,
+      `cannot be backed up: it is ${volume.status.phase}, and no online replica has its newest data`,
+      `keelson volume show ${volume.meta.name}`,
+    )
   const able = replicas.filter(({ node }) => canRunJobs(state, node))
   if (able.length === 0)
     refuse(

@@ -5,6 +5,7 @@ import {
   checkLabels,
   checkScopedName,
   formatSize,
+  type Replica,
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
@@ -132,23 +133,29 @@ function checkBackup(state: StateView, backup: BackupRecord, diskCount: number):
 }
 
 function snapshotVolume(draft: Draft, backup: BackupRecord, volume: Volume): TakenDisk {
-  const replicas = sourcesOf(draft.state, volume)
-  const replica = chooseReplica(draft.state, volume, replicas, backup)
+  const replica = chooseReplica(draft.state, volume, backup)
+  const sources = sourcesOf(draft.state, volume, replica)
   const uid = derivedUid(backup.meta.uid, volume.meta.uid)
-  const wanted = { name: backupSnapshotName(uid), uid, volume, sources: [replica] }
-  const operation = takeSnapshots(draft, [wanted], snapshotLabels(backup), replicas.length > 1)
+  const wanted = { name: backupSnapshotName(uid), uid, volume, sources }
+  const operation = takeSnapshots(
+    draft,
+    [wanted],
+    snapshotLabels(backup),
+    copiesOf(volume).length > 1,
+  )
   return { snapshot: wanted.name, snapshotOperation: operation, node: replica.node }
 }
 
 function snapshotVm(draft: Draft, backup: BackupRecord, vm: VirtualMachine): readonly TakenDisk[] {
   const labels = snapshotLabels(backup)
-  const group = snapshotVmDisks(draft, vm, (_, uid) => backupSnapshotName(uid), labels)
+  const readerOf = (volume: Volume): Replica => chooseReplica(draft.state, volume, backup)
+  const group = snapshotVmDisks(draft, vm, (_, uid) => backupSnapshotName(uid), labels, readerOf)
   return vm.spec.disks.map((disk) => {
     const volume = findVolume(draft.state, volumeOf(disk))
     const snapshot = group.disks.find(({ name }) => name === disk.name)?.snapshot
     // The group leaves out read-only disks, but a new cluster needs them too.
     if (!snapshot) return snapshotVolume(draft, backup, volume)
-    const { node } = chooseReplica(draft.state, volume, copiesOf(volume), backup)
+    const { node } = readerOf(volume)
     return { snapshot, snapshotOperation: group.operation, node }
   })
 }

@@ -89,7 +89,7 @@ function isNeededByBackup(
   const { phase } = own.backup.status
   // An upload finishes even if its volume is deleted: it may be the user's last copy.
   if (phase === 'Pending') return !isDeleted || snapshot.status.phase === 'Ready'
-  if (copy.node !== own.node || phase === 'Running') return copy.node === own.node
+  if (phase === 'Running') return true
   const others = siblings.filter((one) => one !== snapshot && isBackupSnapshot(one))
   const backups = others.flatMap((one) => withBackup(state, one)?.backup ?? [])
   if (own.layers && backups.some(isInProgress)) return true

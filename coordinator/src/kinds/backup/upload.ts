@@ -96,11 +96,8 @@ function snapshotFailure(draft: Draft, backup: BackupRecord): string | undefined
       const taking = draft.get('operation', upload.snapshotOperation)
       return `${failed}: ${taking && taking.phase !== 'Succeeded' ? taking.message : 'it was lost'}`
     }
-    const needed = backup.status.phase === 'Pending' ? snapshot.status.replicas : [copy]
-    const broken = needed.find(({ phase }) => phase === 'Failed')
-    const failure = broken
-      ? `${failed} on ${broken.node}: ${broken.message}`
-      : nodeFailure(draft, node)
+    const failure =
+      copy.phase === 'Failed' ? `${failed} on ${node}: ${copy.message}` : nodeFailure(draft, node)
     if (failure) return failure
   }
   return undefined

@@ -68,6 +68,19 @@ export function partedCopies({ status }: Volume): readonly [string, string] | un
   return undefined
 }
 
+/** A writing node and `node`, if either reports that they are disconnected. */
+export function partedFromWriter(
+  { status }: Volume,
+  node: string,
+): readonly [string, string] | undefined {
+  const hasLost = (from: string, to: string): boolean =>
+    status.replicas.some((one) => one.node === from && one.replication && !isConnected(one, to))
+  const writer = status.attachments?.find(
+    (one) => one.node !== node && (hasLost(one.node, node) || hasLost(node, one.node)),
+  )
+  return writer && [writer.node, node]
+}
+
 /**
  * Whether two hosts were connected by the later word of the two: one that has crashed since has not
  * said that it lost the other.

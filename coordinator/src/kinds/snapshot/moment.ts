@@ -31,7 +31,7 @@ import type { Draft } from '../common/draft.ts'
 import type { Life, Taken } from '../common/life.ts'
 import { isOnline } from '../common/lookup.ts'
 import { endOperation, runningOperation } from '../common/operation.ts'
-import { partedCopies } from '../replica/newer-data.ts'
+import { partedCopies, partedFromWriter } from '../replica/newer-data.ts'
 import { provesEquality } from './equality.ts'
 import { markSnapshotDeleting, putSnapshot } from './records.ts'
 
@@ -180,9 +180,14 @@ function whyNotOneMoment(draft: Draft, taking: Taking): string | undefined {
   const { holders, moment, snapshots } = taking
   const lostHolder = holders.find((node) => !moment.heldMs[node] && !isOnline(draft.state, node))
   if (lostHolder !== undefined) return `cannot suspend writes on ${lostHolder}: the node is offline`
-  for (const { spec } of snapshots) {
+  for (const { spec, status } of snapshots) {
     const volume = draft.get('volume', spec.volume)
-    const parted = volume && partedCopies(volume)
+    // Replicas without a copy of the snapshot do not matter, unless they are written.
+    const [first, second] = status.replicas
+    const parted =
+      volume &&
+      partedCopies(volume) &&
+      (second ? partedCopies(volume) : partedFromWriter(volume, first!.node))
     if (parted)
       return `${parted[0]} lost its connection to ${parted[1]}: the replicas of ${spec.volume} may differ`
   }

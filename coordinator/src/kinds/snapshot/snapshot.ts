@@ -24,7 +24,7 @@ import {
 import { startOperation } from '../common/operation.ts'
 import { invalid, occupied, refuse } from '../common/refuse.ts'
 import { refuseDuringMove, refuseDuringRestore, refuseDuringSnapshot } from '../replica/busy.ts'
-import { partedCopies } from '../replica/newer-data.ts'
+import { partedCopies, partedFromWriter } from '../replica/newer-data.ts'
 import { requireRoom } from '../replica/numbers.ts'
 import { restoreInProgress } from '../replica/snapshot-copies.ts'
 import { copiesOf } from '../replica/stable.ts'
@@ -78,18 +78,18 @@ function groupMemberId(state: StateView, group: string, { meta }: Volume): strin
   return idFor(state, 'snapshot', meta.tenant ?? '', `${group}-${localName(meta.name)}`)
 }
 
-/** The replicas to take a snapshot of, or why none can be taken now. */
-export function sourcesOf(state: StateView, volume: Volume): readonly Replica[] {
+/** The replicas to take a snapshot of, or why none can be taken now. A backup needs `only` one. */
+export function sourcesOf(state: StateView, volume: Volume, only?: Replica): readonly Replica[] {
   const { name } = volume.meta
   if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', name)
   refuseDuringRestore(volume)
   refuseDuringMove(volume, 'cannot have a snapshot taken')
   const { rollback } = volume.status
   if (rollback) refuse(volume, `is rolling back to snapshot "${rollback.snapshot}"`)
-  const sources = copiesOf(volume)
+  const sources = only ? [only] : copiesOf(volume)
   if (sources.some(({ phase }) => phase !== 'Ready'))
     refuse(volume, `is ${volume.status.phase}, a snapshot needs every replica Ready`)
-  const parted = partedCopies(volume)
+  const parted = only ? partedFromWriter(volume, only.node) : partedCopies(volume)
   if (parted)
     refuse(volume, `may have diverging replicas: ${parted[0]} is not connected to ${parted[1]}`)
   const leaving = volume.status.replicas.find(

@@ -1,9 +1,11 @@
 /** Snapshots all writable disks of a VM at one point in time. */
 import type {
+  Replica,
   VirtualMachine,
   VirtualMachineDisk,
   VirtualMachineSpec,
   VmSnapshotDisk,
+  Volume,
 } from '@keelson/shared/model'
 import { poolId, type StateView } from '../../state/index.ts'
 import type { Labels } from '../common/command.ts'
@@ -13,6 +15,7 @@ import { conflicting, findNode, findVolume, stillDeleting } from '../common/look
 import { forbid } from '../common/refuse.ts'
 import { refuseDuringSnapshot } from '../replica/busy.ts'
 import { requireRoom } from '../replica/numbers.ts'
+import { copiesOf } from '../replica/stable.ts'
 import { sourcesOf, takeSnapshots, type Wanted } from '../snapshot/snapshot.ts'
 import { refuseDuringRollback } from '../vm/busy.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
@@ -46,6 +49,7 @@ export function snapshotVmDisks(
   vm: VirtualMachine,
   nameOf: (disk: VirtualMachineDisk, uid: string) => string,
   labels: Labels,
+  onlyReplica?: (volume: Volume) => Replica,
 ): DiskSnapshots {
   const { stamp, state } = draft
   checkVm(vm)
@@ -55,9 +59,9 @@ export function snapshotVmDisks(
     const name = nameOf(disk, uid)
     if (draft.get('snapshot', name)) conflicting('snapshot', name, ['it was taken earlier'])
     refuseDuringSnapshot(state, volume.meta.name)
-    return { disk, name, uid, volume, sources: sourcesOf(state, volume) }
+    return { disk, name, uid, volume, sources: sourcesOf(state, volume, onlyReplica?.(volume)) }
   })
-  const isCoordinated = items.flatMap(({ sources }) => sources).length > 1
+  const isCoordinated = items.flatMap(({ volume }) => copiesOf(volume)).length > 1
   checkPools(state, vm, items, isCoordinated && vm.status.node !== '')
   const needsPause = items.length > 1 && !items.every(({ volume }) => isReplicated(volume))
   const pausedNode = needsPause ? nodeToPause(state, vm) : undefined
