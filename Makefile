@@ -92,7 +92,7 @@ package: node_modules/.installed ## Build the npm packages of the programs and t
 	deploy/npm/pack dist
 	@ls dist/*.tgz
 
-deb: node_modules/.installed ## Build the Debian packages of the coordinator and agent: dist/*.deb
+deb: node_modules/.installed ## Build the Debian packages of the coordinator, agent and fencer: dist/*.deb
 	@deploy/deb/build dist
 
 image: node_modules/.installed ## Build the images for Kubernetes, without a container engine: dist/*.oci.tar

@@ -13,6 +13,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   e2fsprogs: ['filefrag', 'mkfs.ext4', 'resize2fs'],
   ethtool: ['ethtool'],
   gzip: ['gzip'],
+  'fence-agents': ['fence_ipmilan', 'fence_redfish'],
   ipmitool: ['ipmitool'],
   kmod: ['modprobe'],
   ledmon: ['ledctl'],
