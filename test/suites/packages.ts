@@ -51,6 +51,10 @@ const COMMON_TOOLS: readonly Tool[] = [
 
 /** The first tier has pure tests in the same directories, and installs none of these. */
 const INTEGRATION_TOOLS: readonly Tool[] = [
+  ['fence_ipmilan', 'fence-agents', ['test/fencing']],
+  ['ipmi_sim', 'openipmi', ['test/fencing']],
+  ['ipmitool', 'ipmitool', ['test/fencing']],
+  ['/usr/share/doc/python3-venv', 'python3-venv', ['test/fencing/sushy']],
   ['faketime', 'faketime', ['test/chaos']],
   ['ovs-vswitchd', 'openvswitch-switch', SWITCHES],
   ['ovn-northd', 'ovn-central', OVN],

@@ -84,6 +84,7 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     lab('drbd', 0.4, ['storage', 'replication']),
     tests('backups to S3', 0.8),
     tests('switches', 0.7),
+    tests('fencing', 0.7),
     tests('console', 0.9),
     tests('packages', 0.9, [SERVER]),
     script(

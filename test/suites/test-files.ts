@@ -27,6 +27,7 @@ const RULES = [
     fixture: /\b(createTestHosts|plugGuest)\(|\/(switch|host)-fixture\.ts'|'ovsdb-tool'/,
   },
   { part: 'backups to S3', fixture: /\bstartSeaweedFs\(/ },
+  { part: 'fencing', path: /^test\/fencing\// },
   { part: 'packages', path: /^test\/package\/(debian|npm)\./ },
   { part: 'etcd network faults', path: /^test\/chaos\/bad-network\./ },
   { part: 'browser', path: /^test\/console\/lists\./ },

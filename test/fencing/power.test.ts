@@ -1,0 +1,95 @@
+/** `node power` end to end: the CLI, a coordinator, a simulated node, the fencer and ipmi_sim. */
+import { execFileSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { freePort } from '@keelson/shared/testing'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { answered, linkFor, newVisitor, startBrowser } from '../console/browser.ts'
+import { execute, type Ran } from '../e2e/cluster.ts'
+import { access, type Program, start, temporaryDirectory } from '../programs/index.ts'
+import { startFencer } from './fencer.ts'
+import { IPMI_PASSWORD, startIpmiSim } from './ipmi-sim.ts'
+
+const NODE = 'sim-a-01'
+
+const started = new AsyncDisposableStack()
+let directory: string
+let metricsAddress: string
+let tokenId: string
+
+const path = (name: string): string => join(directory, name)
+const keep = (program: Program): Program => started.adopt(program, () => program.stop())
+const keelson = (line: string): Promise<Ran> =>
+  execute('keelson', line.split(' '), { KEELSON_CONFIG: path('config.yaml') })
+const metrics = async (): Promise<string> =>
+  (await fetch(`http://${metricsAddress}/metrics`)).text()
+const untilMetric = async (sample: string): Promise<void> =>
+  await expect.poll(metrics, { interval: 500 }).toContain(`\nkeelson_${sample}\n`)
+
+beforeAll(async () => {
+  execFileSync(process.execPath, [join(import.meta.dirname, '../../console/build.ts')])
+  directory = started.use(await temporaryDirectory()).path
+  const server = `127.0.0.1:${await freePort()}`
+  metricsAddress = `127.0.0.1:${await freePort()}`
+  const listen = [`--listen=${server}`, `--metrics-listen=${metricsAddress}`]
+  const files = [`--data=${path('coordinator')}`, `--cli-context=${path('config.yaml')}`]
+  keep(start('keelson-coordinator', ['run', '--check', ...listen, ...files]))
+})
+afterAll(() => started.disposeAsync())
+
+it('shows the BMC once its fencer has connected', async () => {
+  const admin = await access(path('config.yaml'))
+  await untilMetric('fencer_sessions 0')
+  const joining = (await keelson('cluster join-token create -o json')).json()
+  await writeFile(path('token'), joining.token, { mode: 0o600 })
+  const flags = [`--data=${path('sim')}`, `--server=${admin.server}`, '--count=1', '--ephemeral']
+  keep(start('keelson-sim-agent', ['run', `--join-token-file=${path('token')}`, ...flags]))
+  await untilMetric(`node_online{node="${NODE}"} 1`)
+  const readUuid = async (): Promise<string | undefined> => {
+    const { stdout } = await keelson(`node hardware ${NODE} --section system -o json`)
+    return /"uuid": *"(.*?)"/.exec(stdout)?.[1]
+  }
+  await expect.poll(readUuid, { interval: 1_000 }).toBeDefined()
+  const { address } = started.use(await startIpmiSim(path('bmc'), (await readUuid())!))
+  const created = await keelson('cluster token create --user fencer --role fencer -o json')
+  const { token, userToken } = created.json()
+  tokenId = userToken.id
+  const nodes = { [NODE]: { address, password: IPMI_PASSWORD } }
+  keep(await startFencer(directory, { ...admin, token }, nodes))
+
+  await untilMetric(`node_bmc_usable{node="${NODE}"} 1`)
+  expect((await keelson('node power status')).stdout).toMatch(/Online +On +automatic +ipmi:/)
+})
+
+it('cuts the power of an online node only with --force', async () => {
+  expect((await keelson(`node power off ${NODE}`)).stderr).toContain('use --force')
+  expect(existsSync(path('bmc/off'))).toBe(false)
+  const forced = await keelson(`node power off ${NODE} --force`)
+  expect(forced).toMatchObject({ code: 0, stdout: `node/${NODE} powered off\n` })
+  expect(existsSync(path('bmc/off'))).toBe(true)
+  await untilMetric(`node_powered_on{node="${NODE}"} 0`)
+  const { node } = (await keelson(`node power on ${NODE} -o json`)).json()
+  expect(node.status.power.state).toBe('NODE_POWER_STATE_ON')
+  expect(existsSync(path('bmc/off'))).toBe(false)
+})
+
+it('drops the fencer when its token is revoked', async () => {
+  await keelson(`cluster token delete ${tokenId}`)
+  await untilMetric('fencer_sessions 0')
+  expect(await keelson(`node power status ${NODE}`)).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/BMC problem: +no fencer is connected/),
+  })
+  await untilMetric('findings{reason="BmcUnusable",urgency="soon"} 1')
+})
+
+it("shows the problem on the node's page in the web console", async () => {
+  await using browser = await startBrowser()
+  const page = await (await newVisitor(browser)).newPage()
+  await page.goto(await linkFor(path('config.yaml')))
+  await answered(page)
+  await page.goto(new URL(`/#/hosts/${NODE}`, page.url()).href)
+  const section = page.locator('section', { hasText: 'Power and fencing' })
+  expect(await section.textContent()).toMatch(/Power unknown.*ipmi:.*no fencer is connected/)
+})
