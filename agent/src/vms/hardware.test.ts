@@ -143,6 +143,17 @@ it('assigns the addresses that libvirt chose for VMs of earlier releases', async
   expect(liveLayout()).toEqual(layout)
 })
 
+it('puts every SCSI disk on the virtio controller', async () => {
+  const diskTargets = { 'disk/data': 'sdh', 'disk/logs': 'sdaa' }
+  const disks = ['root', 'data', 'logs'].map((name) => disk(name, { bus: 'Scsi' }))
+  await apply({ disks, layout: { machineType: 'q35', pciBuses: {}, diskTargets } })
+  expect(monitor('info block').match(/scsi\d\S+/g)).toEqual([
+    'scsi0-0-0-0',
+    'scsi0-0-0-7',
+    'scsi0-0-0-26',
+  ])
+})
+
 it('pins and binds a VM, and keeps other VMs off its CPU until it is gone', async () => {
   const cpu = allowedCpus('/proc/self').at(-1)!
   await apply({ isHeadless: true })

@@ -105,18 +105,28 @@ export function renderDisk(
   // There are no SATA disks that cannot be written, but there are CD-ROMs.
   const device = bus === 'Sata' && isReadOnly ? 'cdrom' : 'disk'
   const space = isReadOnly ? '' : " discard='unmap' detect_zeroes='unmap'"
+  const target = layout.diskTargets[diskKey(volume)]!
   const thread = bus === 'Virtio' ? " iothread='1'" : ''
   const serial = /^[\w .+-]+$/.test(name) ? `<serial>${escapeXml(name)}</serial>` : ''
   return [
     `<disk type='block' device='${device}'>`,
     `<driver name='qemu' type='raw' cache='none' io='native' error_policy='stop'${space}${thread}/>`,
     `<source dev='${escapeXml(join(deviceDirectory, volume))}'/>`,
-    `<target dev='${layout.diskTargets[diskKey(volume)]}' bus='${bus.toLowerCase()}'/>`,
-    renderAddress(layout, diskKey(volume)),
+    `<target dev='${target}' bus='${bus.toLowerCase()}'/>`,
+    bus === 'Scsi' ? renderScsiAddress(target) : renderAddress(layout, diskKey(volume)),
     limits ? `<iotune><total_iops_sec>${limits.iops}</total_iops_sec>` : '',
     limits ? `<total_bytes_sec>${limits.bytesPerSecond}</total_bytes_sec></iotune>` : '',
     `${isReadOnly ? '<readonly/>' : ''}${serial}${boot}</disk>`,
   ].join('')
+}
+
+/** libvirt would put "sdh" and later disks on an emulated LSI controller. */
+function renderScsiAddress(target: string): string {
+  const position = [...target.slice(2)].reduce(
+    (sum, letter) => sum * 26 + letter.charCodeAt(0) - 96,
+    0,
+  )
+  return `<address type='drive' controller='0' bus='0' target='0' unit='${position - 1}'/>`
 }
 
 /** A seed is a CD: a guest that moves to a host which has not made it goes on without. */
