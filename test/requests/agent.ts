@@ -21,6 +21,7 @@ import { readDesiredVm } from '../../agent/src/vms/spec.ts'
 import type { Term } from '../../coordinator/src/api/index.ts'
 import type { AgentSession } from '../../coordinator/src/dispatch/index.ts'
 import { drbdOf, faithfulReport, helloOf } from '../../coordinator/src/testing/index.ts'
+import type { BackupStore } from './backup-store.ts'
 
 /** One node. Its desired state and guests outlive a coordinator. */
 export interface TestAgent {
@@ -45,6 +46,7 @@ const CAPABILITIES = [
   'image-sandbox',
   'machine',
   'machine-move',
+  'backupJob',
   'machine-tuning',
   'machine-pause',
 ]
@@ -64,6 +66,7 @@ export function createTestAgent(
   node: string,
   problems: string[],
   reportsStored: boolean,
+  backupStore: BackupStore,
 ): TestAgent {
   const guests = new Set<string>()
   let desired: DesiredState | undefined
@@ -87,7 +90,8 @@ export function createTestAgent(
 
   function observe({ pipeline }: Term): ObservedState {
     const storage = faithfulReport(pipeline.state, node, { ...desired!, items: [] })
-    return { ...storage, items }
+    const jobs = backupStore.report(desired!)
+    return { ...storage, items: [...items.filter(({ kind }) => kind !== 'backupJob'), ...jobs] }
   }
 
   return {
@@ -125,7 +129,7 @@ export function createTestAgent(
     },
     async report() {
       if (!link) return false
-      const isNews = hasNews
+      const isNews = (desired && backupStore.run(node, desired)) || hasNews
       hasNews = false
       await link.session.receive(
         isNews

@@ -14,6 +14,7 @@ import { createMemoryDisk, openMemoryStore, readAll } from '../../coordinator/sr
 import { DEFAULT_LIMITS, startTerms, type Terms } from '../../coordinator/src/terms.ts'
 import { createStamps, populate } from '../../coordinator/src/testing/index.ts'
 import { createTestAgent, type TestAgent } from './agent.ts'
+import { createBackupStore } from './backup-store.ts'
 
 /** The texts of a store by key. */
 export type Records = Map<string, string>
@@ -48,8 +49,10 @@ export interface TestCluster extends AsyncDisposable {
 export async function startCluster({
   checked = true,
   reportsStored = true,
+  backupStore = createBackupStore(),
+  seed = 1,
 } = {}): Promise<TestCluster> {
-  const [clock, rng] = [createFakeClock(), seededRng(1)]
+  const [clock, rng] = [createFakeClock(), seededRng(seed)]
   const problems: string[] = []
   const log = createLogger({
     process: 'coordinator',
@@ -75,7 +78,7 @@ export async function startCluster({
   for (const command of populate({ state, ...createStamps() })) await submit(command)
   const agents = state.nodes
     .sortedIds()
-    .map((node) => createTestAgent(node, problems, reportsStored))
+    .map((node) => createTestAgent(node, problems, reportsStored, backupStore))
   const call = serve({ clock, rng, current: () => terms.current() })
 
   async function settle(): Promise<void> {

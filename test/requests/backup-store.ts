@@ -1,0 +1,97 @@
+/** A backup target in memory, for the jobs of test agents. It can outlive a cluster. */
+import type { BackupManifest } from '@keelson/shared/backup-format'
+import type { DesiredItem, DesiredState, ObservedItem } from '@keelson/shared/model'
+import {
+  type BackupFailure,
+  type BackupTask,
+  decodeItem,
+  type ItemPart,
+} from '@keelson/shared/node-items'
+
+type Status = ItemPart<'backupJob', 'status'>
+
+/** The target, and the jobs that ran against it. */
+export interface BackupStore {
+  /** Complete backups by UID. */
+  readonly manifests: Map<string, { repository: string; manifest: BackupManifest }>
+  /** Every job that has run, in order. */
+  readonly log: { readonly node: string; readonly task: BackupTask }[]
+  /** Jobs of these types fail, or stay pending. */
+  readonly faults: Map<BackupTask['type'], BackupFailure | 'Hang'>
+  /** Runs a node's new jobs; returns whether there were any. */
+  run(node: string, desired: DesiredState): boolean
+  report(desired: DesiredState): readonly ObservedItem[]
+}
+
+const jobsOf = ({ items = [] }: DesiredState): readonly DesiredItem[] =>
+  items.filter(({ kind }) => kind === 'backupJob')
+
+/** An empty target. A scan returns one backup per page. */
+export function createBackupStore(): BackupStore {
+  const manifests: BackupStore['manifests'] = new Map()
+  const log: BackupStore['log'] = []
+  const faults: BackupStore['faults'] = new Map()
+  const results = new Map<string, Status>()
+  let password: string | undefined
+
+  function perform(task: BackupTask, desired: DesiredState): Status {
+    switch (task.type) {
+      case 'Check':
+        password ??= task.repository.password
+        if (password !== task.repository.password) return { failure: 'WrongKey' }
+        return { repositories: manifests.size }
+      case 'Scan': {
+        const unknown = [...manifests.keys()].filter((uid) => !task.known?.includes(uid))
+        const next = unknown.sort().find((uid) => uid > (task.after ?? ''))
+        return next ? { found: [manifests.get(next)!], next } : {}
+      }
+      case 'Upload':
+        return upload(task, desired, String(log.length).padStart(64, '0'))
+      case 'Commit':
+        manifests.set(task.manifest.uid, {
+          repository: task.repository.name,
+          manifest: task.manifest,
+        })
+        return {}
+      case 'Delete':
+        if (!task.partialOnly) for (const uid of task.backups) manifests.delete(uid)
+        return {}
+      default:
+        return manifests.has(task.backup) ? {} : { failure: 'Damaged' }
+    }
+  }
+
+  return {
+    manifests,
+    log,
+    faults,
+    run(node, desired) {
+      const before = log.length
+      for (const { intent, spec, uid } of jobsOf(desired)) {
+        if (intent === 'Absent' || results.has(uid)) continue
+        const { task } = decodeItem('backupJob', 'spec', JSON.parse(JSON.stringify(spec)))
+        const failure = faults.get(task.type)
+        if (failure === 'Hang') continue
+        log.push({ node, task })
+        results.set(uid, failure ? { failure } : perform(task, desired))
+      }
+      return log.length > before
+    },
+    report: (desired) =>
+      jobsOf(desired).map(({ intent, kind, uid }) => {
+        const status = results.get(uid)
+        const ended = status?.failure ? 'Failed' : 'Ready'
+        const phase = intent === 'Absent' ? intent : status ? ended : 'Pending'
+        return { kind, uid, phase, message: status?.failure ?? '', status: status ?? {} }
+      }),
+  }
+}
+
+/** Stricter than an agent, which falls back to a full layer if the base is missing. */
+function upload(task: BackupTask<'Upload'>, { snapshots }: DesiredState, id: string): Status {
+  const present = snapshots.filter(({ intent }) => intent === 'Present').map(({ uid }) => uid)
+  if (![task, task.base ?? task].every(({ snapshotUid }) => present.includes(snapshotUid)))
+    return { failure: 'Other' }
+  const layer = { id, lengthBytes: 1024, sha256: id }
+  return { layers: [...(task.base?.layers ?? []), layer], canBeBase: true }
+}
