@@ -5,6 +5,7 @@ import { createLogger } from '@keelson/shared/logging'
 import { startPortThread } from '@keelson/shared/port'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import manifest from '../package.json' with { type: 'json' }
+import { printClusterBackups } from './cluster-backups/index.ts'
 import { HELP, openDataDirectory, parseInvocation, type RunOptions } from './config/index.ts'
 import { startCoordinator } from './coordinator.ts'
 import { tuneCollector } from './garbage-collector.ts'
@@ -26,6 +27,9 @@ try {
       break
     case 'restore':
       await restore(invocation, tell)
+      break
+    case 'list-backups':
+      await printClusterBackups(invocation.from, tell)
       break
     case 'migrate':
       await migrate(invocation, tell)

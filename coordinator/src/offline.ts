@@ -1,9 +1,11 @@
 /** What is done to a cluster's store while no coordinator runs: it is restored, or moved. */
 
-import { rm } from 'node:fs/promises'
+import { mkdtempDisposable, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { downloadClusterBackup } from './cluster-backups/index.ts'
 import { type DataDirectory, openDataDirectory, type StoreOrder } from './config/index.ts'
 import { markRestored } from './kinds/recovery/index.ts'
 import { RECORD_FORMS, recordKey } from './state/index.ts'
@@ -28,14 +30,22 @@ const CLUSTER_INFO = recordKey('cluster', 'info')
 /** What has been done, in sentences for a person. */
 type Tell = (sentence: string) => void
 
+type RestoreOrder = Extract<StoreOrder, { command: 'restore' }>
+
 /**
  * Puts a backup in the place of the store, which is kept. Nothing changes unless the backup is
  * whole and this version can read it: raises FAILED_PRECONDITION, reason `newer-records`, if not.
  */
-export async function restore(
-  { dataDirectory, etcd, file }: Extract<StoreOrder, { command: 'restore' }>,
-  tell: Tell,
-): Promise<void> {
+export async function restore(order: RestoreOrder, tell: Tell): Promise<void> {
+  if (!order.from) return restoreFile(order, tell)
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-restore-'))
+  const file = join(directory.path, 'backup')
+  const { cluster, createdAt } = await downloadClusterBackup(order.from, order.file, file)
+  tell(`downloaded the backup of cluster ${cluster} from ${new Date(createdAt).toISOString()}`)
+  await restoreFile({ ...order, file }, tell)
+}
+
+async function restoreFile({ dataDirectory, etcd, file }: RestoreOrder, tell: Tell): Promise<void> {
   await verifyBackup(file, ({ key, value }) => {
     if (key === CLUSTER_INFO) RECORD_FORMS.decode('cluster', 'info', value)
   })

@@ -246,6 +246,7 @@ async function startTerm(
       onError: (node, message) => log.warn({ node, message }, 'session error'),
     })
     const controllers = startControllers({
+      store,
       pipeline,
       admission,
       clock,

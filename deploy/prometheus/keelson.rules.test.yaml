@@ -232,3 +232,48 @@ tests:
             exp_annotations:
               summary: "OneSwitch affects 2 resources; see cluster status."
               command: keelson cluster status
+  - name: backups
+    interval: 1m
+    input_series:
+      - { series: 'keelson_findings{reason="BackupMissing"}', values: "2x70" }
+      - { series: 'keelson_findings{reason="BackupOverdue"}', values: "3x70" }
+      - { series: 'keelson_findings{reason="BackupDamaged"}', values: "4x70" }
+      - { series: 'keelson_findings{reason="BackupTargetFailed"}', values: "5x70" }
+      - { series: 'keelson_findings{reason="ScheduleFailed"}', values: "6x70" }
+    alert_rule_test:
+      - { eval_time: 65m, alertname: KeelsonNeedsPerson }
+      - eval_time: 65m
+        alertname: KeelsonBackupMissing
+        exp_alerts:
+          - exp_labels: { severity: info }
+            exp_annotations:
+              summary: 2 VMs and volumes have no backup and no backup schedule.
+              command: keelson backup status --at-risk
+      - eval_time: 65m
+        alertname: KeelsonBackupOverdue
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 3 VMs and volumes have an overdue backup.
+              command: keelson backup status --at-risk
+      - eval_time: 65m
+        alertname: KeelsonBackupDamaged
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: 4 backups are damaged and cannot be restored.
+              command: keelson backup list --where status.damaged=true
+      - eval_time: 65m
+        alertname: KeelsonBackupTargetFailed
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 5 backup targets have failed their check.
+              command: keelson backup-target list
+      - eval_time: 65m
+        alertname: KeelsonScheduleFailed
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 6 schedules failed in their last run.
+              command: keelson schedule list

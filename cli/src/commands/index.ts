@@ -72,6 +72,13 @@ export const nouns: readonly Noun[] = [
     load: async () => (await import('./backup-target/index.ts')).backupTarget,
   },
   {
+    name: 'schedule',
+    resource: 'Schedule',
+    summary: 'schedule snapshots, backups and restore tests',
+    heading: 'Storage:',
+    load: async () => (await import('./schedule/index.ts')).schedule,
+  },
+  {
     name: 'image',
     resource: 'Image',
     summary: 'manage VM disk images',

@@ -23,6 +23,7 @@ const STAGES: readonly (readonly ResourceName[])[] = [
   ['Volume'],
   ['VirtualMachine', 'LoadBalancer'],
   ['Snapshot'],
+  ['Schedule'],
   ['VmSnapshot'],
 ]
 
@@ -36,6 +37,7 @@ const REFERENCES: Partial<Record<ResourceName, Readonly<Record<string, string>>>
     'exit.network': 'network',
     'exit.floatingAddresses.virtualMachine': 'vm',
   },
+  Schedule: { sourceTenants: 'tenant', target: 'backup-target' },
   SecurityGroup: { 'rules.groups': 'security-group' },
   Snapshot: { volume: 'volume' },
   Tenant: { allowedStorageClasses: 'class' },

@@ -28,6 +28,8 @@ export interface SpecVerbs<T, Spec, Values> {
   readonly empty: Spec
   /** The spec with what the flags say changed. Raises INVALID_ARGUMENT for what does not fit it. */
   changed(spec: Spec, flags: Values): Spec
+  /** What a dry run reports about the result. */
+  preview?(item: T): string
   readonly create: Words
   readonly update: Words
 }
@@ -59,7 +61,8 @@ export function specVerbs<T extends object, Spec, Values>(
     const json = { [item]: one && message.toJSON(one) }
     if (!request.dryRun) return session.print(rowView(kind, one, json))
     const outcome = method === create ? 'would be created' : 'would be changed'
-    await session.print(outcomeView(`${noun}/${request.name}`, outcome, json))
+    const preview = one && of.preview ? `: ${of.preview(one)}` : ''
+    await session.print(outcomeView(`${noun}/${request.name}`, outcome + preview, json))
   }
 
   return [

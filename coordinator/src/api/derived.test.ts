@@ -30,6 +30,8 @@ it('what is not said to be derived is shown as it is stored, for lists are chose
   await ask('CreateNetwork', { name: 'lan', spec: {} })
   await ask('CreateRouter', { name: 'edge', spec: {} })
   await ask('CreateSecurityGroup', { name: 'all', spec: {} })
+  const restoreTest = { action: 'SCHEDULE_ACTION_RESTORE_TEST', cron: '@daily' }
+  await ask('CreateSchedule', { name: 'proof', spec: restoreTest })
   const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }]
   await ask('CreateNetwork', { name: 'back', spec: { subnets } })
   await ask('CreateRouter', { name: 'inner', spec: { networks: ['back'] } })

@@ -63,6 +63,7 @@ import {
   imageHandlers,
   poolHandlers,
   replicationHandlers,
+  scheduleHandlers,
   snapshotHandlers,
   volumeHandlers,
 } from './storage/index.ts'
@@ -96,6 +97,7 @@ function ownHandlers(options: ApiOptions, { getReadings }: ReturnType<typeof rea
     Network: networkHandlers(current),
     Node: { ...nodeHandlers(current, library), getReadings },
     Operation: operationHandlers(current),
+    Schedule: scheduleHandlers(current, options.clock),
     Snapshot: snapshotHandlers(current),
     StoragePool: poolHandlers(current),
     Tenant: tenantHandlers(current),

@@ -3,11 +3,13 @@ import { parseArgs } from 'node:util'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { LogLevel } from '@keelson/shared/logging'
 import type { EtcdOptions } from '../store/index.ts'
+import { TARGET_FLAGS, type TargetOptions, targetOptions } from './target-options.ts'
 
 /** What the process was asked to do. */
 export type Invocation =
   | { readonly command: 'run'; readonly options: RunOptions }
   | StoreOrder
+  | { readonly command: 'list-backups'; readonly from: TargetOptions }
   | { readonly command: 'help' | 'version' }
 
 /** What to do to a store while no coordinator runs. */
@@ -15,7 +17,9 @@ export type StoreOrder =
   | {
       readonly command: 'restore'
       readonly dataDirectory: string
+      /** With `from`, the ID of a backup or "latest". */
       readonly file: string
+      readonly from?: TargetOptions
       readonly etcd?: EtcdOptions
     }
   | {
@@ -58,6 +62,8 @@ export const HELP = `keelson-coordinator stores the cluster state, schedules VMs
 Usage:
   keelson-coordinator run --data DIR [--listen HOST:PORT] [flags]
   keelson-coordinator restore --data DIR [--store URL] FILE
+  keelson-coordinator restore --data DIR [--store URL] --from LOCATION --key-file FILE ID|latest
+  keelson-coordinator list-backups --from LOCATION --key-file FILE
   keelson-coordinator migrate --data DIR --store URL [--back]
 
 Flags of run:
@@ -78,6 +84,12 @@ Flags of run:
   --log-level LEVEL   trace, debug, info, warn, error (default info)
   --log-pretty        log readable lines instead of JSON
   --check             check state consistency after every transaction (slow)
+
+Flags of restore and list-backups, for scheduled backups in a backup target:
+  --from LOCATION     S3 URL or directory of the target
+  --key-file FILE     recovery key of the target
+  --credentials-file FILE  for S3: sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  --region NAME       S3 region
 
 Stop all coordinators before restore or migrate. restore replaces the store with a backup from
 "keelson cluster backup" and keeps the previous store in the data directory. migrate moves the
@@ -103,14 +115,19 @@ export function parseInvocation(args: readonly string[]): Invocation {
   if (values.help) return { command: 'help' }
   if (values.version) return { command: 'version' }
   const [command = 'run', file, ...rest] = positionals
+  if (command === 'list-backups') return { command, from: targetOptions(values) }
   if (command !== 'run' && command !== 'restore' && command !== 'migrate')
     throw new KeelsonError('INVALID_ARGUMENT', `unknown command "${command}"`)
   if (values.data === undefined) throw new KeelsonError('INVALID_ARGUMENT', '--data is missing')
+  const hasTarget = Object.keys(TARGET_FLAGS).some((flag) => flag in values)
   if (command === 'restore') {
+    const expected = hasTarget ? 'one backup ID, or "latest"' : 'one backup file'
     if (file === undefined || rest.length > 0)
-      throw new KeelsonError('INVALID_ARGUMENT', 'restore takes one backup file')
-    return { command, dataDirectory: values.data, file, ...etcdOptions(values) }
+      throw new KeelsonError('INVALID_ARGUMENT', `restore takes ${expected}`)
+    const target = hasTarget && { from: targetOptions(values) }
+    return { command, dataDirectory: values.data, file, ...target, ...etcdOptions(values) }
   }
+  if (hasTarget) throw new KeelsonError('INVALID_ARGUMENT', `${command} takes no backup target`)
   if (file !== undefined) throw new KeelsonError('INVALID_ARGUMENT', `unexpected "${file}"`)
   if (command === 'migrate') {
     const { etcd } = etcdOptions(values)
@@ -172,6 +189,7 @@ function parse(args: readonly string[]) {
       'store-key': { type: 'string' },
       'store-user': { type: 'string' },
       'store-password-file': { type: 'string' },
+      ...TARGET_FLAGS,
       help: { type: 'boolean', short: 'h', default: false },
       version: { type: 'boolean', default: false },
     },

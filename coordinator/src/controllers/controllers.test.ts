@@ -44,6 +44,7 @@ async function start(limits: { keepEvents?: number; keepOperations?: number } = 
     present.set(node, { connected: true, lastSeenAt: clock.now(), ...memory })
   }
   const controllers = startControllers({
+    store,
     pipeline,
     admission: createAdmission({ clock, rng }),
     clock,

@@ -25,6 +25,8 @@
  *   readings        hosts, pools, volumes, machines   files of readings, nothing in the store
  *   backups         backups, jobs      backups, targets, restores, jobs, expendable snapshots
  *   recovery        nodes, machines    machines (ends their hold after a restore)
+ *   schedules       schedules, sources runs of schedules, their snapshots, backups and restores
+ *   cluster-backups schedules, store   the cluster state to a backup target, and the result
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
@@ -34,6 +36,7 @@ import { TRACKED_KINDS } from '../kinds/index.ts'
 import { expireAttachments } from './attachments.ts'
 import { advanceBackups, concernsBackups } from './backups.ts'
 import { carrierKeeper } from './carriers.ts'
+import { backUpCluster, type ClusterBackupParts } from './cluster-backups.ts'
 import { careForDisks } from './disks.ts'
 import { hardwareJudge } from './hardware.ts'
 import { healer } from './healing.ts'
@@ -47,6 +50,7 @@ import { advanceRebalances } from './rebalance.ts'
 import { createFormKeeper, type RecordFormParts } from './record-forms.ts'
 import { releaseVms } from './recovery.ts'
 import { createResyncKeeper, type ResyncKeeper } from './resyncs.ts'
+import { advanceSchedules } from './schedules.ts'
 import { type StandbyParts, standbyKeeper } from './standbys.ts'
 import { countUse, isNobodys, makeTenants } from './tenants.ts'
 import { createThrottle } from './throttle.ts'
@@ -56,6 +60,7 @@ import { volumeKeeper } from './volume-state.ts'
 /** What controllers need. */
 export interface ControllerOptions
   extends LivenessParts,
+    ClusterBackupParts,
     RecordFormParts,
     ReadingKeeperParts,
     StandbyParts {
@@ -192,6 +197,8 @@ export function startControllers(options: ControllerOptions): Controllers {
     start('record-forms', RECORD_FORMS_PERIOD_MS, createFormKeeper),
     start('readings', READINGS_PERIOD_MS, (parts) => () => keepReadings(parts)),
     backups,
+    start('schedules', 1_000, (parts) => (signal) => advanceSchedules(parts, signal)),
+    start('cluster-backups', 2_000, (parts) => (signal) => backUpCluster(parts, signal)),
     start('recovery', 2_000, (parts) => () => releaseVms(parts)),
   ]
   const onHosts = createThrottle(clock, HOSTS_MS, () => {

@@ -5,6 +5,7 @@
 
 import type { Finding } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
+import { backupTroubles } from './backups.ts'
 import { clusterTroubles, type Surroundings } from './cluster.ts'
 import { invalidRecords } from './invalid-records.ts'
 import { networkTroubles } from './networks.ts'
@@ -44,6 +45,7 @@ export function findingsOf(state: StateView, around: Surroundings): readonly Fin
     ...machineTroubles(state),
     ...networkTroubles(state),
     ...clusterTroubles(state, around),
+    ...backupTroubles(state, around.now),
     ...tenantTroubles(state),
     ...recoveryTroubles(state),
     invalidRecords(state),

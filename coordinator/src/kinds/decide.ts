@@ -13,6 +13,7 @@ import { objectsOf, withOwners } from './ownership.ts'
 import { decideSetDeletionProtection } from './protect.ts'
 import { refuseAllocations } from './recovery/allocations.ts'
 import { KINDS } from './registry.ts'
+import { decideAdvanceSchedule } from './schedule/index.ts'
 import { enforceIsolation } from './tenant/isolation.ts'
 import { holdToQuotas } from './tenant/quota.ts'
 import { decideDeleteTenant } from './tenant/tenant.ts'
@@ -21,6 +22,8 @@ import { enforceUniqueNames } from './unique-names.ts'
 
 /** What concerns every kind. */
 const EVERY = {
+  AdvanceSchedule: (state: StateView, command: CommandOf<'AdvanceSchedule'>): Decision =>
+    decideAdvanceSchedule(state, command, decideChecked),
   DeleteNode: decideDeleteHost,
   DeleteTenant: (state: StateView, command: CommandOf<'DeleteTenant'>): Decision =>
     decideDeleteTenant(state, command, objectsOf(state, command.name)),
@@ -49,17 +52,27 @@ const DECISIONS: Decisions<Command['type']> = Object.assign(
  * says why not. Pure; the same command on the same state decides the same.
  */
 export function decide(state: StateView, command: Command): Decision {
-  // The entry is that of the command's own type, which the compiler cannot follow.
-  const decision = withOwners(state, DECISIONS[command.type](state, command as never))
   // What hosts report and controllers mend is there, whatever a quota says.
-  if (command.stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine') {
-    enforceProtection(state, decision.writes)
-    protectRestores(state, command, decision.writes)
-    enforceUniqueNames(state, decision.writes)
-    enforceIsolation(state, decision.writes)
-    holdToQuotas(state, decision.writes)
-    enforceLimits(state, decision.writes)
-    refuseAllocations(state, decision.writes)
-  }
+  const isRequest =
+    command.stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine'
+  const decision = isRequest ? decideChecked(state, command, true) : decideUnchecked(state, command)
   return withUsageCounted(state, command.stamp, decision)
+}
+
+function decideUnchecked(state: StateView, command: Command): Decision {
+  // The entry is that of the command's own type, which the compiler cannot follow.
+  return withOwners(state, DECISIONS[command.type](state, command as never))
+}
+
+/** For the requests of users, and for what schedules do on their behalf. */
+function decideChecked(state: StateView, command: Command, hasQuota: boolean): Decision {
+  const decision = decideUnchecked(state, command)
+  enforceProtection(state, decision.writes)
+  protectRestores(state, command, decision.writes)
+  enforceUniqueNames(state, decision.writes)
+  enforceIsolation(state, decision.writes)
+  if (hasQuota) holdToQuotas(state, decision.writes)
+  enforceLimits(state, decision.writes)
+  refuseAllocations(state, decision.writes)
+  return decision
 }

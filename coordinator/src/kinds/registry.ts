@@ -22,6 +22,7 @@ import { recovery, withRecovery } from './recovery/index.ts'
 import { replica } from './replica/index.ts'
 import { replication } from './replication/index.ts'
 import { router } from './router/index.ts'
+import { schedule } from './schedule/index.ts'
 import { securityGroup } from './security-group/index.ts'
 import { snapshot } from './snapshot/index.ts'
 import { tenant } from './tenant/index.ts'
@@ -48,6 +49,7 @@ export const KINDS = [
   backupTarget,
   backup,
   backupJob,
+  schedule,
   policy,
   rebalance,
   operation,

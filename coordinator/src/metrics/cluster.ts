@@ -19,6 +19,7 @@ import {
   type StateView,
   usedBy,
 } from '../state/index.ts'
+import { backupMetrics } from './backups.ts'
 import { gauge, type Metric, type Sample } from './exposition.ts'
 import { fencingMetrics } from './fencing.ts'
 import { networkMetrics } from './networks.ts'
@@ -48,6 +49,7 @@ export async function clusterMetrics(
     ...controllerMetrics(term),
     ...tenantMetrics(pipeline.state),
     ...networkMetrics(pipeline.state),
+    ...backupMetrics(pipeline.state, Date.now()),
     ...useMetrics(pipeline.state, readings),
     gauge(
       'findings',

@@ -203,6 +203,7 @@ const FORM_17: KindsChanged & KindsAdded = {
     'dataBackup',
     'dataBackupJob',
     'dataBackupRestore',
+    'schedule',
   ],
   kinds: Object.keys(NEW_IN_FORM_17) as RecordKind[],
   upgrade: (value) => value,

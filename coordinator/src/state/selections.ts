@@ -33,6 +33,22 @@ export function createTally<T>(
   )
 }
 
+/** Makes a function that returns the records with a given key. */
+export function createGrouping<T>(
+  keyOf: (record: T) => string,
+): (table: ReadonlyTable<T>, key: string) => T[] {
+  const groupsOf = createSummary<T, Map<string, Map<string, T>>>(
+    () => new Map(),
+    (groups, id, record, sign) => {
+      const key = keyOf(record)
+      const group = groups.get(key) ?? new Map<string, T>()
+      if (sign > 0) groups.set(key, group.set(id, record))
+      else if (group.delete(id) && group.size === 0) groups.delete(key)
+    },
+  )
+  return (table, key) => [...(groupsOf(table).get(key)?.values() ?? [])]
+}
+
 /** How many records of a table are in each phase. */
 export const countByPhase = createTally(
   ({ status }: { readonly status: { readonly phase: string } }) => status.phase,

@@ -1,3 +1,4 @@
 /** The stored format of backups: repository names, their passwords, and manifests. No I/O. */
 export * from './layout.ts'
 export * from './manifest.ts'
+export * from './secrets.ts'

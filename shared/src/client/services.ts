@@ -53,6 +53,7 @@ export interface Services {
   readonly replication: Service<typeof api.ReplicationServiceService>
   readonly resources: Service<typeof api.ResourceServiceService>
   readonly routers: Service<typeof api.RouterServiceService>
+  readonly schedules: Service<typeof api.ScheduleServiceService>
   readonly securityGroups: Service<typeof api.SecurityGroupServiceService>
   readonly snapshots: Service<typeof api.SnapshotServiceService>
   readonly storageClasses: Service<typeof api.StorageClassServiceService>
@@ -82,6 +83,7 @@ const SERVICES: Readonly<Record<keyof Services, ServiceMethods>> = {
   replication: api.ReplicationServiceService,
   resources: api.ResourceServiceService,
   routers: api.RouterServiceService,
+  schedules: api.ScheduleServiceService,
   securityGroups: api.SecurityGroupServiceService,
   snapshots: api.SnapshotServiceService,
   storageClasses: api.StorageClassServiceService,

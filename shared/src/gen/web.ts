@@ -527,6 +527,46 @@ export const deleteBridge: Method<{ readonly name?: string; readonly node?: stri
   answer: () => DeleteBridgeResponseShape,
 }
 
+export const createSchedule: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string }, CreateScheduleResponse> = {
+  path: '/keelson.v1.ScheduleService/CreateSchedule',
+  answer: () => CreateScheduleResponseShape,
+}
+
+export const updateSchedule: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateScheduleResponse> = {
+  path: '/keelson.v1.ScheduleService/UpdateSchedule',
+  answer: () => UpdateScheduleResponseShape,
+}
+
+export const listSchedules: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly tenant?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListSchedulesResponse> = {
+  path: '/keelson.v1.ScheduleService/ListSchedules',
+  answer: () => ListSchedulesResponseShape,
+}
+
+export const getSchedule: Method<{ readonly name?: string }, GetScheduleResponse> = {
+  path: '/keelson.v1.ScheduleService/GetSchedule',
+  answer: () => GetScheduleResponseShape,
+}
+
+export const watchSchedules: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchSchedulesResponse> = {
+  path: '/keelson.v1.ScheduleService/WatchSchedules',
+  answer: () => WatchSchedulesResponseShape,
+}
+
+export const runSchedule: Method<{ readonly name?: string; readonly dryRun?: boolean }, RunScheduleResponse> = {
+  path: '/keelson.v1.ScheduleService/RunSchedule',
+  answer: () => RunScheduleResponseShape,
+}
+
+export const listBackupCoverage: Method<{ readonly labelSelector?: string; readonly tenant?: string; readonly atRisk?: boolean; readonly pageSize?: number; readonly pageToken?: string }, ListBackupCoverageResponse> = {
+  path: '/keelson.v1.ScheduleService/ListBackupCoverage',
+  answer: () => ListBackupCoverageResponseShape,
+}
+
+export const deleteSchedule: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteScheduleResponse> = {
+  path: '/keelson.v1.ScheduleService/DeleteSchedule',
+  answer: () => DeleteScheduleResponseShape,
+}
+
 export const getClusterStatus: Method<object, GetClusterStatusResponse> = {
   path: '/keelson.v1.ClusterService/GetClusterStatus',
   answer: () => GetClusterStatusResponseShape,
@@ -1557,6 +1597,45 @@ export interface WatchBridgesResponse {
 
 export interface DeleteBridgeResponse {
   readonly bridge?: model.Bridge
+}
+
+export interface CreateScheduleResponse {
+  readonly schedule?: model.Schedule
+}
+
+export interface UpdateScheduleResponse {
+  readonly schedule?: model.Schedule
+}
+
+export interface ListSchedulesResponse {
+  readonly schedules: readonly model.Schedule[]
+  readonly nextPageToken: string
+  readonly resourceVersion: number
+  readonly totalSize?: number
+}
+
+export interface GetScheduleResponse {
+  readonly schedule?: model.Schedule
+}
+
+export interface WatchSchedulesResponse {
+  readonly type: model.WatchType
+  readonly schedule?: model.Schedule
+  readonly resourceVersion: number
+}
+
+export interface RunScheduleResponse {
+  readonly schedule?: model.Schedule
+}
+
+export interface ListBackupCoverageResponse {
+  readonly sources: readonly model.BackupCoverage[]
+  readonly nextPageToken: string
+  readonly summary?: model.BackupSummary
+}
+
+export interface DeleteScheduleResponse {
+  readonly schedule?: model.Schedule
 }
 
 export interface GetClusterStatusResponse {
@@ -3924,6 +4003,110 @@ const DeleteBridgeResponseShape: Shape = {
   bridge: { maybe: () => BridgeShape },
 }
 
+const CreateScheduleResponseShape: Shape = {
+  schedule: { maybe: () => ScheduleShape },
+}
+
+const ScheduleShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => ScheduleSpecShape,
+  status: () => ScheduleStatusShape,
+}
+
+const ScheduleSpecShape: Shape = {
+  action: { after: 'SCHEDULE_ACTION_', unset: 'Backup' },
+  cron: '',
+  timeZone: '',
+  sources: { after: 'SCHEDULE_SOURCES_', unset: 'All' },
+  selector: '',
+  sourceTenants: [''],
+  target: '',
+  keepLast: 0,
+  keepDaily: 0,
+  keepWeekly: 0,
+  keepMonthly: 0,
+  suspended: false,
+}
+
+const ScheduleStatusShape: Shape = {
+  nextRunAt: { maybe: TIME },
+  currentRun: { maybe: () => ScheduleRunShape },
+  lastRun: { maybe: () => ScheduleRunShape },
+  lastSuccessAt: { maybe: TIME },
+  sourceCount: 0,
+  expiredCount: 0,
+}
+
+const ScheduleRunShape: Shape = {
+  sequence: 0,
+  startedAt: TIME,
+  finishedAt: { maybe: TIME },
+  succeeded: 0,
+  failed: 0,
+  skipped: 0,
+  failures: [() => ScheduleFailureShape],
+}
+
+const ScheduleFailureShape: Shape = {
+  subject: '',
+  message: '',
+  retryAt: { maybe: TIME },
+}
+
+const UpdateScheduleResponseShape: Shape = {
+  schedule: { maybe: () => ScheduleShape },
+}
+
+const ListSchedulesResponseShape: Shape = {
+  schedules: [() => ScheduleShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetScheduleResponseShape: Shape = {
+  schedule: { maybe: () => ScheduleShape },
+}
+
+const WatchSchedulesResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  schedule: { maybe: () => ScheduleShape },
+  resourceVersion: 0,
+}
+
+const RunScheduleResponseShape: Shape = {
+  schedule: { maybe: () => ScheduleShape },
+}
+
+const ListBackupCoverageResponseShape: Shape = {
+  sources: [() => BackupCoverageShape],
+  nextPageToken: '',
+  summary: { maybe: () => BackupSummaryShape },
+}
+
+const BackupCoverageShape: Shape = {
+  subject: '',
+  tenant: '',
+  backupCount: 0,
+  lastBackupAt: { maybe: TIME },
+  lastRestoreAt: { maybe: TIME },
+  scheduled: false,
+  overdue: false,
+}
+
+const BackupSummaryShape: Shape = {
+  sources: 0,
+  missing: 0,
+  overdue: 0,
+  untested: 0,
+  lastBackupAt: { maybe: TIME },
+  lastRestoreAt: { maybe: TIME },
+}
+
+const DeleteScheduleResponseShape: Shape = {
+  schedule: { maybe: () => ScheduleShape },
+}
+
 const GetClusterStatusResponseShape: Shape = {
   status: { maybe: () => ClusterStatusShape },
 }
@@ -3945,6 +4128,7 @@ const ClusterStatusShape: Shape = {
   coordinators: [() => CoordinatorMemberShape],
   recordForm: 0,
   findings: { maybe: [() => FindingShape] },
+  backups: { maybe: () => BackupSummaryShape },
 }
 
 const ControllerStatusShape: Shape = {

@@ -9,6 +9,8 @@ import {
   machineSpec,
   type World,
 } from '@keelson/coordinator/testing'
+import { ScheduleSpec } from '@keelson/shared/api'
+import { scheduleSpecCodec } from '@keelson/shared/codec'
 import {
   type HardwareReadings,
   type NetworkSpec,
@@ -26,6 +28,7 @@ export function sampleTerm(): Term {
   addNetworks(world)
   addTenantAndVm(world)
   addFailingHardware(world)
+  addBackups(world)
   world.run('RecordNodePower', NODE, { node: NODE, power: { state: 'On' } })
   const presence = { connected: true, lastSeenAt: 0, readings: usageOf(world.state) }
   const members = [{ endpoint: 'etcd', problem: '' }]
@@ -60,6 +63,20 @@ function addStorage(world: World): void {
   })
   world.run('CreateVirtualMachine', 'db', { name: 'db', labels: {}, spec: halted, volumeUids: [] })
   world.run('CreateVmSnapshot', 'daily', { name: 'daily', labels: {}, virtualMachine: 'db' })
+}
+
+function addBackups({ run }: World): void {
+  const target = {
+    location: '/mnt/backups',
+    region: '',
+    bandwidthBytesPerSecond: 0,
+    maxJobsPerNode: 2,
+    readOnly: false,
+  }
+  run('CreateBackupTarget', 'nas', { name: 'nas', labels: {}, spec: target })
+  const request = ScheduleSpec.fromPartial({ cron: '@daily', timeZone: 'UTC', target: 'nas' })
+  const spec = scheduleSpecCodec.read(request, 'spec')
+  run('CreateSchedule', 'nightly', { name: 'nightly', labels: {}, spec })
 }
 
 function addNetworks({ run }: World): void {

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { type BackupTarget, BackupTargetServiceService } from '@keelson/shared/api'
+import { parseRecoveryKey, parseS3Credentials } from '@keelson/shared/backup-format'
 import { errorChain } from '@keelson/shared/errors'
 import { usageError } from '../../errors/index.ts'
 import { readText } from '../../files/index.ts'
@@ -31,29 +32,9 @@ export async function readSecrets(flags: SecretFlags): Promise<Secrets> {
   const { credentialsFile, keyFile } = flags
   if (keyFile && flags.saveKey) throw usageError('--save-key and --key-file exclude each other')
   const generated = flags.saveKey ? randomBytes(32).toString('hex') : ''
-  const recoveryKey = keyFile ? await readKey(keyFile) : generated
+  const recoveryKey = keyFile ? parseRecoveryKey(await readText(keyFile), keyFile) : generated
   if (!credentialsFile) return { recoveryKey, accessKeyId: '', secretAccessKey: '' }
-  const content = await readText(credentialsFile)
-  return {
-    recoveryKey,
-    accessKeyId: setting(content, 'AWS_ACCESS_KEY_ID', credentialsFile),
-    secretAccessKey: setting(content, 'AWS_SECRET_ACCESS_KEY', credentialsFile),
-  }
-}
-
-async function readKey(path: string): Promise<string> {
-  const key = (await readText(path)).trim().toLowerCase()
-  if (/^[0-9a-f]{64}$/.test(key)) return key
-  throw usageError(`${path} is not a recovery key, which has 64 hexadecimal digits`)
-}
-
-/** Accepts an environment file, and an AWS credentials file with one profile. */
-function setting(content: string, name: string, path: string): string {
-  const assignment = new RegExp(`^(?:export )?${name}[ \\t]*=(.+)`, 'i')
-  const values = content.split('\n').flatMap((line) => assignment.exec(line.trim())?.[1] ?? [])
-  if (values.length !== 1)
-    throw usageError(`${path} must have one line ${name}=…, but has ${values.length}`)
-  return values[0]!.trim().replace(/^(["'])(.*)\1$/, '$2')
+  return { recoveryKey, ...parseS3Credentials(await readText(credentialsFile), credentialsFile) }
 }
 
 /** Writes a new key durably. An existing file may be the only key to other backups. */

@@ -4,6 +4,7 @@ import { text } from '../../verb/index.ts'
 import { create } from './create.ts'
 import { backupKind } from './kind.ts'
 import { restore } from './restore.ts'
+import { status } from './status.ts'
 import { verify } from './verify.ts'
 import { waitForBackup } from './wait.ts'
 
@@ -25,5 +26,5 @@ export const backup = defineNoun(
     },
     wait: waitForBackup,
   },
-  [create, restore, verify],
+  [create, restore, verify, status],
 )

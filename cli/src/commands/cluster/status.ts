@@ -1,4 +1,5 @@
 import {
+  type BackupSummary,
   ClusterServiceService,
   type ClusterStatus,
   type ControllerStatus,
@@ -66,6 +67,16 @@ function operating(cluster: ClusterStatus, nowMs: number): [label: string, value
   ]
 }
 
+function describeBackups(backups: BackupSummary, to: Description, nowMs: number): void {
+  to.fields([
+    ['Without a backup', `${backups.missing} of ${backups.sources}`],
+    ['Overdue', count(backups.overdue)],
+    ['Never restored', count(backups.untested)],
+    ['Newest backup', timeAndAge(backups.lastBackupAt, nowMs) || 'none'],
+    ['Last restore', timeAndAge(backups.lastRestoreAt, nowMs) || 'none'],
+  ])
+}
+
 function describeStatus(cluster: ClusterStatus, to: Description, nowMs: number): void {
   to.fields([
     ['Cluster', cluster.clusterId],
@@ -76,6 +87,9 @@ function describeStatus(cluster: ClusterStatus, to: Description, nowMs: number):
   ])
   if (cluster.findings.length > 0)
     to.section('Needs attention:', (inner) => inner.table(FINDINGS, cluster.findings))
+  const { backups } = cluster
+  if (backups)
+    to.section('Backups of VMs and volumes:', (inner) => describeBackups(backups, inner, nowMs))
   const behind = ({ revision }: CoordinatorMember) =>
     revision === 0n ? 'all' : count(Math.max(0, Number(cluster.revision - revision)))
   const isLeader = ({ address }: CoordinatorMember) => address === cluster.leader

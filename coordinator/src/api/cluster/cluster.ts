@@ -3,6 +3,7 @@ import { clusterStatusCodec, violationCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
 import { findingsOf } from '../../findings/index.ts'
+import { backupCoverage, summarizeCoverage } from '../../kinds/index.ts'
 import { checkInvariants, countByPhase, type StateView, storedForms } from '../../state/index.ts'
 import { admin, reader } from '../access.ts'
 import { backupHandlers } from './backup.ts'
@@ -55,6 +56,9 @@ export function clusterHandlers(
           coordinators,
           recordForm: storedForms(info).written,
           ...(info?.lastBackupAt !== undefined && { lastBackupAt: info.lastBackupAt }),
+          ...(state.table('dataBackupTarget').size > 0 && {
+            backups: summarizeCoverage(backupCoverage(state, clock.now())),
+          }),
           findings: findingsOf(state, {
             now: clock.now(),
             caExpiresAt: options.caExpiresAt,

@@ -39,6 +39,7 @@ export const NAME_FIELDS: FieldTable<Declaration> = mergeFields<Declaration>(DEC
   WatchEventsRequest: { subject: 'subject', subjects: 'subject' },
   Finding: { subjects: 'subject' },
   ListOperationsRequest: SUBJECT,
+  BackupCoverage: SUBJECT,
   DrainBlocker: SUBJECT,
   DrainStep: SUBJECT,
   Event: SUBJECT,
@@ -46,6 +47,7 @@ export const NAME_FIELDS: FieldTable<Declaration> = mergeFields<Declaration>(DEC
   Move: SUBJECT,
   Operation: SUBJECT,
   PlacementReport: SUBJECT,
+  ScheduleFailure: SUBJECT,
   TraceStep: SUBJECT,
   Violation: SUBJECT,
 })

@@ -14,6 +14,7 @@ const GIB = String(2 ** 30)
 const SPEC = { sizeBytes: GIB, replicas: 2 }
 const COMPUTE = { vcpus: 1, memoryBytes: GIB }
 const PORTS = [{ protocol: 'TRAFFIC_PROTOCOL_TCP', port: 80 }]
+const SCHEDULE = { action: 'SCHEDULE_ACTION_RESTORE_TEST', cron: '@daily', suspended: true }
 const dryRun = true
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 
@@ -309,6 +310,16 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   VerifyBackup: one,
   DeleteBackup: one,
   RestoreBackup: ({ volume }) => [{ backup: volume, name: 'new', dryRun }],
+  CreateSchedule: ({ tenant }) => [
+    { name: 'new', tenant, spec: SCHEDULE, dryRun },
+    { name: 'new', spec: { ...SCHEDULE, sourceTenants: [tenant] }, dryRun },
+  ],
+  UpdateSchedule: ({ volume }) => [{ name: volume, spec: SCHEDULE, dryRun }],
+  ListSchedules: ({ tenant }) => [...page(NOBODY), { tenant }],
+  GetSchedule: one,
+  RunSchedule: one,
+  DeleteSchedule: one,
+  ListBackupCoverage: ({ tenant }) => [{}, { tenant }],
   ListBackupTargets: () => [{}],
   GetBackupTarget: () => [{ name: 'nas' }],
   ListImages: () => [{}],

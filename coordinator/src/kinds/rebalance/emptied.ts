@@ -2,6 +2,7 @@
 
 import { isDiskful, isExpendable, isHidden } from '@keelson/shared/model'
 import { poolId, type RebalanceRecord, type StateView } from '../../state/index.ts'
+import { isScratchVolume } from '../common/scratch-volume.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { copyOn } from '../replica/snapshot-copies.ts'
 
@@ -34,7 +35,8 @@ export function nameOfEmptied({ node, pool }: Emptied): string {
 /**
  * Machines and volumes on a host, or on their way there, machines first: volumes may have to stay
  * beside them. Of a pool the volumes with data there. A volume also counts if only snapshots of it
- * are there. Cached images do not: they are deleted when their node or pool is cordoned.
+ * are there. Cached images and scratch volumes do not: they are deleted when their node or pool is
+ * cordoned.
  */
 export function thingsOn(state: StateView, { node, pool }: Emptied): readonly string[] {
   const machines = [...(pool === undefined ? state.hosts.machinesOn(node) : [])]
@@ -55,7 +57,7 @@ export function thingsOn(state: StateView, { node, pool }: Emptied): readonly st
     return copy && (pool === undefined || copy.pool === pool) ? snapshot.spec.volume : []
   })
   const volumes = [...new Set([...withReplica, ...withSnapshot])]
-    .filter((name) => !isImageCopy(name))
+    .filter((name) => !isImageCopy(name) && !isScratchVolume(state.volumes.get(name)!.meta))
     .map((name) => `volume/${name}`)
   return [...machines.sort(), ...volumes.sort()]
 }

@@ -201,6 +201,46 @@ spec:
           annotations:
             summary: The replicas of a failed node would not fit into the other pools named {{ $labels.pool }}.
             command: keelson pool list --sort-by free
+        - alert: KeelsonBackupMissing
+          expr: max(keelson_findings{reason="BackupMissing"}) > 0
+          for: 1h
+          labels:
+            severity: info
+          annotations:
+            summary: "{{ $value }} VMs and volumes have no backup and no backup schedule."
+            command: keelson backup status --at-risk
+        - alert: KeelsonBackupOverdue
+          expr: max(keelson_findings{reason="BackupOverdue"}) > 0
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $value }} VMs and volumes have an overdue backup."
+            command: keelson backup status --at-risk
+        - alert: KeelsonBackupDamaged
+          expr: max(keelson_findings{reason="BackupDamaged"}) > 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $value }} backups are damaged and cannot be restored."
+            command: keelson backup list --where status.damaged=true
+        - alert: KeelsonBackupTargetFailed
+          expr: max(keelson_findings{reason="BackupTargetFailed"}) > 0
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $value }} backup targets have failed their check."
+            command: keelson backup-target list
+        - alert: KeelsonScheduleFailed
+          expr: max(keelson_findings{reason="ScheduleFailed"}) > 0
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $value }} schedules failed in their last run."
+            command: keelson schedule list
         - alert: KeelsonMachinesFailed
           expr: sum(keelson_virtual_machines{phase="Failed"}) > 0
           for: 5m
@@ -221,7 +261,7 @@ spec:
             command: keelson tenant show {{ $labels.tenant }}
         - alert: KeelsonNeedsPerson
           expr: max by (reason)
-            (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|BmcUnusable|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|MachineFailed|QuotaNearlyUsed"})
+            (keelson_findings{reason!~"ControllerFails|StoreMemberUnwell|AuthorityEnds|HostOffline|HostUnsound|BmcUnusable|PoolUnsound|PoolFull|VolumeFailed|VolumeDegraded|MachineFailed|QuotaNearlyUsed|BackupMissing|BackupOverdue|BackupDamaged|BackupTargetFailed|ScheduleFailed"})
             > 0
           for: 15m
           labels:

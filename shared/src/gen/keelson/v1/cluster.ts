@@ -21,6 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
+import { BackupSummary } from "./schedule.ts";
 
 export const protobufPackage = "keelson.v1";
 
@@ -194,6 +195,8 @@ export interface ClusterStatus {
   recordForm: number;
   /** Problems that need attention, most urgent first. */
   findings: Finding[];
+  /** Backup coverage of VMs and volumes; absent if the cluster has no backup target. */
+  backups?: BackupSummary | undefined;
 }
 
 export interface ClusterStatus_CountsEntry {
@@ -521,6 +524,7 @@ function createBaseClusterStatus(): ClusterStatus {
     coordinators: [],
     recordForm: 0,
     findings: [],
+    backups: undefined,
   };
 }
 
@@ -579,6 +583,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     for (const v of message.findings) {
       Finding.encode(v!, writer.uint32(130).fork()).join();
+    }
+    if (message.backups !== undefined) {
+      BackupSummary.encode(message.backups, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -727,6 +734,14 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             message.findings.push(Finding.decode(reader, reader.uint32()));
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.backups = BackupSummary.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -812,6 +827,7 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
       findings: globalThis.Array.isArray(object?.findings)
         ? object.findings.map((e: any) => Finding.fromJSON(e))
         : [],
+      backups: isSet(object.backups) ? BackupSummary.fromJSON(object.backups) : undefined,
     };
   },
 
@@ -871,6 +887,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     if (message.findings?.length) {
       obj.findings = message.findings.map((e) => Finding.toJSON(e));
     }
+    if (message.backups !== undefined) {
+      obj.backups = BackupSummary.toJSON(message.backups);
+    }
     return obj;
   },
 
@@ -905,6 +924,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     message.coordinators = object.coordinators?.map((e) => CoordinatorMember.fromPartial(e)) || [];
     message.recordForm = object.recordForm ?? 0;
     message.findings = object.findings?.map((e) => Finding.fromPartial(e)) || [];
+    message.backups = (object.backups !== undefined && object.backups !== null)
+      ? BackupSummary.fromPartial(object.backups)
+      : undefined;
     return message;
   },
 };

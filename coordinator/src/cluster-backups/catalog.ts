@@ -1,0 +1,59 @@
+/**
+ * The layout of cluster backups in a target, which is stored data. Each backup is two restic
+ * snapshots: the file of `cluster backup`, and a marker that is stored once the file has been read
+ * back. A killed upload can leave a truncated file, so only files with a marker count.
+ */
+import { createWriteStream } from 'node:fs'
+import { pipeline } from 'node:stream/promises'
+import type { Repository, ResticSnapshot } from '@keelson/shared/restic'
+
+/** The restic repository, which all clusters that use the target share. */
+export const STATE_REPOSITORY = 'cluster-state'
+/** The name of the backup file in its snapshot. */
+export const STATE_FILE = 'keelson.backup'
+
+const MARKER_FILE = 'complete.json'
+
+/** A complete backup. Its fields are the tags of the marker. */
+export interface ClusterBackup {
+  /** The restic snapshot with the backup file. */
+  readonly id: string
+  readonly cluster: string
+  readonly schedule: string
+  /** Start of the schedule's run, which identifies the run. */
+  readonly runStartedAt: number
+  readonly createdAt: number
+  readonly revision: number
+}
+
+/** The value of a "key=value" tag; empty if the snapshot has none. */
+export function tagOf({ tags }: ResticSnapshot, key: keyof ClusterBackup): string {
+  return tags.find((tag) => tag.startsWith(`${key}=`))?.slice(key.length + 1) ?? ''
+}
+
+/** The complete backups among a repository's snapshots, newest first. */
+export function completeBackups(snapshots: readonly ResticSnapshot[]): ClusterBackup[] {
+  const ids = new Set(snapshots.map(({ id }) => id))
+  return snapshots
+    .filter((marker) => marker.file === MARKER_FILE && ids.has(tagOf(marker, 'id')))
+    .map((marker) => ({
+      id: tagOf(marker, 'id'),
+      cluster: tagOf(marker, 'cluster'),
+      schedule: tagOf(marker, 'schedule'),
+      runStartedAt: Number(tagOf(marker, 'runStartedAt')),
+      createdAt: Number(tagOf(marker, 'createdAt')),
+      revision: Number(tagOf(marker, 'revision')),
+    }))
+    .sort((a, b) => b.createdAt - a.createdAt)
+}
+
+/** Stores the marker of a backup. */
+export async function markComplete(repository: Repository, backup: ClusterBackup): Promise<void> {
+  const tags = Object.entries(backup).map(([key, value]) => `${key}=${value}`)
+  await repository.store(MARKER_FILE, [Buffer.from(JSON.stringify(backup))], tags)
+}
+
+/** Writes the file of a backup to `path`. */
+export function fetchStateFile(repository: Repository, id: string, path: string): Promise<void> {
+  return pipeline(repository.read(id, STATE_FILE), createWriteStream(path, { mode: 0o600 }))
+}

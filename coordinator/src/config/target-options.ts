@@ -1,0 +1,35 @@
+/** The flags that name a backup target. */
+import { resolve } from 'node:path'
+import { isS3Location, isValidLocation } from '@keelson/shared/backup-format'
+import { KeelsonError } from '@keelson/shared/errors'
+
+/** A backup target, and the files with its secrets. */
+export interface TargetOptions {
+  readonly location: string
+  readonly region: string
+  readonly keyFile: string
+  readonly credentialsFile: string | undefined
+}
+
+/** For `parseArgs`. */
+export const TARGET_FLAGS = {
+  from: { type: 'string' },
+  'key-file': { type: 'string' },
+  'credentials-file': { type: 'string' },
+  region: { type: 'string' },
+} as const
+
+type TargetFlags = { readonly [Flag in keyof typeof TARGET_FLAGS]?: string | undefined }
+
+/** Raises INVALID_ARGUMENT. */
+export function targetOptions(flags: TargetFlags): TargetOptions {
+  const { 'credentials-file': credentialsFile, from, 'key-file': keyFile, region = '' } = flags
+  if (!from || !keyFile)
+    throw new KeelsonError('INVALID_ARGUMENT', 'a backup target needs --from and --key-file')
+  const location = from.includes('://') ? from : resolve(from)
+  if (!isValidLocation(location))
+    throw new KeelsonError('INVALID_ARGUMENT', '--from must be a directory or https://HOST/BUCKET')
+  if (isS3Location(location) && !credentialsFile)
+    throw new KeelsonError('INVALID_ARGUMENT', 'an S3 target needs --credentials-file')
+  return { location, region, keyFile, credentialsFile }
+}

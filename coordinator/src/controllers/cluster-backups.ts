@@ -1,0 +1,57 @@
+/** Uploads the cluster state for the schedules that wait for it. */
+import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import type { Schedule } from '@keelson/shared/model'
+import { uploadClusterBackup } from '../cluster-backups/index.ts'
+import { awaitsClusterBackup, type Fields, found } from '../kinds/index.ts'
+import type { Store } from '../store/index.ts'
+import type { ScheduleParts } from './schedules.ts'
+
+/** What the controller needs. */
+export interface ClusterBackupParts extends ScheduleParts {
+  readonly store: Store
+}
+
+type Result = Fields<'ReportClusterBackup'>['result']
+
+/** One pass. Uploads run one at a time, because pruning locks their common repository. */
+export async function backUpCluster(parts: ClusterBackupParts, signal: AbortSignal): Promise<void> {
+  const { admission, pipeline } = parts
+  const schedule = [...pipeline.state.table('schedule').values()].find(awaitsClusterBackup)
+  if (!schedule) return
+  await pipeline.settled()
+  const result = await upload(parts, schedule, signal).catch((error) => ({
+    error: errorChain(error),
+  }))
+  // The next leader repeats an interrupted upload.
+  if (signal.aborted) return
+  const fields = { name: schedule.meta.name, scheduleUid: schedule.meta.uid, result }
+  await pipeline.submit(
+    admission.plain('ReportClusterBackup', 'controller/cluster-backups', fields),
+  )
+}
+
+async function upload(
+  { clock, pipeline: { state }, store }: ClusterBackupParts,
+  { meta, spec, status }: Schedule,
+  signal: AbortSignal,
+): Promise<Result> {
+  const name = spec.target
+  const target = found(state.table('dataBackupTarget').get(name), 'backup target', name)
+  const secret = state.table('dataBackupSecret').get(name)
+  const phase = target.spec.readOnly ? 'read-only' : target.status.phase
+  if (!secret || phase !== 'Ready')
+    throw new KeelsonError('FAILED_PRECONDITION', `backup target "${name}" is ${phase}`)
+  const { accessKeyId, recoveryKey, secretAccessKey } = secret
+  const { createdAt, revision } = await uploadClusterBackup({
+    store,
+    clock,
+    signal,
+    target: { ...target.spec, accessKeyId, secretAccessKey },
+    recoveryKey,
+    retention: spec,
+    cluster: state.cluster.get('info')!.clusterId,
+    schedule: meta.name,
+    runStartedAt: status.currentRun!.startedAt,
+  })
+  return { createdAt, revision }
+}
