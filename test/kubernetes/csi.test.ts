@@ -231,6 +231,18 @@ it.each(COPIES)(
   },
 )
 
+it('does not delete a volume with deletion protection', async () => {
+  const controller = callerOf('controller.sock')
+  await cluster.keelson('volume', 'create', 'kept', '--size', '4MiB')
+  await cluster.keelson('volume', 'protect', 'kept')
+  await expect(controller.call('deleteVolume', { volumeId: 'kept' })).rejects.toThrow(
+    /FAILED_PRECONDITION.*has deletion protection/,
+  )
+  await cluster.keelson('volume', 'unprotect', 'kept')
+  await controller.call('deleteVolume', { volumeId: 'kept' })
+  controller.close()
+})
+
 async function mountsHere(): Promise<string[]> {
   const table = await readFile('/proc/self/mountinfo', 'utf8')
   const places = table.split('\n').map((line) => line.split(' ')[4] ?? '')

@@ -2,7 +2,7 @@
 
 import { VirtualMachineSpec } from '@keelson/shared/api'
 import { virtualMachineSpecCodec } from '@keelson/shared/codec'
-import type { VirtualMachine } from '@keelson/shared/model'
+import { EXPENDABLE_LABEL, type VirtualMachine } from '@keelson/shared/model'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { seedOf } from '../../coordinator/src/kinds/cloud-init/index.ts'
 import type { TestAgent } from './agent.ts'
@@ -207,12 +207,37 @@ describe('faults', () => {
 
   it('clones the snapshot of a deleted VM, but does not roll its namesake back', async () => {
     await run('CreateVmSnapshot', SNAPSHOT)
-    await expect(run('DeleteVirtualMachine', { name: 'web' })).rejects.toThrow('monday')
+    await expect(run('DeleteVirtualMachine', { name: 'web' })).rejects.toThrow(
+      'has 1 VM snapshot: monday',
+    )
     await run('DeleteVirtualMachine', { name: 'web', keepVolumes: true })
     await run('CloneVirtualMachine', { snapshot: 'monday', name: 'copy' })
     expect(getVm('copy').status.phase).toBe('Stopped')
     await run('CreateVirtualMachine', vm('web'))
     await expect(run('RollbackVirtualMachine', ROLLBACK)).rejects.toThrow('was not taken of VM')
+  })
+})
+
+describe('an expendable VM snapshot', () => {
+  beforeEach(async () => {
+    await createVm()
+    await run('CreateVmSnapshot', { ...SNAPSHOT, labels: { [EXPENDABLE_LABEL]: 'true' } })
+    await run('DeleteVirtualMachine', { name: 'web', keepVolumes: true })
+  })
+
+  it('is deleted with any of its volumes', async () => {
+    await run('DeleteVolume', { name: 'web-data' })
+    await cluster.wait(10)
+    expect([...ids('snapshot'), ...ids('vmSnapshot')]).toEqual([])
+  })
+
+  it('is kept once its label is removed', async () => {
+    await run('UpdateLabels', {
+      kind: 'vm-snapshot',
+      name: 'monday',
+      removeLabels: [EXPENDABLE_LABEL],
+    })
+    await expect(run('DeleteVolume', { name: 'web-data' })).rejects.toThrow('1 VM snapshot')
   })
 })
 

@@ -1,4 +1,5 @@
 /** Labels of whatever has them, changed in one way. */
+
 import { KeelsonError, suggestion } from '@keelson/shared/errors'
 import { checkLabels, type ObjectMeta } from '@keelson/shared/model'
 import type { ReadonlyTable, StateView } from '../state/index.ts'
@@ -9,6 +10,7 @@ import type { AnyResource } from './kind.ts'
 import { decideUpdateNode } from './node/node.ts'
 import { KINDS } from './registry.ts'
 import { decideUpdateVirtualMachine } from './vm/change.ts'
+import { findVmSnapshot, volumeSnapshotsOf } from './vm-snapshot/status.ts'
 
 declare module './common/command.ts' {
   interface Commands {
@@ -62,6 +64,10 @@ export function decideUpdateLabels(state: StateView, command: CommandOf<'UpdateL
   if (isSame && keys.every((key) => labels[key] === before[key]))
     return draft.decision({ name: id })
   draft.put(kind, id, { ...record, meta: { ...record.meta, labels } } as never)
+  // Labels decide whether a snapshot is expendable, so all its parts must agree.
+  if (kind === 'vmSnapshot')
+    for (const member of volumeSnapshotsOf(state, findVmSnapshot(state, id)))
+      draft.put('snapshot', member.meta.name, { ...member, meta: { ...member.meta, labels } })
   draft.event('Normal', 'Labelled', `${word}/${id}`, JSON.stringify(labels))
   return draft.decision({ name: id })
 }

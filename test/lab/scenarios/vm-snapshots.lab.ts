@@ -7,7 +7,7 @@ import { makeGuestImage } from '../../../agent/src/vms/testing/index.ts'
 import { type NamespaceNode, startNamespaceNode } from '../../machines/namespace-node.ts'
 import { WAIT_MS } from '../guest-shell.ts'
 
-/** Reports what it finds at boot on the disk "boot", then counts on "first" and "second" in turn. */
+/** Reports its state at boot on the disk "boot", then counts on "first" and "second" in turn. */
 const WORKLOAD = `#!/bin/sh
 first=$(disk first) second=$(disk second)
 get() { head -c 20 $1 | tr -dc 0-9; }

@@ -68,7 +68,9 @@ export function blockingSnapshots(state: StateView, name: string): ReadonlySet<s
 
 /** FAILED_PRECONDITION while a volume has snapshots: their data would go with it. */
 export function refuseWithSnapshots(state: StateView, name: string): void {
-  const told = toldOf(blockingSnapshots(state, name), 'snapshot')
+  const blocking = blockingSnapshots(state, name)
+  const ofVms = [...blocking].flatMap((id) => state.snapshots.get(id)!.status.vmSnapshot ?? [])
+  const told = toldOf(new Set(ofVms), 'VM snapshot') || toldOf(blocking, 'snapshot')
   if (told !== '') inUse({ meta: { name } }, `has ${told}`, 'delete the snapshots first')
 }
 

@@ -166,10 +166,14 @@ function abandon(draft: Draft, vm: VirtualMachine, operation: Operation): Taken<
 }
 
 function failOnLostDisk({ state }: Draft, vm: VirtualMachine): Taken<VirtualMachine> {
-  const problem = refusalOf(() =>
-    requireUsable(state, findVmSnapshot(state, vm.status.rollback!.snapshot)),
-  )
-  if (problem === undefined) return undefined
+  const lost = vm.status.disks.find((disk) => {
+    const volume = state.volumes.get(disk.volume)
+    if (!volume || volume.meta.deletionRequestedAt !== undefined) return true
+    const { rollback } = volume.status
+    return rollback && state.snapshots.get(rollback.snapshot)?.status.phase !== 'Ready'
+  })
+  if (!lost) return undefined
+  const problem = `disk "${lost.name}" or its snapshot was lost`
   return [withoutRollback(vm), `${problem}; the VM stays halted, so check its disks`]
 }
 

@@ -1,10 +1,18 @@
 /** The phase of a VM snapshot, which follows from its volume snapshots. */
-import type { Snapshot, VirtualMachine, VmSnapshot, VmSnapshotStatus } from '@keelson/shared/model'
+
+import {
+  isExpendable,
+  type Snapshot,
+  type VirtualMachine,
+  type VmSnapshot,
+  type VmSnapshotStatus,
+} from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { found } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
+import { restoreInProgress } from '../replica/snapshot-copies.ts'
 import { giveUpSnapshot } from '../snapshot/moment.ts'
 
 /** The VM snapshot of that name, or NOT_FOUND. */
@@ -39,7 +47,12 @@ function currentPhase(
   const kept = volumeSnapshotsOf(state, snapshot).filter(
     ({ status }) => status.phase !== 'Deleting',
   )
-  if (kept.length === 0) return { phase: 'Deleting', message: '' }
+  // A drain or a volume's deletion has removed a part of it, and the rest is of no use.
+  const isAbandoned =
+    isExpendable(snapshot) &&
+    kept.length < snapshot.status.disks.length &&
+    !kept.some((member) => restoreInProgress(state, member))
+  if (kept.length === 0 || isAbandoned) return { phase: 'Deleting', message: '' }
   for (const disk of snapshot.status.disks) {
     const status = kept.find(({ meta }) => meta.name === disk.snapshot)?.status
     if (status && status.phase !== 'Failed') continue
