@@ -53,7 +53,7 @@ const MEANINGS: readonly Meaning[] = [
   ],
   [
     'Unreachable',
-    /dial tcp|connection (refused|reset|closed)|broken pipe|timeout|no progress|x509|stale (NFS )?file|service ?unavailable|bad gateway|internal ?(server )?error/i,
+    /dial tcp|connection (refused|reset|closed)|broken pipe|timeout|no progress|x509|input\/output error|stale (NFS )?file|service ?unavailable|bad gateway|internal ?(server )?error/i,
     'the backup target is unreachable; check the server and the network',
   ],
   [
