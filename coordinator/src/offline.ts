@@ -7,6 +7,7 @@ import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { downloadClusterBackup } from './cluster-backups/index.ts'
 import { type DataDirectory, openDataDirectory, type StoreOrder } from './config/index.ts'
+import { markInterrupted } from './kinds/index.ts'
 import { markRestored } from './kinds/recovery/index.ts'
 import { RECORD_FORMS, recordKey } from './state/index.ts'
 import {
@@ -60,10 +61,12 @@ async function restoreFile({ dataDirectory, etcd, file }: RestoreOrder, tell: Te
 
 /** The text of a record with the marks that begin a recovery, in the schema version that it has. */
 export function asRestored(key: string, text: string): string {
-  const [kind] = key.split('/')
-  if (kind !== 'node' && kind !== 'virtualMachine') return text
+  const [kind = ''] = key.split('/')
+  const isRecovered = kind === 'node' || kind === 'virtualMachine'
+  if (!isRecovered && !kind.startsWith('dataBackup')) return text
   const stored = JSON.parse(text)
-  return JSON.stringify({ ...stored, r: markRestored(kind, stored.r) })
+  const r = isRecovered ? markRestored(kind, stored.r) : markInterrupted(kind, stored.r)
+  return JSON.stringify({ ...stored, r })
 }
 
 /**

@@ -101,6 +101,18 @@ it('a restored VM cannot start early, and is deleted if a disk fails', async () 
   expect(cluster.state.volumes.sortedIds()).toEqual(volumes)
 })
 
+it('backs up and restores a VM with the most disks allowed', async () => {
+  const disks = Array.from({ length: 16 }, (_, index) => ({
+    name: `d${index}`,
+    volume: `v${index}`,
+  }))
+  for (const { volume } of disks) await cluster.submit('CreateVolume', { name: volume, spec: SIZE })
+  await cluster.run('CreateVirtualMachine', vm('big', { disks }))
+  await cluster.run('CreateBackup', { name: 'big', virtualMachine: 'big' })
+  await cluster.run('RestoreBackup', { backup: 'big', name: 'copy', replicas: 3 })
+  expect(cluster.status('big')?.restoredAt).toBeDefined()
+})
+
 it('base snapshots do not keep the volumes of a deleted VM', async () => {
   await cluster.run('DeleteVirtualMachine', { name: 'web' }, 'shop')
   await cluster.wait(12)

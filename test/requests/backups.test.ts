@@ -1,5 +1,6 @@
 /** The life of a volume's backups in a whole coordinator: chains, faults and cleanup. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { asRestored } from '../../coordinator/src/offline.ts'
 import { promisableBytes } from '../../coordinator/src/placement/index.ts'
 import { type BackupCluster, SECRETS, startBackupCluster } from './backup-cluster.ts'
 import { vm } from './examples.ts'
@@ -230,6 +231,22 @@ describe('a restore', () => {
     expect(cluster.state.operations.get(name)?.phase).toBe(phase)
     expect(cluster.state.volumes.has('copy')).toBe(false)
     expect(cluster.status('a')?.damaged).toBe(phase === 'Failed')
+  })
+
+  it('does not run again, and no backup is lost, when an older cluster state returns', async () => {
+    cluster.store.faults.set('Upload', 'Hang')
+    await start('RestoreBackup', { backup: 'a', name: 'copy' })
+    await cluster.backUp('b')
+    const old = [...(await cluster.records())]
+    await heal()
+    cluster.store.log.length = 0
+    await cluster.restart(new Map(old.map(([key, text]) => [key, asRestored(key, text)])))
+    await cluster.connect()
+    await cluster.wait(3)
+    expect([tasks(), cluster.status('b')?.phase]).toEqual([['Delete'], 'Failed'])
+    expect(cluster.state.volumes.get('copy')?.status.phase).toBe('Ready')
+    await cluster.run('ScanBackupTarget', { name: 'nas' })
+    expect(cluster.status('b')?.phase).toBe('Ready')
   })
 
   it('is never formatted by its storage class', async () => {

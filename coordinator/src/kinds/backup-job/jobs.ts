@@ -102,7 +102,7 @@ export function nodeFailure(draft: Draft, node: string): string | undefined {
 export function failureOf(draft: Draft, jobs: readonly BackupJob[]): string | undefined {
   for (const { message, node, phase } of jobs) {
     if (phase === 'Failed') return `on ${node}: ${message}`
-    const failure = phase === 'Pending' && nodeFailure(draft, node)
+    const failure = phase !== 'Ready' && nodeFailure(draft, node)
     if (failure) return failure
   }
   return undefined

@@ -34,6 +34,8 @@ export interface BackupRecord extends Backup {
   readonly hasData: boolean
   /** Its repository has damage, so the next backup must be a full one. */
   readonly endsChain?: true
+  /** See `interrupted.ts`. */
+  readonly isInterrupted?: true
 }
 
 /** How one disk gets into the target. */
@@ -64,6 +66,8 @@ export interface RestoreRecord {
   readonly operation: string
   readonly backup: string
   readonly volumes: readonly RestoredVolume[]
+  /** See `interrupted.ts`. */
+  readonly isInterrupted?: true
   readonly vm?: { readonly name: string; readonly runPolicy: RunPolicy }
 }
 

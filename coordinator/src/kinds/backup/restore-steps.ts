@@ -5,6 +5,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { isRestoring, type Operation, RESTORING, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
+import { INTERRUPTED } from '../backup-job/interrupted.ts'
 import {
   endJobs,
   failureOf,
@@ -52,7 +53,8 @@ export function decideAdvanceRestore(
   const draft = createDraft(state, stamp)
   const restore = state.table('dataBackupRestore').get(name)
   const operation = state.operations.get(name)
-  if (restore && operation?.phase === 'Running') advance(draft, restore, operation)
+  if (restore?.isInterrupted) abandon(draft, restore, operation)
+  else if (restore && operation?.phase === 'Running') advance(draft, restore, operation)
   else if (restore) undo(draft, restore)
   return draft.decision({ name })
 }
@@ -154,19 +156,29 @@ function finish(
   backup: BackupRecord,
   operation: Operation,
 ): void {
-  for (const restored of restore.volumes) {
-    const volume = volumeOf(draft, restored)!
-    const conditions = volume.status.conditions.filter(({ type }) => type !== RESTORING)
-    putVolume(draft, withStatus(volume, { conditions }))
-  }
-  endJobs(draft, restore.operation)
-  draft.remove('dataBackupRestore', restore.operation)
+  release(draft, restore)
   // One good disk says nothing about the others.
   if (restore.volumes.length === backup.status.disks.length)
     putBackup(draft, backup, { restoredAt: draft.stamp.now, damaged: false, message: '' })
   const refusal = startVm(draft, restore)
   const stopped = refusal ? `, but the VM cannot start: ${refusal}` : ''
   endOperation(draft, operation, 'Succeeded', `restored backup "${restore.backup}"${stopped}`)
+}
+
+function release(draft: Draft, restore: RestoreRecord): void {
+  for (const volume of restore.volumes.flatMap((one) => volumeOf(draft, one) ?? [])) {
+    const conditions = volume.status.conditions.filter(({ type }) => type !== RESTORING)
+    putVolume(draft, withStatus(volume, { conditions }))
+  }
+  endJobs(draft, restore.operation)
+  draft.remove('dataBackupRestore', restore.operation)
+}
+
+/** The volumes may be complete and in use by now, so they are neither written nor deleted. */
+function abandon(draft: Draft, restore: RestoreRecord, operation: Operation | undefined): void {
+  release(draft, restore)
+  const message = `${INTERRUPTED}; unless it had completed, delete its volumes and restore again`
+  if (operation?.phase === 'Running') endOperation(draft, operation, 'Failed', message)
 }
 
 function startVm(draft: Draft, { vm }: RestoreRecord): string | undefined {

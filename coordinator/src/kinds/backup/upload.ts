@@ -4,6 +4,7 @@
  */
 import { formatSize, type Operation, subjectName } from '@keelson/shared/model'
 import type { BackupTask } from '@keelson/shared/node-items'
+import { INTERRUPTED } from '../backup-job/interrupted.ts'
 import {
   chooseNode,
   endJobs,
@@ -55,7 +56,9 @@ function abandon(draft: Draft, backup: BackupRecord, message: string): Taken<Bac
 export function advanceUpload(draft: Draft, backup: BackupRecord, operation: Operation): void {
   const { state } = draft
   const jobs = jobsOf(state, backup.meta.uid)
-  const failure = failureOf(draft, jobs) ?? snapshotFailure(draft, backup)
+  const failure = backup.isInterrupted
+    ? INTERRUPTED
+    : (failureOf(draft, jobs) ?? snapshotFailure(draft, backup))
   if (failure) {
     abandon(draft, backup, failure)
     return endOperation(draft, operation, 'Failed', failure)

@@ -80,7 +80,8 @@ function startVerify(draft: Draft, backup: BackupRecord, operation: Operation): 
 export function recordDamage(draft: Draft, backup: BackupRecord, jobs: readonly BackupJob[]): void {
   const job = jobs.find(({ status }) => status.failure === 'Damaged')
   if (!job) return
-  putBackup(draft, backup, { damaged: true, message: job.message })
+  const message = `${job.message}; repair repository ${backup.repository}, or new backups may reuse its damaged data`
+  putBackup(draft, backup, { damaged: true, message })
   endChain(draft, backup)
-  draft.event('Warning', 'BackupDamaged', subjectOf(backup), job.message)
+  draft.event('Warning', 'BackupDamaged', subjectOf(backup), message)
 }
