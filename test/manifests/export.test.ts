@@ -5,8 +5,10 @@ import { nouns } from '../../cli/src/commands/index.ts'
 import { type Cluster, startCluster } from './cluster.ts'
 
 const MANIFEST = readFileSync(new URL('every-kind.yaml', import.meta.url), 'utf8')
+/** Records of past work. A backup returns from its target, not from a manifest. */
+const WITHOUT_MANIFEST: readonly string[] = ['Operation', 'Backup']
 const KINDS = nouns.flatMap(({ name, resource }) =>
-  resource && resource !== 'Operation' ? name : [],
+  resource && !WITHOUT_MANIFEST.includes(resource) ? name : [],
 )
 
 let source: Cluster

@@ -189,6 +189,31 @@ export const RESOURCES: Readonly<Record<string, Resource>> = {
       () => ['RollbackSnapshot', { snapshot: existing('snapshot') }],
     ],
   },
+  BackupTarget: {
+    kind: 'dataBackupTarget',
+    weight: 2,
+    requests: () => [
+      () => ['CreateBackupTarget', { name: 'nas', spec: { location: '/mnt/backups' } }],
+      () => ['SetBackupTargetSecrets', { name: 'nas', recoveryKey: 'a'.repeat(64) }],
+    ],
+  },
+  Backup: {
+    kind: 'dataBackup',
+    weight: 5,
+    requests({ chance, existing, fresh }) {
+      const backup = existing('dataBackup')
+      return [
+        () => ['CreateBackup', { ...fresh('dataBackup'), volume: existing('volume') }],
+        () => [
+          'CreateBackup',
+          { ...fresh('dataBackup'), virtualMachine: existing('virtualMachine') },
+        ],
+        () => ['RestoreBackup', { backup, start: true }],
+        () => ['RestoreBackup', { backup, name: fresh('volume').name, start: chance(0.5) }],
+        () => ['VerifyBackup', { name: backup }],
+      ]
+    },
+  },
   Image: {
     kind: 'image',
     weight: 1,

@@ -39,9 +39,10 @@ function ownSnapshot(check: SpecCheck): FieldRule {
   }
 }
 
-/** Rules for the sources of snapshots, rollbacks and clones. */
+/** Rules for the sources of snapshots, backups, rollbacks and clones. */
 export const VM_SNAPSHOTS: FieldTable<FieldRule> = {
   CreateVmSnapshotRequest: { virtualMachine: ownVm(ownsWritableDisks) },
+  CreateBackupRequest: { virtualMachine: ownVm(ownsWritableDisks) },
   RollbackVirtualMachineRequest: { snapshot: ownSnapshot(ownsWritableDisks) },
   CloneVirtualMachineRequest: {
     virtualMachine: ownVm(couldCreate),

@@ -13,7 +13,7 @@ import type { BackupJob, BackupRecord } from './records.ts'
 const OFFLINE_TIMEOUT_MS = 600_000
 
 /** Why `chooseNode` found none. */
-export const NO_NODE = 'no online node has restic; install it on the nodes and restart their agents'
+export const NO_NODE = 'no online node has restic; install it with apt-get install restic'
 
 const countByNode = createTally(({ node }: BackupJob) => node)
 

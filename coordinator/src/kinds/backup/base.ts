@@ -112,7 +112,7 @@ export function chooseReplica(state: StateView, volume: Volume, backup: BackupRe
     refuse(
       volume,
       `cannot be backed up: restic is not installed on ${replicas.map(({ node }) => node).join(', ')}`,
-      'install restic there, and restart or upgrade the agent',
+      'install restic there, or upgrade the agent',
     )
   const base = backup.spec.full ? undefined : baseOf(state, volume, backup)
   const cost = ({ node }: Replica): number =>

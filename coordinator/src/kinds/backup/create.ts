@@ -5,6 +5,7 @@ import {
   checkLabels,
   checkScopedName,
   formatSize,
+  isWithin,
   type Replica,
   type VirtualMachine,
   type Volume,
@@ -57,7 +58,7 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
     const operation = state.runningOperation('BackupCreate', `backup/${name}`)?.meta.name ?? ''
     return draft.decision({ name, operation })
   }
-  const vm = volume === '' ? findMachine(state, virtualMachine) : undefined
+  const vm = volume === '' ? withOwnDisks(state, findMachine(state, virtualMachine)) : undefined
   const volumes = (vm?.spec.disks.map(volumeOf) ?? [volume]).map((one) => findVolume(state, one))
   const source = describeSource(state, volumes, vm)
   const message = 'taking snapshots'
@@ -84,6 +85,15 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
   const operation = startOperation(draft, 'BackupCreate', subjectOf(backup), message)
   draft.event('Normal', 'BackupStarted', subjectOf(backup), `${nameSource(backup)} to ${target}`)
   return draft.decision({ name, operation })
+}
+
+/** A volume that another owner shares read-only is that owner's to back up. */
+function withOwnDisks(state: StateView, vm: VirtualMachine): VirtualMachine {
+  const disks = vm.spec.disks.filter((disk) => {
+    const { tenant = '' } = findVolume(state, volumeOf(disk)).meta
+    return !disk.readOnly || isWithin(tenant, vm.meta.tenant ?? '')
+  })
+  return { ...vm, spec: { ...vm.spec, disks } }
 }
 
 function nameSource({ spec }: BackupRecord): string {

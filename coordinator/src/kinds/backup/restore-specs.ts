@@ -7,21 +7,10 @@ import {
   type VolumeSpec,
 } from '@keelson/shared/model'
 import { defaultClassOf } from '../../state/index.ts'
-import type { BackupRecord } from '../backup-job/records.ts'
-import type { CommandOf, Labels } from '../common/command.ts'
-import type { Draft } from '../common/draft.ts'
+import type { Labels } from '../common/command.ts'
 import { admitVolumeSpec } from '../replica/admit.ts'
-import { type Saved, sourceOf } from './source.ts'
-
-/** A restore that is being decided. */
-export interface RestoreContext {
-  readonly draft: Draft
-  readonly command: CommandOf<'RestoreBackup'>
-  readonly backup: BackupRecord
-  readonly tenant: string
-  /** Collects what the user should know about the result. */
-  readonly notes: Set<string>
-}
+import type { RestoreContext, Saved } from './networks/index.ts'
+import { sourceOf } from './source.ts'
 
 const AFFINITY_KINDS = {
   Volume: 'volume',

@@ -17,14 +17,14 @@ import { admitMachineSpec } from '../vm/admit.ts'
 import { asExistingVolume } from '../vm/from-volumes.ts'
 import { decideCreateVirtualMachine } from '../vm/machine.ts'
 import { volumeOf } from '../volume/writers.ts'
-import { restoreNetworks, restoreRouting } from './restore-networks.ts'
 import {
   type RestoreContext,
-  restoredLabels,
-  restoredRules,
-  restoredVolumeSpec,
-} from './restore-specs.ts'
-import { type SavedVm, sourceOf } from './source.ts'
+  restoreNetworks,
+  restoreRouting,
+  type SavedVm,
+} from './networks/index.ts'
+import { restoredLabels, restoredRules, restoredVolumeSpec } from './restore-specs.ts'
+import { sourceOf } from './source.ts'
 
 /** Adds the VM, its empty volumes and its missing networks to the draft. */
 export function createRestoredVm(

@@ -22,7 +22,8 @@ import { copiesOf } from '../replica/stable.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'
 import { decideCreateVolume } from '../volume/volume.ts'
 import { findReadyBackup } from './lookup.ts'
-import { type RestoreContext, restoredLabels, restoredVolumeSpec } from './restore-specs.ts'
+import type { RestoreContext } from './networks/index.ts'
+import { restoredLabels, restoredVolumeSpec } from './restore-specs.ts'
 import { createRestoredVm } from './restore-vm.ts'
 import { sourceOf } from './source.ts'
 
@@ -101,7 +102,7 @@ function markRestoring(draft: Draft, backup: BackupRecord, disk: NewDisk): Resto
     refuse(
       volume,
       `cannot be restored: restic is not installed on ${nodes.join(', ')}`,
-      'install restic there, and restart or upgrade the agent',
+      'install restic there, or upgrade the agent',
     )
   const message = `from backup "${backup.meta.name}"`
   const condition = { type: RESTORING, status: 'True', reason: 'BackupRestore', message } as const

@@ -2,41 +2,10 @@
  * What a backup records about its source, so that an empty cluster can recreate it. This is the
  * `record` of the manifest, and so stored data: fields can only be added, as optional ones.
  */
-import type {
-  LoadBalancerSpec,
-  NetworkSpec,
-  ObjectMeta,
-  RouterSpec,
-  SecurityGroup,
-  SecurityGroupSpec,
-  VirtualMachine,
-  VirtualMachineInterface,
-  VirtualMachineSpec,
-  Volume,
-  VolumeSpec,
-} from '@keelson/shared/model'
-import { parseSelector } from '@keelson/shared/model'
+import type { VirtualMachine, Volume, VolumeSpec } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
-import type { Labels } from '../common/command.ts'
-
-/** An object as a manifest for `apply` would describe it. Names are IDs. */
-export interface Saved<Spec> {
-  readonly name: string
-  /** Empty for the administrator. */
-  readonly tenant: string
-  readonly labels: Labels
-  readonly spec: Spec
-}
-
-/** A VM with the addresses it had, and the network objects around it. */
-export interface SavedVm extends Saved<VirtualMachineSpec> {
-  readonly addresses: readonly Pick<VirtualMachineInterface, 'macAddress' | 'ipAddresses'>[]
-  readonly networks: readonly Saved<NetworkSpec>[]
-  readonly routers: readonly Saved<RouterSpec>[]
-  readonly securityGroups: readonly Saved<SecurityGroupSpec>[]
-  readonly loadBalancers: readonly Saved<LoadBalancerSpec>[]
-}
+import { type Saved, type SavedVm, save, saveVm } from './networks/index.ts'
 
 /** The source of a backup. */
 export type BackupSource = {
@@ -60,46 +29,4 @@ export function describeSource(
 ): BackupSource {
   const { tenant = '', uid } = (vm ?? volumes[0]!).meta
   return { uid, tenant, volumes: volumes.map(save), ...(vm && { vm: saveVm(state, vm) }) }
-}
-
-function save<Spec>({ meta, spec }: { meta: ObjectMeta; spec: Spec }): Saved<Spec> {
-  return { name: meta.name, tenant: meta.tenant ?? '', labels: meta.labels, spec }
-}
-
-function saveVm(state: StateView, vm: VirtualMachine): SavedVm {
-  const attached = vm.spec.interfaces.map(({ network }) => network)
-  const routers = [...state.table('router').values()].filter(
-    ({ meta, spec }) =>
-      meta.deletionRequestedAt === undefined && spec.networks.some((one) => attached.includes(one)),
-  )
-  const networks = new Set([...attached, ...routers.flatMap(({ spec }) => spec.networks)])
-  const selectsVm = ({ meta, spec }: { meta: ObjectMeta; spec: { machineSelector: string } }) =>
-    meta.tenant === vm.meta.tenant && parseSelector(spec.machineSelector)(vm.meta.labels)
-  const groups = [...state.table('securityGroup').values()].filter(selectsVm)
-  return {
-    ...save(vm),
-    addresses: vm.status.interfaces.map(({ ipAddresses, macAddress }) => ({
-      macAddress,
-      ipAddresses,
-    })),
-    networks: [...networks].flatMap((name) => state.table('network').get(name) ?? []).map(save),
-    routers: routers.map(({ meta, spec, status: { floatingAddresses } }) => {
-      const exit = spec.exit && { exit: { ...spec.exit, floatingAddresses } }
-      return save({ meta, spec: { ...spec, ...exit } })
-    }),
-    securityGroups: withReferencedGroups(state, groups).map(save),
-    loadBalancers: [...state.table('loadBalancer').values()]
-      .filter(selectsVm)
-      .map(({ meta, spec, status }) => save({ meta, spec: { ...spec, address: status.address } })),
-  }
-}
-
-function withReferencedGroups(state: StateView, groups: readonly SecurityGroup[]): SecurityGroup[] {
-  const all = new Set(groups)
-  for (const { spec } of all)
-    for (const name of spec.rules.flatMap((rule) => rule.groups)) {
-      const group = state.table('securityGroup').get(name)
-      if (group) all.add(group)
-    }
-  return [...all]
 }

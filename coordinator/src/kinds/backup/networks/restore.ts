@@ -10,22 +10,32 @@ import {
   type NetworkSpec,
   type RouterSpec,
 } from '@keelson/shared/model'
-import { reachingHosts } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
-import type { Stamp } from '../common/command.ts'
-import { derivedUid, include } from '../common/compose.ts'
-import type { Decision } from '../common/draft.ts'
-import { newMeta } from '../common/lookup.ts'
-import { forbid } from '../common/refuse.ts'
-import { decideCreateBalancer } from '../load-balancer/balancer.ts'
-import { admitLoadBalancerSpec } from '../load-balancer/resource.ts'
-import { admitNetworkSpec } from '../network/admit.ts'
-import { decideCreateNetwork } from '../network/network.ts'
-import { admitRouterSpec } from '../router/resource.ts'
-import { decideCreateRouter, decideUpdateRouter } from '../router/router.ts'
-import { admitSecurityGroupSpec } from '../security-group/resource.ts'
-import type { RestoreContext } from './restore-specs.ts'
-import type { Saved, SavedVm } from './source.ts'
+import { reachingHosts } from '../../../placement/index.ts'
+import type { StateView } from '../../../state/index.ts'
+import type { BackupRecord } from '../../backup-job/records.ts'
+import type { CommandOf, Stamp } from '../../common/command.ts'
+import { derivedUid, include } from '../../common/compose.ts'
+import type { Decision, Draft } from '../../common/draft.ts'
+import { newMeta } from '../../common/lookup.ts'
+import { forbid } from '../../common/refuse.ts'
+import { decideCreateBalancer } from '../../load-balancer/balancer.ts'
+import { admitLoadBalancerSpec } from '../../load-balancer/resource.ts'
+import { admitNetworkSpec } from '../../network/admit.ts'
+import { decideCreateNetwork } from '../../network/network.ts'
+import { admitRouterSpec } from '../../router/resource.ts'
+import { decideCreateRouter, decideUpdateRouter } from '../../router/router.ts'
+import { admitSecurityGroupSpec } from '../../security-group/resource.ts'
+import type { Saved, SavedVm } from './save.ts'
+
+/** A restore that is being decided. */
+export interface RestoreContext {
+  readonly draft: Draft
+  readonly command: CommandOf<'RestoreBackup'>
+  readonly backup: BackupRecord
+  readonly tenant: string
+  /** Collects what the user should know about the result. */
+  readonly notes: Set<string>
+}
 
 /** Leaves space in the transaction for the rest of the restore. */
 const MAX_WRITES = 100

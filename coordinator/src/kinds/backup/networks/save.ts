@@ -1,0 +1,77 @@
+/** A VM and the network objects around it, as a manifest stores them; see `../source.ts`. */
+import type {
+  LoadBalancerSpec,
+  NetworkSpec,
+  ObjectMeta,
+  RouterSpec,
+  SecurityGroup,
+  SecurityGroupSpec,
+  VirtualMachine,
+  VirtualMachineInterface,
+  VirtualMachineSpec,
+} from '@keelson/shared/model'
+import { parseSelector } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import type { Labels } from '../../common/command.ts'
+
+/** An object as a manifest for `apply` would describe it. Names are IDs. */
+export interface Saved<Spec> {
+  readonly name: string
+  /** Empty for the administrator. */
+  readonly tenant: string
+  readonly labels: Labels
+  readonly spec: Spec
+}
+
+/** A VM with the addresses it had, and the network objects around it. */
+export interface SavedVm extends Saved<VirtualMachineSpec> {
+  readonly addresses: readonly Pick<VirtualMachineInterface, 'macAddress' | 'ipAddresses'>[]
+  readonly networks: readonly Saved<NetworkSpec>[]
+  readonly routers: readonly Saved<RouterSpec>[]
+  readonly securityGroups: readonly Saved<SecurityGroupSpec>[]
+  readonly loadBalancers: readonly Saved<LoadBalancerSpec>[]
+}
+
+/** The part of a record that a restore needs. */
+export function save<Spec>({ meta, spec }: { meta: ObjectMeta; spec: Spec }): Saved<Spec> {
+  return { name: meta.name, tenant: meta.tenant ?? '', labels: meta.labels, spec }
+}
+
+/** Saves a VM with its networks, and with the objects that route or filter its traffic. */
+export function saveVm(state: StateView, vm: VirtualMachine): SavedVm {
+  const attached = vm.spec.interfaces.map(({ network }) => network)
+  const routers = [...state.table('router').values()].filter(
+    ({ meta, spec }) =>
+      meta.deletionRequestedAt === undefined && spec.networks.some((one) => attached.includes(one)),
+  )
+  const networks = new Set([...attached, ...routers.flatMap(({ spec }) => spec.networks)])
+  const selectsVm = ({ meta, spec }: { meta: ObjectMeta; spec: { machineSelector: string } }) =>
+    meta.tenant === vm.meta.tenant && parseSelector(spec.machineSelector)(vm.meta.labels)
+  const groups = [...state.table('securityGroup').values()].filter(selectsVm)
+  return {
+    ...save(vm),
+    addresses: vm.status.interfaces.map(({ ipAddresses, macAddress }) => ({
+      macAddress,
+      ipAddresses,
+    })),
+    networks: [...networks].flatMap((name) => state.table('network').get(name) ?? []).map(save),
+    routers: routers.map(({ meta, spec, status: { floatingAddresses } }) => {
+      const exit = spec.exit && { exit: { ...spec.exit, floatingAddresses } }
+      return save({ meta, spec: { ...spec, ...exit } })
+    }),
+    securityGroups: withReferencedGroups(state, groups).map(save),
+    loadBalancers: [...state.table('loadBalancer').values()]
+      .filter(selectsVm)
+      .map(({ meta, spec, status }) => save({ meta, spec: { ...spec, address: status.address } })),
+  }
+}
+
+function withReferencedGroups(state: StateView, groups: readonly SecurityGroup[]): SecurityGroup[] {
+  const all = new Set(groups)
+  for (const { spec } of all)
+    for (const name of spec.rules.flatMap((rule) => rule.groups)) {
+      const group = state.table('securityGroup').get(name)
+      if (group) all.add(group)
+    }
+  return [...all]
+}
