@@ -52,6 +52,16 @@ describe('what is wrong with a message', () => {
   })
 })
 
+it.each(['rerun-on-failure', 'RERUN_ON_FAILURE', 'RerunOnFailure'])(
+  'accepts the enum value %s',
+  (runPolicy) => {
+    expect(findFieldProblem(MACHINE, { runPolicy })).toBeUndefined()
+    expect(withFullWords(MACHINE, { runPolicy })).toEqual({
+      runPolicy: 'RUN_POLICY_RERUN_ON_FAILURE',
+    })
+  },
+)
+
 it('short words become those of the contract, wherever they stand', () => {
   const policy = {
     scope: 'storage-class',
