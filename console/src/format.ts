@@ -56,3 +56,9 @@ export function words(name: string): string {
 /** What fits into a drawing; the rest belongs in a title. */
 export const cut = (text: string, most: number) =>
   text.length > most ? `${text.slice(0, most - 1)}…` : text
+
+/** "500 IOPS, 100 MiB/s", or "none". */
+export function diskLimits({ bytesPerSecond = 0, iops = 0 } = {}): string {
+  const limits = [iops && `${count(iops)} IOPS`, bytesPerSecond && `${bytes(bytesPerSecond)}/s`]
+  return limits.filter(Boolean).join(', ') || 'none'
+}

@@ -74,6 +74,11 @@ export function hrefOf(subject: string): string | undefined {
     volume: 'volumes',
     vm: 'machines',
     network: 'networks',
+    image: 'images',
+    router: 'routers',
+    'load-balancer': 'load-balancers',
+    'security-group': 'security-groups',
+    class: 'classes',
     tenant: 'tenants',
   }
   const page = pages[kind]

@@ -43,13 +43,25 @@ const CALLERS = 16
 /** Pages that show what is there; others say that they compute. */
 const PAGES = ['overview', 'racks', 'volumes', 'machines']
 
+/** The compressed size of main.js and the modules that it imports statically. */
+function startupBytes(): number {
+  const files = new Set(globSync('dist/console/*/main.js'))
+  let total = 0
+  for (const file of files) {
+    const code = readFileSync(file, 'utf8')
+    total += gzipSync(code, { level: 9 }).length
+    for (const [, name] of code.matchAll(/(?:from|import)"\.\/([^"]+)"/g))
+      files.add(file.replace(/[^/]+$/, name!))
+  }
+  return total
+}
+
 /** Pages, frames, memory, and what an open console costs the coordinator. */
 export async function benchConsole(note: Note): Promise<void> {
   execFileSync(process.execPath, ['console/build.ts'])
-  const [main = ''] = globSync('dist/console/*/main.js')
-  const sizeKb = gzipSync(readFileSync(main), { level: 9 }).length / 1_000
+  const sizeKb = startupBytes() / 1_000
   note({
-    name: 'console, its code without charts',
+    name: 'console, JavaScript of the overview',
     value: sizeKb,
     unit: 'kB',
     better: 'lower',

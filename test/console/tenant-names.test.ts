@@ -1,6 +1,6 @@
 /** Two tenants with the same names, in the web console. */
 import { execFileSync } from 'node:child_process'
-import type { Page } from 'playwright-core'
+import type { Locator, Page } from 'playwright-core'
 import { expect, it } from 'vitest'
 import { startCluster } from '../manifests/cluster.ts'
 import { newVisitor, startBrowser } from './browser.ts'
@@ -10,10 +10,12 @@ async function create(
   list: string,
   title: string,
   fields: Readonly<Record<string, string>>,
+  choose?: (dialog: Locator) => Promise<void>,
 ): Promise<void> {
   await page.goto(new URL(`/#/${list}`, page.url()).href)
   await page.getByRole('button', { name: `${title}…` }).click()
   const dialog = page.getByRole('dialog')
+  await choose?.(dialog)
   for (const [label, value] of Object.entries(fields))
     await dialog.getByLabel(new RegExp(`^${label}`)).fill(value)
   await dialog.getByText(new RegExp(`^${fields.Name}: `)).waitFor()
@@ -40,12 +42,21 @@ it('two tenants each create web, lan and data, and the administrator tells them 
     await using page = await signIn(JSON.parse(await cluster.ok(line)).token)
     await create(page, 'networks', 'New network', { Name: 'lan' })
     await create(page, 'volumes', 'New volume', { Replicas: '1', Name: 'data' })
-    await create(page, 'machines', 'New VM', {
-      Replicas: '1',
-      Network: 'lan',
-      'Existing volume': 'data',
-      Name: 'web',
-    })
+    await create(
+      page,
+      'machines',
+      'New VM',
+      {
+        Replicas: '1',
+        Name: 'web',
+      },
+      async (dialog) => {
+        await dialog.getByLabel('Boot from').selectOption('Empty disk')
+        await dialog.getByRole('checkbox', { name: /^lan / }).check()
+        await dialog.getByRole('button', { name: 'Add disk' }).click()
+        await dialog.getByLabel('Volume', { exact: true }).selectOption('data')
+      },
+    )
     await expect
       .poll(async () => (await cluster.show('vm', `${tenant}/web`)).status)
       .toMatchObject({ phase: 'VIRTUAL_MACHINE_PHASE_RUNNING', node: 'sim-a-01' })
@@ -55,7 +66,7 @@ it('two tenants each create web, lan and data, and the administrator tells them 
   await page.goto(new URL('/#/machines', page.url()).href)
   await page.getByRole('row').getByText('bank/web', { exact: true }).click()
   for (const name of ['bank/data', 'bank/web', 'bank/lan']) {
-    await page.getByRole('complementary').getByRole('link', { name, exact: true }).first().click()
+    await page.getByRole('main').getByRole('link', { name, exact: true }).first().click()
     await page.getByRole('heading', { name, exact: true }).waitFor()
   }
 })

@@ -29,6 +29,8 @@ export interface RunContext {
 export interface Action<Row extends Named> {
   /** "Delete". */
   readonly title: string
+  /** For the dialog's title, if the action affects only a part of the row: "disk root". */
+  readonly target?: string
   /** "deleted". */
   readonly done: string
   /** The call it is, which not everybody may make. */
@@ -39,6 +41,8 @@ export interface Action<Row extends Named> {
   readonly isElsewhere?: true
   /** Only for one thing at a time. */
   readonly isForOne?: true
+  /** The action is offered only if this holds for a selected row. */
+  readonly appliesTo?: (row: Row) => boolean
   readonly fieldsOf?: (rows: readonly Row[]) => readonly Field[]
   /** Replaces the initial values of fields. */
   readonly preset?: Values

@@ -27,7 +27,7 @@ export function orderOf(
     done: 'is created',
     method: 'ApplyApp',
     fieldsOf: () => [
-      { name: '/name', label: 'Name', kind: 'text' },
+      { name: '/name', label: 'Name', kind: 'text', required: true },
       { name: '/tenant', label: 'Tenant', kind: 'tenant', initial: tenant },
       ...fieldsOfSchema(schema),
     ],

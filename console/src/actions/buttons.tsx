@@ -37,10 +37,11 @@ export function ActionButtons<Row extends Managed>({
       openAction({ action, rows, noun, onClose: (isDone) => isDone && onDone?.() })
     else toast(hindrance)
   }
-  const more = actions.slice(shown)
+  const offered = actions.filter(({ appliesTo }) => !appliesTo || rows.some(appliesTo))
+  const more = offered.slice(shown)
   return (
     <div class="actions">
-      {actions.slice(0, shown).map((action) => {
+      {offered.slice(0, shown).map((action) => {
         const hindrance = hindranceOf(action)
         return (
           <button

@@ -45,10 +45,12 @@ export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>)
   const onClose = () => props.onClose(done !== undefined)
 
   const about = things.length === 1 ? (things[0]?.meta.name ?? '') : many(things.length, noun)
-  const title = `${action.title} ${about}`.trim()
+  const title = [action.title, action.target ?? about]
+    .filter(Boolean)
+    .join(action.title.includes(' ') ? ': ' : ' ')
   const possible = checked?.filter(({ isWell }) => isWell).map(({ row }) => row) ?? []
   const word = things.length === 1 ? (things[0]?.meta.name ?? '') : String(possible.length)
-  const incomplete = `To continue, complete: ${invalid.map(({ label }) => label).join(', ')}.`
+  const incomplete = `To continue, fill in or correct: ${invalid.map(({ label }) => label).join(', ')}.`
   const hindrance =
     invalid.length > 0
       ? incomplete

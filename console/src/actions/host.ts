@@ -2,11 +2,13 @@
 import type { Node } from '@keelson/shared/model'
 import { ask, confirmNodeOff, updateNode } from '@keelson/shared/web'
 import { many } from '../format.ts'
+import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
 
 const CORDON: Action<Node> = {
   title: 'Cordon',
   done: 'is cordoned',
+  commandOf: ({ meta }) => cli('node cordon', [meta.name]),
   method: 'UpdateNode',
   async run({ meta: { name } }, _, dryRun) {
     await ask(updateNode, { name, schedulable: false, dryRun })
@@ -17,6 +19,7 @@ const CORDON: Action<Node> = {
 const UNCORDON: Action<Node> = {
   title: 'Uncordon',
   done: 'is uncordoned',
+  commandOf: ({ meta }) => cli('node uncordon', [meta.name]),
   method: 'UpdateNode',
   async run({ meta: { name } }, _, dryRun) {
     await ask(updateNode, { name, schedulable: true, dryRun })
@@ -28,6 +31,7 @@ const CONFIRM_OFF: Action<Node> = {
   title: 'Confirm off',
   done: 'is confirmed off',
   method: 'ConfirmNodeOff',
+  commandOf: ({ meta }, { reason }) => cli('node confirm-off', [meta.name], { reason }),
   fieldsOf: () => [
     {
       name: 'reason',

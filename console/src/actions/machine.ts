@@ -7,16 +7,25 @@ import {
   updateVirtualMachine,
 } from '@keelson/shared/web'
 import { many, words } from '../format.ts'
+import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
+import { labelsAction } from './labels.ts'
+import { protectionActions } from './protection.ts'
+import { RESIZE_VM } from './vm-edit.ts'
+import { POWER_ACTIONS } from './vm-power.ts'
+import { CLONE_VM } from './vm-snapshot.ts'
 
 const POLICIES: readonly RunPolicy[] = ['Always', 'Halted', 'Manual', 'RerunOnFailure', 'Once']
 
 /** All of them. */
 export const MACHINE_ACTIONS: readonly Action<VirtualMachine>[] = [
+  ...POWER_ACTIONS,
   {
-    title: 'Move',
-    done: 'moves',
+    title: 'Migrate',
+    done: 'started',
     method: 'MoveVirtualMachine',
+    commandOf: ({ meta }, { restart, to }) =>
+      cli('vm migrate', [meta.name], { to, 'allow-restart': restart === 'yes' }),
     fieldsOf: () => [
       {
         name: 'to',
@@ -33,10 +42,17 @@ export const MACHINE_ACTIONS: readonly Action<VirtualMachine>[] = [
       return placementReport?.summary || `from ${status.node || 'no node'} to ${target}`
     },
   },
+  RESIZE_VM,
+  CLONE_VM,
+  labelsAction('vm'),
   {
-    title: 'Start or stop',
+    title: 'Set run policy',
     done: 'has its new run policy',
     method: 'UpdateVirtualMachine',
+    commandOf: ({ meta }, { runPolicy = '' }) =>
+      cli('vm update', [meta.name], {
+        'run-policy': words(runPolicy).toLowerCase().replaceAll(' ', '-'),
+      }),
     isElsewhere: true,
     fieldsOf: ([machine]) => [
       {
@@ -44,7 +60,7 @@ export const MACHINE_ACTIONS: readonly Action<VirtualMachine>[] = [
         label: 'Run policy',
         kind: 'choice',
         options: POLICIES,
-        initial: machine?.spec.runPolicy === 'Halted' ? 'Always' : 'Halted',
+        initial: machine?.spec.runPolicy ?? 'Always',
       },
     ],
     async run({ meta, spec }, { runPolicy = '' }, dryRun) {
@@ -54,10 +70,13 @@ export const MACHINE_ACTIONS: readonly Action<VirtualMachine>[] = [
       return [change, placementReport?.summary].filter(Boolean).join('; ')
     },
   },
+  ...protectionActions('vm'),
   {
     title: 'Delete',
     done: 'is deleted',
     method: 'DeleteVirtualMachine',
+    commandOf: ({ meta }, { keep }) =>
+      cli('vm delete', [meta.name], { 'keep-volumes': keep === 'yes' }),
     loses: true,
     isElsewhere: true,
     fieldsOf: () => [{ name: 'keep', label: 'Keep its volumes', kind: 'flag' }],

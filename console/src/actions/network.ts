@@ -1,49 +1,170 @@
-/** What can be done to networks. */
-import { type Network, qualifiedName } from '@keelson/shared/model'
-import { ask, createNetwork, deleteNetwork } from '@keelson/shared/web'
+/** Actions on networks. */
+import type { Network, NetworkSpec, Subnet } from '@keelson/shared/model'
+import {
+  createNetwork,
+  deleteNetwork,
+  type GetNetworkResponse,
+  getNetwork,
+  updateNetwork,
+} from '@keelson/shared/web'
+import { useIdentity } from '../data/index.ts'
+import {
+  type Field,
+  flagValue,
+  listOf,
+  rowsOf,
+  type UseOptions,
+  type Values,
+} from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
+import { createAction, deleteAction, editAction, type ResourceForm } from './resource.ts'
 
-const listOf = (text: string) => text.split(/[\s,]+/).filter((part) => part !== '')
+const useKindOptions: UseOptions = () => {
+  const disabled = useIdentity().value?.tenant !== undefined
+  return [
+    { value: 'Geneve', label: 'Overlay' },
+    { value: 'Vlan', label: 'External, VLAN', disabled },
+    { value: 'Flat', label: 'External, untagged', disabled },
+  ]
+}
+const isPhysical = ({ kind }: Values): boolean => kind !== 'Geneve'
 
-/** A new network in tunnels; those outside take more than one form. */
-export const CREATE_NETWORK: Action<Managed> = {
-  title: 'New network',
-  done: 'made',
-  method: 'CreateNetwork',
-  makes: ({ name = '', tenant }) => `network/${qualifiedName(tenant, name)}`,
-  fieldsOf: () => [
-    { name: 'name', label: 'Name', kind: 'text' },
-    { name: 'subnet', label: 'Subnet', kind: 'text', initial: '10.1.0.0/24' },
-    {
-      name: 'gateway',
-      label: 'Gateway',
-      kind: 'text',
-      initial: '10.1.0.1',
-      hint: 'Router address in the subnet. Leave empty for no gateway.',
-    },
-    { name: 'dns', label: 'DNS servers', kind: 'text', hint: 'Leave empty for none.' },
-    { name: 'tenant', label: 'Tenant', kind: 'tenant', hint: 'Leave empty for your own tenant.' },
-    { name: 'share', label: 'Share with descendant tenants', kind: 'flag' },
-  ],
-  async run(_, values, dryRun) {
-    const { dns = '', gateway = '', name = '', share, subnet = '', tenant = '' } = values
-    const dhcp = { dnsServers: listOf(dns) }
-    const subnets = subnet === '' ? [] : [{ cidr: subnet, gateway, dhcp }]
-    const spec = { subnets, sharedWithChildren: share === 'yes' }
-    const { network } = await ask(createNetwork, { name, spec, tenant, dryRun })
-    return `${name}: segment ${network?.status.vni}`
+/** Immutable, so only a new network has these fields. */
+const SEGMENT_FIELDS: readonly Field[] = [
+  { name: 'kind', label: 'Type', kind: 'choice', initial: 'Geneve', useOptions: useKindOptions },
+  { name: 'physical', label: 'Physical network', kind: 'text', required: true, when: isPhysical },
+  {
+    name: 'vlan',
+    label: 'VLAN ID',
+    kind: 'number',
+    placeholder: 'Automatic',
+    when: ({ kind }) => kind === 'Vlan',
+    errorPattern: /^spec\.vlan/,
   },
+  {
+    name: 'bridge',
+    label: 'Bridge',
+    kind: 'text',
+    placeholder: 'From the hardware profiles',
+    when: isPhysical,
+  },
+]
+
+const SUBNET_COLUMNS: readonly Field[] = [
+  { name: 'cidr', label: 'CIDR', kind: 'text', required: true },
+  { name: 'gateway', label: 'Gateway', kind: 'text', placeholder: 'None' },
+  { name: 'dhcp', label: 'DHCP', kind: 'choice', options: ['on', 'off'], initial: 'on' },
+  { name: 'dns', label: 'DNS servers', kind: 'text', when: ({ dhcp }) => dhcp === 'on' },
+]
+const FIRST_SUBNET: Values = { cidr: '10.1.0.0/24', gateway: '10.1.0.1', dhcp: 'on' }
+
+const subnetRow = ({ cidr, dhcp, gateway }: Subnet): Values => ({
+  stored: cidr,
+  cidr,
+  gateway,
+  dhcp: dhcp ? 'on' : 'off',
+  dns: dhcp?.dnsServers.join(', ') ?? '',
+})
+
+function subnetOf({ cidr, dhcp, dns, gateway, stored }: Values, spec?: NetworkSpec): object {
+  const before = spec?.subnets.find((subnet) => subnet.cidr === stored)
+  return {
+    ...before,
+    cidr,
+    gateway,
+    dhcp: dhcp === 'on' ? { ...before?.dhcp, dnsServers: listOf(dns) } : null,
+  }
 }
 
-/** All of them. */
-export const NETWORK_ACTIONS: readonly Action<Network>[] = [
-  {
-    title: 'Delete',
-    done: 'is deleted',
-    method: 'DeleteNetwork',
-    async run({ meta }, _, dryRun) {
-      await ask(deleteNetwork, { name: meta.name, dryRun })
-      return 'no VM is attached'
-    },
+const segmentOf = ({ bridge, kind, physical, vlan }: Values): object =>
+  physical
+    ? {
+        kind,
+        physicalNetwork: physical,
+        vlanId: Number(vlan),
+        bridgeMappings: bridge ? [{ bridge }] : [],
+      }
+    : {}
+
+const FORM: ResourceForm<Network, GetNetworkResponse> = {
+  kind: 'Network',
+  noun: 'network',
+  command: 'network',
+  isWide: true,
+  get: getNetwork,
+  create: createNetwork,
+  update: updateNetwork,
+  rowOf: ({ network }) => network,
+  fieldsOf(current) {
+    const spec = current?.spec
+    const group = 'Advanced'
+    return [
+      ...(spec ? [] : SEGMENT_FIELDS),
+      {
+        name: 'subnets',
+        label: 'Subnets',
+        kind: 'rows',
+        rowNoun: 'subnet',
+        columns: SUBNET_COLUMNS,
+        initial: JSON.stringify(spec?.subnets.map(subnetRow) ?? [FIRST_SUBNET]),
+        hint: 'At most one IPv4 and one IPv6 subnet. A router uses the gateway address.',
+        errorPattern: /subnet|overlap/,
+      },
+      {
+        name: 'share',
+        label: 'Share with descendant tenants',
+        kind: 'flag',
+        initial: flagValue(spec?.sharedWithChildren),
+      },
+      {
+        group,
+        name: 'domain',
+        label: 'DNS domain of the VMs',
+        kind: 'text',
+        initial: spec?.domain ?? '',
+      },
+      {
+        group,
+        name: 'mtu',
+        label: 'MTU',
+        kind: 'number',
+        placeholder: 'Default',
+        initial: String(spec?.mtuBytes || ''),
+      },
+      {
+        group,
+        name: 'isolate',
+        label: 'Isolate the VMs from each other',
+        kind: 'flag',
+        initial: flagValue(spec?.isolatePorts),
+      },
+      {
+        group,
+        name: 'metadata',
+        label: 'Metadata service',
+        kind: 'flag',
+        initial: flagValue(spec?.metadata),
+      },
+    ]
   },
+  specOf: (values, current) => ({
+    ...(current?.spec ?? segmentOf(values)),
+    subnets: rowsOf(values.subnets).map((row) => subnetOf(row, current?.spec)),
+    sharedWithChildren: values.share === 'yes',
+    domain: values.domain || null,
+    mtuBytes: Number(values.mtu),
+    isolatePorts: values.isolate === 'yes',
+    metadata: values.metadata === 'yes' || null,
+  }),
+  describe: ({ spec, status }) =>
+    `${spec.subnets.map(({ cidr }) => cidr).join(', ') || 'no subnet'}, MTU ${status.mtuBytes}`,
+}
+
+/** Creates an overlay or external network. */
+export const CREATE_NETWORK: Action<Managed> = createAction(FORM)
+
+/** Actions on existing networks. */
+export const NETWORK_ACTIONS: readonly Action<Network>[] = [
+  editAction(FORM),
+  deleteAction('network', deleteNetwork, () => 'no VM is attached'),
 ]

@@ -2,6 +2,7 @@
 import { localName, type Snapshot } from '@keelson/shared/model'
 import { ask, deleteSnapshot, restoreSnapshot, rollbackSnapshot } from '@keelson/shared/web'
 import { bytes } from '../format.ts'
+import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
 
 /** All of them. */
@@ -10,6 +11,7 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     title: 'Restore',
     done: 'is restored',
     method: 'RestoreSnapshot',
+    commandOf: ({ meta }, { volume }) => cli('snapshot restore', [meta.name], { to: volume }),
     isForOne: true,
     fieldsOf: ([snapshot]) => [
       {
@@ -28,6 +30,7 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     title: 'Roll back',
     done: 'is rolled back',
     method: 'RollbackSnapshot',
+    commandOf: ({ meta }) => cli('snapshot rollback', [meta.name]),
     loses: true,
     async run({ meta, spec }, _, dryRun) {
       await ask(rollbackSnapshot, { snapshot: meta.name, dryRun })
@@ -38,6 +41,7 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     title: 'Delete',
     done: 'is deleted',
     method: 'DeleteSnapshot',
+    commandOf: ({ meta }) => cli('snapshot delete', [meta.name]),
     loses: true,
     async run({ meta }, _, dryRun) {
       await ask(deleteSnapshot, { name: meta.name, dryRun })

@@ -1,6 +1,7 @@
 /** What can be done to tenants. */
 import type { Tenant } from '@keelson/shared/model'
 import { ask, deleteTenant, updateTenant } from '@keelson/shared/web'
+import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { quotaFields, quotaWith } from './quota.ts'
 
@@ -10,6 +11,11 @@ export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
     title: 'Change quota',
     done: 'has its new quota',
     method: 'UpdateTenant',
+    commandOf: ({ meta }, { cpus, machines, memory, storage }) => {
+      const limits = { cpu: cpus, memory, storage, machines }
+      const unbounded = Object.entries(limits).flatMap(([name, value]) => (value ? [] : name))
+      return cli('tenant quota', [meta.name], { ...limits, unbounded })
+    },
     isElsewhere: true,
     isForOne: true,
     fieldsOf: (tenants) => tenants.flatMap(({ spec }) => quotaFields(spec.quota)),
@@ -24,6 +30,7 @@ export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
     title: 'Delete',
     done: 'is deleted',
     method: 'DeleteTenant',
+    commandOf: ({ meta }) => cli('tenant delete', [meta.name]),
     isElsewhere: true,
     async run({ meta }, _, dryRun) {
       await ask(deleteTenant, { name: meta.name, dryRun })

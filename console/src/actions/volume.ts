@@ -22,7 +22,9 @@ import {
   verifyVolume,
 } from '@keelson/shared/web'
 import { bytes, many } from '../format.ts'
+import { cli } from '../forms/index.ts'
 import type { Action, Field } from './action.ts'
+import { protectionActions } from './protection.ts'
 
 const hostsOf = ({ status }: Volume) => status.replicas.map(({ node }) => node)
 
@@ -52,6 +54,8 @@ const snapshot: Action<Volume> = {
   title: 'Snapshot',
   done: 'has a snapshot',
   method: 'CreateSnapshot',
+  commandOf: ({ meta }, { end = '' }) =>
+    cli('snapshot create', [nameWith(meta.name, end)], { volume: meta.name }),
   fieldsOf: () => [
     {
       name: 'end',
@@ -68,10 +72,12 @@ const snapshot: Action<Volume> = {
   },
 }
 
-const grow: Action<Volume> = {
+/** Enlarges a volume. */
+export const GROW_VOLUME: Action<Volume> = {
   title: 'Grow',
   done: 'grows',
   method: 'ResizeVolume',
+  commandOf: ({ meta }, { size }) => cli('volume resize', [meta.name], { size }),
   fieldsOf: (volumes) => {
     const largest = Math.max(...volumes.map(({ spec }) => spec.sizeBytes))
     const initial = `${Math.ceil((largest * 1.5) / 2 ** 30)}GiB`
@@ -88,6 +94,7 @@ const move: Action<Volume> = {
   title: 'Move',
   done: 'moves',
   method: 'MoveReplica',
+  commandOf: ({ meta }, { from, to }) => cli('volume move', [meta.name], { from, to }),
   fieldsOf: (volumes) => [sharedHost('from', 'Replica on')(volumes), toHost],
   async run({ meta }, { from = '', to = '' }, dryRun) {
     const question = {
@@ -106,6 +113,7 @@ const addCopy: Action<Volume> = {
   title: 'Add replica',
   done: 'gets a replica',
   method: 'AddReplica',
+  commandOf: ({ meta }, { to }) => cli('volume replica add', [meta.name], { node: to }),
   fieldsOf: () => [toHost],
   async run({ meta }, { to = '' }, dryRun) {
     const { placementReport } = await ask(addReplica, { volume: meta.name, node: to, dryRun })
@@ -117,6 +125,7 @@ const removeCopy: Action<Volume> = {
   title: 'Remove replica',
   done: 'has one replica fewer',
   method: 'RemoveReplica',
+  commandOf: ({ meta }, { node }) => cli('volume replica remove', [meta.name], { node }),
   fieldsOf: (volumes) => [sharedHost('node', 'Replica on')(volumes)],
   async run({ meta }, { node = '' }, dryRun) {
     await ask(removeReplica, { volume: meta.name, node, dryRun })
@@ -128,6 +137,7 @@ const attach: Action<Volume> = {
   title: 'Attach',
   done: 'is attached',
   method: 'AttachVolume',
+  commandOf: ({ meta }, { node }) => cli('volume attach', [meta.name], { node }),
   fieldsOf: ([volume]) => [
     {
       name: 'node',
@@ -146,6 +156,7 @@ const detach: Action<Volume> = {
   title: 'Detach',
   done: 'is detached',
   method: 'DetachVolume',
+  commandOf: ({ meta }) => cli('volume detach', [meta.name]),
   async run({ meta, status: { attachments = [] } }, _, dryRun) {
     await ask(detachVolume, { volume: meta.name, dryRun })
     return attachments.length === 0
@@ -158,6 +169,7 @@ const verify: Action<Volume> = {
   title: 'Verify replicas',
   done: 'is being verified',
   method: 'VerifyVolume',
+  commandOf: ({ meta }) => cli('volume verify', [meta.name]),
   async run({ meta, spec }, _, dryRun) {
     await ask(verifyVolume, { volume: meta.name, dryRun })
     return `reads all ${bytes(spec.sizeBytes)} of each replica, changes nothing`
@@ -168,6 +180,7 @@ const resolve: Action<Volume> = {
   title: 'Resolve split brain',
   done: 'is resynchronizing',
   method: 'ResolveSplitBrain',
+  commandOf: ({ meta }, { node }) => cli('volume resolve', [meta.name], { discard: node }),
   loses: true,
   isForOne: true,
   fieldsOf: (volumes) => [sharedHost('node', 'Discard the changes of')(volumes)],
@@ -181,6 +194,7 @@ const clone: Action<Volume> = {
   title: 'Clone',
   done: 'is cloned',
   method: 'CloneVolume',
+  commandOf: ({ meta }, { name }) => cli('volume clone', [meta.name], { to: name }),
   isForOne: true,
   fieldsOf: ([volume]) => [
     {
@@ -200,6 +214,7 @@ const remove: Action<Volume> = {
   title: 'Delete',
   done: 'is deleted',
   method: 'DeleteVolume',
+  commandOf: ({ meta }) => cli('volume delete', [meta.name]),
   loses: true,
   async run({ meta, spec, status }, _, dryRun) {
     await ask(deleteVolume, { name: meta.name, dryRun })
@@ -211,7 +226,7 @@ const remove: Action<Volume> = {
 /** The first few are at hand, the others behind "More". */
 export const VOLUME_ACTIONS: readonly Action<Volume>[] = [
   snapshot,
-  grow,
+  GROW_VOLUME,
   move,
   remove,
   addCopy,
@@ -219,6 +234,7 @@ export const VOLUME_ACTIONS: readonly Action<Volume>[] = [
   attach,
   detach,
   clone,
+  ...protectionActions('volume'),
   verify,
   resolve,
 ]

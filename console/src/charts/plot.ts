@@ -53,7 +53,7 @@ export function createPlot(place: HTMLElement, onPoint: (time: number | undefine
         { ...axis, size: 22, space: 56, values: (_, times) => times.map(write) },
         {
           ...axis,
-          size: 54,
+          size: 62,
           space: 34,
           gap: 4,
           values: (_, values) => values.map((value) => data?.write(value) ?? ''),

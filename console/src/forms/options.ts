@@ -91,6 +91,6 @@ export const useImageOptions: UseOptions = (values) => {
 
 /** All storage classes. */
 export const useClassOptions: UseOptions = () =>
-  useAnswer(listStorageClasses, FULL_PAGE, { on: ['storageClass'] }).value?.storageClasses.map(
+  useAnswer(listStorageClasses, FULL_PAGE, { on: ['class'] }).value?.storageClasses.map(
     ({ meta, spec }) => optionOf(meta, many(spec.replicas, 'replica')),
   )

@@ -1,8 +1,12 @@
-/** Machines, and where the chosen one runs. */
+/** The list of VMs, or the page of one. */
 import type { Address } from '../address.ts'
+import { lazy } from './lazy.tsx'
 import { ListedPage } from './listed/index.ts'
-import { MACHINES } from './machine/index.ts'
+import { loadVmPage, MACHINES } from './machine/index.ts'
+
+const VmPage = lazy(loadVmPage)
 
 export function Machines(address: Address) {
-  return <ListedPage of={MACHINES} {...address} />
+  const [, name] = address.path
+  return name ? <VmPage name={name} /> : <ListedPage of={MACHINES} {...address} />
 }

@@ -1,13 +1,18 @@
 /** Is anything at risk, what needs me, what is under way, how much room is there, what may I lose? */
 
-import { useEvents } from '../data/index.ts'
+import { useEvents, useStatus } from '../data/index.ts'
 import { Events, Section } from '../parts/index.ts'
+import { lazy } from './lazy.tsx'
 import { Copies, Losses, Needs, Picture, Room, Verdict } from './overview/index.ts'
 
+const FirstSteps = lazy<object>(async () => (await import('./machine/index.ts')).FirstSteps)
+
 export function Overview() {
+  const counts = useStatus().value?.counts
   return (
     <div class="page">
       <Verdict />
+      {counts && !counts.vms && !counts.volumes && <FirstSteps />}
       <div class="grid overview-a">
         <Needs />
         <Picture />

@@ -11,12 +11,16 @@ export type Column<Row> = readonly [
 export function Table<Row>({
   caption,
   columns,
+  empty,
   rows,
 }: {
   readonly caption: string
   readonly columns: readonly Column<Row>[]
   readonly rows: readonly Row[]
+  /** Shown instead of a table without rows. */
+  readonly empty?: string
 }) {
+  if (empty && rows.length === 0) return <p class="dim">{empty}</p>
   return (
     <table>
       <caption class="unseen">{caption}</caption>

@@ -19,7 +19,14 @@ export class Refusal extends Error {
 }
 
 /** Codes of gRPC that pages tell apart. */
-export const CODE = { invalid: 3, notFound: 5, denied: 7, unavailable: 14, signedOut: 16 } as const
+export const CODE = {
+  invalid: 3,
+  notFound: 5,
+  denied: 7,
+  aborted: 10,
+  unavailable: 14,
+  signedOut: 16,
+} as const
 
 interface StatusJson {
   readonly code?: number
@@ -89,6 +96,14 @@ export async function ask<Question extends object, Answer>(
   signal?: AbortSignal,
 ): Promise<Answer> {
   return (await askWithCost(method, question, signal)).answer
+}
+
+/** Calls a method and returns its proto3 JSON, parts of which can be sent back as they are. */
+export async function askJson<Json>(
+  method: { readonly path: string },
+  question: object,
+): Promise<Json> {
+  return (await (await send(method.path, question)).json()) as Json
 }
 
 /** The answers of a stream as they come; `onSign` hears of each sign of life, answers included. */

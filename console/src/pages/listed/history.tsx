@@ -1,6 +1,6 @@
 import type { Condition, Event } from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
-import { clock, moment } from '../../format.ts'
+import { clock, moment, words } from '../../format.ts'
 import { Section } from '../../parts/index.ts'
 
 /** What is not as it should be, in the coordinator's words. */
@@ -26,12 +26,12 @@ export function History({ of }: { readonly of: readonly Event[] }) {
   return (
     <Section title="Recent events">
       <ul class="log">
-        {of.map(({ message, sequence, time }) => (
+        {of.map(({ message, reason, sequence, time }) => (
           <li key={sequence}>
             <time class="faint" title={moment(time)}>
               {serverNow() - time < DAY_MS ? clock(time) : moment(time)}
             </time>{' '}
-            <bdi>{message}</bdi>
+            {words(reason)}: <bdi>{message}</bdi>
           </li>
         ))}
       </ul>

@@ -1,7 +1,7 @@
 /** Links to what not everybody may see: they are text then, and say why. */
 import type { ComponentChildren } from 'preact'
 import { to } from '../../address.ts'
-import { useIdentity, whyNot } from '../../data/index.ts'
+import { type Named, useIdentity, whyNot } from '../../data/index.ts'
 
 function LinkFor({
   children,
@@ -41,5 +41,27 @@ export function WhyThere({
     <LinkFor href={to('placement', kind, name)} needs={needs}>
       Explain placement
     </LinkFor>
+  )
+}
+
+/** Links to resources, or the text `empty`. */
+export function Links({
+  empty,
+  of,
+  page,
+}: {
+  readonly page: string
+  readonly of: readonly Named[]
+  readonly empty: string
+}) {
+  if (of.length === 0) return <p class="dim">{empty}</p>
+  return (
+    <p class="actions">
+      {of.map(({ meta: { name } }) => (
+        <a key={name} href={to(page, name)}>
+          {name}
+        </a>
+      ))}
+    </p>
   )
 }

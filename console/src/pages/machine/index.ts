@@ -1,2 +1,8 @@
 /** Machines: what their list shows, and the chosen one. */
+
+export * from './first-steps.tsx'
 export * from './machines.tsx'
+export * from './state.ts'
+
+/** A separate chunk, because the list is a tenant's first page. */
+export const loadVmPage = async () => (await import('./page.tsx')).VmPage

@@ -4,7 +4,7 @@ import { CREATE_MACHINE, MACHINE_ACTIONS } from '../../actions/index.ts'
 import { bytes, count, many } from '../../format.ts'
 import { State } from '../../parts/index.ts'
 import type { Kind } from '../listed/index.ts'
-import { MachineDetail } from './detail.tsx'
+import { FirstSteps } from './first-steps.tsx'
 import { addressesOf, machineSaid } from './state.ts'
 
 const dash = <span class="faint">–</span>
@@ -114,6 +114,6 @@ export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefin
     const memory = machines.reduce((sum, { spec }) => sum + spec.compute.memoryBytes, 0)
     return `${many(cpus, 'CPU')}, ${bytes(memory)}`
   },
-  detail: MachineDetail,
+  empty: FirstSteps,
   picked: new Map(),
 }

@@ -1,5 +1,5 @@
 /** How a network fares, and where it is. */
-import type { Network } from '@keelson/shared/model'
+import type { Network, Router } from '@keelson/shared/model'
 import type { Said } from '../../words.ts'
 
 const PHASES: Readonly<Record<Network['status']['phase'], Said>> = {
@@ -10,7 +10,7 @@ const PHASES: Readonly<Record<Network['status']['phase'], Said>> = {
 }
 
 /** A network in a word. */
-export const networkSaid = ({ status }: Network): Said => PHASES[status.phase]
+export const networkSaid = ({ status }: Network | Router): Said => PHASES[status.phase]
 
 /** What tells its packets from others: "segment 7", "public, VLAN 100", "public, untagged". */
 export function placeOf({ spec, status }: Network): string {

@@ -48,6 +48,7 @@ function Parts({ of: volume }: { readonly of: Volume }) {
           ['Used by', <UsedBy key="used" of={volume} />],
           ['Placement', <WhyThere key="place" kind="volume" name={meta.name} />],
           ...(spec.storageClass ? [['Class', spec.storageClass] as const] : []),
+          ...(spec.deletionProtection ? [['Deletion protection', 'on'] as const] : []),
           ...labelsOf(meta.labels),
         ]}
       />

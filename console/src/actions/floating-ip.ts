@@ -1,0 +1,138 @@
+/** Actions on floating IPs, which are stored in their router's spec. */
+import { type FloatingAddress, localName, type Router } from '@keelson/shared/model'
+import { ask, getRouter, updateRouter } from '@keelson/shared/web'
+import {
+  cli,
+  type Field,
+  optionOf,
+  TENANT_FIELD,
+  type UseOptions,
+  useRouters,
+  useVmOptions,
+  type Values,
+} from '../forms/index.ts'
+import type { Action, Managed } from './action.ts'
+import { retryOnConflict } from './conflict.ts'
+
+/** A floating IP, named by its address. */
+export interface FloatingIp extends Managed, FloatingAddress {
+  readonly router: string
+}
+
+/** Adds or removes a floating IP, or does both to reassign it. */
+export interface FloatingIpChange {
+  readonly router: string
+  readonly add?: FloatingAddress
+  readonly remove?: FloatingAddress
+}
+
+/** The floating IPs of a router. */
+export const floatingIpsOf = ({ meta, status }: Router): readonly FloatingIp[] =>
+  status.floatingAddresses.map((one) => ({
+    ...one,
+    router: meta.name,
+    meta: { ...meta, name: one.address },
+  }))
+
+/** Routers that have an external network. */
+export const useGatewayOptions: UseOptions = (values) =>
+  useRouters(values)?.flatMap(({ meta, spec }) =>
+    spec.exit ? optionOf(meta, spec.exit.network) : [],
+  )
+
+async function plan({ add, remove, router: name }: FloatingIpChange) {
+  const { meta, spec } = (await ask(getRouter, { name })).router!
+  if (!spec.exit) throw new Error(`router ${name} has no external network; edit the router first`)
+  const kept = spec.exit.floatingAddresses.filter(
+    (one) => one.virtualMachine !== remove?.virtualMachine,
+  )
+  const exit = { ...spec.exit, floatingAddresses: add ? [...kept, add] : kept }
+  return { name, spec: { ...spec, exit }, expectedResourceVersion: meta.resourceVersion }
+}
+
+/** Applies a change and describes its result. */
+export async function changeFloatingIp(change: FloatingIpChange, dryRun: boolean): Promise<string> {
+  const { router } = await retryOnConflict(async () =>
+    ask(updateRouter, { ...(await plan(change)), dryRun }),
+  )
+  if (!change.add) return `no longer reaches ${change.remove?.virtualMachine}`
+  const vm = localName(change.add.virtualMachine)
+  const assigned = router?.status.floatingAddresses.find(
+    (one) => localName(one.virtualMachine) === vm,
+  )
+  return `${assigned?.address} reaches ${vm}`
+}
+
+/** The CLI command for a change. It lists all floating IPs that the router keeps. */
+export async function floatingIpCommand(change: FloatingIpChange): Promise<string> {
+  const { name, spec } = await plan(change)
+  const all = spec.exit.floatingAddresses.map(({ address, virtualMachine }) =>
+    address ? `${virtualMachine}=${address}` : virtualMachine,
+  )
+  return cli('router update', [name], { 'floating-ip': all.length > 0 ? all : 'none' })
+}
+
+function changing<Row extends Managed>(
+  changeOf: (row: Row, values: Values) => FloatingIpChange,
+): Pick<Action<Row>, 'method' | 'run' | 'commandOf'> {
+  return {
+    method: 'UpdateRouter',
+    commandOf: (row, values) => floatingIpCommand(changeOf(row, values)),
+    run: (row, values, dryRun) => changeFloatingIp(changeOf(row, values), dryRun),
+  }
+}
+
+const VM_FIELD: Field = {
+  name: 'vm',
+  label: 'VM',
+  kind: 'choice',
+  required: true,
+  useOptions: useVmOptions,
+}
+
+/** Assigns a floating IP to a VM. */
+export const CREATE_FLOATING_IP: Action<Managed> = {
+  title: 'New floating IP',
+  done: 'assigned',
+  fieldsOf: () => [
+    TENANT_FIELD,
+    VM_FIELD,
+    {
+      name: 'router',
+      label: 'Router',
+      kind: 'choice',
+      required: true,
+      useOptions: useGatewayOptions,
+    },
+    {
+      name: 'address',
+      label: 'Address',
+      kind: 'text',
+      placeholder: 'Next free address',
+      errorPattern: /\.address:/,
+    },
+  ],
+  ...changing((_, { address = '', router = '', vm = '' }) => ({
+    router,
+    add: { virtualMachine: vm, address },
+  })),
+}
+
+/** Actions on assigned floating IPs. */
+export const FLOATING_IP_ACTIONS: readonly Action<FloatingIp>[] = [
+  {
+    title: 'Reassign',
+    done: 'reassigned',
+    fieldsOf: () => [VM_FIELD],
+    ...changing((ip: FloatingIp, { vm = '' }) => ({
+      router: ip.router,
+      remove: ip,
+      add: { virtualMachine: vm, address: ip.address },
+    })),
+  },
+  {
+    title: 'Release',
+    done: 'released',
+    ...changing((ip: FloatingIp) => ({ router: ip.router, remove: ip })),
+  },
+]

@@ -1,0 +1,116 @@
+/** Actions on images. */
+import { type Image, qualifiedName } from '@keelson/shared/model'
+import { ask, createImage, deleteImage } from '@keelson/shared/web'
+import { useIdentity } from '../data/index.ts'
+import { bytes } from '../format.ts'
+import {
+  cli,
+  fileOf,
+  nameField,
+  TENANT_FIELD,
+  type UseOptions,
+  type Values,
+} from '../forms/index.ts'
+import type { Action, Managed } from './action.ts'
+import { labelsAction } from './labels.ts'
+import { RemainingQuota } from './remaining-quota.tsx'
+import { deleteAction } from './resource.ts'
+import { uploadFile } from './upload.ts'
+
+/** The dry run comes before the upload, which computes the checksum. */
+const UNKNOWN_SHA256 = '0'.repeat(64)
+
+const useSourceOptions: UseOptions = () => [
+  { value: 'file', label: 'Upload a file' },
+  {
+    value: 'url',
+    label: 'Download from a URL',
+    disabled: useIdentity().value?.tenant !== undefined,
+  },
+]
+
+const from = (source: string) => (values: Values) => values.source === source
+const checksumOf = (sum = ''): Values => ({
+  [sum.trim().length > 64 ? 'sha512' : 'sha256']: sum.trim(),
+})
+
+function checkFile(value: string): void {
+  if (fileOf(value)?.size === 0) throw new Error('The file is empty')
+}
+
+function imageCommand({ checksum, file, name = '', tenant, url }: Values): string {
+  const source = file ? `./${fileOf(file)?.name}` : url
+  return cli('image create', [name], {
+    from: source,
+    ...checksumOf(checksum),
+
+    tenant,
+  })
+}
+
+/** Creates an image from a file or a URL. */
+export const CREATE_IMAGE: Action<Managed> = {
+  title: 'New image',
+  done: 'created',
+  method: 'CreateImage',
+  note: RemainingQuota,
+  makes: ({ name = '', tenant }) => `image/${qualifiedName(tenant, name)}`,
+  fieldsOf: () => [
+    nameField('image'),
+    TENANT_FIELD,
+    {
+      name: 'source',
+      label: 'Source',
+      kind: 'choice',
+      initial: 'file',
+      useOptions: useSourceOptions,
+    },
+    {
+      name: 'file',
+      label: 'File',
+      kind: 'file',
+      required: true,
+      when: from('file'),
+      validate: checkFile,
+      hint: 'qcow2, raw, ISO, VMDK or VHDX; also as xz, gz or zst.',
+    },
+    {
+      name: 'url',
+      label: 'URL',
+      kind: 'text',
+      required: true,
+      when: from('url'),
+      errorPattern: /url/i,
+    },
+    {
+      name: 'checksum',
+      label: 'SHA-256 or SHA-512',
+      kind: 'text',
+      required: true,
+      when: from('url'),
+      errorPattern: /sha-?(256|512)/i,
+    },
+  ],
+  commandOf: (_, values) => imageCommand(values),
+  async run(_, values, dryRun, context) {
+    const { checksum, name = '', tenant = '', url } = values
+    const file = fileOf(values.file)
+    if (file) {
+      const sha256 = dryRun ? UNKNOWN_SHA256 : await uploadFile(file, tenant, context)
+      await ask(createImage, { name, tenant, spec: { sha256 }, dryRun })
+      return `${name}: from ${file.name}, ${bytes(file.size)}`
+    }
+    const spec = { url, ...checksumOf(checksum) }
+    await ask(createImage, { name, tenant, spec, dryRun })
+    return `${name}: from ${url}`
+  },
+}
+
+/** Actions on existing images, whose content is immutable. */
+export const IMAGE_ACTIONS: readonly Action<Image>[] = [
+  labelsAction('image'),
+  {
+    ...deleteAction('image', deleteImage, () => 'is removed; volumes created from it are kept'),
+    loses: true,
+  },
+]

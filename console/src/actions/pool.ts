@@ -1,0 +1,109 @@
+/** Actions on storage pools. Their rows are named "node/pool". */
+import { localName, type StoragePool, scopeOf } from '@keelson/shared/model'
+import {
+  ask,
+  createStoragePool,
+  deleteStoragePool,
+  listDisks,
+  restoreStoragePool,
+} from '@keelson/shared/web'
+import { useAnswer } from '../data/index.ts'
+import { bytes } from '../format.ts'
+import { cli, linesOf, nameField, optionOf, type UseOptions, type Values } from '../forms/index.ts'
+import type { Action, Managed } from './action.ts'
+import { labelsAction } from './labels.ts'
+
+/** The request fields for "node/pool". */
+export const poolRequest = (id: string): { readonly node: string; readonly name: string } => ({
+  node: scopeOf(id),
+  name: localName(id),
+})
+
+const useFreeDisks: UseOptions = ({ node }) =>
+  useAnswer(listDisks, node ? { node } : undefined, { on: ['inventory', 'pool'] })
+    .value?.disks.filter(({ disk, pool }) => disk.usage === 'FREE' && pool === '')
+    .map(({ disk }) =>
+      optionOf(
+        { name: `/dev/${disk.kernelName}` },
+        [bytes(disk.sizeBytes ?? 0), disk.serial].filter(Boolean).join(', '),
+      ),
+    )
+
+const takesDisks = ({ kind = '' }: Values): boolean => !kind.startsWith('FILE')
+
+/** Creates a pool on empty disks, or adopts existing storage. It never wipes a disk. */
+export const CREATE_POOL: Action<Managed> = {
+  title: 'New pool',
+  done: 'created',
+  method: 'CreateStoragePool',
+  fieldsOf: () => [
+    nameField('pool'),
+    {
+      name: 'node',
+      label: 'Node',
+      kind: 'host',
+      required: true,
+      sets: { disks: '' },
+      errorPattern: /^node /,
+    },
+    {
+      name: 'kind',
+      label: 'Type',
+      kind: 'choice',
+      initial: 'LVM_THIN',
+      options: ['LVM_THIN', 'LVM', 'ZFS_THIN', 'ZFS', 'FILE_THIN', 'FILE'],
+    },
+    {
+      name: 'disks',
+      label: 'Empty disks',
+      kind: 'multi',
+      useOptions: useFreeDisks,
+      when: takesDisks,
+    },
+    {
+      name: 'path',
+      label: 'Path',
+      kind: 'text',
+      required: true,
+      hint: 'An existing volume group, group/thin-pool, ZFS dataset or directory.',
+      when: (values) => !takesDisks(values) || !values.disks,
+      errorPattern: /path/,
+    },
+  ],
+  commandOf: (_, { disks, kind, name = '', node, path }) =>
+    cli('pool create', [name], { node, kind, disks: linesOf(disks), path }),
+  async run(_, { disks, kind, name = '', node, path }, dryRun) {
+    const spec = { node, kind, path, disks: linesOf(disks) }
+    const { diskPlans } = await ask(createStoragePool, { name, spec, dryRun })
+    const unusable = diskPlans.find(({ problem }) => problem)
+    if (unusable) throw new Error(`${unusable.disk}: ${unusable.problem}`)
+    const plans = diskPlans.map(({ action, disk }) => `${disk} ${action}`).join('; ')
+    return `${name}: ${plans || `uses ${path} on ${node}`}`
+  },
+}
+
+/** Actions on existing pools. */
+export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
+  labelsAction('pool'),
+  {
+    title: 'Uncordon',
+    appliesTo: ({ spec }) => spec.cordoned === true,
+    done: 'is uncordoned',
+    method: 'RestoreStoragePool',
+    commandOf: ({ meta }) => cli('pool restore', [meta.name]),
+    async run({ meta }, _, dryRun) {
+      await ask(restoreStoragePool, { ...poolRequest(meta.name), dryRun })
+      return 'accepts new replicas'
+    },
+  },
+  {
+    title: 'Delete',
+    done: 'is deleted',
+    method: 'DeleteStoragePool',
+    commandOf: ({ meta }) => cli('pool delete', [meta.name]),
+    async run({ meta }, _, dryRun) {
+      await ask(deleteStoragePool, { ...poolRequest(meta.name), dryRun })
+      return 'holds no replicas or snapshots'
+    },
+  },
+]

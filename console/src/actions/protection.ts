@@ -1,0 +1,24 @@
+/** Deletion protection for VMs and volumes. */
+import { ask, protectVirtualMachine, protectVolume } from '@keelson/shared/web'
+import { cli } from '../forms/index.ts'
+import type { Action, Managed } from './action.ts'
+
+interface Protectable extends Managed {
+  readonly spec: { readonly deletionProtection?: boolean }
+}
+
+/** The actions that turn it on and off. */
+export function protectionActions(kind: 'vm' | 'volume'): readonly Action<Protectable>[] {
+  return [true, false].map((enabled) => ({
+    title: enabled ? 'Protect' : 'Unprotect',
+    done: 'updated',
+    appliesTo: ({ spec }) => Boolean(spec.deletionProtection) !== enabled,
+    method: kind === 'vm' ? 'ProtectVirtualMachine' : 'ProtectVolume',
+    commandOf: ({ meta }) => cli(`${kind} ${enabled ? 'protect' : 'unprotect'}`, [meta.name]),
+    async run({ meta: { name } }, _, dryRun) {
+      const request = { name, enabled, dryRun }
+      await (kind === 'vm' ? ask(protectVirtualMachine, request) : ask(protectVolume, request))
+      return enabled ? 'cannot be deleted until it is unprotected' : 'can be deleted'
+    },
+  }))
+}

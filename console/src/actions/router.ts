@@ -1,0 +1,87 @@
+/** Actions on routers. */
+import type { Router } from '@keelson/shared/model'
+import {
+  createRouter,
+  deleteRouter,
+  type GetRouterResponse,
+  getRouter,
+  updateRouter,
+} from '@keelson/shared/web'
+import { many } from '../format.ts'
+import { flagValue, isExternal, linesOf, listOf, networkOptions } from '../forms/index.ts'
+import type { Action, Managed } from './action.ts'
+import { createAction, deleteAction, editAction, type ResourceForm } from './resource.ts'
+
+const FORM: ResourceForm<Router, GetRouterResponse> = {
+  kind: 'Router',
+  noun: 'router',
+  command: 'router',
+  get: getRouter,
+  create: createRouter,
+  update: updateRouter,
+  rowOf: ({ router }) => router,
+  fieldsOf: (current) => [
+    {
+      name: 'networks',
+      label: 'Networks',
+      kind: 'multi',
+      required: true,
+      useOptions: networkOptions((network) => !isExternal(network)),
+      initial: current?.spec.networks.join('\n') ?? '',
+      errorPattern: /^spec\.networks/,
+    },
+    {
+      name: 'external',
+      label: 'External network',
+      kind: 'choice',
+      placeholder: 'None',
+      useOptions: networkOptions(isExternal),
+      initial: current?.spec.exit?.network ?? '',
+      hint: 'For the NAT gateway and floating IPs.',
+    },
+    {
+      name: 'peers',
+      label: 'Peer routers',
+      kind: 'text',
+      initial: current?.spec.peers?.join(', ') ?? '',
+      hint: 'As tenant/name. Both must name each other.',
+      errorPattern: /^spec\.peers/,
+    },
+    {
+      name: 'snat',
+      label: 'SNAT outbound traffic',
+      kind: 'flag',
+      initial: flagValue(!current?.spec.exit?.keepSources),
+      when: ({ external }) => external !== '',
+    },
+  ],
+  specOf: ({ external, networks, peers, snat }, current) => ({
+    ...current?.spec,
+    networks: linesOf(networks),
+    peers: listOf(peers),
+    exit: external
+      ? { ...current?.spec.exit, network: external, keepSources: snat !== 'yes' }
+      : null,
+  }),
+  describe: ({ spec, status }) =>
+    [
+      many(spec.networks.length, 'network'),
+      spec.exit ? `NAT gateway ${status.exitAddress}` : 'no NAT gateway',
+      many(status.floatingAddresses.length, 'floating IP'),
+    ].join(', '),
+}
+
+/** Creates a router. */
+export const CREATE_ROUTER: Action<Managed> = createAction(FORM)
+
+/** Actions on existing routers. */
+export const ROUTER_ACTIONS: readonly Action<Router>[] = [
+  editAction(FORM),
+  deleteAction(
+    'router',
+    deleteRouter,
+    ({ spec, status }: Router) =>
+      `disconnects ${many(spec.networks.length, 'network')} ` +
+      `and releases ${many(status.floatingAddresses.length, 'floating IP')}`,
+  ),
+]

@@ -1,0 +1,120 @@
+/** Actions on storage classes. */
+import { parseSelector, parseSize, type StorageClass } from '@keelson/shared/model'
+import {
+  createStorageClass,
+  deleteStorageClass,
+  type GetStorageClassResponse,
+  getStorageClass,
+  updateStorageClass,
+} from '@keelson/shared/web'
+import { many } from '../format.ts'
+import { sizeValue } from '../forms/index.ts'
+import type { Action, Managed } from './action.ts'
+import { createAction, deleteAction, editAction, type ResourceForm } from './resource.ts'
+
+const FORM: ResourceForm<StorageClass, GetStorageClassResponse> = {
+  kind: 'StorageClass',
+  noun: 'storage class',
+  command: 'class',
+  isClusterWide: true,
+  get: getStorageClass,
+  create: createStorageClass,
+  update: updateStorageClass,
+  rowOf: ({ storageClass }) => storageClass,
+  fieldsOf(current) {
+    const spec = current?.spec
+    const { bytesPerSecond, iops } = spec?.vmDiskLimits ?? {}
+    return [
+      {
+        name: 'replicas',
+        label: 'Replicas',
+        kind: 'number',
+        required: true,
+        initial: String(spec?.replicas ?? 2),
+        errorPattern: /replicas/,
+      },
+      {
+        name: 'pool',
+        label: 'Pool name',
+        kind: 'text',
+        placeholder: 'Any',
+        initial: spec?.pool ?? '',
+      },
+      {
+        name: 'selector',
+        label: 'Pool label selector',
+        kind: 'text',
+        placeholder: 'Any',
+        initial: spec?.poolSelector ?? '',
+        validate: parseSelector,
+      },
+      {
+        name: 'domain',
+        label: 'Failure domain label',
+        kind: 'text',
+        placeholder: 'topology.kubernetes.io/rack',
+        initial: spec?.failureDomain ?? '',
+      },
+      {
+        name: 'mode',
+        label: 'Failure domains of the replicas',
+        kind: 'choice',
+        options: [
+          { value: 'PreferDifferent', label: 'Different where possible' },
+          'Different',
+          'Same',
+        ],
+        initial: spec?.failureDomainMode ?? 'PreferDifferent',
+      },
+      {
+        name: 'filesystem',
+        label: 'File system',
+        kind: 'choice',
+        placeholder: 'None',
+        options: ['ext4', 'xfs'],
+        initial: spec?.filesystem ?? '',
+      },
+      {
+        heading: 'Limits for each VM disk',
+        name: 'iops',
+        label: 'IOPS',
+        kind: 'number',
+        placeholder: 'Unlimited',
+        initial: String(iops || ''),
+        errorPattern: /iops/i,
+      },
+      {
+        name: 'bandwidth',
+        label: 'Bandwidth per second',
+        kind: 'size',
+        placeholder: 'Unlimited',
+        hint: 'Such as 200MiB.',
+        initial: bytesPerSecond ? sizeValue(bytesPerSecond) : '',
+        errorPattern: /bytes_per_second/,
+      },
+    ]
+  },
+  specOf: ({ bandwidth, domain, filesystem, iops, mode, pool, replicas, selector }, current) => ({
+    ...current?.spec,
+    replicas: Number(replicas),
+    pool,
+    poolSelector: selector,
+    failureDomain: domain,
+    failureDomainMode: mode,
+    filesystem,
+    vmDiskLimits:
+      iops || bandwidth
+        ? { iops: Number(iops), bytesPerSecond: parseSize(bandwidth || '0') }
+        : null,
+  }),
+  describe: ({ spec }) => `new volumes get ${many(spec.replicas, 'replica')}`,
+}
+
+/** Creates a storage class. */
+export const CREATE_CLASS: Action<Managed> = createAction(FORM)
+
+/** Actions on existing storage classes. */
+export const CLASS_ACTIONS: readonly Action<StorageClass>[] = [
+  editAction(FORM),
+  deleteAction('class', deleteStorageClass, () => 'is not used by any volume'),
+]

@@ -1,0 +1,97 @@
+/** Actions on user and join tokens. These calls have no dry run. */
+import type { Role, UserToken } from '@keelson/shared/model'
+import {
+  ask,
+  createJoinToken,
+  createUserToken,
+  deleteJoinToken,
+  deleteUserToken,
+  getTenant,
+} from '@keelson/shared/web'
+import { cli, TENANT_FIELD } from '../forms/index.ts'
+import type { Action, Managed } from './action.ts'
+
+const DAY_SECONDS = 86_400
+const SHOWN_ONCE = 'The token is shown only once.'
+
+/** Creates a user token. */
+export const CREATE_TOKEN: Action<Managed> = {
+  title: 'New token',
+  done: 'created',
+  method: 'CreateUserToken',
+  fieldsOf: () => [
+    { name: 'user', label: 'User', kind: 'text', required: true },
+    {
+      name: 'role',
+      label: 'Role',
+      kind: 'choice',
+      options: ['viewer', 'admin'],
+      initial: 'viewer',
+    },
+    { ...TENANT_FIELD, placeholder: 'The whole cluster' },
+    {
+      name: 'days',
+      label: 'Expires after',
+      kind: 'choice',
+      placeholder: 'Never',
+      initial: '30',
+      options: ['7', '30', '90', '365'].map((value) => ({ value, label: `${value} days` })),
+    },
+  ],
+  commandOf: (_, { days, role, tenant, user }) =>
+    cli('cluster token create', [], { user, role, tenant, 'valid-for': days && `${days}d` }),
+  async run(_, { days, role, tenant = '', user = '' }, dryRun, { onSecret }) {
+    if (tenant) await ask(getTenant, { name: tenant })
+    if (!dryRun) {
+      const validForSeconds = Number(days) * DAY_SECONDS
+      const { token } = await ask(createUserToken, {
+        user,
+        role: role as Role,
+        tenant,
+        validForSeconds,
+      })
+      onSecret?.(token)
+    }
+    return `${user}: ${role} of ${tenant ? `tenant ${tenant}` : 'the whole cluster'}. ${SHOWN_ONCE}`
+  },
+}
+
+/** Revokes a user token. */
+export const REVOKE_TOKEN: Action<Managed & UserToken> = {
+  title: 'Revoke',
+  done: 'revoked',
+  method: 'DeleteUserToken',
+  commandOf: ({ id }) => cli('cluster token delete', [id]),
+  async run({ id, user }, _, dryRun) {
+    if (!dryRun) await ask(deleteUserToken, { id })
+    return `stops working for ${user}, and its browser sessions end`
+  },
+}
+
+/** Creates a token with which one node can join. */
+export const CREATE_JOIN_TOKEN: Action<Managed> = {
+  title: 'New join token',
+  done: 'created',
+  method: 'CreateJoinToken',
+  fieldsOf: () => [{ name: 'node', label: 'Node name', kind: 'text', placeholder: 'Any' }],
+  commandOf: (_, { node }) => cli('cluster join-token create', [], { node, uses: '1' }),
+  async run(_, { node = '' }, dryRun, { onSecret }) {
+    if (!dryRun) {
+      const { token } = await ask(createJoinToken, { node, uses: 1 })
+      onSecret?.(token)
+    }
+    return `One node can join within an hour, with keelson-agent run --server HOST:PORT --join-token-file FILE. ${SHOWN_ONCE}`
+  },
+}
+
+/** Revokes a join token. */
+export const REVOKE_JOIN_TOKEN: Action<Managed> = {
+  title: 'Revoke',
+  done: 'revoked',
+  method: 'DeleteJoinToken',
+  commandOf: ({ meta }) => cli('cluster join-token delete', [meta.name]),
+  async run({ meta }, _, dryRun) {
+    if (!dryRun) await ask(deleteJoinToken, { id: meta.name })
+    return 'admits no more nodes; nodes that have joined stay'
+  },
+}

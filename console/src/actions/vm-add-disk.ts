@@ -1,0 +1,70 @@
+/** Adds an empty disk to a VM in two calls, because an update cannot create volumes. */
+import { localName, qualifiedName, type VirtualMachine } from '@keelson/shared/model'
+import { ask, CODE, createVolume, getVolume, Refusal } from '@keelson/shared/web'
+import { applyCommand, type Values } from '../forms/index.ts'
+import type { Action } from './action.ts'
+import { RemainingQuota } from './remaining-quota.tsx'
+import { ATTACH_VOLUME, deviceNameField } from './vm-edit.ts'
+import { STORAGE_FIELDS, volumeSpecOf } from './vm-fields.ts'
+
+/** Outweighs free space: without DRBD 9, a VM can use only volumes with a replica on its node. */
+const LOCALITY = { relation: 'Together', strength: 'Preferred', weight: 100 }
+
+function plan({ meta, status }: VirtualMachine, values: Values) {
+  const { name: disk = '', size, tenant = '' } = values
+  const name = `${localName(meta.name)}-${disk}`
+  const affinities = [
+    { ...LOCALITY, target: 'VirtualMachine', names: [meta.name] },
+    ...status.disks
+      .slice(0, 1)
+      .map(({ volume }) => ({ ...LOCALITY, target: 'Volume', names: [volume] })),
+  ]
+  return {
+    create: { name, tenant, spec: { ...volumeSpecOf(values, size), rules: { affinities } } },
+    attach: { name: disk, volume: qualifiedName(tenant, name), mode: '' },
+  }
+}
+
+/** CreateVolume is idempotent, and would return a detached disk with its old data. */
+async function refuseExisting(name: string): Promise<void> {
+  try {
+    await ask(getVolume, { name })
+  } catch (error) {
+    if (error instanceof Refusal && error.code === CODE.notFound) return
+    throw error
+  }
+  throw new Error(`volume ${name} already exists; attach it, or choose another name`)
+}
+
+/** Creates a volume near the VM and attaches it. */
+export const ADD_DISK: Action<VirtualMachine> = {
+  ...ATTACH_VOLUME,
+  title: 'Add disk',
+  note: RemainingQuota,
+  fieldsOf: ([vm]) => [
+    { ...deviceNameField('disk', vm?.spec.disks), errorPattern: /already exists/ },
+    { name: 'size', label: 'Size', kind: 'size', required: true, initial: '10GiB' },
+    ...STORAGE_FIELDS,
+  ],
+  async commandOf(vm, values) {
+    const { attach, create } = plan(vm, values)
+    return [
+      applyCommand('Volume', create, create.spec),
+      await ATTACH_VOLUME.commandOf?.(vm, attach),
+    ].join('\n')
+  },
+  async run(vm, values, dryRun, context) {
+    const { attach, create } = plan(vm, values)
+    await refuseExisting(attach.volume)
+    await ask(createVolume, { ...create, dryRun })
+    try {
+      if (!dryRun) await ATTACH_VOLUME.run(vm, attach, false, context)
+    } catch (cause) {
+      throw new Error(
+        `volume ${create.name} was created, but not attached: ${(cause as Error).message}`,
+        { cause },
+      )
+    }
+    return `${vm.meta.name} gets the new volume ${create.name}, which is kept if the VM is deleted`
+  },
+}

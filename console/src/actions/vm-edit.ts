@@ -1,0 +1,216 @@
+/** Actions that change a VM's size, disks and interfaces. */
+import { checkName, type VirtualMachine, type VirtualMachineInterface } from '@keelson/shared/model'
+import { ask, askJson, getVirtualMachine, updateVirtualMachine } from '@keelson/shared/web'
+import {
+  applyCommand,
+  cli,
+  type Field,
+  listOf,
+  networkOptions,
+  sizeValue,
+  useVolumeOptions,
+  type Values,
+} from '../forms/index.ts'
+import type { Action } from './action.ts'
+import { retryOnConflict } from './conflict.ts'
+import { RemainingQuota } from './remaining-quota.tsx'
+import { computeFields, computeOf } from './vm-fields.ts'
+
+interface Device {
+  readonly name: string
+}
+
+/** A spec in proto3 JSON, so that fields without a form are sent back unchanged. */
+interface SpecJson {
+  readonly compute?: object
+  readonly disks?: readonly Device[]
+  readonly interfaces?: readonly Device[]
+}
+
+interface VmJson {
+  readonly virtualMachine: {
+    readonly meta: { readonly resourceVersion: string }
+    readonly spec: SpecJson
+  }
+}
+
+interface SpecEdit
+  extends Pick<Action<VirtualMachine>, 'title' | 'target' | 'fieldsOf' | 'note' | 'commandOf'> {
+  /** The top-level fields to replace. */
+  readonly patch: (spec: SpecJson, values: Values) => SpecJson
+  readonly describe: (values: Values) => string
+}
+
+const MBIT = 1_000_000
+
+function specAction({ describe, patch, ...action }: SpecEdit): Action<VirtualMachine> {
+  return {
+    done: 'updated',
+    method: 'UpdateVirtualMachine',
+    isForOne: true,
+    isElsewhere: true,
+    commandOf({ meta: { name, tenant }, spec }, values) {
+      // `apply` merges list items by name.
+      const namesOf = (devices: readonly Device[]): Device[] =>
+        devices.map((one) => ({ name: one.name }))
+      const outline = { disks: namesOf(spec.disks), interfaces: namesOf(spec.interfaces) }
+      return applyCommand('VirtualMachine', { name, tenant }, patch(outline, values))
+    },
+    ...action,
+    async run({ meta: { name } }, values, dryRun) {
+      await retryOnConflict(async () => {
+        const { meta, spec } = (await askJson<VmJson>(getVirtualMachine, { name })).virtualMachine
+        await ask(updateVirtualMachine, {
+          name,
+          spec: { ...spec, ...patch(spec, values) },
+          expectedResourceVersion: Number(meta.resourceVersion),
+          dryRun,
+        })
+      })
+      return describe(values)
+    },
+  }
+}
+
+/** The name of a new disk or interface; defaults to the next free one. */
+export function deviceNameField(prefix: string, devices: readonly Device[] = []): Field {
+  let index = devices.length
+  while (devices.some(({ name }) => name === `${prefix}${index}`)) index++
+  return {
+    name: 'name',
+    label: 'Name',
+    kind: 'text',
+    required: true,
+    initial: `${prefix}${index}`,
+    validate(name) {
+      checkName('device', name)
+      if (devices.some((device) => device.name === name))
+        throw new Error(`The VM already has ${name}`)
+    },
+  }
+}
+
+/** Changes the vCPUs and memory. */
+export const RESIZE_VM: Action<VirtualMachine> = specAction({
+  title: 'Resize',
+  note: RemainingQuota,
+  fieldsOf: (vms) =>
+    vms.flatMap(({ spec: { compute } }) =>
+      computeFields(String(compute.vcpus), sizeValue(compute.memoryBytes)),
+    ),
+  commandOf: ({ meta }, { cpus, memory }) => cli('vm update', [meta.name], { cpu: cpus, memory }),
+  patch: ({ compute }, values) => ({ compute: { ...compute, ...computeOf(values) } }),
+  describe: ({ cpus, memory }) =>
+    `gets ${cpus} vCPU and ${memory}. Changes that cannot be hotplugged take effect at the next start.`,
+})
+
+/** Adds a disk on an existing volume. */
+export const ATTACH_VOLUME: Action<VirtualMachine> = specAction({
+  title: 'Attach volume',
+  fieldsOf: ([vm]) => [
+    deviceNameField('disk', vm?.spec.disks),
+    {
+      name: 'volume',
+      label: 'Volume',
+      kind: 'choice',
+      required: true,
+      useOptions: useVolumeOptions,
+      errorPattern: /^volume /,
+    },
+    {
+      name: 'mode',
+      label: 'Attach as',
+      kind: 'choice',
+      placeholder: 'Writable disk',
+      options: ['Read-only disk', 'CD-ROM'],
+    },
+  ],
+  patch: ({ disks = [] }, { mode, name = '', volume }) => {
+    const added = { name, volume, readOnly: mode !== '', ...(mode === 'CD-ROM' && { bus: 'Sata' }) }
+    return { disks: [...disks, added] }
+  },
+  describe: ({ name, volume }) => `gets ${volume} as the disk ${name}`,
+})
+
+/** Detaches a disk and keeps its volume. */
+export const detachDisk = (disk: string): Action<VirtualMachine> =>
+  specAction({
+    title: 'Detach',
+    target: `disk ${disk}`,
+    commandOf: ({ meta }) => cli('vm update', [meta.name], { detach: disk }),
+    patch: ({ disks = [] }) => ({ disks: disks.filter(({ name }) => name !== disk) }),
+    describe: () => `loses the disk ${disk}; its volume is kept. Unmount it in the guest first.`,
+  })
+
+function limitOf(text = ''): number | null {
+  if (!/^(\d+(\.\d+)?)?$/.test(text.trim())) throw new Error(`"${text}" is not a number`)
+  return Math.round(Number(text) * MBIT) || null
+}
+
+const LIMIT_FIELD: Field = {
+  name: 'limit',
+  label: 'Bandwidth limit in Mbit/s',
+  kind: 'text',
+  placeholder: 'Unlimited',
+  validate: limitOf,
+  errorPattern: /limit/,
+}
+
+/** Adds a network interface. */
+export const ADD_INTERFACE: Action<VirtualMachine> = specAction({
+  title: 'Add interface',
+  fieldsOf: ([vm]) => [
+    deviceNameField('eth', vm?.spec.interfaces),
+    {
+      name: 'network',
+      label: 'Network',
+      kind: 'choice',
+      required: true,
+      useOptions: networkOptions(),
+    },
+    {
+      name: 'addresses',
+      label: 'IP addresses',
+      kind: 'text',
+      placeholder: 'Automatic',
+      errorPattern: /address/,
+    },
+    LIMIT_FIELD,
+  ],
+  patch: ({ interfaces = [] }, { addresses, limit, name = '', network }) => {
+    const added = {
+      name,
+      network,
+      ipAddresses: listOf(addresses),
+      limitBitsPerSecond: limitOf(limit),
+    }
+    return { interfaces: [...interfaces, added] }
+  },
+  describe: ({ name, network }) => `gets the interface ${name} on ${network}`,
+})
+
+/** Limits or removes an interface. */
+export const interfaceActions = ({
+  limitBitsPerSecond = 0,
+  name,
+}: VirtualMachineInterface): readonly Action<VirtualMachine>[] => [
+  specAction({
+    title: 'Limit',
+    target: `interface ${name}`,
+    fieldsOf: () => [{ ...LIMIT_FIELD, initial: String(limitBitsPerSecond / MBIT || '') }],
+    patch: ({ interfaces = [] }, { limit }) => ({
+      interfaces: interfaces.map((one) =>
+        one.name === name ? { ...one, limitBitsPerSecond: limitOf(limit) } : one,
+      ),
+    }),
+    describe: ({ limit }) =>
+      `has ${limitOf(limit) ? `a limit of ${limit} Mbit/s` : 'no limit'} on ${name}`,
+  }),
+  specAction({
+    title: 'Remove',
+    target: `interface ${name}`,
+    commandOf: ({ meta }) => cli('vm update', [meta.name], { unplug: name }),
+    patch: ({ interfaces = [] }) => ({ interfaces: interfaces.filter((one) => one.name !== name) }),
+    describe: () => `loses the interface ${name} and its addresses`,
+  }),
+]

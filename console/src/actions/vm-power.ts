@@ -1,0 +1,39 @@
+/** Starts, stops and restarts VMs. */
+import type { RunPolicy, VirtualMachine } from '@keelson/shared/model'
+import {
+  ask,
+  getVirtualMachine,
+  powerVirtualMachine,
+  updateVirtualMachine,
+} from '@keelson/shared/web'
+import { cli } from '../forms/index.ts'
+import type { Action } from './action.ts'
+
+function powerAction(
+  action: 'Start' | 'Stop' | 'Restart',
+  effect: string,
+  runPolicy?: RunPolicy,
+): Action<VirtualMachine> {
+  return {
+    title: action,
+    done: 'requested',
+    appliesTo: ({ status }) => status.phase !== (action === 'Start' ? 'Running' : 'Stopped'),
+    method: 'PowerVirtualMachine',
+    ...(runPolicy && { isElsewhere: true }),
+    commandOf: ({ meta }) => cli(`vm ${action.toLowerCase()}`, [meta.name]),
+    async run({ meta: { name } }, _, dryRun) {
+      const { spec, status } = (await ask(getVirtualMachine, { name })).virtualMachine!
+      const isManual = spec.runPolicy === 'Manual' && status.engine?.name === 'libvirt'
+      if (runPolicy && !isManual) await ask(updateVirtualMachine, { name, runPolicy, dryRun })
+      else await ask(powerVirtualMachine, { name, action, seenStarts: status.starts ?? 0, dryRun })
+      return effect
+    },
+  }
+}
+
+/** The same calls as `vm start`, `vm stop` and `vm restart`. */
+export const POWER_ACTIONS: readonly Action<VirtualMachine>[] = [
+  powerAction('Start', 'starts, on its previous node if possible', 'Always'),
+  powerAction('Stop', 'shuts down, and is powered off if the guest does not respond', 'Halted'),
+  powerAction('Restart', 'shuts down and starts again on its node'),
+]

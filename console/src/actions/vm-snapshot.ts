@@ -1,0 +1,121 @@
+/** VM snapshots, rollback and clones. */
+import {
+  localName,
+  qualifiedName,
+  type VirtualMachine,
+  type VmSnapshot,
+} from '@keelson/shared/model'
+import {
+  ask,
+  cloneVirtualMachine,
+  createVmSnapshot,
+  deleteVmSnapshot,
+  rollbackVirtualMachine,
+} from '@keelson/shared/web'
+import { many, moment } from '../format.ts'
+import { cli, linesOf, nameField } from '../forms/index.ts'
+import type { Action, Managed } from './action.ts'
+import { formatLabels, withMembership } from './label-changes.ts'
+import { RemainingQuota } from './remaining-quota.tsx'
+import { deleteAction } from './resource.ts'
+import { GROUPS_FIELD } from './security-group.ts'
+
+const nameAfter = (row: Managed | undefined, suffix: string): string =>
+  `${localName(row?.meta.name ?? '').slice(0, 32)}-${suffix}`
+
+/** Snapshots all disks of a VM. */
+export const SNAPSHOT_VM: Action<VirtualMachine> = {
+  title: 'Take snapshot',
+  done: 'started',
+  method: 'CreateVmSnapshot',
+  isForOne: true,
+  fieldsOf: ([vm]) => [
+    nameField('snapshot', nameAfter(vm, new Date().toISOString().slice(0, 19).replace(/\D/g, ''))),
+  ],
+  commandOf: ({ meta }, { name = '' }) => cli('vm snapshot create', [meta.name, name]),
+  async run({ meta }, { name = '' }, dryRun) {
+    const { vmSnapshot } = await ask(createVmSnapshot, { name, virtualMachine: meta.name, dryRun })
+    return `${name}: ${many(vmSnapshot?.status.disks.length ?? 0, 'disk')} of ${meta.name} at one point in time`
+  },
+}
+
+interface CloneSource {
+  readonly virtualMachine: string
+  readonly snapshot?: string
+}
+
+function cloneAction<Row extends Managed>(sourceOf: (row: Row) => CloneSource): Action<Row> {
+  return {
+    title: 'Clone',
+    done: 'started',
+    method: 'CloneVirtualMachine',
+    isForOne: true,
+    note: RemainingQuota,
+    makes: ({ name = '', tenant }) => `vm/${qualifiedName(tenant, name)}`,
+    fieldsOf: ([row]) => [
+      nameField('VM', nameAfter(row, 'clone')),
+      { ...GROUPS_FIELD, hint: 'Not copied. A VM without a group accepts all traffic.' },
+      { name: 'start', label: 'Start the clone', kind: 'flag' },
+    ],
+    commandOf(row, { groups, name, start }) {
+      const label = formatLabels(withMembership({}, linesOf(groups)))
+      const { snapshot, virtualMachine } = sourceOf(row)
+      return cli('vm clone', [virtualMachine], {
+        to: name,
+        label,
+        snapshot,
+        start: start === 'yes',
+      })
+    },
+    async run(row, { groups, name = '', start }, dryRun) {
+      const labels = withMembership({}, linesOf(groups))
+      await ask(cloneVirtualMachine, {
+        ...sourceOf(row),
+        name,
+        labels,
+        start: start === 'yes',
+        dryRun,
+      })
+      return `${name}: a copy of ${row.meta.name} with new addresses and a new cloud-init identity`
+    },
+  }
+}
+
+/** Clones the current state of a VM. */
+export const CLONE_VM: Action<VirtualMachine> = cloneAction(({ meta }) => ({
+  virtualMachine: meta.name,
+}))
+
+/** Actions on existing VM snapshots. */
+export const VM_SNAPSHOT_ACTIONS: readonly Action<VmSnapshot>[] = [
+  {
+    title: 'Roll back',
+    done: 'started',
+    method: 'RollbackVirtualMachine',
+    loses: true,
+    fieldsOf: () => [
+      {
+        name: 'restart',
+        label: 'If the VM is running, stop it and start it again',
+        kind: 'flag',
+        initial: 'yes',
+      },
+    ],
+    commandOf: ({ meta, spec }, { restart }) =>
+      cli('vm rollback', [spec.virtualMachine, meta.name], { restart: restart === 'yes' }),
+    async run({ meta, spec }, { restart }, dryRun) {
+      await ask(rollbackVirtualMachine, {
+        name: spec.virtualMachine,
+        snapshot: meta.name,
+        restart: restart === 'yes',
+        dryRun,
+      })
+      return `${meta.name}: data that ${spec.virtualMachine} wrote after ${moment(meta.createdAt)} UTC is lost`
+    },
+  },
+  cloneAction(({ meta, spec }: VmSnapshot) => ({
+    virtualMachine: spec.virtualMachine,
+    snapshot: meta.name,
+  })),
+  { ...deleteAction('vm snapshot', deleteVmSnapshot, () => 'permanently deleted'), loses: true },
+]

@@ -1,0 +1,33 @@
+/** The floating IPs of all routers. */
+import { listRouters } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import { ActionButtons, CREATE_FLOATING_IP, floatingIpsOf, NOTHING } from '../actions/index.ts'
+import { useAnswer } from '../data/index.ts'
+import { FULL_PAGE } from '../forms/index.ts'
+import { Answered, CopyCommand } from '../parts/index.ts'
+import { FloatingIpTable } from './network/index.ts'
+
+export function FloatingIps(): JSX.Element {
+  const answer = useAnswer(listRouters, FULL_PAGE, { on: ['router'] })
+  return (
+    <div class="page">
+      <header class="title">
+        <h1>Floating IPs</h1>
+        {answer.value?.nextPageToken && (
+          <span class="sub">of the first {FULL_PAGE.pageSize} routers</span>
+        )}
+        <span class="acts">
+          <ActionButtons actions={[CREATE_FLOATING_IP]} rows={[NOTHING]} noun="floating IP" />
+          <CopyCommand command="keelson router list -o yaml" />
+        </span>
+      </header>
+      <div class="grid">
+        <div>
+          <Answered of={answer}>
+            {({ routers }) => <FloatingIpTable of={routers.flatMap(floatingIpsOf)} />}
+          </Answered>
+        </div>
+      </div>
+    </div>
+  )
+}

@@ -1,0 +1,68 @@
+/** Disk images and ISOs. */
+import type { Image } from '@keelson/shared/model'
+import { getImage, listImages } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import {
+  ActionButtons,
+  CREATE_IMAGE,
+  CREATE_MACHINE,
+  IMAGE_ACTIONS,
+  NOTHING,
+} from '../actions/index.ts'
+import { ago, bytes } from '../format.ts'
+import { Facts, Section } from '../parts/index.ts'
+import type { Said } from '../words.ts'
+import { resourcePage } from './listed/index.ts'
+
+const PHASES: Readonly<Record<Image['status']['phase'], Said>> = {
+  Pending: ['work', 'Importing'],
+  Ready: ['ok', 'Ready'],
+  Failed: ['bad', 'Failed'],
+  Deleting: ['work', 'Being deleted'],
+}
+
+export const Images = resourcePage({
+  page: 'images',
+  title: 'Images',
+  noun: 'image',
+  command: 'image',
+  about: 'A VM boots from a cloud image or an installer ISO.',
+  source: { method: listImages, on: ['image'], rowsOf: ({ images }) => images },
+  get: getImage,
+  rowOf: ({ image }) => image,
+  stateOf: ({ status }: Image) => PHASES[status.phase],
+  properties: [
+    [
+      'Disk size',
+      ({ status }) => (status.sizeBytes ? bytes(status.sizeBytes) : '–'),
+      '-status.sizeBytes',
+    ],
+    ['Format', ({ status }) => status.format || '–'],
+    ['Created', ({ meta }) => ago(meta.createdAt), '-meta.createdAt'],
+    ['Tenant', ({ meta }) => meta.tenant ?? 'shared', 'meta.tenant'],
+  ],
+  filters: { tenant: 'meta.tenant' },
+  create: CREATE_IMAGE,
+  actions: IMAGE_ACTIONS,
+  sections: Source,
+})
+
+function Source({ of: { meta, spec, status } }: { readonly of: Image }): JSX.Element {
+  const createVm = { ...CREATE_MACHINE, preset: { image: meta.name, tenant: meta.tenant ?? '' } }
+  return (
+    <>
+      {status.message && (
+        <p class={status.phase === 'Failed' ? 'note warn' : 'note'}>{status.message}</p>
+      )}
+      <Section title="Source">
+        <Facts
+          of={[
+            ['From', spec.url || 'an uploaded file'],
+            [spec.sha512 ? 'SHA-512' : 'SHA-256', spec.sha512 || spec.sha256 || '–'],
+          ]}
+        />
+      </Section>
+      <ActionButtons actions={[createVm]} rows={[NOTHING]} noun="VM" small />
+    </>
+  )
+}

@@ -1,0 +1,111 @@
+/** The page of one VM. */
+import type { VirtualMachine } from '@keelson/shared/model'
+import { CODE, getVirtualMachine } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import { ActionButtons, MACHINE_ACTIONS } from '../../actions/index.ts'
+import { Charts } from '../../charts/index.ts'
+import { useAnswer, useEvents } from '../../data/index.ts'
+import { cli } from '../../forms/index.ts'
+import { Answered, CopyCommand, usePageKeys } from '../../parts/index.ts'
+import { Screen } from '../../terminal/index.ts'
+import { besides, Conditions, History, Host, Status } from '../listed/index.ts'
+import { Disks } from './disks.tsx'
+import { Interfaces, VmFloatingIps, VmSecurityGroups } from './networking.tsx'
+import { Snapshots } from './snapshots.tsx'
+import { machineSaid } from './state.ts'
+import { Summary } from './summary.tsx'
+
+export function VmPage({ name }: { readonly name: string }): JSX.Element {
+  const answer = useAnswer(getVirtualMachine, { name }, { on: ['vm', 'node', 'volume'] })
+  const vm = answer.error?.code === CODE.notFound ? undefined : answer.value?.virtualMachine
+  usePageKeys((key) => {
+    if (key === 'Escape') location.hash = besides('machines')
+  })
+  return (
+    <div class="page">
+      <header class="title">
+        <a class="sub" href={besides('machines')}>
+          VMs /
+        </a>
+        <h1>{name}</h1>
+        {vm && <Status of={machineSaid(vm)} />}
+        <span class="acts">
+          <CopyCommand command={cli('vm show', [name])} />
+        </span>
+      </header>
+      <div class="vm-toolbar">
+        <Answered of={answer}>
+          {() => (vm ? <Toolbar of={vm} /> : <p class="note">This VM has been deleted.</p>)}
+        </Answered>
+      </div>
+      {vm && <Sections of={vm} />}
+    </div>
+  )
+}
+
+function Toolbar({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
+  return (
+    <>
+      <ActionButtons
+        actions={MACHINE_ACTIONS}
+        rows={[vm]}
+        noun="VM"
+        shown={MACHINE_ACTIONS.length}
+      />
+      <Elsewhere of={vm} />
+      <Silent of={vm} />
+      <Conditions of={vm.status.conditions.filter(({ type }) => type !== 'LiveMigratable')} />
+    </>
+  )
+}
+
+function Sections({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
+  const { name } = vm.meta
+  return (
+    <div class="grid grow vm-page">
+      <div>
+        <Summary of={vm} />
+        <Disks of={vm} />
+        <Interfaces of={vm} />
+        <VmFloatingIps of={vm} />
+        <VmSecurityGroups of={vm} />
+        <Snapshots of={vm} />
+      </div>
+      <div>
+        <Screen of={vm} />
+        <Charts of={[{ kind: 'vm', name }]} />
+        <History of={useEvents(12, `vm/${name}`)} />
+      </div>
+    </div>
+  )
+}
+
+/** Where a machine is changed that Kubernetes manages. */
+function Elsewhere({ of: { meta } }: { readonly of: VirtualMachine }) {
+  if (!meta.kubernetes) return null
+  const { kind, name, namespace } = meta.kubernetes
+  const scope = namespace ? ` -n ${namespace}` : ''
+  return (
+    <div class="note elsewhere">
+      <p>
+        Managed by Kubernetes as {kind} <b>{name}</b>
+        {namespace && ` in namespace ${namespace}`}. Edit or delete it there.
+      </p>
+      <CopyCommand command={`kubectl${scope} edit ${kind.toLowerCase()} ${name}`} look="small" />
+    </div>
+  )
+}
+
+/** Why a machine on a host that does not answer is not started elsewhere, and what would do it. */
+function Silent({ of: { status } }: { readonly of: VirtualMachine }) {
+  if (status.phase !== 'Unknown') return null
+  return (
+    <div class="note warn elsewhere">
+      <p>
+        <Host name={status.node} /> is unreachable, and the VM may still be running there. The VM
+        fails over once that node is fenced.
+      </p>
+      <CopyCommand command={`keelson node confirm-off ${status.node}`} look="small" />
+    </div>
+  )
+}

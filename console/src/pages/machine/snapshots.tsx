@@ -1,0 +1,49 @@
+/** The snapshots of a VM. */
+import type { VirtualMachine, VmSnapshot } from '@keelson/shared/model'
+import { listVmSnapshots } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import { ActionButtons, SNAPSHOT_VM, VM_SNAPSHOT_ACTIONS } from '../../actions/index.ts'
+import { useAnswer } from '../../data/index.ts'
+import { bytes, moment } from '../../format.ts'
+import { Answered, type Column, Section, Table } from '../../parts/index.ts'
+import { VOLUME_PHASES } from '../../words.ts'
+import { Status } from '../listed/index.ts'
+
+const COLUMNS: readonly Column<VmSnapshot>[] = [
+  ['Name', ({ meta }) => meta.name, 'name'],
+  [
+    'State',
+    ({ status }) => (
+      <>
+        <Status of={VOLUME_PHASES[status.phase]} />
+        <p class="dim">{status.message}</p>
+      </>
+    ),
+  ],
+  ['Taken (UTC)', ({ meta }) => moment(meta.createdAt)],
+  ['Size', ({ status }) => bytes(status.sizeBytes)],
+  [
+    '',
+    (snapshot) => (
+      <ActionButtons actions={VM_SNAPSHOT_ACTIONS} rows={[snapshot]} noun="snapshot" small />
+    ),
+    'row-actions',
+  ],
+]
+
+export function Snapshots({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
+  const query = { virtualMachine: vm.meta.name, orderBy: '-meta.createdAt' }
+  const answer = useAnswer(listVmSnapshots, query, { on: ['vmSnapshot', 'snapshot'] })
+  return (
+    <Section
+      title="Snapshots"
+      aside={<ActionButtons actions={[SNAPSHOT_VM]} rows={[vm]} noun="VM" small />}
+    >
+      <Answered of={answer}>
+        {({ vmSnapshots }) => (
+          <Table caption="Snapshots" columns={COLUMNS} rows={vmSnapshots} empty="None." />
+        )}
+      </Answered>
+    </Section>
+  )
+}

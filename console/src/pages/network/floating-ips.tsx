@@ -1,0 +1,52 @@
+/** Floating IPs, as shown for the cluster, a router or a VM. */
+import type { JSX } from 'preact'
+import {
+  ActionButtons,
+  CREATE_FLOATING_IP,
+  FLOATING_IP_ACTIONS,
+  type FloatingIp,
+  NOTHING,
+  type Values,
+} from '../../actions/index.ts'
+import { to } from '../../address.ts'
+import { type Column, Table } from '../../parts/index.ts'
+
+const COLUMNS: readonly Column<FloatingIp>[] = [
+  ['Address', ({ address }) => address, 'strong'],
+  [
+    'VM',
+    ({ virtualMachine }) => <a href={to('machines', virtualMachine)}>{virtualMachine}</a>,
+    'name',
+  ],
+  ['Router', ({ router }) => <a href={to('routers', router)}>{router}</a>, 'name'],
+  [
+    '',
+    (ip) => <ActionButtons actions={FLOATING_IP_ACTIONS} rows={[ip]} noun="floating IP" small />,
+    'row-actions',
+  ],
+]
+
+export function FloatingIpTable({
+  of,
+  omit,
+}: {
+  readonly of: readonly FloatingIp[]
+  readonly omit?: 'VM' | 'Router'
+}): JSX.Element {
+  if (of.length === 0)
+    return <p class="dim">None. A floating IP makes a VM reachable from an external network.</p>
+  return (
+    <Table caption="Floating IPs" columns={COLUMNS.filter(([title]) => title !== omit)} rows={of} />
+  )
+}
+
+export function NewFloatingIp({ preset }: { readonly preset: Values }): JSX.Element {
+  return (
+    <ActionButtons
+      actions={[{ ...CREATE_FLOATING_IP, preset }]}
+      rows={[NOTHING]}
+      noun="floating IP"
+      small
+    />
+  )
+}

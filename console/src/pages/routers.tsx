@@ -1,0 +1,66 @@
+/** Routers and their NAT gateways. */
+import type { Router } from '@keelson/shared/model'
+import { getRouter, listRouters } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import { CREATE_ROUTER, floatingIpsOf, ROUTER_ACTIONS } from '../actions/index.ts'
+import { Facts, Section } from '../parts/index.ts'
+import { resourcePage, TENANT_PROPERTY } from './listed/index.ts'
+import { FloatingIpTable, NewFloatingIp, networkSaid } from './network/index.ts'
+
+export const Routers = resourcePage({
+  page: 'routers',
+  title: 'Routers',
+  noun: 'router',
+  command: 'router',
+  about: 'A router connects networks to each other, and through NAT to an external network.',
+  source: {
+    method: listRouters,
+    on: ['router', 'hostItem', 'node'],
+    rowsOf: ({ routers }) => routers,
+  },
+  get: getRouter,
+  rowOf: ({ router }) => router,
+  stateOf: (router: Router) => networkSaid(router),
+  properties: [
+    ['Networks', ({ spec }) => spec.networks.join(', ')],
+    ['External network', ({ spec }) => spec.exit?.network ?? '–'],
+    ['External address', ({ status }) => status.exitAddress || '–'],
+    ['Gateway node', ({ status }) => status.exitNode || '–'],
+    TENANT_PROPERTY,
+  ],
+  filters: { tenant: 'meta.tenant', network: 'spec.networks' },
+  create: CREATE_ROUTER,
+  actions: ROUTER_ACTIONS,
+  sections: Connections,
+})
+
+function Connections({ of: router }: { readonly of: Router }): JSX.Element {
+  const {
+    meta,
+    spec: { exit, peers = [] },
+    status,
+  } = router
+  return (
+    <>
+      {status.message && <p class="note warn">{status.message}</p>}
+      {exit && (
+        <Section
+          title="Floating IPs"
+          aside={<NewFloatingIp preset={{ router: meta.name, tenant: meta.tenant ?? '' }} />}
+        >
+          <FloatingIpTable of={floatingIpsOf(router)} omit="Router" />
+        </Section>
+      )}
+      {peers.length > 0 && (
+        <Section title="Peers">
+          <Facts
+            of={peers.map((peer) => [
+              peer,
+              status.connectedPeers?.includes(peer) ? 'connected' : 'waiting for the peer',
+            ])}
+          />
+        </Section>
+      )}
+    </>
+  )
+}

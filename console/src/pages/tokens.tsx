@@ -1,0 +1,97 @@
+/** User tokens, browser sessions and join tokens. */
+import type { JoinToken, UserToken } from '@keelson/shared/model'
+import { listJoinTokens, listUserTokens } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import {
+  ActionButtons,
+  CREATE_JOIN_TOKEN,
+  CREATE_TOKEN,
+  NOTHING,
+  REVOKE_JOIN_TOKEN,
+  REVOKE_TOKEN,
+} from '../actions/index.ts'
+import { useAnswer } from '../data/index.ts'
+import { moment } from '../format.ts'
+import { Answered, type Column, CopyCommand, Section, Table } from '../parts/index.ts'
+
+const USER_COLUMNS: readonly Column<UserToken>[] = [
+  ['User', ({ user }) => user, 'strong'],
+  ['ID', ({ id }) => <code>{id}</code>],
+  ['Type', ({ parentId }) => (parentId ? `browser session of ${parentId}` : 'token')],
+  ['Role', ({ role }) => role],
+  ['Tenant', ({ tenant }) => tenant ?? 'whole cluster'],
+  ['Expires (UTC)', ({ expiresAt }) => (expiresAt ? moment(expiresAt) : 'never')],
+  [
+    '',
+    (token) => (
+      <ActionButtons
+        actions={[REVOKE_TOKEN]}
+        rows={[{ ...token, meta: { name: token.id } }]}
+        noun="token"
+        small
+      />
+    ),
+    'row-actions',
+  ],
+]
+
+const JOIN_COLUMNS: readonly Column<JoinToken>[] = [
+  ['ID', ({ id }) => <code>{id}</code>],
+  ['Node', ({ node }) => node || 'any'],
+  ['Expires (UTC)', ({ expiresAt }) => moment(expiresAt)],
+  [
+    '',
+    ({ id }) => (
+      <ActionButtons
+        actions={[REVOKE_JOIN_TOKEN]}
+        rows={[{ meta: { name: id } }]}
+        noun="token"
+        small
+      />
+    ),
+    'row-actions',
+  ],
+]
+
+export function Tokens(): JSX.Element {
+  const users = useAnswer(listUserTokens, {}, { on: ['userToken'] })
+  const joins = useAnswer(listJoinTokens, {}, { on: ['joinToken'] })
+  return (
+    <div class="page">
+      <header class="title">
+        <h1>Tokens</h1>
+        <span class="acts">
+          <ActionButtons
+            actions={[CREATE_TOKEN, CREATE_JOIN_TOKEN]}
+            rows={[NOTHING]}
+            noun="token"
+          />
+          <CopyCommand command="keelson cluster token list" />
+        </span>
+      </header>
+      <div class="grid">
+        <Section title="User tokens">
+          <Answered of={users}>
+            {({ userTokens }) => (
+              <Table caption="User tokens" columns={USER_COLUMNS} rows={userTokens} />
+            )}
+          </Answered>
+        </Section>
+      </div>
+      <div class="grid">
+        <Section title="Join tokens">
+          <Answered of={joins}>
+            {({ joinTokens }) => (
+              <Table
+                caption="Join tokens"
+                columns={JOIN_COLUMNS}
+                rows={joinTokens}
+                empty="None. A new node needs one to join."
+              />
+            )}
+          </Answered>
+        </Section>
+      </div>
+    </div>
+  )
+}

@@ -1,0 +1,76 @@
+/** Draws the graph, and marks the resources that a trace passes. */
+import type { JSX } from 'preact'
+import { cut } from '../../format.ts'
+import { hrefOf } from '../../words.ts'
+import type { Box } from './graph.ts'
+import { assignRows } from './layout.ts'
+
+const TITLES = ['External networks', 'Routers', 'Networks', 'VMs']
+const WIDTH = 172
+const HEIGHT = 44
+const GAP = 40
+const ROW = 56
+const TOP = 28
+
+/** The result of a trace by box ID. */
+export type Marks = ReadonlyMap<string, 'passes' | 'blocked'>
+
+export function Diagram({
+  boxes,
+  marks,
+}: {
+  readonly boxes: readonly Box[]
+  readonly marks: Marks
+}): JSX.Element {
+  const rows = assignRows(boxes)
+  const byId = new Map(boxes.map((box) => [box.id, box]))
+  const left = (column: number): number => column * (WIDTH + GAP) + 2
+  const top = ({ id }: Box): number => TOP + (rows.get(id) ?? 0) * ROW
+  const edge = (from: Box, to: Box): JSX.Element => {
+    const [x, y, endY] = [left(from.column) + WIDTH, top(from) + HEIGHT / 2, top(to) + HEIGHT / 2]
+    const path = `M${x} ${y}C${x + GAP} ${y} ${x} ${endY} ${x + GAP} ${endY}H${left(to.column)}`
+    return (
+      <path
+        key={`${from.id} ${to.id}`}
+        d={path}
+        class={marks.has(from.id) ? marks.get(to.id) : undefined}
+      />
+    )
+  }
+  return (
+    <svg
+      class="network-diagram"
+      viewBox={`0 0 ${left(TITLES.length) - GAP + 2} ${Math.max(...boxes.map(top)) + ROW}`}
+    >
+      <title>Network topology</title>
+      {TITLES.map((title, column) => (
+        <text key={title} class="dim" x={left(column)} y={14}>
+          {title}
+        </text>
+      ))}
+      {boxes.flatMap((box) =>
+        box.parents.flatMap((id) => byId.get(id) ?? []).map((parent) => edge(parent, box)),
+      )}
+      {boxes.map((box) => {
+        const [x, y, mark] = [left(box.column), top(box), marks.get(box.id)]
+        return (
+          <a key={box.id} href={hrefOf(box.id)!} class={mark}>
+            <title>{`${box.id}: ${mark ?? box.details}`}</title>
+            <rect x={x} y={y} width={WIDTH} height={HEIGHT} rx={4} />
+            <text class="strong" x={x + 10} y={y + 18}>
+              {cut(box.name, 20)}
+            </text>
+            <text class="dim" x={x + 10} y={y + 35}>
+              {cut(box.details, 28)}
+            </text>
+            {mark && (
+              <text x={x + WIDTH - 18} y={y + 18}>
+                {mark === 'passes' ? '✓' : '×'}
+              </text>
+            )}
+          </a>
+        )
+      })}
+    </svg>
+  )
+}

@@ -1,0 +1,2 @@
+/** A diagram of a tenant's networks, with a packet trace drawn on it. */
+export * from './page.tsx'

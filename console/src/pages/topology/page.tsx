@@ -1,0 +1,143 @@
+/** The topology page. The tenant and the trace are kept in the URL. */
+import type { TraceStep, TrafficProtocol } from '@keelson/shared/model'
+import { listTenants, type TracePacketsResponse, tracePackets } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import { hasPorts, PROTOCOL_FIELD } from '../../actions/index.ts'
+import { type Address, setQuery } from '../../address.ts'
+import { useAnswer } from '../../data/index.ts'
+import {
+  cli,
+  type Field,
+  Fields,
+  FULL_PAGE,
+  initialValues,
+  optionOf,
+  submittedValues,
+  type UseOptions,
+  useVmOptions,
+  validateFields,
+} from '../../forms/index.ts'
+import { Answered, CopyCommand, Glyph, Section, State, Subject } from '../../parts/index.ts'
+import { Diagram, type Marks } from './diagram.tsx'
+import { MAX_VMS, useGraph } from './graph.ts'
+
+const useTenantOptions: UseOptions = () =>
+  useAnswer(listTenants, FULL_PAGE, { on: ['tenant'] }).value?.tenants.map(({ meta }) =>
+    optionOf(meta),
+  )
+
+const FIELDS: readonly Field[] = [
+  {
+    name: 'tenant',
+    label: 'Tenant',
+    kind: 'choice',
+    placeholder: 'Your own',
+    useOptions: useTenantOptions,
+    sets: { from: '', to: '' },
+  },
+  {
+    name: 'from',
+    label: 'From',
+    kind: 'choice',
+    placeholder: 'Choose a VM…',
+    useOptions: useVmOptions,
+  },
+  {
+    name: 'to',
+    label: 'To',
+    kind: 'choice',
+    placeholder: 'An IP address',
+    useOptions: useVmOptions,
+  },
+  { name: 'address', label: 'IP address', kind: 'text', when: ({ to }) => !to },
+  PROTOCOL_FIELD,
+  { name: 'port', label: 'Port', kind: 'number', when: hasPorts },
+]
+
+const TRACED_KINDS = ['vm', 'network', 'router', 'securityGroup', 'loadBalancer', 'hostItem']
+
+export function Topology({ query }: Address): JSX.Element {
+  const values = submittedValues(FIELDS, { ...initialValues(FIELDS), ...Object.fromEntries(query) })
+  const errors = validateFields(FIELDS, values)
+  const { from, port, protocol = '', tenant } = values
+  const to = values.to || values.address
+  const request =
+    from && to && !errors.port
+      ? { from, to, protocol: protocol as TrafficProtocol, port: Number(port) }
+      : undefined
+  const trace = useAnswer(tracePackets, request, { on: TRACED_KINDS })
+  const graph = useGraph(values)
+  const command = request
+    ? cli('network trace', [request.from, request.to], {
+        port: [protocol.toLowerCase(), port].filter(Boolean).join(':'),
+      })
+    : cli('network list', [], { tenant })
+  return (
+    <div class="page">
+      <header class="title">
+        <h1>Topology</h1>
+        {graph?.isTruncated && <span class="sub">with the first {MAX_VMS} VMs</span>}
+        <span class="acts">
+          <CopyCommand command={command} />
+        </span>
+      </header>
+      <div class="grid grow topology-page">
+        <div>
+          {!graph && <p class="wait">…</p>}
+          {graph?.boxes.length === 0 && (
+            <p class="dim">
+              There are no networks or VMs. Create a network, or choose another tenant.
+            </p>
+          )}
+          {graph && graph.boxes.length > 0 && (
+            <Diagram boxes={graph.boxes} marks={marksOf(trace.value, `vm/${from}`, `vm/${to}`)} />
+          )}
+        </div>
+        <Section title="Trace" note="No packet is sent." kind="deed">
+          <Fields id="trace" of={FIELDS} values={values} errors={errors} onChange={setQuery} />
+          <div aria-live="polite">
+            {request && (
+              <Answered of={trace}>
+                {({ arrives, steps }) => <Steps of={steps} arrives={arrives} />}
+              </Answered>
+            )}
+          </div>
+        </Section>
+      </div>
+    </div>
+  )
+}
+
+function marksOf(trace: TracePacketsResponse | undefined, from: string, to: string): Marks {
+  if (!trace) return new Map()
+  const steps = [
+    { subject: from, passes: true },
+    ...trace.steps,
+    { subject: to, passes: trace.arrives },
+  ]
+  return new Map(steps.map(({ passes, subject }) => [subject, passes ? 'passes' : 'blocked']))
+}
+
+function Steps({
+  arrives,
+  of,
+}: {
+  readonly of: readonly TraceStep[]
+  readonly arrives: boolean
+}): JSX.Element {
+  return (
+    <>
+      <p class="strong">
+        <State tone={arrives ? 'ok' : 'bad'}>{arrives ? 'Reachable' : 'Blocked'}</State>
+      </p>
+      <ol class="log after">
+        {of.map(({ message, passes, subject }, index) => (
+          <li key={index}>
+            <Glyph tone={passes ? 'ok' : 'bad'} label={passes ? 'passes' : 'blocks'} />{' '}
+            <Subject of={subject} kind="strong" /> {message}
+          </li>
+        ))}
+      </ol>
+    </>
+  )
+}
