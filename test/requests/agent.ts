@@ -21,6 +21,7 @@ import { readDesiredVm } from '../../agent/src/vms/spec.ts'
 import type { Term } from '../../coordinator/src/api/index.ts'
 import type { AgentSession } from '../../coordinator/src/dispatch/index.ts'
 import { drbdOf, faithfulReport, helloOf } from '../../coordinator/src/testing/index.ts'
+import { replicationState } from '../../coordinator/src/testing/replicated.ts'
 import type { BackupStore } from './backup-store.ts'
 
 /** One node. Its desired state and guests outlive a coordinator. */
@@ -31,8 +32,19 @@ export interface TestAgent {
   desired(): DesiredState | undefined
   connect(term: Term): Promise<void>
   disconnect(): void
+  /** Reports its DRBD connections to this node as lost from now on. */
+  losePeer(peer: string): void
   /** Sends a report if there is news, or else a heartbeat; returns whether there was news. */
   report(): Promise<boolean>
+}
+
+/** How the agents of a cluster behave. */
+export interface TestAgentOptions {
+  readonly reportsStored: boolean
+  /** Major version of DRBD. */
+  readonly drbd: 8 | 9
+  /** In addition to the usual ones. */
+  readonly capabilities: readonly string[]
 }
 
 const CAPABILITIES = [
@@ -65,10 +77,11 @@ const NICS = {
 export function createTestAgent(
   node: string,
   problems: string[],
-  reportsStored: boolean,
+  { capabilities, drbd, reportsStored }: TestAgentOptions,
   backupStore: BackupStore,
 ): TestAgent {
   const guests = new Set<string>()
+  const apart = new Map<string, number>()
   let desired: DesiredState | undefined
   let items: readonly ObservedItem[] = []
   let link: { readonly term: Term; readonly session: AgentSession } | undefined
@@ -91,7 +104,15 @@ export function createTestAgent(
   function observe({ pipeline }: Term): ObservedState {
     const storage = faithfulReport(pipeline.state, node, { ...desired!, items: [] })
     const jobs = backupStore.report(desired!)
-    return { ...storage, items: [...items.filter(({ kind }) => kind !== 'backupJob'), ...jobs] }
+    const replicas = storage.replicas.map((replica, index) => {
+      const replication = apart.size > 0 && replicationState(desired!.replicas[index]!, { apart })
+      return replication ? { ...replica, replication } : replica
+    })
+    return {
+      ...storage,
+      replicas,
+      items: [...items.filter(({ kind }) => kind !== 'backupJob'), ...jobs],
+    }
   }
 
   return {
@@ -110,9 +131,9 @@ export function createTestAgent(
       link = { term, session }
       const hello = helloOf(node, {
         clusterId: desired?.clusterId ?? '',
-        capabilities: CAPABILITIES,
+        capabilities: [...CAPABILITIES, ...capabilities],
         ledgerGeneration: desired?.generation ?? 0,
-        replication: { ...drbdOf(node, 9), address: `198.51.100.1${node.slice(1)}` },
+        replication: { ...drbdOf(node, drbd), address: `198.51.100.1${node.slice(1)}` },
         cpuCount: 64,
         memoryBytes: 2 ** 37,
         takesDeltas: true,
@@ -126,6 +147,10 @@ export function createTestAgent(
     disconnect() {
       link?.session.ended()
       link = undefined
+    },
+    losePeer(peer) {
+      apart.set(peer, 0)
+      hasNews = true
     },
     async report() {
       if (!link) return false

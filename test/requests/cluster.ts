@@ -7,6 +7,7 @@ import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { nameOf } from '../../coordinator/src/api/access.ts'
 import { servedMethods } from '../../coordinator/src/api/fixture.ts'
+import type { Term } from '../../coordinator/src/api/index.ts'
 import type { ApiOptions } from '../../coordinator/src/api/serve.ts'
 import { askHere } from '../../coordinator/src/aside/index.ts'
 import type { StateView } from '../../coordinator/src/state/index.ts'
@@ -26,6 +27,7 @@ export type Call = (method: string, request: object, tenant?: string) => Promise
 export interface TestCluster extends AsyncDisposable {
   readonly state: StateView
   readonly agents: readonly TestAgent[]
+  term(): Term
   /** Warnings of the coordinator, and refusals of agents. */
   readonly problems: string[]
   /** Resolves when the nodes have carried the request out. */
@@ -49,6 +51,9 @@ export interface TestCluster extends AsyncDisposable {
 export async function startCluster({
   checked = true,
   reportsStored = true,
+  drbd = 9 as 8 | 9,
+  capabilities = [] as readonly string[],
+  nodeCount = 4,
   backupStore = createBackupStore(),
   seed = 1,
 } = {}): Promise<TestCluster> {
@@ -75,10 +80,12 @@ export async function startCluster({
   }
   let terms = await start(new Map())
   const { state, submit } = terms.current().pipeline
-  for (const command of populate({ state, ...createStamps() })) await submit(command)
+  for (const command of populate({ state, ...createStamps() }, nodeCount)) await submit(command)
   const agents = state.nodes
     .sortedIds()
-    .map((node) => createTestAgent(node, problems, reportsStored, backupStore))
+    .map((node) =>
+      createTestAgent(node, problems, { capabilities, drbd, reportsStored }, backupStore),
+    )
   const call = serve({ clock, rng, current: () => terms.current() })
 
   async function settle(): Promise<void> {
@@ -95,6 +102,7 @@ export async function startCluster({
     problems,
     settle,
     submit: call,
+    term: () => terms.current(),
     get state() {
       return terms.current().pipeline.state
     },

@@ -7,7 +7,7 @@ export interface BmcDriver {
   readonly agentOptions: Readonly<Record<string, string>>
   readonly env: Readonly<Record<string, string>>
   /**
-   * The system's UUID or serial number, as the BMC's `identifyBy` selects; empty if it reports none.
+   * The system's UUID or serial number, as `identifyBy` selects; empty if the BMC reports none.
    * Fence agents cannot read either.
    */
   identify(signal: AbortSignal): Promise<string>

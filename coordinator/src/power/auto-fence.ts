@@ -5,6 +5,7 @@ import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
 import {
   exceedsOfflineLimit,
   isBooting,
+  isNodeAlive,
   nodesWithBmc,
   offWord,
   whyNotFence,
@@ -15,7 +16,7 @@ import { changePower } from './changes.ts'
 /** Retries slow down, because many BMCs lock an account after repeated failed logins. */
 const RETRY_STEP_MS = 10_000
 const MAX_RETRY_MS = 60_000
-/** Extra time for agents and DRBD to reconnect when a large outage ends. */
+/** Extra time for agents and DRBD to reconnect when the network may just have returned. */
 const RECONNECT_MS = 60_000
 
 /** One outage of a node. Times other than `offlineSince` are on the steady clock. */
@@ -23,6 +24,8 @@ interface Outage {
   readonly offlineSince: number | undefined
   /** Start of the fencing delay. */
   waitingSince: number
+  /** Until then, the node is fenced only if it is already off. */
+  sparedUntil: number
   failures: number
   lastError: string
   retryAt: number
@@ -53,7 +56,14 @@ export function createAutoFence(parts: PowerParts, bmcs: Bmcs, clock: Clock): Au
     if (phase !== 'Offline' || offWord(node)) outages.delete(name)
     else if (!known || known.offlineSince !== offlineSince) {
       const waitingSince = steady.now()
-      outages.set(name, { offlineSince, waitingSince, failures: 0, lastError: '', retryAt: 0 })
+      outages.set(name, {
+        offlineSince,
+        waitingSince,
+        sparedUntil: 0,
+        failures: 0,
+        lastError: '',
+        retryAt: 0,
+      })
     }
     return outages.get(name)
   }
@@ -61,19 +71,27 @@ export function createAutoFence(parts: PowerParts, bmcs: Bmcs, clock: Clock): Au
   function obstacleTo(node: Node, outage: Outage): string | undefined {
     const { name } = node.meta
     const delays = parts.fencers.of(name).map((fencer) => fencer.bmcs.get(name)!.delaySeconds)
-    // After a network failure, the last nodes to reconnect must not be fenced for being last.
-    if (exceedsOfflineLimit(state, name)) outage.waitingSince = steady.now() + RECONNECT_MS
+    const power = node.status.power!.state
+    const now = steady.now()
+    // When a partition heals, the BMC or the other nodes may return first. Fencing the node at that
+    // moment would discard everything that it wrote during the partition.
+    if (power === 'Unknown' || exceedsOfflineLimit(state, name))
+      outage.sparedUntil = now + RECONNECT_MS
+    if (isNodeAlive(state, name)) outage.waitingSince = now
     const obstacle = whyNotFence(state, node, clock.now())
     if (obstacle !== undefined) return obstacle
     if (delays.length === 0) return 'no fencer is connected'
-    const isEarly = steady.now() - outage.waitingSince < Math.max(...delays) * 1_000
-    return isEarly ? 'waiting for its agent to reconnect' : undefined
+    const isEarly = now - outage.waitingSince < Math.max(...delays) * 1_000
+    const isSpared = power === 'On' && now < outage.sparedUntil
+    return isEarly || isSpared ? outage.lastError || 'waiting for it to reconnect' : undefined
   }
 
   async function fence(node: string, outage: Outage): Promise<void> {
     isFencing = true
     try {
-      const change = { node, action: 'Fence', actor: ACTOR, force: false, dryRun: false } as const
+      // After a failure, first find out whether the BMC is back.
+      const dryRun = state.nodes.get(node)?.status.power?.state === 'Unknown'
+      const change = { node, action: 'Fence', actor: ACTOR, force: false, dryRun } as const
       await changePower(parts, bmcs, change)
       if (offWord(state.nodes.get(node))) attempts.succeeded++
     } catch (error) {

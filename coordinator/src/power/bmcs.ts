@@ -92,8 +92,11 @@ export function createBmcs({ admission, fencers, pipeline }: PowerParts): Bmcs {
       async switchTo(wanted) {
         const { error, state } = await run(fencer, node, wanted)
         overtaken.add(node)
-        if (state === wanted) return record(node, { state, problem })
+        fencer.switchErrors.delete(node)
+        if (state === wanted)
+          return record(node, { ...summarize(node, fencers.of(node), outcomes), state })
         const cause = error || `the BMC still reports ${state}`
+        fencer.switchErrors.set(node, `the last power change failed: ${cause}`)
         await record(node, { state: 'Unknown', problem: cause })
         throw bmcError(`cannot power ${wanted.toLowerCase()} node "${node}": ${cause}`)
       },
@@ -130,7 +133,10 @@ function summarize(
 ): Partial<NodePower> & Pick<NodePower, 'state' | 'problem'> {
   const bmcs = configured.map((fencer) => fencer.bmcs.get(node)!)
   if (!bmcs[0]) return { state: 'Unknown', problem: 'no fencer is connected' }
-  const errors = outcomes.flatMap(({ error }) => error || []).sort()
+  const errors = [
+    ...outcomes.flatMap(({ error }) => error || []),
+    ...configured.flatMap(({ switchErrors }) => switchErrors.get(node) ?? []),
+  ].sort()
   return {
     state: outcomes.find(({ error }) => error === '')?.state ?? 'Unknown',
     bmcAddress: bmcs[0].address,

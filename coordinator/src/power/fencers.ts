@@ -23,6 +23,8 @@ export type BmcOutcome = Omit<BmcResult, 'id'>
 export interface Fencer {
   readonly name: string
   readonly bmcs: ReadonlyMap<string, FencerBmc>
+  /** By node, the error of the last power change. A successful read does not clear it. */
+  readonly switchErrors: Map<string, string>
   /** Never rejects. */
   run(command: Omit<BmcCommand, 'id'>): Promise<BmcOutcome>
 }
@@ -94,6 +96,7 @@ function connect(
   return {
     name,
     bmcs: new Map(bmcs.map((bmc) => [bmc.node, bmc])),
+    switchErrors: new Map(),
     ended,
     disconnect,
     receive({ error, id, state }) {

@@ -40,7 +40,7 @@ export function startPowerControl(options: PowerControlOptions): PowerControl {
   const parts = { ...options, fencers }
   const bmcs = createBmcs(parts)
   const autoFence = createAutoFence(parts, bmcs, clock)
-  // A successful read must not hide that the BMC refuses to switch the power.
+  // Retries read the BMC anyway, and more failed logins could lock its account.
   const isSuspended = (node: string): boolean =>
     autoFence.isRetrying(node) || (isStarting && fencers.of(node).length === 0)
   const monitor = createMonitor({ ...parts, isSuspended }, bmcs)

@@ -36,6 +36,7 @@ it('a token of a role that older versions do not know waits for all coordinators
     'no token of the role kubernetes can be stored until all coordinators are upgraded',
   )
   expect(token('kubernetes', 3)).toBe('{"v":3,"r":{"role":"kubernetes"}}')
+  expect(() => token('fencer', 16)).toThrow('no token of the role fencer can be stored')
   expect(token('viewer', 2)).toBe('{"v":2,"r":{"role":"viewer"}}')
 })
 

@@ -66,7 +66,8 @@ function whyNoFencing(state: StateView, name: string): string | undefined {
   const power = node?.status.power
   if (!power) return `no fencer is configured for ${name}`
   if (!power.automatic) return `automatic fencing is disabled for ${name}`
-  if (power.state === 'Unknown') return `no fencer can use the BMC of ${name}`
+  if (power.poweredOnAt !== undefined) return `${name} is not fenced while it boots`
+  if (power.problem !== '') return `${name} fails its fencing check`
   return exceedsOfflineLimit(state, name) ? 'too many nodes are offline for fencing' : undefined
 }
 

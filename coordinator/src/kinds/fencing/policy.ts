@@ -24,7 +24,7 @@ export function whyNotFence(state: StateView, node: Node, now: number): string |
   // This spares drained nodes, which may be in the middle of a firmware update.
   const { volumes } = releasedBy(state, name)
   if (!volumes.some((volume) => hasSurvivor(state, state.volumes.get(volume)!, name)))
-    return 'it uses no volume that could fail over'
+    return 'it uses no volume that is known to be up to date on another node'
   return undefined
 }
 
@@ -56,9 +56,17 @@ export function isNodeAlive(state: StateView, node: string): boolean {
 export function hasSurvivor(state: StateView, volume: Volume, node: string): boolean {
   return volume.status.replicas.some((replica) => {
     if (replica.node === node || !isDiskful(replica) || replica.phase === 'Deleting') return false
-    const isCurrent = replica.replication?.disk === 'UpToDate' && isOnline(state, replica.node)
+    const isCurrent =
+      replica.replication?.disk === 'UpToDate' && stayedOnline(state, replica.node, node)
     return isCurrent && newerThan(state, volume, replica).every((newer) => newer.node !== node)
   })
+}
+
+/** A peer that was away while the node was Offline may have missed writes that nobody reported. */
+function stayedOnline({ nodes }: StateView, peer: string, node: string): boolean {
+  const { offlineSince = Number.POSITIVE_INFINITY } = nodes.get(node)?.status ?? {}
+  const ready = nodes.get(peer)?.status.conditions.find(({ type }) => type === 'Ready')
+  return ready?.status === 'True' && ready.lastTransitionAt <= offlineSince
 }
 
 function connectedPeer(state: StateView, node: string): string | undefined {
