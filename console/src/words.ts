@@ -21,6 +21,7 @@ const TROUBLES: Readonly<Record<string, Said>> = {
   PoolUnsound: ['bad', 'Disk failing'],
   PoolFull: ['bad', 'Pool full'],
   HostDeviates: ['warn', 'Deviates'],
+  BmcUnusable: ['warn', 'Check fencing'],
   PartSuspect: ['warn', 'Check a part'],
   LinkDown: ['warn', 'Link lost'],
   LinkUnsteady: ['warn', 'Link flapping'],

@@ -4,7 +4,7 @@ import type { CallContext } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
 import type { Finding } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
-import { createFakeClock } from '@keelson/shared/testing'
+import { createFakeClock, type FakeClock } from '@keelson/shared/testing'
 import { nameOf } from '../../coordinator/src/api/access.ts'
 import { servedMethods } from '../../coordinator/src/api/fixture.ts'
 import type { Term } from '../../coordinator/src/api/index.ts'
@@ -27,6 +27,7 @@ export type Call = (method: string, request: object, tenant?: string) => Promise
 export interface TestCluster extends AsyncDisposable {
   readonly state: StateView
   readonly agents: readonly TestAgent[]
+  readonly clock: FakeClock
   term(): Term
   /** Warnings of the coordinator, and refusals of agents. */
   readonly problems: string[]
@@ -99,6 +100,7 @@ export async function startCluster({
 
   const cluster: TestCluster = {
     agents,
+    clock,
     problems,
     settle,
     submit: call,

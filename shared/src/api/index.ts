@@ -27,6 +27,10 @@ export {
 } from '../gen/keelson/agent/v1/agent.ts'
 export * from '../gen/keelson/coordinator/v1/coordinator.ts'
 export {
+  BmcCommand,
+  BmcResult,
+  FencerBmc,
+  FencerHello,
   FencerServiceService,
   ServeBmcsRequest,
   ServeBmcsResponse,
