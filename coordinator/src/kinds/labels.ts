@@ -6,6 +6,8 @@ import type { ReadonlyTable, StateView } from '../state/index.ts'
 import type { CommandOf, Labels } from './common/command.ts'
 import { createDraft, type Decision } from './common/draft.ts'
 import { checkVersion, found } from './common/lookup.ts'
+import { forbid } from './common/refuse.ts'
+import { isScratchVolume } from './common/scratch-volume.ts'
 import type { AnyResource } from './kind.ts'
 import { decideUpdateNode } from './node/node.ts'
 import { KINDS } from './registry.ts'
@@ -58,6 +60,9 @@ export function decideUpdateLabels(state: StateView, command: CommandOf<'UpdateL
   const labels: Record<string, string> = { ...before, ...command.setLabels }
   for (const key of command.removeLabels) delete labels[key]
   checkLabels(labels)
+  // Otherwise a tenant could keep a scratch volume that exceeds its quota.
+  if (kind === 'volume' && isScratchVolume(record.meta))
+    forbid(`volume "${name}" belongs to a restore test`, 'to keep the data, restore the backup')
   const draft = createDraft(state, stamp)
   const keys = Object.keys(labels)
   const isSame = keys.length === Object.keys(before).length

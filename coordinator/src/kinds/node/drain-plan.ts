@@ -20,6 +20,7 @@ import { type Emptied, thingsOn, toldOf } from '../rebalance/emptied.ts'
 import { nameOf } from '../rebalance/next-moves.ts'
 import { MAXIMUM_MOVES } from '../rebalance/rebalance.ts'
 import { beginMove } from '../rebalance/step.ts'
+import { pendingExpendableSnapshots } from '../replica/busy.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
 import { snapshotsOn } from '../replica/snapshot-copies.ts'
 import { withoutAttachment, withStatus } from '../replica/volume.ts'
@@ -198,6 +199,9 @@ function tryMove(trial: ClusterState, stamp: Stamp, move: Move, isFixed = false)
   const volume = move.kind === 'Replica' ? trial.volumes.get(nameOf(move)) : undefined
   if (volume && isUsedOn(volume, move.fromNode))
     return `it is in use on ${move.fromNode}; detach it first`
+  // These only delay the move, so the plan ignores them.
+  for (const id of volume ? pendingExpendableSnapshots(trial, volume.meta.name) : [])
+    trial.apply([{ kind: 'snapshot', id, value: undefined }], trial.revision)
   const draft = createDraft(trial, stamp)
   const why = beginMove(draft, move, { explain: move.toNode === '', empties: true })
   if (why === undefined) {

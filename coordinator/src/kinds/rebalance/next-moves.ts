@@ -6,7 +6,7 @@
 import { formatSize, type Move, type MoveStatus, RACK_LABEL } from '@keelson/shared/model'
 import { fleetView } from '../../placement/index.ts'
 import type { RebalanceRecord, StateView } from '../../state/index.ts'
-import { openSnapshot } from '../replica/busy.ts'
+import { openSnapshot, pendingExpendableSnapshots } from '../replica/busy.ts'
 import { hasOnlySnapshotsOn } from '../replica/move-start.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
 import { bandwidthAt, payOff } from './bandwidth.ts'
@@ -66,8 +66,10 @@ function whyBefore({ after }: Move, statuses: ReadonlyMap<number, MoveStatus>): 
 /** A machine, or one replica of a volume, moves at a time, whoever asked for it. */
 function whyUnderWay(state: StateView, move: Move): string | undefined {
   if (move.kind !== 'Replica') {
-    const { targetNode } = state.virtualMachines.get(nameOf(move))?.status ?? {}
-    return targetNode ? `it is migrating to ${targetNode}` : undefined
+    const { disks = [], targetNode } = state.virtualMachines.get(nameOf(move))?.status ?? {}
+    if (targetNode) return `it is migrating to ${targetNode}`
+    const [open] = disks.flatMap(({ volume }) => pendingExpendableSnapshots(state, volume))
+    return open && `waits until snapshot ${open} is taken`
   }
   const volume = state.volumes.get(nameOf(move))
   // The machine that used it has left, and its host is about to say so.

@@ -29,6 +29,14 @@ export function openSnapshot(state: StateView, name: string): string | undefined
   })
 }
 
+/** The volume's snapshots that a schedule or backup is taking. A drain waits for them. */
+export function pendingExpendableSnapshots(state: StateView, name: string): readonly string[] {
+  return [...state.hosts.snapshotsOf(name)].filter((id) => {
+    const snapshot = state.snapshots.get(id)!
+    return isExpendable(snapshot) && snapshot.status.phase === 'Pending'
+  })
+}
+
 /**
  * A replica that is being added would be made in another size than the one it is to replace.
  * FAILED_PRECONDITION with where it goes.

@@ -2,12 +2,12 @@
 import { EXPENDABLE_LABEL, flatName, localName } from '@keelson/shared/model'
 import { idFor } from '../common/ids.ts'
 import type { NamedKind } from '../common/tenancy.ts'
-import { expiredOf, pointsOf, SCHEDULE_LABEL } from './points.ts'
+import { expiredOf, type Point, pointsOf, SCHEDULE_LABEL } from './points.ts'
 import type { ScheduleTask } from './records.ts'
 import type { Source } from './sources.ts'
 import { type Attempt, finish, retry, type Step, type TaskContext } from './task.ts'
 
-/** After this time, an unfinished snapshot or backup no longer delays the next run. */
+/** After this time, a snapshot is abandoned, and a backup no longer delays the next run. */
 const GRACE_MS = 3_600_000
 /** Leaves 21 of a name's 63 characters for the time and a random suffix. */
 const MAX_PREFIX_LENGTH = 42
@@ -44,25 +44,35 @@ function createPoint({ attempt, draft, schedule }: TaskContext, { kind, meta }: 
 
 function awaitPoint(context: TaskContext, task: ScheduleTask, source: Source): Step {
   const { draft, schedule } = context
-  const { now } = draft.stamp
-  const { action } = schedule.spec
-  const title = `${action.toLowerCase()} "${task.created}"`
   const points = pointsOf(draft.state, schedule, source)
   const point = points.find(({ meta }) => meta.name === task.created)
-  // A failed snapshot deletes itself, but only a user cancels a backup.
-  if (!point && action === 'Backup') return finish(task, now, `${title} was cancelled`)
-  if (!point) return retry(context, task, `${title} did not complete; see its events`)
-  if (point.health === 'Good') return finish(task, now)
+  if (point?.health === 'Good') return finish(task, draft.stamp.now)
+  if (schedule.spec.action === 'Backup') return awaitBackup(context, task, point)
+  if (point?.health === 'Pending' && draft.stamp.now < task.since + GRACE_MS) return undefined
+  // An unfinished snapshot would block its volume's moves, resizes and further snapshots.
+  if (point) deletePoint(context, source, point)
+  return retry(context, task, point?.message || `snapshot "${task.created}" did not complete`)
+}
+
+function awaitBackup(context: TaskContext, task: ScheduleTask, point: Point | undefined): Step {
+  const { now } = context.draft.stamp
+  const { nextRunAt = Infinity } = context.schedule.status
+  const title = `backup "${task.created}"`
+  if (!point) return finish(task, now, `${title} was cancelled`)
   if (point.health !== 'Pending') return retry(context, task, point.message || `${title} failed`)
-  if (now < Math.max(task.since + GRACE_MS, schedule.status.nextRunAt ?? Infinity)) return undefined
+  if (now < Math.max(task.since + GRACE_MS, nextRunAt)) return undefined
   return finish(task, now, `${title} was still in progress when the next run was due`)
 }
 
 /** A point that is in use, as by a restore, is left for the next run. */
-function deleteOneExpired({ attempt, draft, schedule }: TaskContext, source: Source): boolean {
+function deleteOneExpired(context: TaskContext, source: Source): boolean {
+  const expired = expiredOf(context.draft.state, context.schedule, source)
+  return expired.some((point) => deletePoint(context, source, point))
+}
+
+/** Returns whether the deletion was accepted. */
+function deletePoint({ attempt, schedule }: TaskContext, source: Source, point: Point): boolean {
   const deleteSnapshot = source.kind === 'vm' ? 'DeleteVmSnapshot' : 'DeleteSnapshot'
   const type = schedule.spec.action === 'Backup' ? 'DeleteBackup' : deleteSnapshot
-  return expiredOf(draft.state, schedule, source).some(
-    ({ meta }) => !('refusal' in attempt(type, { name: meta.name })),
-  )
+  return !('refusal' in attempt(type, { name: point.meta.name }))
 }

@@ -15,7 +15,7 @@ export interface TaskContext {
   attempt<T extends Command['type']>(type: T, fields: Fields<T>): Attempt
 }
 
-/** The task's next state, its end, or undefined while it waits. A Done task with an error failed. */
+/** The task's next state, its end, or undefined to wait. Done with an error is a failure. */
 export type Step = ScheduleTask | 'Done' | 'Skipped' | undefined
 
 const RETRY_DELAYS_MS: readonly number[] = [10_000, 60_000, 600_000]
