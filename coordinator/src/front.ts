@@ -83,6 +83,7 @@ export async function openFront(
   })
   let startMs = 0
   let address = ''
+  const uploads = openUploads(join(data.path, 'images'))
   const health = serveApi(server, {
     current(context) {
       const term = termFor(context?.header)
@@ -96,7 +97,7 @@ export async function openFront(
     readings,
     rng,
     version,
-    uploads: openUploads(join(data.path, 'images')),
+    uploads,
     userOf: (token) => authenticate(termFor(), clock, token),
     library: await readProfileLibrary(PROFILES),
     caFingerprint: authority.fingerprint,
@@ -121,6 +122,7 @@ export async function openFront(
     readings,
     recall,
     termFor,
+    uploads,
     behindMs: server.behindMs,
     isLeading: () => source.term() !== undefined,
   })

@@ -2,12 +2,14 @@
 import type { Server } from '@keelson/shared/grpc'
 import type { Authority } from '@keelson/shared/pki'
 import { type Forwarding, startForwarding } from './forwarding/index.ts'
+import { startImageFileCopies } from './image-file-copies.ts'
 import { type TermFor, takesRecalled } from './listener.ts'
 import type { Opener } from './opener.ts'
 import type { CoordinatorParts } from './parts.ts'
 import { startReadingCopies } from './reading-copies.ts'
 import type { ReadingHistory } from './readings/index.ts'
 import { clientIdentity } from './server-identity.ts'
+import type { UploadStore } from './uploads/index.ts'
 
 /** One coordinator, as the others concern it. */
 export interface Member extends Pick<Opener, 'leader' | 'recall'>, Pick<Server, 'behindMs'> {
@@ -16,6 +18,7 @@ export interface Member extends Pick<Opener, 'leader' | 'recall'>, Pick<Server, 
   readonly clusterId: string
   readonly readings: ReadingHistory
   readonly termFor: TermFor
+  readonly uploads: UploadStore
   isLeading(): boolean
 }
 
@@ -25,24 +28,26 @@ export interface Among {
   stop(): Promise<void>
 }
 
-/** Copies their readings, and takes hosts for the one that leads. */
+/** Copies their readings and image files, and takes hosts for the one that leads. */
 export function startAmongOthers(
   { clock, log, options, rng }: CoordinatorParts,
   member: Member,
 ): Among {
   const { address, behindMs, isLeading, leader, readings, recall, termFor } = member
   const certificates = () => clientIdentity(member.authority, member.clusterId)
-  const copies = startReadingCopies({
-    certificates,
-    clock,
-    log,
-    readings,
-    rng,
-    async others() {
-      const { coordinators = [] } = await termFor(takesRecalled).store.status()
-      return coordinators.flatMap((one) => (one.address === address ? [] : [one.address]))
-    },
-  })
+  async function others(): Promise<readonly string[]> {
+    const { coordinators = [] } = await termFor(takesRecalled).store.status()
+    return coordinators.flatMap((one) => (one.address === address ? [] : [one.address]))
+  }
+  const copying = { certificates, clock, log, others, rng }
+  const copies = startReadingCopies({ ...copying, readings })
+  const imageFiles =
+    options.etcd &&
+    startImageFileCopies({
+      ...copying,
+      uploads: member.uploads,
+      state: () => termFor(takesRecalled).pipeline.state,
+    })
   let hostCount = 0
   const forwarding =
     options.etcd &&
@@ -62,6 +67,7 @@ export function startAmongOthers(
     })
   return {
     forwarding,
-    stop: async () => void (await Promise.all([copies.stop(), forwarding?.stop()])),
+    stop: async () =>
+      void (await Promise.all([copies.stop(), imageFiles?.stop(), forwarding?.stop()])),
   }
 }

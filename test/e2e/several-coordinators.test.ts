@@ -1,9 +1,10 @@
 /** Two coordinators that share an etcd, through the real programs. */
-import { mkdir, writeFile } from 'node:fs/promises'
+import { globSync } from 'node:fs'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { freePort } from '@keelson/shared/testing'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { createEtcdClient } from '../../coordinator/src/store/etcd/client.ts'
 import { openEtcdStore } from '../../coordinator/src/store/etcd/etcd.ts'
 import { startEtcd, type TestEtcd } from '../../coordinator/src/store/etcd/fixture.ts'
@@ -13,13 +14,14 @@ import { execute } from './cluster.ts'
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>
 let etcd: TestEtcd
 const coordinators: Program[] = []
+let ports: readonly number[]
 const keelson = (...args: string[]) =>
   execute('keelson', args, { KEELSON_CONFIG: join(directory.path, 'config.yaml') })
 
 beforeAll(async () => {
   directory = await temporaryDirectory()
   etcd = await startEtcd()
-  const ports = [await freePort(), await freePort()]
+  ports = [await freePort(), await freePort()]
   for (const port of ports) {
     coordinators.push(
       start('keelson-coordinator', [
@@ -74,6 +76,29 @@ it('do not stand for election when a newer version has written the records', asy
   expect(stderr).toMatch(
     /^error: record cluster\/info has schema version 99, but this release reads up to \d+$/m,
   )
+})
+
+it("copy a tenant's image file to the standby", async () => {
+  const path = (name: string): string => join(directory.path, name)
+  const { token } = (await keelson('cluster', 'join-token', 'create', '-o', 'json')).json()
+  await writeFile(path('token'), token, { mode: 0o600 })
+  const flags = `run --count 1 --ephemeral --server 127.0.0.1:${ports[0]}`.split(' ')
+  const node = start('keelson-sim-agent', [
+    ...flags,
+    '--data',
+    path('sim'),
+    '--join-token-file',
+    path('token'),
+  ])
+  onTestFinished(async () => void (await node.stop('SIGKILL')))
+  const disk = Buffer.alloc(1_500_000, 'keelson')
+  await writeFile(path('disk'), disk)
+  await keelson('tenant', 'create', 'shop')
+  const create = () => keelson('image', 'create', 'shop/os', '--from', path('disk'))
+  await expect.poll(create, { interval: 1_000 }).toMatchObject({ code: 0 })
+  const pattern = path(`${ports[1]}/images/tenants/*/${'?'.repeat(64)}`)
+  const copy = await until('the copy', async () => globSync(pattern)[0])
+  expect((await readFile(copy)).equals(disk)).toBe(true)
 })
 
 it('show what they last knew when none of them can lead, to those who ask for it', async () => {

@@ -262,6 +262,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   CreateImage: withSpecOf('GetImage', 'image', 'next'),
   DeleteImage: { name: 'unused', dryRun },
   UploadImageFile: { sha256: 'b'.repeat(64), sizeBytes: '1024' },
+  ExportVolume: { name: 'none' },
   OpenConsole: { virtualMachine: 'batch-3' },
   WriteConsole: { console: 'none' },
   CaptureScreen: { virtualMachine: 'batch-3' },

@@ -169,6 +169,7 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
       machinesDirectory,
       networksDirectory,
       readUpload: transport.readUpload,
+      writeExport: transport.writeExport,
       clusterId: () => ledger.current()?.clusterId ?? '',
     }),
     transport,

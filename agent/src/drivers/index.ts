@@ -3,11 +3,20 @@ import { bridges } from '../networks/bridges/index.ts'
 import { networks } from '../networks/ovn/index.ts'
 import type { CreateDriver, DriverHost, DriverModule, SimulatedNode } from '../reconcile/index.ts'
 import { backups } from '../storage/backups/index.ts'
+import { volumeExports } from '../storage/export/index.ts'
 import { images } from '../storage/images/index.ts'
 import { machines } from '../vms/index.ts'
 import { metadata } from '../vms/metadata/index.ts'
 
-const MODULES: readonly DriverModule[] = [bridges, networks, images, machines, metadata, backups]
+const MODULES: readonly DriverModule[] = [
+  bridges,
+  networks,
+  images,
+  volumeExports,
+  machines,
+  metadata,
+  backups,
+]
 
 /** The drivers of a real node. */
 export function realDrivers(host: DriverHost): readonly CreateDriver[] {

@@ -27,6 +27,16 @@ export interface DriverHost {
     offsetBytes: number,
     signal: AbortSignal,
   ) => Promise<{ readonly data: Uint8Array; readonly sizeBytes: number }>
+  /** Sends a chunk to the coordinator, and returns how many bytes of the file it has. */
+  readonly writeExport: (uid: string, chunk: ExportChunk, signal: AbortSignal) => Promise<number>
+}
+
+/** Part of an exported file. */
+export interface ExportChunk {
+  readonly data: Buffer
+  readonly offsetBytes: number
+  /** Of the whole file. */
+  readonly sizeBytes: number
 }
 
 /** A simulated node. */

@@ -30,6 +30,7 @@ const STAGES: readonly (readonly ResourceName[])[] = [
 /** Fields of a spec that name another resource, with its noun. */
 const REFERENCES: Partial<Record<ResourceName, Readonly<Record<string, string>>>> = {
   HardwareProfile: { extends: 'profile' },
+  Image: { volume: 'volume' },
   LoadBalancer: { router: 'router', network: 'network' },
   Node: { profile: 'profile' },
   Router: {

@@ -98,5 +98,6 @@ export function dependsOn(step: Step, others: readonly Step[]): boolean {
 /** Whether a step needs volume data that nodes first have to provide for an `earlier` step. */
 export function awaitsData(step: Step, earlier: readonly Step[]): boolean {
   const hasData = ({ plan }: Step) => /^(vm|volume|snapshot)\//.test(plan.subject)
-  return step.prepare !== undefined && dependsOn(step, earlier.filter(hasData))
+  const copiesData = step.prepare !== undefined || step.plan.definition.resource === 'Image'
+  return copiesData && dependsOn(step, earlier.filter(hasData))
 }

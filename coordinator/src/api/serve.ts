@@ -58,6 +58,8 @@ import { isFor } from './roles.ts'
 import {
   backupHandlers,
   backupTargetHandlers,
+  exportFileHandlers,
+  exportHandlers,
   type ImageApiOptions,
   imageFileHandlers,
   imageHandlers,
@@ -65,6 +67,7 @@ import {
   replicationHandlers,
   scheduleHandlers,
   snapshotHandlers,
+  uploadCopyHandlers,
   volumeHandlers,
 } from './storage/index.ts'
 import { asSeen, heldToTenants, isForTenants } from './tenancy/index.ts'
@@ -103,7 +106,7 @@ function ownHandlers(options: ApiOptions, { getReadings }: ReturnType<typeof rea
     Tenant: tenantHandlers(current),
     VirtualMachine: virtualMachineHandlers(current),
     VmSnapshot: vmSnapshotHandlers(current),
-    Volume: volumeHandlers(current),
+    Volume: { ...volumeHandlers(current), ...exportHandlers(current) },
   }
 }
 
@@ -170,6 +173,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   })
   serve(CoordinatorServiceService, {
     ...coordinatorHandlers(options),
+    ...uploadCopyHandlers(options),
     ...forwardedHandlers(options, server),
   })
   serve(EventServiceService, eventHandlers(current))
@@ -178,6 +182,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   serve(AGENT_SERVICE, {
     ...agentHandlers(current, server),
     ...imageFileHandlers(options),
+    ...exportFileHandlers(options),
   })
   serve(LayerServiceService, layerHandlers(current))
   serve(FencerServiceService, fencerHandlers(current))

@@ -55,6 +55,10 @@ function assumedReady(state: ClusterState, type: string, id: string): Write[] {
   }
   const image = type === 'CreateImage' ? state.table('image').get(id) : undefined
   if (image?.status.phase !== 'Pending') return []
-  const status = { ...image.status, sizeBytes: ASSUMED_IMAGE_BYTES, phase: 'Ready' as const }
+  const status = {
+    ...image.status,
+    sizeBytes: image.status.sizeBytes || ASSUMED_IMAGE_BYTES,
+    phase: 'Ready' as const,
+  }
   return [{ kind: 'image', id, value: { ...image, status } }]
 }

@@ -16,6 +16,7 @@
  *   operations      operations, nodes  the next step of each, when it is due
  *   vm-snapshots    snapshots          VM snapshots (phase), removes those that are empty
  *   attachments     volumes            volumes (second attachments whose time is over)
+ *   exports         exports, snapshots exports (phase), their images and snapshots
  *   lost-pools      pools              takes away what was in pools that are lost
  *   carriers        machines, networks what hosts carry, of which they are told
  *   tenants         volumes, machines  tenants that only have a name
@@ -38,6 +39,7 @@ import { advanceBackups, concernsBackups } from './backups.ts'
 import { carrierKeeper } from './carriers.ts'
 import { backUpCluster, type ClusterBackupParts } from './cluster-backups.ts'
 import { careForDisks } from './disks.ts'
+import { advanceExports } from './exports.ts'
 import { hardwareJudge } from './hardware.ts'
 import { healer } from './healing.ts'
 import { createSkipLog } from './isolation.ts'
@@ -186,6 +188,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     healing,
     resyncs,
     start('operations', OPERATIONS_PERIOD_MS, operationKeeper),
+    start('exports', OPERATIONS_PERIOD_MS, (parts) => () => advanceExports(parts)),
     start('lost-pools', LOST_POOLS_PERIOD_MS, (parts) => (signal) => forgetPools(parts, signal)),
     start('attachments', ATTACHMENTS_PERIOD_MS, (parts) => () => expireAttachments(parts)),
     start('disks', 10_000, (parts) => () => careForDisks(parts)),

@@ -29,6 +29,7 @@ import { tenant } from './tenant/index.ts'
 import { virtualMachine } from './vm/index.ts'
 import { vmSnapshot } from './vm-snapshot/index.ts'
 import { volume } from './volume/index.ts'
+import { volumeExport } from './volume-export/index.ts'
 
 /** All kinds. */
 export const KINDS = [
@@ -41,6 +42,7 @@ export const KINDS = [
   storageClass,
   volume,
   image,
+  volumeExport,
   replica,
   replication,
   snapshot,

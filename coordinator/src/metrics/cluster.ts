@@ -22,6 +22,7 @@ import {
 import { backupMetrics } from './backups.ts'
 import { gauge, type Metric, type Sample } from './exposition.ts'
 import { fencingMetrics } from './fencing.ts'
+import { imageMetrics } from './images.ts'
 import { networkMetrics } from './networks.ts'
 import { readingMetrics } from './readings.ts'
 import { useMetrics } from './use.ts'
@@ -49,6 +50,7 @@ export async function clusterMetrics(
     ...controllerMetrics(term),
     ...tenantMetrics(pipeline.state),
     ...networkMetrics(pipeline.state),
+    ...imageMetrics(pipeline.state),
     ...backupMetrics(pipeline.state, Date.now()),
     ...useMetrics(pipeline.state, readings),
     gauge(

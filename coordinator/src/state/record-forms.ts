@@ -175,6 +175,8 @@ const NEW_IN_FORM_17: {
   userToken: ({ role }) => (role === 'fencer' ? 'token of the role fencer' : undefined),
   image({ meta, spec }) {
     if (meta.tenant !== undefined) return 'image of a tenant'
+    if (spec.private) return 'private image'
+    if (spec.volume !== undefined) return 'image from a volume'
     return spec.maxSizeBytes === undefined ? undefined : 'image with a size limit'
   },
   operation({ kind }) {
@@ -197,6 +199,7 @@ const NEW_IN_FORM_17: {
 
 const FORM_17: KindsChanged & KindsAdded = {
   adds: [
+    'volumeExport',
     'vmSnapshot',
     'dataBackupTarget',
     'dataBackupSecret',

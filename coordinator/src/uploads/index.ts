@@ -67,6 +67,9 @@ export interface UploadStore extends Uploads {
   owners(): Promise<readonly string[]>
 }
 
+/** How long a file is kept after its last write if no image refers to it. */
+export const UNUSED_FILE_MS: number = 24 * 3_600_000
+
 const PIECE_BYTES = 2 ** 20
 /** Room that stays for the store, which may be on the same disk. */
 const KEPT_BYTES = 2 ** 32
@@ -79,6 +82,8 @@ const ID_DIGITS = 32
 export function openUploads(directory: string, keptBytes = KEPT_BYTES): UploadStore {
   const opened = new Map([['', openDirectory(directory, keptBytes)]])
   function of(owner: string): Uploads {
+    if (!/^[\da-f-]*$/.test(owner))
+      throw new KeelsonError('INVALID_ARGUMENT', 'owner: is not a UID')
     const files = opened.get(owner) ?? openDirectory(join(directory, TENANTS, owner), keptBytes)
     opened.set(owner, files)
     return files

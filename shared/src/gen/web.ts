@@ -157,6 +157,11 @@ export const cloneVolume: Method<{ readonly volume?: string; readonly name?: str
   answer: () => CloneVolumeResponseShape,
 }
 
+export const exportVolume: Method<{ readonly name?: string }, ExportVolumeResponse> = {
+  path: '/keelson.v1.VolumeService/ExportVolume',
+  answer: () => ExportVolumeResponseShape,
+}
+
 export const protectVolume: Method<{ readonly name?: string; readonly enabled?: boolean; readonly dryRun?: boolean }, ProtectVolumeResponse> = {
   path: '/keelson.v1.VolumeService/ProtectVolume',
   answer: () => ProtectVolumeResponseShape,
@@ -1211,6 +1216,12 @@ export interface ResolveSplitBrainResponse {
 
 export interface CloneVolumeResponse {
   readonly operation: string
+}
+
+export interface ExportVolumeResponse {
+  readonly data: string
+  readonly sizeBytes: number
+  readonly message: string
 }
 
 export interface ProtectVolumeResponse {
@@ -2582,6 +2593,12 @@ const ResolveSplitBrainResponseShape: Shape = {
 
 const CloneVolumeResponseShape: Shape = {
   operation: '',
+}
+
+const ExportVolumeResponseShape: Shape = {
+  data: '',
+  sizeBytes: 0,
+  message: '',
 }
 
 const ProtectVolumeResponseShape: Shape = {
@@ -4386,6 +4403,8 @@ const ImageSpecShape: Shape = {
   sha256: '',
   sha512: '',
   maxSizeBytes: { maybe: 0 },
+  volume: { maybe: '' },
+  private: { maybe: false },
 }
 
 const ImageStatusShape: Shape = {
@@ -4398,6 +4417,7 @@ const ImageStatusShape: Shape = {
   compression: { maybe: '' },
   fileBytes: { maybe: 0 },
   quotaBytes: { maybe: 0 },
+  sha256: { maybe: '' },
 }
 
 const ImageCopyShape: Shape = {

@@ -10,6 +10,7 @@ import { port } from './port.ts'
 import { router } from './router.ts'
 import { securityGroup } from './security-group.ts'
 import { machine } from './vm.ts'
+import { volumeExport } from './volume-export.ts'
 
 type ObjectSchema = v.GenericSchema & { readonly entries: v.ObjectEntries }
 
@@ -37,6 +38,7 @@ export const ITEMS = {
   port,
   router,
   securityGroup,
+  volumeExport,
 } as const satisfies Record<string, ItemSchemas>
 
 /** A kind that this release knows. */

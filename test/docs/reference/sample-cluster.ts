@@ -24,6 +24,7 @@ const NODE = 'n0'
 export function sampleTerm(): Term {
   const world = createPopulatedWorld()
   addStorage(world)
+  addImage(world)
   world.run('RecordHello', NODE, { hello: helloOf(NODE), address: '10.0.0.1' })
   addNetworks(world)
   addTenantAndVm(world)
@@ -63,6 +64,12 @@ function addStorage(world: World): void {
   })
   world.run('CreateVirtualMachine', 'db', { name: 'db', labels: {}, spec: halted, volumeUids: [] })
   world.run('CreateVmSnapshot', 'daily', { name: 'daily', labels: {}, virtualMachine: 'db' })
+}
+
+function addImage({ run }: World): void {
+  run('RecordHello', NODE, { hello: { ...helloOf(NODE), itemKinds: ['image'] }, address: '' })
+  const spec = { url: '', sha256: 'a'.repeat(64), sha512: '' }
+  run('CreateImage', 'debian', { name: 'debian', labels: {}, spec })
 }
 
 function addBackups({ run }: World): void {

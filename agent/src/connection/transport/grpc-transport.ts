@@ -29,7 +29,9 @@ export interface GrpcTransportOptions {
 }
 
 /** A transport, and how to give its connections up. */
-export interface GrpcTransport extends SessionTransport, Pick<DriverHost, 'readUpload'> {
+export interface GrpcTransport
+  extends SessionTransport,
+    Pick<DriverHost, 'readUpload' | 'writeExport'> {
   close(): void
 }
 
@@ -87,6 +89,14 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
       const request = { sha256, offsetBytes: BigInt(offsetBytes) }
       const piece = await callUnary(way, AgentServiceService.readImageFile, request, { signal })
       return { data: piece.data, sizeBytes: Number(piece.sizeBytes) }
+    },
+    async writeExport(uid, { data, offsetBytes, sizeBytes }, signal) {
+      const way = channelFor(await credentials.source(signal))
+      const request = { uid, data, offsetBytes: BigInt(offsetBytes), sizeBytes: BigInt(sizeBytes) }
+      // The call waits for the downloading client, which may be slow.
+      const options = { signal, timeoutMs: 600_000 }
+      const response = await callUnary(way, AgentServiceService.writeExport, request, options)
+      return Number(response.receivedBytes)
     },
     close() {
       channel?.close()

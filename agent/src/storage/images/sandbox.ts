@@ -1,6 +1,6 @@
 /**
  * Confines the tools that parse untrusted images. They run as an unused user without capabilities,
- * network or a view of other processes, and get their files as open descriptors.
+ * in their own network and PID namespaces, and get their files as open descriptors.
  */
 import { type Companion, requireTool } from '@keelson/shared/exec'
 

@@ -91,7 +91,7 @@ function nextSnapshot({ snapshotUids }: DesiredTransfer, listing: PoolListing): 
   return snapshotUids.findIndex((uid) => !listing.snapshots.has(uid))
 }
 
-/** Removes the scratch volumes of transfers and backups that have ended. */
+/** Removes the scratch volumes of transfers, backups and exports that have ended. */
 export function planScratchRemoval(context: PlanContext, poolUid: string): RemoveReplica[] {
   const pool = context.pool(poolUid)
   if (pool?.view?.kind !== 'Listed') return []
@@ -103,6 +103,8 @@ export function planScratchRemoval(context: PlanContext, poolUid: string): Remov
   for (const { task } of presentSpecs('backupJob', items).values()) {
     if (task.type === 'Upload') needed.add(task.snapshotUid)
   }
+  for (const { snapshotUid } of presentSpecs('volumeExport', items).values())
+    needed.add(snapshotUid)
   return scratch
     .filter((uid) => !needed.has(uid.slice(SCRATCH_PREFIX.length)))
     .map((volumeUid) => ({

@@ -7,9 +7,9 @@ import {
   defineVerb,
   labels,
   mutating,
-  required,
   sizeBytes,
   text,
+  toggle,
   waiting,
 } from '../../verb/index.ts'
 import { imageKind } from './kind.ts'
@@ -19,7 +19,7 @@ import { waitForImage } from './wait.ts'
 /** `image create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'import a VM disk image from a URL or a local file',
+  summary: 'create a VM disk image from a URL, a local file or a volume',
   description:
     'A node downloads the file, verifies its checksum and detects its format: raw, ISO, qcow2, ' +
     'VMDK or VHDX, optionally compressed with xz, gzip or zstd. ' +
@@ -28,11 +28,10 @@ export const create = defineVerb({
     'parameters is safe.',
   args: { name: argument('name of the image') },
   flags: {
-    from: required(
-      text('url|file', 'HTTP or HTTPS URL (administrators only), or a local file', {
-        complete: 'file',
-      }),
-    ),
+    from: text('url|file', 'HTTP or HTTPS URL (administrators only), or a local file', {
+      complete: 'file',
+    }),
+    fromVolume: text('name', 'volume to copy, as it is now', { complete: 'volume' }),
     sha256: text('sum', 'expected SHA-256 checksum of the file'),
     sha512: text('sum', 'expected SHA-512 checksum of the file'),
     maxSize: sizeBytes('refuse an image with a larger virtual size (default: 16TiB)'),
@@ -41,6 +40,7 @@ export const create = defineVerb({
       "owning tenant (default: the token's tenant, or shared with all tenants)",
       { complete: 'tenant' },
     ),
+    private: toggle('do not share the image with tenants'),
     label: labels('labels of the image; may be repeated'),
     ...mutating,
     ...waiting,
@@ -50,9 +50,15 @@ export const create = defineVerb({
     'image create debian-13 --from http://10.0.0.9/debian.raw --sha256 $SUM --no-wait',
     'image create own --from ./own.qcow2',
     'image create appliance --from ./appliance.vmdk.xz --tenant shop',
+    'image create web-template --from-volume web-root',
   ],
   async run({ args: { name }, flags, session }) {
-    const { dryRun, from, label, sha256 = '', sha512 = '' } = flags
+    const { dryRun, from = '', fromVolume: volume, label, sha256 = '', sha512 = '' } = flags
+    if (!from && !volume)
+      throw usageError(
+        "required option '--from <url|file>' or '--from-volume <name>' not specified",
+      )
+    if (from && volume) throw usageError('--from and --from-volume cannot be combined')
     const tenant = flags.tenant ?? scopeOf(name)
     const isAddress = /^https?:/i.test(from)
     if (isAddress && (sha256 === '') === (sha512 === ''))
@@ -61,16 +67,17 @@ export const create = defineVerb({
         `to compute it: curl -L ${from} | sha256sum`,
       )
     const upload = () => uploadFile(session, { path: from, sha256, sha512, tenant }, dryRun)
-    const spec = isAddress
-      ? { url: from, sha256, sha512 }
-      : { url: '', sha256: await upload(), sha512: '' }
+    const spec =
+      isAddress || volume
+        ? { url: from, sha256, sha512 }
+        : { url: '', sha256: await upload(), sha512: '' }
     const client = await session.client()
     const response = await client.call(ImageServiceService.createImage, {
       name,
       dryRun,
       labels: { ...label },
       tenant,
-      spec: { ...spec, maxSizeBytes: flags.maxSize },
+      spec: { ...spec, volume, maxSizeBytes: flags.maxSize, private: flags.private || undefined },
     })
     if (dryRun) {
       const json = CreateImageResponse.toJSON(response)

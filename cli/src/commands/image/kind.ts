@@ -21,7 +21,7 @@ export const imageKind: Kind<Image> = {
     { title: 'COPIES', cell: ({ status }) => String(status?.copies.length ?? 0), right: true },
     { title: 'MESSAGE', cell: ({ status }) => status?.message ?? '' },
     { title: 'TENANT', cell: ({ meta }) => meta?.tenant ?? '', wide: true },
-    { title: 'FROM', cell: ({ spec }) => spec?.url ?? '', wide: true },
+    { title: 'FROM', cell: sourceOf, wide: true },
     ...metaColumns<Image>(nowMs),
   ],
   describe(image, to, nowMs) {
@@ -35,13 +35,18 @@ export const imageKind: Kind<Image> = {
       ['Size', status?.sizeBytes ? exactSize(status.sizeBytes) : ''],
       ['Format', status?.format ?? ''],
       ['Compression', status?.compression ?? ''],
-      ['From', spec?.url ?? ''],
-      ['SHA-256', spec?.sha256 ?? ''],
+      ['From', sourceOf(image)],
+      ['Shared', yesNo(!meta?.tenant && !spec?.private)],
+      ['SHA-256', status?.sha256 ?? spec?.sha256 ?? ''],
       ['SHA-512', spec?.sha512 ?? ''],
       ...lifeFields(meta, nowMs),
     ])
     to.section('Copies:', (inner) => inner.table(COPIES, status?.copies ?? []))
   },
+}
+
+function sourceOf({ spec }: Image): string {
+  return spec?.volume ? `volume/${spec.volume}` : (spec?.url ?? '')
 }
 
 const COPIES: readonly Column<ImageCopy>[] = [

@@ -11,7 +11,7 @@ import { parseBandwidthLimit } from '../demand/index.ts'
 export const amountFlags = {
   cpu: decimal('count', 'vCPU quota for running VMs and pods', [0, 10_000_000]),
   memory: sizeBytes('memory quota for running VMs and pods'),
-  storage: sizeBytes('quota for the total size of volumes'),
+  storage: sizeBytes('quota for the total size of volumes and images'),
   classStorage: repeated(
     'class=size',
     'storage quota for one storage class; may be repeated',

@@ -5,6 +5,7 @@ import { attach, detach } from './attach.ts'
 import { clone } from './clone.ts'
 import { create } from './create.ts'
 import { volumeDefinition } from './definition.ts'
+import { exportVolume } from './export.ts'
 import { move } from './move.ts'
 import { replica } from './replica/index.ts'
 import { resize } from './resize.ts'
@@ -28,6 +29,7 @@ export const volume = defineNoun('manage block volumes and their replicas', volu
   detach,
   resize,
   clone,
+  exportVolume,
   move,
   replica,
   resync,

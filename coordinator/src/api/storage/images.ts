@@ -1,6 +1,10 @@
 /** ImageService, and the files that it keeps for hosts. */
 
-import type { AgentServiceService, ImageServiceService } from '@keelson/shared/api'
+import type {
+  AgentServiceService,
+  CoordinatorServiceService,
+  ImageServiceService,
+} from '@keelson/shared/api'
 import { imageSpecCodec, int64, required } from '@keelson/shared/codec'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
@@ -12,13 +16,20 @@ import {
   admitOwner,
   checksumsInUse,
   fileOwnerOf,
+  found,
   imageFileOf,
   images,
   imagesOn,
   refuseField,
+  uploadIdOf,
 } from '../../kinds/index.ts'
-import type { Piece, UploadProgress, UploadStore } from '../../uploads/index.ts'
-import { admin, agent } from '../access.ts'
+import {
+  type Piece,
+  UNUSED_FILE_MS,
+  type UploadProgress,
+  type UploadStore,
+} from '../../uploads/index.ts'
+import { admin, agent, coordinator } from '../access.ts'
 import { changing } from '../changing.ts'
 import { left, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
@@ -32,9 +43,6 @@ export interface ImageApiOptions {
 }
 
 type Handlers = Required<ServiceHandlers<typeof ImageServiceService>>
-
-/** So long a file waits for the image that names it. */
-const UNNAMED_MS = 24 * 3_600_000
 
 /** ImageService. */
 export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Handlers {
@@ -60,7 +68,7 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
       checkScopedName('image', request.name)
       const named = { ...admitNamed(request), ...admitOwner(request) }
       const owner = fileOwnerOf(term.pipeline.state, named.tenant)
-      const isUpload = spec.url === ''
+      const isUpload = spec.url === '' && spec.volume === undefined
       const fileBytes = isUpload ? await uploads.of(owner).sizeOf(spec.sha256) : undefined
       if (isUpload && fileBytes === undefined && !request.dryRun)
         refuseField('spec.url', 'is empty, and no file with that sha256 was uploaded')
@@ -74,11 +82,15 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
       if (sha256 && uploadId) refuseField('upload_id', 'cannot be combined with sha256')
       const id = sha256 || uploadId
       const owner = fileOwnerOf(state, tenant)
+      if (uploadId && checksumsInUse(state, owner).has(uploadId))
+        refuseField('upload_id', 'is in use by an image; choose a random one')
       const sizeBytes = int64.read(request.sizeBytes, 'size_bytes')
       const offsetBytes = int64.read(request.offsetBytes, 'offset_bytes')
       if (offsetBytes === 0)
         for (const one of await uploads.owners())
-          await uploads.of(one).sweep(clock.now() - UNNAMED_MS, checksumsInUse(state, one).add(id))
+          await uploads
+            .of(one)
+            .sweep(clock.now() - UNUSED_FILE_MS, checksumsInUse(state, one).add(id))
       if (tenant) await requireUploadQuota(state, uploads, { id, sizeBytes, tenant }, clock.now())
       const chunk = { data, offsetBytes, sizeBytes }
       const progress = uploadId
@@ -91,9 +103,11 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
       const { state } = term.pipeline
       const image = state.table('image').get(request.name)
       const file = image && imageFileOf(state, image)
+      const files = uploads.of(fileOwnerOf(state, image?.meta.tenant))
       const committed = await submit('DeleteImage', request)
+      if (image?.spec.volume && !request.dryRun) await files.remove(uploadIdOf(image))
       if (file && !checksumsInUse(state, file.owner).has(file.sha256))
-        await uploads.of(file.owner).remove(file.sha256)
+        await files.remove(file.sha256)
       return { image: left(current(context), images, request.name, committed) }
     },
   }
@@ -122,8 +136,25 @@ export function imageFileHandlers({
       }
       throw new KeelsonError(
         'NOT_FOUND',
-        'the image file is not on the current leader; upload it again with "keelson image create"',
+        'the image file is not on the current leader; start the former leader, or upload it again with "keelson image create"',
       )
+    },
+  }
+}
+
+/** What CoordinatorService has of images. */
+export function uploadCopyHandlers({
+  uploads,
+}: ImageApiOptions): Pick<
+  Required<ServiceHandlers<typeof CoordinatorServiceService>>,
+  'readUploadedFile'
+> {
+  return {
+    async readUploadedFile({ offsetBytes, owner, sha256 }, context) {
+      coordinator(context)
+      const read = await uploads.of(owner).read(sha256, int64.read(offsetBytes, 'offset_bytes'))
+      const { data, sizeBytes } = found(read, 'image file', sha256)
+      return { sizeBytes: int64.write(sizeBytes), data: Buffer.from(data) }
     },
   }
 }

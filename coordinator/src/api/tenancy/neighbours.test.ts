@@ -323,7 +323,11 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   ListBackupTargets: () => [{}],
   GetBackupTarget: () => [{ name: 'nas' }],
   ListImages: () => [{}],
-  CreateImage: ({ tenant }) => [{ name: 'os', tenant, spec: { sha256: 'a'.repeat(64) }, dryRun }],
+  CreateImage: ({ tenant, volume }) => [
+    { name: 'os', tenant, spec: { sha256: 'a'.repeat(64) }, dryRun },
+    { name: 'os', spec: { volume }, dryRun },
+  ],
+  ExportVolume: ({ volume }) => [{ name: volume }],
   UploadImageFile: ({ tenant }) => [{ tenant, sha256: 'a'.repeat(64) }],
   DeleteImage: ({ tenant }) => [{ name: `${tenant}/os`, dryRun }],
   GetImage: () => [{ name: 'debian' }],

@@ -195,6 +195,8 @@ export const RULES: Readonly<Record<string, Rule>> = {
   RenewCertificate: 'closed',
   Session: 'closed',
   ReadImageFile: 'closed',
+  WriteExport: 'closed',
+  ReadUploadedFile: 'closed',
   ListReadingFiles: 'closed',
   ReadReadingFile: 'closed',
   ForwardSessions: 'closed',

@@ -100,6 +100,15 @@ it('a new tenant does not inherit the uploads of a deleted one with the same nam
   await expect(create(BANK)).rejects.toThrow('no file with that sha256 was uploaded')
 })
 
+it("tenants can neither see nor use the administrator's private image", async () => {
+  await upload({})
+  await cluster.ask('CreateImage', { name: 'os', spec: { sha256, private: true } })
+  await verify(16 * MIB)
+  expect(await cluster.ask('ListImages', {}, SHOP)).not.toHaveProperty('images')
+  for (const name of ['os', '/os'])
+    await expect(createVolume(SHOP, name)).rejects.toMatchObject({ code: 'NOT_FOUND' })
+})
+
 it('a tenant can use a shared image but not delete it', async () => {
   await upload({})
   await create({})

@@ -18,8 +18,8 @@ export function fileOwnerOf(state: StateView, tenant = ''): string {
 /** The file that an image needs on the coordinator, if any. */
 export function imageFileOf(state: StateView, image: Image): ImageFile | undefined {
   const { meta, spec, status } = image
-  const { sha256 } = spec
-  if (spec.url !== '' || status.phase === 'Deleting') return undefined
+  const sha256 = status.sha256 ?? spec.sha256
+  if (sha256 === '' || spec.url !== '' || status.phase === 'Deleting') return undefined
   return { owner: fileOwnerOf(state, meta.tenant), sha256 }
 }
 
@@ -28,7 +28,23 @@ export function imageFiles(state: StateView): readonly ImageFile[] {
   return [...state.table('image').values()].flatMap((image) => imageFileOf(state, image) ?? [])
 }
 
-/** Checksums of the files that the images of one owner need. */
+/** The upload ID under which the file of an image from a volume is received. */
+export function uploadIdOf({ meta }: Image): string {
+  return meta.uid.replaceAll('-', '')
+}
+
+/** Checksums and upload IDs of the files that the images of one owner need. */
 export function checksumsInUse(state: StateView, owner: string): Set<string> {
-  return new Set(imageFiles(state).flatMap((file) => (file.owner === owner ? file.sha256 : [])))
+  const ids = new Set<string>()
+  for (const image of state.table('image').values()) {
+    const file = imageFileOf(state, image)
+    if (file?.owner === owner) ids.add(file.sha256)
+    if (
+      image.spec.volume &&
+      image.status.phase === 'Pending' &&
+      fileOwnerOf(state, image.meta.tenant) === owner
+    )
+      ids.add(uploadIdOf(image))
+  }
+  return ids
 }

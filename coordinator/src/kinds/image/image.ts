@@ -1,13 +1,17 @@
-import { type Image, isHidden } from '@keelson/shared/model'
+import { formatSize, type Image, isHidden } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
-import { found, isOnline, isThere, newMeta } from '../common/lookup.ts'
-import { forbid, occupied } from '../common/refuse.ts'
+import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { findVolume, found, isOnline, isThere, newMeta } from '../common/lookup.ts'
+import { forbid, invalid, occupied } from '../common/refuse.ts'
 import { SANDBOX } from '../image-copy/index.ts'
 import { refuseWithSnapshots } from '../replica/busy.ts'
 import { boundOf } from '../tenant/quota.ts'
 import { markDeleting } from '../volume/volume.ts'
+import { endExport, startExport } from '../volume-export/export.ts'
+
+/** Nodes refuse larger images. */
+const MAX_IMAGE_BYTES = 16 * 2 ** 40
 
 /**
  * Has a host get and check an image. The same name with the same parameters is the same image; if
@@ -18,6 +22,10 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
   const draft = createDraft(state, stamp)
   const existing = state.table('image').get(name)
   const before = isThere('image', existing, spec, tenant) ? existing : undefined
+  if (spec.volume !== undefined) {
+    if (!before) createFromVolume(draft, command, spec.volume)
+    return draft.decision({ name })
+  }
   if (before && (before.status.phase === 'Ready' || isOnline(state, before.status.node)))
     return draft.decision({ name })
   const node = checkerOf(state, tenant !== '' || spec.maxSizeBytes !== undefined)
@@ -44,6 +52,30 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     `${node} is downloading it from ${spec.url || 'the coordinator'}`,
   )
   return draft.decision({ name })
+}
+
+function createFromVolume(draft: Draft, command: CommandOf<'CreateImage'>, source: string): void {
+  const { labels, name, spec, stamp, tenant = '' } = command
+  const volume = findVolume(draft.state, source)
+  const owner = volume.meta.tenant
+  if (owner !== undefined && tenant === '' && !spec.private)
+    forbid(
+      `volume "${source}" belongs to tenant "${owner}", and image "${name}" would be shared with all tenants`,
+      `add --tenant ${owner} or --private`,
+    )
+  const { sizeBytes } = volume.spec
+  const limitBytes = Math.min(spec.maxSizeBytes ?? MAX_IMAGE_BYTES, MAX_IMAGE_BYTES)
+  if (sizeBytes > limitBytes)
+    invalid(
+      `volume "${source}" has ${formatSize(sizeBytes)}, but the image is limited to ${formatSize(limitBytes)}`,
+    )
+  const { message } = startExport(draft, volume, name)
+  draft.put('image', name, {
+    meta: newMeta(name, labels, stamp, { tenant }),
+    spec,
+    status: { phase: 'Pending', message, sizeBytes, format: '', node: '', copies: [] },
+  })
+  draft.event('Normal', 'ImageCreated', `image/${name}`, `copying volume/${source}`)
 }
 
 /** The host that checks an image: the one that checks the fewest. */
@@ -88,6 +120,7 @@ export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteIm
     if (![...state.hosts.snapshotsOf(meta.name)].every(isHidden))
       refuseWithSnapshots(state, meta.name)
   if (image.status.node !== '') draft.touchNode(image.status.node)
+  endExport(draft, image.meta.uid)
   if (copies.length === 0) draft.remove('image', name)
   else {
     const meta = { ...image.meta, deletionRequestedAt: stamp.now }

@@ -31,12 +31,12 @@ export const onNodes: DirectOnNodes<'image'> = {
   desired(state, name, node) {
     const image = state.table('image').get(name)
     if (!image) return undefined
-    const { maxSizeBytes, sha256, sha512, url } = image.spec
+    const { maxSizeBytes, sha512, url } = image.spec
     const volumes = unwrittenOn(state, image, node).map((volume) => ({
       uid: contentUidOf(volume),
       name: volume.meta.name,
     }))
-    const { quotaBytes } = image.status
+    const { quotaBytes, sha256 = image.spec.sha256 } = image.status
     const spec: ItemSpec<'image'> = { url, sha256, sha512, volumes, maxSizeBytes, quotaBytes }
     return { uid: image.meta.uid, spec }
   },
@@ -97,7 +97,7 @@ function recordImage(
 }
 
 /** Ends the import of an image. Repeating the create request starts it again. */
-export function failImage(draft: Draft, image: Image, message: string): void {
+function failImage(draft: Draft, image: Image, message: string): void {
   const { meta, status } = image
   draft.put('image', meta.name, {
     ...image,

@@ -1,6 +1,6 @@
 import { imageCodec, imageSpecCodec } from '@keelson/shared/codec'
-import type { ImageSpec } from '@keelson/shared/model'
-import { refuseField } from '../common/rules.ts'
+import { checkScopedName, type ImageSpec } from '@keelson/shared/model'
+import { at, refuseField } from '../common/rules.ts'
 import { defineResource, ofTenant } from '../kind.ts'
 
 const MOST_CHARACTERS = 2_000
@@ -15,8 +15,9 @@ export const images = defineResource({
   present(image, { isTenant }) {
     // Tenants see no hosts, and neither where an image comes from nor where its copies are.
     if (!isTenant) return image
-    const spec = { ...image.spec, url: '' }
     const isOwnFile = image.meta.tenant !== undefined && image.spec.url === ''
+    const { volume: _, ...shared } = image.spec
+    const spec = isOwnFile ? image.spec : { ...shared, url: '' }
     const message = isOwnFile ? image.status.message : ''
     return { ...image, spec, status: { ...image.status, message, node: '', copies: [] } }
   },
@@ -30,8 +31,19 @@ export const images = defineResource({
 
 /** The spec in one of the ways it can be written; INVALID_ARGUMENT with the path of the field. */
 export function admitImageSpec(spec: ImageSpec): ImageSpec {
-  const { maxSizeBytes } = spec
-  return maxSizeBytes ? { ...admitSource(spec), maxSizeBytes } : admitSource(spec)
+  const { maxSizeBytes, volume } = spec
+  return {
+    ...(volume ? admitVolume(spec, volume) : admitSource(spec)),
+    ...(maxSizeBytes && { maxSizeBytes }),
+    ...(spec.private && { private: true }),
+  }
+}
+
+function admitVolume({ sha256, sha512, url }: ImageSpec, volume: string): ImageSpec {
+  if (url || sha256 || sha512)
+    refuseField('spec.volume', 'cannot be combined with a URL or checksum')
+  at('spec.volume', () => checkScopedName('volume', volume))
+  return { url, sha256, sha512, volume }
 }
 
 function admitSource({ sha256, sha512, url }: ImageSpec): ImageSpec {

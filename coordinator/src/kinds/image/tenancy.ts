@@ -1,12 +1,13 @@
-import type { Tenancy } from '../common/tenancy.ts'
+import type { Image } from '@keelson/shared/model'
+import { ref, type Tenancy } from '../common/tenancy.ts'
 
-/** Tenant access to images. The administrator's images are shared with all tenants. */
+/** Tenant access to images. The administrator's images are shared unless they are private. */
 export const tenancy: Tenancy = {
-  isSharedWith: (_, { meta }) => meta.tenant === undefined,
+  isSharedWith: (_, { meta, spec }: Image) => meta.tenant === undefined && !spec.private,
   methods: { UploadImageFile: 'create' },
   fields: {
     // A checksum is looked up only among the uploads of the image's owner.
-    ImageSpec: { sha256: 'plain', sha512: 'plain' },
+    ImageSpec: { sha256: 'plain', sha512: 'plain', volume: ref('own', 'volume') },
     UploadImageFileRequest: { sha256: 'plain', uploadId: 'plain' },
   },
 }

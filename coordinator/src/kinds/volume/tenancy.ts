@@ -6,6 +6,7 @@ export const tenancy: Tenancy = {
     BatchCreateVolumes: { batchOf: 'CreateVolume' },
     ResizeVolume: 'change',
     CloneVolume: 'change',
+    ExportVolume: 'change',
     ProtectVolume: 'change',
     MoveReplica: 'closed',
     AttachVolume: 'closed',
@@ -17,6 +18,7 @@ export const tenancy: Tenancy = {
   },
   fields: {
     CloneVolumeRequest: { volume: ref('own', 'volume'), name: ref('new', 'volume') },
+    ExportVolumeRequest: { name: ref('own', 'volume') },
     ResizeVolumeRequest: { name: ref('own', 'volume') },
     ProtectVolumeRequest: { name: ref('own', 'volume') },
     MoveReplicaRequest: { volume: ref('own', 'volume') },

@@ -11,6 +11,8 @@ export const imageSpecCodec = to.record<pb.ImageSpec, model.ImageSpec>({
   sha256: to.text,
   sha512: to.text,
   maxSizeBytes: to.optional(to.int64),
+  volume: to.optional(to.text),
+  private: to.optional(to.bool),
 })
 
 export const imageCopyCodec = to.record<pb.ImageCopy, model.ImageCopy>({
@@ -29,6 +31,7 @@ export const imageStatusCodec = to.record<pb.ImageStatus, model.ImageStatus>({
   compression: to.optional(to.text),
   fileBytes: to.optional(to.int64),
   quotaBytes: to.optional(to.int64),
+  sha256: to.optional(to.text),
 })
 
 export const imageCodec = to.record<pb.Image, model.Image>({

@@ -18,6 +18,10 @@ export interface ImageSpec {
   readonly sha512: string
   /** The image fails if its virtual size is larger. Absent: 16 TiB, or the remaining storage quota. */
   readonly maxSizeBytes?: number
+  /** Volume to copy, instead of a URL or checksum. The image has the volume's data at its creation. */
+  readonly volume?: string
+  /** Hides an image without a tenant from all tenants. A tenant's image is never shared. */
+  readonly private?: boolean
 }
 
 /** A cached copy of an image in a pool: a volume that is only used as a clone source. */
@@ -53,11 +57,13 @@ export interface ImageStatus {
   readonly fileBytes?: number
   /** The storage quota that was left for the image at its creation; absent without a quota. */
   readonly quotaBytes?: number
+  /** SHA-256 of the qcow2 file that was made from spec.volume. */
+  readonly sha256?: string
 }
 
 /**
  * A VM disk image. Each pool that needs it caches a copy, from which volumes are cloned.
- * An image without a tenant is shared with all tenants.
+ * An image without a tenant is shared with all tenants, unless it is private.
  */
 export interface Image {
   /** Resource metadata. */

@@ -36,7 +36,7 @@ export const ImagePhase = {
   IMAGE_PHASE_PENDING: 1,
   /** IMAGE_PHASE_READY - Volumes can be created from the image. Next: Deleting. */
   IMAGE_PHASE_READY: 2,
-  /** IMAGE_PHASE_FAILED - The download or verification failed and is retried. Next: Ready, Deleting. */
+  /** IMAGE_PHASE_FAILED - The download or verification failed. A download is retried. Next: Ready, Deleting. */
   IMAGE_PHASE_FAILED: 3,
   /** IMAGE_PHASE_DELETING - Being deleted. */
   IMAGE_PHASE_DELETING: 4,
@@ -98,7 +98,7 @@ export function imagePhaseToJSON(object: ImagePhase): string {
 
 /**
  * A VM disk image. Each pool that needs it caches a copy, from which volumes are cloned.
- * An image without a tenant is shared with all tenants.
+ * An image without a tenant is shared with all tenants, unless it is private.
  */
 export interface Image {
   /** Resource metadata. */
@@ -126,7 +126,15 @@ export interface ImageSpec {
   /** SHA-512 of the file in hexadecimal; empty if sha256 is set. */
   sha512: string;
   /** The image fails if its virtual size is larger. Absent: 16 TiB, or the remaining storage quota. */
-  maxSizeBytes?: bigint | undefined;
+  maxSizeBytes?:
+    | bigint
+    | undefined;
+  /** Volume to copy, instead of a URL or checksum. The image has the volume's data at its creation. */
+  volume?:
+    | string
+    | undefined;
+  /** Hides an image without a tenant from all tenants. A tenant's image is never shared. */
+  private?: boolean | undefined;
 }
 
 /** Observed state of an image. */
@@ -155,7 +163,11 @@ export interface ImageStatus {
     | bigint
     | undefined;
   /** The storage quota that was left for the image at its creation; absent without a quota. */
-  quotaBytes?: bigint | undefined;
+  quotaBytes?:
+    | bigint
+    | undefined;
+  /** SHA-256 of the qcow2 file that was made from spec.volume. */
+  sha256?: string | undefined;
 }
 
 /** A cached copy of an image in a pool: a volume that is only used as a clone source. */
@@ -414,7 +426,7 @@ export const Image: MessageFns<Image> = {
 };
 
 function createBaseImageSpec(): ImageSpec {
-  return { url: "", sha256: "", sha512: "", maxSizeBytes: undefined };
+  return { url: "", sha256: "", sha512: "", maxSizeBytes: undefined, volume: undefined, private: undefined };
 }
 
 export const ImageSpec: MessageFns<ImageSpec> = {
@@ -433,6 +445,12 @@ export const ImageSpec: MessageFns<ImageSpec> = {
         throw new globalThis.Error("value provided for field message.maxSizeBytes of type uint64 too large");
       }
       writer.uint32(32).uint64(message.maxSizeBytes);
+    }
+    if (message.volume !== undefined) {
+      writer.uint32(42).string(message.volume);
+    }
+    if (message.private !== undefined) {
+      writer.uint32(48).bool(message.private);
     }
     return writer;
   },
@@ -482,6 +500,22 @@ export const ImageSpec: MessageFns<ImageSpec> = {
             message.maxSizeBytes = reader.uint64() as bigint;
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.volume = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.private = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -504,6 +538,8 @@ export const ImageSpec: MessageFns<ImageSpec> = {
         : isSet(object.max_size_bytes)
         ? BigInt(object.max_size_bytes)
         : undefined,
+      volume: isSet(object.volume) ? globalThis.String(object.volume) : undefined,
+      private: isSet(object.private) ? globalThis.Boolean(object.private) : undefined,
     };
   },
 
@@ -521,6 +557,12 @@ export const ImageSpec: MessageFns<ImageSpec> = {
     if (message.maxSizeBytes !== undefined) {
       obj.maxSizeBytes = message.maxSizeBytes.toString();
     }
+    if (message.volume !== undefined) {
+      obj.volume = message.volume;
+    }
+    if (message.private !== undefined) {
+      obj.private = message.private;
+    }
     return obj;
   },
 
@@ -535,6 +577,8 @@ export const ImageSpec: MessageFns<ImageSpec> = {
     message.maxSizeBytes = (object.maxSizeBytes !== undefined && object.maxSizeBytes !== null)
       ? BigInt(object.maxSizeBytes)
       : undefined;
+    message.volume = object.volume ?? undefined;
+    message.private = object.private ?? undefined;
     return message;
   },
 };
@@ -550,6 +594,7 @@ function createBaseImageStatus(): ImageStatus {
     compression: undefined,
     fileBytes: undefined,
     quotaBytes: undefined,
+    sha256: undefined,
   };
 }
 
@@ -590,6 +635,9 @@ export const ImageStatus: MessageFns<ImageStatus> = {
         throw new globalThis.Error("value provided for field message.quotaBytes of type uint64 too large");
       }
       writer.uint32(72).uint64(message.quotaBytes);
+    }
+    if (message.sha256 !== undefined) {
+      writer.uint32(82).string(message.sha256);
     }
     return writer;
   },
@@ -679,6 +727,14 @@ export const ImageStatus: MessageFns<ImageStatus> = {
             message.quotaBytes = reader.uint64() as bigint;
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.sha256 = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -714,6 +770,7 @@ export const ImageStatus: MessageFns<ImageStatus> = {
         : isSet(object.quota_bytes)
         ? BigInt(object.quota_bytes)
         : undefined,
+      sha256: isSet(object.sha256) ? globalThis.String(object.sha256) : undefined,
     };
   },
 
@@ -746,6 +803,9 @@ export const ImageStatus: MessageFns<ImageStatus> = {
     if (message.quotaBytes !== undefined) {
       obj.quotaBytes = message.quotaBytes.toString();
     }
+    if (message.sha256 !== undefined) {
+      obj.sha256 = message.sha256;
+    }
     return obj;
   },
 
@@ -767,6 +827,7 @@ export const ImageStatus: MessageFns<ImageStatus> = {
     message.quotaBytes = (object.quotaBytes !== undefined && object.quotaBytes !== null)
       ? BigInt(object.quotaBytes)
       : undefined;
+    message.sha256 = object.sha256 ?? undefined;
     return message;
   },
 };

@@ -791,6 +791,22 @@ export interface ProtectVolumeResponse {
   volume: Volume | undefined;
 }
 
+/** Which volume to export. */
+export interface ExportVolumeRequest {
+  /** Resource name. */
+  name: string;
+}
+
+/** Progress, or the next chunk of the file. */
+export interface ExportVolumeResponse {
+  /** Chunk data; empty in a progress message. */
+  data: Buffer;
+  /** Size of the whole file; 0 in a progress message. */
+  sizeBytes: bigint;
+  /** What the export is doing before its first chunk. */
+  message: string;
+}
+
 function createBaseVolume(): Volume {
   return { meta: undefined, spec: undefined, status: undefined };
 }
@@ -6074,6 +6090,181 @@ export const ProtectVolumeResponse: MessageFns<ProtectVolumeResponse> = {
   },
 };
 
+function createBaseExportVolumeRequest(): ExportVolumeRequest {
+  return { name: "" };
+}
+
+export const ExportVolumeRequest: MessageFns<ExportVolumeRequest> = {
+  encode(message: ExportVolumeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ExportVolumeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseExportVolumeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ExportVolumeRequest {
+    return { name: isSet(object.name) ? globalThis.String(object.name) : "" };
+  },
+
+  toJSON(message: ExportVolumeRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ExportVolumeRequest>, I>>(base?: I): ExportVolumeRequest {
+    return ExportVolumeRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ExportVolumeRequest>, I>>(object: I): ExportVolumeRequest {
+    const message = createBaseExportVolumeRequest();
+    message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseExportVolumeResponse(): ExportVolumeResponse {
+  return { data: Buffer.alloc(0), sizeBytes: 0n, message: "" };
+}
+
+export const ExportVolumeResponse: MessageFns<ExportVolumeResponse> = {
+  encode(message: ExportVolumeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.data.length !== 0) {
+      writer.uint32(10).bytes(message.data);
+    }
+    if (message.sizeBytes !== 0n) {
+      if (BigInt.asUintN(64, message.sizeBytes) !== message.sizeBytes) {
+        throw new globalThis.Error("value provided for field message.sizeBytes of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.sizeBytes);
+    }
+    if (message.message !== "") {
+      writer.uint32(26).string(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ExportVolumeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseExportVolumeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.data = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.sizeBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ExportVolumeResponse {
+    return {
+      data: isSet(object.data) ? Buffer.from(bytesFromBase64(object.data)) : Buffer.alloc(0),
+      sizeBytes: isSet(object.sizeBytes)
+        ? BigInt(object.sizeBytes)
+        : isSet(object.size_bytes)
+        ? BigInt(object.size_bytes)
+        : 0n,
+      message: isSet(object.message) ? globalThis.String(object.message) : "",
+    };
+  },
+
+  toJSON(message: ExportVolumeResponse): unknown {
+    const obj: any = {};
+    if (message.data.length !== 0) {
+      obj.data = base64FromBytes(message.data);
+    }
+    if (message.sizeBytes !== 0n) {
+      obj.sizeBytes = message.sizeBytes.toString();
+    }
+    if (message.message !== "") {
+      obj.message = message.message;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ExportVolumeResponse>, I>>(base?: I): ExportVolumeResponse {
+    return ExportVolumeResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ExportVolumeResponse>, I>>(object: I): ExportVolumeResponse {
+    const message = createBaseExportVolumeResponse();
+    message.data = object.data ?? Buffer.alloc(0);
+    message.sizeBytes = (object.sizeBytes !== undefined && object.sizeBytes !== null) ? BigInt(object.sizeBytes) : 0n;
+    message.message = object.message ?? "";
+    return message;
+  },
+};
+
 /** Volumes: create, list, watch, resize, delete. */
 export type VolumeServiceService = typeof VolumeServiceService;
 export const VolumeServiceService = {
@@ -6250,6 +6441,20 @@ export const VolumeServiceService = {
     responseSerialize: (value: CloneVolumeResponse): Buffer => Buffer.from(CloneVolumeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CloneVolumeResponse => CloneVolumeResponse.decode(value),
   },
+  /**
+   * Streams a temporary snapshot of the volume as a qcow2 file. FAILED_PRECONDITION if no snapshot
+   * can be taken or another export is running, ABORTED if the export fails later.
+   */
+  exportVolume: {
+    path: "/keelson.v1.VolumeService/ExportVolume" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: ExportVolumeRequest): Buffer => Buffer.from(ExportVolumeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ExportVolumeRequest => ExportVolumeRequest.decode(value),
+    responseSerialize: (value: ExportVolumeResponse): Buffer =>
+      Buffer.from(ExportVolumeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ExportVolumeResponse => ExportVolumeResponse.decode(value),
+  },
   /** Turns deletion protection on or off. FAILED_PRECONDITION if the volume is being deleted. */
   protectVolume: {
     path: "/keelson.v1.VolumeService/ProtectVolume" as const,
@@ -6305,6 +6510,11 @@ export interface VolumeServiceServer extends UntypedServiceImplementation {
   resolveSplitBrain: handleUnaryCall<ResolveSplitBrainRequest, ResolveSplitBrainResponse>;
   /** Creates a point-in-time clone of a volume. */
   cloneVolume: handleUnaryCall<CloneVolumeRequest, CloneVolumeResponse>;
+  /**
+   * Streams a temporary snapshot of the volume as a qcow2 file. FAILED_PRECONDITION if no snapshot
+   * can be taken or another export is running, ABORTED if the export fails later.
+   */
+  exportVolume: handleServerStreamingCall<ExportVolumeRequest, ExportVolumeResponse>;
   /** Turns deletion protection on or off. FAILED_PRECONDITION if the volume is being deleted. */
   protectVolume: handleUnaryCall<ProtectVolumeRequest, ProtectVolumeResponse>;
 }
@@ -6555,6 +6765,19 @@ export interface VolumeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CloneVolumeResponse) => void,
   ): ClientUnaryCall;
+  /**
+   * Streams a temporary snapshot of the volume as a qcow2 file. FAILED_PRECONDITION if no snapshot
+   * can be taken or another export is running, ABORTED if the export fails later.
+   */
+  exportVolume(
+    request: ExportVolumeRequest,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<ExportVolumeResponse>;
+  exportVolume(
+    request: ExportVolumeRequest,
+    metadata?: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<ExportVolumeResponse>;
   /** Turns deletion protection on or off. FAILED_PRECONDITION if the volume is being deleted. */
   protectVolume(
     request: ProtectVolumeRequest,
@@ -6581,6 +6804,14 @@ export const VolumeServiceClient = makeGenericClientConstructor(
   service: typeof VolumeServiceService;
   serviceName: string;
 };
+
+function bytesFromBase64(b64: string): Uint8Array {
+  return Uint8Array.from(globalThis.Buffer.from(b64, "base64"));
+}
+
+function base64FromBytes(arr: Uint8Array): string {
+  return globalThis.Buffer.from(arr).toString("base64");
+}
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 

@@ -130,6 +130,24 @@ export interface SessionEnd_TrailersEntry {
   value: string;
 }
 
+/** Which chunk to read. */
+export interface ReadUploadedFileRequest {
+  /** UID of the tenant that owns the file; empty for the administrator. */
+  owner: string;
+  /** SHA-256 of the file. */
+  sha256: string;
+  /** Offset of the chunk. */
+  offsetBytes: bigint;
+}
+
+/** A chunk of an image file. */
+export interface ReadUploadedFileResponse {
+  /** Size of the whole file. */
+  sizeBytes: bigint;
+  /** Chunk data. */
+  data: Buffer;
+}
+
 function createBaseListReadingFilesRequest(): ListReadingFilesRequest {
   return {};
 }
@@ -1187,6 +1205,208 @@ export const SessionEnd_TrailersEntry: MessageFns<SessionEnd_TrailersEntry> = {
   },
 };
 
+function createBaseReadUploadedFileRequest(): ReadUploadedFileRequest {
+  return { owner: "", sha256: "", offsetBytes: 0n };
+}
+
+export const ReadUploadedFileRequest: MessageFns<ReadUploadedFileRequest> = {
+  encode(message: ReadUploadedFileRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.owner !== "") {
+      writer.uint32(10).string(message.owner);
+    }
+    if (message.sha256 !== "") {
+      writer.uint32(18).string(message.sha256);
+    }
+    if (message.offsetBytes !== 0n) {
+      if (BigInt.asUintN(64, message.offsetBytes) !== message.offsetBytes) {
+        throw new globalThis.Error("value provided for field message.offsetBytes of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.offsetBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadUploadedFileRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadUploadedFileRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.sha256 = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.offsetBytes = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReadUploadedFileRequest {
+    return {
+      owner: isSet(object.owner) ? globalThis.String(object.owner) : "",
+      sha256: isSet(object.sha256) ? globalThis.String(object.sha256) : "",
+      offsetBytes: isSet(object.offsetBytes)
+        ? BigInt(object.offsetBytes)
+        : isSet(object.offset_bytes)
+        ? BigInt(object.offset_bytes)
+        : 0n,
+    };
+  },
+
+  toJSON(message: ReadUploadedFileRequest): unknown {
+    const obj: any = {};
+    if (message.owner !== "") {
+      obj.owner = message.owner;
+    }
+    if (message.sha256 !== "") {
+      obj.sha256 = message.sha256;
+    }
+    if (message.offsetBytes !== 0n) {
+      obj.offsetBytes = message.offsetBytes.toString();
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReadUploadedFileRequest>, I>>(base?: I): ReadUploadedFileRequest {
+    return ReadUploadedFileRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReadUploadedFileRequest>, I>>(object: I): ReadUploadedFileRequest {
+    const message = createBaseReadUploadedFileRequest();
+    message.owner = object.owner ?? "";
+    message.sha256 = object.sha256 ?? "";
+    message.offsetBytes = (object.offsetBytes !== undefined && object.offsetBytes !== null)
+      ? BigInt(object.offsetBytes)
+      : 0n;
+    return message;
+  },
+};
+
+function createBaseReadUploadedFileResponse(): ReadUploadedFileResponse {
+  return { sizeBytes: 0n, data: Buffer.alloc(0) };
+}
+
+export const ReadUploadedFileResponse: MessageFns<ReadUploadedFileResponse> = {
+  encode(message: ReadUploadedFileResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sizeBytes !== 0n) {
+      if (BigInt.asUintN(64, message.sizeBytes) !== message.sizeBytes) {
+        throw new globalThis.Error("value provided for field message.sizeBytes of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.sizeBytes);
+    }
+    if (message.data.length !== 0) {
+      writer.uint32(18).bytes(message.data);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadUploadedFileResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadUploadedFileResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.sizeBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.data = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReadUploadedFileResponse {
+    return {
+      sizeBytes: isSet(object.sizeBytes)
+        ? BigInt(object.sizeBytes)
+        : isSet(object.size_bytes)
+        ? BigInt(object.size_bytes)
+        : 0n,
+      data: isSet(object.data) ? Buffer.from(bytesFromBase64(object.data)) : Buffer.alloc(0),
+    };
+  },
+
+  toJSON(message: ReadUploadedFileResponse): unknown {
+    const obj: any = {};
+    if (message.sizeBytes !== 0n) {
+      obj.sizeBytes = message.sizeBytes.toString();
+    }
+    if (message.data.length !== 0) {
+      obj.data = base64FromBytes(message.data);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ReadUploadedFileResponse>, I>>(base?: I): ReadUploadedFileResponse {
+    return ReadUploadedFileResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReadUploadedFileResponse>, I>>(object: I): ReadUploadedFileResponse {
+    const message = createBaseReadUploadedFileResponse();
+    message.sizeBytes = (object.sizeBytes !== undefined && object.sizeBytes !== null) ? BigInt(object.sizeBytes) : 0n;
+    message.data = object.data ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
 /** The client certificate must be that of a coordinator. */
 export type CoordinatorServiceService = typeof CoordinatorServiceService;
 export const CoordinatorServiceService = {
@@ -1217,6 +1437,18 @@ export const CoordinatorServiceService = {
       Buffer.from(ReadReadingFileResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReadReadingFileResponse => ReadReadingFileResponse.decode(value),
   },
+  /** Returns a chunk of an image file; NOT_FOUND unless this coordinator has the whole file. */
+  readUploadedFile: {
+    path: "/keelson.coordinator.v1.CoordinatorService/ReadUploadedFile" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReadUploadedFileRequest): Buffer =>
+      Buffer.from(ReadUploadedFileRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReadUploadedFileRequest => ReadUploadedFileRequest.decode(value),
+    responseSerialize: (value: ReadUploadedFileResponse): Buffer =>
+      Buffer.from(ReadUploadedFileResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReadUploadedFileResponse => ReadUploadedFileResponse.decode(value),
+  },
   /**
    * Carries the calls of AgentService.Session that hosts have with a standby. UNAVAILABLE unless this
    * coordinator leads; if it does, it begins with a pulse.
@@ -1242,6 +1474,8 @@ export interface CoordinatorServiceServer extends UntypedServiceImplementation {
   listReadingFiles: handleUnaryCall<ListReadingFilesRequest, ListReadingFilesResponse>;
   /** Returns a piece of such a file; NOT_FOUND if there is none of that name, or none any more. */
   readReadingFile: handleUnaryCall<ReadReadingFileRequest, ReadReadingFileResponse>;
+  /** Returns a chunk of an image file; NOT_FOUND unless this coordinator has the whole file. */
+  readUploadedFile: handleUnaryCall<ReadUploadedFileRequest, ReadUploadedFileResponse>;
   /**
    * Carries the calls of AgentService.Session that hosts have with a standby. UNAVAILABLE unless this
    * coordinator leads; if it does, it begins with a pulse.
@@ -1284,6 +1518,22 @@ export interface CoordinatorServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReadReadingFileResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns a chunk of an image file; NOT_FOUND unless this coordinator has the whole file. */
+  readUploadedFile(
+    request: ReadUploadedFileRequest,
+    callback: (error: ServiceError | null, response: ReadUploadedFileResponse) => void,
+  ): ClientUnaryCall;
+  readUploadedFile(
+    request: ReadUploadedFileRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReadUploadedFileResponse) => void,
+  ): ClientUnaryCall;
+  readUploadedFile(
+    request: ReadUploadedFileRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReadUploadedFileResponse) => void,
   ): ClientUnaryCall;
   /**
    * Carries the calls of AgentService.Session that hosts have with a standby. UNAVAILABLE unless this

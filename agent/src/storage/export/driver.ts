@@ -1,0 +1,54 @@
+/** Runs each export once, and cancels it when the desired state drops it. */
+import { KeelsonError } from '@keelson/shared/errors'
+import { decodeItem, type ItemSpec } from '@keelson/shared/node-items'
+import {
+  type DriverHost,
+  type Environment,
+  type ItemDriver,
+  stepOrReport,
+} from '../../reconcile/index.ts'
+import { sendSnapshot } from './send.ts'
+
+interface SendStep extends ItemSpec<'volumeExport'> {
+  readonly type: 'Send'
+  readonly uid: string
+}
+
+/** The export driver of a real node. */
+export function createExportDriver(
+  write: DriverHost['writeExport'],
+  { storage }: Environment,
+): ItemDriver<'volumeExport', SendStep> {
+  const runs = new Map<string, { readonly cancel: AbortController; isDone: boolean }>()
+  return {
+    mode: 'Item',
+    kind: 'volumeExport',
+    concurrency: 8,
+    capabilities: () => ['volumeExport'],
+    accept(items) {
+      for (const [uid, { cancel }] of runs) {
+        if (items.has(uid)) continue
+        cancel.abort()
+        runs.delete(uid)
+      }
+    },
+    async plan(item) {
+      const { intent, spec, uid } = item
+      if (intent === 'Absent' || runs.get(uid)?.isDone)
+        return stepOrReport<'volumeExport', SendStep>(item, { status: {} }, undefined)
+      return { step: { ...decodeItem('volumeExport', 'spec', spec), type: 'Send', uid } }
+    },
+    async perform({ sizeBytes, snapshotUid, uid }, context) {
+      const snapshot = storage?.snapshot(snapshotUid)
+      if (!snapshot) throw new KeelsonError('UNAVAILABLE', 'waiting for the snapshot')
+      const run = { cancel: new AbortController(), isDone: false }
+      runs.set(uid, run)
+      const signal = AbortSignal.any([context.signal, run.cancel.signal])
+      await sendSnapshot(snapshot, sizeBytes, (chunk) => write(uid, chunk, signal), {
+        ...context,
+        signal,
+      })
+      run.isDone = true
+    },
+  }
+}

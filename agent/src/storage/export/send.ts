@@ -1,0 +1,84 @@
+/**
+ * Encodes a snapshot as qcow2. The file depends only on the snapshot's data, so a second attempt
+ * can continue where the first one stopped.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { ExportChunk, SnapshotSource, StepContext } from '../../reconcile/index.ts'
+import {
+  batchesOf,
+  type ClusterMap,
+  createClusterMap,
+  type Extent,
+  type ImageSource,
+  writeQcow2,
+} from '../qcow2/index.ts'
+import { openBlockDevice } from '../transfer/index.ts'
+
+/** Each progress report is stored by the coordinator. */
+const STEP_PERCENT = 5
+
+/** Sends the file in order. `write` returns how many bytes of it the receiver has. */
+export function sendSnapshot(
+  snapshot: SnapshotSource,
+  sizeBytes: number,
+  write: (chunk: ExportChunk) => Promise<number>,
+  context: StepContext,
+): Promise<void> {
+  return snapshot.read(async (path) => {
+    await using device = await openBlockDevice(path, 'read')
+    const allocated = createClusterMap(sizeBytes)
+    // Not every kind of pool can list its allocated ranges.
+    await snapshot
+      .scan({ onRange: allocated.mark, signal: context.signal })
+      .catch(() => allocated.mark('Data', 0, sizeBytes))
+    const { chunks, lengthBytes } = writeQcow2(
+      await withoutZeros(allocated, device, context),
+      device,
+    )
+    let offsetBytes = 0
+    let receivedBytes = 0
+    for await (const chunk of chunks) {
+      advance(context, 'copying', offsetBytes / lengthBytes)
+      const endBytes = offsetBytes + chunk.length
+      while (receivedBytes < endBytes) {
+        const sentFrom = receivedBytes
+        const data = chunk.subarray(sentFrom - offsetBytes)
+        receivedBytes = await write({ data, offsetBytes: sentFrom, sizeBytes: lengthBytes })
+        if (receivedBytes <= sentFrom)
+          throw new KeelsonError('UNAVAILABLE', 'the leader has changed; starting again')
+      }
+      offsetBytes = endBytes
+    }
+  })
+}
+
+async function withoutZeros(
+  allocated: ClusterMap,
+  device: ImageSource,
+  context: StepContext,
+): Promise<ClusterMap> {
+  const { clusterBytes, sizeBytes } = allocated
+  const map = createClusterMap(sizeBytes, clusterBytes)
+  const zeros = Buffer.alloc(clusterBytes)
+  for (const { data, offsetBytes } of extentsOf(allocated)) {
+    advance(context, 'scanning', offsetBytes / sizeBytes)
+    await device.read(data, offsetBytes)
+    for (let start = 0; start < data.length; start += clusterBytes) {
+      const cluster = data.subarray(start, start + clusterBytes)
+      if (!cluster.equals(zeros.subarray(0, cluster.length)))
+        map.mark('Data', offsetBytes + start, cluster.length)
+    }
+  }
+  return map
+}
+
+function* extentsOf(map: ClusterMap): Generator<Extent> {
+  for (const { extents } of batchesOf(map)) yield* extents
+}
+
+function advance({ onProgress, signal }: StepContext, activity: string, fraction: number): void {
+  signal.throwIfAborted()
+  onProgress(
+    `${activity} the volume: ${Math.floor((100 * fraction) / STEP_PERCENT) * STEP_PERCENT} %`,
+  )
+}

@@ -1,0 +1,115 @@
+import { beforeEach, expect, it } from 'vitest'
+import { advanceExports } from '../../controllers/exports.ts'
+import type { Command, Fields } from '../../kinds/index.ts'
+import { faithfulReport, replicatingHello } from '../../testing/index.ts'
+import { type Cluster, startCluster } from '../tenancy/fixture.ts'
+
+const GIB = 2 ** 30
+const SHOP = { tenant: 'shop' }
+let cluster: Cluster
+
+function submit<T extends Command['type']>(type: T, fields: Fields<T>): Promise<unknown> {
+  const { admission, pipeline } = cluster.term
+  return pipeline.submit(admission.plain(type, 'controller/test', fields))
+}
+
+async function settle(): Promise<void> {
+  for (let round = 0; round < 4; round++) {
+    await advanceExports(cluster.term)
+    // The fake nodes would report a running export as complete.
+    if (running()[0]?.phase !== 'Sending') await cluster.report()
+  }
+}
+
+const running = () => [...cluster.state.table('volumeExport').values()]
+const createImage = (name: string) =>
+  cluster.ask('CreateImage', { name, spec: { volume: 'data' } }, SHOP)
+
+async function startDownload(signal = new AbortController().signal) {
+  const error = cluster.follow('ExportVolume', { name: 'data' }, SHOP, signal).catch(String)
+  await expect.poll(running).toHaveLength(1)
+  await settle()
+  expect(running()).toMatchObject([{ phase: 'Sending' }])
+  return { ...running()[0]!, error }
+}
+
+async function expectNothingLeft(): Promise<void> {
+  await settle()
+  expect(running()).toEqual([])
+  expect(cluster.state.snapshots.size).toBe(0)
+  expect(cluster.state.tenancy.load('shop', 'storageBytes')).toBe(GIB)
+}
+
+beforeEach(async () => {
+  cluster = await startCluster()
+  for (const node of cluster.state.nodes.sortedIds()) {
+    const hello = { ...replicatingHello(node, 0), itemKinds: ['volumeExport'] }
+    await submit('RecordHello', { hello, address: '' })
+  }
+  await cluster.ask('CreateTenant', { name: 'shop', spec: { quota: { storageBytes: 2 * GIB } } })
+  await cluster.ask('CreateVolume', { name: 'data', spec: { sizeBytes: GIB, replicas: 2 } }, SHOP)
+  await settle()
+})
+
+it('allows one export of a volume, and removes its snapshot when the client disconnects', async () => {
+  const client = new AbortController()
+  const { error } = await startDownload(client.signal)
+  await expect(createImage('base')).rejects.toThrow('is already being exported')
+  client.abort()
+  await error
+  await expectNothingLeft()
+})
+
+it("passes the node's error to the client", async () => {
+  const { error, node, uid } = await startDownload()
+  const items = [
+    { kind: 'volumeExport', uid, phase: 'Failed' as const, message: 'I/O error', status: {} },
+  ]
+  await submit('RecordObserved', {
+    node,
+    observed: { ...faithfulReport(cluster.state, node), items },
+  })
+  expect(await error).toContain('cannot copy volume "data": I/O error')
+  await expectNothingLeft()
+})
+
+it('gives way to a move of the volume', async () => {
+  const { error, node } = await startDownload()
+  await cluster.ask('MoveReplica', { volume: 'shop/data', fromNode: node })
+  await expectNothingLeft()
+  expect(await error).toContain('a replica is being moved')
+})
+
+it('fails an image whose node stays offline, and returns its quota', async () => {
+  await createImage('base')
+  await settle()
+  await submit('SetNodePhase', {
+    node: running()[0]!.node,
+    phase: 'Offline',
+    reason: 'no heartbeat',
+  })
+  await cluster.clock.advance(61_000)
+  await expectNothingLeft()
+  expect(cluster.state.table('image').get('shop/base')?.status).toMatchObject({
+    phase: 'Failed',
+    message: expect.stringContaining('is offline'),
+  })
+})
+
+it('does not let an upload write into the copy', async () => {
+  await createImage('base')
+  const request = { uploadId: running()[0]!.uid.replaceAll('-', ''), sizeBytes: 1 }
+  await expect(cluster.ask('UploadImageFile', request, SHOP)).rejects.toThrow('in use by an image')
+})
+
+it('stops the copy when its image is deleted', async () => {
+  await createImage('base')
+  await cluster.ask('DeleteImage', { name: 'base' }, SHOP)
+  await expectNothingLeft()
+})
+
+it('refuses an image past the quota, but still exports', async () => {
+  await cluster.ask('CreateVolume', { name: 'more', spec: { sizeBytes: GIB } }, SHOP)
+  await expect(createImage('base')).rejects.toMatchObject({ reason: 'over-quota' })
+  await startDownload()
+})
