@@ -17,6 +17,8 @@ import { temporaryDirectory, until } from '../programs/index.ts'
 /** A cluster of one host that runs machines. */
 export interface GuestCluster extends EndToEnd {
   readonly libvirt: LibvirtHost
+  /** Path of the guest's raw disk of 32 MiB. */
+  readonly image: string
   /** Makes a machine of an image from a file; returns when its host says that it runs. */
   boot(name: string): Promise<void>
 }
@@ -46,6 +48,7 @@ export async function startGuestCluster(
   return {
     ...cluster,
     libvirt,
+    image,
     async boot(name) {
       await keelson(`image create guest --from ${image}`)
       await keelson(`vm create ${name} --cpu 1 --memory 128MiB --image guest`)

@@ -7,6 +7,11 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import {
+  descriptor,
+  packOva,
+  streamOptimizedVmdk,
+} from '../../cli/src/commands/vm/import/fixture.ts'
 import { type GuestCluster, startGuestCluster } from './host.ts'
 
 const KEELSON = fileURLToPath(new URL('../../keelson', import.meta.url))
@@ -99,4 +104,21 @@ it('gets the same image again from the same file, and the coordinator lets go of
   expect((await create('--from', 'none.qcow2')).stderr).toMatch('nor a file that can be read')
   expect(await cluster.keelson('image', 'delete', 'guest')).toMatchObject({ code: 0 })
   expect(await files()).toEqual([])
+})
+
+it('boots an OVA with a stream-optimized VMDK from a SATA disk', async () => {
+  const files = { 'vm.ovf': descriptor(32), 'disk.vmdk': streamOptimizedVmdk(cluster.image) }
+  const ova = packOva(join(cluster.directory, 'erp.ova'), files)
+  const flags = ['--from', ova, '--disk-bus', 'sata', '--start']
+  const { code, stderr } = await cluster.keelson('vm', 'import', 'erp', ...flags)
+  expect(code, stderr).toBe(0)
+  const { shown, type } = sitDown('vm console erp')
+  await expect.poll(shown).toContain('Connected')
+  const answer = () => {
+    type('echo "booted with $(nproc) CPU"\r')
+    return shown()
+  }
+  await expect.poll(answer, { interval: 1_000 }).toContain('booted with 1 CPU')
+  type('\x1d')
+  await expect.poll(shown).toContain('ended with 0')
 })

@@ -31,7 +31,11 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['drbdadm', 'drbd-utils', ['agent/src/storage/drbd', 'test/lab/drbd']],
   ['xz', 'xz-utils', ['agent/src/storage/images']],
   ['zstd', 'zstd', ['agent/src/storage/images']],
-  ['qemu-img', 'qemu-utils', ['agent/src/storage', ...BACKUPS, ...GUESTS]],
+  [
+    'qemu-img',
+    'qemu-utils',
+    ['test/e2e/import-export', 'agent/src/storage', ...BACKUPS, ...GUESTS],
+  ],
   [
     'etcd',
     'etcd-server',

@@ -13,6 +13,7 @@ import { snapshotGroup } from '../vm-snapshot/index.ts'
 import { clone } from './clone.ts'
 import { console } from './console.ts'
 import { create } from './create.ts'
+import { importOva } from './import/index.ts'
 import { vmKind } from './kind.ts'
 import { move } from './move.ts'
 import { rollback } from './rollback.ts'
@@ -60,6 +61,7 @@ export const vm = defineNoun(
   },
   [
     create,
+    importOva,
     update,
     start,
     stop,

@@ -1,0 +1,83 @@
+/** An OVA: a tar archive of an OVF descriptor, an optional manifest and the disks. */
+import { posix } from 'node:path'
+import { unescape as percentDecode } from 'node:querystring'
+import { formatSize } from '@keelson/shared/model'
+import { decodeText } from '@keelson/shared/text'
+import { type Checksums, type FileRange, readChunk } from '../../image/upload.ts'
+import { type OvfSystem, parseOvf } from './ovf.ts'
+import { invalid, listTar } from './tar.ts'
+
+/** A member of the archive, with its checksums from the manifest. */
+export interface OvaFile extends FileRange {
+  readonly checksums: Checksums
+}
+
+/** A disk; an empty one has no file. */
+export interface OvaDisk {
+  readonly capacityBytes: number
+  readonly content: OvaFile | undefined
+}
+
+/** The VM in an OVA. */
+export interface Ova extends Omit<OvfSystem, 'disks'> {
+  readonly descriptor: OvaFile
+  readonly disks: readonly OvaDisk[]
+}
+
+const MAX_TEXT_BYTES = 2 * 2 ** 20
+const MANIFEST_LINE = /^(SHA1|SHA(?:2?-)?(?:256|512)) ?\((.{1,1000})\) ?= ?([\da-f]+)$/i
+
+/** Reads all but the disks' data. References resolve only to regular files in the archive. */
+export async function readOva(archive: FileRange): Promise<Ova> {
+  const members = await listTar(archive)
+  // The tar of macOS adds a "._" file for each file with extended attributes.
+  const withExtension = (extension: string): FileRange | undefined =>
+    [...members.values()].find(
+      ({ name }) =>
+        name.toLowerCase().endsWith(extension) && !posix.basename(name).startsWith('._'),
+    )
+  const descriptor = withExtension('.ovf')
+  if (!descriptor) throw invalid(archive, 'contains no .ovf descriptor')
+  const system = parseOvf(await readText(descriptor))
+  const manifest = withExtension('.mf')
+  const checksums = manifest && parseManifest(manifest, await readText(manifest))
+  const directory = posix.dirname(descriptor.name)
+
+  function fileAt(href: string): OvaFile {
+    for (const name of [href, percentDecode(href)]) {
+      const member = members.get(posix.join(directory, name))
+      if (member) return { ...member, checksums: checksums?.get(posix.normalize(name)) ?? {} }
+    }
+    throw invalid(
+      archive,
+      `is truncated or does not contain the disk "${href.slice(0, 200)}"`,
+      'links, URLs and files outside the archive are never read',
+    )
+  }
+
+  return {
+    ...system,
+    descriptor: fileAt(posix.basename(descriptor.name)),
+    disks: system.disks.map(({ capacityBytes, href }) => ({
+      capacityBytes,
+      content: href === undefined ? undefined : fileAt(href),
+    })),
+  }
+}
+
+async function readText(member: FileRange): Promise<string> {
+  if (member.sizeBytes > MAX_TEXT_BYTES)
+    throw invalid(member, `is larger than ${formatSize(MAX_TEXT_BYTES)}`)
+  return decodeText(await readChunk(member, 0))
+}
+
+function parseManifest(manifest: FileRange, text: string): ReadonlyMap<string, Checksums> {
+  const checksums = new Map<string, Checksums>()
+  for (const [index, line] of text.split('\n').entries()) {
+    if (line.trim() === '') continue
+    const [, algorithm, name = '', sum = ''] = MANIFEST_LINE.exec(line.trim()) ?? []
+    if (!algorithm) throw invalid(manifest, `has no SHA checksum in line ${index + 1}`)
+    checksums.set(posix.normalize(name), { [algorithm.toLowerCase().replace(/2?-/, '')]: sum })
+  }
+  return checksums
+}

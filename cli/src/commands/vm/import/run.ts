@@ -1,0 +1,163 @@
+/** The steps of an import. All that can be refused early is checked before the first upload. */
+import { open } from 'node:fs/promises'
+import { resolve } from 'node:path'
+import {
+  CreateVirtualMachineResponse,
+  ListOperationsRequest,
+  OperationKind,
+  OperationServiceService,
+  type VirtualMachine,
+  VirtualMachineServiceService,
+} from '@keelson/shared/api'
+import { isCode } from '@keelson/shared/errors'
+import { formatSize, localName, qualifiedName, scopeOf } from '@keelson/shared/model'
+import { usageError } from '../../../errors/index.ts'
+import { present, rowView } from '../../../resource/index.ts'
+import type { Session } from '../../../verb/index.ts'
+import { verifiedSha256 } from '../../image/upload.ts'
+import { waitForOperation } from '../../operation/index.ts'
+import { placementView } from '../../volume/index.ts'
+import { vmKind } from '../kind.ts'
+import { type Ova, readOva } from './ova.ts'
+import { type DiskSource, type ImportFlags, importedSpec, wholeMib } from './spec.ts'
+import {
+  type ImportTarget,
+  planImage,
+  removeImages,
+  type StagedImage,
+  stageImage,
+} from './staging.ts'
+
+const { createVirtualMachine, getVirtualMachine } = VirtualMachineServiceService
+
+interface Import {
+  readonly session: Session
+  readonly vm: ImportTarget
+  readonly ova: Ova
+  readonly flags: ImportFlags
+}
+
+/** By the position of the disk; undefined for an empty disk. */
+type DiskImages = readonly (StagedImage | undefined)[]
+
+/** Imports the OVA and prints the VM. */
+export async function runImport(session: Session, name: string, flags: ImportFlags): Promise<void> {
+  await using file = await open(resolve(session.terminal.directory, flags.from)).catch(
+    ({ code }) => {
+      throw usageError(`--from ${flags.from} cannot be read (${code})`)
+    },
+  )
+  const stats = await file.stat()
+  if (!stats.isFile()) throw usageError(`--from ${flags.from} is not a regular file`)
+  const ova = await readOva({ name: flags.from, file, startBytes: 0, sizeBytes: stats.size })
+  await verifiedSha256(session, ova.descriptor, ova.descriptor.checksums)
+  const job: Import = { session, ova, flags, vm: { name, tenant: flags.tenant ?? scopeOf(name) } }
+  describe(job)
+  const empty = ova.disks.map(({ capacityBytes }) => ({ sizeBytes: capacityBytes }))
+  if (flags.dryRun) {
+    const response = await createVm(job, empty, true)
+    const json = CreateVirtualMachineResponse.toJSON(response)
+    return session.print(placementView(`vm/${name}`, { json, report: response.placementReport }))
+  }
+  const conflict = await createVm(job, empty, true).then(
+    () => undefined,
+    (error: unknown) => (isCode(error, 'ALREADY_EXISTS') ? error : Promise.reject(error)),
+  )
+  const images = await planImages(job)
+  try {
+    const created = conflict
+      ? await findResumed(job, images, conflict)
+      : await createFromImages(job, images)
+    await waitForDisks(session, created)
+  } finally {
+    await removeImages(
+      session,
+      images.filter((image) => image !== undefined),
+    )
+  }
+  const virtualMachine = await getVm(job)
+  const json = CreateVirtualMachineResponse.toJSON(
+    CreateVirtualMachineResponse.fromPartial({ virtualMachine }),
+  )
+  await session.print(rowView(vmKind, virtualMachine, json))
+}
+
+function describe({ flags, ova, session: { progress } }: Import): void {
+  const disks = ova.disks.map(({ capacityBytes }) => formatSize(capacityBytes)).join(', ')
+  progress.note(
+    `${flags.from}: vCPUs ${ova.vcpus}, memory ${formatSize(ova.memoryBytes)}, firmware ${ova.firmware}, disks ${disks || 'none'}`,
+  )
+  for (const network of ova.networks.slice(flags.network.length))
+    progress.warn(`the interface on "${network}" is left out; add a --network for it`)
+  for (const id of ova.unusedDisks)
+    progress.warn(`disk "${id}" is left out: it is not a hard disk of the VM`)
+  if (ova.hasTpm)
+    progress.warn('the VM gets an empty TPM; encrypted disks need their recovery keys')
+}
+
+async function createVm(
+  { flags, ova, session, vm }: Import,
+  sources: readonly DiskSource[],
+  dryRun: boolean,
+): Promise<CreateVirtualMachineResponse> {
+  const spec = importedSpec(ova, flags, sources)
+  const client = await session.client()
+  return client.call(createVirtualMachine, { ...vm, spec, labels: { ...flags.label }, dryRun })
+}
+
+async function getVm({ session, vm }: Import): Promise<VirtualMachine> {
+  const client = await session.client()
+  const name = qualifiedName(vm.tenant, vm.name)
+  return present((await client.call(getVirtualMachine, { name })).virtualMachine, `VM "${name}"`)
+}
+
+async function planImages({ flags, ova, session, vm }: Import): Promise<DiskImages> {
+  const images: (StagedImage | undefined)[] = []
+  for (const { capacityBytes, content } of ova.disks) {
+    const limitBytes = Number(flags.maxDiskSize ?? wholeMib(capacityBytes))
+    images.push(content && (await planImage(session, vm, content, limitBytes)))
+  }
+  return images
+}
+
+async function createFromImages(job: Import, images: DiskImages): Promise<VirtualMachine> {
+  const { ova, session, vm } = job
+  const sources: DiskSource[] = []
+  for (const [index, { capacityBytes }] of ova.disks.entries()) {
+    const image = images[index]
+    const imageBytes = image ? await stageImage(session, vm, image) : 0
+    sources.push({ sizeBytes: Math.max(capacityBytes, imageBytes), image: image?.name })
+  }
+  const { migrationWarning, virtualMachine } = await createVm(job, sources, false)
+  if (migrationWarning) session.progress.warn(migrationWarning)
+  return present(virtualMachine, `VM "${vm.name}"`)
+}
+
+/** The VM of an earlier run of the same command. Raises for any other VM of that name. */
+async function findResumed(
+  job: Import,
+  images: DiskImages,
+  conflict: unknown,
+): Promise<VirtualMachine> {
+  const existing = await getVm(job).catch(() => Promise.reject(conflict))
+  const sources = images.map((image, index): DiskSource => {
+    const source = existing.spec?.disks[index]?.source
+    const spec = source?.$case === 'newVolume' ? source.value.spec : undefined
+    if (!spec || localName(spec.image ?? '') !== localName(image?.name ?? '')) throw conflict
+    return { sizeBytes: Number(spec.sizeBytes), image: image?.name }
+  })
+  // Refuses flags that differ from the first run.
+  await createVm(job, sources, true)
+  return existing
+}
+
+async function waitForDisks(session: Session, { meta, status }: VirtualMachine): Promise<void> {
+  const client = await session.client()
+  for (const { volume } of status?.disks ?? []) {
+    const subject = `volume/${meta?.tenant ?? ''}/${localName(volume)}`
+    const request = ListOperationsRequest.fromPartial({ subject })
+    const { operations } = await client.call(OperationServiceService.listOperations, request)
+    const copy = operations.find(({ kind }) => kind === OperationKind.OPERATION_KIND_VOLUME_CLONE)
+    if (copy?.meta) await waitForOperation(session, copy.meta.name)
+  }
+}

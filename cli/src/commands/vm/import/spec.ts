@@ -1,0 +1,121 @@
+/** The spec of an imported VM: the OVA's hardware, with the user's overrides. */
+import {
+  Firmware,
+  InterfaceModel,
+  RunPolicy,
+  VirtualMachineSpec,
+  VolumeSpec,
+} from '@keelson/shared/api'
+import { alignUp } from '@keelson/shared/model'
+import { usageError } from '../../../errors/index.ts'
+import {
+  choice,
+  type Flag,
+  labels,
+  mutating,
+  required,
+  sizeBytes,
+  text,
+  texts,
+  toggle,
+  wholeNumber,
+} from '../../../verb/index.ts'
+import {
+  disksOf,
+  GUEST_SYSTEMS,
+  guestOs,
+  interfacesOf,
+  network,
+  parseBus,
+} from '../../demand/index.ts'
+import type { Ova } from './ova.ts'
+
+/** The flags of `vm import`. */
+export const importFlags = {
+  from: required(text('file', 'OVA file to import', { complete: 'file' })),
+  cpu: wholeNumber('count', 'number of vCPUs (default: from the OVA)', [1, 1024]),
+  memory: sizeBytes('memory size (default: from the OVA)'),
+  firmware: choice(['bios', 'uefi', 'uefi-secure-boot'], 'boot firmware (default: from the OVA)'),
+  guestOs,
+  diskBus: choice(
+    ['virtio', 'scsi', 'sata'],
+    'bus of all disks (default: sata for Windows, otherwise virtio)',
+  ),
+  nicModel: choice(
+    ['virtio', 'e1000e'],
+    'model of all interfaces (default: e1000e for Windows, otherwise virtio)',
+  ),
+  network,
+  class: text('name', 'storage class of the volumes', { complete: 'class' }),
+  pool: text('name', 'use only pools with this name', { complete: 'pool' }),
+  replicas: wholeNumber('count', 'number of replicas of each volume', [1, 8]),
+  node: texts('name', 'place only on these nodes; may be repeated', { complete: 'node' }),
+  start: toggle('start the VM after the import'),
+  maxDiskSize: sizeBytes('refuse a disk that expands to more (default: its declared capacity)'),
+  tenant: text('name', "owning tenant (default: the token's tenant)", { complete: 'tenant' }),
+  label: labels('labels to set; may be repeated'),
+  ...mutating,
+} as const
+
+/** Their values. */
+export type ImportFlags = {
+  readonly [K in keyof typeof importFlags]: (typeof importFlags)[K] extends Flag<infer T>
+    ? T
+    : never
+}
+
+/** The volume of one disk. */
+export interface DiskSource {
+  readonly sizeBytes: number
+  readonly image?: string | undefined
+}
+
+const FIRMWARE = {
+  bios: Firmware.FIRMWARE_UNSPECIFIED,
+  uefi: Firmware.FIRMWARE_UEFI,
+  'uefi-secure-boot': Firmware.FIRMWARE_UEFI_SECURE_BOOT,
+} as const
+
+/** Exporters round capacities differently, so sizes are compared in whole MiB. */
+export function wholeMib(bytes: number): number {
+  return alignUp(bytes, 2 ** 20)
+}
+
+/** The VM gets no cloud-init data, so the guest keeps its identity. */
+export function importedSpec(
+  ova: Ova,
+  flags: ImportFlags,
+  sources: readonly DiskSource[],
+): VirtualMachineSpec {
+  const vcpus = flags.cpu ?? ova.vcpus
+  const memoryBytes = flags.memory ?? BigInt(wholeMib(ova.memoryBytes))
+  if (!vcpus || vcpus > 1024 || !memoryBytes)
+    throw usageError('the OVA has no usable CPU count or memory size', 'specify --cpu and --memory')
+  const isWindows = flags.guestOs ? flags.guestOs === 'windows' : ova.isWindows
+  const bus = parseBus(flags.diskBus ?? (isWindows ? 'sata' : 'virtio'))
+  const isEmulated = flags.nicModel ? flags.nicModel === 'e1000e' : isWindows
+  const model = isEmulated ? InterfaceModel.INTERFACE_MODEL_E1000E : undefined
+  const disks = sources.map((source) => {
+    const spec = VolumeSpec.fromPartial({
+      image: source.image,
+      sizeBytes: BigInt(wholeMib(source.sizeBytes)),
+      storageClass: flags.class ?? '',
+      pool: flags.pool ?? '',
+      replicas: flags.replicas ?? 0,
+    })
+    return { name: '', keep: false, bus, spec }
+  })
+  return VirtualMachineSpec.fromPartial({
+    runPolicy: flags.start ? RunPolicy.RUN_POLICY_UNSPECIFIED : RunPolicy.RUN_POLICY_HALTED,
+    compute: {
+      vcpus,
+      memoryBytes,
+      firmware: FIRMWARE[flags.firmware ?? ova.firmware],
+      tpm: ova.hasTpm,
+      guestOs: isWindows ? GUEST_SYSTEMS.windows : undefined,
+    },
+    rules: { nodes: [...flags.node] },
+    disks: disksOf(disks, []),
+    interfaces: interfacesOf(flags.network.map((one) => ({ model, ...one }))),
+  })
+}

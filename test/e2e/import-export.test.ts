@@ -1,0 +1,141 @@
+/** A tenant moves disks in and out through a real coordinator and agent. */
+import { execFileSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { globSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { runCli } from '../../cli/src/app/index.ts'
+import {
+  descriptor,
+  packOva,
+  streamOptimizedVmdk,
+} from '../../cli/src/commands/vm/import/fixture.ts'
+import { createTestTerminal, type Outcome } from '../../cli/src/testing/index.ts'
+import { until } from '../programs/index.ts'
+import { type EndToEnd, poolDirectory, startEndToEnd } from './cluster.ts'
+
+const MIB = 2 ** 20
+const ADMIN = ''
+/** Without a partition table, as data disks often are. */
+const DISK = Buffer.concat([randomBytes(3 * MIB), Buffer.alloc(12 * MIB), randomBytes(MIB)])
+
+let cluster: EndToEnd
+let shop: string
+let vmdk: Buffer
+const path = (name: string): string => join(cluster.directory, name)
+const uploadedFiles = (): string[] => globSync(path('coordinator/images/tenants/*/*'))
+
+async function run(line: string, token = shop): Promise<Outcome> {
+  const env = { KEELSON_CONFIG: path('config.yaml'), ...(token && { KEELSON_TOKEN: token }) }
+  const terminal = createTestTerminal({ directory: cluster.directory, env })
+  return {
+    code: await runCli([...line.split(' '), '--timeout', '5m'], terminal),
+    ...terminal.output,
+  }
+}
+
+async function ok(line: string, token = shop): Promise<string> {
+  const { code, stderr, stdout } = await run(line, token)
+  expect(code, `${line}\n${stderr}`).toBe(0)
+  return stdout
+}
+
+async function expectDisk(volume: string): Promise<void> {
+  const { file, sizeBytes } = JSON.parse(await ok(`volume export ${volume} -o json`))
+  execFileSync('qemu-img', ['check', file])
+  execFileSync('qemu-img', ['compare', '-f', 'qcow2', '-F', 'raw', file, path('disk.raw')])
+  expect(Number(sizeBytes)).toBeLessThan(5 * MIB)
+}
+
+beforeAll(async () => {
+  // The VMs stay halted, so the agent gets no libvirt.
+  const libvirt = 'qemu+unix:///system?socket=/nonexistent'
+  cluster = await startEndToEnd(undefined, [
+    '--libvirt-uri',
+    libvirt,
+    '--label',
+    'machine.keelson.io/emulation=true',
+  ])
+  const pool = await poolDirectory(cluster, 'pool')
+  await ok(`pool create main --node ${cluster.node} --kind FILE_THIN --path ${pool}`, ADMIN)
+  await ok('tenant create shop --storage 100MiB', ADMIN)
+  shop = JSON.parse(
+    await ok('cluster token create --user ada --role admin --tenant shop -o json', ADMIN),
+  ).token
+  writeFileSync(path('disk.raw'), DISK)
+  vmdk = streamOptimizedVmdk(path('disk.raw'))
+  packOva(path('erp.ova'), { 'vm.ovf': descriptor(16), 'disk.vmdk': vmdk })
+  await until("the node's inventory and capabilities", async () => {
+    const node = await ok(`node show ${cluster.node} -o json`, ADMIN)
+    const { code } = await run('vm import erp --from erp.ova --dry-run')
+    return (node.includes('image-sandbox') && code === 0) || undefined
+  })
+})
+afterAll(() => cluster?.[Symbol.asyncDispose]())
+
+const pack = (files: Readonly<Record<string, string | Buffer>>): string =>
+  packOva(path('bad.ova'), { 'vm.ovf': descriptor(16), 'disk.vmdk': vmdk, ...files })
+
+it.each<[string, () => unknown]>([
+  ['bad.ova is truncated: disk.vmdk lacks', () => truncateSync(pack({}), MIB)],
+  ['checksum mismatch: disk.vmdk', () => pack({ 'vm.mf': 'SHA1(disk.vmdk)= 00' })],
+  ['has a quota of 100 MiB', () => pack({ 'vm.ovf': descriptor(200) })],
+  ['damaged or truncated', () => pack({ 'disk.vmdk': vmdk.subarray(0, MIB) })],
+  ['its disk has 16 MiB, at most 8 MiB', () => pack({ 'vm.ovf': descriptor(8) })],
+  [
+    'expands past the limit of 16 MiB',
+    () => pack({ 'disk.vmdk': Buffer.concat(Array(1024).fill(gzipSync(Buffer.alloc(MIB)))) }),
+  ],
+])('refuses an OVA and leaves nothing behind: %s', async (message, make) => {
+  make()
+  const { code, stderr } = await run('vm import bad --from bad.ova')
+  expect(stderr).toContain(message)
+  expect(code).not.toBe(0)
+  for (const noun of ['vm', 'volume', 'image'])
+    expect(await ok(`${noun} list -o name`, ADMIN)).toBe('')
+  expect(uploadedFiles()).toEqual([])
+  expect(globSync(path('agent/images/*')).filter((file) => !file.endsWith('.json'))).toEqual([])
+})
+
+it('imports an OVA, also when the command is repeated, and exports the same disk', async () => {
+  const line = 'vm import erp --from erp.ova --disk-bus sata -o json'
+  const { meta, spec } = JSON.parse(await ok(line)).virtualMachine
+  expect(spec).toMatchObject({
+    runPolicy: 'RUN_POLICY_HALTED',
+    compute: { vcpus: 1, memoryBytes: String(128 * MIB) },
+    disks: [16, 8].map((size) => ({
+      bus: 'DISK_BUS_SATA',
+      newVolume: { spec: { sizeBytes: String(size * MIB) } },
+    })),
+  })
+  await expect.poll(() => ok('image list -o name')).toBe('')
+  expect(uploadedFiles()).toEqual([])
+  expect(JSON.parse(await ok(line)).virtualMachine.meta.uid).toBe(meta.uid)
+  expect((await run(`${line} --memory 64MiB`)).stderr).toContain('ALREADY_EXISTS')
+  await ok('vm update erp --memory 64MiB')
+  await expectDisk('erp-root')
+})
+
+it('keeps an existing file when an export is refused', async () => {
+  writeFileSync(path('kept'), 'old')
+  expect((await run('volume export erp-root --to kept')).stderr).toContain('already exists')
+  expect((await run('volume export none --to kept --force')).stderr).toContain('does not exist')
+  expect(globSync(path('kept*')).map((file) => readFileSync(file, 'utf8'))).toEqual(['old'])
+})
+
+it('makes an image from a volume, which outlives the volume', async () => {
+  const shared = await run('image create all --from-volume shop/erp-root', ADMIN)
+  expect(shared.stderr).toContain('would be shared with all tenants')
+  writeFileSync(path('image.yaml'), 'image: { meta: { name: base }, spec: { volume: erp-root } }')
+  await ok('apply -f image.yaml')
+  await ok('image create base --from-volume erp-root')
+  // The temporary snapshot is deleted in the background.
+  await expect.poll(() => run('vm delete erp')).toMatchObject({ code: 0 })
+  await expect.poll(() => ok('volume list -o name')).toBe('')
+  await ok('diff -f image.yaml')
+  await ok('volume create copy --image base')
+  await expectDisk('copy')
+  await ok('image delete base')
+  expect(uploadedFiles()).toEqual([])
+})
