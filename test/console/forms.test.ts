@@ -1,0 +1,326 @@
+/** The console's forms on three simulated nodes. Each test builds on the previous ones. */
+import { execFileSync } from 'node:child_process'
+import { hash, randomBytes } from 'node:crypto'
+import { writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import type { Browser, Locator } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { type Cluster, startCluster } from '../manifests/cluster.ts'
+import { startBrowser } from './browser.ts'
+import { type Input, signIn, type User, visibleText } from './user.ts'
+
+const MARKUP = '<img src=x onerror=alert(1)>'
+const USER_DATA = `#!/bin/sh\ncat <<EOF\n${MARKUP} '$(id)'\nEOF\n`
+
+let cluster: Cluster
+let browser: Browser
+let url: string
+let token: string
+let user: User
+let admin: User
+
+beforeAll(async () => {
+  execFileSync(process.execPath, ['console/build.ts'])
+  cluster = await startCluster()
+  browser = await startBrowser()
+  await cluster.ok('tenant create shop --cpu 8 --memory 32GiB --storage 200GiB')
+  url = JSON.parse(await cluster.ok('console -o json')).url
+  token = JSON.parse(
+    await cluster.ok('cluster token create --user root --role admin -o json'),
+  ).token
+  admin = await signIn(browser, url, token)
+  user = admin
+})
+
+afterEach(async () => {
+  if ((await user.dialog.count()) > 0) await user.cancel()
+  expect(user.errors).toEqual([])
+})
+
+afterAll(async () => {
+  await browser?.close()
+  await cluster?.[Symbol.asyncDispose]()
+})
+
+/** Submits the open form, and checks its copied command after a shell has parsed it. */
+async function submit(confirmation?: string): Promise<void> {
+  const script = `keelson() { printf '%s\\0' "$*" "$(cat)"; }\n${await user.command()}`
+  const [line, manifest] = execFileSync('sh', ['-c', script], {
+    encoding: 'utf8',
+    input: '',
+  }).split('\0')
+  // A concurrent status report can abort a command.
+  const check = (command: string) =>
+    expect
+      .poll(() => cluster.run(command, manifest, token))
+      .toEqual(expect.objectContaining({ code: 0 }))
+  await check(`${manifest ? 'apply' : line} --dry-run`)
+  await user.submit(confirmation)
+  // `diff` fails if the manifest differs from what the form has stored.
+  if (manifest) await check('diff')
+}
+
+async function act(action: string, input?: Input, within?: Locator): Promise<void> {
+  await user.open(action, input, within)
+  await submit()
+}
+
+const shows = (text: string | RegExp, within: Locator = user.page.locator('main')) =>
+  expect.poll(() => visibleText(within)).toMatch(text)
+const specOf = async (noun: string, name: string) => (await cluster.show(noun, name)).spec
+const row = (text: string): Locator => user.page.locator('tr', { hasText: text })
+
+it('guides the administrator of an empty cluster', async () => {
+  const step = user.page.locator('[aria-current=step]')
+  await shows('Create a pool', step)
+  await user.audit('first-steps')
+  for (const node of ['sim-a-01', 'sim-b-01', 'sim-c-01'])
+    await act('New pool', { Name: 'main', Node: node, Type: 'FILE_THIN', Path: '/pool' })
+  await shows('Add an image', step)
+  await act('New network', {
+    Name: 'public',
+    Type: 'Flat',
+    'Physical network': 'public',
+    Bridge: 'br-public',
+    CIDR: '192.0.2.0/24',
+    Gateway: '192.0.2.1',
+    'Share with descendant tenants': true,
+  })
+})
+
+it('manages pools, storage classes and tokens', async () => {
+  await user.visit('pools/sim-c-01%2Fmain')
+  await act('Edit labels', { Labels: 'tier=gold' })
+  await shows('tier=gold')
+  await user.audit('pools')
+  await act('Delete')
+  await shows('This pool has been deleted.')
+
+  await user.visit('classes')
+  await act('New storage class', { Name: 'gold' })
+  await user.visit('classes/gold')
+  await act('Edit', { IOPS: '500', 'Bandwidth per second': '100MiB' })
+  await shows('500 IOPS, 100 MiB/s')
+  await user.audit('classes')
+
+  await user.visit('tokens')
+  await user.open('New token', { User: 'ada', Role: 'admin', Tenant: 'shop' })
+  token = /^\S{30,}$/m.exec(await user.submit())?.[0] ?? ''
+  await user.audit('tokens')
+  user = await signIn(browser, url, token)
+})
+
+it("loads a tenant's first page with under 100 kB of compressed code, and without noVNC", async () => {
+  await shows('1. Add an image')
+  const files = await user.page.evaluate<{ name: string; encodedBodySize: number }[]>(
+    'performance.getEntriesByType("resource").map((entry) => entry.toJSON())',
+  )
+  const code = files.filter(({ name }) => /\.(js|css)$/.test(name))
+  const sizeBytes = code.reduce((sum, file) => sum + file.encodedBodySize, 0)
+  expect(sizeBytes).toBeGreaterThan(10_000)
+  expect(sizeBytes).toBeLessThan(100_000)
+  expect(code.filter(({ name }) => /\/(vnc|tty)-/.test(name))).toEqual([])
+})
+
+it('creates a network by keyboard, and shows an error only once its field was touched', async () => {
+  const { dialog, page } = user
+  await user.open('New network')
+  await shows('To continue, fill in or correct: Name.', dialog)
+  await page.keyboard.type(MARKUP)
+  expect(await dialog.locator('.field-error, .bad').count()).toBe(0)
+  await page.keyboard.press('Tab')
+  await shows(`"${MARKUP}" is not a DNS label`, dialog.locator('#form-name-note'))
+  await user.audit('network-form')
+  await page.keyboard.press('Shift+Tab')
+  await page.keyboard.type('lan')
+  await user.command()
+  await page.keyboard.press('Enter')
+  await shows('Show it', page.locator('dialog a:focus'))
+  await page.keyboard.press('Enter')
+  await shows('10.1.0.0/24', page.locator('.detail'))
+})
+
+it('edits a network without losing other settings or a concurrent change', async () => {
+  await user.open('Edit', { Gateway: '10.9.9.9' })
+  await shows('10.9.9.9', user.dialog.locator('#form-subnets-note'))
+  await cluster.ok('network update shop/lan --ntp 10.1.0.9 --dns 10.1.0.7')
+  await user.fill({ Gateway: '10.1.0.1' })
+  await shows('was changed after this form was opened', user.dialog)
+  await user.cancel()
+  await shows('Edit…', user.page.locator('main button:focus'))
+  await shows('10.1.0.7')
+  await act('Edit', { 'DNS servers': '10.1.0.8' })
+  expect((await specOf('network', 'shop/lan')).subnets[0].dhcp).toMatchObject({
+    dnsServers: ['10.1.0.8'],
+    ntpServers: ['10.1.0.9'],
+  })
+})
+
+it('uploads an image, and resumes after a failed request', async () => {
+  const content = randomBytes(1_200_000)
+  const file = join(dirname(cluster.config), 'debian.img')
+  await writeFile(file, content)
+  await user.visit('images')
+  await user.audit('images-empty')
+  await user.page.route(
+    '**/UploadImageFile',
+    async (route) => {
+      await user.dialog.locator('progress').waitFor()
+      await route.abort()
+    },
+    { times: 1 },
+  )
+  await user.open('New image', { Name: 'debian', File: file })
+  await submit()
+  await user.visit('images/debian')
+  await shows(hash('sha256', content))
+  await shows('Ready')
+  await user.audit('images')
+})
+
+it('creates a router, a security group, and a VM that uses them', async () => {
+  await user.visit('routers')
+  await act('New router', { Name: 'edge', 'lan (10.1.0.0/24)': true, 'External network': 'public' })
+  await user.visit('security-groups')
+  await user.open('New security group', { Name: 'ssh' })
+  await user.dialog.getByText('Add rule').press('Space')
+  await user.fill({ Ports: '8000-8080', 'CIDRs or groups': '192.0.2.0/24' })
+  await user.audit('security-group-form')
+  await submit()
+
+  await user.visit('machines')
+  await user.open('New VM', {
+    Name: 'web',
+    Image: 'debian',
+    'Virtual CPUs': '9',
+    'Storage class': 'gold',
+  })
+  await shows('Remaining quota: 8 vCPUs, 32 GiB memory', user.dialog)
+  await shows('quota', user.dialog.locator('#form-cpus-note'))
+  await user.fill({
+    Preset: 'Small',
+    'lan (10.1.0.0/24)': true,
+    ssh: true,
+    'Floating IP': 'edge',
+    'User data': USER_DATA,
+  })
+  await user.command()
+  await user.audit('vm-form')
+  await submit()
+  expect(await specOf('vm', 'shop/web')).toMatchObject({
+    compute: { vcpus: 1 },
+    cloudInit: { userData: USER_DATA },
+  })
+  await user.visit('machines/web')
+  await shows('ssh debian@192.0.2.')
+  await shows('500 IOPS', user.section('Disks'))
+  await user.page.getByText('User data', { exact: true }).press('Enter')
+  await shows(MARKUP)
+})
+
+it('changes a VM on its page', async () => {
+  await shows('Running', user.page.locator('main header.title'))
+  await act('Resize', { Preset: 'Medium' })
+  await act('Add disk', { Size: '1GiB', Replicas: '1' })
+  await shows('local', row('disk1'))
+  await act('Grow', { 'New size': '2GiB' }, row('disk1'))
+  await shows('2 GiB', row('disk1'))
+  await act('Detach', {}, row('disk1'))
+  await row('disk1').waitFor({ state: 'detached' })
+  await user.open('Add disk')
+  await shows('web-disk1 already exists', user.dialog)
+  await user.cancel()
+  await act('Attach volume', { Volume: 'web-disk1' })
+  await act('Limit', { 'Bandwidth limit in Mbit/s': '100' })
+  await cluster.ok('network create back --subnet 10.2.0.0/24 --tenant shop')
+  await act('Add interface', { Network: 'back' })
+  await act('Remove', {}, row('eth1'))
+  expect(await specOf('vm', 'shop/web')).toMatchObject({
+    compute: { vcpus: 2 },
+    disks: [{ name: 'root' }, { name: 'disk1' }],
+    interfaces: [{ limitBitsPerSecond: '100000000' }],
+    cloudInit: { userData: USER_DATA },
+  })
+})
+
+it('snapshots, rolls back, clones and protects a VM', async () => {
+  await act('Stop')
+  await shows('Stopped', user.page.locator('main header.title'))
+  await act('Take snapshot', { Name: 'monday' })
+  await shows('Ready', row('monday'))
+  await user.open('Roll back')
+  await submit('monday')
+  await act('Clone', { Name: 'copy', ssh: true }, row('monday'))
+  expect((await cluster.show('security-group', 'shop/ssh')).status.machineCount).toBe(2)
+  expect((await specOf('vm', 'shop/copy')).disks).toHaveLength(2)
+  await act('Start')
+  await act('Protect')
+  await user.open('Delete')
+  await shows(/refused.*protect/s, user.dialog)
+  await user.cancel()
+  await shows('Running', user.page.locator('main header.title'))
+  await user.audit('vm')
+})
+
+it('creates a VM that installs from an ISO', async () => {
+  await user.visit('images/debian')
+  await act('New VM', { Name: 'db', 'Boot from': 'iso', 'lan (10.1.0.0/24)': true })
+  const [root, cdrom] = (await specOf('vm', 'shop/db')).disks
+  expect(root.newVolume.spec.image).toBeUndefined()
+  expect(cdrom).toMatchObject({
+    bus: 'DISK_BUS_SATA',
+    readOnly: true,
+    newVolume: { spec: { image: expect.stringMatching(/debian$/) } },
+  })
+})
+
+it('draws a trace on the topology, and follows a change of security groups', async () => {
+  await user.visit('load-balancers')
+  await act('New load balancer', { Name: 'www', Router: 'edge' })
+  await user.visit('topology')
+  await user.fill({ From: 'db', To: 'web', Port: '80' }, user.section('Trace'))
+  await shows(/Blocked.*ssh/s, user.section('Trace'))
+  expect(await user.page.locator('svg a.blocked').getAttribute('href')).toBe('#/machines/web')
+  await user.audit('topology')
+  await user.visit('machines/web')
+  await act('Change groups', { ssh: false })
+  await user.visit('topology?from=db&to=web&port=80')
+  await shows('Reachable')
+})
+
+it('reassigns and releases a floating IP', async () => {
+  const assigned = async () =>
+    (await cluster.show('router', 'shop/edge')).status.floatingAddresses ?? []
+  const [{ address }] = await assigned()
+  await user.visit('floating-ips')
+  await act('Reassign', { VM: 'db' })
+  await act('New floating IP', { VM: 'web', Router: 'edge' })
+  await expect.poll(() => row('edge').count()).toBe(2)
+  await user.audit('floating-ips')
+  await act('Release', {}, row('web'))
+  expect(await assigned()).toEqual([{ address, virtualMachine: expect.stringMatching(/db$/) }])
+})
+
+it.each<[string, string, Input, string | RegExp]>([
+  ['load-balancers', 'www', { 'Backend port': '8080' }, 'TCP 80 → 8080'],
+  ['security-groups', 'ssh', { Protocol: 'Icmp' }, 'ICMP'],
+  ['routers', 'edge', { 'External network': '' }, /External address\s+–/],
+])('edits and deletes %s', async (page, name, input, result) => {
+  await user.visit(`${page}/${name}`)
+  await user.audit(page)
+  await act('Edit', input)
+  await shows(result)
+  await act('Delete')
+  await shows('There are no ')
+})
+
+it('signs a user out when their token is revoked', async () => {
+  await admin.open(
+    'Revoke',
+    {},
+    admin.page.locator('tr:has(td:text-is("ada")):has(td:text-is("token"))'),
+  )
+  await admin.submit()
+  await user.page.reload()
+  await shows('Sign in')
+})
