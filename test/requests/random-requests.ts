@@ -84,6 +84,16 @@ function vmUpdate(draw: Draw): Request {
   ]
 }
 
+function scheduleSpec({ existing, list, pick }: Draw): object {
+  const action = pick([
+    { action: 'SCHEDULE_ACTION_BACKUP', target: 'nas', keepLast: 1 },
+    { action: 'SCHEDULE_ACTION_SNAPSHOT', keepLast: 1 },
+    { action: 'SCHEDULE_ACTION_RESTORE_TEST' },
+  ])
+  const sourceTenants = list(1, 64, () => existing('tenant'))
+  return { ...action, cron: '* * * * *', selector: pick(['', 'app=a']), sourceTenants }
+}
+
 function versionOf({ state }: Draw, kind: RecordKind, name: string): number | undefined {
   return (state.table(kind).get(name) as { readonly meta: ObjectMeta } | undefined)?.meta
     .resourceVersion
@@ -187,6 +197,14 @@ export const RESOURCES: Readonly<Record<string, Resource>> = {
       () => ['CreateSnapshot', { ...fresh('snapshot'), volume: existing('volume') }],
       () => ['RestoreSnapshot', { snapshot: existing('snapshot'), volume: fresh('volume').name }],
       () => ['RollbackSnapshot', { snapshot: existing('snapshot') }],
+    ],
+  },
+  Schedule: {
+    kind: 'schedule',
+    weight: 2,
+    requests: (draw) => [
+      ...withSpec('Schedule', 'schedule', 2, scheduleSpec).requests(draw),
+      () => ['RunSchedule', { name: draw.existing('schedule') }],
     ],
   },
   BackupTarget: {
