@@ -1,14 +1,17 @@
 /** Actions on images. */
-import { type Image, qualifiedName } from '@keelson/shared/model'
+import { type Image, qualifiedName, type Volume } from '@keelson/shared/model'
 import { ask, createImage, deleteImage } from '@keelson/shared/web'
 import { useIdentity } from '../data/index.ts'
 import { bytes } from '../format.ts'
 import {
   cli,
+  type Field,
   fileOf,
   nameField,
   TENANT_FIELD,
   type UseOptions,
+  useOwner,
+  useVolumeOptions,
   type Values,
 } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
@@ -22,6 +25,7 @@ const UNKNOWN_SHA256 = '0'.repeat(64)
 
 const useSourceOptions: UseOptions = () => [
   { value: 'file', label: 'Upload a file' },
+  { value: 'volume', label: 'Copy a volume' },
   {
     value: 'url',
     label: 'Download from a URL',
@@ -29,6 +33,19 @@ const useSourceOptions: UseOptions = () => [
   },
 ]
 
+const useAudienceOptions: UseOptions = (values) =>
+  useOwner(values) ? [] : [{ value: 'all', label: 'All tenants' }]
+
+const AUDIENCE_FIELD: Field = {
+  name: 'audience',
+  label: 'Available to',
+  kind: 'choice',
+  placeholder: 'Its owner only',
+  useOptions: useAudienceOptions,
+  when: ({ tenant }) => !tenant,
+}
+
+const isPrivate = ({ audience, tenant }: Values): boolean => !audience && !tenant
 const from = (source: string) => (values: Values) => values.source === source
 const checksumOf = (sum = ''): Values => ({
   [sum.trim().length > 64 ? 'sha512' : 'sha256']: sum.trim(),
@@ -38,17 +55,19 @@ function checkFile(value: string): void {
   if (fileOf(value)?.size === 0) throw new Error('The file is empty')
 }
 
-function imageCommand({ checksum, file, name = '', tenant, url }: Values): string {
+function imageCommand(values: Values): string {
+  const { checksum, file, name = '', tenant, url, volume } = values
   const source = file ? `./${fileOf(file)?.name}` : url
   return cli('image create', [name], {
     from: source,
     ...checksumOf(checksum),
-
+    'from-volume': volume,
+    private: isPrivate(values),
     tenant,
   })
 }
 
-/** Creates an image from a file or a URL. */
+/** Creates an image from a file, a volume or a URL. */
 export const CREATE_IMAGE: Action<Managed> = {
   title: 'New image',
   done: 'created',
@@ -75,6 +94,14 @@ export const CREATE_IMAGE: Action<Managed> = {
       hint: 'qcow2, raw, ISO, VMDK or VHDX; also as xz, gz or zst.',
     },
     {
+      name: 'volume',
+      label: 'Volume',
+      kind: 'choice',
+      required: true,
+      when: from('volume'),
+      useOptions: useVolumeOptions,
+    },
+    {
       name: 'url',
       label: 'URL',
       kind: 'text',
@@ -90,20 +117,37 @@ export const CREATE_IMAGE: Action<Managed> = {
       when: from('url'),
       errorPattern: /sha-?(256|512)/i,
     },
+    AUDIENCE_FIELD,
   ],
   commandOf: (_, values) => imageCommand(values),
   async run(_, values, dryRun, context) {
-    const { checksum, name = '', tenant = '', url } = values
+    const { checksum, name = '', tenant = '', url, volume } = values
     const file = fileOf(values.file)
     if (file) {
       const sha256 = dryRun ? UNKNOWN_SHA256 : await uploadFile(file, tenant, context)
-      await ask(createImage, { name, tenant, spec: { sha256 }, dryRun })
+      await ask(createImage, { name, tenant, spec: { sha256, private: isPrivate(values) }, dryRun })
       return `${name}: from ${file.name}, ${bytes(file.size)}`
     }
-    const spec = { url, ...checksumOf(checksum) }
-    await ask(createImage, { name, tenant, spec, dryRun })
-    return `${name}: from ${url}`
+    const source = volume ? { volume } : { url, ...checksumOf(checksum) }
+    await ask(createImage, {
+      name,
+      tenant,
+      spec: { ...source, private: isPrivate(values) },
+      dryRun,
+    })
+    return `${name}: from ${volume || url}`
   },
+}
+
+/** Creates an image from the selected volume. */
+export const IMAGE_FROM_VOLUME: Action<Volume> = {
+  ...CREATE_IMAGE,
+  title: 'Create image',
+  isForOne: true,
+  fieldsOf: () => [nameField('image'), AUDIENCE_FIELD],
+  commandOf: ({ meta }, values) => imageCommand({ ...values, volume: meta.name }),
+  run: (row, values, dryRun, context) =>
+    CREATE_IMAGE.run(row, { ...values, volume: row.meta.name }, dryRun, context),
 }
 
 /** Actions on existing images, whose content is immutable. */

@@ -24,6 +24,7 @@ import {
 import { bytes, many } from '../format.ts'
 import { cli } from '../forms/index.ts'
 import type { Action, Field } from './action.ts'
+import { IMAGE_FROM_VOLUME } from './image.ts'
 import { protectionActions } from './protection.ts'
 
 const hostsOf = ({ status }: Volume) => status.replicas.map(({ node }) => node)
@@ -234,6 +235,7 @@ export const VOLUME_ACTIONS: readonly Action<Volume>[] = [
   attach,
   detach,
   clone,
+  IMAGE_FROM_VOLUME,
   ...protectionActions('volume'),
   verify,
   resolve,

@@ -83,7 +83,9 @@ export const useVolumeOptions: UseOptions = (values) =>
 export const useImageOptions: UseOptions = (values) => {
   const owner = useOwner(values)
   return useAnswer(listImages, FULL_PAGE, { on: ['image'] })
-    .value?.images.filter(({ meta }) => !meta.tenant || meta.tenant === owner)
+    .value?.images.filter(
+      ({ meta: { tenant = '' }, spec }) => tenant === owner || !(tenant || spec.private),
+    )
     .map(({ meta, status: { phase, sizeBytes } }) =>
       optionOf(meta, phase === 'Ready' ? bytes(sizeBytes) : phase.toLowerCase()),
     )

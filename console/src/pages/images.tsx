@@ -39,7 +39,11 @@ export const Images = resourcePage({
     ],
     ['Format', ({ status }) => status.format || '–'],
     ['Created', ({ meta }) => ago(meta.createdAt), '-meta.createdAt'],
-    ['Tenant', ({ meta }) => meta.tenant ?? 'shared', 'meta.tenant'],
+    [
+      'Tenant',
+      ({ meta, spec }) => meta.tenant ?? (spec.private ? 'administrator' : 'shared'),
+      'meta.tenant',
+    ],
   ],
   filters: { tenant: 'meta.tenant' },
   create: CREATE_IMAGE,
@@ -57,7 +61,7 @@ function Source({ of: { meta, spec, status } }: { readonly of: Image }): JSX.Ele
       <Section title="Source">
         <Facts
           of={[
-            ['From', spec.url || 'an uploaded file'],
+            ['From', spec.url || (spec.volume ? `volume ${spec.volume}` : 'an uploaded file')],
             [spec.sha512 ? 'SHA-512' : 'SHA-256', spec.sha512 || spec.sha256 || '–'],
           ]}
         />
