@@ -80,6 +80,9 @@ export function hrefOf(subject: string): string | undefined {
     'load-balancer': 'load-balancers',
     'security-group': 'security-groups',
     class: 'classes',
+    backup: 'backups',
+    'backup-target': 'backup-targets',
+    schedule: 'schedules',
     tenant: 'tenants',
   }
   const page = pages[kind]

@@ -8,6 +8,7 @@ import { useAnswer, useEvents } from '../../data/index.ts'
 import { cli } from '../../forms/index.ts'
 import { Answered, CopyCommand, usePageKeys } from '../../parts/index.ts'
 import { Screen } from '../../terminal/index.ts'
+import { VmBackups } from '../backup/index.ts'
 import { besides, Conditions, History, Host, Status } from '../listed/index.ts'
 import { Disks } from './disks.tsx'
 import { Interfaces, VmFloatingIps, VmSecurityGroups } from './networking.tsx'
@@ -70,6 +71,7 @@ function Sections({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
         <VmFloatingIps of={vm} />
         <VmSecurityGroups of={vm} />
         <Snapshots of={vm} />
+        <VmBackups of={vm} />
       </div>
       <div>
         <Screen of={vm} />

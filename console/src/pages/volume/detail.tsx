@@ -7,6 +7,7 @@ import { useAnswer, useEvents } from '../../data/index.ts'
 import { bytes, count, moment, words } from '../../format.ts'
 import { Answered, Facts, Section, State, Table } from '../../parts/index.ts'
 import type { Said } from '../../words.ts'
+import { VolumeBackups } from '../backup/index.ts'
 import { Conditions, Detail, History, Host, WhyThere } from '../listed/index.ts'
 import { Copied, Lacking } from './notes.tsx'
 import { volumeSaid, writtenBytes } from './state.tsx'
@@ -69,6 +70,7 @@ function Parts({ of: volume }: { readonly of: Volume }) {
         />
       </Section>
       <Snapshots of={meta.name} />
+      <VolumeBackups of={volume} />
     </>
   )
 }

@@ -1,0 +1,174 @@
+/** Forms that create, restore, verify and delete backups. */
+import { type Backup, localName } from '@keelson/shared/model'
+import {
+  ask,
+  createBackup,
+  deleteBackup,
+  restoreBackup,
+  serverNow,
+  verifyBackup,
+} from '@keelson/shared/web'
+import type { Action, Managed } from '../../actions/index.ts'
+import { many } from '../../format.ts'
+import {
+  cli,
+  type Field,
+  nameField,
+  TENANT_FIELD,
+  useClassOptions,
+  useVmOptions,
+  useVolumeOptions,
+  type Values,
+} from '../../forms/index.ts'
+import { backupSize } from './state.ts'
+import { useTargetOptions } from './target-actions.tsx'
+
+const SOURCE_FIELDS: readonly Field[] = [
+  TENANT_FIELD,
+  { name: 'kind', label: 'Source', kind: 'choice', options: ['VM', 'Volume'], initial: 'VM' },
+  {
+    name: 'vm',
+    label: 'VM',
+    kind: 'choice',
+    useOptions: useVmOptions,
+    required: true,
+    when: ({ kind }) => kind === 'VM',
+  },
+  {
+    name: 'volume',
+    label: 'Volume',
+    kind: 'choice',
+    useOptions: useVolumeOptions,
+    required: true,
+    when: ({ kind }) => kind === 'Volume',
+  },
+]
+
+function backupFields(source: string): Field[] {
+  const time = new Date(serverNow()).toISOString().slice(0, 19).replace(/[-:]/g, '')
+  return [
+    nameField('backup', `${localName(source).slice(0, 47)}-${time.replace('T', '-')}`),
+    {
+      name: 'target',
+      label: 'Target',
+      kind: 'choice',
+      useOptions: useTargetOptions,
+      placeholder: 'The only writable one',
+      errorPattern: /backup target/,
+    },
+    {
+      name: 'full',
+      label: 'Full backup',
+      kind: 'flag',
+      hint: 'Read all data, not only the changed blocks',
+    },
+  ]
+}
+
+/** Backs up a VM or volume that the form asks for. */
+export const CREATE_BACKUP: Action<Managed> = {
+  title: 'New backup',
+  done: 'started',
+  method: 'CreateBackup',
+  fieldsOf: () => [...SOURCE_FIELDS, ...backupFields('backup')],
+  commandOf: (_, { full, name = '', target, vm, volume }) =>
+    cli('backup create', [name], { vm, volume, target, full: Boolean(full) }),
+  async run(_, { full, name = '', target = '', vm = '', volume = '' }, dryRun) {
+    const request = { name, target, virtualMachine: vm, volume, full: Boolean(full), dryRun }
+    const backup = (await ask(createBackup, request)).backup!
+    const disks = many(backup.status.disks.length, 'disk')
+    return `${vm || volume} (${disks}, ${backupSize(backup)}) to ${backup.spec.target}`
+  },
+}
+
+/** Backs up one given VM or volume. */
+export function backUpAction(kind: 'vm' | 'volume', name: string): Action<Managed> {
+  return {
+    ...CREATE_BACKUP,
+    title: 'Back up',
+    preset: { [kind]: name },
+    fieldsOf: () => backupFields(name),
+  }
+}
+
+function restoreFields({ spec, status }: Backup): Field[] {
+  const source = localName(spec.virtualMachine || spec.volume)
+  const isVm = spec.virtualMachine !== ''
+  return [
+    {
+      name: 'disk',
+      label: 'Restore',
+      kind: 'choice',
+      placeholder: 'The whole VM',
+      options: status.disks.map(({ name }) => ({
+        value: name,
+        label: `Only disk ${name}, as a volume`,
+      })),
+      when: () => isVm,
+    },
+    {
+      ...nameField(isVm ? 'VM' : 'volume', `${source.slice(0, 54)}-restored`),
+      hint: isVm
+        ? `Under the name ${source}, a deleted VM gets its addresses back`
+        : 'Nothing is overwritten',
+    },
+    {
+      name: 'storageClass',
+      label: 'Storage class',
+      kind: 'choice',
+      useOptions: useClassOptions,
+      placeholder: 'Same as the source',
+    },
+    {
+      name: 'start',
+      label: 'Start the VM',
+      kind: 'flag',
+      when: ({ disk }: Values) => isVm && !disk,
+    },
+  ]
+}
+
+/** The actions on a backup. */
+export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
+  {
+    title: 'Restore',
+    done: 'started',
+    method: 'RestoreBackup',
+    isForOne: true,
+    fieldsOf: ([backup]) => restoreFields(backup!),
+    commandOf: ({ meta }, { disk, name, start, storageClass }) =>
+      cli('backup restore', [meta.name], {
+        to: name,
+        disk,
+        class: storageClass,
+        start: Boolean(start),
+      }),
+    async run({ meta }, { disk = '', name = '', start, storageClass = '' }, dryRun) {
+      const request = { backup: meta.name, name, disk, storageClass, start: Boolean(start), dryRun }
+      const { notes, virtualMachine } = await ask(restoreBackup, request)
+      return [`to the new ${virtualMachine ? 'VM' : 'volume'} ${name}`, ...notes].join('; ')
+    },
+  },
+  {
+    title: 'Verify',
+    done: 'started',
+    method: 'VerifyBackup',
+    commandOf: ({ meta }) => cli('backup verify', [meta.name]),
+    async run({ meta: { name }, status }, _, dryRun) {
+      if (status.phase !== 'Ready') throw new Error(`is ${status.phase}, not Ready`)
+      if (!dryRun) await ask(verifyBackup, { name })
+      return 'is read from the target, and its checksums are compared'
+    },
+  },
+  {
+    title: 'Delete',
+    done: 'deleted',
+    method: 'DeleteBackup',
+    loses: true,
+    commandOf: ({ meta }) => cli('backup delete', [meta.name]),
+    async run({ meta: { name }, spec }, _, dryRun) {
+      await ask(deleteBackup, { name, dryRun })
+      return `is removed from ${spec.target}; other backups stay restorable`
+    },
+  },
+]

@@ -1,0 +1,63 @@
+/** The page of backups. */
+import type { Backup, BackupDisk } from '@keelson/shared/model'
+import { getBackup, listBackups } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import { ago, bytes, moment } from '../../format.ts'
+import { type Column, Facts, Section, Table } from '../../parts/index.ts'
+import { resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
+import { BACKUP_ACTIONS, CREATE_BACKUP } from './backup-actions.ts'
+import { agoOrNever, backupSize, backupState } from './state.ts'
+
+const DISKS: readonly Column<BackupDisk>[] = [
+  ['Disk', ({ name }) => name],
+  ['Type', ({ layers }) => ['–', 'full'][layers] ?? 'incremental'],
+  ['Size', ({ sizeBytes }) => bytes(sizeBytes), 'num'],
+  ['Read', ({ layerBytes }) => bytes(layerBytes), 'num'],
+]
+
+function Contents({ of: { meta, status } }: { readonly of: Backup }): JSX.Element {
+  return (
+    <Section title="Contents" note={`as of ${moment(meta.createdAt)} UTC`}>
+      {status.message && <p class="note">{status.message}</p>}
+      <Table caption="Disks" columns={DISKS} rows={status.disks} />
+      <Facts
+        of={[
+          ['Verified', agoOrNever(status.verifiedAt)],
+          ['Schedule', meta.labels['keelson.io/schedule'] ?? 'none'],
+        ]}
+      />
+    </Section>
+  )
+}
+
+/** The page. */
+export const Backups = resourcePage({
+  page: 'backups',
+  title: 'Backups',
+  noun: 'backup',
+  command: 'backup',
+  about:
+    'A backup is a copy of a VM or volume outside the cluster. It needs a backup target, which an administrator adds.',
+  source: { method: listBackups, on: ['backup'], rowsOf: ({ backups }) => backups },
+  get: getBackup,
+  rowOf: ({ backup }) => backup,
+  stateOf: backupState,
+  orderBy: '-meta.createdAt',
+  filters: {
+    vm: 'spec.virtualMachine',
+    volume: 'spec.volume',
+    target: 'spec.target',
+    tenant: 'meta.tenant',
+  },
+  properties: [
+    ['Source', ({ spec }) => (spec.volume ? `volume/${spec.volume}` : `vm/${spec.virtualMachine}`)],
+    ['Created', ({ meta }) => ago(meta.createdAt), 'meta.createdAt'],
+    ['Size', backupSize],
+    ['Target', ({ spec }) => spec.target, 'spec.target'],
+    ['Restored', ({ status }) => agoOrNever(status.restoredAt), 'status.restoredAt'],
+    TENANT_PROPERTY,
+  ],
+  sections: Contents,
+  create: CREATE_BACKUP,
+  actions: BACKUP_ACTIONS,
+})

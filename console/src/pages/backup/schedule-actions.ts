@@ -1,0 +1,70 @@
+/** Creates, edits, runs and deletes schedules. */
+import { qualifiedName, type Schedule } from '@keelson/shared/model'
+import {
+  ask,
+  createSchedule,
+  deleteSchedule,
+  runSchedule,
+  updateSchedule,
+} from '@keelson/shared/web'
+import type { Action, Managed } from '../../actions/index.ts'
+import { many, moment } from '../../format.ts'
+import { cli, nameField, TENANT_FIELD } from '../../forms/index.ts'
+import { scheduleFields, scheduleFlags, scheduleSpec } from './schedule-form.ts'
+
+function preview({ schedule }: { readonly schedule?: Schedule | undefined }): string {
+  const { spec, status } = schedule!
+  const next = status.nextRunAt ? `next run at ${moment(status.nextRunAt)} UTC` : 'suspended'
+  const expired = many(status.expiredCount, `expired ${spec.action.toLowerCase()}`)
+  const deletion = status.expiredCount > 0 ? `; a run deletes ${expired}` : ''
+  return `selects ${many(status.sourceCount, 'source')}; ${next}${deletion}`
+}
+
+/** Creates a schedule. */
+export const CREATE_SCHEDULE: Action<Managed> = {
+  title: 'New schedule',
+  done: 'created',
+  method: 'CreateSchedule',
+  isWide: true,
+  fieldsOf: () => [nameField('schedule'), TENANT_FIELD, ...scheduleFields()],
+  makes: ({ name = '', tenant }) => `schedule/${qualifiedName(tenant, name)}`,
+  commandOf: (_, { name = '', tenant, ...values }) =>
+    cli('schedule create', [name], { tenant, ...scheduleFlags(scheduleSpec(values)) }),
+  run: (_, { name = '', tenant = '', ...values }, dryRun) =>
+    ask(createSchedule, { name, tenant, spec: scheduleSpec(values), dryRun }).then(preview),
+}
+
+/** The actions on a schedule. */
+export const SCHEDULE_ACTIONS: readonly Action<Schedule>[] = [
+  {
+    title: 'Run',
+    done: 'started',
+    method: 'RunSchedule',
+    commandOf: ({ meta }) => cli('schedule run', [meta.name]),
+    run: ({ meta: { name } }, _, dryRun) => ask(runSchedule, { name, dryRun }).then(preview),
+  },
+  {
+    title: 'Edit',
+    done: 'changed',
+    method: 'UpdateSchedule',
+    isForOne: true,
+    isWide: true,
+    fieldsOf: ([schedule]) => scheduleFields(schedule?.spec),
+    commandOf: ({ meta, spec }, values) =>
+      cli('schedule update', [meta.name], scheduleFlags(scheduleSpec(values), spec)),
+    run({ meta: { name, resourceVersion: expectedResourceVersion } }, values, dryRun) {
+      const request = { name, spec: scheduleSpec(values), expectedResourceVersion, dryRun }
+      return ask(updateSchedule, request).then(preview)
+    },
+  },
+  {
+    title: 'Delete',
+    done: 'deleted',
+    method: 'DeleteSchedule',
+    commandOf: ({ meta }) => cli('schedule delete', [meta.name]),
+    async run({ meta: { name } }, _, dryRun) {
+      await ask(deleteSchedule, { name, dryRun })
+      return 'runs no more; its snapshots and backups are kept'
+    },
+  },
+]

@@ -1,0 +1,173 @@
+/** The fields of a schedule's form, and their spec and CLI flags. */
+import type { ScheduleAction, ScheduleSources, ScheduleSpec } from '@keelson/shared/model'
+import { useIdentity } from '../../data/index.ts'
+import { words } from '../../format.ts'
+import {
+  type Field,
+  type Flags,
+  flagValue,
+  listOf,
+  type UseOptions,
+  type Values,
+} from '../../forms/index.ts'
+import { useTargetOptions } from './target-actions.tsx'
+
+/** The retention rules. */
+export const KEEP_RULES = ['keepLast', 'keepDaily', 'keepWeekly', 'keepMonthly'] as const
+
+/** The kinds of sources, with their labels. */
+export const SOURCES: Readonly<Record<ScheduleSources, string>> = {
+  All: 'VMs and volumes',
+  Vms: 'VMs',
+  Volumes: 'Volumes',
+}
+
+const useActionOptions: UseOptions = () => {
+  const actions: ScheduleAction[] = ['Backup', 'Snapshot', 'RestoreTest']
+  if (!useIdentity().value?.tenant) actions.push('ClusterBackup')
+  return actions.map((value) => ({ value, label: words(value) }))
+}
+
+const hasSources = ({ action }: Values): boolean => action !== 'ClusterBackup'
+
+function sourceFields(spec?: ScheduleSpec): Field[] {
+  return [
+    {
+      name: 'sources',
+      heading: 'Sources',
+      label: 'Kinds',
+      kind: 'choice',
+      initial: spec?.sources ?? 'All',
+      options: Object.entries(SOURCES).map(([value, label]) => ({ value, label })),
+      when: hasSources,
+    },
+    {
+      name: 'selector',
+      label: 'Label selector',
+      kind: 'text',
+      initial: spec?.selector ?? '',
+      placeholder: 'All',
+      errorPattern: /^spec\.selector/,
+      when: hasSources,
+    },
+    {
+      name: 'sourceTenants',
+      label: 'Only these tenants',
+      kind: 'text',
+      initial: spec?.sourceTenants.join(', ') ?? '',
+      placeholder: 'All',
+      errorPattern: /^spec\.source_tenants/,
+      when: hasSources,
+    },
+  ]
+}
+
+function retentionFields(spec: Partial<ScheduleSpec> = { keepDaily: 7 }): Field[] {
+  return KEEP_RULES.map((rule, index) => ({
+    name: rule,
+    label: words(rule),
+    kind: 'number',
+    initial: String(spec[rule] || ''),
+    placeholder: '0',
+    errorPattern: new RegExp(`^spec\\.${rule.replace('keep', 'keep_')}`, 'i'),
+    when: ({ action }) => action !== 'RestoreTest',
+    ...(index === 0 && { heading: 'Retention' }),
+  }))
+}
+
+/** The fields for a new schedule, or for editing `spec`. */
+export function scheduleFields(spec?: ScheduleSpec): Field[] {
+  const actions = spec
+    ? { options: [{ value: spec.action, label: words(spec.action) }] }
+    : { useOptions: useActionOptions }
+  const target = {
+    label: 'Target',
+    kind: 'choice',
+    initial: spec?.target ?? '',
+    useOptions: useTargetOptions,
+    errorPattern: /backup target/,
+  } as const
+  return [
+    {
+      ...actions,
+      name: 'action',
+      label: 'Action',
+      kind: 'choice',
+      initial: spec?.action ?? 'Backup',
+    },
+    {
+      ...target,
+      name: 'target',
+      required: true,
+      when: ({ action = '' }) => action.endsWith('Backup'),
+    },
+    {
+      ...target,
+      name: 'testedTarget',
+      placeholder: 'Any',
+      when: ({ action }) => action === 'RestoreTest',
+    },
+    {
+      name: 'cron',
+      label: 'Cron expression',
+      kind: 'text',
+      initial: spec?.cron ?? '0 2 * * *',
+      required: true,
+      hint: 'Minute, hour, day, month, weekday; or @hourly',
+      errorPattern: /^spec\.cron/,
+    },
+    {
+      name: 'timeZone',
+      label: 'Time zone',
+      kind: 'choice',
+      initial: spec?.timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone,
+      options: [...new Set(['UTC', ...Intl.supportedValuesOf('timeZone')])],
+    },
+    {
+      name: 'suspended',
+      label: 'Suspended',
+      kind: 'flag',
+      initial: flagValue(spec?.suspended),
+      when: () => spec !== undefined,
+    },
+    ...sourceFields(spec),
+    ...retentionFields(spec),
+  ]
+}
+
+/** The spec that the form describes. */
+export function scheduleSpec(values: Values): ScheduleSpec {
+  return {
+    action: values.action as ScheduleAction,
+    cron: values.cron ?? '',
+    timeZone: values.timeZone ?? '',
+    sources: (values.sources || 'All') as ScheduleSources,
+    selector: values.selector ?? '',
+    sourceTenants: listOf(values.sourceTenants),
+    target: values.target || values.testedTarget || '',
+    keepLast: Number(values.keepLast),
+    keepDaily: Number(values.keepDaily),
+    keepWeekly: Number(values.keepWeekly),
+    keepMonthly: Number(values.keepMonthly),
+    suspended: Boolean(values.suspended),
+  }
+}
+
+const kebabCase = (name: string): string => words(name).toLowerCase().replace(' ', '-')
+
+/** The flags of `schedule create`, or of `schedule update` from the spec `before`. */
+export function scheduleFlags(spec: ScheduleSpec, before?: ScheduleSpec): Flags {
+  const kept = KEEP_RULES.filter((rule) => spec[rule] || before?.[rule])
+  return {
+    action: kebabCase(spec.action),
+    cron: spec.cron,
+    'time-zone': spec.timeZone,
+    target: spec.target || (before?.target && 'none'),
+    sources: spec.sources.toLowerCase(),
+    select: spec.selector || (before?.selector && 'none'),
+    'source-tenant': spec.sourceTenants.join() || (before?.sourceTenants[0] && 'none'),
+    ...Object.fromEntries(kept.map((rule) => [kebabCase(rule), String(spec[rule])])),
+    suspend: spec.suspended,
+    'no-suspend': before?.suspended && !spec.suspended,
+  }
+}

@@ -1,0 +1,71 @@
+/** The backups section of a VM or volume. */
+import type { Backup, ObjectMeta } from '@keelson/shared/model'
+import { listBackups } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import { ActionButtons } from '../../actions/index.ts'
+import { to } from '../../address.ts'
+import { useAnswer } from '../../data/index.ts'
+import { ago } from '../../format.ts'
+import { Answered, type Column, Section, Table } from '../../parts/index.ts'
+import { Status } from '../listed/index.ts'
+import { BACKUP_ACTIONS, backUpAction } from './backup-actions.ts'
+import { backupState } from './state.ts'
+
+interface SourceProps {
+  readonly of: { readonly meta: ObjectMeta }
+}
+
+const SHOWN = 5
+const COLUMNS: readonly Column<Backup>[] = [
+  ['Backup', ({ meta }) => <a href={to('backups', meta.name)}>{meta.name}</a>, 'clip'],
+  ['State', (backup) => <Status of={backupState(backup)} />],
+  ['Created', ({ meta }) => ago(meta.createdAt)],
+  [
+    '',
+    (backup) => (
+      <ActionButtons actions={BACKUP_ACTIONS.slice(0, 1)} rows={[backup]} noun="backup" small />
+    ),
+  ],
+]
+
+function SourceBackups({
+  kind,
+  of: source,
+}: SourceProps & { readonly kind: 'vm' | 'volume' }): JSX.Element {
+  const { name, uid } = source.meta
+  const query = {
+    where: [`status.sourceUid=${uid}`],
+    orderBy: '-meta.createdAt',
+    pageSize: SHOWN,
+    countTotal: true,
+  }
+  const answer = useAnswer(listBackups, query, { on: ['backup'] })
+  const total = answer.value?.totalSize ?? 0
+  return (
+    <Section
+      title="Backups"
+      note={total > SHOWN && <a href={`${to('backups')}?q=${kind}:${name}`}>Show all {total}</a>}
+      aside={
+        <ActionButtons actions={[backUpAction(kind, name)]} rows={[source]} noun={kind} small />
+      }
+    >
+      <Answered of={answer}>
+        {({ backups }) =>
+          backups.length > 0 ? (
+            <Table caption="Newest backups" columns={COLUMNS} rows={backups} />
+          ) : (
+            <p class="dim">No backups.</p>
+          )
+        }
+      </Answered>
+    </Section>
+  )
+}
+
+export function VmBackups({ of }: SourceProps): JSX.Element {
+  return <SourceBackups kind="vm" of={of} />
+}
+
+export function VolumeBackups({ of }: SourceProps): JSX.Element {
+  return <SourceBackups kind="volume" of={of} />
+}

@@ -1,0 +1,24 @@
+/** Values that several backup pages show. */
+import type { Backup, BackupPhase } from '@keelson/shared/model'
+import { ago, bytes } from '../../format.ts'
+import type { Said } from '../../words.ts'
+
+const PHASES: Readonly<Record<BackupPhase, Said>> = {
+  Pending: ['work', 'Pending'],
+  Running: ['work', 'Running'],
+  Ready: ['ok', 'Ready'],
+  Failed: ['bad', 'Failed'],
+  Deleting: ['work', 'Being deleted'],
+}
+
+/** The phase of a backup, or its damage. */
+export const backupState = ({ status }: Backup): Said =>
+  status.damaged && status.phase === 'Ready' ? ['bad', 'Damaged'] : PHASES[status.phase]
+
+/** The size of the volumes in a backup. */
+export const backupSize = ({ status }: Backup): string =>
+  bytes(status.disks.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
+
+/** "3 h ago", or "never". */
+export const agoOrNever = (time: number | undefined): string =>
+  time === undefined ? 'never' : ago(time)

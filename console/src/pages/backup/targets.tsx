@@ -1,0 +1,42 @@
+/** The page of backup targets. */
+import type { BackupTarget } from '@keelson/shared/model'
+import { getBackupTarget, listBackupTargets } from '@keelson/shared/web'
+import { bytes } from '../../format.ts'
+import type { Said } from '../../words.ts'
+import { resourcePage } from '../listed/index.ts'
+import { agoOrNever } from './state.ts'
+import { CREATE_TARGET, TARGET_ACTIONS } from './target-actions.tsx'
+
+function stateOf({ spec, status }: BackupTarget): Said {
+  if (status.scanning) return ['work', 'Scanning']
+  if (status.phase === 'Ready') return ['ok', spec.readOnly ? 'Read-only' : 'Ready']
+  return status.phase === 'Failed' ? ['bad', 'Failed'] : ['hold', 'Pending']
+}
+
+/** The page. */
+export const BackupTargets = resourcePage({
+  page: 'backup-targets',
+  title: 'Backup targets',
+  noun: 'backup target',
+  command: 'backup-target',
+  about: 'A target is an S3 bucket or a shared directory that holds encrypted backups.',
+  source: {
+    method: listBackupTargets,
+    on: ['backup-target'],
+    rowsOf: ({ backupTargets }) => backupTargets,
+  },
+  get: getBackupTarget,
+  rowOf: ({ backupTarget }) => backupTarget,
+  stateOf,
+  properties: [
+    ['Location', ({ spec }) => spec.location || 'hidden'],
+    ['Last scan', ({ status }) => agoOrNever(status.scannedAt)],
+    [
+      'Bandwidth',
+      ({ spec: { bandwidthBytesPerSecond: limit } }) => (limit ? `${bytes(limit)}/s` : 'unlimited'),
+    ],
+  ],
+  sections: ({ of: { status } }) => (status.message ? <p class="note">{status.message}</p> : null),
+  create: CREATE_TARGET,
+  actions: TARGET_ACTIONS,
+})
