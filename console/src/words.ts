@@ -63,29 +63,15 @@ export const OPERATION_PHASES: Readonly<Record<OperationPhase, Said>> = {
 export const urgencyTone = ({ urgency }: Pick<Finding, 'urgency'>): Tone =>
   urgency === 'Now' ? 'bad' : 'warn'
 
+/** Page names by kind of subject, filled in from the pages' own declarations. */
+export const SUBJECT_PAGES = new Map<string, string>()
+
 /** Where a subject of an event, an operation or a finding is shown. */
 export function hrefOf(subject: string): string | undefined {
   const [kind = '', name = '', ...rest] = subject.split('/')
   // "app/tenant-shop/Postgres/db"
   if (kind === 'app') return to('apps', [name, ...rest].join('/'))
-  const pages: Readonly<Record<string, string>> = {
-    node: 'hosts',
-    pool: 'hosts',
-    disk: 'hosts',
-    volume: 'volumes',
-    vm: 'machines',
-    network: 'networks',
-    image: 'images',
-    router: 'routers',
-    'load-balancer': 'load-balancers',
-    'security-group': 'security-groups',
-    class: 'classes',
-    backup: 'backups',
-    'backup-target': 'backup-targets',
-    schedule: 'schedules',
-    tenant: 'tenants',
-  }
-  const page = pages[kind]
+  const page = SUBJECT_PAGES.get(kind)
   // "pool/n1/local" is shown with its node; "vm/shop/web" has its own page.
   const id = page === 'hosts' ? name : [name, ...rest].join('/')
   return page && id ? to(page, id) : undefined

@@ -1,7 +1,8 @@
 /** The console's pages. All but the overview are loaded on first use. */
-import { lazy } from './lazy.tsx'
+import { lazy, type Page } from '../parts/index.ts'
+import { SUBJECT_PAGES } from '../words.ts'
+import { NETWORK_PAGES } from './networks/index.ts'
 import { Overview } from './overview.tsx'
-import type { Page } from './page.ts'
 
 export type { Page }
 
@@ -33,6 +34,7 @@ export const PAGES: readonly Page[] = [
   },
   {
     name: 'hosts',
+    subjects: ['node', 'pool', 'disk'],
     title: 'Nodes',
     key: 'h',
     view: lazy(async () => (await import('./host.tsx')).Host),
@@ -42,6 +44,7 @@ export const PAGES: readonly Page[] = [
   },
   {
     name: 'machines',
+    subjects: ['vm'],
     title: 'VMs',
     key: 'm',
     view: lazy(async () => (await import('./machines.tsx')).Machines),
@@ -50,6 +53,7 @@ export const PAGES: readonly Page[] = [
   },
   {
     name: 'images',
+    subjects: ['image'],
     title: 'Images',
     key: 'i',
     icon: 'M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2zM8 6.5a1.5 1.5 0 1 0 0 3 1.5 1.5 0 0 0 0-3z',
@@ -58,6 +62,7 @@ export const PAGES: readonly Page[] = [
   },
   {
     name: 'volumes',
+    subjects: ['volume'],
     title: 'Volumes',
     key: 'v',
     view: lazy(async () => (await import('./volumes.tsx')).Volumes),
@@ -73,6 +78,7 @@ export const PAGES: readonly Page[] = [
   },
   {
     name: 'classes',
+    subjects: ['class'],
     title: 'Storage classes',
     parent: 'volumes',
     view: lazy(async () => (await import('./classes.tsx')).Classes),
@@ -80,6 +86,7 @@ export const PAGES: readonly Page[] = [
   },
   {
     name: 'backups',
+    subjects: ['backup'],
     title: 'Backups',
     key: 'b',
     icon: 'M2 3h12v3H2zM3 6v7h10V6M6.5 9h3',
@@ -95,6 +102,7 @@ export const PAGES: readonly Page[] = [
   },
   {
     name: 'schedules',
+    subjects: ['schedule'],
     title: 'Schedules',
     parent: 'backups',
     view: lazy(async () => (await import('./backup/index.ts')).Schedules),
@@ -102,54 +110,13 @@ export const PAGES: readonly Page[] = [
   },
   {
     name: 'backup-targets',
+    subjects: ['backup-target'],
     title: 'Backup targets',
     parent: 'backups',
     view: lazy(async () => (await import('./backup/index.ts')).BackupTargets),
     needs: 'ListBackupTargets',
   },
-  {
-    name: 'networks',
-    title: 'Networks',
-    key: 'w',
-    view: lazy(async () => (await import('./networks.tsx')).Networks),
-    needs: 'ListNetworks',
-    icon: 'M5.5 2h5v4h-5zM1.5 10.5h4v3.5h-4zM10.5 10.5h4v3.5h-4zM8 6v2.5M3.5 10.5v-2h9v2',
-  },
-  {
-    name: 'routers',
-    title: 'Routers',
-    parent: 'networks',
-    view: lazy(async () => (await import('./routers.tsx')).Routers),
-    needs: 'ListRouters',
-  },
-  {
-    name: 'floating-ips',
-    title: 'Floating IPs',
-    parent: 'networks',
-    view: lazy(async () => (await import('./floating-ips.tsx')).FloatingIps),
-    needs: 'ListRouters',
-  },
-  {
-    name: 'load-balancers',
-    title: 'Load balancers',
-    parent: 'networks',
-    view: lazy(async () => (await import('./load-balancers.tsx')).LoadBalancers),
-    needs: 'ListLoadBalancers',
-  },
-  {
-    name: 'security-groups',
-    title: 'Security groups',
-    parent: 'networks',
-    view: lazy(async () => (await import('./security-groups.tsx')).SecurityGroups),
-    needs: 'ListSecurityGroups',
-  },
-  {
-    name: 'topology',
-    title: 'Topology',
-    parent: 'networks',
-    view: lazy(async () => (await import('./topology/index.ts')).Topology),
-    needs: 'TracePackets',
-  },
+  ...NETWORK_PAGES,
   {
     name: 'apps',
     title: 'Apps',
@@ -160,6 +127,7 @@ export const PAGES: readonly Page[] = [
   },
   {
     name: 'tenants',
+    subjects: ['tenant'],
     title: 'Tenants',
     key: 'n',
     view: lazy(async () => (await import('./tenants.tsx')).Tenants),
@@ -206,3 +174,6 @@ export const PAGES: readonly Page[] = [
     icon: 'M8 1.8 13.6 5v6L8 14.2 2.4 11V5zM8 5.6v4.8M5.9 6.8l4.2 2.4M10.1 6.8 5.9 9.2',
   },
 ]
+
+for (const { name, subjects = [] } of PAGES)
+  for (const kind of subjects) SUBJECT_PAGES.set(kind, name)

@@ -1,6 +1,6 @@
 /** The list of VMs, or the page of one. */
 import type { Address } from '../address.ts'
-import { lazy } from './lazy.tsx'
+import { lazy } from '../parts/index.ts'
 import { ListedPage } from './listed/index.ts'
 import { loadVmPage, MACHINES } from './machine/index.ts'
 

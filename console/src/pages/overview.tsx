@@ -1,8 +1,7 @@
 /** Is anything at risk, what needs me, what is under way, how much room is there, what may I lose? */
 
 import { useEvents, useStatus } from '../data/index.ts'
-import { Events, Section } from '../parts/index.ts'
-import { lazy } from './lazy.tsx'
+import { Events, lazy, Section } from '../parts/index.ts'
 import { Copies, Losses, Needs, Picture, Room, Verdict } from './overview/index.ts'
 
 const FirstSteps = lazy<object>(async () => (await import('./machine/index.ts')).FirstSteps)

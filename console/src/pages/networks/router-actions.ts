@@ -7,10 +7,16 @@ import {
   getRouter,
   updateRouter,
 } from '@keelson/shared/web'
-import { many } from '../format.ts'
-import { flagValue, isExternal, linesOf, listOf, networkOptions } from '../forms/index.ts'
-import type { Action, Managed } from './action.ts'
-import { createAction, deleteAction, editAction, type ResourceForm } from './resource.ts'
+import {
+  type Action,
+  createAction,
+  deleteAction,
+  editAction,
+  type Managed,
+  type ResourceForm,
+} from '../../actions/index.ts'
+import { many } from '../../format.ts'
+import { flagValue, isExternal, linesOf, listOf, networkOptions } from '../../forms/index.ts'
 
 const FORM: ResourceForm<Router, GetRouterResponse> = {
   kind: 'Router',

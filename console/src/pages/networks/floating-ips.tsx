@@ -1,11 +1,11 @@
 /** The floating IPs of all routers. */
 import { listRouters } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { ActionButtons, CREATE_FLOATING_IP, floatingIpsOf, NOTHING } from '../actions/index.ts'
-import { useAnswer } from '../data/index.ts'
-import { FULL_PAGE } from '../forms/index.ts'
-import { Answered, CopyCommand } from '../parts/index.ts'
-import { FloatingIpTable } from './network/index.ts'
+import { ActionButtons, CREATE_FLOATING_IP, floatingIpsOf, NOTHING } from '../../actions/index.ts'
+import { useAnswer } from '../../data/index.ts'
+import { FULL_PAGE } from '../../forms/index.ts'
+import { Answered, CopyCommand } from '../../parts/index.ts'
+import { FloatingIpTable } from '../network/index.ts'
 
 export function FloatingIps(): JSX.Element {
   const answer = useAnswer(listRouters, FULL_PAGE, { on: ['router'] })

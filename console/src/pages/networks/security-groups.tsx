@@ -2,11 +2,11 @@
 import type { SecurityGroup } from '@keelson/shared/model'
 import { getSecurityGroup, listSecurityGroups, listVirtualMachines } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { CREATE_SECURITY_GROUP, ruleRow, SECURITY_GROUP_ACTIONS } from '../actions/index.ts'
-import { useAnswer } from '../data/index.ts'
-import { many } from '../format.ts'
-import { Section, Table } from '../parts/index.ts'
-import { Links, resourcePage, TENANT_PROPERTY } from './listed/index.ts'
+import { CREATE_SECURITY_GROUP, ruleRow, SECURITY_GROUP_ACTIONS } from '../../actions/index.ts'
+import { useAnswer } from '../../data/index.ts'
+import { many } from '../../format.ts'
+import { Section, Table } from '../../parts/index.ts'
+import { Links, resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
 
 const MAX_MEMBERS = 50
 

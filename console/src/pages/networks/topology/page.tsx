@@ -2,9 +2,9 @@
 import type { TraceStep, TrafficProtocol } from '@keelson/shared/model'
 import { listTenants, type TracePacketsResponse, tracePackets } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { hasPorts, PROTOCOL_FIELD } from '../../actions/index.ts'
-import { type Address, setQuery } from '../../address.ts'
-import { useAnswer } from '../../data/index.ts'
+import { hasPorts, PROTOCOL_FIELD } from '../../../actions/index.ts'
+import { type Address, setQuery } from '../../../address.ts'
+import { useAnswer } from '../../../data/index.ts'
 import {
   cli,
   type Field,
@@ -16,8 +16,8 @@ import {
   type UseOptions,
   useVmOptions,
   validateFields,
-} from '../../forms/index.ts'
-import { Answered, CopyCommand, Glyph, Section, State, Subject } from '../../parts/index.ts'
+} from '../../../forms/index.ts'
+import { Answered, CopyCommand, Glyph, Section, State, Subject } from '../../../parts/index.ts'
 import { Diagram, type Marks } from './diagram.tsx'
 import { MAX_VMS, useGraph } from './graph.ts'
 

@@ -1,7 +1,7 @@
 /** Networks, and who is plugged into the chosen one. */
-import type { Address } from '../address.ts'
-import { ListedPage } from './listed/index.ts'
-import { NETWORKS } from './network/index.ts'
+import type { Address } from '../../address.ts'
+import { ListedPage } from '../listed/index.ts'
+import { NETWORKS } from '../network/index.ts'
 
 export function Networks(address: Address) {
   return <ListedPage of={NETWORKS} {...address} />

@@ -2,11 +2,11 @@
 import type { LoadBalancer } from '@keelson/shared/model'
 import { getLoadBalancer, listLoadBalancers } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { CREATE_LOAD_BALANCER, LOAD_BALANCER_ACTIONS } from '../actions/index.ts'
-import { to } from '../address.ts'
-import { Section, Table } from '../parts/index.ts'
-import type { Said } from '../words.ts'
-import { resourcePage, TENANT_PROPERTY } from './listed/index.ts'
+import { to } from '../../address.ts'
+import { Section, Table } from '../../parts/index.ts'
+import type { Said } from '../../words.ts'
+import { resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
+import { CREATE_LOAD_BALANCER, LOAD_BALANCER_ACTIONS } from './load-balancer-actions.ts'
 
 export const LoadBalancers = resourcePage({
   page: 'load-balancers',

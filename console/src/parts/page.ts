@@ -6,6 +6,8 @@ export interface Page {
   /** First part of the address. */
   readonly name: string
   readonly title: string
+  /** The kinds of event subjects that link to it, such as "vm". */
+  readonly subjects?: readonly string[]
   /** Pressed after "g". */
   readonly key?: string
   /** A path in a square of 16. */

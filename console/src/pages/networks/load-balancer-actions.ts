@@ -7,7 +7,15 @@ import {
   getLoadBalancer,
   updateLoadBalancer,
 } from '@keelson/shared/web'
-import { many } from '../format.ts'
+import {
+  type Action,
+  createAction,
+  deleteAction,
+  editAction,
+  type Managed,
+  type ResourceForm,
+} from '../../actions/index.ts'
+import { many } from '../../format.ts'
 import {
   type Field,
   flagValue,
@@ -16,9 +24,7 @@ import {
   rowsOf,
   useRouterOptions,
   type Values,
-} from '../forms/index.ts'
-import type { Action, Managed } from './action.ts'
-import { createAction, deleteAction, editAction, type ResourceForm } from './resource.ts'
+} from '../../forms/index.ts'
 
 const IMMUTABLE_FIELDS: readonly Field[] = [
   { name: 'router', label: 'Router', kind: 'choice', required: true, useOptions: useRouterOptions },

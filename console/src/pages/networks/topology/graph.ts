@@ -1,13 +1,13 @@
 /** Loads a tenant's network resources as the vertices of a graph. */
 import { listLoadBalancers, listVirtualMachines } from '@keelson/shared/web'
-import { useAnswer } from '../../data/index.ts'
+import { useAnswer } from '../../../data/index.ts'
 import {
   isExternal,
   useNetworks,
   useOwnedQuery,
   useRouters,
   type Values,
-} from '../../forms/index.ts'
+} from '../../../forms/index.ts'
 import type { Vertex } from './layout.ts'
 
 /** A resource in the diagram. */

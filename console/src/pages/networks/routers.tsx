@@ -2,10 +2,11 @@
 import type { Router } from '@keelson/shared/model'
 import { getRouter, listRouters } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { CREATE_ROUTER, floatingIpsOf, ROUTER_ACTIONS } from '../actions/index.ts'
-import { Facts, Section } from '../parts/index.ts'
-import { resourcePage, TENANT_PROPERTY } from './listed/index.ts'
-import { FloatingIpTable, NewFloatingIp, networkSaid } from './network/index.ts'
+import { floatingIpsOf } from '../../actions/index.ts'
+import { Facts, Section } from '../../parts/index.ts'
+import { resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
+import { FloatingIpTable, NewFloatingIp, networkSaid } from '../network/index.ts'
+import { CREATE_ROUTER, ROUTER_ACTIONS } from './router-actions.ts'
 
 export const Routers = resourcePage({
   page: 'routers',
