@@ -7,7 +7,7 @@
  *   OUT=file.json     keeps the figures, as a list of {name, value, unit, peer, ratio, goal, met}
  *   BENCH_ONLY=a,b    only these suites; `suite.ts` has them all
  *   BENCH_ROUNDS=3    how often each version is measured beside BASE, at least
- *   BENCH_MS, BENCH_REST_MS, BENCH_HOSTS, BENCH_VOLUMES, BENCH_OBJECTS, BENCH_APPS
+ *   BENCH_MS, BENCH_REST_MS, BENCH_HOSTS, BENCH_VOLUMES, BENCH_OBJECTS, BENCH_APPS, BENCH_GIB
  *                     how long and how much; less beside BASE
  */
 import { mkdir, writeFile } from 'node:fs/promises'
@@ -32,6 +32,7 @@ const USUAL = [
   'joining',
   'packing',
   'storage',
+  'backups',
   'apps',
   'lists',
   'quotas',
@@ -49,6 +50,7 @@ const LESS = {
   BENCH_MS: '2000',
   BENCH_REST_MS: '20000',
   BENCH_APPS: '300',
+  BENCH_GIB: '1',
   BENCH_HOSTS: '1000',
   BENCH_OBJECTS: '500',
   BENCH_VOLUMES: '5000',
@@ -57,9 +59,9 @@ const LESS = {
 const say = (line: string) => process.stderr.write(`${line}\n`)
 
 for (const [name, value = ''] of Object.entries(process.env)) {
-  if (!/^BENCH_(HOSTS|MS|REST_MS|ROUNDS|VOLUMES|OBJECTS|APPS|TENANTS|FAILOVERS)$/.test(name))
+  if (!/^BENCH_(GIB|HOSTS|MS|REST_MS|ROUNDS|VOLUMES|OBJECTS|APPS|TENANTS|FAILOVERS)$/.test(name))
     continue
-  const numbers = name === 'BENCH_HOSTS' ? value.split(',') : [value]
+  const numbers = /HOSTS|GIB/.test(name) ? value.split(',') : [value]
   if (numbers.every((number) => Number(number) > 0)) continue
   say(`error: ${name} has to be a number above 0, not "${value}"`)
   process.exit(2)

@@ -7,6 +7,7 @@ import { type Measured, type Note, short } from './figures.ts'
 const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void>>>> = {
   agent: async () => (await import('./agent.ts')).benchAgent,
   apps: async () => (await import('./apps.ts')).benchApps,
+  backups: async () => (await import('./backups.ts')).benchBackups,
   console: async () => (await import('./console.ts')).benchConsole,
   calls: async () => (await import('./calls.ts')).benchCalls,
   cli: async () => (await import('./cli.ts')).benchCli,
