@@ -43,8 +43,9 @@ export async function openHarnesses(
   )
   const [socket] = (await connected) as [Socket]
   server.close()
-  const { lvm, zfs } = await join<typeof HARNESSES>(socket)
+  const { backupNode, lvm, zfs } = await join<typeof HARNESSES>(socket)
   return {
+    backupNode,
     lvm: async (...args) => nearHarness(await lvm(...args)),
     zfs: async (...args) => nearHarness(await zfs(...args)),
   }
