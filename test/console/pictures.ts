@@ -7,6 +7,7 @@ const TARGET = fileURLToPath(new URL('../../docs/pictures/', import.meta.url))
 const PICTURES = [
   { name: 'overview', address: 'overview', colorScheme: 'light' },
   { name: 'host', address: 'hosts/sim-b-08', colorScheme: 'dark' },
+  { name: 'vm', address: 'machines/atlas-db-1', colorScheme: 'light' },
 ] as const
 
 await using demo = await startDemo()
