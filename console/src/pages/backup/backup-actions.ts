@@ -8,7 +8,7 @@ import {
   serverNow,
   verifyBackup,
 } from '@keelson/shared/web'
-import type { Action, Managed } from '../../actions/index.ts'
+import { type Action, labelsAction, type Managed } from '../../actions/index.ts'
 import { many } from '../../format.ts'
 import {
   cli,
@@ -160,6 +160,7 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
       return 'is read from the target, and its checksums are compared'
     },
   },
+  labelsAction('backup'),
   {
     title: 'Delete',
     done: 'deleted',

@@ -17,16 +17,18 @@ const DISKS: readonly Column<BackupDisk>[] = [
 
 function Contents({ of: { meta, status } }: { readonly of: Backup }): JSX.Element {
   return (
-    <Section title="Contents" note={`as of ${moment(meta.createdAt)} UTC`}>
-      {status.message && <p class="note">{status.message}</p>}
-      <Table caption="Disks" columns={DISKS} rows={status.disks} />
+    <>
       <Facts
         of={[
           ['Verified', agoOrNever(status.verifiedAt)],
           ['Schedule', meta.labels['keelson.io/schedule'] ?? 'none'],
         ]}
       />
-    </Section>
+      <Section title="Contents" note={`as of ${moment(meta.createdAt)} UTC`}>
+        {status.message && <p class="note">{status.message}</p>}
+        <Table caption="Disks" columns={DISKS} rows={status.disks} />
+      </Section>
+    </>
   )
 }
 

@@ -66,8 +66,7 @@ export function BackupStatus({ query }: Address): JSX.Element {
   const filter = (
     <button
       type="button"
-      class="chip"
-      aria-pressed={atRisk}
+      class="button small"
       onClick={() => setQuery({ risk: atRisk ? '' : 'yes', page: '' })}
     >
       {atRisk ? 'Show all' : 'Show only missing and overdue'}
