@@ -102,6 +102,7 @@ describe('what completion offers', () => {
       'detach',
       'resize',
       'clone',
+      'export',
       'move',
       'replica',
       'resync',
