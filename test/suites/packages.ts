@@ -12,12 +12,7 @@ type Tool = readonly [tool: string, debianPackage: string, users: readonly strin
 
 /** Tests that run agents or inspect processes. */
 const AGENTS = ['agent', 'shared/src/exec', 'test/']
-const BACKUPS = [
-  'coordinator/src/cluster-backups',
-  'test/e2e/schedules',
-  'test/backups',
-  'test/bench/backups',
-]
+const BACKUPS = ['test/backups', 'test/bench/backups']
 const FILE_SYSTEMS = ['agent', 'coordinator/src/store', 'test/kubernetes', ...BACKUPS]
 /** Tests that boot guests. */
 const GUESTS = ['agent/src/vms', 'test/machines', 'test/bench/machines']
