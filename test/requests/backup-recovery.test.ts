@@ -113,6 +113,18 @@ it('backs up and restores a VM with the most disks allowed', async () => {
   expect(cluster.status('big')?.restoredAt).toBeDefined()
 })
 
+it('refuses to back up several disks of a running VM while one is degraded', async () => {
+  const { attachments, replicas } = cluster.state.volumes.get('shop/web-root')!.status
+  const peer = replicas.find(
+    ({ node, role }) => role === 'Diskful' && node !== attachments![0]!.node,
+  )
+  cluster.agents.find(({ node }) => node === peer!.node)!.disconnect()
+  await cluster.wait(20)
+  await expect(cluster.call('CreateBackup', { name: 'b', virtualMachine: 'web' })).rejects.toThrow(
+    'is degraded',
+  )
+})
+
 it('base snapshots do not keep the volumes of a deleted VM', async () => {
   await cluster.run('DeleteVirtualMachine', { name: 'web' }, 'shop')
   await cluster.wait(12)

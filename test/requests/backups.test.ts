@@ -140,6 +140,9 @@ describe('a backup', () => {
     await cluster.wait(20)
     expect(cluster.state.volumes.get('data')!.status.phase).toBe('Degraded')
     expect([await cluster.backUp('b'), reader('b')]).toEqual([1, node])
+    // A real agent would refuse to suspend writes without its peer.
+    const { snapshot } = cluster.state.table('dataBackup').get('b')!.uploads[0]!
+    expect(cluster.state.snapshots.get(snapshot)!.status.moment).toBeUndefined()
   })
 
   it('fails when its node is lost', async () => {

@@ -20,7 +20,7 @@ import type { Draft } from '../common/draft.ts'
 import { idOfFlatName } from '../common/ids.ts'
 import { isOnline } from '../common/lookup.ts'
 import { refuse } from '../common/refuse.ts'
-import { newerThan, partedFromWriter } from '../replica/newer-data.ts'
+import { newerThan, partedCopies, partedFromWriter } from '../replica/newer-data.ts'
 import { copyOn } from '../replica/snapshot-copies.ts'
 import { copiesOf } from '../replica/stable.ts'
 import { hostsOfWriters } from '../snapshot/moment.ts'
@@ -85,6 +85,12 @@ export function hasReplicaAt({ status }: Volume, place: Pick<Replica, 'node' | '
   )
 }
 
+/** Agents suspend the writes to a volume only while all its replicas are in sync. */
+export function cannotSuspend(volume: Volume): boolean {
+  const isInSync = copiesOf(volume).every(({ phase }) => phase === 'Ready') && !partedCopies(volume)
+  return hostsOfWriters(volume).length > 0 && !isInSync
+}
+
 /** One such replica is enough: a degraded volume needs its backups most. */
 function isCurrent(state: StateView, volume: Volume, replica: Replica): boolean {
   const { node, phase, replication } = replica
@@ -93,6 +99,7 @@ function isCurrent(state: StateView, volume: Volume, replica: Replica): boolean 
     isOnline(state, node) &&
     (replication?.disk ?? 'UpToDate') === 'UpToDate' &&
     volume.status.discardingNode !== node &&
+    (!cannotSuspend(volume) || hostsOfWriters(volume).join() === node) &&
     !partedFromWriter(volume, node) &&
     newerThan(state, volume, replica).length === 0
   )
@@ -104,7 +111,7 @@ export function chooseReplica(state: StateView, volume: Volume, backup: BackupRe
   if (replicas.length === 0)
     refuse(
       volume,
-      `cannot be backed up: it is ${volume.status.phase}, and no online replica has its newest data`,
+      `cannot be backed up: it is ${volume.status.phase}, and no online replica can give a consistent snapshot of its newest data`,
       `keelson volume show ${volume.meta.name}`,
     )
   const able = replicas.filter(({ node }) => canRunJobs(state, node))

@@ -19,11 +19,10 @@ import { findMachine, findVolume, isThere, newMeta } from '../common/lookup.ts'
 import { startOperation } from '../common/operation.ts'
 import { forbid, invalid, occupied } from '../common/refuse.ts'
 import { refuseCopyName } from '../image-copy/index.ts'
-import { copiesOf } from '../replica/stable.ts'
-import { sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'
-import { snapshotVmDisks } from '../vm-snapshot/disks.ts'
+import { needsCoordination, sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'
+import { snapshotVmDisks, writableDisks } from '../vm-snapshot/disks.ts'
 import { volumeOf } from '../volume/writers.ts'
-import { chooseReplica, snapshotLabels } from './base.ts'
+import { cannotSuspend, chooseReplica, snapshotLabels } from './base.ts'
 import {
   findTarget,
   isInProgress,
@@ -151,12 +150,19 @@ function snapshotVolume(draft: Draft, backup: BackupRecord, volume: Volume): Tak
     draft,
     [wanted],
     snapshotLabels(backup),
-    copiesOf(volume).length > 1,
+    needsCoordination([wanted]),
   )
   return { snapshot: wanted.name, snapshotOperation: operation, node: replica.node }
 }
 
 function snapshotVm(draft: Draft, backup: BackupRecord, vm: VirtualMachine): readonly TakenDisk[] {
+  const written = writableDisks(vm.spec).map((disk) => findVolume(draft.state, volumeOf(disk)))
+  const degraded = written.length > 1 && written.find(cannotSuspend)
+  if (degraded)
+    forbid(
+      `cannot snapshot the disks of ${nameSource(backup)} together: volume "${degraded.meta.name}" is degraded`,
+      'wait for its replicas, stop the VM, or back up its volumes one by one',
+    )
   const labels = snapshotLabels(backup)
   const readerOf = (volume: Volume): Replica => chooseReplica(draft.state, volume, backup)
   const group = snapshotVmDisks(draft, vm, (_, uid) => backupSnapshotName(uid), labels, readerOf)

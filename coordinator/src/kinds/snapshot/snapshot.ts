@@ -113,6 +113,15 @@ export interface Wanted {
   readonly sources: readonly Replica[]
 }
 
+/** Whether writes must be suspended. One snapshot on the only writing node is atomic by itself. */
+export function needsCoordination(items: readonly Wanted[]): boolean {
+  if (items.flatMap(({ sources }) => sources).length > 1) return true
+  return items.some(
+    ({ sources, volume }) =>
+      copiesOf(volume).length > 1 && hostsOfWriters(volume).join() !== sources[0]?.node,
+  )
+}
+
 /** A snapshot is whose its volume is. */
 function ownerOf({ meta: { tenant } }: Volume) {
   return tenant === undefined ? {} : { tenant }

@@ -15,8 +15,7 @@ import { conflicting, findNode, findVolume, stillDeleting } from '../common/look
 import { forbid } from '../common/refuse.ts'
 import { refuseDuringSnapshot } from '../replica/busy.ts'
 import { requireRoom } from '../replica/numbers.ts'
-import { copiesOf } from '../replica/stable.ts'
-import { sourcesOf, takeSnapshots, type Wanted } from '../snapshot/snapshot.ts'
+import { needsCoordination, sourcesOf, takeSnapshots, type Wanted } from '../snapshot/snapshot.ts'
 import { refuseDuringRollback } from '../vm/busy.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
 import { wantsPlace } from '../vm/phase.ts'
@@ -61,7 +60,7 @@ export function snapshotVmDisks(
     refuseDuringSnapshot(state, volume.meta.name)
     return { disk, name, uid, volume, sources: sourcesOf(state, volume, onlyReplica?.(volume)) }
   })
-  const isCoordinated = items.flatMap(({ volume }) => copiesOf(volume)).length > 1
+  const isCoordinated = needsCoordination(items)
   checkPools(state, vm, items, isCoordinated && vm.status.node !== '')
   const needsPause = items.length > 1 && !items.every(({ volume }) => isReplicated(volume))
   const pausedNode = needsPause ? nodeToPause(state, vm) : undefined
