@@ -15,6 +15,10 @@ export function createBitmap(length: number): Bitmap {
   const has = (index: number): boolean =>
     ((bytes[Math.floor(index / 8)] ?? 0) & (1 << (index % 8))) !== 0
 
+  function set(index: number): void {
+    bytes[Math.floor(index / 8)]! |= 1 << (index % 8)
+  }
+
   function find(value: boolean, start: number, end: number): number {
     const without = value ? 0 : 0xff
     let index = start
@@ -26,8 +30,11 @@ export function createBitmap(length: number): Bitmap {
   return {
     has,
     add(start, end) {
-      for (let index = start; index < Math.min(end, length); index++)
-        bytes[Math.floor(index / 8)]! |= 1 << (index % 8)
+      let first = start
+      let after = Math.min(end, length)
+      while (first < after && first % 8 !== 0) set(first++)
+      while (first < after && after % 8 !== 0) set(--after)
+      if (first < after) bytes.fill(0xff, first / 8, after / 8)
     },
     *runs(value = true, start = 0, end = length) {
       for (let first = find(value, start, end); first < end; ) {
