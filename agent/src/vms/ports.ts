@@ -21,16 +21,28 @@ const TIMEOUT_MS = 15_000
 
 /** The Open vSwitch whose database listens at `socket`. */
 export function openPlugs(runner: CommandRunner, socket: string): Plugs {
-  async function change(commands: readonly string[][], signal: AbortSignal): Promise<void> {
+  async function change(
+    commands: readonly string[][],
+    signal: AbortSignal,
+    waitsForSwitch = false,
+  ): Promise<void> {
     if (commands.length === 0) return
-    const options = [`--db=unix:${socket}`, '--timeout=10', '--no-wait']
+    const options = [
+      `--db=unix:${socket}`,
+      '--timeout=10',
+      ...(waitsForSwitch ? [] : ['--no-wait']),
+    ]
     const args = [...options, ...commands.flatMap((command) => ['--', ...command])]
     const command = { file: 'ovs-vsctl', args, timeoutMs: TIMEOUT_MS, signal }
     const { exitCode, stderr } = await runner.run({ ...command, acceptExitCodes: [0, 1] })
     if (exitCode !== 0) throw new KeelsonError('UNAVAILABLE', stderr.trim())
   }
   return {
-    plug(interfaces, signal) {
+    async plug(interfaces, signal) {
+      // The userspace datapath keeps reading a restarted VM's old link unless ovs-vswitchd sees
+      // the port removed. A daemon that is down has no old link, so a timeout is harmless.
+      const removals = interfaces.map((one) => ['--if-exists', 'del-port', linkOf(one)])
+      await change(removals, signal, true).catch(() => signal.throwIfAborted())
       const commands = interfaces.flatMap((one) => {
         const link = linkOf(one)
         const id = `external_ids:iface-id=${JSON.stringify(one.port)}`

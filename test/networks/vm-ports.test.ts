@@ -1,0 +1,40 @@
+/** VM ports on a real Open vSwitch with the userspace datapath. */
+import type { InterfaceSpec } from '@keelson/shared/node-items'
+import { expect, it, onTestFinished } from 'vitest'
+import { createTestSwitch } from '../../agent/src/networks/bridges/switch-fixture.ts'
+import { linkOf } from '../../agent/src/vms/libvirt/index.ts'
+import { openPlugs } from '../../agent/src/vms/ports.ts'
+
+it("forwards a VM's packets after a restart has replaced its link", async () => {
+  const ovs = await createTestSwitch()
+  onTestFinished(() => ovs.stop())
+  await ovs.start('server')
+  await ovs.start('daemon')
+  const addPair = (link: string, peer: string): void => {
+    ovs.ip('link', 'add', link, 'type', 'veth', 'peer', 'name', peer)
+    for (const name of [link, peer]) {
+      // Without IPv6 addresses, the links send nothing by themselves.
+      ovs.ip('link', 'set', name, 'addrgenmode', 'none')
+      ovs.ip('link', 'set', name, 'up')
+    }
+  }
+  ovs.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
+  addPair('uplink', 'outside')
+  ovs.vsctl('add-port', 'br0', 'uplink')
+  const received = (): number =>
+    JSON.parse(ovs.ip('-j', '-s', 'link', 'show', 'outside'))[0].stats64.rx.packets
+  const broadcast = async (): Promise<number> => {
+    const args = ['arping', '-D', '-c', '1', '-w', '1', '-I', 'guest', '192.0.2.1']
+    await ovs.runner.run({ file: 'busybox', args, timeoutMs: 60_000 })
+    return received()
+  }
+
+  const nic = { bridge: 'br0', macAddress: '02:00:00:00:00:01', port: '' } as InterfaceSpec
+  for (const message of ['first start', 'restart']) {
+    await openPlugs(ovs.runner, ovs.socket).plug([nic], new AbortController().signal)
+    const before = received()
+    addPair(linkOf(nic), 'guest')
+    await expect.poll(broadcast, { message }).toBeGreaterThan(before)
+    ovs.ip('link', 'delete', linkOf(nic))
+  }
+})
