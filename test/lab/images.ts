@@ -1,5 +1,5 @@
 /** What the guests boot from. The scripts in image/ build it; see there. */
-import { execFile } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 
@@ -44,4 +44,9 @@ export async function prepareImages(project: string, kind: ImageKind): Promise<I
 /** Packs the project as it is now into a file; guests see it from their next boot on. */
 export async function packProject(file: string): Promise<void> {
   await run(`${IMAGE}project-layer`, [file])
+}
+
+/** Path of a raw Debian disk image with cloud-init, which the first call builds. */
+export function cloudGuestImage(): string {
+  return execFileSync(`${import.meta.dirname}/image/cloud-guest`, { encoding: 'utf8' }).trim()
 }
