@@ -65,8 +65,8 @@ export interface LabClusterOptions {
 
 /** State of the agents in the hosts; survives power cuts. */
 export const AGENT_DATA = '/var/lib/keelson-agent'
-/** What `pgrep -f` finds the agent of a host by, and not the script that asks. */
-export const AGENT_PROCESS = 'keelson-agent [r]un'
+/** A `pgrep -f` pattern, one shell word, that matches the agent and not the calling script. */
+export const AGENT_PROCESS = 'keelson-agent.[r]un'
 const LOG = '/var/log/keelson-agent.log'
 const ALL = ListNodesRequest.fromPartial({})
 
@@ -128,7 +128,7 @@ export async function startLabCluster(
     },
     async stopAgent(name, signal = 'TERM') {
       await lab.host(name).ok(`
-        pkill -${signal} -f ${AGENT_PROCESS}
+        pkill -${signal} -f ${AGENT_PROCESS} || exit
         while pgrep -f ${AGENT_PROCESS} >/dev/null; do sleep 0.1; done`)
     },
     async untilNode(name, phase) {
