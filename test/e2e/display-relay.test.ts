@@ -1,6 +1,7 @@
 /** The agent's and the coordinator's halves of the display relay, joined directly. */
 import { hash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
+import { symlinkSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
@@ -57,8 +58,20 @@ it('tells the user to restart a VM without a VNC socket', async () => {
   await expect(buffer(openDisplay(directory.path).output)).rejects.toThrow('restart it')
 })
 
+it('does not follow a link that QEMU has put in place of its socket', async () => {
+  await using directory = await temporaryDirectory()
+  const path = (name: string) => join(directory.path, name)
+  await using other = createServer((socket) => socket.end('secret'))
+  await once(other.listen(path('other.sock')), 'listening')
+  symlinkSync(path('other.sock'), path('vnc.sock'))
+  symlinkSync(path('vnc.sock'), path('vm1.vnc'))
+  await expect(buffer(openDisplay(directory.path).output)).rejects.toThrow('no VNC display')
+})
+
 it('ends a session whose input the VM does not read', async () => {
   await using directory = await temporaryDirectory()
+  await using qemu = createServer((socket) => socket.destroy())
+  await once(qemu.listen(join(directory.path, 'vm1.vnc')), 'listening')
   const { display, output } = openDisplay(directory.path)
   display.write(new Uint8Array(17 << 20))
   await expect(buffer(output)).rejects.toThrow('16 MiB of input unread')

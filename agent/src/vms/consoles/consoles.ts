@@ -2,9 +2,10 @@
  * Relays QEMU's serial console and VNC sockets. Each has one client at a time: a new one replaces
  * the current one.
  */
-import { createConnection, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import type { ConsoleInput, ConsoleOutput } from '@keelson/shared/model'
+import { connectToQemu } from './connect.ts'
 
 /** Tells what a console says; resolves when there is room for more. */
 export type Tell = (output: ConsoleOutput) => Promise<void>
@@ -55,7 +56,7 @@ export function openConsoles(directory: string): Consoles {
     const { display, id } = input
     const name = socketName(input)
     open.get(name)?.end('taken')
-    const socket = createConnection({ path: join(directory, name) })
+    const socket = connectToQemu(join(directory, name))
     let window = display ? DISPLAY_WINDOW_BYTES : Number.POSITIVE_INFINITY
     let isSending = false
     let hasConnected = false

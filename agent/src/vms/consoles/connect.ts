@@ -1,0 +1,23 @@
+/** Connects to a socket in a directory that QEMU can write. */
+import { closeSync, constants, fstatSync, lstatSync, openSync, readlinkSync } from 'node:fs'
+import { createConnection, Socket } from 'node:net'
+
+/** Linux's flag, which Node does not export. */
+const O_PATH = 0o10000000
+
+/**
+ * Follows `path` if it is a symlink, but no second one: a compromised QEMU could replace its socket
+ * with a link to any other. Failures are emitted as "error".
+ */
+export function connectToQemu(path: string): Socket {
+  try {
+    const target = lstatSync(path).isSymbolicLink() ? readlinkSync(path) : path
+    const descriptor = openSync(target, O_PATH | constants.O_NOFOLLOW)
+    const socket = fstatSync(descriptor).isSocket()
+      ? createConnection({ path: `/proc/self/fd/${descriptor}` })
+      : new Socket().destroy(new Error(`${target} is not a socket`))
+    return socket.once('close', () => closeSync(descriptor))
+  } catch (cause) {
+    return new Socket().destroy(new Error(`cannot open ${path}`, { cause }))
+  }
+}
