@@ -1,7 +1,10 @@
 # Every kind, each before the resources it needs, with sets unsorted and defaults left out.
 vmSnapshot: { meta: { name: fresh }, spec: { virtualMachine: template } }
 schedules:
-  - { meta: { name: leap }, spec: { cron: "0  2 29 2 *", target: nas, sourceTenants: [shop], keepLast: 2 } }
+  - {
+      meta: { name: leap },
+      spec: { cron: "0  2 29 2 *", target: nas, sourceTenants: [shop], keepLast: 2 },
+    }
   - meta: { name: hourly, tenant: shop }
     spec: { action: Snapshot, cron: "@hourly", keepDaily: 1, suspended: true }
 backupTarget: { meta: { name: nas }, spec: { location: /mnt/backups/ } }
