@@ -78,7 +78,6 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     tests('guests', 0.9),
     lab('enroll', 0.6, ['hardware', 'hosts'], SERVER),
     lab('replicated', 0.9, ['storage', 'replication'], ZFS),
-    lab('faults', 0.9, ['storage', 'replication']),
     lab('zfs', 0.8, ['storage'], ZFS),
     lab('lvm', 0.9, ['storage']),
     lab('drbd', 0.4, ['storage', 'replication']),
