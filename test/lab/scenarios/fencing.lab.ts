@@ -116,7 +116,7 @@ it('lets the fenced node rejoin without starting the guest again', async () => {
 })
 
 it('does not fence a node that has only lost its agent', async () => {
-  await second.ok("kill -9 $(pgrep -f 'keelson-agent [r]un')")
+  await cluster.stopAgent(second.name, 'KILL')
   await untilShown(`node show ${second.name}`, /Not fenced: .* still replicates with it/)
   expect(await untilCounting(second)).toMatchObject({ surprises: 0 })
 })
