@@ -1,4 +1,8 @@
 /** A whole coordinator in one process, with its API, controllers and dispatch, on a fake clock. */
+
+import { randomUUID } from 'node:crypto'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { messagesOf } from '@keelson/shared/contract'
 import type { CallContext } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
@@ -14,6 +18,7 @@ import type { StateView } from '../../coordinator/src/state/index.ts'
 import { createMemoryDisk, openMemoryStore, readAll } from '../../coordinator/src/store/index.ts'
 import { DEFAULT_LIMITS, startTerms, type Terms } from '../../coordinator/src/terms.ts'
 import { createStamps, populate } from '../../coordinator/src/testing/index.ts'
+import { openUploads } from '../../coordinator/src/uploads/index.ts'
 import { createTestAgent, type TestAgent } from './agent.ts'
 import { createBackupStore } from './backup-store.ts'
 
@@ -87,7 +92,9 @@ export async function startCluster({
     .map((node) =>
       createTestAgent(node, problems, { capabilities, drbd, reportsStored }, backupStore),
     )
-  const call = serve({ clock, rng, current: () => terms.current() })
+  // Nothing is uploaded, so the directory is never created.
+  const uploads = openUploads(join(tmpdir(), `keelson-uploads-${randomUUID()}`), 0)
+  const call = serve({ clock, rng, uploads, current: () => terms.current() })
 
   async function settle(): Promise<void> {
     for (let round = 0; round < 100; round++) {
@@ -138,7 +145,7 @@ export async function startCluster({
   return cluster
 }
 
-function serve(parts: Pick<ApiOptions, 'clock' | 'rng' | 'current'>): Call {
+function serve(parts: Pick<ApiOptions, 'clock' | 'rng' | 'current' | 'uploads'>): Call {
   const services = servedMethods({
     ...parts,
     address: () => 'c1:7443',
