@@ -59,7 +59,11 @@ function machine(key: number): Write {
   const port = { name: 'eth0', network: 'lan', portKey: key, macAddress: `mac-${key}` }
   const value = {
     meta: { name: `m${key}`, uid: `m${key}`, labels: {}, tenant: 'acme' },
-    spec: { runPolicy: 'Halted', compute: { vcpus: 1, memoryBytes: 2 ** 30, devices: [] } },
+    spec: {
+      runPolicy: 'Halted',
+      interfaces: [],
+      compute: { vcpus: 1, memoryBytes: 2 ** 30, devices: [] },
+    },
     status: {
       node: 'n1',
       targetNode: '',
