@@ -26,6 +26,7 @@ it('keeps the guest running, and the display reconnects', { timeout: 2_400_000 }
   const count = () => cluster.countOn('data')
   cluster.makeDevice('boot', image)
   cluster.makeDevice('data', { sizeBytes: 2 ** 20 })
+  cluster.makeDevice('web-firmware', { sizeBytes: 4 * 2 ** 20 })
   for (const name of ['boot', 'data']) await ask(`volume create ${name} --size 1GiB --replicas 2`)
   const userData = join(directory, 'user-data')
   writeFileSync(userData, USER_DATA)
