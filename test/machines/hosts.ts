@@ -90,6 +90,8 @@ export async function startGuestHosts(
     const bootId = join(root, 'sysroot/proc/sys/kernel/random/boot_id')
     mkdirSync(join(bootId, '..'), { recursive: true })
     symlinkSync('/sys', join(root, 'sysroot/sys'))
+    mkdirSync(join(root, 'sysroot/var/lib'), { recursive: true })
+    symlinkSync(join(root, 'libvirt/lib'), join(root, 'sysroot/var/lib/libvirt'))
     let libvirt: LibvirtHost | undefined
     const machines = () => ({
       node,

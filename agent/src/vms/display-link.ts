@@ -11,7 +11,8 @@ export async function linkDisplay({ host, seen, uid }: Situation, sysroot: strin
   if (socket && (await exists(link))) return
   await rm(link, { force: true })
   if (!socket) return
-  if (await exists(socket)) return symlink(socket, link)
+  const path = join(sysroot, socket)
+  if (await exists(path)) return symlink(path, link)
   // libvirt is in another mount namespace than the agent.
   const pid = await findProcess(uid, sysroot)
   if (pid !== undefined) await symlink(join(sysroot, 'proc', String(pid), 'root', socket), link)
