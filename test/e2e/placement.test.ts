@@ -246,12 +246,13 @@ describe('moves', () => {
       ({ message, phase }: Ended) => phase === 'MOVE_PHASE_SKIPPED' && message !== '',
     )
     expect(made.length).toBeGreaterThan(2)
-    expect(made.length + skipped.length).toBe(plan.moves.length)
-    const { volumes } = await answer('volume list')
-    const bad = volumes.filter(
-      ({ status }: { status: { phase: string } }) => status.phase !== 'VOLUME_PHASE_READY',
-    )
-    expect([volumes.length, bad]).toEqual([7, []])
+    expect(made.length + skipped.length, JSON.stringify(done.moves)).toBe(plan.moves.length)
+    // Tie-breakers follow the replicas after the rebalance has ended.
+    const phases = async (): Promise<string[]> =>
+      (await answer('volume list')).volumes.map(
+        ({ status }: { status: { phase: string } }) => status.phase,
+      )
+    await expect.poll(phases).toEqual(Array(7).fill('VOLUME_PHASE_READY'))
     expect((await answer('vm list')).virtualMachines).toHaveLength(1)
   })
 

@@ -62,6 +62,9 @@ function phaseOf(replica: Replica, item: ObservedReplica): Pick<Replica, 'phase'
   const { message, replication } = item
   const phase = replicaPhase(item.phase)
   if (!replication) return { phase, message }
+  // A tie-breaker that is to get a disk may report once more before it has learned of that.
+  const awaitsDisk = isDiskful(replica) && !wasMade(replica) && replication.disk === 'Diskless'
+  if (awaitsDisk && phase !== 'Failed') return { phase: 'Pending', message: 'being set up' }
   const judged = isDiskful(replica)
     ? judgeData(replication, Math.max(item.sizeBytes, 1))
     : judgeReach(replication)
