@@ -3,7 +3,13 @@
  * whether a move still keeps every rule is asked of the decision that makes it, when it is made.
  */
 
-import { formatSize, type Move, type MoveStatus, RACK_LABEL } from '@keelson/shared/model'
+import {
+  formatSize,
+  type Move,
+  type MoveStatus,
+  RACK_LABEL,
+  type Volume,
+} from '@keelson/shared/model'
 import { fleetView } from '../../placement/index.ts'
 import type { RebalanceRecord, StateView } from '../../state/index.ts'
 import { openSnapshot, pendingExpendableSnapshots } from '../replica/busy.ts'
@@ -72,14 +78,21 @@ function whyUnderWay(state: StateView, move: Move): string | undefined {
     return open && `waits until snapshot ${open} is taken`
   }
   const volume = state.volumes.get(nameOf(move))
-  // The machine that used it has left, and its host is about to say so.
-  if (volume && move.after.length > 0 && isUsedOn(volume, move.fromNode))
+  if (volume && move.after.length > 0 && isBeingReleased(state, volume, move.fromNode))
     return `waiting for ${move.fromNode} to release it`
   const snapshot = openSnapshot(state, nameOf(move))
   if (snapshot !== undefined) return `waits until snapshot ${snapshot} is taken`
   const other = volume?.status.move
   if (other?.toNode === '') return `its snapshots are moving off ${other.fromNode}`
   return other && `its replica on ${other.fromNode} is moving to ${other.toNode}`
+}
+
+/** Whether a node still uses a volume whose VMs are now on other nodes. */
+function isBeingReleased(state: StateView, volume: Volume, node: string): boolean {
+  const nodes = [...state.hosts.machinesOf(volume.meta.name)].flatMap(
+    (name) => state.virtualMachines.get(name)?.status.node || [],
+  )
+  return isUsedOn(volume, node) && nodes.length > 0 && !nodes.includes(node)
 }
 
 /** Why a move gains nothing any more, if it does not. */

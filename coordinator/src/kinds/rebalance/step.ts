@@ -1,10 +1,12 @@
 /** One step of carrying a rebalance out: what has ended is noted, what may begin begins. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
+  isDiskful,
   type Move,
   type MoveStatus,
   type OperationKind,
   type RebalancePlan,
+  type Replica,
   sourceInUseMessage,
 } from '@keelson/shared/model'
 import type { RebalanceRecord, StateView } from '../../state/index.ts'
@@ -71,10 +73,8 @@ function endOf(state: StateView, move: Move): End | undefined {
     return { phase: 'Failed', copiedBytes: 0, message: `${subject} was deleted` }
   const { move: underWay, replicas } = volume.status
   if (underWay?.fromNode === fromNode && underWay.toNode === toNode) return undefined
-  const on = (node: string) =>
-    replicas.some((replica) => replica.node === node && replica.phase !== 'Deleting')
   const hasMoved =
-    toNode === '' ? snapshotsOn(state, volume, fromNode).length === 0 : on(toNode) && !on(fromNode)
+    toNode === '' ? snapshotsOn(state, volume, fromNode).length === 0 : hasArrived(replicas, move)
   if (hasMoved) return { phase: 'Done', copiedBytes, message: '' }
   const message = lastWord(state, 'VolumeMove', subject)
   // Only its node knows that an unreplicated volume is mounted, so a plan cannot avoid it.
@@ -82,7 +82,15 @@ function endOf(state: StateView, move: Move): End | undefined {
   return { phase, copiedBytes: 0, message }
 }
 
-/** The same of a machine that its engine takes elsewhere. */
+/** The source node may already have the volume's new tie-breaker. */
+function hasArrived(replicas: readonly Replica[], { fromNode, toNode }: Move): boolean {
+  const [source, target] = [fromNode, toNode].map((node) =>
+    replicas.find((replica) => replica.node === node && replica.phase !== 'Deleting'),
+  )
+  return target !== undefined && (!source || (isDiskful(target) && !isDiskful(source)))
+}
+
+/** How a VM's migration has ended; undefined while it runs. */
 function endOfMigration(state: StateView, move: Move): End | undefined {
   const { copiedBytes, fromNode, subject } = move
   const status = state.virtualMachines.get(nameOf(move))?.status

@@ -1,5 +1,10 @@
 /** What the search for moves asks about each machine and volume, read from their records. */
-import { isPersistentVolume, type VirtualMachine, type Volume } from '@keelson/shared/model'
+import {
+  isDiskful,
+  isPersistentVolume,
+  type VirtualMachine,
+  type Volume,
+} from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { Fleet } from '../fleet/index.ts'
 import type { MoveRules } from '../rebalance/index.ts'
@@ -41,10 +46,22 @@ export function moveRules(view: FleetView): MoveRules {
     machineHosts: (name) => machine(name)?.mask.open,
     volumePools: (name) => volume(name)?.mask.open,
     volumeSpread: (name) => volume(name)?.request.spread ?? [],
-    locality: (name) => machine(name)?.request.locality ?? 'Ignored',
+    locality(name) {
+      const locality = machine(name)?.request.locality ?? 'Ignored'
+      return locality === 'Preferred' && usesLocalReplicas(state, name) ? 'Required' : locality
+    },
     standby: (name) => machine(name)?.request.standby ?? 'None',
     dynamic: () => false,
   }
+}
+
+/** Such replicas cannot move until the VM has migrated to another replica's node. */
+function usesLocalReplicas(state: StateView, name: string): boolean {
+  const { disks, node, phase } = state.virtualMachines.get(name)!.status
+  const isLocal = (volume: string): boolean =>
+    state.volumes.get(volume)?.status.replicas.some((one) => one.node === node && isDiskful(one)) ??
+    false
+  return phase === 'Running' && disks.every(({ volume }) => isLocal(volume))
 }
 
 /** A fleet in which everything that cannot move at present is pinned. */

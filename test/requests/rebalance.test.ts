@@ -1,0 +1,63 @@
+/** Planned rebalances, carried out while VMs run and other controllers act on the same volumes. */
+import type { MoveStatus, RebalancePlan } from '@keelson/shared/model'
+import { expect, it } from 'vitest'
+import { faithfulReport } from '../../coordinator/src/testing/index.ts'
+import { startCluster, type TestCluster } from './cluster.ts'
+import { vm } from './examples.ts'
+
+const EMPTY_NODES = ['n3', 'n4', 'n5', 'n6', 'n7', 'n8']
+const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
+const VOLUME = { spec: { sizeBytes: 2 ** 30, replicas: 2 } }
+
+/** Creates objects on a third of the nodes, and plans to spread them. */
+async function planFor(
+  { call }: TestCluster,
+  create: (name: string) => Promise<unknown>,
+): Promise<RebalancePlan> {
+  for (const name of EMPTY_NODES) await call('UpdateNode', { name, schedulable: false })
+  for (const name of NAMES) await create(name)
+  for (const name of EMPTY_NODES) await call('UpdateNode', { name, schedulable: true })
+  return ((await call('PlanRebalance', {})) as { plan: RebalancePlan }).plan
+}
+
+/** Applies a plan, and returns the moves that were not made. */
+async function apply(cluster: TestCluster, plan: RebalancePlan): Promise<MoveStatus[]> {
+  await cluster.call('ApplyRebalance', { planId: plan.id })
+  await cluster.wait(30)
+  const { moves } = [...cluster.state.rebalances.values()][0]!
+  return moves.filter(({ phase }) => phase !== 'Done')
+}
+
+it('migrates a running VM before it moves the replica on its node', async () => {
+  await using cluster = await startCluster({ nodeCount: 9 })
+  const disks = [{ name: 'root', newVolume: VOLUME }]
+  const plan = await planFor(cluster, (name) =>
+    cluster.call('CreateVirtualMachine', vm(name, { disks })),
+  )
+  expect(plan.moves.length).toBeGreaterThan(4)
+  expect(await apply(cluster, plan)).toEqual([])
+})
+
+it('skips a move whose source stays in use, also if it follows another move', async () => {
+  await using cluster = await startCluster({ nodeCount: 9 })
+  const plan = await planFor(cluster, (name) => cluster.call('CreateVolume', { name, ...VOLUME }))
+  const { fromNode, number, subject } = plan.moves.findLast(({ after }) => after.length > 0)!
+  await cluster.call('AttachVolume', { volume: subject.split('/')[1], node: fromNode })
+  expect(await apply(cluster, plan)).toMatchObject([
+    { number, phase: 'Skipped', message: expect.stringContaining(`is attached on ${fromNode}`) },
+  ])
+})
+
+it("moves a replica to its tie-breaker's node, whose last report is still in flight", async () => {
+  await using cluster = await startCluster({ nodeCount: 3 })
+  const { admission, pipeline } = cluster.term()
+  await cluster.call('CreateVolume', { name: 'data', ...VOLUME })
+  const { replicas } = cluster.state.volumes.get('data')!.status
+  const { node } = replicas.find(({ role }) => role === 'TieBreaker')!
+  const observed = faithfulReport(cluster.state, node)
+  const move = { volume: 'data', fromNode: replicas[0]!.node, toNode: node, toPool: '' }
+  const { outcome } = await pipeline.submit(admission.plain('MoveReplica', 'test', move))
+  await pipeline.submit(admission.plain('RecordObserved', 'test', { node, observed }))
+  await cluster.wait(5)
+  expect(cluster.state.operations.get(outcome.operation!)).toMatchObject({ phase: 'Succeeded' })
+})
