@@ -2,7 +2,7 @@
 import type { GetScheduleResponse, ListBackupCoverageResponse } from '@keelson/shared/api'
 import type { ScheduleStatus } from '@keelson/shared/model'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { type BackupCluster, startBackupCluster } from './backup-cluster.ts'
+import { type BackupCluster, SECRETS, startBackupCluster } from './backup-cluster.ts'
 import { vm } from './examples.ts'
 
 const HOUR_MS = 3_600_000
@@ -132,6 +132,35 @@ describe('a backup schedule', () => {
     cluster.store.faults.clear()
     await nextRuns()
     expect([points(), await findings()]).toEqual([['data@0400'], []])
+  })
+
+  it('keeps a damaged backup and older ones, because newer ones may share the damage', async () => {
+    await create(BACKUP)
+    await nextRuns(2)
+    const damaged = { name: ids('dataBackup')[1] }
+    cluster.store.faults.set('Verify', 'Damaged')
+    await cluster.run('VerifyBackup', damaged)
+    await nextRuns(3)
+    expect(points()).toEqual(['data@0100', 'data@0200', 'data@0400', 'data@0500'])
+    expect(await findings()).toEqual(['BackupDamaged'])
+    await cluster.run('DeleteBackup', damaged)
+    await nextRuns()
+    expect(points()).toEqual(['data@0500', 'data@0600'])
+  })
+
+  it('keeps a pinned backup after its target is connected again', async () => {
+    await create({ ...BACKUP, keepLast: 1 })
+    await nextRuns()
+    const backup = { kind: 'backup', name: ids('dataBackup')[0] }
+    await cluster.call('UpdateLabels', { ...backup, removeLabels: ['keelson.io/schedule'] })
+    await cluster.run('DeleteBackupTarget', { name: 'nas' })
+    await cluster.call('CreateBackupTarget', { name: 'nas', spec: { location: '/mnt/moved' } })
+    await cluster.run('SetBackupTargetSecrets', { name: 'nas', ...SECRETS })
+    await nextRuns()
+    expect(points()).toEqual(['data@0100', 'data@0200'])
+    await cluster.call('UpdateLabels', { ...backup, setLabels: { 'keelson.io/schedule': 'plan' } })
+    await nextRuns()
+    expect(points()).toEqual(['data@0300'])
   })
 
   it('neither repeats a cancelled backup nor waits forever for a stuck one', async () => {

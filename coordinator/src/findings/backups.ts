@@ -28,7 +28,8 @@ function damagedBackups(state: StateView): Trouble {
     many: '{} backups are damaged',
     command: 'keelson backup show {}',
     commandOfMany: 'keelson backup list --where status.damaged=true',
-    effect: () => 'a damaged backup cannot be restored; take a new one and delete it',
+    effect: () =>
+      'newer backups may share the damage; repair the repository before you delete a damaged backup',
     cases: [...state.table('dataBackup').values()]
       .filter(({ status }) => status.damaged && status.phase === 'Ready')
       .map(({ meta }) => ({ subject: `backup/${meta.name}` })),

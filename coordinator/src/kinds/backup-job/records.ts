@@ -16,6 +16,9 @@ declare module '../../state/records.ts' {
   }
 }
 
+/** Its value is the flat name of the schedule whose retention rules apply. */
+export const SCHEDULE_LABEL = 'keelson.io/schedule'
+
 /** Kept apart from the target, so that no listing can contain them. */
 export interface BackupSecrets {
   readonly recoveryKey: string

@@ -14,7 +14,7 @@ import {
   localName,
   qualifiedName,
 } from '@keelson/shared/model'
-import type { BackupRecord } from '../backup-job/records.ts'
+import { type BackupRecord, SCHEDULE_LABEL } from '../backup-job/records.ts'
 import type { Labels } from '../common/command.ts'
 import type { Draft } from '../common/draft.ts'
 import { newMeta } from '../common/lookup.ts'
@@ -62,8 +62,10 @@ export function importBackup(
   if (tenant !== '') checkName('tenant', tenant)
   const id = freeId(draft, tenant, checkName('backup', localName(name)), uid)
   const stamp = { ...draft.stamp, now: createdAt, uid }
+  // The manifest does not show whether the backup was pinned later, or is another cluster's.
+  const { [SCHEDULE_LABEL]: _, ...labels } = checkLabels(backupLabels as Labels)
   const backup: BackupRecord = {
-    meta: newMeta(id, checkLabels(backupLabels as Labels), stamp, { tenant }),
+    meta: newMeta(id, labels, stamp, { tenant }),
     spec: {
       target,
       volume: vm ? '' : volumes[0]!.name,

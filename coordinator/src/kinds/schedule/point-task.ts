@@ -1,8 +1,9 @@
 /** A task that takes a snapshot or backup, waits for it, and applies retention. */
 import { EXPENDABLE_LABEL, flatName, localName } from '@keelson/shared/model'
+import { SCHEDULE_LABEL } from '../backup-job/records.ts'
 import { idFor } from '../common/ids.ts'
 import type { NamedKind } from '../common/tenancy.ts'
-import { expiredOf, type Point, pointsOf, SCHEDULE_LABEL } from './points.ts'
+import { expiredOf, type Point, pointsOf } from './points.ts'
 import type { ScheduleTask } from './records.ts'
 import type { Source } from './sources.ts'
 import { type Attempt, finish, retry, type Step, type TaskContext } from './task.ts'

@@ -8,11 +8,9 @@ import {
   type VmSnapshot,
 } from '@keelson/shared/model'
 import { createGrouping, type StateView } from '../../state/index.ts'
+import { SCHEDULE_LABEL } from '../backup-job/records.ts'
 import { expiredPoints, type RecoveryPoint } from './retention.ts'
 import { type Source, selectorOf } from './sources.ts'
-
-/** Its value is the flat name of the schedule whose retention rules apply. */
-export const SCHEDULE_LABEL = 'keelson.io/schedule'
 
 /** A snapshot, VM snapshot or backup. */
 export interface Point extends RecoveryPoint {
@@ -69,10 +67,13 @@ export function pointsOf(state: StateView, schedule: Schedule, source: Source): 
 /** The schedule's own points of a source that are outside its retention rules. */
 export function expiredOf(state: StateView, schedule: Schedule, source: Source): Point[] {
   const label = flatName(schedule.meta.name)
-  const own = pointsOf(state, schedule, source).filter(
-    ({ meta }) => meta.labels[SCHEDULE_LABEL] === label,
-  )
-  const expired = expiredPoints(own, schedule.spec)
+  const all = pointsOf(state, schedule, source)
+  const own = all.filter(({ meta }) => meta.labels[SCHEDULE_LABEL] === label)
+  const damaged = all.filter(({ health }) => health === 'Damaged')
+  // Later backups, even full ones, may reuse damaged data, so they cannot replace earlier ones.
+  const precedesDamage = ({ createdAt, health }: Point): boolean =>
+    health === 'Good' && damaged.some((one) => createdAt < one.createdAt)
+  const expired = expiredPoints(own, schedule.spec).filter((point) => !precedesDamage(point))
   if (expired.length === 0) return []
   const tested = lastTested(state, source, schedule.spec.target)
   return expired.filter(({ meta }) => meta.uid !== tested?.meta.uid)

@@ -12,7 +12,7 @@ export type Retention = Pick<ScheduleSpec, KeepRule | 'timeZone'>
 /** A snapshot or backup. */
 export interface RecoveryPoint {
   readonly createdAt: number
-  /** A Damaged point was complete, and parts of it may still be readable. */
+  /** A Damaged point never expires: it keeps the alert on until somebody repairs the damage. */
   readonly health: 'Pending' | 'Good' | 'Damaged' | 'Failed'
 }
 
@@ -59,8 +59,9 @@ export function expiredPoints<T extends RecoveryPoint>(
 ): T[] {
   const sorted = points.toSorted((a, b) => b.createdAt - a.createdAt)
   const good = sorted.filter(({ health }) => health === 'Good')
-  const complete = sorted.filter(({ health }) => health === 'Good' || health === 'Damaged')
-  const kept = new Set([...keptPoints(good, rules), ...keptPoints(complete, rules)])
+  const kept = new Set(keptPoints(good, rules))
   // The newest point stays even if it failed, because it shows the cause.
-  return sorted.slice(1).filter((point) => point.health !== 'Pending' && !kept.has(point))
+  return sorted
+    .slice(1)
+    .filter((point) => point.health === 'Failed' || (point.health === 'Good' && !kept.has(point)))
 }
