@@ -153,6 +153,13 @@ describe('a tenant', () => {
     })
   })
 
+  it('cannot be deleted while it has backups, which its successor would get', async () => {
+    await cluster.call('CreateVolume', { name: 'db', spec: SIZE }, 'bank')
+    await cluster.run('CreateBackup', { name: 'b', volume: 'db' }, 'bank')
+    await cluster.run('DeleteVolume', { name: 'db' }, 'bank')
+    await expect(cluster.call('DeleteTenant', { name: 'bank' })).rejects.toThrow('owns backup/')
+  })
+
   it("restores a copy with new addresses, within its quota and without an administrator's settings", async () => {
     await cluster.run('RestoreBackup', { backup: 'a', name: 'copy' }, 'shop')
     const [copy, web] = ['shop/copy', 'shop/web'].map(

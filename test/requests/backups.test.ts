@@ -132,6 +132,16 @@ describe('a backup', () => {
     })
   })
 
+  it('releases its deleted volume when the upload fails', async () => {
+    cluster.store.faults.set('Upload', 'Hang')
+    await cluster.backUp('a')
+    await cluster.run('DeleteVolume', { name: 'data' })
+    cluster.store.faults.set('Upload', 'Unreachable').set('Delete', 'Hang')
+    await cluster.wait(3)
+    expect([cluster.status('a')?.phase, cluster.state.volumes.size]).toEqual(['Failed', 0])
+    await heal()
+  })
+
   it('reads the remaining replica of a degraded volume', async () => {
     const { node } = cluster.state.volumes.get('data')!.status.replicas[0]!
     await cluster.call('AttachVolume', { volume: 'data', name: 'data', node })
@@ -143,6 +153,50 @@ describe('a backup', () => {
     // A real agent would refuse to suspend writes without its peer.
     const { snapshot } = cluster.state.table('dataBackup').get('b')!.uploads[0]!
     expect(cluster.state.snapshots.get(snapshot)!.status.moment).toBeUndefined()
+  })
+
+  it('is not mistaken for a backup of a new volume with the same name', async () => {
+    await cluster.backUp('a')
+    await cluster.run('DeleteVolume', { name: 'data' })
+    await cluster.call('CreateVolume', { name: 'data', spec: { sizeBytes: MIB, replicas: 2 } })
+    await expect(cluster.backUp('a')).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+    expect(await cluster.backUp('b')).toBe(1)
+  })
+
+  it('reads another replica if the preferred pool has no space for a snapshot', async () => {
+    const [full, other] = cluster.state.volumes.get('data')!.status.replicas
+    const pool = cluster.state.hosts.candidates().find((one) => one.pool.spec.node === full!.node)!
+    const sizeBytes = Math.floor(promisableBytes(pool) / MIB) * MIB
+    await cluster.call('CreateVolume', { name: 'big', spec: { sizeBytes, nodes: [full!.node] } })
+    expect([await cluster.backUp('a'), reader('a')]).toEqual([1, other!.node])
+  })
+
+  it('succeeds although the last scan of its target failed', async () => {
+    cluster.store.faults.set('Check', 'Unreachable')
+    await cluster.run('ScanBackupTarget', { name: 'nas' })
+    await heal()
+    expect(await cluster.backUp('a')).toBe(1)
+  })
+
+  it('leaves no manifest when it is deleted just after its commit', async () => {
+    cluster.store.faults.set('Commit', 'Hang')
+    await cluster.backUp('a')
+    cluster.store.faults.clear()
+    for (const agent of cluster.agents) cluster.store.run(agent.node, agent.desired()!)
+    expect([cluster.status('a')?.phase, cluster.store.manifests.size]).toEqual(['Running', 1])
+    await cluster.run('DeleteBackup', { name: 'a' })
+    expect([cluster.status('a'), cluster.store.manifests.size]).toEqual([undefined, 0])
+  })
+
+  it('fails if an online node never takes its snapshot', async () => {
+    await cluster.submit('CreateBackup', { name: 'a', volume: 'data' })
+    cluster.clock.set(6 * 3_600_000)
+    await cluster.clock.advance(1_500)
+    const status = cluster.status('a')
+    await cluster.wait(3)
+    expect(status).toMatchObject({ phase: 'Failed', message: expect.stringContaining('6 hours') })
+    expect(snapshotNodes()).toEqual([])
+    expect(await cluster.backUp('b')).toBe(1)
   })
 
   it('fails when its node is lost', async () => {

@@ -39,7 +39,7 @@ async function upload(
   const target = found(state.table('dataBackupTarget').get(name), 'backup target', name)
   const secret = state.table('dataBackupSecret').get(name)
   const phase = target.spec.readOnly ? 'read-only' : target.status.phase
-  if (!secret || phase !== 'Ready')
+  if (!secret || target.spec.readOnly || target.status.scannedAt === undefined)
     throw new KeelsonError('FAILED_PRECONDITION', `backup target "${name}" is ${phase}`)
   const { accessKeyId, recoveryKey, secretAccessKey } = secret
   const { createdAt, revision } = await uploadClusterBackup({

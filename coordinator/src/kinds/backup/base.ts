@@ -12,7 +12,8 @@ import {
   type Snapshot,
   type Volume,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
+import { promisableBytes } from '../../placement/index.ts'
+import { poolId, type StateView } from '../../state/index.ts'
 import { canRunJobs } from '../backup-job/jobs.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
 import type { Labels } from '../common/command.ts'
@@ -105,7 +106,12 @@ function isCurrent(state: StateView, volume: Volume, replica: Replica): boolean 
   )
 }
 
-/** The replica to read: the one with the base, or else a secondary on an uncordoned node. */
+function hasSpaceForSnapshot(state: StateView, volume: Volume, { node, pool }: Replica): boolean {
+  const candidate = state.hosts.candidate(poolId(node, pool))
+  return candidate !== undefined && promisableBytes(candidate) >= volume.spec.sizeBytes
+}
+
+/** Among those with space, the replica with the base, or else a secondary on an uncordoned node. */
 export function chooseReplica(state: StateView, volume: Volume, backup: BackupRecord): Replica {
   const replicas = copiesOf(volume).filter((one) => isCurrent(state, volume, one))
   if (replicas.length === 0)
@@ -125,7 +131,9 @@ export function chooseReplica(state: StateView, volume: Volume, backup: BackupRe
   const cost = ({ node }: Replica): number =>
     Number(hostsOfWriters(volume).includes(node)) +
     (state.nodes.get(node)?.spec.schedulable ? 0 : 2)
-  return able.find(({ node }) => node === base?.node) ?? able.sort((a, b) => cost(a) - cost(b))[0]!
+  const ranked = able.toSorted((a, b) => cost(a) - cost(b))
+  const withSpace = ranked.filter((one) => hasSpaceForSnapshot(state, volume, one))
+  return withSpace.find(({ node }) => node === base?.node) ?? withSpace[0] ?? ranked[0]!
 }
 
 /** Makes the next backup in the repository of `backup` a full one. */

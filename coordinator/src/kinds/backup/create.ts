@@ -15,7 +15,7 @@ import type { BackupRecord, DiskUpload } from '../backup-job/records.ts'
 import type { CommandOf } from '../common/command.ts'
 import { derivedUid } from '../common/compose.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
-import { findMachine, findVolume, isThere, newMeta } from '../common/lookup.ts'
+import { conflicting, findMachine, findVolume, isThere, newMeta } from '../common/lookup.ts'
 import { startOperation } from '../common/operation.ts'
 import { forbid, invalid, occupied } from '../common/refuse.ts'
 import { refuseCopyName } from '../image-copy/index.ts'
@@ -54,6 +54,7 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
   const target = command.target || existing?.spec.target || defaultTarget(state)
   const spec = { target, volume, virtualMachine, full }
   if (isThere('backup', existing, spec)) {
+    refuseOtherSource(state, existing!)
     const operation = state.runningOperation('BackupCreate', `backup/${name}`)?.meta.name ?? ''
     return draft.decision({ name, operation })
   }
@@ -84,6 +85,14 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
   const operation = startOperation(draft, 'BackupCreate', subjectOf(backup), message)
   draft.event('Normal', 'BackupStarted', subjectOf(backup), `${nameSource(backup)} to ${target}`)
   return draft.decision({ name, operation })
+}
+
+/** Success would tell the user that a new volume or VM has a backup. */
+function refuseOtherSource(state: StateView, backup: BackupRecord): void {
+  const { meta, spec, status } = backup
+  const source = state.volumes.get(spec.volume) ?? state.virtualMachines.get(spec.virtualMachine)
+  if (source && source.meta.uid !== status.sourceUid)
+    conflicting('backup', meta.name, [`its source is an earlier ${nameSource(backup)}`])
 }
 
 /** A volume that another owner shares read-only is that owner's to back up. */
@@ -117,7 +126,8 @@ function checkBackup(state: StateView, backup: BackupRecord, diskCount: number):
   const target = findTarget(state, backup.spec.target)
   const { name } = target.meta
   requireWritable(target)
-  if (target.status.phase !== 'Ready')
+  // The first scan proves the key. A later one that failed must not stop all backups.
+  if (target.status.scannedAt === undefined)
     forbid(
       `backup target "${name}" is ${target.status.phase}`,
       `keelson backup-target show ${name}`,

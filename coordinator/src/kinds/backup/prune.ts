@@ -70,7 +70,8 @@ function startPrune(draft: Draft, backup: BackupRecord): void {
   const node = !obstacle && chooseNode(state, backup.status.disks[0]?.node)
   if (!node) return explain(draft, backup, obstacle ?? NO_NODE)
   // After a restore of older cluster state, a backup that completed later looks like a failed one.
-  const isPartial = ({ status }: BackupRecord): boolean => status.completedAt === undefined
+  const isPartial = ({ isInterrupted, status }: BackupRecord): boolean =>
+    isInterrupted || status.phase === 'Failed'
   const partialOnly = isPartial(backup)
   const backups = waitingWith(state, backup)
     .filter((one) => isPartial(one) === partialOnly)

@@ -26,6 +26,9 @@ import { putBackup } from './lookup.ts'
 import { manifestOf, summarize } from './manifest.ts'
 import { isPruning } from './prune.ts'
 
+/** A pending snapshot blocks drains and later backups, but a full copy can take hours. */
+const SNAPSHOT_TIMEOUT_HOURS = 6
+
 /** The backup controller takes the other steps. */
 export const backupCreate: Life<BackupRecord, 'Running'> = {
   kind: 'BackupCreate',
@@ -99,6 +102,10 @@ function snapshotFailure(draft: Draft, backup: BackupRecord): string | undefined
       const taking = draft.get('operation', upload.snapshotOperation)
       return `${failed}: ${taking && taking.phase !== 'Succeeded' ? taking.message : 'it was lost'}`
     }
+    const deadline = backup.meta.createdAt + SNAPSHOT_TIMEOUT_HOURS * 3_600_000
+    const isAwaited = backup.status.phase === 'Pending' && snapshot.status.phase !== 'Ready'
+    if (isAwaited && draft.stamp.now >= deadline)
+      return `${failed} on ${node} after ${SNAPSHOT_TIMEOUT_HOURS} hours: ${copy.message || 'timed out'}`
     const failure =
       copy.phase === 'Failed' ? `${failed} on ${node}: ${copy.message}` : nodeFailure(draft, node)
     if (failure) return failure
