@@ -61,6 +61,9 @@ it('restores the newest backup of a missing VM, and its disk only once', async (
   await cluster.ok('backup verify newest')
   await cluster.ok('vm delete web')
   await expect.poll(() => cluster.ok('volume list -o name')).toBe('')
+  expect((await cluster.run('backup restore --all --dry-run')).stderr).toContain(
+    'volume/web-root comes from VM backup newest, but its backup disk is newer',
+  )
   expect(await cluster.ok('backup restore --all')).toBe('vm/web restored from backup/newest\n')
   expect(await cluster.ok('backup restore --all')).toBe('')
   await cluster.ok('diff', MANIFEST)

@@ -18,6 +18,19 @@ function sourceKey({ meta, spec }: Backup): string {
     : keyOf('Volume', meta, spec?.volume)
 }
 
+/** A volume can outlive its VM, whose last backup then has outdated data. */
+function warnOfNewerDisks(session: Session, chosen: Backup, newestFirst: readonly Backup[]): void {
+  const { meta, status } = chosen
+  for (const { volume } of status?.disks ?? []) {
+    const key = keyOf('Volume', meta, volume)
+    const own = newestFirst.find((one) => sourceKey(one) === key && backupPhase(one) === 'Ready')
+    if (own && Number(own.meta?.createdAt) > Number(meta?.createdAt))
+      session.progress.warn(
+        `volume/${volume} comes from VM backup ${meta?.name}, but its backup ${own.meta?.name} is newer; restore that by name if you need it`,
+      )
+  }
+}
+
 /** The newest good backup of each missing VM, and of each missing volume that is not their disk. */
 export async function backupsOfMissing(session: Session, tenant = ''): Promise<readonly string[]> {
   const { items } = await listAll<Backup>(session, 'Backup', { tenant })
@@ -45,6 +58,7 @@ export async function backupsOfMissing(session: Session, tenant = ''): Promise<r
       )
       continue
     }
+    if (isVm(backup)) warnOfNewerDisks(session, backup, items)
     names.push(meta?.name ?? '')
     covered.add(sourceKey(backup))
     for (const { volume } of status?.disks ?? []) covered.add(keyOf('Volume', meta, volume))
