@@ -2797,7 +2797,7 @@ export type BackupServiceService = typeof BackupServiceService;
 export const BackupServiceService = {
   /**
    * Starts a backup; idempotent by name for the same parameters. FAILED_PRECONDITION if the target
-   * is not Ready, no snapshot can be taken, or the source is already being backed up to the target.
+   * has never been Ready, no snapshot can be taken, or the source is already being backed up to it.
    */
   createBackup: {
     path: "/keelson.v1.BackupService/CreateBackup" as const,
@@ -2884,7 +2884,7 @@ export const BackupServiceService = {
 export interface BackupServiceServer extends UntypedServiceImplementation {
   /**
    * Starts a backup; idempotent by name for the same parameters. FAILED_PRECONDITION if the target
-   * is not Ready, no snapshot can be taken, or the source is already being backed up to the target.
+   * has never been Ready, no snapshot can be taken, or the source is already being backed up to it.
    */
   createBackup: handleUnaryCall<CreateBackupRequest, CreateBackupResponse>;
   /** Lists backups in order of name. */
@@ -2910,7 +2910,7 @@ export interface BackupServiceServer extends UntypedServiceImplementation {
 export interface BackupServiceClient extends Client {
   /**
    * Starts a backup; idempotent by name for the same parameters. FAILED_PRECONDITION if the target
-   * is not Ready, no snapshot can be taken, or the source is already being backed up to the target.
+   * has never been Ready, no snapshot can be taken, or the source is already being backed up to it.
    */
   createBackup(
     request: CreateBackupRequest,
