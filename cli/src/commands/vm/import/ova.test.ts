@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -78,10 +78,16 @@ it.each(['utf8', 'utf16le'] as const)('reads %s with a BOM and CRLF', async (enc
   expect(await firstDisk(pack(files))).toMatchObject({ text: 'data', checksums: { sha1: 'ab12' } })
 })
 
-it('refuses an archive that is cut off anywhere before the end of its last disk', async () => {
+it.each([0, 1, 200])('says that a text file of %i words is not an OVA', async (count) => {
+  const path = join(directory, 'notes.txt')
+  writeFileSync(path, 'text\n'.repeat(count))
+  await expect(firstDisk(path)).rejects.toThrow('is not an OVA')
+})
+
+it('refuses an archive that is cut off between its first header and the end of its last disk', async () => {
   const path = pack({})
   const { startBytes } = await firstDisk(path)
-  for (let cutAt = 0; cutAt <= startBytes; cutAt += 128)
+  for (let cutAt = 512; cutAt <= startBytes; cutAt += 128)
     await expect(firstDisk(path, cutAt)).rejects.toThrow(/truncated|no \.ovf descriptor/)
 })
 

@@ -15,6 +15,7 @@ interface Header {
 
 /** The regular files by name. Raises INVALID_ARGUMENT for a truncated or invalid archive. */
 export async function listTar(archive: FileRange): Promise<ReadonlyMap<string, FileRange>> {
+  if (archive.sizeBytes < BLOCK_BYTES) throw notAnOva(archive)
   const members = new Map<string, FileRange>()
   let extension: Partial<Header> = {}
   for (let offset = 0, count = 0; offset < archive.sizeBytes; count++) {
@@ -23,13 +24,7 @@ export async function listTar(archive: FileRange): Promise<ReadonlyMap<string, F
     if (offset > 0 && block.every((byte) => byte === 0)) break
     const header = parseHeader(block)
     if (!header && offset > 0) throw invalid(archive, `has a damaged header at byte ${offset}`)
-    if (!header)
-      throw invalid(
-        archive,
-        'is not an OVA, which is an uncompressed tar archive',
-        'for an OVF directory: tar -cf vm.ova *.ovf *.mf *.vmdk',
-        'for a single disk: keelson image create',
-      )
+    if (!header) throw notAnOva(archive)
     const { name, sizeBytes, type } = { ...header, ...extension }
     const member = partOf(archive, name.replace(/^\.\//, ''), offset + BLOCK_BYTES, sizeBytes)
     if (type === '0') members.set(member.name, member)
@@ -37,6 +32,15 @@ export async function listTar(archive: FileRange): Promise<ReadonlyMap<string, F
     offset = member.startBytes + alignUp(sizeBytes, BLOCK_BYTES)
   }
   return members
+}
+
+function notAnOva(archive: FileRange): KeelsonError {
+  return invalid(
+    archive,
+    'is not an OVA, which is an uncompressed tar archive',
+    'for an OVF directory: tar -cf vm.ova *.ovf *.mf *.vmdk',
+    'for a single disk: keelson image create',
+  )
 }
 
 function partOf(
