@@ -25,6 +25,14 @@ it('takes words as words', async () => {
   await expect(run(['echo', 'a\ndestroy test'])).rejects.toThrow('cannot pass')
 })
 
+it('names the package to install when libvirt finds no UEFI firmware', async () => {
+  const failing = ['echo', '--err', "Unable to find any firmware to satisfy 'efi'"]
+  await expect(open()(failing)).rejects.toMatchObject({
+    message: 'the node has no suitable UEFI firmware',
+    details: ['on the node: apt-get install ovmf', failing[2]],
+  })
+})
+
 it('says that libvirt is away', async () => {
   const run = open('qemu+unix:///system?socket=/nonexistent/libvirt-sock')
   const away = { code: 'UNAVAILABLE', message: expect.stringContaining('failed to connect') }

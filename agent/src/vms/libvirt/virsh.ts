@@ -26,6 +26,7 @@ const IDLE_MS = 45_000
 const [BEGIN, END, OVER] = ['<<begin>>', '<<end>>', '<<over>>'] as const
 const AWAY =
   /failed to connect|no valid connection|socket is closed|end of file|(dis|re)connected (from|to)/i
+const NO_FIRMWARE = /Unable to find (any|'efi') firmware/
 
 /** The libvirt at `uri`. */
 export function openVirsh(uri: string, clock: Clock): Virsh {
@@ -103,6 +104,10 @@ function failureOf(lines: readonly string[]): KeelsonError | undefined {
   if (!lines.some((line) => line.startsWith('error: '))) return undefined
   const message = wordsOf(lines)
   if (AWAY.test(message)) return new KeelsonError('UNAVAILABLE', message)
+  if (NO_FIRMWARE.test(message))
+    return new KeelsonError('FAILED_PRECONDITION', 'the node has no suitable UEFI firmware', {
+      details: ['on the node: apt-get install ovmf', message],
+    })
   const isMissing = /failed to get domain|Domain not found/.test(message)
   return new KeelsonError(isMissing ? 'NOT_FOUND' : 'FAILED_PRECONDITION', message)
 }
