@@ -33,6 +33,8 @@ export interface PerformOptions {
 
 /** A guest that still cannot write is paused again within this time. */
 const RESUME_MS = 500
+/** The guest agent lacks the command or is set to refuse it, so no retry can succeed. */
+const NO_THAW = /guest-fsfreeze-thaw has (been disabled|not been found)/
 
 /** Carries out a step of the plan for `situation`. Raises what is against it. */
 export async function performStep(
@@ -44,7 +46,15 @@ export async function performStep(
   const note = (next: Notes) => notebook.write(uid, next)
   const noteStart = async (startedAt: number, starts = wanted?.starts ?? 0) => {
     const pid = await findProcess(uid, sysroot)
-    return note({ bootId, startedAt, starts, ends: notes.ends ?? 0, ...(pid && { pid }) })
+    const frozen = step.type === 'NoteStart' && notes.isFrozen && { isFrozen: true }
+    return note({
+      bootId,
+      startedAt,
+      starts,
+      ends: notes.ends ?? 0,
+      ...(pid && { pid }),
+      ...frozen,
+    })
   }
   /** What a guest has written to its TPM last, unless it may have gone on elsewhere since. */
   const saveFirmware = async () => {
@@ -105,7 +115,7 @@ export async function performStep(
     case 'Thaw':
       await libvirt.call(signal, 'domfsthaw', uid).catch((error) => {
         // A guest that has started anew has no agent at first, and holds nothing.
-        if (seen?.hasAgent) throw error
+        if (seen?.hasAgent && !NO_THAW.test(error.message)) throw error
       })
       return note({ ...notes, isFrozen: false })
     case 'SaveFirmware': {

@@ -181,6 +181,17 @@ it('lets a guest go on that nobody holds still any more', () => {
   expect(steps).toEqual([undefined, 'Thaw'])
 })
 
+it('stops a guest in time although it cannot be thawed', () => {
+  const askedAt = (at: number): Notes => ({ asked: { firstAt: at, lastAt: at } })
+  for (const more of [{}, { wanted: undefined }]) {
+    const steps = [{}, askedAt(NOW - 15_000), askedAt(NOW - 30_000)].map(
+      (notes) =>
+        plan(ON, { ...STARTED, ...notes, isFrozen: true }, { isRunning: false }, more).step?.type,
+    )
+    expect(steps).toEqual(['AskToStop', 'Thaw', 'SwitchOff'])
+  }
+})
+
 it('has the lowest priority killed first, and every guest before the agent', () => {
   expect([...scoresOf([0, 1_000_000, -3, 0])].flat()).toEqual([1_000_000, 100, 0, 550, -3, 1_000])
   expect([...scoresOf([0])]).toEqual([[0, 100]])

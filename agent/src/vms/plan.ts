@@ -46,16 +46,24 @@ export function layoutOf(wanted: MachineSpec, { host, seen }: Situation): VmLayo
 }
 
 /** Lets a guest go on that nobody holds any more; before all else, for it hears nothing else. */
-export function planThaw({ isHeld, notes, seen }: Situation): MachinePlan | undefined {
+export function planThaw(situation: Situation): MachinePlan | undefined {
+  const { isHeld, notes, seen } = situation
   const isFrozen = notes.isFrozen && !isHeld && seen?.power.is === 'Running'
   // No plan is made during a snapshot's pause, so this one was left behind.
-  if (!isFrozen && !notes.isPaused) return undefined
+  if (!notes.isPaused && (!isFrozen || isStopDue(situation))) return undefined
   return {
     phase: 'Ready',
     state: 'Running',
     message: '',
     step: { type: notes.isPaused ? 'Unpause' : 'Thaw' },
   }
+}
+
+/** A hung guest agent fails every thaw. A shutdown must still begin, and end at its deadline. */
+function isStopDue(situation: Situation): boolean {
+  const { notes, order, wanted } = situation
+  if (order || (wanted?.isRunning && !isOfEarlierStart(situation))) return false
+  return !notes.asked || planMachine(situation).step?.type === 'SwitchOff'
 }
 
 /** Whether somebody has asked for a start since the one that is noted. */

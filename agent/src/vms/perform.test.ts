@@ -1,0 +1,44 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { KeelsonError } from '@keelson/shared/errors'
+import { createFakeClock } from '@keelson/shared/testing'
+import { expect, it, onTestFinished } from 'vitest'
+import { type PerformOptions, performStep } from './perform.ts'
+import type { MachineStep, Situation } from './plan-context.ts'
+import { type Notes, openNotebook } from './records.ts'
+
+/** Performs a step on a frozen guest, while libvirt answers every call with this error. */
+async function notesAfter(step: MachineStep, error = ''): Promise<Notes> {
+  const directory = mkdtempSync(join(tmpdir(), 'keelson-perform-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const notebook = openNotebook(directory)
+  mkdirSync(join(directory, 'proc'))
+  const libvirt = { call: () => Promise.reject(new KeelsonError('FAILED_PRECONDITION', error)) }
+  const situation = { uid: 'web', notes: { isFrozen: true }, seen: { hasAgent: true } } as Situation
+  const options = {
+    clock: createFakeClock(),
+    libvirt,
+    notebook,
+    sysroot: directory,
+  } as unknown as PerformOptions
+  await performStep(step, situation, options, new AbortController().signal)
+  return notebook.read('web')
+}
+
+it('remembers that a guest is frozen when its start is recorded', async () => {
+  expect(await notesAfter({ type: 'NoteStart' })).toMatchObject({ isFrozen: true })
+})
+
+it('keeps thawing a guest whose agent does not answer', async () => {
+  await expect(notesAfter({ type: 'Thaw' }, 'Guest agent is not responding')).rejects.toThrow(
+    'not responding',
+  )
+})
+
+it.each([
+  'Command guest-fsfreeze-thaw has been disabled',
+  'The command guest-fsfreeze-thaw has not been found',
+])('stops thawing after "%s"', async (error) => {
+  expect(await notesAfter({ type: 'Thaw' }, error)).toEqual({ isFrozen: false })
+})
