@@ -2,9 +2,10 @@
 
 import { VirtualMachineSpec } from '@keelson/shared/api'
 import { virtualMachineSpecCodec } from '@keelson/shared/codec'
-import { EXPENDABLE_LABEL, type VirtualMachine } from '@keelson/shared/model'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { EXPENDABLE_LABEL, type ObservedState, type VirtualMachine } from '@keelson/shared/model'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { seedOf } from '../../coordinator/src/kinds/cloud-init/index.ts'
+import { faithfulReport } from '../../coordinator/src/testing/index.ts'
 import type { TestAgent } from './agent.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { network, nic, vm } from './examples.ts'
@@ -61,6 +62,25 @@ function updateVm(change: Partial<VirtualMachine['spec']>, name = 'web'): Promis
   const { meta, spec: stored } = getVm(name)
   const spec = VirtualMachineSpec.toJSON(virtualMachineSpecCodec.write({ ...stored, ...change }))
   return run('UpdateVirtualMachine', { name, spec, expectedResourceVersion: meta.resourceVersion })
+}
+
+/** Records a report of the VM's last node, with some of its parts replaced. */
+async function reportInstead(
+  change: (usual: ObservedState) => Partial<ObservedState>,
+): Promise<void> {
+  const { admission, pipeline } = cluster.term()
+  const node = getVm().status.node || getVm().status.lastNode!
+  const usual = faithfulReport(cluster.state, node)
+  const observed = { ...usual, ...change(usual) }
+  await pipeline.submit(admission.plain('RecordObserved', `node/${node}`, { node, observed }))
+}
+
+/** Reports all snapshots in this phase, and no progress of any replica. */
+function reportSnapshots(phase: 'Pending' | 'Failed'): Promise<void> {
+  return reportInstead(({ snapshots }) => ({
+    replicas: [],
+    snapshots: snapshots.map((one) => ({ ...one, phase, message: 'I/O error' })),
+  }))
 }
 
 describe.each([
@@ -215,6 +235,127 @@ describe('faults', () => {
     expect(getVm('copy').status.phase).toBe('Stopped')
     await run('CreateVirtualMachine', vm('web'))
     await expect(run('RollbackVirtualMachine', ROLLBACK)).rejects.toThrow('was not taken of VM')
+  })
+})
+
+describe('a halted VM with unreplicated disks', () => {
+  beforeEach(async () => {
+    await createVm([1, 1])
+    await run('CreateVmSnapshot', SNAPSHOT)
+    await run('UpdateVirtualMachine', HALT)
+  })
+
+  async function beginRestoring(): Promise<string> {
+    const operation = await begin('RollbackVirtualMachine', ROLLBACK)
+    await cluster.clock.advance(1_500)
+    expect(getVm().status.rollback?.restoring).toBe(true)
+    return operation
+  }
+
+  it('completes a rollback although a node reports the snapshot as pending', async () => {
+    const operation = await beginRestoring()
+    await reportSnapshots('Pending')
+    await cluster.clock.advance(1_500)
+    await cluster.wait(4)
+    expect(cluster.state.operations.get(operation)?.message).toBe('rolled back to monday')
+  })
+
+  it('cannot start on the disks of a failed rollback', async () => {
+    const operation = await beginRestoring()
+    await reportSnapshots('Failed')
+    await cluster.clock.advance(1_500)
+    expect(cluster.state.operations.get(operation)?.phase).toBe('Failed')
+    await expect(run('UpdateVirtualMachine', START)).rejects.toThrow('is rolling back')
+  })
+
+  it('can start again after a snapshot that keeps failing', async () => {
+    const name = await begin('CreateVmSnapshot', { ...SNAPSHOT, name: 'tuesday' })
+    await reportSnapshots('Failed')
+    const { admission, pipeline } = cluster.term()
+    const command = admission.plain('AdvanceOperation', 'controller/test', { name })
+    await pipeline.submit({
+      ...command,
+      stamp: { ...command.stamp, now: command.stamp.now + 601_000 },
+    })
+    expect(cluster.state.operations.get(name)).toMatchObject({
+      phase: 'Failed',
+      message: expect.stringContaining('I/O error'),
+    })
+    await run('UpdateVirtualMachine', START)
+    expect(getVm().status.phase).toBe('Running')
+  })
+})
+
+describe('a rollback', () => {
+  it.each(['ONCE', 'RERUN_ON_FAILURE'])('does not rerun a finished %s guest', async (policy) => {
+    await createVm([1, 1], '', { runPolicy: `RUN_POLICY_${policy}` })
+    await run('CreateVmSnapshot', SNAPSHOT)
+    const { uid } = getVm().meta
+    await reportInstead(() => ({
+      items: [{ kind: 'machine', uid, phase: 'Ready', message: '', status: { state: 'Stopped' } }],
+    }))
+    await run('RollbackVirtualMachine', { ...ROLLBACK, restart: false })
+    expect(contentUids().filter(Boolean)).toHaveLength(3)
+    expect(getVm().status.phase).toBe('Stopped')
+  })
+
+  it('brings back a replicated disk that was removed from the running VM', async () => {
+    await createVm([2, 2])
+    await run('CreateVmSnapshot', SNAPSHOT)
+    await updateVm({ disks: getVm().spec.disks.filter(({ name }) => name !== 'data') })
+    await run('RollbackVirtualMachine', ROLLBACK)
+    expect(contentUids().filter(Boolean)).toHaveLength(3)
+  })
+
+  it.each([1, 2])('is refused while a former disk with %i replicas is in use', async (replicas) => {
+    await createVm([replicas, replicas])
+    await run('CreateVmSnapshot', SNAPSHOT)
+    await updateVm({ disks: getVm().spec.disks.filter(({ name }) => name !== 'data') })
+    if (replicas > 1) await run('AttachVolume', { volume: 'web-data', node: getVm().status.node })
+    else vi.spyOn(cluster.term().dispatcher, 'holdersOf').mockResolvedValue(['mounted at /mnt'])
+    await expect(run('RollbackVirtualMachine', ROLLBACK)).rejects.toThrow(
+      /"web-data".* is in use on/,
+    )
+    expect(getVm().status.phase).toBe('Running')
+  })
+})
+
+describe('a read-only disk of a VM snapshot', () => {
+  const ISO = { name: 'iso', spec: { sizeBytes: MIB, replicas: 2 } }
+
+  async function clonedDisks(name: string, tenant?: string): Promise<readonly string[]> {
+    await run('CloneVirtualMachine', { snapshot: 'shop/monday', name: `shop/${name}` }, tenant)
+    return getVm(`shop/${name}`).spec.disks.map((disk) => disk.name)
+  }
+
+  beforeEach(async () => {
+    await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
+    await run('CreateVolume', ISO)
+    await createVm([2, 2], 'shop')
+    const { disks } = getVm('shop/web').spec
+    const source = { type: 'Volume', volume: 'iso' } as const
+    await updateVm(
+      { disks: [...disks, { name: 'iso', source, bus: 'Scsi', readOnly: true }] },
+      'shop/web',
+    )
+    await run('CreateVmSnapshot', SNAPSHOT, 'shop')
+    await updateVm({ disks }, 'shop/web')
+  })
+
+  it('is shared with a clone, if the caller owns it', async () => {
+    await expect(clonedDisks('copy', 'shop')).rejects.toThrow('does not own')
+    expect(await clonedDisks('copy')).toContain('iso')
+  })
+
+  it('is left out of a clone once its volume is deleted', async () => {
+    await run('DeleteVolume', { name: 'iso' })
+    expect(await clonedDisks('copy', 'shop')).toEqual(['root', 'data', 'firmware'])
+  })
+
+  it("is not replaced by another owner's later volume of that name", async () => {
+    await run('DeleteVolume', { name: 'iso' })
+    await run('CreateVolume', ISO)
+    expect(await clonedDisks('copy')).toEqual(['root', 'data', 'firmware'])
   })
 })
 

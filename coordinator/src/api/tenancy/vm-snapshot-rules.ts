@@ -1,6 +1,6 @@
 /** A tenant cannot use snapshots and clones to extend what an administrator granted to one VM. */
 import type { VirtualMachineSpec } from '@keelson/shared/model'
-import { volumeOf, writableDisks } from '../../kinds/index.ts'
+import { savedSpec, volumeOf, writableDisks } from '../../kinds/index.ts'
 import { priority } from './conditional-rules.ts'
 import type { FieldTable } from './declarations.ts'
 import { deny, type Field, type FieldRule, own, owns, use } from './references.ts'
@@ -35,7 +35,7 @@ function ownSnapshot(check: SpecCheck): FieldRule {
   return (field) => {
     own('vmSnapshot')(field)
     const snapshot = field.reach.whole.table('vmSnapshot').get(field.value as string)
-    if (snapshot) check(field, snapshot.status.vmSpec)
+    if (snapshot) check(field, savedSpec(field.reach.whole, snapshot))
   }
 }
 

@@ -64,13 +64,14 @@ export function rollbackAndCloneHandlers(
   }
 }
 
-/** A halted VM's unreplicated disk can be mounted on its node, and no record shows that. */
+/** An unreplicated disk that the guest is not using can be mounted, and no record shows that. */
 async function refuseOpenDisks(term: Term, name: string, snapshot: string): Promise<void> {
   const { state } = term.pipeline
   const status = state.virtualMachines.get(name)?.status
-  if (status?.node !== '' || status.rollback) return
+  if (!status || status.rollback) return
   const disks = state.table('vmSnapshot').get(snapshot)?.status.disks ?? []
   const unreplicated = disks
+    .filter(({ volume }) => status.node === '' || !state.hosts.machinesOf(volume).has(name))
     .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
     .filter((volume) => volume.status.replicas[0]?.drbdNodeId === undefined)
   await Promise.all(unreplicated.map((volume) => refuseInUse(term, volume)))

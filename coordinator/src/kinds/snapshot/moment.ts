@@ -40,7 +40,7 @@ export const HOLD_LEASE_MS = 10_000
 /** A moment with writes held back that is not over by then is given up. */
 const MOMENT_TIMEOUT_MS = 3 * HOLD_LEASE_MS
 
-/** So long a moment without writers waits for a host that is offline. */
+/** So long a moment without writers waits for a host that is offline or keeps failing. */
 const QUIET_TIMEOUT_MS = 600_000
 
 /** Hosts where the volume may be written, so that they have to hold writes back. */
@@ -204,7 +204,9 @@ function whyNotOneMoment(draft: Draft, taking: Taking): string | undefined {
 
 /** Where nobody writes it can wait for a host, but not for ever: the volumes are held up too. */
 function whyNotWaiting({ stamp, state }: Draft, { snapshots }: Taking): string | undefined {
-  for (const { node, phase } of replicasOf(snapshots)) {
+  const isOverdue = stamp.now - snapshots[0]!.meta.createdAt > QUIET_TIMEOUT_MS
+  for (const { message, node, phase } of replicasOf(snapshots)) {
+    if (phase === 'Failed' && isOverdue) return `${node}: ${message}`
     const { offlineSince = stamp.now } = state.nodes.get(node)?.status ?? {}
     if (phase !== 'Ready' && stamp.now - offlineSince > QUIET_TIMEOUT_MS)
       return `cannot take the snapshot on ${node}: the node is offline`

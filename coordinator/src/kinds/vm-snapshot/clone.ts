@@ -31,7 +31,7 @@ import { endDeletion } from '../vm/delete.ts'
 import { createVmFromVolumes } from '../vm/from-volumes.ts'
 import { decideCloneFromHidden, decideRestoreSnapshot, isMade } from '../volume/copy.ts'
 import { volumeOf } from '../volume/writers.ts'
-import { snapshotVmDisks, writableDisks } from './disks.ts'
+import { savedSpec, snapshotVmDisks, writableDisks } from './disks.ts'
 import { findVmSnapshot, requireUsable } from './status.ts'
 
 type Clone = CommandOf<'CloneVirtualMachine'>
@@ -52,7 +52,7 @@ export function decideCloneVm(state: StateView, command: Clone): Decision {
     const operation = state.runningOperation('VirtualMachineClone', subject)?.meta.name ?? ''
     return draft.decision({ name, operation })
   }
-  const saved = isSnapshot(source) ? source.status.vmSpec : source.spec
+  const saved = isSnapshot(source) ? savedSpec(state, source) : source.spec
   const count = writableDisks(saved).length
   if (count > MOST_NEW_VOLUMES)
     forbid(

@@ -4,6 +4,7 @@ import type {
   VirtualMachine,
   VirtualMachineDisk,
   VirtualMachineSpec,
+  VmSnapshot,
   VmSnapshotDisk,
   Volume,
 } from '@keelson/shared/model'
@@ -37,6 +38,21 @@ export interface DiskSnapshots {
 /** The disks that a snapshot covers, including the firmware disk. */
 export function writableDisks({ disks }: VirtualMachineSpec): readonly VirtualMachineDisk[] {
   return disks.filter(({ readOnly }) => !readOnly)
+}
+
+/**
+ * The snapshot's VM spec, without the read-only disks whose volumes were deleted since. A newer
+ * volume of the same name has other data, and may have another owner.
+ */
+export function savedSpec(
+  state: StateView,
+  { meta, status: { vmSpec } }: VmSnapshot,
+): VirtualMachineSpec {
+  const disks = vmSpec.disks.filter((disk) => {
+    const volume = state.volumes.get(volumeOf(disk))
+    return !disk.readOnly || (volume !== undefined && volume.meta.createdAt <= meta.createdAt)
+  })
+  return { ...vmSpec, disks }
 }
 
 /**

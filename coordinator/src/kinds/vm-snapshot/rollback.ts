@@ -59,8 +59,10 @@ export function decideRollbackVm(
       `cannot roll back VM "${name}" while it is ${vm.status.phase}`,
       'stop it first, or use --restart to stop it now and start it after the rollback',
     )
-  for (const disk of snapshot.status.disks)
-    refuseRollback(state, findVolume(state, disk.volume), findSnapshot(state, disk.snapshot), vm)
+  for (const disk of snapshot.status.disks) {
+    const user = state.hosts.machinesOf(disk.volume).has(name) ? vm : undefined
+    refuseRollback(state, findVolume(state, disk.volume), findSnapshot(state, disk.snapshot), user)
+  }
   // Refuses now what would fail after the shutdown, such as more memory than the quota allows.
   const restored = updateVm(createDraft(state, stamp), vm, restoredSpec(vm, snapshot))
   const kept = new Set(restored.spec.disks.map(volumeOf))
@@ -72,7 +74,7 @@ export function decideRollbackVm(
     snapshot: command.snapshot,
     operation,
     restoring: false,
-    runPolicy: vm.spec.runPolicy,
+    runPolicy: hasFinished(vm) ? 'Halted' : vm.spec.runPolicy,
     poweredOn: restart && vm.status.poweredOn === true,
   }
   draft.put('virtualMachine', name, { ...halted, status: { ...halted.status, rollback } })
@@ -92,6 +94,11 @@ export const vmRollback: Life<VirtualMachine, 'Stopping' | 'Restoring'> = {
   },
   past: ({ meta }) =>
     `the disks of VM "${meta.name}" are being replaced; this can no longer be cancelled`,
+}
+
+/** Giving such a VM its run policy back would run its guest a second time. */
+function hasFinished({ spec, status }: VirtualMachine): boolean {
+  return status.phase === 'Stopped' && ['Once', 'RerunOnFailure'].includes(spec.runPolicy)
 }
 
 /** Compute and disks come from the snapshot. Addresses, rules and policies stay as they are. */
@@ -170,7 +177,9 @@ function failOnLostDisk({ state }: Draft, vm: VirtualMachine): Taken<VirtualMach
     const volume = state.volumes.get(disk.volume)
     if (!volume || volume.meta.deletionRequestedAt !== undefined) return true
     const { rollback } = volume.status
-    return rollback && state.snapshots.get(rollback.snapshot)?.status.phase !== 'Ready'
+    if (!rollback) return false
+    const phase = state.snapshots.get(rollback.snapshot)?.status.phase
+    return phase !== 'Ready' && phase !== 'Pending'
   })
   if (!lost) return undefined
   const problem = `disk "${lost.name}" or its snapshot was lost`

@@ -1,8 +1,14 @@
 /** Storage operations that a change of the VM would disturb. */
-import { isMomentOpen, type VirtualMachine } from '@keelson/shared/model'
+import {
+  isBeingEmptied,
+  isMomentOpen,
+  type VirtualMachine,
+  type VirtualMachineSpec,
+} from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { occupied } from '../common/refuse.ts'
 import { isReplicated } from '../volume/attach.ts'
+import { volumeOf } from '../volume/writers.ts'
 
 /** FAILED_PRECONDITION while the VM is being rolled back. */
 export function refuseDuringRollback({ meta, status: { rollback } }: VirtualMachine): void {
@@ -10,6 +16,22 @@ export function refuseDuringRollback({ meta, status: { rollback } }: VirtualMach
   occupied(
     `VM "${meta.name}" is being rolled back to snapshot "${rollback.snapshot}"`,
     `wait for operation ${rollback.operation}`,
+  )
+}
+
+/** FAILED_PRECONDITION while a rollback has yet to remove the old data of a disk. */
+export function refuseStartDuringRollback(
+  state: StateView,
+  name: string,
+  { disks }: VirtualMachineSpec,
+): void {
+  const volume = disks
+    .flatMap((disk) => state.volumes.get(volumeOf(disk)) ?? [])
+    .find(isBeingEmptied)
+  if (!volume) return
+  occupied(
+    `cannot start VM "${name}": volume "${volume.meta.name}" is rolling back`,
+    `wait for operation ${volume.status.rollback!.operation}`,
   )
 }
 

@@ -18,9 +18,13 @@ import { notPlaceable } from '../common/refuse.ts'
 import { keepFloatingIps } from '../network/floating-ips.ts'
 import { plugIn, withObserved } from '../network/plug.ts'
 import { volumeOf } from '../volume/writers.ts'
-import { refuseDuringRollback, refuseStartDuringSnapshot } from './busy.ts'
+import {
+  refuseDuringRollback,
+  refuseStartDuringRollback,
+  refuseStartDuringSnapshot,
+} from './busy.ts'
 import { canGo, endDeletion } from './delete.ts'
-import { checkHotplug } from './hotplug.ts'
+import { checkHotplug, detachRemovedDisks } from './hotplug.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { tellCosts } from './move.ts'
 import { isOnHost, machinePhase, wantsPlace } from './phase.ts'
@@ -47,7 +51,10 @@ export function decideUpdateVirtualMachine(
   for (const key of command.removeLabels) delete labels[key]
   checkLabels(labels)
   const spec = changedSpec(state, before, command)
-  if (before.status.node === '' && wantsPlace(spec)) refuseStartDuringSnapshot(state, before)
+  if (before.status.node === '' && wantsPlace(spec)) {
+    refuseStartDuringSnapshot(state, before)
+    refuseStartDuringRollback(state, name, spec)
+  }
   const draft = createDraft(state, stamp)
   const changed = !sameData(spec, before.spec)
   const isElsewhere = !sameData(kubernetes, before.meta.kubernetes)
@@ -83,6 +90,7 @@ export function decideUpdateVirtualMachine(
     keepFloatingIps(draft, before)
     checkHotplug(state, before, next)
     refuseUnsupported(state, next, before)
+    detachRemovedDisks(draft, before)
   }
   sayChange(draft, before, next)
   return draft.decision({ name, ...(placement && { report: tellCosts(draft, next, placement) }) })

@@ -2,8 +2,11 @@
 import type { VirtualMachine } from '@keelson/shared/model'
 import { whyUnreachable } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
+import type { Draft } from '../common/draft.ts'
+import { isOnline } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
-import { isReplicated } from '../volume/attach.ts'
+import { detachFrom, isReplicated } from '../volume/attach.ts'
+import { LIBVIRT } from './libvirt.ts'
 
 /** FAILED_PRECONDITION if the VM's node or migration target cannot reach an added device. */
 export function checkHotplug(
@@ -27,6 +30,21 @@ export function checkHotplug(
         `cannot update VM "${after.meta.name}" on node ${host}: ${problem}`,
         'migrate the VM first, or stop it so that its next start chooses another node',
       )
+  }
+}
+
+/** Detaches the volumes that an update removed. Each stays primary until the guest releases it. */
+export function detachRemovedDisks(draft: Draft, before: VirtualMachine): void {
+  const { state } = draft
+  const { disks, engine, node, targetNode } = before.status
+  if (engine?.name !== LIBVIRT || targetNode !== '' || !isOnline(state, node)) return
+  for (const { volume } of disks) {
+    const isUsed = [...state.hosts.machinesOf(volume)].some((name) => {
+      const { status } = draft.get('virtualMachine', name)!
+      const isHere = name === before.meta.name || [status.node, status.targetNode].includes(node)
+      return isHere && status.disks.some((disk) => disk.volume === volume)
+    })
+    if (!isUsed) detachFrom(draft, volume, node)
   }
 }
 
