@@ -1,8 +1,9 @@
 /** A real guest under the real coordinator. It counts on its disk, and never backwards. */
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { makeGuestImage } from '../../agent/src/vms/testing/index.ts'
+import { temporaryDirectory } from '../programs/index.ts'
 import { type GuestHosts, startGuestHosts } from './hosts.ts'
 import { liveItsLife, untilPhase } from './life.ts'
 
@@ -21,10 +22,12 @@ async function countsOn(node: string): Promise<void> {
 }
 
 beforeAll(async () => {
+  // This blocks for seconds, during which the agents in this process would miss their heartbeats.
+  await using build = await temporaryDirectory()
+  const image = makeGuestImage(build.path)
   cluster = await startGuestHosts(3)
   const { ask, directory, makeDevice } = cluster
-  mkdirSync(join(directory, 'image'))
-  makeDevice('boot', makeGuestImage(join(directory, 'image')))
+  makeDevice('boot', image)
   makeDevice('data', { sizeBytes: 2 ** 20 })
   let last = 0
   watch = setInterval(() => {

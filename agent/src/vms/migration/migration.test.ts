@@ -10,7 +10,8 @@ import { seedPath } from '../cloud-init/index.ts'
 import type { MachineSpec } from '../spec.ts'
 import { createTwoHosts, type MovingHost, type TwoHosts } from '../testing/index.ts'
 
-const uid = '00000000-0000-4000-8000-000000000001'
+/** Agents find QEMU by this UID in /proc, which also lists the guests of other test files. */
+const uid = crypto.randomUUID()
 const disk = { bus: 'Virtio', isReadOnly: false } as const
 const spec: MachineSpec = {
   name: 'web',
@@ -91,15 +92,17 @@ describe('a guest', () => {
     return on
   }
 
+  function limitSpeed(from: MovingHost, mibPerSecond: number): void {
+    from.libvirt.virsh('migrate-setspeed', uid, String(mibPerSecond))
+  }
+
   /** Sends the guest, and returns what it does while a part of it has been copied. */
   async function stateOnTheWay(from: MovingHost, to: MovingHost): Promise<string> {
-    const allow = (mibPerSecond: number) =>
-      from.libvirt.virsh('migrate-setspeed', uid, String(mibPerSecond))
-    allow(1)
+    limitSpeed(from, 1)
     send(from, to)
     await expect.poll(() => from.told()?.message).toMatch(/^\d+ % of /)
     const state = from.state()
-    allow(10_000)
+    limitSpeed(from, 10_000)
     return state
   }
 
@@ -127,6 +130,8 @@ describe('a guest', () => {
 
   it('stays when it is called back', async () => {
     const [to, from] = two.hosts
+    // At full speed, the migration could finish before it is cancelled.
+    limitSpeed(from, 1)
     send(from, to)
     await expect.poll(() => to.state(), { interval: 20 }).not.toBe('')
     const before = from.state()
@@ -139,6 +144,7 @@ describe('a guest', () => {
     from.want(present())
     await expect.poll(() => stateOf(from)).toBe('Running')
     expect([from.state(), to.state()]).toEqual([before, ''])
+    limitSpeed(from, 10_000)
     await goesOn()
     expect(two.setbacks).toEqual([])
   })

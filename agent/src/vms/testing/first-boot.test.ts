@@ -16,7 +16,7 @@ import { seedPath } from '../cloud-init/index.ts'
 import { createTestHost, makeGuestImage, type TestHost } from './index.ts'
 
 const MIB = 2 ** 20
-const uid = '00000000-0000-4000-8000-000000000001'
+const uid = crypto.randomUUID()
 const copy = { uid: '00000000-0000-4000-8000-000000000002', name: 'image-00000001-00000002' }
 let directory: string
 let host: TestHost
