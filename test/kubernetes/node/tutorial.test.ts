@@ -104,7 +104,7 @@ it('reports the new size of a claim only if its file system has grown', async ()
 it('creates a tenant, and enforces Pod Security in its namespace', async () => {
   const page = openPage('how-to/kubernetes/tenants.md')
   await expect.poll(() => sh('kubectl -n tenant-root get tenant root'), SLOWLY).toContain('root')
-  await sh(page.next('kind: Tenant').replace(' wait ', ' wait --timeout=5m '))
+  await sh(page.next('kind: Tenant'))
   await sh(page.next('acme.kubeconfig'))
   expect(await sh('tenant get resourcequota')).toContain('tenant-quota')
   await expect(sh('tenant -n keelson-csi get secrets')).rejects.toThrow('Forbidden')
