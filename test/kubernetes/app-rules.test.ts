@@ -153,6 +153,10 @@ it("lets a tenant and its ancestors read an app's credentials, and no other Secr
 
 it('is not ready while old pods serve, and names the quota that refuses new ones', async () => {
   await create(`${CORE}/resourcequotas`, { metadata: { name: 'few' }, spec: { hard: { pods: 1 } } })
+  // The API server enforces a quota only after its controller has written the status.
+  await expect
+    .poll(() => ask('GET', `${CORE}/resourcequotas/few`), POLL)
+    .toHaveProperty('body.status.used.pods')
   await ask('PATCH', pathOf('VPN', 'office'), { spec: { users: { ann: null, bob: {} } } })
   await expectState('VPN', 'office').toMatch(/^QuotaExceeded: .*exceeded quota: few/)
   await ask('DELETE', `${CORE}/resourcequotas/few`)

@@ -123,7 +123,9 @@ it('lists components of bundles with the first cause', async () => {
   expect((await admin('ListBundleComponents', {})).components ?? []).toEqual([])
   const { apply, kubectl } = driver.kubernetes
   await apply(RELEASES)
-  await kubectl('wait', '--for=condition=Established', 'crd', RELEASES.metadata.name)
+  // Waiting for a condition fails at once while a CRD has none.
+  for (const state of ['jsonpath={.status.conditions[0].type}', 'condition=Established'])
+    await kubectl('wait', `--for=${state}`, 'crd', RELEASES.metadata.name, '--timeout=5m')
   const labels = { 'keelson.io/bundle': 'paas-full' }
   const metadata = { name: 'cert-manager', namespace: 'default', labels }
   const release = { apiVersion: 'helm.toolkit.fluxcd.io/v2', kind: 'HelmRelease', metadata }
