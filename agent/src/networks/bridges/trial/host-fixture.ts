@@ -35,7 +35,7 @@ export interface Told {
 
 const COORDINATOR = '192.0.2.1'
 const PORT = 7443
-const LISTEN = `require('net').createServer((one) => one.end()).listen(${PORT}, '${COORDINATOR}')`
+const LISTEN = `require('net').createServer((one) => one.end()).listen(${PORT}, '${COORDINATOR}', () => console.log('listening'))`
 
 /** A host on trial. */
 export interface TrialHost {
@@ -80,6 +80,7 @@ export async function createTrialHost(patienceMs: number): Promise<TrialHost> {
   const mend = () => void there('ip', 'address', 'replace', `${COORDINATOR}/24`, 'dev', 'far')
   mend()
   const server = spawn('nsenter', [...into(outside.pid), process.execPath, '-e', LISTEN])
+  await once(server.stdout, 'data')
 
   const directory = dirname(vswitch.socket)
   const options = {

@@ -24,6 +24,9 @@ async function isBack(): Promise<void> {
 }
 const portsOf = (bridge: string) =>
   host.vswitch.vsctl('list-ports', bridge).split('\n').filter(Boolean)
+/** In secure mode the bridge drops all packets, so a trial starts but cannot be confirmed. */
+const setFailMode = (mode: 'secure' | 'standalone'): string =>
+  host.vswitch.vsctl('set-fail-mode', 'br-host', mode)
 
 beforeAll(async () => {
   host = await createTrialHost(3_000)
@@ -87,13 +90,13 @@ it('comes back when no coordinator answers, and is not tried again by itself', a
   host.startAgent()
   host.want([item('u2', [])])
   await seen({ phase: 'Ready' })
+  setFailMode('secure')
   host.want([item('u2', ['eth0'])])
   await expect.poll(() => portsOf('br-host'), { interval: 5 }).toEqual(['eth0'])
-  host.cut()
   const message = 'port eth0 was rolled back: no coordinator answered within 3 s'
   await seen({ phase: 'Failed', message })
   await isBack()
-  host.mend()
+  setFailMode('standalone')
   expect(host.reaches()).toBe(true)
   await host.endAgent()
   host.startAgent()
@@ -186,12 +189,11 @@ it('comes back when the agent is stopped on the way', async () => {
   host.startAgent()
   host.want([item('u4', [])])
   await seen({ phase: 'Ready' })
+  setFailMode('secure')
   host.want([item('u4', ['eth0'])])
   await expect.poll(() => portsOf('br-host'), { interval: 5 }).toEqual(['eth0'])
-  host.cut()
   await host.endAgent('SIGTERM')
   expect([host.carriedBy('eth0'), portsOf('br-host')]).toEqual([before, []])
-  host.mend()
   host.startAgent()
   host.want([gone(item('u4', []))])
   await seen({ phase: 'Absent' })
