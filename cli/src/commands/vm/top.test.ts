@@ -90,7 +90,8 @@ it('asks for the history of machines where hosts are none of the business', asyn
 })
 
 it('goes on until the user has seen enough', async () => {
-  const { code, stdout } = await cluster.run('vm top --watch --limit 1 --timeout 1s -o json')
+  // The timeout also limits connecting. It must end before the refresh after 15 s.
+  const { code, stdout } = await cluster.run('vm top --watch --limit 1 --timeout 10s -o json')
   expect(code).toBe(0)
   expect(JSON.parse(stdout).machines).toMatchObject([{ name: 'web', use: { cpus: 3.5 } }])
 })

@@ -6,6 +6,7 @@ import {
   WatchType,
 } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
+import { type Clock, systemClock } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import {
   createFakeCluster,
@@ -19,6 +20,8 @@ import {
 const { WATCH_TYPE_MODIFIED, WATCH_TYPE_DELETED } = WatchType
 const GIB = 2n ** 30n
 const MIB = 2n ** 20n
+/** Ends a wait at once. A short --timeout would limit the calls too. */
+const expired: Clock = { now: () => NOW_MS, after: (_, callback) => systemClock.after(0, callback) }
 const clock = { now: () => NOW_MS, after: () => ({ cancel: () => undefined }) }
 
 let cluster: FakeCluster
@@ -204,8 +207,10 @@ describe('volume attach and detach', () => {
     const [first, ...others] = detached.status!.replicas
     const replicas = [{ ...first!, replication: undefined }, ...others]
     answering({ ...detached, status: { ...detached.status!, replicas } })
-    const { code, stderr } = await cluster.run('volume attach data --node n1 --timeout 1s')
-    expect([code, stderr]).toEqual([5, expect.stringContaining('is not usable on n1 after 1s')])
+    const { code, stderr } = await cluster.run('volume attach data --node n1 --timeout 45s', {
+      clock: expired,
+    })
+    expect([code, stderr]).toEqual([5, expect.stringContaining('is not usable on n1 after 45s')])
   })
 
   it('detach waits until the host has let go', async () => {
@@ -220,11 +225,13 @@ describe('volume attach and detach', () => {
     const [first, ...others] = volume.status!.replicas
     const replicas = [{ ...first!, message: 'in use: mounted at /srv' }, ...others]
     answering({ ...volume, status: { ...volume.status!, replicas } })
-    const { code, stderr } = await cluster.run('volume detach data --timeout 1s')
+    const { code, stderr } = await cluster.run('volume detach data --timeout 45s', {
+      clock: expired,
+    })
     expect([code, stderr.split('\n')]).toEqual([
       5,
       expect.arrayContaining([
-        'error: volume/data is not detached after 1s',
+        'error: volume/data is not detached after 45s',
         expect.stringContaining('n1 Ready (in use: mounted at /srv)'),
       ]),
     ])
