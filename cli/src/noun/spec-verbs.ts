@@ -11,6 +11,7 @@ import {
   text,
   type Verb,
 } from '../verb/index.ts'
+import { updateIfSameSpec, type Versioned } from './update.ts'
 
 /** What users read of a verb. */
 interface Words {
@@ -32,12 +33,6 @@ export interface SpecVerbs<T, Spec, Values> {
   preview?(item: T): string
   readonly create: Words
   readonly update: Words
-}
-
-/** What updates need of a resource that is there. */
-interface Standing<Spec> {
-  readonly meta?: { readonly resourceVersion: bigint }
-  readonly spec?: Spec
 }
 
 /** Both verbs. */
@@ -97,12 +92,14 @@ export function specVerbs<T extends object, Spec, Values>(
       flags: { ...specFlags, ...mutating },
       async run({ args: { name }, flags, session }) {
         const client = await session.client()
-        const before = itemOf<Standing<Spec>>(await client.call(get, { name }))
-        const { meta, spec } = present(before, `${noun} "${name}"`)
-        const expectedResourceVersion = meta?.resourceVersion ?? 0n
-        const next = changed(present(spec, 'spec'), flags as Values)
-        const request = { name, dryRun: flags.dryRun, spec: next, expectedResourceVersion }
-        await change(session, update!, request as never)
+        const read = async () =>
+          present(itemOf<Versioned<Spec>>(await client.call(get, { name })), `${noun} "${name}"`)
+        const before = await read()
+        const spec = changed(present(before.spec, 'spec'), flags as Values)
+        const request = { name, spec, dryRun: flags.dryRun }
+        await updateIfSameSpec(before, read, (expectedResourceVersion) =>
+          change(session, update!, { ...request, expectedResourceVersion } as never),
+        )
       },
     }),
   ]

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
   AppServiceService,
+  BackupTargetServiceService,
   BridgeServiceService,
   ClusterServiceService,
   DiskServiceService,
@@ -60,6 +61,7 @@ const SERVICES = {
   loadBalancers: LoadBalancerServiceService,
   securityGroups: SecurityGroupServiceService,
   tenants: TenantServiceService,
+  backupTargets: BackupTargetServiceService,
   apps: AppServiceService,
 } as const
 

@@ -1,4 +1,5 @@
 import { BackupTargetServiceService, UpdateBackupTargetResponse } from '@keelson/shared/api'
+import { updateIfSameSpec } from '../../noun/index.ts'
 import { outcomeView, present } from '../../resource/index.ts'
 import { argument, defineVerb, mutating, waiting } from '../../verb/index.ts'
 import { readSecrets, saveKey, secretFlags, sendSecrets } from './secrets.ts'
@@ -23,20 +24,26 @@ export const update = defineVerb({
     const hasSecrets = Object.values(secrets).some((value) => value !== '')
     const client = await session.client()
     const { getBackupTarget, updateBackupTarget } = BackupTargetServiceService
-    const { backupTarget } = await client.call(getBackupTarget, { name })
+    const title = `backup target "${name}"`
+    const read = async () =>
+      present((await client.call(getBackupTarget, { name })).backupTarget, title)
+    const before = await read()
     if (hasSecrets) await sendSecrets(session, name, secrets, true)
-    const response = await client.call(updateBackupTarget, {
-      name,
-      spec: changedSpec(present(backupTarget?.spec, 'spec'), flags),
-      expectedResourceVersion: backupTarget?.meta?.resourceVersion ?? 0n,
-      dryRun: flags.dryRun,
-    })
+    const spec = changedSpec(present(before.spec, 'spec'), flags)
+    const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
+      client.call(updateBackupTarget, {
+        name,
+        spec,
+        expectedResourceVersion,
+        dryRun: flags.dryRun,
+      }),
+    )
     if (flags.dryRun) {
       const json = UpdateBackupTargetResponse.toJSON(response)
       return session.print(outcomeView(`backup-target/${name}`, 'would be changed', json))
     }
     if (flags.saveKey) await saveKey(session, flags.saveKey, secrets.recoveryKey)
     const target = hasSecrets ? await sendSecrets(session, name, secrets) : response.backupTarget
-    await printTarget(session, present(target, `backup target "${name}"`), flags.wait)
+    await printTarget(session, present(target, title), flags.wait)
   },
 })

@@ -1,5 +1,5 @@
 import { BridgeServiceService, UpdateBridgeResponse } from '@keelson/shared/api'
-import { parseOnHost } from '../../noun/index.ts'
+import { parseOnHost, updateIfSameSpec } from '../../noun/index.ts'
 import { outcomeView, present, rowView, subjectOf } from '../../resource/index.ts'
 import { argument, defineVerb, mutating, text, waiting } from '../../verb/index.ts'
 import { bridgeKind } from './kind.ts'
@@ -30,14 +30,16 @@ export const update = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
-    const before = await client.call(BridgeServiceService.getBridge, parseOnHost(name, flags.node))
-    const { meta, spec } = present(before.bridge, `bridge "${name}"`)
-    const response = await client.call(BridgeServiceService.updateBridge, {
-      name: meta?.name ?? '',
-      dryRun: flags.dryRun,
-      spec: changedSpec(present(spec, 'spec'), flags),
-      expectedResourceVersion: meta?.resourceVersion ?? 0n,
-    })
+    const { getBridge, updateBridge } = BridgeServiceService
+    const address = parseOnHost(name, flags.node)
+    const read = async () =>
+      present((await client.call(getBridge, address)).bridge, `bridge "${name}"`)
+    const before = await read()
+    const spec = changedSpec(present(before.spec, 'spec'), flags)
+    const request = { name: before.meta?.name ?? '', spec, dryRun: flags.dryRun }
+    const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
+      client.call(updateBridge, { ...request, expectedResourceVersion }),
+    )
     const changed = present(response.bridge, `bridge "${name}"`)
     if (flags.dryRun) {
       if (changed.spec?.trial) session.progress.note(trialNote(changed.spec))

@@ -1,4 +1,5 @@
 import { NetworkServiceService, UpdateNetworkResponse } from '@keelson/shared/api'
+import { updateIfSameSpec } from '../../noun/index.ts'
 import { outcomeView, present, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, mutating } from '../../verb/index.ts'
 import { networkKind } from './kind.ts'
@@ -21,16 +22,15 @@ export const update = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
-    const before = await client.call(NetworkServiceService.getNetwork, { name })
-    const { meta, spec } = present(before.network, `network "${name}"`)
-    const response = await client.call(NetworkServiceService.updateNetwork, {
-      name,
-      setLabels: {},
-      removeLabels: [],
-      dryRun: flags.dryRun,
-      spec: changedSpec(present(spec, 'spec'), flags),
-      expectedResourceVersion: meta?.resourceVersion ?? 0n,
-    })
+    const { getNetwork, updateNetwork } = NetworkServiceService
+    const read = async () =>
+      present((await client.call(getNetwork, { name })).network, `network "${name}"`)
+    const before = await read()
+    const spec = changedSpec(present(before.spec, 'spec'), flags)
+    const request = { name, spec, setLabels: {}, removeLabels: [], dryRun: flags.dryRun }
+    const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
+      client.call(updateNetwork, { ...request, expectedResourceVersion }),
+    )
     const json = UpdateNetworkResponse.toJSON(response)
     if (flags.dryRun) return session.print(outcomeView(`network/${name}`, 'would be changed', json))
     await session.print(rowView(networkKind, response.network, json))

@@ -1,4 +1,5 @@
 import { TenantResources, TenantServiceService, UpdateTenantResponse } from '@keelson/shared/api'
+import { updateIfSameSpec } from '../../noun/index.ts'
 import { outcomeView, present, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, mutating, texts } from '../../verb/index.ts'
 import { amountFlags, interfaceLimit, maxPriority, withAmounts } from './amounts.ts'
@@ -35,22 +36,27 @@ export const quota = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
-    const before = await client.call(TenantServiceService.getTenant, { name })
-    const { meta, spec } = present(before.tenant, `tenant "${name}"`)
+    const { getTenant, updateTenant } = TenantServiceService
+    const read = async () =>
+      present((await client.call(getTenant, { name })).tenant, `tenant "${name}"`)
+    const before = await read()
+    const { spec } = before
     const changed = withAmounts(spec?.quota ?? TenantResources.fromPartial({}), flags)
-    const response = await client.call(TenantServiceService.updateTenant, {
+    const request = {
       name,
       setLabels: {},
       removeLabels: [],
       dryRun: flags.dryRun,
-      expectedResourceVersion: meta!.resourceVersion,
       spec: {
         ...spec!,
         maxPriority: flags.maxPriority ?? spec?.maxPriority,
         interfaceLimitBitsPerSecond: flags.interfaceLimit ?? spec?.interfaceLimitBitsPerSecond,
         quota: without(changed, flags.unbounded),
       },
-    })
+    }
+    const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
+      client.call(updateTenant, { ...request, expectedResourceVersion }),
+    )
     const json = UpdateTenantResponse.toJSON(response)
     if (flags.dryRun) return session.print(outcomeView(`tenant/${name}`, 'would be changed', json))
     await session.print(rowView(tenantKind, response.tenant, json))

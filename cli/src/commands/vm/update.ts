@@ -6,6 +6,7 @@ import {
   type VirtualMachineSpec,
 } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
+import { updateIfSameSpec } from '../../noun/index.ts'
 import { outcomeView, present, rowView } from '../../resource/index.ts'
 import {
   argument,
@@ -102,9 +103,12 @@ export const update = defineVerb({
       removeLabels: [...flags.removeLabel],
       ...(runPolicy !== undefined && { runPolicy }),
     })
-    if (changesSpec) {
-      const { virtualMachine } = await client.call(getVirtualMachine, { name })
-      const machine = present(virtualMachine, `VM "${name}"`)
+    const get = async () =>
+      present((await client.call(getVirtualMachine, { name })).virtualMachine, `VM "${name}"`)
+    const send = (expectedResourceVersion: bigint) =>
+      client.call(updateVirtualMachine, { ...request, expectedResourceVersion })
+    async function sendSpec(): Promise<UpdateVirtualMachineResponse> {
+      const machine = await get()
       const { directory } = session.terminal
       const read = file === undefined ? undefined : await readSpec(directory, file)
       const base = read?.spec ?? present(machine.spec, 'spec')
@@ -112,10 +116,11 @@ export const update = defineVerb({
       // A whole spec has its own run policy.
       if (runPolicy !== undefined) request.spec.runPolicy = runPolicy
       request.runPolicy = undefined
-      request.expectedResourceVersion =
-        read?.resourceVersion || (machine.meta?.resourceVersion ?? 0n)
+      // The spec at the file's version is unknown, so any later change is a conflict.
+      if (read?.resourceVersion) return send(read.resourceVersion)
+      return updateIfSameSpec(machine, get, send)
     }
-    const response = await client.call(updateVirtualMachine, request)
+    const response = await (changesSpec ? sendSpec() : send(0n))
     if (!flags.dryRun) return tellChange(session, response, changesSpec)
     const json = UpdateVirtualMachineResponse.toJSON(response)
     const report = response.placementReport
