@@ -110,6 +110,8 @@ it('a machine comes back with the volumes that were made with it, whatever the o
   await writeFile(path('box.yaml'), await answer('vm show box -o yaml'))
   await writeFile(path('volumes.yaml'), await answer('volume list -o yaml'))
   await answer('vm delete box')
+  // The node removes the volumes after the VM is gone.
+  await expect.poll(() => answer('volume list -o name')).not.toContain('box-root')
   const files = '-f volumes.yaml -f box.yaml'
   expect(await keelson(`diff ${files}`)).toMatchObject({ code: 10 })
   expect(await answer(`apply ${files}`)).toContain('volume/box-root is created with vm/box\n')
