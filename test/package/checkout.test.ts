@@ -93,8 +93,11 @@ it('reports broken or deleted source instead of running the previous bundle', as
 })
 
 it('uses a current bundle in a read-only checkout, and otherwise the source', async () => {
-  const script = 'mount --bind -o ro "$0" "$0" && exec "$1"'
-  const readOnly = () => keelson('unshare', '--mount', 'sh', '-c', script, checkout)
+  // A new mount namespace would keep the file systems of parallel tests mounted.
+  async function readOnly(): Promise<string> {
+    await run('mount', ['--bind', '-o', 'ro', checkout, checkout])
+    return keelson().finally(() => run('umount', ['--lazy', checkout]))
+  }
   expect(await readOnly()).toBe('one from source')
   await keelson()
   expect(await readOnly()).toBe('one from bundle')
