@@ -29,9 +29,9 @@ function startAgent() {
     execArgv: [],
     env,
   })
-  const told: { observed: readonly ObservedItem[] } = { observed: [] }
-  child.on('message', (message) => Object.assign(told, { observed: message }))
-  return { child, told }
+  const reports: (readonly ObservedItem[])[] = []
+  child.on('message', (report: readonly ObservedItem[]) => reports.push(report))
+  return { child, reports }
 }
 async function killAgent(): Promise<void> {
   const ended = agent && once(agent.child, 'exit')
@@ -62,7 +62,7 @@ function want(number: number, file: string, change: Change = {}): string {
   agent.child.send([item])
   return uid
 }
-const told = (uid: string) => agent?.told.observed.find((item) => item.uid === uid)
+const told = (uid: string) => agent?.reports.at(-1)?.find((item) => item.uid === uid)
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'keelson-images-'))
@@ -106,7 +106,9 @@ it('are got, checked and written as a whole, also if the agent is killed in betw
   const known = { phase: 'Ready', status: { ...facts, written: [] } }
   await expect.poll(() => told(uid)).toMatchObject(known)
   want(1, 'disk.qcow2', { volumes: [VOLUME] })
-  await expect.poll(() => told(uid)?.message).toBe(`being written to ${VOLUME.name}`)
+  // The write can start and end between two polls.
+  const messages = () => agent?.reports.flat().map(({ message }) => message)
+  await expect.poll(messages).toContain(`being written to ${VOLUME.name}`)
   await killAgent()
   want(1, 'disk.qcow2', { volumes: [VOLUME] })
   const written = { phase: 'Ready', status: { ...facts, written: [VOLUME.uid] } }

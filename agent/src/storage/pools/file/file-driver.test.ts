@@ -1,4 +1,6 @@
-import { mkdir, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdir, open, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
 import type { StoragePoolKind } from '@keelson/shared/model'
@@ -162,27 +164,18 @@ for (const filesystem of ['ext4', 'xfs'] as const)
       })
       it('names the process that has the device open, and lets it finish', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
-        const abort = new AbortController()
-        const ready = join(mounted.directory, 'ready')
-        const opener = createLocalRunner().run({
-          file: 'sh',
-          args: ['-c', 'exec 3<"$0"; echo $$ >"$1.tmp"; mv "$1.tmp" "$1"; exec sleep 60'].concat([
-            volume.devicePath,
-            ready,
-          ]),
-          timeoutMs: 60_000,
-          signal: abort.signal,
-        })
-        while (!(await exists(ready))) await new Promise((resolve) => setTimeout(resolve, 5))
-        const pid = (await readFile(ready, 'utf8')).trim()
-        await rm(ready)
+        const device = await open(volume.devicePath)
+        const opener = spawn('cat', { stdio: ['pipe', 'pipe', 'ignore', device.fd] })
+        opener.stdin!.write('started')
+        await once(opener.stdout!, 'data')
+        await device.close()
         await expect(driver.removeVolume(h.pool, DATA.uid)).rejects.toMatchObject({
           reason: 'in-use',
-          details: [`open by process ${pid} (sleep)`],
+          details: [`open by process ${opener.pid} (cat)`],
         })
         expect(await h.files()).toContain('volumes/data.volume-a.img')
-        abort.abort()
-        await expect(opener).rejects.toThrow()
+        opener.kill()
+        await once(opener, 'exit')
         await driver.removeVolume(h.pool, DATA.uid)
         expect(await h.loops()).toEqual([])
       })
