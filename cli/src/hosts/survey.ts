@@ -5,7 +5,7 @@
 import type { RemoteHost } from '@keelson/shared/exec'
 import { AGENT_DATA, AGENT_DIRECTORY, SETTINGS_FILE, UNIT_FILE } from './agent-files.ts'
 
-/** Tools of the storage drivers and of disk health, by the Debian package that brings them. */
+/** Tools of the storage drivers, disk health and backups, by the Debian package that brings them. */
 const TOOLS: Readonly<Record<string, string>> = {
   lvm2: 'lvm',
   'thin-provisioning-tools': 'thin_check',
@@ -13,6 +13,7 @@ const TOOLS: Readonly<Record<string, string>> = {
   e2fsprogs: 'mkfs.ext4',
   xfsprogs: 'mkfs.xfs',
   smartmontools: 'smartctl',
+  restic: 'restic',
 }
 const MODULES = ['loop', 'dm_thin_pool', 'drbd']
 /** Ports of replicated volumes begin here. */

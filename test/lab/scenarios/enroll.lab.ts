@@ -101,6 +101,7 @@ describe('a bare host', () => {
     const { code, stdout, stderr } = await enroll('--dry-run')
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toMatch(/agent +ok +none yet/)
+    expect(stdout).toMatch(/tools +warning +missing: restic; use --install-packages/)
     expect(await host.ok('ls /opt /etc/keelson 2>/dev/null || true')).not.toContain('keelson')
   })
 
