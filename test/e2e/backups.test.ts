@@ -14,6 +14,11 @@ it('survives a killed coordinator, and restores from the target and its key alon
   const pool = await poolDirectory(cluster, 'pool')
   await ask(`pool create main --node ${cluster.node} --kind FILE_THIN --path ${pool}`)
   await ask(`${connect} --save-key ${key}`)
+  expect(await cluster.keelson('backup', 'status')).toMatchObject({
+    code: 0,
+    stdout: '',
+    stderr: 'no VMs or volumes\n',
+  })
   const data = randomBytes(4 * 2 ** 20)
   const created = await ask('volume create data --size 4MiB')
   await writeFile(created.volume.status.replicas[0].devicePath, data, { flag: 'r+', flush: true })

@@ -54,5 +54,8 @@ export const status = defineVerb({
       names: sources.map(({ subject }) => subject),
       human: (style) => renderTable(columns(style.nowMs), sources, style),
     })
+    const isTable = session.format === 'table' || session.format === 'wide'
+    if (isTable && sources.length === 0)
+      session.progress.note(atRisk ? 'no VMs or volumes at risk' : 'no VMs or volumes')
   },
 })
