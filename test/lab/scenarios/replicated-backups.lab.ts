@@ -8,10 +8,10 @@ import { temporaryDirectory } from '../../programs/index.ts'
 import { startLabCluster } from '../cluster.ts'
 import { OUTSIDE, startLab } from '../index.ts'
 import { readSum, write } from './data.ts'
-import { isEqual } from './replicas.ts'
+import { connectedTo, isEqual } from './replicas.ts'
 import { PATIENT } from './storage-cluster.ts'
 
-it('reads the secondary incrementally, and restores to both replicas', async () => {
+it('reads the secondary incrementally, or the primary if degraded, and restores both', async () => {
   await using s3 = await startSeaweedFs()
   await using files = await temporaryDirectory()
   await using lab = await startLab({
@@ -51,5 +51,20 @@ it('reads the secondary incrementally, and restores to both replicas', async () 
     await keelson(`volume attach copy --node ${node}`)
     expect(await readSum(lab.host(node), 'copy')).toBe(sum)
     await keelson('volume detach copy')
+  }
+
+  // n2 stays online and has the base snapshot, but misses the next write.
+  lab.cut('n1', 'n2')
+  const degradedSum = await write(lab.host('n1'), 'data', 'degraded')
+  await cluster.untilVolume('data', connectedTo('n2', false))
+  expect(await backUp('partitioned')).toMatchObject({ node: 'n1', layers: 1 })
+  await lab.host('n2').powerCut()
+  await cluster.untilNode('n2', 'OFFLINE')
+  const aloneSum = await write(lab.host('n1'), 'data', 'alone')
+  expect(await backUp('alone')).toMatchObject({ node: 'n1', layers: 2 })
+  for (const [name, expected] of Object.entries({ partitioned: degradedSum, alone: aloneSum })) {
+    await keelson(`backup restore ${name} --to ${name} --replicas 1`)
+    await keelson(`volume attach ${name} --node n1`)
+    expect(await readSum(lab.host('n1'), name)).toBe(expected)
   }
 })
