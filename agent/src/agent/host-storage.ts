@@ -1,7 +1,6 @@
 /** The storage of a real host: a driver for each kind of pool it has the tools and modules for. */
-import { access } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type CommandRunner, findTool, missingTool } from '@keelson/shared/exec'
+import { type CommandRunner, exists, findTool, missingTool } from '@keelson/shared/exec'
 import type { StoragePoolKind } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import {
@@ -80,11 +79,4 @@ async function loadModule(runner: CommandRunner, name: string): Promise<void> {
   if ((await exists(`/sys/module/${name}`)) || !(await findTool('modprobe'))) return
   const args = ['--quiet', name]
   await runner.run({ file: 'modprobe', args, timeoutMs: 30_000 }).catch(() => undefined)
-}
-
-async function exists(path: string): Promise<boolean> {
-  return access(path).then(
-    () => true,
-    () => false,
-  )
 }

@@ -1,6 +1,8 @@
 /** Gives a VM's VNC socket, whose path libvirt chooses at each start, a fixed name. */
-import { access, rm, symlink } from 'node:fs/promises'
+
+import { rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
+import { exists } from '@keelson/shared/exec'
 import type { Situation } from './plan-context.ts'
 import { findProcess } from './process.ts'
 
@@ -16,11 +18,4 @@ export async function linkDisplay({ host, seen, uid }: Situation, sysroot: strin
   // libvirt is in another mount namespace than the agent.
   const pid = await findProcess(uid, sysroot)
   if (pid !== undefined) await symlink(join(sysroot, 'proc', String(pid), 'root', socket), link)
-}
-
-function exists(path: string): Promise<boolean> {
-  return access(path).then(
-    () => true,
-    () => false,
-  )
 }

@@ -1,9 +1,8 @@
-import { constants } from 'node:fs'
-import { access, open, rename, rm } from 'node:fs/promises'
+import { open, rename, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { ClusterServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { syncDirectory } from '@keelson/shared/exec'
+import { exists, syncDirectory } from '@keelson/shared/exec'
 import { duration, exactSize } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'
 import { argument, defineVerb, type Session, streamEnd, toggle } from '../../verb/index.ts'
@@ -44,13 +43,6 @@ export const backup = defineVerb({
     }
   },
 })
-
-async function exists(path: string): Promise<boolean> {
-  return access(path, constants.F_OK).then(
-    () => true,
-    () => false,
-  )
-}
 
 /** Writes the stream to a new file and syncs it; a leftover of an earlier try is replaced. */
 async function receive(
