@@ -64,6 +64,7 @@ function recalledTerm(
       readings: createReadingLog(),
       holdersOf: async () => undefined,
       openConsole: () => undefined,
+      hasDisplays: () => false,
       captureScreen: refuseLater,
       expel: refuse,
       stop: () => undefined,

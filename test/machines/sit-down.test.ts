@@ -62,7 +62,7 @@ it('whoever comes later takes over, also from a pipe', async () => {
   await expect.poll(shown).toMatch(/another client has taken over .*ended with 6\r\n icanon/s)
 })
 
-it('serves the display to a VNC viewer on a private socket', async () => {
+it('serves the display to a VNC viewer on a private socket, also while a second command starts', async () => {
   const path = join(cluster.directory, 'web.vnc')
   const { shown, type } = sitDown(`vm vnc web --socket ${path}`)
   await expect.poll(shown).toContain(`is available at ${path}`)
@@ -71,6 +71,10 @@ it('serves the display to a VNC viewer on a private socket', async () => {
   let received = ''
   viewer.setEncoding('latin1').on('data', (text) => (received += text))
   await expect.poll(() => received).toBe('RFB 003.008\n')
+  const second = sitDown(`vm vnc web --socket ${path}2`)
+  await expect.poll(second.shown).toContain('Connect a VNC viewer')
+  second.type('\x03')
+  await expect.poll(() => existsSync(`${path}2`)).toBe(false)
   // The version, the security type "None" and a shared session. The reply names the desktop.
   viewer.write('RFB 003.008\n\x01\x01')
   await expect.poll(() => received).toContain('QEMU')

@@ -1,4 +1,4 @@
-/** Actions on user and join tokens. These calls have no dry run. */
+/** Actions on user and join tokens. */
 import type { Role, UserToken } from '@keelson/shared/model'
 import {
   ask,
@@ -6,7 +6,6 @@ import {
   createUserToken,
   deleteJoinToken,
   deleteUserToken,
-  getTenant,
 } from '@keelson/shared/web'
 import { cli, TENANT_FIELD } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
@@ -41,17 +40,10 @@ export const CREATE_TOKEN: Action<Managed> = {
   commandOf: (_, { days, role, tenant, user }) =>
     cli('cluster token create', [], { user, role, tenant, 'valid-for': days && `${days}d` }),
   async run(_, { days, role, tenant = '', user = '' }, dryRun, { onSecret }) {
-    if (tenant) await ask(getTenant, { name: tenant })
-    if (!dryRun) {
-      const validForSeconds = Number(days) * DAY_SECONDS
-      const { token } = await ask(createUserToken, {
-        user,
-        role: role as Role,
-        tenant,
-        validForSeconds,
-      })
-      onSecret?.(token)
-    }
+    const validForSeconds = Number(days) * DAY_SECONDS
+    const request = { user, role: role as Role, tenant, validForSeconds, dryRun }
+    const { token } = await ask(createUserToken, request)
+    onSecret?.(token)
     return `${user}: ${role} of ${tenant ? `tenant ${tenant}` : 'the whole cluster'}. ${SHOWN_ONCE}`
   },
 }
@@ -63,7 +55,7 @@ export const REVOKE_TOKEN: Action<Managed & UserToken> = {
   method: 'DeleteUserToken',
   commandOf: ({ id }) => cli('cluster token delete', [id]),
   async run({ id, user }, _, dryRun) {
-    if (!dryRun) await ask(deleteUserToken, { id })
+    await ask(deleteUserToken, { id, dryRun })
     return `stops working for ${user}, and its browser sessions end`
   },
 }
@@ -76,10 +68,8 @@ export const CREATE_JOIN_TOKEN: Action<Managed> = {
   fieldsOf: () => [{ name: 'node', label: 'Node name', kind: 'text', placeholder: 'Any' }],
   commandOf: (_, { node }) => cli('cluster join-token create', [], { node, uses: '1' }),
   async run(_, { node = '' }, dryRun, { onSecret }) {
-    if (!dryRun) {
-      const { token } = await ask(createJoinToken, { node, uses: 1 })
-      onSecret?.(token)
-    }
+    const { token } = await ask(createJoinToken, { node, uses: 1, dryRun })
+    onSecret?.(token)
     return `One node can join within an hour, with keelson-agent run --server HOST:PORT --join-token-file FILE. ${SHOWN_ONCE}`
   },
 }
@@ -91,7 +81,7 @@ export const REVOKE_JOIN_TOKEN: Action<Managed> = {
   method: 'DeleteJoinToken',
   commandOf: ({ meta }) => cli('cluster join-token delete', [meta.name]),
   async run({ meta }, _, dryRun) {
-    if (!dryRun) await ask(deleteJoinToken, { id: meta.name })
+    await ask(deleteJoinToken, { id: meta.name, dryRun })
     return 'admits no more nodes; nodes that have joined stay'
   },
 }

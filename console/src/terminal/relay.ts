@@ -1,4 +1,5 @@
 /** Input and error handling for the serial console and the display. */
+import { MAX_CONSOLE_INPUT_BYTES } from '@keelson/shared/model'
 import { ask, Refusal, writeConsole } from '@keelson/shared/web'
 
 /** Sends input in order. */
@@ -8,8 +9,6 @@ export interface Input {
   /** Queues a copy of `bytes`. */
   write(bytes: Uint8Array): void
 }
-
-const MAX_WRITE_BYTES = 65_536
 
 /** Keeps one WriteConsole call in flight, because concurrent calls could overtake each other. */
 export function createInput(signal: AbortSignal): Input {
@@ -22,8 +21,8 @@ export function createInput(signal: AbortSignal): Input {
     isSending = true
     try {
       while (queued !== '') {
-        const input = btoa(queued.slice(0, MAX_WRITE_BYTES))
-        queued = queued.slice(MAX_WRITE_BYTES)
+        const input = btoa(queued.slice(0, MAX_CONSOLE_INPUT_BYTES))
+        queued = queued.slice(MAX_CONSOLE_INPUT_BYTES)
         await ask(writeConsole, { console, input }, signal)
       }
     } catch {

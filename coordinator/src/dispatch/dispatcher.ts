@@ -48,6 +48,8 @@ export interface Dispatcher {
   holdersOf(node: string, volumeUids: readonly string[]): Promise<readonly string[] | undefined>
   /** Opens the console of a machine on its host; undefined if that opens none. */
   openConsole(node: string, machineUid: string, kind?: ConsoleKind): Console | undefined
+  /** Whether the node is connected and relays VNC displays. */
+  hasDisplays(node: string): boolean
   /** What the screen of a machine on a host shows; raises as `Screens.capture`. */
   captureScreen(node: string, machineUid: string): Promise<Uint8Array>
   /** Ends the session of a host that was judged offline: it comes back with a full report. */
@@ -66,7 +68,6 @@ const AT_ONCE: ReadonlySet<AgentMessage['type']> = new Set(['heartbeat', 'consol
 /** Starts dispatch on a pipeline. */
 export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const { admission, clock, heartbeatIntervalMs, pipeline } = options
-  const { state } = pipeline
   const sessions = new Map<string, Session>()
   const readings = createReadingLog()
   const holders = createQuestions<readonly string[]>(clock, HOLDERS_MS)
@@ -86,7 +87,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   async function begin(link: AgentLink, hello: Hello, isOver: () => boolean): Promise<Session> {
     if (link.turn) await link.turn()
     const session = await door.letIn(link, hello, isOver)
-    send(session, welcomeTo(state, link.node, heartbeatIntervalMs))
+    send(session, welcomeTo(pipeline.state, link.node, heartbeatIntervalMs))
     // Always sent on a new session: what the agent has may be of this generation and still differ,
     // when the number was given once before the state was restored from a backup.
     documents.sendNow(session)
@@ -142,6 +143,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
       if (!session || !canOpen(session, kind)) return undefined
       return consoles.open(session.link, machineUid, (message) => send(session, message), kind)
     },
+    hasDisplays: (node) => canOpen(sessions.get(node), 'display'),
     captureScreen: (node, machineUid) => screens.capture(sessions.get(node), machineUid),
     presence: (node) => presenceOf(sessions.get(node), door.arrivedAt(node), clock),
     expel(node) {
@@ -158,8 +160,9 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   }
 }
 
-function canOpen(session: Session, kind: ConsoleKind | undefined): boolean {
-  return !session.over && (kind === 'display' ? session.opensDisplays : session.opensConsoles)
+function canOpen(session: Session | undefined, kind: ConsoleKind | undefined): boolean {
+  if (!session || session.over) return false
+  return kind === 'display' ? session.opensDisplays : session.opensConsoles
 }
 
 async function recordReport(

@@ -592,7 +592,7 @@ export const backupCluster: Method<object, BackupClusterResponse> = {
   answer: () => BackupClusterResponseShape,
 }
 
-export const createJoinToken: Method<{ readonly validForSeconds?: number; readonly uses?: number; readonly node?: string }, CreateJoinTokenResponse> = {
+export const createJoinToken: Method<{ readonly validForSeconds?: number; readonly uses?: number; readonly node?: string; readonly dryRun?: boolean }, CreateJoinTokenResponse> = {
   path: '/keelson.v1.ClusterService/CreateJoinToken',
   answer: () => CreateJoinTokenResponseShape,
 }
@@ -602,12 +602,12 @@ export const listJoinTokens: Method<object, ListJoinTokensResponse> = {
   answer: () => ListJoinTokensResponseShape,
 }
 
-export const deleteJoinToken: Method<{ readonly id?: string }, DeleteJoinTokenResponse> = {
+export const deleteJoinToken: Method<{ readonly id?: string; readonly dryRun?: boolean }, DeleteJoinTokenResponse> = {
   path: '/keelson.v1.ClusterService/DeleteJoinToken',
   answer: () => DeleteJoinTokenResponseShape,
 }
 
-export const createUserToken: Method<{ readonly user?: string; readonly role?: model.Role; readonly validForSeconds?: number; readonly tenant?: string }, CreateUserTokenResponse> = {
+export const createUserToken: Method<{ readonly user?: string; readonly role?: model.Role; readonly validForSeconds?: number; readonly tenant?: string; readonly dryRun?: boolean }, CreateUserTokenResponse> = {
   path: '/keelson.v1.ClusterService/CreateUserToken',
   answer: () => CreateUserTokenResponseShape,
 }
@@ -617,7 +617,7 @@ export const listUserTokens: Method<object, ListUserTokensResponse> = {
   answer: () => ListUserTokensResponseShape,
 }
 
-export const deleteUserToken: Method<{ readonly id?: string }, DeleteUserTokenResponse> = {
+export const deleteUserToken: Method<{ readonly id?: string; readonly dryRun?: boolean }, DeleteUserTokenResponse> = {
   path: '/keelson.v1.ClusterService/DeleteUserToken',
   answer: () => DeleteUserTokenResponseShape,
 }
@@ -652,7 +652,7 @@ export const openConsole: Method<{ readonly virtualMachine?: string }, OpenConso
   answer: () => OpenConsoleResponseShape,
 }
 
-export const openDisplay: Method<{ readonly virtualMachine?: string }, OpenDisplayResponse> = {
+export const openDisplay: Method<{ readonly virtualMachine?: string; readonly dryRun?: boolean }, OpenDisplayResponse> = {
   path: '/keelson.v1.ConsoleService/OpenDisplay',
   answer: () => OpenDisplayResponseShape,
 }

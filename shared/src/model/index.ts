@@ -2,6 +2,7 @@
 // Most types are made of the contract; those that have more than it are in files of this room.
 export type * from '../gen/model/index.ts'
 export type { JoinToken, UserToken } from './cluster.ts'
+export * from './console.ts'
 export * from './desired-delta.ts'
 export type { Event } from './event.ts'
 export * from './event.ts'

@@ -3,13 +3,12 @@ import { createServer, type ListenOptions, type Server, type Socket } from 'node
 import { resolve } from 'node:path'
 import { ConsoleServiceService } from '@keelson/shared/api'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import { MAX_CONSOLE_INPUT_BYTES } from '@keelson/shared/model'
 import type { Client } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { outcomeView } from '../../resource/index.ts'
 import { argument, defineVerb, streamEnd, text, wholeNumber } from '../../verb/index.ts'
 import { waitForStart } from './wait.ts'
-
-const MAX_WRITE_BYTES = 65_536
 
 /** `vm vnc`. */
 export const vnc = defineVerb({
@@ -52,14 +51,14 @@ export const vnc = defineVerb({
   },
 })
 
-/** Waits for the VNC greeting, so that a refusal appears here and not as a viewer's disconnect. */
+/** Reports a refusal before a viewer connects. The dry run leaves the current viewer connected. */
 async function checkDisplay(
   client: Client,
   virtualMachine: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const stream = client.stream(ConsoleServiceService.openDisplay, { virtualMachine }, signal)
-  for await (const { output } of stream) if (output.length > 0) return
+  const request = { virtualMachine, dryRun: true }
+  for await (const _ of client.stream(ConsoleServiceService.openDisplay, request, signal)) return
 }
 
 /** Resolves to the address to give a viewer. */
@@ -88,10 +87,10 @@ async function relay(
   viewer.on('error', () => closed.abort()).on('close', () => closed.abort())
   const sendInput = async (console: string) => {
     for await (const input of viewer)
-      for (let from = 0; from < input.length; from += MAX_WRITE_BYTES)
+      for (let from = 0; from < input.length; from += MAX_CONSOLE_INPUT_BYTES)
         await client.call(ConsoleServiceService.writeConsole, {
           console,
-          input: input.subarray(from, from + MAX_WRITE_BYTES),
+          input: input.subarray(from, from + MAX_CONSOLE_INPUT_BYTES),
         })
   }
   try {

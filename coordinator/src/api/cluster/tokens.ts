@@ -27,15 +27,17 @@ export function tokenHandlers({
   rng,
 }: TokenApiOptions): ServiceHandlers<typeof ClusterServiceService> {
   return {
-    async createJoinToken(request, context) {
+    async createJoinToken({ dryRun = false, ...request }, context) {
       const { actor, term } = changing(current, context)
       const { admission, pipeline } = term
       const token = createJoinToken(rng, caFingerprint)
       const validForMs = (request.validForSeconds || DEFAULT_JOIN_TOKEN_SECONDS) * 1000
-      const { record } = await pipeline.submit(
-        createJoinTokenCommand(admission, actor, token, { ...request, validForMs }),
-      )
-      return { token: token.text, joinToken: publicJoinToken(record('joinToken', token.id)!) }
+      const command = createJoinTokenCommand(admission, actor, token, { ...request, validForMs })
+      const { record } = await pipeline.submit({ ...command, dryRun })
+      return {
+        token: dryRun ? '' : token.text,
+        joinToken: publicJoinToken(record('joinToken', token.id)!),
+      }
     },
 
     async listJoinTokens(_request, context) {
@@ -46,24 +48,26 @@ export function tokenHandlers({
       return { joinTokens }
     },
 
-    async deleteJoinToken({ id }, context) {
-      await changing(current, context).submit('DeleteJoinToken', { id })
+    async deleteJoinToken({ dryRun = false, id }, context) {
+      await changing(current, context).submit('DeleteJoinToken', { id, dryRun })
       return {}
     },
 
-    async createUserToken(request, context) {
+    async createUserToken({ dryRun = false, ...request }, context) {
       const { actor, term } = changing(current, context)
       const { admission, pipeline } = term
       const token = createUserToken(rng)
-      const { record } = await pipeline.submit(
-        createUserTokenCommand(admission, actor, token, {
-          user: request.user,
-          role: roleCodec.read(request.role, 'role'),
-          validForMs: request.validForSeconds * 1000,
-          tenant: request.tenant,
-        }),
-      )
-      return { token: token.text, userToken: publicUserToken(record('userToken', token.id)!) }
+      const command = createUserTokenCommand(admission, actor, token, {
+        user: request.user,
+        role: roleCodec.read(request.role, 'role'),
+        validForMs: request.validForSeconds * 1000,
+        tenant: request.tenant,
+      })
+      const { record } = await pipeline.submit({ ...command, dryRun })
+      return {
+        token: dryRun ? '' : token.text,
+        userToken: publicUserToken(record('userToken', token.id)!),
+      }
     },
 
     async listUserTokens(_request, context) {
@@ -74,8 +78,8 @@ export function tokenHandlers({
       return { userTokens }
     },
 
-    async deleteUserToken({ id }, context) {
-      await changing(current, context).submit('DeleteUserToken', { id })
+    async deleteUserToken({ dryRun = false, id }, context) {
+      await changing(current, context).submit('DeleteUserToken', { id, dryRun })
       return {}
     },
   }

@@ -3,13 +3,11 @@ import { randomUUID } from 'node:crypto'
 import type { ConsoleServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
-import type { VirtualMachine } from '@keelson/shared/model'
+import { MAX_CONSOLE_INPUT_BYTES, type VirtualMachine } from '@keelson/shared/model'
 import type { Console } from '../../dispatch/index.ts'
 import { findMachine, ON_A_HOST } from '../../kinds/index.ts'
 import { admin } from '../access.ts'
 import type { CurrentTerm, Term } from '../term.ts'
-
-const MOST_INPUT_BYTES = 65_536
 
 /** ConsoleService. */
 export function consoleHandlers(
@@ -34,12 +32,13 @@ export function consoleHandlers(
         open.delete(id)
       }
     },
-    async *openDisplay({ virtualMachine: name }, context) {
+    async *openDisplay({ dryRun, virtualMachine: name }, context) {
       const user = admin(context)
       const { dispatcher, pipeline } = current(context)
       const vm = findMachine(pipeline.state, name)
       const { uid } = vm.meta
       const node = hostOf(vm)
+      if (dryRun && dispatcher.hasDisplays(node)) return
       const console = dispatcher.openConsole(node, uid, 'display')
       if (!console)
         throw new KeelsonError(
@@ -62,10 +61,10 @@ export function consoleHandlers(
     },
     async writeConsole({ console: id, input }, context) {
       const user = admin(context)
-      if (input.length > MOST_INPUT_BYTES)
+      if (input.length > MAX_CONSOLE_INPUT_BYTES)
         throw new KeelsonError(
           'INVALID_ARGUMENT',
-          `input: ${input.length} bytes are more than ${MOST_INPUT_BYTES}`,
+          `input: ${input.length} bytes are more than ${MAX_CONSOLE_INPUT_BYTES}`,
         )
       const known = open.get(id)
       if (known?.user !== user)

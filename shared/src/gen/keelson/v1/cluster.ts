@@ -342,7 +342,7 @@ export interface CreateSignInCodeRequest {
 
 /** A code. */
 export interface CreateSignInCodeResponse {
-  /** The secret text; shown only here. */
+  /** The secret text; shown only here. Empty for a dry run. */
   code: string;
   /** Expiry time. */
   expiresAt: Date | undefined;
@@ -436,11 +436,16 @@ export interface CreateJoinTokenRequest {
   uses: number;
   /** Name of the only node that may join with it; empty for any. */
   node: string;
+  /**
+   * Validate the request without changing anything. Over gRPC, coordinators before 0.3.0
+   * ignore this.
+   */
+  dryRun?: boolean | undefined;
 }
 
 /** The join token. */
 export interface CreateJoinTokenResponse {
-  /** The secret text for the agent; shown only here. */
+  /** The secret text for the agent; shown only here. Empty for a dry run. */
   token: string;
   /** The token without its secret. */
   joinToken: JoinToken | undefined;
@@ -460,6 +465,11 @@ export interface ListJoinTokensResponse {
 export interface DeleteJoinTokenRequest {
   /** Its id. */
   id: string;
+  /**
+   * Validate the request without changing anything. Over gRPC, coordinators before 0.3.0
+   * ignore this.
+   */
+  dryRun?: boolean | undefined;
 }
 
 /** No fields. */
@@ -476,11 +486,16 @@ export interface CreateUserTokenRequest {
   validForSeconds: number;
   /** Restricts the token to this tenant and its descendants; empty for a cluster-wide token. */
   tenant: string;
+  /**
+   * Validate the request without changing anything. Over gRPC, coordinators before 0.3.0
+   * ignore this.
+   */
+  dryRun?: boolean | undefined;
 }
 
 /** The user token. */
 export interface CreateUserTokenResponse {
-  /** The secret text for the user; shown only here. */
+  /** The secret text for the user; shown only here. Empty for a dry run. */
   token: string;
   /** The token without its secret. */
   userToken: UserToken | undefined;
@@ -500,6 +515,11 @@ export interface ListUserTokensResponse {
 export interface DeleteUserTokenRequest {
   /** Its id. */
   id: string;
+  /**
+   * Validate the request without changing anything. Over gRPC, coordinators before 0.3.0
+   * ignore this.
+   */
+  dryRun?: boolean | undefined;
 }
 
 /** No fields. */
@@ -3305,7 +3325,7 @@ export const BackupClusterResponse: MessageFns<BackupClusterResponse> = {
 };
 
 function createBaseCreateJoinTokenRequest(): CreateJoinTokenRequest {
-  return { validForSeconds: 0, uses: 0, node: "" };
+  return { validForSeconds: 0, uses: 0, node: "", dryRun: undefined };
 }
 
 export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
@@ -3318,6 +3338,9 @@ export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
     }
     if (message.node !== "") {
       writer.uint32(26).string(message.node);
+    }
+    if (message.dryRun !== undefined) {
+      writer.uint32(32).bool(message.dryRun);
     }
     return writer;
   },
@@ -3359,6 +3382,14 @@ export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
             message.node = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3380,6 +3411,11 @@ export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
         : 0,
       uses: isSet(object.uses) ? globalThis.Number(object.uses) : 0,
       node: isSet(object.node) ? globalThis.String(object.node) : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : undefined,
     };
   },
 
@@ -3394,6 +3430,9 @@ export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
     if (message.node !== "") {
       obj.node = message.node;
     }
+    if (message.dryRun !== undefined) {
+      obj.dryRun = message.dryRun;
+    }
     return obj;
   },
 
@@ -3405,6 +3444,7 @@ export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
     message.validForSeconds = object.validForSeconds ?? 0;
     message.uses = object.uses ?? 0;
     message.node = object.node ?? "";
+    message.dryRun = object.dryRun ?? undefined;
     return message;
   },
 };
@@ -3626,13 +3666,16 @@ export const ListJoinTokensResponse: MessageFns<ListJoinTokensResponse> = {
 };
 
 function createBaseDeleteJoinTokenRequest(): DeleteJoinTokenRequest {
-  return { id: "" };
+  return { id: "", dryRun: undefined };
 }
 
 export const DeleteJoinTokenRequest: MessageFns<DeleteJoinTokenRequest> = {
   encode(message: DeleteJoinTokenRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.id !== "") {
       writer.uint32(10).string(message.id);
+    }
+    if (message.dryRun !== undefined) {
+      writer.uint32(16).bool(message.dryRun);
     }
     return writer;
   },
@@ -3658,6 +3701,14 @@ export const DeleteJoinTokenRequest: MessageFns<DeleteJoinTokenRequest> = {
             message.id = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3671,13 +3722,23 @@ export const DeleteJoinTokenRequest: MessageFns<DeleteJoinTokenRequest> = {
   },
 
   fromJSON(object: any): DeleteJoinTokenRequest {
-    return { id: isSet(object.id) ? globalThis.String(object.id) : "" };
+    return {
+      id: isSet(object.id) ? globalThis.String(object.id) : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : undefined,
+    };
   },
 
   toJSON(message: DeleteJoinTokenRequest): unknown {
     const obj: any = {};
     if (message.id !== "") {
       obj.id = message.id;
+    }
+    if (message.dryRun !== undefined) {
+      obj.dryRun = message.dryRun;
     }
     return obj;
   },
@@ -3688,6 +3749,7 @@ export const DeleteJoinTokenRequest: MessageFns<DeleteJoinTokenRequest> = {
   fromPartial<I extends Exact<DeepPartial<DeleteJoinTokenRequest>, I>>(object: I): DeleteJoinTokenRequest {
     const message = createBaseDeleteJoinTokenRequest();
     message.id = object.id ?? "";
+    message.dryRun = object.dryRun ?? undefined;
     return message;
   },
 };
@@ -3745,7 +3807,7 @@ export const DeleteJoinTokenResponse: MessageFns<DeleteJoinTokenResponse> = {
 };
 
 function createBaseCreateUserTokenRequest(): CreateUserTokenRequest {
-  return { user: "", role: 0, validForSeconds: 0, tenant: "" };
+  return { user: "", role: 0, validForSeconds: 0, tenant: "", dryRun: undefined };
 }
 
 export const CreateUserTokenRequest: MessageFns<CreateUserTokenRequest> = {
@@ -3761,6 +3823,9 @@ export const CreateUserTokenRequest: MessageFns<CreateUserTokenRequest> = {
     }
     if (message.tenant !== "") {
       writer.uint32(34).string(message.tenant);
+    }
+    if (message.dryRun !== undefined) {
+      writer.uint32(40).bool(message.dryRun);
     }
     return writer;
   },
@@ -3810,6 +3875,14 @@ export const CreateUserTokenRequest: MessageFns<CreateUserTokenRequest> = {
             message.tenant = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3832,6 +3905,11 @@ export const CreateUserTokenRequest: MessageFns<CreateUserTokenRequest> = {
         ? globalThis.Number(object.valid_for_seconds)
         : 0,
       tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : undefined,
     };
   },
 
@@ -3849,6 +3927,9 @@ export const CreateUserTokenRequest: MessageFns<CreateUserTokenRequest> = {
     if (message.tenant !== "") {
       obj.tenant = message.tenant;
     }
+    if (message.dryRun !== undefined) {
+      obj.dryRun = message.dryRun;
+    }
     return obj;
   },
 
@@ -3861,6 +3942,7 @@ export const CreateUserTokenRequest: MessageFns<CreateUserTokenRequest> = {
     message.role = object.role ?? 0;
     message.validForSeconds = object.validForSeconds ?? 0;
     message.tenant = object.tenant ?? "";
+    message.dryRun = object.dryRun ?? undefined;
     return message;
   },
 };
@@ -4082,13 +4164,16 @@ export const ListUserTokensResponse: MessageFns<ListUserTokensResponse> = {
 };
 
 function createBaseDeleteUserTokenRequest(): DeleteUserTokenRequest {
-  return { id: "" };
+  return { id: "", dryRun: undefined };
 }
 
 export const DeleteUserTokenRequest: MessageFns<DeleteUserTokenRequest> = {
   encode(message: DeleteUserTokenRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.id !== "") {
       writer.uint32(10).string(message.id);
+    }
+    if (message.dryRun !== undefined) {
+      writer.uint32(16).bool(message.dryRun);
     }
     return writer;
   },
@@ -4114,6 +4199,14 @@ export const DeleteUserTokenRequest: MessageFns<DeleteUserTokenRequest> = {
             message.id = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4127,13 +4220,23 @@ export const DeleteUserTokenRequest: MessageFns<DeleteUserTokenRequest> = {
   },
 
   fromJSON(object: any): DeleteUserTokenRequest {
-    return { id: isSet(object.id) ? globalThis.String(object.id) : "" };
+    return {
+      id: isSet(object.id) ? globalThis.String(object.id) : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : undefined,
+    };
   },
 
   toJSON(message: DeleteUserTokenRequest): unknown {
     const obj: any = {};
     if (message.id !== "") {
       obj.id = message.id;
+    }
+    if (message.dryRun !== undefined) {
+      obj.dryRun = message.dryRun;
     }
     return obj;
   },
@@ -4144,6 +4247,7 @@ export const DeleteUserTokenRequest: MessageFns<DeleteUserTokenRequest> = {
   fromPartial<I extends Exact<DeepPartial<DeleteUserTokenRequest>, I>>(object: I): DeleteUserTokenRequest {
     const message = createBaseDeleteUserTokenRequest();
     message.id = object.id ?? "";
+    message.dryRun = object.dryRun ?? undefined;
     return message;
   },
 };

@@ -45,6 +45,8 @@ export interface OpenConsoleResponse {
 export interface OpenDisplayRequest {
   /** Name of the VM. */
   virtualMachine: string;
+  /** Validate the request and end the stream, without disconnecting the current viewer. */
+  dryRun?: boolean | undefined;
 }
 
 /** VNC server output. */
@@ -240,13 +242,16 @@ export const OpenConsoleResponse: MessageFns<OpenConsoleResponse> = {
 };
 
 function createBaseOpenDisplayRequest(): OpenDisplayRequest {
-  return { virtualMachine: "" };
+  return { virtualMachine: "", dryRun: undefined };
 }
 
 export const OpenDisplayRequest: MessageFns<OpenDisplayRequest> = {
   encode(message: OpenDisplayRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.virtualMachine !== "") {
       writer.uint32(10).string(message.virtualMachine);
+    }
+    if (message.dryRun !== undefined) {
+      writer.uint32(16).bool(message.dryRun);
     }
     return writer;
   },
@@ -272,6 +277,14 @@ export const OpenDisplayRequest: MessageFns<OpenDisplayRequest> = {
             message.virtualMachine = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -291,6 +304,11 @@ export const OpenDisplayRequest: MessageFns<OpenDisplayRequest> = {
         : isSet(object.virtual_machine)
         ? globalThis.String(object.virtual_machine)
         : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : undefined,
     };
   },
 
@@ -298,6 +316,9 @@ export const OpenDisplayRequest: MessageFns<OpenDisplayRequest> = {
     const obj: any = {};
     if (message.virtualMachine !== "") {
       obj.virtualMachine = message.virtualMachine;
+    }
+    if (message.dryRun !== undefined) {
+      obj.dryRun = message.dryRun;
     }
     return obj;
   },
@@ -308,6 +329,7 @@ export const OpenDisplayRequest: MessageFns<OpenDisplayRequest> = {
   fromPartial<I extends Exact<DeepPartial<OpenDisplayRequest>, I>>(object: I): OpenDisplayRequest {
     const message = createBaseOpenDisplayRequest();
     message.virtualMachine = object.virtualMachine ?? "";
+    message.dryRun = object.dryRun ?? undefined;
     return message;
   },
 };
