@@ -10,7 +10,6 @@ import { rolldown } from 'rolldown'
 
 const ROOT = resolve(import.meta.dirname, '..')
 const TARGET = join(ROOT, 'dist/console')
-const FONTS = 'node_modules/@fontsource-variable/atkinson-hyperlegible'
 
 await using bundle = await rolldown({
   cwd: ROOT,
@@ -33,9 +32,6 @@ const files = new Map<string, string | Buffer>([
   ),
   ['theme.js', read('console/theme.js')],
   ['style.css', styles.map((path) => read(path).toString()).join('\n')],
-  ['text.woff2', read(`${FONTS}-next/files/atkinson-hyperlegible-next-latin-wght-normal.woff2`)],
-  ['mono.woff2', read(`${FONTS}-mono/files/atkinson-hyperlegible-mono-latin-wght-normal.woff2`)],
-  ['fonts-license.txt', read(`${FONTS}-next/LICENSE`)],
   ['novnc-license.txt', read('node_modules/@novnc/novnc/LICENSE.txt')],
 ])
 const directory = hash(

@@ -33,7 +33,7 @@ export function createPlot(place: HTMLElement, onPoint: (time: number | undefine
     stroke: () => style().outlineColor,
     grid: { stroke: () => style().borderColor, width: 1 },
     ticks: { show: false },
-    font: '11px Text',
+    font: `11px ${style().fontFamily}`,
   }
   const write = (time: number) =>
     data && data.to - data.from > DAY_MS

@@ -19,7 +19,7 @@ export function openTerminal(
   const terminal = new Terminal({
     ...SIZE,
     cursorBlink: true,
-    fontFamily: 'Mono, monospace',
+    fontFamily: getComputedStyle(place).getPropertyValue('--mono'),
     fontSize: 14,
     screenReaderMode: true,
     scrollback: 5_000,

@@ -16,13 +16,12 @@ const TYPES: Readonly<Record<string, string>> = {
   '.js': 'text/javascript; charset=utf-8',
   '.svg': 'image/svg+xml',
   '.txt': 'text/plain; charset=utf-8',
-  '.woff2': 'font/woff2',
 }
 
 /** Own files only, nothing written into the page, no request to anybody else, in nobody's frame. */
 const PROTECTION = {
   'content-security-policy': [
-    "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; connect-src 'self'",
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'",
     "img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
   ].join('; '),
   'cross-origin-opener-policy': 'same-origin',
@@ -53,8 +52,7 @@ export async function readPages(directory: string): Promise<Pages> {
     const path = url.replace(/[?#].*/s, '')
     const file = files.get(path === '/' ? '/index.html' : path)
     if (!file || (method !== 'GET' && method !== 'HEAD')) return false
-    const isZipped =
-      /\bgzip\b/.test(String(headers['accept-encoding'])) && file.type !== 'font/woff2'
+    const isZipped = /\bgzip\b/.test(String(headers['accept-encoding']))
     // Packed when somebody first asks: a start has no time for it.
     if (isZipped) file.zipped ??= gzipSync(file.raw, { level: 9 })
     const body = (isZipped && file.zipped) || file.raw
