@@ -1,5 +1,5 @@
 /** The address has page, filter and choice: every view can be sent to a colleague. */
-import { useEffect } from 'preact/hooks'
+import { useLayoutEffect } from 'preact/hooks'
 import { useRedraw } from './redraw.ts'
 
 /** "#/volumes/db?q=x" as its parts. */
@@ -31,7 +31,7 @@ export function to(...path: readonly string[]): string {
 /** The present address; the component is drawn anew when it changes. */
 export function useAddress(): Address {
   const redraw = useRedraw()
-  useEffect(() => {
+  useLayoutEffect(() => {
     addEventListener('hashchange', redraw)
     return () => removeEventListener('hashchange', redraw)
   }, [redraw])

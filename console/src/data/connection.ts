@@ -1,6 +1,6 @@
 /** Whether the coordinator is heard, and knows who is there. */
 import { serverNow } from '@keelson/shared/web'
-import { useEffect } from 'preact/hooks'
+import { useLayoutEffect } from 'preact/hooks'
 import { useRedraw } from '../redraw.ts'
 
 /** The state of the connection. */
@@ -29,7 +29,7 @@ export const connection = {
 /** The state of the connection as it changes. */
 export function useConnection(): Connection {
   const redraw = useRedraw()
-  useEffect(() => {
+  useLayoutEffect(() => {
     listeners.add(redraw)
     return () => void listeners.delete(redraw)
   }, [redraw])

@@ -1,5 +1,5 @@
 /** Keys of the whole page; those of a list go to whoever has said that it takes them. */
-import { useEffect, useRef } from 'preact/hooks'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import { PAGES } from '../pages/index.ts'
 import { Dialog } from '../parts/index.ts'
 
@@ -41,7 +41,7 @@ export interface FrameKeys {
 export function useFrameKeys({ dock, find, help }: FrameKeys): void {
   /** Kept while the frame is drawn anew between two keys. */
   const isGoing = useRef(false)
-  useEffect(() => {
+  useLayoutEffect(() => {
     const press = (event: KeyboardEvent) => {
       if ((event.ctrlKey || event.metaKey) && event.key === 'k') {
         event.preventDefault()
@@ -58,7 +58,7 @@ export function useFrameKeys({ dock, find, help }: FrameKeys): void {
         return
       }
       // A button or a link that has the focus takes it itself.
-      if (event.key === 'Enter' && target.closest('a, button')) return
+      if (event.key === 'Enter' && target.closest('a, button, summary')) return
       if (event.key === '/') {
         event.preventDefault()
         document.querySelector<HTMLElement>('main input[type=search]')?.focus()

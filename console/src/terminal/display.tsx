@@ -1,5 +1,5 @@
 /** A VM's graphical console, in a dialog. */
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { CopyCommand, Dialog } from '../parts/index.ts'
 import { describeFailure } from './relay.ts'
 import type { Viewer } from './vnc.ts'
@@ -43,7 +43,7 @@ export function DisplayDialog({ name, onClose }: Props) {
       })
     return () => abort.abort()
   }, [name, attempt])
-  useEffect(() => (viewer ?? firstButton.current)?.focus(), [viewer, endReason])
+  useLayoutEffect(() => (viewer ?? firstButton.current)?.focus(), [viewer, endReason])
 
   const sendCtrlAltDel = () => {
     viewer?.sendCtrlAltDel()

@@ -1,5 +1,5 @@
 /** The serial console of a machine above the page. */
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { CopyCommand, Dialog } from '../parts/index.ts'
 import { type Seat, sitDown } from './seat.ts'
 import type { PageTerminal } from './tty.ts'
@@ -39,7 +39,7 @@ export function TerminalDialog({
       terminal?.close()
     }
   }, [name, turn])
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (state.is === 'Over') again.current?.focus()
   }, [state])
   return (
