@@ -1,14 +1,24 @@
 /** What can be done to managed apps. Each is tried on the API server of Kubernetes first. */
+
 import { type App, type AppKind, namespaceOfTenant } from '@keelson/shared/model'
 import { applyApp, ask, deleteApp } from '@keelson/shared/web'
 import { many } from '../format.ts'
+import { shellQuote, withJsonInput } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { fieldsOfSchema, specWith } from './app-form.ts'
+
+const APPS_GROUP = 'apps.cozystack.io'
 
 /** How an app is called in requests. */
 export function appNamed({ meta }: Pick<App, 'meta'>) {
   const { kind = '', name = meta.name, namespace = '' } = meta.kubernetes ?? {}
   return { kind, name, namespace }
+}
+
+function kubectl(verb: string, app: App): string {
+  const { kind, name, namespace } = appNamed(app)
+  const resource = `${kind.toLowerCase()}.${APPS_GROUP}`
+  return ['kubectl', verb, resource, name, '--namespace', namespace].map(shellQuote).join(' ')
 }
 
 const taken = (what: string, warnings: readonly string[]) =>
@@ -33,6 +43,13 @@ export function orderOf(
     ],
     makes: ({ '/name': name, '/tenant': owner = '' }) =>
       `app/${namespaceOfTenant(owner)}/${kind.kind}/${name}`,
+    commandOf: (_, values) =>
+      withJsonInput('kubectl create -f -', {
+        apiVersion: `${APPS_GROUP}/v1alpha1`,
+        kind: kind.kind,
+        metadata: { name: values['/name'], namespace: namespaceOfTenant(values['/tenant'] ?? '') },
+        spec: specWith(schema, {}, values),
+      }),
     async run(_, values, dryRun) {
       const { '/name': name = '', '/tenant': owner = '' } = values
       const spec = JSON.stringify(specWith(schema, {}, values))
@@ -52,6 +69,12 @@ export function changeOf(kind: AppKind): Action<App> {
     method: 'ApplyApp',
     isForOne: true,
     fieldsOf: ([app]) => fieldsOfSchema(schema, JSON.parse(app?.spec || '{}')),
+    // The spec may contain passwords, so it is not an argument.
+    commandOf: (app, values) =>
+      withJsonInput(`${kubectl('patch', app)} --type json --patch-file /dev/stdin`, [
+        { op: 'test', path: '/metadata/generation', value: app.meta.generation },
+        { op: 'add', path: '/spec', value: specWith(schema, JSON.parse(app.spec), values) },
+      ]),
     async run(app, values, dryRun) {
       const spec = JSON.stringify(specWith(schema, JSON.parse(app.spec), values))
       const expectedGeneration = app.meta.generation
@@ -67,6 +90,7 @@ export const DELETE_APP: Action<App> = {
   done: 'is deleted',
   method: 'DeleteApp',
   loses: true,
+  commandOf: (app) => kubectl('delete', app),
   async run(row, _, dryRun) {
     const { app } = await ask(deleteApp, { ...appNamed(row), dryRun })
     const { objects, storage } = app?.status ?? { objects: [], storage: '' }

@@ -1,10 +1,13 @@
 /** What can be done with the things at hand; what cannot says why. */
+
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
 import { useIdentity, whyNot } from '../data/index.ts'
 import { toast } from '../parts/index.ts'
 import type { Action, Managed } from './action.ts'
 import { openAction } from './open.tsx'
 
-/** More are behind a menu. */
+/** The others are behind the More button. */
 const SHOWN = 4
 
 export function ActionButtons<Row extends Managed>({
@@ -24,56 +27,49 @@ export function ActionButtons<Row extends Managed>({
   readonly onDone?: () => void
 }) {
   const who = useIdentity().value
+  const [isExpanded, setExpanded] = useState(false)
   const hindranceOf = (action: Action<Row>) => {
     if (action.isForOne && rows.length > 1) return `One ${noun} at a time`
     const there = action.isElsewhere && rows.find(({ meta }) => meta.kubernetes !== undefined)
     if (there) return `${there.meta.name} is managed by Kubernetes: edit it there`
     return whyNot(who, action.method)
   }
-  const take = (action: Action<Row> | undefined) => {
-    if (!action) return
+  const take = (action: Action<Row>) => {
     const hindrance = hindranceOf(action)
     if (hindrance === undefined)
       openAction({ action, rows, noun, onClose: (isDone) => isDone && onDone?.() })
     else toast(hindrance)
   }
   const offered = actions.filter(({ appliesTo }) => !appliesTo || rows.some(appliesTo))
-  const more = offered.slice(shown)
+  const buttonOf = (action: Action<Row>): JSX.Element => {
+    const hindrance = hindranceOf(action)
+    return (
+      <button
+        key={action.title}
+        type="button"
+        class={`button ${small ? 'small' : ''}`}
+        aria-disabled={hindrance !== undefined}
+        title={hindrance}
+        onClick={() => take(action)}
+      >
+        {action.title}…
+      </button>
+    )
+  }
   return (
     <div class="actions">
-      {offered.slice(0, shown).map((action) => {
-        const hindrance = hindranceOf(action)
-        return (
-          <button
-            key={action.title}
-            type="button"
-            class={`button ${small ? 'small' : ''}`}
-            aria-disabled={hindrance !== undefined}
-            title={hindrance}
-            onClick={() => take(action)}
-          >
-            {action.title}…
-          </button>
-        )
-      })}
-      {more.length > 0 && (
-        <select
-          aria-label="More actions"
-          class={small ? 'small' : ''}
-          value=""
-          onChange={(event) => {
-            take(more.find(({ title }) => title === event.currentTarget.value))
-            event.currentTarget.value = ''
-          }}
+      {offered.slice(0, shown).map(buttonOf)}
+      {offered.length > shown && (
+        <button
+          type="button"
+          class={`button ${small ? 'small' : ''}`}
+          aria-expanded={isExpanded}
+          onClick={() => setExpanded(!isExpanded)}
         >
-          <option value="">More…</option>
-          {more.map((action) => (
-            <option key={action.title} value={action.title}>
-              {action.title}…
-            </option>
-          ))}
-        </select>
+          {isExpanded ? 'Fewer' : 'More'}
+        </button>
       )}
+      {isExpanded && offered.slice(shown).map(buttonOf)}
     </div>
   )
 }

@@ -1,4 +1,5 @@
 /** Retries of read-modify-write calls. */
+import type { ObjectMeta } from '@keelson/shared/model'
 import { CODE, Refusal } from '@keelson/shared/web'
 
 const ATTEMPTS = 8
@@ -13,4 +14,28 @@ export async function retryOnConflict<Result>(update: () => Promise<Result>): Pr
       if (!isConflict || attempt === ATTEMPTS) throw error
     }
   }
+}
+
+/** A resource with a spec. */
+export interface Stored {
+  readonly meta: ObjectMeta
+  readonly spec: object
+}
+
+/**
+ * Calls `write` with the current resource version, unless the spec differs from the one that the
+ * form was opened with. The version alone cannot tell, because it also changes with the status.
+ */
+export function writeIfUnchanged<Result>(
+  noun: string,
+  { meta, spec }: Stored,
+  read: () => Promise<Stored | undefined>,
+  write: (expectedResourceVersion: number) => Promise<Result>,
+): Promise<Result> {
+  return retryOnConflict(async () => {
+    const latest = await read()
+    if (!latest || JSON.stringify(latest.spec) !== JSON.stringify(spec))
+      throw new Error(`${noun} ${meta.name} was changed after this form was opened; open it again`)
+    return write(latest.meta.resourceVersion)
+  })
 }

@@ -3,26 +3,22 @@ import type { App } from '@keelson/shared/model'
 import { ask, getApp, getAppKind, listAppKinds, type Refusal } from '@keelson/shared/web'
 import { useState } from 'preact/hooks'
 import { type Named, useAnswer, useIdentity, whyNot } from '../data/index.ts'
-import { State, toast } from '../parts/index.ts'
+import { Dialog, State, toast } from '../parts/index.ts'
 import type { Action } from './action.ts'
 import { appNamed, changeOf, orderOf } from './app.ts'
-import { ActionDialog } from './dialog.tsx'
+import { openAction } from './open.tsx'
 
 interface Form<Row extends Named> {
   readonly action: Action<Row>
   readonly row: Row
 }
 
-/** A form that is not there until `load` has brought it. */
-function useForm<Row extends Named, Asked>(load: (asked: Asked) => Promise<Form<Row>>) {
-  const [form, setForm] = useState<Form<Row>>()
-  const open = (asked: Asked) =>
-    load(asked).then(setForm, (error) => toast((error as Refusal).message))
-  const close = () => setForm(undefined)
-  const dialog = form && (
-    <ActionDialog action={form.action} rows={[form.row]} noun="app" onClose={close} />
+/** Opens a form once it has loaded. */
+function openForm<Row extends Named>(form: Promise<Form<Row>>): void {
+  form.then(
+    ({ action, row }) => openAction({ action, rows: [row], noun: 'app', onClose: () => undefined }),
+    (error: Refusal) => toast(error.message),
   )
-  return { dialog, open }
 }
 
 /** New kinds come seldom; a layer that went away is told of soon. */
@@ -32,35 +28,43 @@ const LOOK_MS = 10_000
 export function OrderApp() {
   const who = useIdentity().value
   const { error, value } = useAnswer(listAppKinds, {}, { everyMs: LOOK_MS })
-  const { dialog, open } = useForm(async (kind: string) => {
+  const [isChoosing, setChoosing] = useState(false)
+  const load = async (kind: string): Promise<Form<Named>> => {
     const { appKind } = await ask(getAppKind, { kind })
     return { action: orderOf(appKind!, who?.tenant ?? 'root'), row: { meta: { name: kind } } }
-  })
+  }
   if (error && value) return <State tone="warn">Showing stale data: {error.message}</State>
   if (!value) return null
   const hindrance = whyNot(who, 'ApplyApp')
   const kinds = value.appKinds.filter(({ forTenants }) => forTenants || who?.tenant === undefined)
   return (
     <>
-      <select
-        class="order"
-        aria-label="Create an app"
-        disabled={hindrance !== undefined}
+      <button
+        type="button"
+        class="button order"
+        aria-disabled={hindrance !== undefined}
         title={hindrance}
-        value=""
-        onChange={(event) => {
-          void open(event.currentTarget.value)
-          event.currentTarget.value = ''
-        }}
+        onClick={() => setChoosing(hindrance === undefined)}
       >
-        <option value="">Create an app…</option>
-        {kinds.map(({ description, kind }) => (
-          <option key={kind} value={kind} title={description}>
-            {kind}
-          </option>
-        ))}
-      </select>
-      {dialog}
+        New app…
+      </button>
+      {isChoosing && (
+        <Dialog kind="deed wide-form" label="New app" onClose={() => setChoosing(false)}>
+          <form method="dialog">
+            <h2>New app</h2>
+            <ul class="app-kinds">
+              {kinds.map(({ description, kind }) => (
+                <li key={kind}>
+                  <button type="submit" class="button" onClick={() => openForm(load(kind))}>
+                    {kind}…
+                  </button>
+                  <span class="dim">{description}</span>
+                </li>
+              ))}
+            </ul>
+          </form>
+        </Dialog>
+      )}
     </>
   )
 }
@@ -68,25 +72,23 @@ export function OrderApp() {
 /** Changes an app: what it was ordered as may have passwords in it, and is asked for only now. */
 export function ChangeApp({ of }: { readonly of: App }) {
   const hindrance = whyNot(useIdentity().value, 'ApplyApp')
-  const { dialog, open } = useForm(async (named: ReturnType<typeof appNamed>) => {
+  const load = async (): Promise<Form<App>> => {
+    const named = appNamed(of)
     const [{ app }, { appKind }] = await Promise.all([
       ask(getApp, { ...named, withSpec: true }),
       ask(getAppKind, { kind: named.kind }),
     ])
     return { action: changeOf(appKind!), row: app! }
-  })
+  }
   return (
-    <>
-      <button
-        type="button"
-        class="button small"
-        aria-disabled={hindrance !== undefined}
-        title={hindrance}
-        onClick={() => hindrance === undefined && open(appNamed(of))}
-      >
-        Change…
-      </button>
-      {dialog}
-    </>
+    <button
+      type="button"
+      class="button small"
+      aria-disabled={hindrance !== undefined}
+      title={hindrance}
+      onClick={() => hindrance === undefined && openForm(load())}
+    >
+      Change…
+    </button>
   )
 }

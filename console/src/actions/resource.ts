@@ -1,5 +1,5 @@
 /** Create, edit and delete actions for resources that consist of a name and a spec. */
-import { type ObjectMeta, qualifiedName } from '@keelson/shared/model'
+import { qualifiedName } from '@keelson/shared/model'
 import { ask, type Method } from '@keelson/shared/web'
 import {
   applyCommand,
@@ -10,12 +10,7 @@ import {
   type Values,
 } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
-import { retryOnConflict } from './conflict.ts'
-
-interface Stored {
-  readonly meta: ObjectMeta
-  readonly spec: object
-}
+import { type Stored, writeIfUnchanged } from './conflict.ts'
 
 interface NameRequest {
   readonly name?: string
@@ -92,19 +87,14 @@ export function editAction<Row extends Stored, Response>(
         { name: row.meta.name, tenant: row.meta.tenant },
         form.specOf(values, row),
       ),
-    run: (row, values, dryRun) =>
-      retryOnConflict(async () => {
-        const { name } = row.meta
-        // The resource version also changes with the status, so the specs are compared instead.
-        const latest = form.rowOf(await ask(form.get, { name }))!
-        if (JSON.stringify(latest.spec) !== JSON.stringify(row.spec))
-          throw new Error(
-            `${form.noun} ${name} was changed after this form was opened; open it again`,
-          )
-        const expectedResourceVersion = latest.meta.resourceVersion
+    run(row, values, dryRun) {
+      const { name } = row.meta
+      const read = () => ask(form.get, { name }).then(form.rowOf)
+      return writeIfUnchanged(form.noun, row, read, async (expectedResourceVersion) => {
         const request = { name, spec: form.specOf(values, row), expectedResourceVersion, dryRun }
         return `${name}: ${form.describe(form.rowOf(await ask(form.update, request))!)}`
-      }),
+      })
+    },
   }
 }
 

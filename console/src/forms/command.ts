@@ -30,6 +30,11 @@ export function applyCommand(
   spec: object,
 ): string {
   const manifest = { kind, meta: { name, tenant: tenant || undefined, labels }, spec }
+  return withJsonInput('keelson apply -f -', manifest)
+}
+
+/** A command that reads `input` as JSON from a here-document. */
+export function withJsonInput(command: string, input: object): string {
   // JSON escapes line breaks, so no value can end the here-document.
-  return `keelson apply -f - <<'EOF'\n${JSON.stringify(manifest, undefined, 2)}\nEOF`
+  return `${command} <<'EOF'\n${JSON.stringify(input, undefined, 2)}\nEOF`
 }

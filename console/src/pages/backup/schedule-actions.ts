@@ -4,10 +4,11 @@ import {
   ask,
   createSchedule,
   deleteSchedule,
+  getSchedule,
   runSchedule,
   updateSchedule,
 } from '@keelson/shared/web'
-import type { Action, Managed } from '../../actions/index.ts'
+import { type Action, type Managed, writeIfUnchanged } from '../../actions/index.ts'
 import { many, moment } from '../../format.ts'
 import { cli, nameField, TENANT_FIELD } from '../../forms/index.ts'
 import { scheduleFields, scheduleFlags, scheduleSpec } from './schedule-form.ts'
@@ -52,9 +53,13 @@ export const SCHEDULE_ACTIONS: readonly Action<Schedule>[] = [
     fieldsOf: ([schedule]) => scheduleFields(schedule?.spec),
     commandOf: ({ meta, spec }, values) =>
       cli('schedule update', [meta.name], scheduleFlags(scheduleSpec(values), spec)),
-    run({ meta: { name, resourceVersion: expectedResourceVersion } }, values, dryRun) {
-      const request = { name, spec: scheduleSpec(values), expectedResourceVersion, dryRun }
-      return ask(updateSchedule, request).then(preview)
+    run(schedule, values, dryRun) {
+      const { name } = schedule.meta
+      const read = async () => (await ask(getSchedule, { name })).schedule
+      return writeIfUnchanged('schedule', schedule, read, (expectedResourceVersion) => {
+        const request = { name, spec: scheduleSpec(values), expectedResourceVersion, dryRun }
+        return ask(updateSchedule, request).then(preview)
+      })
     },
   },
   {
