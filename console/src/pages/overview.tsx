@@ -16,11 +16,13 @@ export function Overview() {
         <Needs />
         <Picture />
       </div>
-      <div class="grid overview-b">
-        <Copies />
-        <Room />
-        <Losses />
-      </div>
+      {counts?.nodes !== 0 && (
+        <div class="grid overview-b">
+          <Copies />
+          <Room />
+          <Losses />
+        </div>
+      )}
       <div class="grid overview-c">
         <Section title="Recent changes">
           <Events of={useEvents(14)} />

@@ -93,7 +93,7 @@ export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
     },
     {
       title: 'Tenant',
-      width: 'minmax(84px, .4fr)',
+      width: 'minmax(96px, .4fr)',
       by: 'meta.tenant',
       cell: ({ meta }) => meta.tenant ?? <span class="faint">administrator</span>,
     },

@@ -10,6 +10,11 @@ import { urgencyTone } from '../../words.ts'
 
 const SHOWN_FINDINGS = 6
 
+function availability(counts: Readonly<Record<string, number>>): string {
+  if (counts.volumes) return 'All volumes are available. '
+  return counts.nodes ? 'There are no volumes yet. ' : 'This cluster has no nodes yet. '
+}
+
 /** The answer in one sentence, with its reason, as a colleague would give it. */
 export function Verdict() {
   const status = useStatus()
@@ -31,7 +36,7 @@ export function Verdict() {
                   unavailable.{' '}
                 </>
               ) : (
-                'All volumes are available. '
+                availability(counts)
               )}
               {short > 0 && (
                 <>
