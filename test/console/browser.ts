@@ -19,6 +19,16 @@ export async function linkFor(config: string): Promise<string> {
   return JSON.parse(stdout).url
 }
 
+/** Goes to an address such as "volumes/db". Unlike `goto`, waits until the old page is gone. */
+export async function navigate(page: Page, address: string): Promise<void> {
+  await page.evaluate(`new Promise((resolve) => {
+    const before = location.hash
+    addEventListener('hashchange', () => resolve(), { once: true })
+    location.hash = ${JSON.stringify(`#/${address}`)}
+    if (location.hash === before) resolve()
+  })`)
+}
+
 /** Waits until nothing on the page waits for an answer. Its one stream never ends. */
 export async function answered(page: Page, waiting = '.wait'): Promise<void> {
   await page.locator('main h1').first().waitFor()

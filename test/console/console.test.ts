@@ -5,7 +5,7 @@
 import { fileURLToPath } from 'node:url'
 import type { Browser, BrowserContext, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
-import { answered, linkFor, newVisitor, startBrowser } from './browser.ts'
+import { answered, linkFor, navigate, newVisitor, startBrowser } from './browser.ts'
 import { type Demo, startDemo } from './demo.ts'
 import { startPrometheus } from './prometheus.ts'
 
@@ -73,9 +73,7 @@ async function offences(address: string): Promise<string[]> {
   return violations.map(({ id, nodes }) => `${address}: ${id} at ${nodes[0]?.html}`)
 }
 
-async function open(address: string): Promise<void> {
-  await page.goto(new URL(`/#/${address}`, page.url()).href)
-}
+const open = (address: string): Promise<void> => navigate(page, address)
 
 /** Waits until somebody can read this on the page. */
 async function reads(text: string | RegExp, within: Locator | Page = page): Promise<void> {
@@ -129,10 +127,13 @@ describe('an operator asks', () => {
     const reasons = await vi.waitFor(reasonsEverywhere, { timeout: 300_000, interval: 500 })
     expect(reasons).toEqual(expect.arrayContaining(['HostOffline', 'OneSwitch']))
     await using prometheus = await startPrometheus(demo.metrics)
-    const wanted = reasons.map((reason) => ALERTS[reason] ?? 'KeelsonNeedsPerson')
-    await expect
-      .poll(async () => [...(await prometheus.alerts())])
-      .toEqual(expect.arrayContaining(wanted))
+    // A finding may be resolved before Prometheus first scrapes it.
+    const missingAlerts = async () => {
+      const wanted = (await reasonsEverywhere()).map((one) => ALERTS[one] ?? 'KeelsonNeedsPerson')
+      const firing = await prometheus.alerts()
+      return wanted.filter((alert) => !firing.has(alert))
+    }
+    await expect.poll(missingAlerts, { interval: 1_000 }).toEqual([])
   })
 
   it('which cables make a host hang on one switch, or on one link?', async () => {
@@ -220,6 +221,7 @@ describe('an operator asks', () => {
     }
     await approve.click()
     await expect.poll(outcome).toBe(true)
+    await page.waitForURL(/hosts\/sim-a-01$/)
     expect(await refusals()).toEqual([])
     await page.keyboard.press('t')
     await reads(/Node drain sim-a-01|Node drain/, page.locator('#dock'))
@@ -344,6 +346,7 @@ describe('somebody else', () => {
     const token = await tokenFor('--user lee --role admin --tenant atlas')
     const theirs = await enter(await newVisitor(browser), token)
     const pages = theirs.getByRole('navigation', { name: 'Pages' })
+    await answered(theirs)
     expect(await pages.getByRole('link').allInnerTexts()).not.toContain('Racks')
     await theirs.goto(new URL('/#/volumes', theirs.url()).href)
     await reads('atlas-db-1-data', theirs)

@@ -1,12 +1,14 @@
 /** The console's forms on three simulated nodes. Each test builds on the previous ones. */
+
 import { execFileSync } from 'node:child_process'
 import { hash, randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import type { Browser, Locator } from 'playwright-core'
+import type { Browser, Locator, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { type Cluster, startCluster } from '../manifests/cluster.ts'
-import { startBrowser } from './browser.ts'
+import { newVisitor, startBrowser } from './browser.ts'
+import { press } from './keyboard.ts'
 import { type Input, signIn, type User, visibleText } from './user.ts'
 
 const MARKUP = '<img src=x onerror=alert(1)>'
@@ -49,11 +51,7 @@ async function submit(confirmation?: string): Promise<void> {
     encoding: 'utf8',
     input: '',
   }).split('\0')
-  // A concurrent status report can abort a command.
-  const check = (command: string) =>
-    expect
-      .poll(() => cluster.run(command, manifest, token))
-      .toEqual(expect.objectContaining({ code: 0 }))
+  const check = (command: string) => cluster.ok(command, manifest, token)
   await check(`${manifest ? 'apply' : line} --dry-run`)
   await user.submit(confirmation)
   // `diff` fails if the manifest differs from what the form has stored.
@@ -70,9 +68,27 @@ const shows = (text: string | RegExp, within: Locator = user.page.locator('main'
 const specOf = async (noun: string, name: string) => (await cluster.show(noun, name)).spec
 const row = (text: string): Locator => user.page.locator('tr', { hasText: text })
 
+/** Counts the document and every file that it has loaded, as sent. Only API calls are left out. */
+async function expectSmallDownload(page: Page): Promise<void> {
+  const entries = await page.evaluate<{ name: string; encodedBodySize?: number }[]>(
+    'document.fonts.ready.then(() => performance.getEntries().map((entry) => entry.toJSON()))',
+  )
+  const files = entries.filter(({ name }) => !name.includes('/keelson.v1.'))
+  const sizeBytes = files.reduce((sum, { encodedBodySize = 0 }) => sum + encodedBodySize, 0)
+  expect(sizeBytes).toBeGreaterThan(10_000)
+  expect(sizeBytes).toBeLessThan(100_000)
+  expect(files.filter(({ name }) => /\/(vnc|tty)-/.test(name))).toEqual([])
+}
+
+it("loads the administrator's first page in under 100 kB", async () => {
+  await shows('Get started')
+  await expectSmallDownload(user.page)
+})
+
 it('guides the administrator of an empty cluster', async () => {
   const step = user.page.locator('[aria-current=step]')
   await shows('Create a pool', step)
+  await shows('There are no volumes yet.')
   await user.audit('first-steps')
   for (const node of ['sim-a-01', 'sim-b-01', 'sim-c-01'])
     await act('New pool', { Name: 'main', Node: node, Type: 'FILE_THIN', Path: '/pool' })
@@ -104,26 +120,41 @@ it('manages pools, storage classes and tokens', async () => {
   await user.audit('classes')
 
   await user.visit('tokens')
-  await user.open('New token', { User: 'ada', Role: 'admin', Tenant: 'shop' })
+  await act('New join token', { 'Node name': 'spare' })
+  await act('Revoke', {}, row('spare'))
+  await user.open('New token', { User: 'Ada L', Role: 'admin', Tenant: 'shop' })
+  await shows(/refused.*"Ada L"/s, user.dialog)
+  await user.fill({ User: 'ada' })
   token = /^\S{30,}$/m.exec(await user.submit())?.[0] ?? ''
   await user.audit('tokens')
   user = await signIn(browser, url, token)
 })
 
-it("loads a tenant's first page with under 100 kB of compressed code, and without noVNC", async () => {
-  await shows('1. Add an image')
-  const files = await user.page.evaluate<{ name: string; encodedBodySize: number }[]>(
-    'performance.getEntriesByType("resource").map((entry) => entry.toJSON())',
-  )
-  const code = files.filter(({ name }) => /\.(js|css)$/.test(name))
-  const sizeBytes = code.reduce((sum, file) => sum + file.encodedBodySize, 0)
-  expect(sizeBytes).toBeGreaterThan(10_000)
-  expect(sizeBytes).toBeLessThan(100_000)
-  expect(code.filter(({ name }) => /\/(vnc|tty)-/.test(name))).toEqual([])
+it('loads the sign-in page in under 100 kB', async () => {
+  await using visitor = await newVisitor(browser)
+  const page = await visitor.newPage()
+  await page.goto(new URL('/', url).href)
+  await page.getByLabel('Or a token').waitFor()
+  await expectSmallDownload(page)
 })
 
-it('creates a network by keyboard, and shows an error only once its field was touched', async () => {
+it("loads a tenant's first page in under 100 kB", async () => {
+  await shows('1. Add an image')
+  await expectSmallDownload(user.page)
+  await user.audit('tenant-first-steps')
+})
+
+it.each(['networks', 'routers', 'floating-ips', 'load-balancers', 'security-groups', 'topology'])(
+  "has no accessibility violations on a new tenant's %s page",
+  async (page) => {
+    await user.visit(page)
+    await user.audit(`${page}-empty`)
+  },
+)
+
+it('creates a network, and shows an error only once its field was touched', async () => {
   const { dialog, page } = user
+  await user.visit('networks')
   await user.open('New network')
   await shows('To continue, fill in or correct: Name.', dialog)
   await page.keyboard.type(MARKUP)
@@ -183,7 +214,7 @@ it('creates a router, a security group, and a VM that uses them', async () => {
   await act('New router', { Name: 'edge', 'lan (10.1.0.0/24)': true, 'External network': 'public' })
   await user.visit('security-groups')
   await user.open('New security group', { Name: 'ssh' })
-  await user.dialog.getByText('Add rule').press('Space')
+  await press(user.dialog.getByText('Add rule'), 'Space')
   await user.fill({ Ports: '8000-8080', 'CIDRs or groups': '192.0.2.0/24' })
   await user.audit('security-group-form')
   await submit()
@@ -214,7 +245,7 @@ it('creates a router, a security group, and a VM that uses them', async () => {
   await user.visit('machines/web')
   await shows('ssh debian@192.0.2.')
   await shows('500 IOPS', user.section('Disks'))
-  await user.page.getByText('User data', { exact: true }).press('Enter')
+  await press(user.page.getByText('User data', { exact: true }))
   await shows(MARKUP)
 })
 
@@ -262,6 +293,14 @@ it('snapshots, rolls back, clones and protects a VM', async () => {
   await user.audit('vm')
 })
 
+it('reaches the actions behind the More button', async () => {
+  await user.visit('volumes/web-disk1')
+  await press(user.page.getByRole('button', { name: 'More', exact: true }))
+  await user.audit('volume-actions')
+  await act('Protect')
+  expect(await specOf('volume', 'shop/web-disk1')).toMatchObject({ deletionProtection: true })
+})
+
 it('creates a VM that installs from an ISO', async () => {
   await user.visit('images/debian')
   await act('New VM', { Name: 'db', 'Boot from': 'iso', 'lan (10.1.0.0/24)': true })
@@ -280,9 +319,11 @@ it('draws a trace on the topology, and follows a change of security groups', asy
   await user.visit('topology')
   await user.fill({ From: 'db', To: 'web', Port: '80' }, user.section('Trace'))
   await shows(/Blocked.*ssh/s, user.section('Trace'))
+  await shows('www', user.page.locator('.topology-page'))
   expect(await user.page.locator('svg a.blocked').getAttribute('href')).toBe('#/machines/web')
   await user.audit('topology')
   await user.visit('machines/web')
+  await shows('ssh', user.section('Security groups'))
   await act('Change groups', { ssh: false })
   await user.visit('topology?from=db&to=web&port=80')
   await shows('Reachable')

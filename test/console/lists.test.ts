@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Browser, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { linkFor, newVisitor, startBrowser } from './browser.ts'
+import { linkFor, navigate, newVisitor, startBrowser } from './browser.ts'
 import { type Demo, startDemo } from './demo.ts'
 
 /** More than one piece of a list, and many more than a screen has. */
@@ -28,9 +28,7 @@ afterAll(async () => {
   await demo?.[Symbol.asyncDispose]()
 })
 
-async function open(address: string): Promise<void> {
-  await page.goto(new URL(`/#/${address}`, page.url()).href)
-}
+const open = (address: string): Promise<void> => navigate(page, address)
 
 /** The row of a thing. */
 const row = (name: string): Locator =>
@@ -109,7 +107,7 @@ describe('an action', () => {
   })
 
   it('on many things is done where it can be, after somebody has said so', async () => {
-    await open('volumes?q=many-129')
+    await open('volumes?q=many-129&order=meta.name')
     await row('many-1290').waitFor()
     for (const key of ['j', 'x', 'j', 'x']) await page.keyboard.press(key)
     const tray = page.getByRole('region', { name: 'Selected' })

@@ -26,9 +26,10 @@ for (const { address, colorScheme, name } of PICTURES) {
   const viewport = { width: 1440, height: 900 }
   const page = await (await newVisitor(browser, { colorScheme, viewport })).newPage()
   await page.goto(await linkFor(demo.config))
-  await page.getByText('sim-c-06 is offline').first().waitFor({ timeout: 60_000 })
+  await page.getByText('sim-c-06 is offline').first().waitFor()
   await page.goto(new URL(`/#/${address}`, page.url()).href)
   await answered(page)
+  if (name === 'vm') await page.getByRole('img', { name: /^Screenshot/ }).waitFor()
   // What has come is drawn with the next frames.
   await page.waitForTimeout(500)
   await page.screenshot({ path: `${TARGET}${name}.png` })

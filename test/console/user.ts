@@ -1,9 +1,11 @@
-/** Drives the console's pages and forms as a signed-in user. */
+/** Drives the console's pages and forms as a signed-in user who has only a keyboard. */
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser, Locator, Page } from 'playwright-core'
 import { expect } from 'vitest'
-import { answered, newVisitor } from './browser.ts'
+import { answered, navigate, newVisitor } from './browser.ts'
+import { enter, press } from './keyboard.ts'
 
 /** Input by label: text, an option's value, a file's path, or a checkbox's state. */
 export type Input = Readonly<Record<string, string | boolean>>
@@ -36,7 +38,7 @@ const VIOLATIONS = `axe.run(document.querySelector('dialog') ?? 'main', { result
 /** Signs in on the sign-in page. */
 export async function signIn(browser: Browser, url: string, token: string): Promise<User> {
   const page = await (
-    await newVisitor(browser, { viewport: { width: 1440, height: 1000 } })
+    await newVisitor(browser, { viewport: { width: 1440, height: 1000 }, reducedMotion: 'reduce' })
   ).newPage()
   const errors: string[] = []
   page.on('pageerror', (error) => errors.push(String(error)))
@@ -44,8 +46,9 @@ export async function signIn(browser: Browser, url: string, token: string): Prom
     if (message.text().includes('Content Security Policy')) errors.push(message.text())
   })
   await page.goto(new URL('/', url).href)
-  await page.getByLabel('Or a token').fill(token)
+  await enter(page.getByLabel('Or a token'), token)
   await page.keyboard.press('Enter')
+  await page.getByRole('navigation', { name: 'Pages' }).waitFor()
   await answered(page)
   const dialog = page.locator('dialog')
   const user: User = {
@@ -53,19 +56,17 @@ export async function signIn(browser: Browser, url: string, token: string): Prom
     dialog,
     errors,
     async visit(address) {
-      await page.goto(new URL(`/#/${address}`, url).href)
-      // The previous page stays until the address change has been handled.
-      await page.evaluate('new Promise(requestAnimationFrame)')
+      await navigate(page, address)
       await answered(page)
     },
     section: (title) => page.locator(`section:has(> header > h2:text-is("${title}"))`),
     async open(action, input = {}, within = page.locator('main')) {
-      await within.locator(`button:text-is("${action}…")`).first().press('Enter')
+      await press(within.locator(`button:text-is("${action}…")`).first())
       await user.fill(input)
     },
     async fill(input, within = dialog) {
       for (const [label, value] of Object.entries(input))
-        await setControl(within.getByLabel(label, { exact: true }).last(), value)
+        await enter(within.getByLabel(label, { exact: true }).last(), value)
     },
     async command() {
       await expect.poll(() => visibleText(dialog)).toMatch(/^possible$/m)
@@ -73,13 +74,13 @@ export async function signIn(browser: Browser, url: string, token: string): Prom
     },
     async submit(confirmation) {
       await user.command()
-      if (confirmation) await dialog.locator('.confirm input').fill(confirmation)
-      await dialog.locator('[type=submit]').press('Enter')
+      if (confirmation) await enter(dialog.locator('.confirm input'), confirmation)
+      await press(dialog.locator('[type=submit]'))
       const close = dialog.locator('button:text-is("Close")')
       await close.waitFor()
       const result = await visibleText(dialog)
       expect(result).not.toMatch(/^refused$/m)
-      await close.press('Enter')
+      await press(close)
       return result
     },
     async cancel() {
@@ -98,14 +99,6 @@ export async function signIn(browser: Browser, url: string, token: string): Prom
     },
   }
   return user
-}
-
-async function setControl(control: Locator, value: string | boolean): Promise<void> {
-  if (typeof value === 'boolean') return control.setChecked(value)
-  const type = await control.evaluate((element) => Reflect.get(element, 'type'))
-  if (type === 'select-one') await control.selectOption(value)
-  else if (type === 'file') await control.setInputFiles(value)
-  else await control.fill(value)
 }
 
 /** The rendered text, without that of hidden elements; empty if nothing matches yet. */

@@ -1,7 +1,9 @@
 /** Backup targets, backups and schedules in the web console, on simulated nodes. */
+
 import { execFileSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { startBrowser } from '../../console/browser.ts'
+import { press } from '../../console/keyboard.ts'
 import { signIn, type User, visibleText } from '../../console/user.ts'
 import { type Cluster, startCluster } from '../../manifests/cluster.ts'
 
@@ -17,7 +19,7 @@ async function createTarget(admin: User, cluster: Cluster): Promise<void> {
   })
   await admin.dialog.getByText(/^To continue.*: Key saved outside the cluster/).waitFor()
   const download = admin.page.waitForEvent('download')
-  await admin.dialog.getByRole('link', { name: 'Download the key' }).click()
+  await press(admin.dialog.getByRole('link', { name: 'Download the key' }))
   await admin.fill({ 'Key saved outside the cluster': true })
   expect(await admin.command()).not.toMatch(/[\da-f]{64}/)
   await admin.audit('backup-target-form')
@@ -27,7 +29,7 @@ async function createTarget(admin: User, cluster: Cluster): Promise<void> {
   // A Ready target refuses any key but its own.
   await cluster.ok(`backup-target update nas --key-file ${await (await download).path()}`)
   await admin.open('Edit')
-  await admin.dialog.getByText('Limits', { exact: true }).click()
+  await press(admin.dialog.getByText('Limits', { exact: true }))
   await admin.fill({ Bandwidth: '50MiB' })
   await admin.submit()
   await shows(admin, /50 MiB\/s/)

@@ -1,4 +1,5 @@
 /** A tenant runs a real guest from Chromium, on a node with real libvirt and OVN. */
+
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir } from 'node:fs/promises'
@@ -9,15 +10,22 @@ import type { Browser, Locator } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { makeGuestImage } from '../../../agent/src/vms/testing/index.ts'
 import { startBrowser } from '../../console/browser.ts'
+import { press } from '../../console/keyboard.ts'
 import { type Input, signIn, type User, visibleText } from '../../console/user.ts'
 import { type NamespaceNode, startNamespaceNode } from '../../machines/namespace-node.ts'
 import { installTools } from '../../suites/packages.ts'
 
-/** Serves /www on two ports, and starts a shell on the display. */
+/**
+ * Serves /www on two ports, and starts a shell on the display. The cloud kernel has no mouse
+ * driver, so the script enables the PS/2 mouse itself and logs its packets.
+ */
 const USER_DATA = `#!/bin/sh
 ip address flush dev eth0; ip address add 10.1.0.2/24 dev eth0; ip route add default via 10.1.0.1
 mkdir /www; nproc >/www/cpus
 dd if=/dev/vda bs=512 skip=100000 count=1 | tr -dc a-z >/www/disk
+printf serio_raw >/sys/bus/serio/devices/serio1/drvctl
+exec 3<>/dev/serio_raw0; printf '\\364' >&3; dd bs=1 count=1 <&3 >/dev/null
+while :; do dd bs=1 count=3 <&3 2>/dev/null | xxd -p >>/www/mouse; done &
 setsid sh -c 'httpd -p 81 -h /www; httpd -h /www; exec sh -i' </dev/tty1 >/dev/tty1 2>&1 &
 `
 
@@ -91,18 +99,28 @@ async function download(file: string, port = 80): Promise<string> {
   ).stdout.trim()
 }
 
-/** Types a command on the display that writes a word to the disk and to /www/typed. */
-async function writeOnDisplay(word: string): Promise<void> {
-  await user.page.getByRole('button', { name: 'Open display' }).click()
+async function openDisplay(): Promise<void> {
+  await press(user.page.getByRole('button', { name: 'Open display' }))
   await shows('release the keyboard', user.dialog)
   await user.page.locator('canvas:focus').waitFor()
+}
+
+/** Takes the keyboard from the guest, and presses a button above the display. */
+async function pressOnDisplay(name: string): Promise<void> {
+  await user.page.keyboard.press('Control+]')
+  await press(user.dialog.getByRole('button', { name }))
+}
+
+/** Types a command on the display that writes a word to the disk and to /www/typed. */
+async function writeOnDisplay(word: string): Promise<void> {
+  await openDisplay()
   const { keyboard } = user.page
   await keyboard.type(`echo ${word} `, TYPING)
   await keyboard.press('Shift+Period', TYPING)
   await keyboard.type('w; dd if=w of=/dev/vda seek=100000 conv=fsync; cp w /www/typed\n', TYPING)
   await expect.poll(() => download('typed')).toBe(word)
   await user.audit('display')
-  await user.dialog.getByRole('button', { name: 'Close' }).click()
+  await pressOnDisplay('Close')
 }
 
 it('uploads an image, and creates a network, a router, a security group and a VM', async () => {
@@ -161,11 +179,31 @@ it('resizes the VM', async () => {
   await user.audit('real-vm')
 })
 
+it('sends mouse buttons and movement to the guest', async () => {
+  await openDisplay()
+  const canvas = user.dialog.locator('canvas')
+  // A packet has the buttons in the low bits of its first byte, then the movement in x and y.
+  await canvas.click({ position: { x: 100, y: 100 } })
+  await expect.poll(() => download('mouse')).toMatch(/^090000$/m)
+  await canvas.click({ position: { x: 140, y: 100 }, button: 'right' })
+  await expect.poll(() => download('mouse')).toMatch(/^08[1-7].00\n0a0000$/m)
+  await pressOnDisplay('Close')
+})
+
+it('reboots the guest with Ctrl-Alt-Del', async () => {
+  await writeOnDisplay('third')
+  // The guest reads the word from its disk only when it boots.
+  await expect.poll(() => download('disk')).toBe('first')
+  await openDisplay()
+  await pressOnDisplay('Ctrl-Alt-Del')
+  await expect.poll(() => download('disk')).toBe('third')
+  await pressOnDisplay('Close')
+})
+
 it('creates an image from the boot volume', async () => {
   await user.visit('volumes/web-root')
-  await user.page.getByLabel('More actions').selectOption('Create image')
-  await user.fill({ Name: 'template' })
-  await user.submit()
+  await press(user.page.getByRole('button', { name: 'More', exact: true }))
+  await act('Create image', { Name: 'template' })
   await user.visit('images/template')
   await shows('Ready', user.page.locator('.detail > header'))
   await shows('volume web-root')

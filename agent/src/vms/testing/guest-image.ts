@@ -23,6 +23,7 @@ const MODULES = [
   'virtio_console',
   'button',
   'evdev',
+  'serio_raw',
   'scsi_common',
   'scsi_mod',
   'virtio_scsi',
