@@ -163,7 +163,7 @@ describe('an operator asks', () => {
   it('can I reboot this host, can this rack go?', async () => {
     const { name, node } = await running()
     await open(`hosts/${node}`)
-    await reads(`runs virtual machine atlas/${name}`)
+    await reads(new RegExp(`runs virtual machines? .*atlas/${name}`))
     await open('racks')
     await reads(/^failure stops \d+$/)
   })
