@@ -5,7 +5,7 @@
 import type { RemoteHost } from '@keelson/shared/exec'
 import { AGENT_DATA, AGENT_DIRECTORY, SETTINGS_FILE, UNIT_FILE } from './agent-files.ts'
 
-/** Tools of the storage drivers, disk health and backups, by the Debian package that brings them. */
+/** Tools for storage, disk health and backups, by the Debian package that provides them. */
 const TOOLS: Readonly<Record<string, string>> = {
   lvm2: 'lvm',
   'thin-provisioning-tools': 'thin_check',
