@@ -24,7 +24,7 @@ export const CREATE_TOKEN: Action<Managed> = {
       name: 'role',
       label: 'Role',
       kind: 'choice',
-      options: ['viewer', 'admin'],
+      options: ['viewer', 'operator', 'admin'],
       initial: 'viewer',
     },
     { ...TENANT_FIELD, placeholder: 'The whole cluster' },

@@ -14,6 +14,7 @@ const TESTDATA = fileURLToPath(new URL('./testdata', import.meta.url))
 const user = (role: Role) => ({ kind: 'user', name: 'ada', role }) as const
 const CALLERS: Readonly<Record<string, CallContext['identity']>> = {
   admin: user('admin'),
+  operator: user('operator'),
   kubernetes: user('kubernetes'),
   fencer: user('fencer'),
   viewer: user('viewer'),

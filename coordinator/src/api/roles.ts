@@ -7,6 +7,17 @@ import type { Role } from '@keelson/shared/model'
 /** Names of methods; a role that is not here may call all. */
 const CHANGES: Readonly<Partial<Record<Role, ReadonlySet<string>>>> = {
   viewer: new Set(),
+  operator: new Set([
+    'PowerVirtualMachine',
+    // Only to start and stop; see `vms/operator.ts`.
+    'UpdateVirtualMachine',
+    'CreateVmSnapshot',
+    'CreateSnapshot',
+    'CreateSnapshotGroup',
+    'OpenConsole',
+    'WriteConsole',
+    'CaptureScreen',
+  ]),
   fencer: new Set(['ServeBmcs']),
   kubernetes: new Set([
     'CreateVolume',
@@ -52,8 +63,10 @@ const NO_READS: ReadonlySet<string> = new Set([
 /** What every user may do to their own sign-in. */
 const OWN: ReadonlySet<string> = new Set(['CreateSignInCode', 'SignIn', 'SignOut'])
 
-/** Whether a user may call a method at all. */
+/** Whether the web console offers a method to a user. */
 export function isFor(role: Role, method: string): boolean {
+  // Its start and stop buttons depend on PowerVirtualMachine instead.
+  if (role === 'operator' && method === 'UpdateVirtualMachine') return false
   const isRead = READS.test(method) && !NO_READS.has(method)
   return isRead || OWN.has(method) || mayCall(role, method)
 }
@@ -68,6 +81,6 @@ export function mayCall(role: Role, method: string): boolean {
 
 /** Roles that may. */
 export function rolesFor(method: string): readonly Role[] {
-  const roles: readonly Role[] = ['admin', 'kubernetes', 'fencer', 'viewer']
+  const roles: readonly Role[] = ['admin', 'operator', 'kubernetes', 'fencer', 'viewer']
   return roles.filter((role) => mayCall(role, method))
 }

@@ -37,6 +37,7 @@ it('a token of a role that older versions do not know waits for all coordinators
   )
   expect(token('kubernetes', 3)).toBe('{"v":3,"r":{"role":"kubernetes"}}')
   expect(() => token('fencer', 16)).toThrow('no token of the role fencer can be stored')
+  expect(() => token('operator', 17)).toThrow('no token of the role operator can be stored')
   expect(token('viewer', 2)).toBe('{"v":2,"r":{"role":"viewer"}}')
 })
 

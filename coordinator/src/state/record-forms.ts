@@ -19,6 +19,7 @@ import type {
   Volume,
   VolumeSpec,
 } from '@keelson/shared/model'
+import { NEW_IN_FORM_17, NEW_IN_FORM_18, type NewFeatures } from './form-features.ts'
 import {
   type ClusterInfo,
   type RecordKind,
@@ -167,55 +168,32 @@ interface Imaged {
 /** No record changes. An older coordinator would send an ID such as "shop/data" to the nodes. */
 const SCOPED_NAMES: FormChange = { adds: [] }
 
-/** Names what a record has that a coordinator before form 17 would mishandle, if anything. */
-const NEW_IN_FORM_17: {
-  readonly [K in RecordKind]?: (record: RecordTypes[K]) => string | undefined
-} = {
-  // An older coordinator would give a role that it does not know every permission.
-  userToken: ({ role }) => (role === 'fencer' ? 'token of the role fencer' : undefined),
-  image({ meta, spec }) {
-    if (meta.tenant !== undefined) return 'image of a tenant'
-    if (spec.private) return 'private image'
-    if (spec.volume !== undefined) return 'image from a volume'
-    return spec.maxSizeBytes === undefined ? undefined : 'image with a size limit'
-  },
-  operation({ kind }) {
-    const isNew = kind === 'VirtualMachineClone' || kind === 'VirtualMachineRollback'
-    return isNew ? `operation of the kind ${kind}` : undefined
-  },
-  snapshot: ({ status }) => (status.moment?.pausedNode ? 'VM snapshot' : undefined),
-  class: ({ spec }) => spec.vmDiskLimits && 'storage class with disk limits',
-  cluster: ({ defaultCpuModel }) => defaultCpuModel && 'default CPU model',
-  tenant: ({ spec }) =>
-    spec.interfaceLimitBitsPerSecond ? 'tenant with a bandwidth limit' : undefined,
-  virtualMachine({ spec }) {
-    if (spec.compute.guestOs) return 'VM with Windows settings'
-    if (spec.interfaces.some((one) => one.model ?? one.limitBitsPerSecond))
-      return 'VM with an interface model or bandwidth limit'
-    return spec.deletionProtection ? 'VM with deletion protection' : undefined
-  },
-  volume: ({ spec }) => (spec.deletionProtection ? 'volume with deletion protection' : undefined),
+/** A change that leaves existing records as they are. */
+function additive(features: NewFeatures, adds: readonly RecordKind[]): KindsChanged & KindsAdded {
+  return {
+    adds,
+    kinds: Object.keys(features) as RecordKind[],
+    upgrade: (value) => value,
+    downgrade(value, kind) {
+      const feature = features[kind]?.(value as never)
+      if (feature) throw notYet(feature)
+      return value
+    },
+  }
 }
 
-const FORM_17: KindsChanged & KindsAdded = {
-  adds: [
-    'volumeExport',
-    'vmSnapshot',
-    'dataBackupTarget',
-    'dataBackupSecret',
-    'dataBackup',
-    'dataBackupJob',
-    'dataBackupRestore',
-    'schedule',
-  ],
-  kinds: Object.keys(NEW_IN_FORM_17) as RecordKind[],
-  upgrade: (value) => value,
-  downgrade(value, kind) {
-    const feature = NEW_IN_FORM_17[kind]?.(value as never)
-    if (feature) throw notYet(feature)
-    return value
-  },
-}
+const FORM_17 = additive(NEW_IN_FORM_17, [
+  'volumeExport',
+  'vmSnapshot',
+  'dataBackupTarget',
+  'dataBackupSecret',
+  'dataBackup',
+  'dataBackupJob',
+  'dataBackupRestore',
+  'schedule',
+])
+
+const FORM_18 = additive(NEW_IN_FORM_18, [])
 
 /** What came since. A changed form or a new kind is added here, and never taken away. */
 const CHANGES: readonly FormChange[] = [
@@ -331,6 +309,7 @@ const CHANGES: readonly FormChange[] = [
   },
   SCOPED_NAMES,
   FORM_17,
+  FORM_18,
 ]
 
 /** The first form in which new objects of tenants get qualified IDs. */

@@ -4229,7 +4229,7 @@ const CreateUserTokenResponseShape: Shape = {
 const UserTokenShape: Shape = {
   id: '',
   user: '',
-  role: { after: 'ROLE_', called: { ROLE_ADMIN: 'admin', ROLE_VIEWER: 'viewer', ROLE_KUBERNETES: 'kubernetes', ROLE_FENCER: 'fencer' } },
+  role: { after: 'ROLE_', called: { ROLE_ADMIN: 'admin', ROLE_VIEWER: 'viewer', ROLE_KUBERNETES: 'kubernetes', ROLE_FENCER: 'fencer', ROLE_OPERATOR: 'operator' } },
   createdAt: TIME,
   expiresAt: { maybe: TIME },
   tenant: { maybe: '' },
@@ -4245,7 +4245,7 @@ const DeleteUserTokenResponseShape: Shape = {
 
 const GetIdentityResponseShape: Shape = {
   user: '',
-  role: { after: 'ROLE_', called: { ROLE_ADMIN: 'admin', ROLE_VIEWER: 'viewer', ROLE_KUBERNETES: 'kubernetes', ROLE_FENCER: 'fencer' } },
+  role: { after: 'ROLE_', called: { ROLE_ADMIN: 'admin', ROLE_VIEWER: 'viewer', ROLE_KUBERNETES: 'kubernetes', ROLE_FENCER: 'fencer', ROLE_OPERATOR: 'operator' } },
   tenant: { maybe: '' },
   methods: [''],
 }

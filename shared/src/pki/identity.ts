@@ -5,7 +5,7 @@
  */
 
 /** What a user may do: `admin` everything, the others read, and `kubernetes` cares for volumes. */
-export type Role = 'admin' | 'viewer' | 'kubernetes' | 'fencer'
+export type Role = 'admin' | 'operator' | 'viewer' | 'kubernetes' | 'fencer'
 
 /** The agent of one node, proved by a client certificate. It may speak only for that node. */
 export interface NodeIdentity {

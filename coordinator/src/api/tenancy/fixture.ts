@@ -31,7 +31,7 @@ import type { Term } from '../term.ts'
 
 /** Who asks; without a tenant it is the operator. */
 export interface Asker {
-  readonly role?: 'admin' | 'viewer'
+  readonly role?: 'admin' | 'operator' | 'viewer'
   readonly tenant?: string
 }
 

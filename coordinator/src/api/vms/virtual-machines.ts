@@ -37,6 +37,7 @@ import type { CurrentTerm, Term } from '../term.ts'
 import { vmDefaultsHandlers } from './defaults.ts'
 import { vmEngineHandlers } from './engine.ts'
 import { getVmHandler } from './get.ts'
+import { checkOperatorUpdate } from './operator.ts'
 import { rollbackAndCloneHandlers } from './snapshots.ts'
 
 /** Most creations in one batch. */
@@ -71,6 +72,7 @@ export function virtualMachineHandlers(
 
     async updateVirtualMachine(request, context) {
       const { actor, term } = changing(current, context)
+      checkOperatorUpdate(request, context)
       const committed = await term.pipeline.submit(change(term, actor, request))
       return {
         virtualMachine: left(term, virtualMachines, request.name, committed),

@@ -40,9 +40,7 @@ export function createUserTokenCommand(
   checkName('user', request.user)
   const owner = admitOwner(request)
   if ((request.role === 'kubernetes' || request.role === 'fencer') && owner.tenant !== undefined)
-    invalid(
-      `tenant: the role ${request.role} is cluster-wide; use admin or viewer for a tenant token`,
-    )
+    invalid(`tenant: the role ${request.role} is cluster-wide; use admin, operator or viewer`)
   const at = stamp(actor)
   return {
     type: 'CreateUserToken',

@@ -5,6 +5,7 @@ import { secretView } from '../secret.ts'
 
 const ROLES = {
   admin: Role.ROLE_ADMIN,
+  operator: Role.ROLE_OPERATOR,
   viewer: Role.ROLE_VIEWER,
   kubernetes: Role.ROLE_KUBERNETES,
   fencer: Role.ROLE_FENCER,
@@ -17,7 +18,9 @@ export const create = defineVerb({
   description: 'The token is shown only once; the cluster stores only its hash.',
   flags: {
     user: required(text('name', 'user name to record in events')),
-    role: required(choice(['admin', 'viewer', 'kubernetes', 'fencer'], 'RBAC role of the token')),
+    role: required(
+      choice(['admin', 'operator', 'viewer', 'kubernetes', 'fencer'], 'RBAC role of the token'),
+    ),
     tenant: text(
       'name',
       'restrict the token to this tenant and its descendants (default: the whole cluster)',

@@ -44,6 +44,11 @@ export const Role = {
   ROLE_KUBERNETES: 3,
   /** ROLE_FENCER - Viewer access plus running BMC commands for the coordinator, as keelson-fencer does. */
   ROLE_FENCER: 4,
+  /**
+   * ROLE_OPERATOR - Viewer access plus starting, stopping and restarting VMs, taking snapshots and opening
+   * consoles. Cannot delete or roll back anything.
+   */
+  ROLE_OPERATOR: 5,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -55,6 +60,7 @@ export namespace Role {
   export type ROLE_VIEWER = typeof Role.ROLE_VIEWER;
   export type ROLE_KUBERNETES = typeof Role.ROLE_KUBERNETES;
   export type ROLE_FENCER = typeof Role.ROLE_FENCER;
+  export type ROLE_OPERATOR = typeof Role.ROLE_OPERATOR;
   export type UNRECOGNIZED = typeof Role.UNRECOGNIZED;
 }
 
@@ -75,6 +81,9 @@ export function roleFromJSON(object: any): Role {
     case 4:
     case "ROLE_FENCER":
       return Role.ROLE_FENCER;
+    case 5:
+    case "ROLE_OPERATOR":
+      return Role.ROLE_OPERATOR;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -94,6 +103,8 @@ export function roleToJSON(object: Role): string {
       return "ROLE_KUBERNETES";
     case Role.ROLE_FENCER:
       return "ROLE_FENCER";
+    case Role.ROLE_OPERATOR:
+      return "ROLE_OPERATOR";
     case Role.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";

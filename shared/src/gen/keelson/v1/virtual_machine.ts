@@ -8237,7 +8237,8 @@ export const VirtualMachineServiceService = {
   },
   /**
    * Changes labels and spec; starts and stops through run_policy. RESOURCE_EXHAUSTED with a
-   * PlacementReport when a change does not fit.
+   * PlacementReport when a change does not fit. The role operator can only set run_policy, to
+   * ALWAYS or HALTED.
    */
   updateVirtualMachine: {
     path: "/keelson.v1.VirtualMachineService/UpdateVirtualMachine" as const,
@@ -8421,7 +8422,8 @@ export interface VirtualMachineServiceServer extends UntypedServiceImplementatio
   watchVirtualMachines: handleServerStreamingCall<WatchVirtualMachinesRequest, WatchVirtualMachinesResponse>;
   /**
    * Changes labels and spec; starts and stops through run_policy. RESOURCE_EXHAUSTED with a
-   * PlacementReport when a change does not fit.
+   * PlacementReport when a change does not fit. The role operator can only set run_policy, to
+   * ALWAYS or HALTED.
    */
   updateVirtualMachine: handleUnaryCall<UpdateVirtualMachineRequest, UpdateVirtualMachineResponse>;
   /**
@@ -8544,7 +8546,8 @@ export interface VirtualMachineServiceClient extends Client {
   ): ClientReadableStream<WatchVirtualMachinesResponse>;
   /**
    * Changes labels and spec; starts and stops through run_policy. RESOURCE_EXHAUSTED with a
-   * PlacementReport when a change does not fit.
+   * PlacementReport when a change does not fit. The role operator can only set run_policy, to
+   * ALWAYS or HALTED.
    */
   updateVirtualMachine(
     request: UpdateVirtualMachineRequest,

@@ -1,0 +1,40 @@
+/** The features of existing record kinds that need a newer schema version. */
+import type { RecordKind, RecordTypes } from './records.ts'
+
+/** By kind, names what a record has that an older coordinator would mishandle, if anything. */
+export type NewFeatures = {
+  readonly [K in RecordKind]?: (record: RecordTypes[K]) => string | undefined
+}
+
+/** Features that need schema version 17. */
+export const NEW_IN_FORM_17: NewFeatures = {
+  // An older coordinator would give a role that it does not know every permission.
+  userToken: ({ role }) => (role === 'fencer' ? 'token of the role fencer' : undefined),
+  image({ meta, spec }) {
+    if (meta.tenant !== undefined) return 'image of a tenant'
+    if (spec.private) return 'private image'
+    if (spec.volume !== undefined) return 'image from a volume'
+    return spec.maxSizeBytes === undefined ? undefined : 'image with a size limit'
+  },
+  operation({ kind }) {
+    const isNew = kind === 'VirtualMachineClone' || kind === 'VirtualMachineRollback'
+    return isNew ? `operation of the kind ${kind}` : undefined
+  },
+  snapshot: ({ status }) => (status.moment?.pausedNode ? 'VM snapshot' : undefined),
+  class: ({ spec }) => spec.vmDiskLimits && 'storage class with disk limits',
+  cluster: ({ defaultCpuModel }) => defaultCpuModel && 'default CPU model',
+  tenant: ({ spec }) =>
+    spec.interfaceLimitBitsPerSecond ? 'tenant with a bandwidth limit' : undefined,
+  virtualMachine({ spec }) {
+    if (spec.compute.guestOs) return 'VM with Windows settings'
+    if (spec.interfaces.some((one) => one.model ?? one.limitBitsPerSecond))
+      return 'VM with an interface model or bandwidth limit'
+    return spec.deletionProtection ? 'VM with deletion protection' : undefined
+  },
+  volume: ({ spec }) => (spec.deletionProtection ? 'volume with deletion protection' : undefined),
+}
+
+/** Features that need schema version 18. */
+export const NEW_IN_FORM_18: NewFeatures = {
+  userToken: ({ role }) => (role === 'operator' ? 'token of the role operator' : undefined),
+}
