@@ -8,9 +8,17 @@ const IMAGE = fileURLToPath(new URL('image/', import.meta.url))
 
 /**
  * What is installed: the lab's own small system with the agent, the same with all that runs pods,
- * with libvirt, with OVN or with fio and mdadm, or Debian before it has an agent.
+ * with libvirt, with OVN, with fio and mdadm or with encryption tools, or Debian before it has an
+ * agent.
  */
-export type ImageKind = 'agent' | 'kubelet' | 'machines' | 'networks' | 'server' | 'tools'
+export type ImageKind =
+  | 'agent'
+  | 'encryption'
+  | 'kubelet'
+  | 'machines'
+  | 'networks'
+  | 'server'
+  | 'tools'
 
 /** Files that every guest of a lab shares; none is ever written to. */
 export interface Images {
