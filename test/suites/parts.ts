@@ -88,18 +88,21 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     tests('packages', 0.9, [SERVER]),
     script(
       'pods under torture, 20 rounds',
-      'node test/kubernetes/torture.ts --rounds 20',
+      'node test/kubernetes/torture.ts --rounds 20 --seed 1',
       ['kubernetes', 'torture'],
       [KUBERNETES],
     ),
     tests('etcd network faults', 0.2),
     lab('lab', 1, []),
-    script('torture, 20 rounds', 'node test/torture/main.ts --rounds 20', [
+    script('torture, 20 rounds', 'node test/torture/main.ts --rounds 20 --seed 1', [
       'torture',
       'coordinator',
       'agent',
     ]),
-    script('chaos, one minute', 'node test/chaos/main.ts --minutes 1', ['chaos', 'coordinator']),
+    script('chaos, one minute', 'node test/chaos/main.ts --minutes 1 --seed 1', [
+      'chaos',
+      'coordinator',
+    ]),
     script('simulation of 20 seeds', 'node test/sim/main.ts --seeds 20', [
       'simulation',
       'coordinator',
