@@ -47,6 +47,7 @@ export async function startCoordinator(parts: CoordinatorParts): Promise<Coordin
     log,
     limits: DEFAULT_LIMITS,
     checked: options.checked,
+    auditRetention: { days: options.auditDays },
     ask,
     readings,
     signal: given.signal,

@@ -14,7 +14,13 @@ import {
 import { createHttpApi, type HttpApiOptions } from '@keelson/shared/http'
 import type { PlacementReport as Report } from '@keelson/shared/model'
 import { identityOf, isOfCoordinator } from '@keelson/shared/pki'
-import type { Term } from './api/index.ts'
+import {
+  createRateLimit,
+  createRecorder,
+  forwardingHeaders,
+  intercepted,
+  type Term,
+} from './api/index.ts'
 import type { CoordinatorParts } from './parts.ts'
 import type { Recall } from './recalled.ts'
 import type { Terms } from './terms.ts'
@@ -72,7 +78,13 @@ export function listenerOf(
   termFor: TermFor,
   web: Omit<HttpApiOptions, 'checkReady'> & Pick<ServerOptions, 'certificateFor' | 'divert'>,
 ): Server {
-  return createServer({
+  const term = (): Term | undefined => termIfAny(termFor)
+  const recorder = options.auditDays > 0 ? createRecorder({ clock, log, term }) : undefined
+  const limit = createRateLimit(clock, options.tenantRateLimit, (tenant) => {
+    const counts = term()?.rateLimited
+    counts?.set(tenant, (counts.get(tenant) ?? 0) + 1)
+  })
+  const server = createServer({
     listen: options.listen,
     keepalive: SERVER_KEEPALIVE,
     certificates,
@@ -85,12 +97,30 @@ export function listenerOf(
         return identityOf(der, web.clusterId, clock, (node) => nodes.get(node)?.meta)
       },
     },
+    onUnauthenticated: (call, error) =>
+      recorder?.failed(recorder.begin({ ...call, identity: { kind: 'anonymous' } }, {}), error),
     log,
     port,
     reports,
     rng,
     certificateFor: web.certificateFor,
     divert: web.divert,
-    web: createHttpApi({ ...web, checkReady: () => void termFor() }),
+    web: createHttpApi({
+      ...web,
+      checkReady: () => void termFor(),
+      forwardingHeaders(peer) {
+        const state = termIfAny(termFor, takesRecalled)?.pipeline.state
+        return state ? forwardingHeaders(state, peer) : {}
+      },
+    }),
   })
+  return intercepted(server, { limit, recorder })
+}
+
+function termIfAny(termFor: TermFor, header?: CallContext['header']): Term | undefined {
+  try {
+    return termFor(header)
+  } catch {
+    return undefined
+  }
 }

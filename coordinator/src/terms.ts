@@ -9,6 +9,12 @@ import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import type { CurrentTerm, Term } from './api/index.ts'
 import type { Ask } from './aside/index.ts'
 import {
+  type AuditLog,
+  type AuditRetention,
+  DEFAULT_RETENTION,
+  startAuditLog,
+} from './audit/index.ts'
+import {
   checkForms,
   createAdmission,
   createPipeline,
@@ -66,6 +72,8 @@ export interface TermsOptions {
   readonly log: Logger
   readonly limits: TermLimits
   readonly checked: boolean
+  /** Overrides of `DEFAULT_RETENTION`. */
+  readonly auditRetention?: Partial<AuditRetention>
   /** Where readings are kept for weeks; nowhere unless told. */
   readonly readings?: ReadingHistory
   /** Answers what takes long; this thread unless told. */
@@ -221,6 +229,7 @@ async function startTerm(
   const { clock, rng, forms = RECORD_FORMS, log, limits } = options
   const { copy, isHeld = () => true, lost, store } = await options.openStore(signal)
   let hasBegun = false
+  let audit: AuditLog | undefined
   try {
     await checkForms(store.get, forms)
     const state = copy ?? (await loadState(store, forms))
@@ -232,6 +241,7 @@ async function startTerm(
       state,
       checked,
       forms,
+      auditWrite: (command, decision) => audit?.writeFor(command, decision),
       // Before that it is this function that fails, and its caller who tries again.
       onFailure: (error) => hasBegun && onFailure(error),
     })
@@ -270,8 +280,11 @@ async function startTerm(
       startGraceMs: limits.startGraceMs,
       onError: (err) => log.warn({ err }, 'power control failed'),
     })
+    audit = startAuditLog(pipeline, clock, { ...DEFAULT_RETENTION, ...options.auditRetention })
     hasBegun = true
     return {
+      audit,
+      rateLimited: new Map(),
       store,
       pipeline,
       dispatcher,
@@ -313,6 +326,7 @@ async function endTerm(term: Term): Promise<void> {
   const over = new KeelsonError('UNAVAILABLE', 'this coordinator is no longer the leader')
   dispatcher.stop(over)
   layers.stop(over)
+  term.audit?.stop()
   await Promise.all([power.stop(over), controllers.stop(), pipeline.stop()])
   await store.close()
 }

@@ -41,6 +41,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   GetHardwareHistory: { node: 'sim-a-01' },
   GetReadings: { node: 'sim-a-01' },
   ListDisks: {},
+  ListAuditEntries: {},
   ListEvents: { pageSize: 1_000 },
   WatchEvents: { afterSequence: '1' },
   ListHardwareProfiles: {},

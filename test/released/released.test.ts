@@ -167,7 +167,9 @@ function wanted(answers: Answers, list: string): unknown[] {
 /** The store records a backup after making it, so the backup lacks that time and event. */
 function beforeBackup(records: Answers): Answers {
   const { lastBackupAt: _, ...info } = records['cluster/info']
-  const earlier = Object.entries(records).filter(([, { reason }]) => reason !== 'BackupMade')
+  const earlier = Object.entries(records).filter(
+    ([, { method, reason }]) => reason !== 'BackupMade' && method !== 'BackupCluster',
+  )
   return { ...Object.fromEntries(earlier), 'cluster/info': info }
 }
 

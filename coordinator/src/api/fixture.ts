@@ -12,6 +12,7 @@ export type Method = ServiceMethods[string]
 /** Every method with its handler, by service. */
 export function servedMethods(
   options: Partial<ApiOptions>,
+  wrap: (server: Server) => Server = (server) => server,
 ): ReadonlyMap<string, readonly (readonly [Method, Call])[]> {
   const services = new Map<string, [Method, Call][]>()
   const serve = (service: ServiceMethods, handlers: Readonly<Record<string, Call>>) => {
@@ -21,7 +22,7 @@ export function servedMethods(
       services.set(path, [...known, [method, handlers[name]!]])
     }
   }
-  serveApi({ serve } as unknown as Server, options as ApiOptions)
+  serveApi(wrap({ serve } as unknown as Server), options as ApiOptions)
   return services
 }
 

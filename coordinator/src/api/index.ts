@@ -1,4 +1,5 @@
 /** The public API and the agents' services on one server: who, decode, submit, encode. */
+export { createRateLimit, createRecorder, forwardingHeaders, intercepted } from './audit/index.ts'
 export type { Health } from './health.ts'
 export { serveApi } from './serve.ts'
 export type { CurrentTerm, Term } from './term.ts'

@@ -63,12 +63,16 @@ const NO_READS: ReadonlySet<string> = new Set([
 /** What every user may do to their own sign-in. */
 const OWN: ReadonlySet<string> = new Set(['CreateSignInCode', 'SignIn', 'SignOut'])
 
+/** Whether a method changes nothing and shows no secret. */
+export function isRead(method: string): boolean {
+  return READS.test(method) && !NO_READS.has(method)
+}
+
 /** Whether the web console offers a method to a user. */
 export function isFor(role: Role, method: string): boolean {
   // Its start and stop buttons depend on PowerVirtualMachine instead.
   if (role === 'operator' && method === 'UpdateVirtualMachine') return false
-  const isRead = READS.test(method) && !NO_READS.has(method)
-  return isRead || OWN.has(method) || mayCall(role, method)
+  return isRead(method) || OWN.has(method) || mayCall(role, method)
 }
 
 /** How the keys begin of labels that the role may change; others may change any. */

@@ -2,6 +2,7 @@
 
 import {
   AppServiceService,
+  AuditServiceService,
   ClusterServiceService,
   ConsoleServiceService,
   CoordinatorServiceService,
@@ -28,6 +29,7 @@ import {
   forwardedHandlers,
 } from './agents/index.ts'
 import { appHandlers, layerHandlers } from './apps/index.ts'
+import { auditHandlers } from './audit/index.ts'
 import { checkChangesHandler, type Services } from './check-changes.ts'
 import { checkSpecHandler } from './check-spec.ts'
 import {
@@ -176,6 +178,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
     ...uploadCopyHandlers(options),
     ...forwardedHandlers(options, server),
   })
+  serve(AuditServiceService, auditHandlers(current))
   serve(EventServiceService, eventHandlers(current))
   serve(ClusterServiceService, clusterHandlers({ ...options, methodsOf }))
   serve(EnrollmentServiceService, enrollmentHandlers(options))

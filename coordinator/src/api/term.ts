@@ -4,6 +4,7 @@
  * answers UNAVAILABLE.
  */
 import type { CallContext } from '@keelson/shared/grpc'
+import type { AuditLog } from '../audit/index.ts'
 import type { Pipeline } from '../commit/index.ts'
 import type { Controllers } from '../controllers/index.ts'
 import type { Dispatcher } from '../dispatch/index.ts'
@@ -23,6 +24,10 @@ export interface Term {
   readonly power: PowerControl
   readonly controllers: Controllers
   readonly admission: Admission
+  /** Absent on a standby. */
+  readonly audit?: AuditLog
+  /** Requests that the rate limit has delayed or refused, by tenant. Absent on a standby. */
+  readonly rateLimited?: Map<string, number>
   /** When it began to serve. */
   readonly servingSince: number
   /** Whether it is only what was last known of a cluster that this coordinator does not lead. */

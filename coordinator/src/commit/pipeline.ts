@@ -28,7 +28,13 @@ import {
   storedForms,
   type Write,
 } from '../state/index.ts'
-import { checkTransaction, type Operation, type Store } from '../store/index.ts'
+import {
+  checkTransaction,
+  MAX_TRANSACTION_BYTES,
+  MAX_TRANSACTION_ITEMS,
+  type Operation,
+  type Store,
+} from '../store/index.ts'
 import { type Change, createFeed, type Feed } from './feed.ts'
 
 /** A command that took effect, or would have. */
@@ -48,6 +54,8 @@ export interface PipelineOptions {
   readonly checked: boolean
   /** How records are written; those of this version unless told. */
   readonly forms?: RecordForms
+  /** The audit entry to commit with a decision that is about to be applied, if any. */
+  readonly auditWrite?: (command: Command, decision: Decision) => Write | undefined
   /** Called once, when the store has refused a transaction. */
   readonly onFailure: (error: KeelsonError) => void
 }
@@ -71,11 +79,20 @@ export interface Pipeline {
   stop(): Promise<void>
 }
 
+/** The pipeline as its term holds it. */
+export interface WritablePipeline extends Pipeline {
+  /** Commits records that need no decision: those of the audit log. Raises as `submit` does. */
+  append(writes: readonly Write[]): Promise<void>
+}
+
+/** More than any audit entry takes. */
+const AUDIT_ENTRY_BYTES = 8_192
+
 /** Transactions a watch can be behind. */
 const FEED_CAPACITY = 8_192
 
 /** Starts a pipeline on a state that equals the store. */
-export function createPipeline(options: PipelineOptions): Pipeline {
+export function createPipeline(options: PipelineOptions): WritablePipeline {
   const { forms = RECORD_FORMS, store, state } = options
   const feed = createFeed(state.revision, FEED_CAPACITY)
   let failure: KeelsonError | undefined
@@ -104,16 +121,38 @@ export function createPipeline(options: PipelineOptions): Pipeline {
    * Refused before anything is applied: what the store cannot take, or other coordinators cannot
    * read, is a bad request, not a broken store.
    */
-  function operationsOf(writes: readonly Write[]): readonly Operation[] {
+  function encode(writes: readonly Write[]): { operations: Operation[]; sizeBytes: number } {
     const form = formOf(writes, state)
     const operations = writes.map((item) => operation(item, forms, form))
-    checkTransaction({ guards: [], operations })
-    return operations
+    return { operations, sizeBytes: checkTransaction({ guards: [], operations }) }
   }
 
-  async function write(writes: readonly Write[], strayed: () => readonly string[]) {
+  /** The audit entry shares the decision's transaction, or directly follows one that is full. */
+  function writeAudited(command: Command, decision: Decision, strayed: () => readonly string[]) {
+    const { writes } = decision
+    const { operations, sizeBytes } = encode(writes)
+    const entry = options.auditWrite?.(command, decision)
+    if (!entry) return write(writes, operations, strayed)
+    if (
+      writes.length === MAX_TRANSACTION_ITEMS ||
+      sizeBytes > MAX_TRANSACTION_BYTES - AUDIT_ENTRY_BYTES
+    )
+      return Promise.all([write(writes, operations, strayed), append([entry])]).then(([own]) => own)
+    operations.push(operation(entry, forms, formOf(writes, state)))
+    return write([...writes, entry], operations, strayed)
+  }
+
+  async function append(writes: readonly Write[]): Promise<void> {
+    if (failure) refuse()
+    await write(writes, encode(writes).operations, () => [])
+  }
+
+  async function write(
+    writes: readonly Write[],
+    operations: readonly Operation[],
+    strayed: () => readonly string[],
+  ) {
     const revision = state.revision + 1
-    const operations = operationsOf(writes)
     const before = writes.map((item) => state.table(item.kind).get(item.id))
     state.apply(writes, revision)
     // Taken now: once this is durable, the state may show later writes that are not.
@@ -149,6 +188,7 @@ export function createPipeline(options: PipelineOptions): Pipeline {
     forms,
     checked: options.checked,
     settled,
+    append,
     async submit(command) {
       if (failure) refuse()
       const strayed = options.checked ? watchOperations(state, command) : () => []
@@ -165,7 +205,7 @@ export function createPipeline(options: PipelineOptions): Pipeline {
       }
       const { writes, outcome } = decision
       if (command.dryRun) {
-        operationsOf(writes)
+        encode(writes)
         return { outcome, revision: state.revision, record: recordsOf(writes) }
       }
       if (writes.length === 0) {
@@ -174,7 +214,7 @@ export function createPipeline(options: PipelineOptions): Pipeline {
         await settled()
         return { outcome, revision, record: recordsOf(writes) }
       }
-      return { outcome, ...(await write(writes, strayed)) }
+      return { outcome, ...(await writeAudited(command, decision, strayed)) }
     },
     async stop() {
       failure ??= new KeelsonError('UNAVAILABLE', 'the coordinator is stopping')

@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { LogLevel } from '@keelson/shared/logging'
+import { DEFAULT_RETENTION } from '../audit/index.ts'
 import type { EtcdOptions } from '../store/index.ts'
 import { TARGET_FLAGS, type TargetOptions, targetOptions } from './target-options.ts'
 
@@ -46,6 +47,10 @@ export interface RunOptions {
   readonly spreadFromHosts: number
   /** Where to write a CLI context with an admin token, if there is none yet; empty for nowhere. */
   readonly cliContext: string
+  /** How long audit entries are kept; 0 disables the audit log. */
+  readonly auditDays: number
+  /** Requests per second for each tenant; 0 for no limit. */
+  readonly tenantRateLimit: number
   readonly logLevel: LogLevel
   readonly logPretty: boolean
   /** A certificate that browsers trust, for names that the console alone has. */
@@ -81,6 +86,8 @@ Flags of run:
   --spread-from N     from N nodes on, accept agent connections as a standby too (default 1000)
   --console-cert FILE  TLS certificate for browsers, with --console-key FILE; selected by SNI, so
                       nodes and the CLI must use other names
+  --audit-days N      keep audit entries for up to N days; 0 disables the audit log (default 90)
+  --tenant-rate-limit N  requests per second for each tenant; 0 for no limit (default 200)
   --log-level LEVEL   trace, debug, info, warn, error (default info)
   --log-pretty        log readable lines instead of JSON
   --check             check state consistency after every transaction (slow)
@@ -144,6 +151,8 @@ export function parseInvocation(args: readonly string[]): Invocation {
       servers: values.servers === '' ? [] : values.servers.split(','),
       spreadFromHosts: checkCount(values['spread-from'], '--spread-from'),
       cliContext: values['cli-context'],
+      auditDays: checkCount(values['audit-days'], '--audit-days'),
+      tenantRateLimit: checkCount(values['tenant-rate-limit'], '--tenant-rate-limit'),
       logLevel: checkLevel(values['log-level']),
       logPretty: values['log-pretty'],
       checked: values.check,
@@ -179,6 +188,8 @@ function parse(args: readonly string[]) {
       'cli-context': { type: 'string', default: '' },
       'console-cert': { type: 'string' },
       'console-key': { type: 'string' },
+      'audit-days': { type: 'string', default: String(DEFAULT_RETENTION.days) },
+      'tenant-rate-limit': { type: 'string', default: '200' },
       'log-level': { type: 'string', default: 'info' },
       'log-pretty': { type: 'boolean', default: false },
       check: { type: 'boolean', default: false },

@@ -1,4 +1,5 @@
 import type { Term } from '../api/index.ts'
+import { auditMetrics } from './audit.ts'
 import { clusterMetrics } from './cluster.ts'
 import type { CommitTimes } from './commits.ts'
 import { expose } from './exposition.ts'
@@ -40,6 +41,7 @@ export async function renderMetrics(source: MetricsSource): Promise<string> {
     ),
     ...processMetrics(),
     source.commits.metric(),
+    ...(term ? auditMetrics(term) : []),
     ...(term ? await clusterMetrics(term, source.authorityExpiresAt) : []),
   ])
 }

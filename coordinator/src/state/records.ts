@@ -1,6 +1,7 @@
 /** What the store holds: a record per thing, under `<kind>/<id>`. Texts: `record-forms.ts`. */
 
 import type {
+  AuditEntry,
   DesiredDiskTask,
   Event,
   HardwareProfile,
@@ -70,6 +71,9 @@ export interface Generation {
   readonly generation: number
 }
 
+/** The newest entry that retention has deleted from a partition of the audit log. */
+export type AuditExpiry = Pick<AuditEntry, 'sequence' | 'tenant' | 'time'>
+
 /** How many versions of a scope's policy are kept. */
 export const KEPT_POLICIES = 20
 
@@ -120,6 +124,8 @@ export interface RecordTypes {
   readonly settings: ReplicationSettings
   readonly operation: Operation
   readonly event: Event
+  readonly securityAudit: AuditEntry
+  readonly securityAuditExpiry: AuditExpiry
   readonly joinToken: JoinToken
   readonly userToken: UserToken
 }

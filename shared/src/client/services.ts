@@ -36,6 +36,7 @@ export type Service<Methods> = { readonly [Name in keyof Methods]: Call<Methods[
 /** Every service of the API by what it is about. */
 export interface Services {
   readonly apps: Service<typeof api.AppServiceService>
+  readonly audit: Service<typeof api.AuditServiceService>
   readonly backups: Service<typeof api.BackupServiceService>
   readonly backupTargets: Service<typeof api.BackupTargetServiceService>
   readonly bridges: Service<typeof api.BridgeServiceService>
@@ -66,6 +67,7 @@ export interface Services {
 
 const SERVICES: Readonly<Record<keyof Services, ServiceMethods>> = {
   apps: api.AppServiceService,
+  audit: api.AuditServiceService,
   backups: api.BackupServiceService,
   backupTargets: api.BackupTargetServiceService,
   bridges: api.BridgeServiceService,

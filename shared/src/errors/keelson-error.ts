@@ -34,6 +34,7 @@ export type Code = keyof typeof CODES
 export type Reason =
   | 'not-placeable'
   | 'over-quota'
+  | 'rate-limited'
   | 'breaks-redundancy'
   | 'in-use'
   | 'ambiguous'

@@ -337,6 +337,11 @@ export const listBundleComponents: Method<object, ListBundleComponentsResponse> 
   answer: () => ListBundleComponentsResponseShape,
 }
 
+export const listAuditEntries: Method<{ readonly afterSequence?: number; readonly beforeSequence?: number; readonly pageSize?: number; readonly actor?: string; readonly tenant?: string; readonly method?: string; readonly target?: string; readonly address?: string; readonly outcome?: model.AuditOutcome; readonly since?: number }, ListAuditEntriesResponse> = {
+  path: '/keelson.v1.AuditService/ListAuditEntries',
+  answer: () => ListAuditEntriesResponseShape,
+}
+
 export const createVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string; readonly kubernetes?: object }, CreateVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/CreateVirtualMachine',
   answer: () => CreateVirtualMachineResponseShape,
@@ -1413,6 +1418,13 @@ export interface GetAppSecretResponse {
 
 export interface ListBundleComponentsResponse {
   readonly components: readonly model.BundleComponent[]
+}
+
+export interface ListAuditEntriesResponse {
+  readonly entries: readonly model.AuditEntry[]
+  readonly lastSequence: number
+  readonly more: boolean
+  readonly expiredSequence: number
 }
 
 export interface CreateVirtualMachineResponse {
@@ -3574,6 +3586,29 @@ const BundleComponentShape: Shape = {
   version: '',
   state: { after: 'COMPONENT_STATE_' },
   message: '',
+}
+
+const ListAuditEntriesResponseShape: Shape = {
+  entries: [() => AuditEntryShape],
+  lastSequence: 0,
+  more: false,
+  expiredSequence: 0,
+}
+
+const AuditEntryShape: Shape = {
+  sequence: 0,
+  time: TIME,
+  actor: '',
+  role: '',
+  tenant: '',
+  tokenId: '',
+  address: '',
+  method: '',
+  target: '',
+  parameters: '',
+  outcome: { after: 'AUDIT_OUTCOME_' },
+  code: '',
+  count: { maybe: 0 },
 }
 
 const CreateVirtualMachineResponseShape: Shape = {

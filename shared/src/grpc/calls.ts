@@ -4,7 +4,7 @@
  * deadlines, cancellation, back-pressure and what an error may say are dealt with here, once.
  */
 
-import { AssertionError, type Code, KeelsonError } from '../errors/index.ts'
+import { AssertionError, type Code, isCode, KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
 import type { CoordinatorIdentity, Identity, NodeIdentity, UserIdentity } from '../pki/index.ts'
 import { createTurns, type Turns } from '../port/index.ts'
@@ -86,6 +86,8 @@ export interface Authenticator {
 /** What handlers need around them. */
 export interface HandlerOptions extends Pick<LimitOptions, 'maxStreams'> {
   readonly authenticator: Authenticator
+  /** Hears of calls whose token or certificate is refused; they reach no handler. */
+  readonly onUnauthenticated?: (call: IncomingCall, error: KeelsonError) => void
   readonly log: Pick<Logger, 'error'>
   readonly rng: Rng
   /**
@@ -145,7 +147,7 @@ export function createCalls(options: HandlerOptions): Calls {
     async answer(handler, request, call) {
       const life = lifeOf(call)
       try {
-        return await handler(request, contextOf(call, authenticator, life.signal))
+        return await handler(request, contextOf(call, options, life.signal))
       } catch (error) {
         throw explained(error, call.method, life.signal, options)
       } finally {
@@ -162,7 +164,7 @@ export function createCalls(options: HandlerOptions): Calls {
       let leave: (() => void) | undefined
       try {
         leave = enter(call.peer)
-        const context = contextOf(call, authenticator, life.signal)
+        const context = contextOf(call, options, life.signal)
         using token = watchToken(call, fail)
         for await (const response of handler(request, context)) {
           token?.check()
@@ -184,7 +186,7 @@ export function createCalls(options: HandlerOptions): Calls {
       try {
         await turns.next()
         session.signal.throwIfAborted()
-        const context = contextOf(call, authenticator, session.signal)
+        const context = contextOf(call, options, session.signal)
         using _token = watchToken(call, session.close)
         letIn()
         await handler(session, context)
@@ -204,12 +206,18 @@ export function createCalls(options: HandlerOptions): Calls {
 
 function contextOf(
   call: IncomingCall,
-  authenticator: Authenticator,
+  { authenticator, onUnauthenticated }: HandlerOptions,
   signal: AbortSignal,
 ): CallContext {
   const { deadlineMs, header, method, peer, tell, way } = call
-  const identity = identify(call, authenticator)
-  return { deadlineMs, header, identity, method, peer, signal, tell, way }
+  try {
+    const identity = identify(call, authenticator)
+    return { deadlineMs, header, identity, method, peer, signal, tell, way }
+  } catch (error) {
+    if (isCode(error, 'UNAUTHENTICATED') || isCode(error, 'PERMISSION_DENIED'))
+      onUnauthenticated?.(call, error)
+    throw error
+  }
 }
 
 /** The token that an authorization header shows; undefined if it has none. */

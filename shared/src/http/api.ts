@@ -25,6 +25,8 @@ export interface HttpApiOptions {
   readonly clusterId: string
   /** Who answers instead of this server, if somebody does. */
   readonly elsewhere?: () => Elsewhere | undefined
+  /** Headers that tell that server who the client is. */
+  readonly forwardingHeaders?: (peer: string) => Readonly<Record<string, string>>
   /** Files for browsers. */
   readonly pages?: Pages
 }
@@ -45,7 +47,8 @@ export function createHttpApi(options: HttpApiOptions): (served: Served) => WebL
     try {
       checkOrigin(request)
       const elsewhere = options.elsewhere?.()
-      if (elsewhere && mayForward(request)) return forward(request, reply, elsewhere)
+      if (elsewhere && mayForward(request))
+        return forward(request, reply, elsewhere, options.forwardingHeaders?.(request.peer))
       const method = methodAt(path, served.methods)
       if (request.method !== 'POST')
         throw new HttpError(405, 'UNIMPLEMENTED', `${path} takes POST only`, { allow: 'POST' })

@@ -30,6 +30,7 @@ export function forward(
   request: WebRequest,
   reply: Reply,
   { address, authorityPem }: Elsewhere,
+  added: Readonly<Record<string, string>> = {},
 ): void {
   const { response } = reply
   const { headers, method, url } = request
@@ -38,7 +39,7 @@ export function forward(
   const sent = send(`https://${address}${url}`, {
     method,
     ca: authorityPem,
-    headers: { ...Object.fromEntries(own), host, [FORWARDED]: '1' },
+    headers: { ...Object.fromEntries(own), ...added, host, [FORWARDED]: '1' },
   })
   sent.on('response', (answer) => {
     const kept = Object.entries(answer.headers).filter(([name]) => !OF_CONNECTION.test(name))

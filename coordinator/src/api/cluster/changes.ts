@@ -32,9 +32,11 @@ export function changeHandlers(
       let news = Promise.withResolvers<boolean>()
       const collect = async () => {
         for await (const commit of pipeline.feed.follow(revision, signal)) {
-          if (commit.changes.length === 0) continue
+          // A page that reloads after its own refused call would never stop.
+          const changes = commit.changes.filter(({ kind }) => !kind.startsWith('securityAudit'))
+          if (changes.length === 0) continue
           revision = commit.revision
-          for (const { kind } of commit.changes) kinds.add(WORDS[kind] ?? kind)
+          for (const { kind } of changes) kinds.add(WORDS[kind] ?? kind)
           news.resolve(true)
         }
       }

@@ -160,6 +160,13 @@ const ANY_KIND: FieldRules = {
   GetOperationRequest: { name: see },
   ListOperationsRequest: { subject: see },
   WatchOperationsRequest: { name: see },
+  ListAuditEntriesRequest: {
+    actor: plain,
+    address: plain,
+    method: plain,
+    target: see,
+    tenant: see,
+  },
   ListEventsRequest: { subject: see, subjects: see },
   WatchEventsRequest: { subject: see, subjects: see },
 }

@@ -98,6 +98,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   WatchOperations: SEEN,
   // Those that the operator has begun, such as moves, look the same.
   CancelOperation: 'closed',
+  ListAuditEntries: SEEN,
   ListEvents: SEEN,
   WatchEvents: SEEN,
   ListStorageClasses: SEEN,

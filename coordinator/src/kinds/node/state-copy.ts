@@ -15,6 +15,7 @@ const LEFT_OUT: ReadonlySet<RecordKind> = new Set<RecordKind>([
   'hardwareHistory',
   'joinToken',
   'rebalance',
+  'securityAudit',
 ])
 /** Records copied between two turns of others: some milliseconds. */
 const AT_ONCE = 2_000

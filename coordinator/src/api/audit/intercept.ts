@@ -1,0 +1,95 @@
+/** The one place that every call passes, whether it arrives as gRPC or as JSON. */
+import type { CallContext, Server } from '@keelson/shared/grpc'
+import { currentCall } from '../../audit/index.ts'
+import { nameOf } from '../access.ts'
+import { mayCall } from '../roles.ts'
+import type { Message } from '../tenancy/index.ts'
+import type { RateLimit } from './rate-limit.ts'
+import type { Recorder } from './recorder.ts'
+
+type Handler = (request: Message, context: CallContext) => unknown
+
+/** Without a recorder, calls are only rate-limited. */
+export interface Interceptors {
+  readonly recorder: Recorder | undefined
+  readonly limit: RateLimit
+}
+
+/** The same server, which audits and rate-limits the calls of every service added to it. */
+export function intercepted(server: Server, interceptors: Interceptors): Server {
+  return {
+    ...server,
+    serve(service, handlers) {
+      const wrapped = Object.entries(handlers as Record<string, Handler>).map(([key, handle]) => {
+        const { requestStream, responseStream } = service[key]!
+        if (requestStream) return [key, session(handle, interceptors)]
+        return [key, (responseStream ? stream : unary)(handle, interceptors)]
+      })
+      server.serve(service, Object.fromEntries(wrapped))
+    },
+    async close(graceMs) {
+      await server.close(graceMs)
+      interceptors.recorder?.stop()
+    },
+  }
+}
+
+function unary(handle: Handler, { limit, recorder }: Interceptors): Handler {
+  return async (request, context) => {
+    const call = recorder?.begin(context, request)
+    try {
+      const delay = limit(context)
+      if (delay) await delay
+      if (!recorder || !call) return await handle(request, context)
+      const response = await currentCall.run(call, handle, request, context)
+      const storing = recorder.succeeded(call, response as Message)
+      if (storing) await storing
+      return response
+    } catch (error) {
+      if (call) recorder?.failed(call, error)
+      throw error
+    }
+  }
+}
+
+/** A stream is recorded once, before its first message leaves. */
+function stream(handle: Handler, { limit, recorder }: Interceptors): Handler {
+  return async function* (request, context) {
+    let call = recorder?.begin(context, request)
+    try {
+      const delay = limit(context)
+      if (delay) await delay
+      for await (const response of handle(request, context) as AsyncIterable<Message>) {
+        if (call) await recorder?.succeeded(call, response)
+        call = undefined
+        yield response
+      }
+      if (call) await recorder?.succeeded(call, {})
+    } catch (error) {
+      if (call) recorder?.failed(call, error)
+      throw error
+    }
+  }
+}
+
+/** A session has no first response, so it is recorded as soon as the caller's role admits it. */
+function session(handle: Handler, { limit, recorder }: Interceptors): Handler {
+  return async (duplex, context) => {
+    const { identity, method } = context
+    const isAdmitted =
+      identity.kind === 'user' &&
+      identity.tenant === undefined &&
+      !/^\/keelson\.(agent|coordinator)\./.test(method) &&
+      mayCall(identity.role, nameOf(method))
+    try {
+      const delay = limit(context)
+      if (delay) await delay
+      // The client has been let in already, and expects the handler to be running.
+      if (isAdmitted) recorder?.succeeded(recorder.begin(context, {}), {})?.catch(() => undefined)
+      await handle(duplex, context)
+    } catch (error) {
+      if (!isAdmitted) recorder?.failed(recorder.begin(context, {}), error)
+      throw error
+    }
+  }
+}
