@@ -29,12 +29,13 @@ afterEach(() => cluster[Symbol.asyncDispose]())
 
 it('records every RPC that a viewer may not call, and its denial', async () => {
   const unrecorded: string[] = []
+  const { call, entries } = api
   let count = 0
   for (const served of [...servedMethods(NO_COORDINATOR).values()].flat()) {
     if (await mayCallMethod(served, VIEWER)) continue
     const method = nameOf(served[0].path)
-    // A new recorder, so that flood control does not summarize these calls.
-    const { call, entries } = auditedApi(cluster)
+    // Otherwise flood control would summarize these calls.
+    if (count % 30 === 29) await cluster.wait(60)
     await call(method, {}, VIEWER).catch(ignore)
     expect(entries().at(-1)).toMatchObject({ actor: 'user/eve', method, outcome: 'Denied' })
     await call(method, {}).catch(ignore)

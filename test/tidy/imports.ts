@@ -38,12 +38,13 @@ function importLines(text: string): string {
 
 /** Rooms of the coordinator with the rooms each may use; files of src itself may use all. */
 const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
-  config: ['store'],
+  config: ['audit', 'store'],
   state: [],
   store: [],
   placement: ['state'],
   kinds: ['placement', 'state'],
   commit: ['kinds', 'state', 'store'],
+  audit: ['commit', 'kinds', 'state'],
   readings: ['state'],
   uploads: [],
   layer: [],
@@ -67,6 +68,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   aside: ['placement', 'state'],
   api: [
     'aside',
+    'audit',
     'commit',
     'controllers',
     'dispatch',

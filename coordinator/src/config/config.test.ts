@@ -22,6 +22,8 @@ describe('the command line', () => {
         dataDirectory: '/d',
         listen: '127.0.0.1:7443',
         metricsListen: '',
+        auditDays: 90,
+        tenantRateLimit: 200,
         spreadFromHosts: 1_000,
         advertise: [],
         servers: [],
