@@ -33,12 +33,16 @@ export function startVmCluster(lab: Lab): Promise<LabCluster> {
 }
 
 /** Creates a pool on each node, and the guest's volume "root" with a replica in each. */
-export async function createCounterVolume({ lab, run }: LabCluster): Promise<void> {
+export async function createCounterVolume(
+  { lab, run }: LabCluster,
+  poolKinds: Readonly<Record<string, string>> = {},
+): Promise<void> {
   const ask = askerOf(run)
   for (const { disk, name } of lab.hosts) {
     // A slow node may time out while it examines the disk, which then counts as not empty.
     const disks = `--disks ${disk('d1')} --wipe --yes`
-    await ask(`pool create main --node ${name} --kind LVM_THIN ${disks} --timeout 5m`)
+    const kind = poolKinds[name] ?? 'LVM_THIN'
+    await ask(`pool create main --node ${name} --kind ${kind} ${disks} --timeout 5m`)
     const runsVms = async (): Promise<boolean> =>
       (await ask(`node show ${name}`)).node.status.capabilities.includes('machine')
     await vi.waitUntil(runsVms, { timeout: WAIT_MS, interval: 3_000 })
