@@ -11,5 +11,7 @@ export interface Standing {
   readonly consent: Consent
   /** Whether it may be written here now. */
   readonly isUsable: boolean
+  /** Its DRBD resource is up on this node, but not promoted. */
+  readonly isSecondary?: boolean
   readonly sizeBytes: number
 }

@@ -20,6 +20,8 @@ export interface Right {
   readonly volume: string
   /** Since when they refuse, in epoch milliseconds; undefined while they do not. */
   readonly refusedSince?: number | undefined
+  /** One of its volumes that is Secondary on this node. */
+  readonly secondary?: string | undefined
   /** A machine that is to start before it, by name. */
   readonly after?: string | undefined
 }

@@ -34,11 +34,13 @@ export function planWait({ bootId, notes, now, right }: Situation): MachinePlan 
   return { phase: 'Pending', state: 'Starting', message, nextAt: now + LOOK_AGAIN_MS }
 }
 
-function whyNotYet({ after, consent, isHeard, volume }: Right, isFirst: boolean) {
+function whyNotYet({ after, consent, isHeard, secondary, volume }: Right, isFirst: boolean) {
   if (consent === 'Refused') return `waiting for volume ${volume} to have quorum on the VM's node`
-  if (!isFirst) return undefined
   // While this host was off, somebody may have said so and had it started elsewhere.
-  if (consent === 'Unknown' && !isHeard)
+  if (isFirst && consent === 'Unknown' && !isHeard)
     return `may have failed over: waiting for a coordinator or the peers of volume ${volume}`
+  // A node that rejoins after a failover has quorum, but the VM's new node is Primary.
+  if (secondary) return `waiting for volume ${secondary} to become Primary on the VM's node`
+  if (!isFirst) return undefined
   return after && `starts after ${after}, whose priority is higher`
 }

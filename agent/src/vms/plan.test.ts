@@ -153,6 +153,7 @@ describe('the right to a machine', () => {
     [alone, 'boot-2', ''],
     [{ ...alone, isHeard: true }, 'boot-1', ''],
     [{ ...alone, consent: 'Given' }, 'boot-1', ''],
+    [{ ...alone, consent: 'Given', secondary: 'root' }, 'boot-1', 'waiting for volume root to'],
     [{ ...alone, consent: 'Given', after: 'db' }, 'boot-1', 'starts after db'],
     [{ ...refused, isHeard: true }, 'boot-2', 'waiting for volume root to have quorum'],
   ] as const)('%j, last run in %s: waits with "%s"', (right, bootId, why) => {

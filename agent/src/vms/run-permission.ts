@@ -17,7 +17,7 @@ export interface Rights {
   of(uid: string): Right | undefined
 }
 
-interface Known extends Pick<Right, 'consent' | 'refusedSince' | 'volume'> {
+interface Known extends Pick<Right, 'consent' | 'refusedSince' | 'secondary' | 'volume'> {
   readonly volumes: readonly string[]
   /** Differs when one of them stands otherwise. */
   readonly sight: string
@@ -46,6 +46,7 @@ export function createRights(
     return {
       consent,
       volume: saying(consent) ?? '',
+      secondary: volumes.find((name) => all.get(name)?.isSecondary),
       volumes,
       refusedSince: consent === 'Refused' ? (before?.refusedSince ?? clock.now()) : undefined,
       sight: JSON.stringify(volumes.map((name) => all.get(name))),

@@ -22,7 +22,8 @@ export function standingsOf(
         ? seen?.replication?.role === 'Primary'
         : seen?.phase === 'Ready'
       const consent = consentOf(wanted, seen)
-      return [wanted.volume, { consent, isUsable, sizeBytes: seen?.sizeBytes ?? 0 }]
+      const isSecondary = seen?.replication?.role === 'Secondary'
+      return [wanted.volume, { consent, isUsable, isSecondary, sizeBytes: seen?.sizeBytes ?? 0 }]
     }),
   )
 }
