@@ -52,6 +52,7 @@ async function overwrite(): Promise<Content> {
 
 /** The copy must be from the time of the call, and the guest must go on writing. */
 async function expectCurrent(copy: () => Promise<Content>): Promise<Content> {
+  await untilCounting(host)
   const before = await overwrite()
   const content = await copy()
   const after = await untilCounting(host)
@@ -78,7 +79,6 @@ beforeAll(async () => {
   await ask('vm create web --cpu 1 --memory 16MiB --volume root')
   host = lab.host((await untilPhase(ask, 'web', 'RUNNING')).node)
   await cluster.untilVolume('root', isEqual)
-  await untilCounting(host)
 })
 afterAll(() => started.disposeAsync())
 
