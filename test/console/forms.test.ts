@@ -85,7 +85,16 @@ it("loads the administrator's first page in under 100 kB", async () => {
   await expectSmallDownload(user.page)
 })
 
+it.each(['pools', 'classes', 'backup-status', 'schedules', 'backup-targets'])(
+  "has no accessibility violations on an empty cluster's %s page",
+  async (page) => {
+    await user.visit(page)
+    await user.audit(`${page}-empty`)
+  },
+)
+
 it('guides the administrator of an empty cluster', async () => {
+  await user.visit('overview')
   const step = user.page.locator('[aria-current=step]')
   await shows('Create a pool', step)
   await shows('There are no volumes yet.')

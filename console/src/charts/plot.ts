@@ -56,7 +56,7 @@ export function createPlot(place: HTMLElement, onPoint: (time: number | undefine
           size: 62,
           space: 34,
           gap: 4,
-          values: (_, values) => values.map((value) => data?.write(value) ?? ''),
+          values: (_, values) => withoutRepeats(values.map((value) => data?.write(value) ?? '')),
         },
       ],
       series: [
@@ -150,4 +150,9 @@ function drawEvents(
     ctx.fillRect(x, bbox.top, width * devicePixelRatio, bbox.height)
   }
   ctx.restore()
+}
+
+/** On an idle chart, neighbouring ticks round to the same label, such as "1 B". */
+function withoutRepeats(labels: readonly string[]): string[] {
+  return labels.map((label, index) => (label === labels[index + 1] ? '' : label))
 }
