@@ -24,11 +24,19 @@ import { drbdOf, faithfulReport, helloOf } from '../../coordinator/src/testing/i
 import { replicationState } from '../../coordinator/src/testing/replicated.ts'
 import type { BackupStore } from './backup-store.ts'
 
+interface PoolBehavior {
+  /** False if snapshots are full copies. */
+  readonly reflink: boolean
+  /** No new snapshot completes. */
+  readonly isSlow: boolean
+}
+
 /** One node. Its desired state and guests outlive a coordinator. */
 export interface TestAgent {
   readonly node: string
   /** Uids of the VMs that run here. */
   readonly guests: ReadonlySet<string>
+  setPools(change: Partial<PoolBehavior>): void
   desired(): DesiredState | undefined
   connect(term: Term): Promise<void>
   disconnect(): void
@@ -86,6 +94,7 @@ export function createTestAgent(
   let items: readonly ObservedItem[] = []
   let link: { readonly term: Term; readonly session: AgentSession } | undefined
   let hasNews = false
+  let pools: PoolBehavior = { reflink: true, isSlow: false }
 
   function take(message: CoordinatorMessage): boolean {
     if (message.type === 'desired') desired = message.desired
@@ -108,8 +117,14 @@ export function createTestAgent(
       const replication = apart.size > 0 && replicationState(desired!.replicas[index]!, { apart })
       return replication ? { ...replica, replication } : replica
     })
+    const snapshots = storage.snapshots.filter(
+      ({ phase }, index) =>
+        !pools.isSlow || phase === 'Absent' || desired!.snapshots[index]!.provisioned,
+    )
     return {
       ...storage,
+      pools: storage.pools.map((pool) => ({ ...pool, reflink: pools.reflink })),
+      snapshots,
       replicas,
       items: [...items.filter(({ kind }) => kind !== 'backupJob'), ...jobs],
     }
@@ -147,6 +162,10 @@ export function createTestAgent(
     disconnect() {
       link?.session.ended()
       link = undefined
+    },
+    setPools(change) {
+      pools = { ...pools, ...change }
+      hasNews = true
     },
     losePeer(peer) {
       apart.set(peer, 0)

@@ -202,19 +202,90 @@ describe('a backup schedule', () => {
     await update(3)
     await expect(update(4)).rejects.toThrow('has changed')
   })
+})
 
-  it('finishes its upload while the node is drained and the volume is deleted', async () => {
-    await create(BACKUP)
-    cluster.store.faults.set('Upload', 'Hang')
+describe.each(['snapshot', 'upload'])('a scheduled backup with a slow %s', (step) => {
+  function setSlow(isSlow: boolean): void {
+    if (step === 'snapshot') for (const agent of cluster.agents) agent.setPools({ isSlow })
+    else if (isSlow) cluster.store.faults.set('Upload', 'Hang')
+    else cluster.store.faults.clear()
+  }
+
+  async function startBackup(spec: object = {}): Promise<string> {
+    await create({ ...BACKUP, ...spec })
+    setSlow(true)
     await cluster.run('RunSchedule', { name: 'plan' })
+    await jumpTo(cluster.clock.now() + 60_000)
+    return ids('dataBackup')[0]!
+  }
+
+  it('is cancelled for a drain, and taken again after the move', async () => {
+    const name = await startBackup()
+    const { node } = cluster.status(name)!.disks[0]!
     await drainNodeOf('data')
-    await cluster.run('DeleteVolume', { name: 'data' })
+    const message = `cancelled for the drain of ${node}`
+    expect(cluster.status(name)).toMatchObject({ phase: 'Failed', message })
+    expect([cluster.state.hosts.snapshotsOn(node).size, cluster.store.manifests.size]).toEqual([
+      0, 0,
+    ])
+    setSlow(false)
     await finishRun()
-    expect(statusOf().lastRun?.skipped).toBe(1)
-    cluster.store.faults.clear()
-    await cluster.wait(5)
-    expect([ids('volume'), cluster.store.manifests.size]).toEqual([[], 1])
+    expect(statusOf().lastRun).toMatchObject({ succeeded: 1, failed: 0 })
+    expect(cluster.store.manifests.size).toBe(1)
   })
+
+  it('continues on a node that is only cordoned', async () => {
+    const name = await startBackup()
+    const { node } = cluster.status(name)!.disks[0]!
+    await cluster.run('UpdateNode', { name: node, schedulable: false })
+    expect(cluster.state.nodes.get(node)?.spec.schedulable).toBe(false)
+    setSlow(false)
+    await finishRun()
+    expect(cluster.status(name)?.phase).toBe('Ready')
+  })
+
+  it('is cancelled when its volume is deleted', async () => {
+    const name = await startBackup()
+    await cluster.run('DeleteVolume', { name: 'data' })
+    const message = 'cancelled because volume "data" was deleted'
+    expect(cluster.status(name)).toMatchObject({ phase: 'Failed', message })
+    expect([ids('volume'), statusOf().lastRun?.skipped]).toEqual([[], 1])
+    setSlow(false)
+    await cluster.wait(3)
+    expect(cluster.store.manifests.size).toBe(0)
+  })
+
+  it('is cancelled when its VM is deleted', async () => {
+    const disks = [{ name: 'root', newVolume: { spec: { ...VOLUME, replicas: 1 } } }]
+    await cluster.run('CreateVirtualMachine', vm('web', { disks }))
+    const name = await startBackup({ sources: 'SCHEDULE_SOURCES_VMS' })
+    await cluster.run('DeleteVirtualMachine', { name: 'web' })
+    await cluster.wait(11)
+    expect(cluster.status(name)?.message).toMatch(/^cancelled because .* was deleted$/)
+    expect([ids('volume'), ids('snapshot')]).toEqual([['data'], []])
+  })
+})
+
+it.each([
+  ['backup', BACKUP],
+  ['snapshot', SNAPSHOT],
+])('a slow scheduled %s gives way for longer than its retries would last', async (_, spec) => {
+  await create(spec)
+  for (const agent of cluster.agents) agent.setPools({ isSlow: true })
+  await cluster.run('RunSchedule', { name: 'plan' })
+  const { node } = cluster.state.volumes.get('data')!.status.replicas[0]!
+  await cluster.run('DrainNode', { name: node })
+  // No node reports meanwhile, so the move cannot finish.
+  for (const minutes of [1, 2, 2, 11]) {
+    cluster.clock.set(minutes * 60_000)
+    await cluster.clock.advance(1_500)
+  }
+  expect(cluster.state.volumes.get('data')!.status.move?.fromNode).toBe(node)
+  for (const agent of cluster.agents) agent.setPools({ isSlow: false })
+  await cluster.settle()
+  await finishRun()
+  expect(statusOf().lastRun).toMatchObject({ sequence: 1, succeeded: 1, failed: 0 })
+  expect([...cluster.state.hosts.volumesOn(node)]).toEqual([])
 })
 
 it('scheduled snapshots expire, and block neither a drain nor a deletion', async () => {

@@ -87,7 +87,7 @@ function isNeededByBackup(
   if (!own) return false
   const isDeleted = volume.meta.deletionRequestedAt !== undefined
   const { phase } = own.backup.status
-  // An upload finishes even if its volume is deleted: it may be the user's last copy.
+  // A manual backup finishes even if its volume is deleted: it may be the user's last copy.
   if (phase === 'Pending') return !isDeleted || snapshot.status.phase === 'Ready'
   if (phase === 'Running') return true
   const others = siblings.filter((one) => one !== snapshot && isBackupSnapshot(one))

@@ -22,11 +22,12 @@ import { elsewhere, type Life, type Taken } from '../common/life.ts'
 import { endOperation } from '../common/operation.ts'
 import { copyOn } from '../replica/snapshot-copies.ts'
 import { baseOf, endChain } from './base.ts'
+import { reasonToGiveWay } from './give-way.ts'
 import { putBackup } from './lookup.ts'
 import { manifestOf, summarize } from './manifest.ts'
 import { isPruning } from './prune.ts'
 
-/** A pending snapshot blocks drains and later backups, but a full copy can take hours. */
+/** A pending snapshot blocks moves and later backups, but a full copy can take hours. */
 const SNAPSHOT_TIMEOUT_HOURS = 6
 
 /** The backup controller takes the other steps. */
@@ -59,6 +60,12 @@ function abandon(draft: Draft, backup: BackupRecord, message: string): Taken<Bac
 export function advanceUpload(draft: Draft, backup: BackupRecord, operation: Operation): void {
   const { state } = draft
   const jobs = jobsOf(state, backup.meta.uid)
+  const commit = draft.get('dataBackupJob', jobId(backup, 'commit'))
+  const reason = commit?.phase !== 'Ready' && reasonToGiveWay(draft, backup)
+  if (reason) {
+    abandon(draft, backup, reason)
+    return endOperation(draft, operation, 'Cancelled', reason)
+  }
   const failure = backup.isInterrupted
     ? INTERRUPTED
     : (failureOf(draft, jobs) ?? snapshotFailure(draft, backup))
@@ -73,7 +80,6 @@ export function advanceUpload(draft: Draft, backup: BackupRecord, operation: Ope
   if (isPruning(state, backup))
     return putBackup(draft, backup, { phase: 'Running', message: 'waiting for a deletion' })
   const uploaded = backup.uploads.flatMap((_, index) => finishedUpload(draft, backup, index) ?? [])
-  const commit = draft.get('dataBackupJob', jobId(backup, 'commit'))
   if (commit?.phase === 'Ready') return complete(draft, backup, uploaded, operation)
   if (uploaded.length < backup.uploads.length) startUploads(draft, backup, uploaded.length > 0)
   else if (!commit) startCommit(draft, backup, uploaded)

@@ -3,10 +3,11 @@ import { EXPENDABLE_LABEL, flatName, localName } from '@keelson/shared/model'
 import { SCHEDULE_LABEL } from '../backup-job/records.ts'
 import { idFor } from '../common/ids.ts'
 import type { NamedKind } from '../common/tenancy.ts'
+import { DRAIN_GRACE_MS, drainAwaiting } from '../rebalance/awaited.ts'
 import { expiredOf, type Point, pointsOf } from './points.ts'
 import type { ScheduleTask } from './records.ts'
 import type { Source } from './sources.ts'
-import { type Attempt, finish, retry, type Step, type TaskContext } from './task.ts'
+import { type Attempt, finish, postpone, retry, type Step, type TaskContext } from './task.ts'
 
 /** After this time, a snapshot is abandoned, and a backup no longer delays the next run. */
 const GRACE_MS = 3_600_000
@@ -17,9 +18,17 @@ const MAX_PREFIX_LENGTH = 42
 export function stepPointTask(context: TaskContext, task: ScheduleTask, source: Source): Step {
   if (task.stage === 'Wait') return awaitPoint(context, task, source)
   if (task.stage === 'Prune') return deleteOneExpired(context, source) ? task : 'Done'
+  // A first attempt does not wait, or a long drain would leave its volumes without backups.
+  const drained = task.error !== undefined && drainOf(context, source)
+  if (drained) return postpone(context, task, `postponed for the drain of ${drained}`)
   const result = createPoint(context, source)
   if ('refusal' in result) return retry(context, task, result.refusal)
   return { ...task, stage: 'Wait', since: context.draft.stamp.now, created: result.name }
+}
+
+function drainOf({ draft: { state } }: TaskContext, { kind, meta }: Source): string | undefined {
+  const vm = kind === 'vm' ? state.virtualMachines.get(meta.name) : undefined
+  return drainAwaiting(state, vm?.status.disks.map(({ volume }) => volume) ?? [meta.name])
 }
 
 function createPoint({ attempt, draft, schedule }: TaskContext, { kind, meta }: Source): Attempt {
@@ -49,7 +58,8 @@ function awaitPoint(context: TaskContext, task: ScheduleTask, source: Source): S
   const point = points.find(({ meta }) => meta.name === task.created)
   if (point?.health === 'Good') return finish(task, draft.stamp.now)
   if (schedule.spec.action === 'Backup') return awaitBackup(context, task, point)
-  if (point?.health === 'Pending' && draft.stamp.now < task.since + GRACE_MS) return undefined
+  const graceMs = drainOf(context, source) ? DRAIN_GRACE_MS : GRACE_MS
+  if (point?.health === 'Pending' && draft.stamp.now < task.since + graceMs) return undefined
   // An unfinished snapshot would block its volume's moves, resizes and further snapshots.
   if (point) deletePoint(context, source, point)
   return retry(context, task, point?.message || `snapshot "${task.created}" did not complete`)

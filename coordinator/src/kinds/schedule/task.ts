@@ -19,6 +19,7 @@ export interface TaskContext {
 export type Step = ScheduleTask | 'Done' | 'Skipped' | undefined
 
 const RETRY_DELAYS_MS: readonly number[] = [10_000, 60_000, 600_000]
+const POSTPONE_MS = 60_000
 const MAX_ERROR_LENGTH = 500
 
 /** Moves a task to its last stage, as a failure if there is an error. */
@@ -36,4 +37,16 @@ export function retry(
   const since = draft.stamp.now + (RETRY_DELAYS_MS[task.retries] ?? Infinity)
   if (since >= (schedule.status.nextRunAt ?? Infinity)) return failed
   return { ...failed, stage: 'Start', since, retries: task.retries + 1 }
+}
+
+/** Like `retry`, for an obstacle that will pass: it uses up no attempt. */
+export function postpone(
+  { draft, schedule }: TaskContext,
+  task: ScheduleTask,
+  error: string,
+): ScheduleTask {
+  const failed = finish(task, draft.stamp.now, error)
+  const since = draft.stamp.now + POSTPONE_MS
+  if (since >= (schedule.status.nextRunAt ?? Infinity)) return failed
+  return { ...failed, stage: 'Start', since }
 }
