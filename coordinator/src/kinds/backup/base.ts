@@ -111,6 +111,17 @@ function hasSpaceForSnapshot(state: StateView, volume: Volume, { node, pool }: R
   return candidate !== undefined && promisableBytes(candidate) >= volume.spec.sizeBytes
 }
 
+/** Whether snapshots in the replica's pool are full copies, which writes cannot wait for. */
+export function copiesInFull(state: StateView, { node, pool }: Replica): boolean {
+  return !state.pools.get(poolId(node, pool))?.status.reflink
+}
+
+/** A secondary's snapshot needs suspended writes, so only the primary can make a full copy. */
+function canSnapshot(state: StateView, volume: Volume, replica: Replica): boolean {
+  if (!copiesInFull(state, replica) || copiesOf(volume).length === 1) return true
+  return hostsOfWriters(volume).every((node) => node === replica.node)
+}
+
 /** Among those with space, the replica with the base, or else a secondary on an uncordoned node. */
 export function chooseReplica(state: StateView, volume: Volume, backup: BackupRecord): Replica {
   const replicas = copiesOf(volume).filter((one) => isCurrent(state, volume, one))
@@ -120,11 +131,19 @@ export function chooseReplica(state: StateView, volume: Volume, backup: BackupRe
       `cannot be backed up: it is ${volume.status.phase}, and no online replica can give a consistent snapshot of its newest data`,
       `keelson volume show ${volume.meta.name}`,
     )
-  const able = replicas.filter(({ node }) => canRunJobs(state, node))
+  const usable = replicas.filter((one) => canSnapshot(state, volume, one))
+  if (usable.length === 0)
+    refuse(
+      volume,
+      `cannot be backed up while it is attached on ${hostsOfWriters(volume).join(' and ')}: ` +
+        'its pools take snapshots as full copies, which only the writing node can make; ' +
+        'detach it, or use it on a node with a replica',
+    )
+  const able = usable.filter(({ node }) => canRunJobs(state, node))
   if (able.length === 0)
     refuse(
       volume,
-      `cannot be backed up: restic is not installed on ${replicas.map(({ node }) => node).join(', ')}`,
+      `cannot be backed up: restic is not installed on ${usable.map(({ node }) => node).join(', ')}`,
       'install restic there, or upgrade the agent',
     )
   const base = backup.spec.full ? undefined : baseOf(state, volume, backup)

@@ -22,7 +22,7 @@ import { refuseCopyName } from '../image-copy/index.ts'
 import { needsCoordination, sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'
 import { snapshotVmDisks, writableDisks } from '../vm-snapshot/disks.ts'
 import { volumeOf } from '../volume/writers.ts'
-import { cannotSuspend, chooseReplica, snapshotLabels } from './base.ts'
+import { cannotSuspend, chooseReplica, copiesInFull, snapshotLabels } from './base.ts'
 import {
   findTarget,
   isInProgress,
@@ -175,6 +175,10 @@ function snapshotVm(draft: Draft, backup: BackupRecord, vm: VirtualMachine): rea
     )
   const labels = snapshotLabels(backup)
   const readerOf = (volume: Volume): Replica => chooseReplica(draft.state, volume, backup)
+  const suspendsWrites = written.length > 1 && vm.status.node !== ''
+  const copying =
+    suspendsWrites && written.map(readerOf).find((one) => copiesInFull(draft.state, one))
+  if (copying) refuseFullCopies(vm, copying)
   const group = snapshotVmDisks(draft, vm, (_, uid) => backupSnapshotName(uid), labels, readerOf)
   return vm.spec.disks.map((disk) => {
     const volume = findVolume(draft.state, volumeOf(disk))
@@ -184,4 +188,14 @@ function snapshotVm(draft: Draft, backup: BackupRecord, vm: VirtualMachine): rea
     const { node } = readerOf(volume)
     return { snapshot, snapshotOperation: group.operation, node }
   })
+}
+
+/** The remedies are in the message, because a schedule records no details. */
+function refuseFullCopies({ meta, spec }: VirtualMachine, { node, pool }: Replica): never {
+  const disks = writableDisks(spec).map(({ name }) => name)
+  forbid(
+    `cannot back up the ${disks.length} disks (${disks.join(', ')}) of running VM "${meta.name}" from one point in time: ` +
+      `pool ${node}/${pool} takes snapshots as full copies, and writes cannot be suspended that long; ` +
+      'stop the VM, back up its volumes one by one, or move them to thin LVM, ZFS, XFS or Btrfs',
+  )
 }

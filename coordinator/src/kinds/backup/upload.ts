@@ -19,8 +19,10 @@ import {
 import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
 import type { Draft } from '../common/draft.ts'
 import { elsewhere, type Life, type Taken } from '../common/life.ts'
+import { isOnline } from '../common/lookup.ts'
 import { endOperation } from '../common/operation.ts'
 import { copyOn } from '../replica/snapshot-copies.ts'
+import { hostsOfWriters } from '../snapshot/moment.ts'
 import { baseOf, endChain } from './base.ts'
 import { reasonToGiveWay } from './give-way.ts'
 import { putBackup } from './lookup.ts'
@@ -112,6 +114,10 @@ function snapshotFailure(draft: Draft, backup: BackupRecord): string | undefined
     const isAwaited = backup.status.phase === 'Pending' && snapshot.status.phase !== 'Ready'
     if (isAwaited && draft.stamp.now >= deadline)
       return `${failed} on ${node} after ${SNAPSHOT_TIMEOUT_HOURS} hours: ${copy.message || 'timed out'}`
+    // The volume cannot fail over while its snapshot is pending.
+    const isPrimary = hostsOfWriters(draft.get('volume', volume)!).includes(node)
+    if (isAwaited && isPrimary && !isOnline(draft.state, node))
+      return `${failed}: node ${node} is offline`
     const failure =
       copy.phase === 'Failed' ? `${failed} on ${node}: ${copy.message}` : nodeFailure(draft, node)
     if (failure) return failure
