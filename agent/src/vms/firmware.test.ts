@@ -1,8 +1,12 @@
 import { mkdir, mkdtemp, open, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { createFakeClock } from '@keelson/shared/testing'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { openFirmware } from './firmware.ts'
+import { type PerformOptions, performStep } from './perform.ts'
+import type { MachineStep, Situation } from './plan-context.ts'
+import { openNotebook } from './records.ts'
 
 const uid = '00000000-0000-4000-8000-000000000001'
 let directory: string
@@ -78,3 +82,44 @@ it('resets the UEFI variables, but not the TPM, when Secure Boot is turned on', 
   ])
   expect(await hostOf('n2').start()).toBe('sealed')
 })
+
+const DEFINE: MachineStep = { type: 'Define', xml: '' }
+const WANTED = { firmwareVolume: 'state' }
+const MIGRATED = { leaving: { node: 'n2' }, firmware: { volume: 'state' } }
+
+it.each<[string, MachineStep, object, string, string]>([
+  ['the VM returns', DEFINE, { wanted: WANTED }, 'older', 'older'],
+  ['the VM is only edited', DEFINE, { wanted: WANTED, seen: {} }, 'older', 'newer'],
+  ['the VM gets its first firmware volume', DEFINE, { wanted: WANTED }, '', 'newer'],
+  ['the VM has migrated away', { type: 'Forget' }, { notes: MIGRATED }, '', 'nothing'],
+])(
+  'chooses between local and saved UEFI variables when %s',
+  async (_, step, facts, saved, used) => {
+    const firmware = openFirmware({
+      node: 'n1',
+      libvirtDirectory: directory,
+      deviceDirectory: directory,
+    })
+    const variables = join(directory, 'qemu/nvram', `${uid}_VARS.fd`)
+    await mkdir(dirname(variables), { recursive: true })
+    await writeFile(variables, saved)
+    if (saved) await firmware.save(uid, 'state')
+    await writeFile(variables, 'newer')
+    const situation = {
+      uid,
+      notes: {},
+      host: { deviceDirectory: directory },
+      ...facts,
+    } as Situation
+    const options = {
+      clock: createFakeClock(),
+      firmware,
+      libvirt: { give: async () => undefined },
+      notebook: openNotebook(directory),
+      plugs: { unplug: async () => undefined },
+    } as unknown as PerformOptions
+    await performStep(step, situation, options, new AbortController().signal)
+    await firmware.restore(uid, 'state')
+    expect(await readFile(variables, 'utf8').catch(() => 'nothing')).toBe(used)
+  },
+)

@@ -4,7 +4,7 @@
  * places which are written by turns, so that a loss of power leaves one of them whole.
  */
 import { createHash } from 'node:crypto'
-import { type FileHandle, open, readFile, rm, stat } from 'node:fs/promises'
+import { type FileHandle, open, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
@@ -21,6 +21,10 @@ export interface Firmware {
    * `mode` than before resets the UEFI variables, because they hold the keys of Secure Boot.
    */
   restore(uid: string, volume: string, mode?: string): Promise<void>
+  /** Makes the next `restore` prefer the volume to the files that are on this node now. */
+  markStale(uid: string): Promise<void>
+  /** Deletes the files from this node. */
+  remove(uid: string): Promise<void>
 }
 
 /** Where things are on a host. */
@@ -42,6 +46,8 @@ interface Saved {
   readonly files: Readonly<Record<string, string>>
 }
 
+/** The modification time of a stale file. */
+const STALE_TIME = 0
 const PLACE_BYTES = 2 ** 21
 const MARK = 'keelson-firmware-1'
 const HEAD = new RegExp(`^${MARK} (\\d+) ([\\da-f]{64})\n`)
@@ -59,6 +65,12 @@ export function openFirmware({ deviceDirectory, libvirtDirectory, node }: Firmwa
       const stamps = pathsOf(uid).map(([, path]) => orNothing(stat(path, { bigint: true })))
       return (await Promise.all(stamps)).map((found) => found?.mtimeNs).join()
     },
+    async markStale(uid) {
+      for (const [, path] of pathsOf(uid)) await orNothing(utimes(path, STALE_TIME, STALE_TIME))
+    },
+    async remove(uid) {
+      for (const [, path] of pathsOf(uid)) await rm(path, { force: true })
+    },
     async save(uid, volume) {
       await using device = await open(join(deviceDirectory, volume), 'r+')
       const before = await readNewest(device, volume)
@@ -75,7 +87,7 @@ export function openFirmware({ deviceDirectory, libvirtDirectory, node }: Firmwa
       for (const [kind, path] of pathsOf(uid)) {
         const content = saved?.files[kind]
         // What this host has written last may have changed here since, and nowhere else.
-        if (!content || (saved.node === node && (await orNothing(stat(path))))) continue
+        if (!content || (saved.node === node && (await isCurrent(path)))) continue
         await makePublicDirectory(dirname(path))
         await writeFileDurably(path, Buffer.from(content, 'base64'))
       }
@@ -88,6 +100,11 @@ export function openFirmware({ deviceDirectory, libvirtDirectory, node }: Firmwa
       await writeNext(device, volume, saved, { node, mode, files })
     },
   }
+}
+
+async function isCurrent(path: string): Promise<boolean> {
+  const file = await orNothing(stat(path))
+  return file !== undefined && file.mtimeMs !== STALE_TIME
 }
 
 async function writeNext(

@@ -77,6 +77,8 @@ export async function performStep(
   const now = clock.now()
   switch (step.type) {
     case 'Define':
+      // Files without a domain are from an earlier run, and the VM may have been rolled back since.
+      if (!seen && wanted?.firmwareVolume) await firmware.markStale(uid)
       return libvirt.give(signal, step.xml, ['define'])
     case 'Undefine': {
       const nvram = seen?.mark?.keepsNvram && !isDeleted ? '--keep-nvram' : '--nvram'
@@ -125,6 +127,8 @@ export async function performStep(
     }
     case 'Forget':
       await saveFirmware()
+      // libvirt leaves the UEFI variables on the source of a migration.
+      if (!seen && !wanted && notes.leaving && notes.firmware) await firmware.remove(uid)
       await plugs.unplug(seen?.links ?? notes.links ?? [], signal)
       await removeSeed()
       return notebook.remove(uid)
