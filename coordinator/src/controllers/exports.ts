@@ -1,3 +1,4 @@
+import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import type { Admission } from '../kinds/index.ts'
 import { type IsolationParts, isolate } from './isolation.ts'
@@ -5,13 +6,35 @@ import { type IsolationParts, isolate } from './isolation.ts'
 interface ExportParts extends IsolationParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
+  readonly clock: Clock
 }
+
+interface Progress {
+  /** A node that keeps starting over repeats its messages, which is no progress. */
+  readonly messages: ReadonlySet<string>
+  readonly changedAt: number
+}
+
+/** By the export's UID. Each term has its own, so a new leader measures idle times from zero. */
+const progressOfTerms = new WeakMap<Pipeline, Map<string, Progress>>()
 
 /** Takes the next step of each volume export. */
 export async function advanceExports(parts: ExportParts): Promise<void> {
-  const { admission, pipeline } = parts
-  for (const { uid, volume } of [...pipeline.state.table('volumeExport').values()])
+  const { admission, clock, pipeline } = parts
+  const running = [...pipeline.state.table('volumeExport').values()]
+  const before = progressOfTerms.get(pipeline)
+  const progress = new Map(
+    running.map(({ message, uid }) => [uid, withMessage(before?.get(uid), message, clock.now())]),
+  )
+  progressOfTerms.set(pipeline, progress)
+  for (const { uid, volume } of running)
     await isolate(parts, `volume/${volume}`, async () => {
-      await pipeline.submit(admission.plain('AdvanceExport', 'controller/exports', { uid }))
+      const idleMs = clock.now() - progress.get(uid)!.changedAt
+      await pipeline.submit(admission.plain('AdvanceExport', 'controller/exports', { uid, idleMs }))
     })
+}
+
+function withMessage(before: Progress | undefined, message: string, now: number): Progress {
+  if (before?.messages.has(message)) return before
+  return { messages: new Set(before?.messages).add(message), changedAt: now }
 }

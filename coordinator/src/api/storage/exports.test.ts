@@ -6,7 +6,10 @@ import { type Cluster, startCluster } from '../tenancy/fixture.ts'
 
 const GIB = 2 ** 30
 const SHOP = { tenant: 'shop' }
+const HOUR_MS = 3_600_000
 let cluster: Cluster
+
+const advance = (): Promise<void> => advanceExports({ ...cluster.term, clock: cluster.clock })
 
 function submit<T extends Command['type']>(type: T, fields: Fields<T>): Promise<unknown> {
   const { admission, pipeline } = cluster.term
@@ -15,7 +18,7 @@ function submit<T extends Command['type']>(type: T, fields: Fields<T>): Promise<
 
 async function settle(): Promise<void> {
   for (let round = 0; round < 4; round++) {
-    await advanceExports(cluster.term)
+    await advance()
     // The fake nodes would report a running export as complete.
     if (running()[0]?.phase !== 'Sending') await cluster.report()
   }
@@ -71,6 +74,33 @@ it("passes the node's error to the client", async () => {
   })
   expect(await error).toContain('cannot copy volume "data": I/O error')
   await expectNothingLeft()
+})
+
+it('continues while it makes progress, and fails when its node only starts over', async () => {
+  const { error, node, uid } = await startDownload()
+  for (const percent of [0, 5, 10, 0, 5]) {
+    expect(running()).toMatchObject([{ phase: 'Sending' }])
+    cluster.clock.set(4 * HOUR_MS)
+    const message = `copying the volume: ${percent} %`
+    const items = [{ kind: 'volumeExport', uid, phase: 'Pending' as const, message, status: {} }]
+    await submit('RecordObserved', {
+      node,
+      observed: { ...faithfulReport(cluster.state, node), items },
+    })
+    await advance()
+  }
+  await expectNothingLeft()
+  expect(await error).toContain('no progress for 6 hours')
+})
+
+it('fails an image whose snapshot never completes', async () => {
+  await createImage('base')
+  await advance()
+  cluster.clock.set(6 * HOUR_MS)
+  await expectNothingLeft()
+  expect(cluster.state.table('image').get('shop/base')?.status.message).toContain(
+    'no progress for 6 hours (taking a snapshot)',
+  )
 })
 
 it('gives way to a move of the volume', async () => {

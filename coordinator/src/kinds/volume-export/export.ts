@@ -12,6 +12,8 @@ import type { VolumeExport } from './record.ts'
 
 /** An export survives a restart of the agent. */
 const MAX_OFFLINE_MS = 60_000
+/** Allows for a full-copy snapshot, and for a slow client: nodes report progress every 5 %. */
+const MAX_IDLE_HOURS = 6
 
 /** Takes the snapshot. The export and the snapshot get the command's UID. */
 export function startExport(draft: Draft, volume: Volume, image?: string): VolumeExport {
@@ -59,7 +61,7 @@ export function decideExportVolume(
 /** Tells the node once the snapshot is ready, and fails an export that cannot finish. */
 export function decideAdvanceExport(
   state: StateView,
-  { stamp, uid }: CommandOf<'AdvanceExport'>,
+  { idleMs, stamp, uid }: CommandOf<'AdvanceExport'>,
 ): Decision {
   const draft = createDraft(state, stamp)
   const record = state.table('volumeExport').get(uid)
@@ -71,7 +73,8 @@ export function decideAdvanceExport(
   else if (record.phase === 'Snapshotting' && isTaken) {
     reportProgress(draft, { ...record, phase: 'Sending' }, 'waiting for the node')
     draft.touchNode(record.node)
-  }
+  } else if (idleMs >= MAX_IDLE_HOURS * 3_600_000)
+    failExport(draft, record, `no progress for ${MAX_IDLE_HOURS} hours (${record.message})`)
   return draft.decision({ name: uid })
 }
 

@@ -14,7 +14,8 @@ import {
 declare module '../common/command.ts' {
   interface Commands {
     readonly ExportVolume: { readonly name: string }
-    readonly AdvanceExport: { readonly uid: string }
+    /** `idleMs` is the time since the export last made progress. */
+    readonly AdvanceExport: { readonly uid: string; readonly idleMs: number }
     readonly EndExport: { readonly uid: string }
     readonly CompleteImage: { readonly uid: string; readonly sha256: string }
   }
