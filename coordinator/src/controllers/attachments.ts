@@ -1,4 +1,4 @@
-import type { Volume } from '@keelson/shared/model'
+import { isDetaching, type Volume } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, expiredAttachment } from '../kinds/index.ts'
@@ -18,8 +18,9 @@ const VOLUMES_PER_COMMAND = 8
 const shared = createSelection(({ status: { attachments = [] } }: Volume) =>
   attachments.some(({ expiresAt }) => expiresAt !== undefined),
 )
+const detaching = createSelection(isDetaching)
 
-/** Ends second attachments whose time is over. */
+/** Ends second attachments whose time is over, and those that a VM has released. */
 export async function expireAttachments(parts: AttachmentParts): Promise<void> {
   const { admission, clock, pipeline } = parts
   const names: string[] = []
@@ -30,5 +31,12 @@ export async function expireAttachments(parts: AttachmentParts): Promise<void> {
     subjectOf: (name) => `volume/${name}`,
     commandOf: (volumes) =>
       admission.plain('ExpireAttachments', 'controller/attachments', { volumes }),
+  })
+  const released = detaching(pipeline.state.volumes).map(({ meta }) => meta.name)
+  await submitInBatches(parts, released, {
+    size: VOLUMES_PER_COMMAND,
+    subjectOf: (name) => `volume/${name}`,
+    commandOf: (volumes) =>
+      admission.plain('FinishDetaches', 'controller/attachments', { volumes }),
   })
 }

@@ -4,6 +4,7 @@ import type { Replica, Volume, VolumeSpec, VolumeStatus } from '@keelson/shared/
 import {
   checkNewVolumeName,
   countedReplicas,
+  DETACHING_FROM,
   isDiskful,
   phaseOfVolume,
   subjectName,
@@ -81,13 +82,17 @@ export const HEALED = 'Healed'
 export function putVolume(draft: Draft, wanted: Volume): void {
   const { name } = wanted.meta
   if (!draft.state.volumes.has(name)) checkNewVolumeName(name)
-  const { conditions, discardingNode, replicas } = wanted.status
+  const { attachments = [], conditions, discardingNode, replicas } = wanted.status
   // Who has no replica any more, or drops it, has no changes to give up.
   const loser = replicas.find((one) => one.node === discardingNode && one.phase !== 'Deleting')
   const volume = withStatus(wanted, { discardingNode: loser?.node })
   const phase = phaseOfVolume(volume)
-  // What stood in the way of healing is past once all is well.
-  const left = phase === 'Ready' ? conditions.filter(({ type }) => type !== HEALED) : conditions
+  const left = conditions.filter(({ type }) => {
+    if (type.startsWith(DETACHING_FROM))
+      return attachments.some(({ node }) => type === DETACHING_FROM + node)
+    // What stood in the way of healing is past once all is well.
+    return type !== HEALED || phase !== 'Ready'
+  })
   draft.put('volume', name, withStatus(volume, { phase, conditions: left }))
 }
 

@@ -18,6 +18,7 @@ import { blockingSnapshots, refuseAttached, refuseWithSnapshots } from '../repli
 import { isUsedOn } from '../replica/silent-host.ts'
 import { markDeleting } from '../volume/volume.ts'
 import { refuseDuringRollback } from './busy.ts'
+import { detachRemovedDisks } from './hotplug.ts'
 import { withTruth } from './place.ts'
 import { newVolumesOf } from './volumes.ts'
 
@@ -67,6 +68,7 @@ function removeMachine(draft: Draft, machine: VirtualMachine, volumes: readonly 
   }
   releaseFloatingIps(draft, machine)
   draft.remove('virtualMachine', meta.name)
+  detachRemovedDisks(draft, machine)
   draft.event('Normal', 'VirtualMachineDeleted', subject, 'deletion requested')
 }
 

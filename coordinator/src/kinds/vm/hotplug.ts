@@ -3,10 +3,9 @@ import type { VirtualMachine } from '@keelson/shared/model'
 import { whyUnreachable } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
 import type { Draft } from '../common/draft.ts'
-import { isOnline } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
-import { detachFrom, isReplicated } from '../volume/attach.ts'
-import { LIBVIRT } from './libvirt.ts'
+import { isReplicated } from '../volume/attach.ts'
+import { isAssigned, releaseVolume } from '../volume/deferred-detach.ts'
 
 /** FAILED_PRECONDITION if the VM's node or migration target cannot reach an added device. */
 export function checkHotplug(
@@ -33,18 +32,19 @@ export function checkHotplug(
   }
 }
 
-/** Detaches the volumes that an update removed. Each stays primary until the guest releases it. */
-export function detachRemovedDisks(draft: Draft, before: VirtualMachine): void {
+/** Detaches the volumes that the VM no longer has. Each stays primary until the guest closes it. */
+export function detachRemovedDisks(draft: Draft, { meta, status }: VirtualMachine): void {
   const { state } = draft
-  const { disks, engine, node, targetNode } = before.status
-  if (engine?.name !== LIBVIRT || targetNode !== '' || !isOnline(state, node)) return
-  for (const { volume } of disks) {
-    const isUsed = [...state.hosts.machinesOf(volume)].some((name) => {
-      const { status } = draft.get('virtualMachine', name)!
-      const isHere = name === before.meta.name || [status.node, status.targetNode].includes(node)
-      return isHere && status.disks.some((disk) => disk.volume === volume)
-    })
-    if (!isUsed) detachFrom(draft, volume, node)
+  for (const { volume } of status.disks) {
+    const users = [...state.hosts.machinesOf(volume)].filter((name) =>
+      draft.get('virtualMachine', name)?.status.disks.some((disk) => disk.volume === volume),
+    )
+    for (const { node } of state.volumes.get(volume)?.status.attachments ?? [])
+      if (
+        isAssigned(state, meta.name, node) &&
+        !users.some((name) => isAssigned(state, name, node))
+      )
+        releaseVolume(draft, volume, node, 'DiskRemoved')
   }
 }
 

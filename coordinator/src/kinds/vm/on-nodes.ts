@@ -5,7 +5,8 @@ import type { StateView } from '../../state/index.ts'
 import type { Draft } from '../common/draft.ts'
 import type { HostItem } from '../common/host-item.ts'
 import type { Report, TrackedOnNodes } from '../common/on-nodes.ts'
-import { detachFrom, isReplicated } from '../volume/attach.ts'
+import { isReplicated } from '../volume/attach.ts'
+import { releaseVolume } from '../volume/deferred-detach.ts'
 import { isRunByAgent } from './agent-engine.ts'
 import { isToRun, vmSpec } from './desired-item.ts'
 import { recordLayout } from './layout.ts'
@@ -44,7 +45,7 @@ export const onNodes: TrackedOnNodes<'machine'> = {
   observed,
   removed(draft, { name, node }) {
     const vm = draft.get('virtualMachine', name)
-    for (const { volume } of vm?.status.disks ?? []) detachFrom(draft, volume, node)
+    for (const { volume } of vm?.status.disks ?? []) releaseVolume(draft, volume, node, 'VmLeft')
     if (!vm || (vm.status.node !== node && vm.status.node !== '')) return
     recordReport(draft, name, undefined)
   },

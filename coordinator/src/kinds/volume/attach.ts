@@ -5,7 +5,7 @@
  *
  * A volume without replication is used where it is, and has no attachments.
  */
-import type { Attachment, Replica, Volume } from '@keelson/shared/model'
+import { type Attachment, DETACHING_FROM, type Replica, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
@@ -34,7 +34,10 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   const own = attachments.find((one) => one.node === node)
   const overridesQuorum = lacksQuorumOn(state, volume, node)
   const isRepeated = own && (own.expiresAt === undefined || sharedMs === 0)
-  if (isRepeated && !overridesQuorum) return draft.decision({ name })
+  if (isRepeated && !overridesQuorum) {
+    cancelDetach(draft, name, node)
+    return draft.decision({ name })
+  }
   refuseChanging(state, volume)
   if (!isOnline(state, node)) refuse(volume, `cannot be attached on ${node}, which is not online`)
   const writer = sharedMs === 0 && writerElsewhere(state, name, node)
@@ -55,6 +58,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     ? { node, attachedAt: stamp.now, overridesQuorum }
     : { node, attachedAt: own?.attachedAt ?? stamp.now, ...expiresAt }
   putAttachments(draft, usable, isShared ? [...others, granted] : [granted])
+  cancelDetach(draft, name, node)
   const { discardingNode } = usable.status
   const isLoss = discardingNode !== undefined && discardingNode !== volume.status.discardingNode
   const loss = isLoss ? `; newer writes on ${discardingNode} are discarded` : ''
@@ -129,6 +133,14 @@ export function detachFrom(draft: Draft, name: string, node: string): void {
   const isAttached = volume?.status.attachments?.some((one) => one.node === node)
   if (isAttached && !openSnapshot(draft.state, name))
     detach(draft, volume!, (one) => one.node === node)
+}
+
+/** Keeps an attachment whose detach is pending. */
+export function cancelDetach(draft: Draft, name: string, node: string): void {
+  const volume = draft.get('volume', name)!
+  const conditions = volume.status.conditions.filter(({ type }) => type !== DETACHING_FROM + node)
+  if (conditions.length < volume.status.conditions.length)
+    putVolume(draft, withStatus(volume, { conditions }))
 }
 
 function isIdleClient({ phase, role }: Replica): boolean {

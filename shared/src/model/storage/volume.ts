@@ -155,3 +155,11 @@ export function volumePhase(
 export function isImageCopy(name: string): boolean {
   return /^image-[0-9a-f]{8}-[0-9a-f]{8}$/.test(name)
 }
+
+/** Followed by a node's name, the condition of a volume that is to be detached from it. */
+export const DETACHING_FROM = 'DetachingFrom.'
+
+/** Whether a detach is pending. */
+export function isDetaching({ status }: Volume): boolean {
+  return status.conditions.some(({ type }) => type.startsWith(DETACHING_FROM))
+}
