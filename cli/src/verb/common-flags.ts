@@ -12,6 +12,11 @@ export const waiting = {
   wait: negatable('return immediately instead of waiting for completion'),
 } as const
 
+/** For verbs that would destroy data if a retry ran them again. */
+export const retryable = {
+  requestId: text('id', 'idempotency key: repeating the command with the same ID changes nothing'),
+} as const
+
 /** For verbs that list. */
 export const listing = {
   selector: text('selector', 'filter by label selector, such as "rack=a,!spare"', {

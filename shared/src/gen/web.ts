@@ -202,7 +202,7 @@ export const createSnapshotGroup: Method<{ readonly name?: string; readonly volu
   answer: () => CreateSnapshotGroupResponseShape,
 }
 
-export const rollbackSnapshot: Method<{ readonly snapshot?: string; readonly dryRun?: boolean }, RollbackSnapshotResponse> = {
+export const rollbackSnapshot: Method<{ readonly snapshot?: string; readonly dryRun?: boolean; readonly requestId?: string }, RollbackSnapshotResponse> = {
   path: '/keelson.v1.SnapshotService/RollbackSnapshot',
   answer: () => RollbackSnapshotResponseShape,
 }
@@ -387,7 +387,7 @@ export const deleteVirtualMachine: Method<{ readonly name?: string; readonly dry
   answer: () => DeleteVirtualMachineResponseShape,
 }
 
-export const rollbackVirtualMachine: Method<{ readonly name?: string; readonly snapshot?: string; readonly restart?: boolean; readonly dryRun?: boolean }, RollbackVirtualMachineResponse> = {
+export const rollbackVirtualMachine: Method<{ readonly name?: string; readonly snapshot?: string; readonly restart?: boolean; readonly dryRun?: boolean; readonly requestId?: string }, RollbackVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/RollbackVirtualMachine',
   answer: () => RollbackVirtualMachineResponseShape,
 }

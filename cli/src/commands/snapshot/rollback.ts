@@ -4,7 +4,7 @@ import {
   VolumeServiceService,
 } from '@keelson/shared/api'
 import { outcomeView, present, rowView, subjectOf } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, waiting } from '../../verb/index.ts'
+import { argument, defineVerb, mutating, retryable, waiting } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { volumeKind, waitForVolume } from '../volume/index.ts'
 
@@ -16,12 +16,12 @@ export const rollback = defineVerb({
     'Data written after the snapshot is lost; take another snapshot first if you may need it. ' +
     'Fails while the volume is attached. To create a new volume instead, use snapshot restore.',
   args: { name: argument('name of the snapshot', 'snapshot') },
-  flags: { ...mutating, ...waiting },
+  flags: { ...retryable, ...mutating, ...waiting },
   examples: ['snapshot rollback data-monday --dry-run', 'snapshot rollback data-monday'],
-  async run({ args: { name }, flags: { dryRun, wait }, session }) {
+  async run({ args: { name }, flags: { dryRun, requestId = '', wait }, session }) {
     const client = await session.client()
     const { rollbackSnapshot } = SnapshotServiceService
-    const response = await client.call(rollbackSnapshot, { snapshot: name, dryRun })
+    const response = await client.call(rollbackSnapshot, { snapshot: name, dryRun, requestId })
     const begun = present(response.volume, `volume of snapshot "${name}"`)
     if (dryRun || !wait) {
       const outcome = `${dryRun ? 'would return' : 'returns'} to snapshot/${name}`

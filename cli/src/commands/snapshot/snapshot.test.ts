@@ -107,6 +107,20 @@ describe('snapshots of one moment', () => {
 })
 
 describe('snapshot rollback', () => {
+  it('sends the request ID', async () => {
+    const ids: string[] = []
+    cluster.services = {
+      snapshots: {
+        async rollbackSnapshot({ requestId }) {
+          ids.push(requestId)
+          return { volume: sampleVolume(), operation: 'op-1' }
+        },
+      },
+    }
+    await cluster.run('snapshot rollback monday --request-id job-7 --no-wait')
+    expect(ids).toEqual(['job-7'])
+  })
+
   it('waits for the operation and shows the volume', async () => {
     const volume = sampleVolume()
     cluster.services = {

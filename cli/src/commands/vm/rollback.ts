@@ -6,7 +6,15 @@ import {
 import { KeelsonError } from '@keelson/shared/errors'
 import { qualifiedName, scopeOf } from '@keelson/shared/model'
 import { outcomeView, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, toggle, type Verb, waiting } from '../../verb/index.ts'
+import {
+  argument,
+  defineVerb,
+  mutating,
+  retryable,
+  toggle,
+  type Verb,
+  waiting,
+} from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { vmKind } from './kind.ts'
 
@@ -26,6 +34,7 @@ export const rollback: Verb = defineVerb({
   },
   flags: {
     restart: toggle('if the VM is running, shut it down first and start it afterward'),
+    ...retryable,
     ...mutating,
     ...waiting,
   },
@@ -33,12 +42,18 @@ export const rollback: Verb = defineVerb({
     'vm rollback web before-upgrade --dry-run',
     'vm rollback web before-upgrade --restart',
   ],
-  async run({ args, flags: { dryRun, restart, wait }, session }) {
+  async run({ args, flags: { dryRun, requestId = '', restart, wait }, session }) {
     const { name } = args
     const snapshot = qualifiedName(scopeOf(name), args.snapshot)
     const client = await session.client()
     const { getVirtualMachine, rollbackVirtualMachine } = VirtualMachineServiceService
-    const response = await client.call(rollbackVirtualMachine, { name, snapshot, restart, dryRun })
+    const response = await client.call(rollbackVirtualMachine, {
+      name,
+      snapshot,
+      restart,
+      dryRun,
+      requestId,
+    })
     for (const volume of response.detachedVolumes)
       session.progress.warn(`volume/${volume} is not in the snapshot: the rollback detaches it`)
     if (dryRun || !wait) {
@@ -48,8 +63,9 @@ export const rollback: Verb = defineVerb({
     }
     const { message } = await waitForOperation(session, response.operation)
     const { virtualMachine } = await client.call(getVirtualMachine, { name })
-    const wasHalted = response.virtualMachine?.status?.rollback?.runPolicy === HALTED
-    if (!wasHalted && virtualMachine?.spec?.runPolicy === HALTED)
+    // The retry of a completed rollback has no run policy to restore.
+    const runPolicy = response.virtualMachine?.status?.rollback?.runPolicy ?? HALTED
+    if (runPolicy !== HALTED && virtualMachine?.spec?.runPolicy === HALTED)
       throw new KeelsonError('ABORTED', `VM "${name}" was ${message}`, {
         details: [`keelson vm start ${name}`],
       })

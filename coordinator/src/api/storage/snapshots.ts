@@ -7,6 +7,7 @@ import {
   findSnapshot,
   findVolume,
   found,
+  operationOfRequest,
   restoreSnapshotCommand,
   snapshots,
   volumes,
@@ -59,7 +60,8 @@ export function snapshotHandlers(
       const { submit, term } = changing(current, context)
       const { state } = term.pipeline
       const target = findVolume(state, findSnapshot(state, request.snapshot).spec.volume)
-      if (!target.status.rollback) await refuseInUse(term, target)
+      const retried = operationOfRequest(state, `volume/${target.meta.name}`, request.requestId)
+      if (!retried && !target.status.rollback) await refuseInUse(term, target)
       const committed = await submit('RollbackSnapshot', request)
       const { name, operation = '' } = committed.outcome
       return {

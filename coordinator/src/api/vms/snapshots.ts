@@ -2,7 +2,7 @@ import type { VirtualMachineServiceService, VmSnapshotServiceService } from '@ke
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkLabels } from '@keelson/shared/model'
 import type { Committed } from '../../commit/index.ts'
-import { virtualMachines, vmSnapshots } from '../../kinds/index.ts'
+import { operationOfRequest, virtualMachines, vmSnapshots } from '../../kinds/index.ts'
 import { changing } from '../changing.ts'
 import { refuseInUse } from '../in-use.ts'
 import { left, resourceHandlers } from '../resource.ts'
@@ -43,7 +43,8 @@ export function rollbackAndCloneHandlers(
   return {
     async rollbackVirtualMachine(request, context) {
       const { submit, term } = changing(current, context)
-      await refuseOpenDisks(term, request.name, request.snapshot)
+      if (!operationOfRequest(term.pipeline.state, `vm/${request.name}`, request.requestId))
+        await refuseOpenDisks(term, request.name, request.snapshot)
       const committed = await submit('RollbackVirtualMachine', request)
       return {
         virtualMachine: left(term, virtualMachines, request.name, committed),

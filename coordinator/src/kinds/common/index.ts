@@ -17,5 +17,6 @@ export {
 } from './lookup.ts'
 export type { OnFault, TrackedOnNodes } from './on-nodes.ts'
 export { notPlaceable } from './refuse.ts'
+export { operationOfRequest } from './request-id.ts'
 export { admitReplicaRules, admitRules, at, checkLength, refuseField } from './rules.ts'
 export * from './tenancy.ts'

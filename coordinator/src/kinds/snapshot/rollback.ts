@@ -24,6 +24,7 @@ import { elsewhere, type Life, type Taken } from '../common/life.ts'
 import { findSnapshot, findVolume, found, stillDeleting } from '../common/lookup.ts'
 import { startOperation, uidToMake } from '../common/operation.ts'
 import { forbid } from '../common/refuse.ts'
+import { recordRequest, retriedRollback } from '../common/request-id.ts'
 import { refuseDuringMove, refuseDuringSnapshot } from '../replica/busy.ts'
 import { withSnapshotHoldersFirst } from '../replica/numbers.ts'
 import { copiesOf } from '../replica/stable.ts'
@@ -41,17 +42,20 @@ export function decideRollbackSnapshot(
   state: StateView,
   command: CommandOf<'RollbackSnapshot'>,
 ): Decision {
-  const { snapshot: name, stamp } = command
+  const { requestId = '', snapshot: name, stamp } = command
   const snapshot = findSnapshot(state, name)
   const volume = findVolume(state, snapshot.spec.volume)
   const draft = createDraft(state, stamp)
+  const subject = `volume/${volume.meta.name}`
+  const retried = retriedRollback(state, subject, requestId, snapshot)
+  if (retried) return draft.decision({ name: volume.meta.name, operation: retried })
   const { rollback } = volume.status
-  if (rollback?.snapshot === name)
+  if (requestId === '' && rollback?.snapshot === name)
     return draft.decision({ name: volume.meta.name, operation: rollback.operation })
   refuseRollback(state, volume, snapshot)
-  const subject = `volume/${volume.meta.name}`
   const message = `rolling back to ${name}, taken ${new Date(snapshot.meta.createdAt).toISOString()}`
   const operation = startOperation(draft, 'VolumeRollback', subject, message)
+  recordRequest(draft, operation, requestId, snapshot)
   const leaving = { snapshot: name, operation, leavingUid: contentUidOf(volume) }
   putVolume(
     draft,

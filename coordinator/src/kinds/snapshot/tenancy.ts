@@ -17,7 +17,7 @@ export const tenancy: Tenancy = {
     CreateSnapshotRequest: { volume: ref('own', 'volume') },
     CreateSnapshotGroupRequest: { name: 'plain', volumes: ref('own', 'volume') },
     RestoreSnapshotRequest: { snapshot: ref('own', 'snapshot'), volume: ref('new', 'volume') },
-    RollbackSnapshotRequest: { snapshot: ref('own', 'snapshot') },
+    RollbackSnapshotRequest: { snapshot: ref('own', 'snapshot'), requestId: 'plain' },
     ListSnapshotsRequest: { volume: ref('see', 'volume') },
     SnapshotSpec: { volume: ref('see', 'volume') },
     SnapshotMoment: { snapshots: ref('see', 'snapshot') },

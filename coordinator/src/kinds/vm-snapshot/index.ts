@@ -29,6 +29,7 @@ declare module '../common/command.ts' {
       readonly snapshot: string
       /** Shuts a running VM down first, and starts it afterward. */
       readonly restart: boolean
+      readonly requestId: string
     }
     readonly CloneVirtualMachine: {
       /** The source; may be empty if there is a snapshot. */

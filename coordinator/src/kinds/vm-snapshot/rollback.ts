@@ -25,6 +25,7 @@ import type { Life, Taken } from '../common/life.ts'
 import { findMachine, findSnapshot, findVolume } from '../common/lookup.ts'
 import { startOperation } from '../common/operation.ts'
 import { occupied } from '../common/refuse.ts'
+import { recordRequest, retriedRollback } from '../common/request-id.ts'
 import { decideRollbackSnapshot, hostInUse, refuseRollback } from '../snapshot/rollback.ts'
 import { holdToQuotas } from '../tenant/quota.ts'
 import { refuseDuringRollback } from '../vm/busy.ts'
@@ -38,16 +39,18 @@ import { findVmSnapshot, requireUsable } from './status.ts'
 /** A guest has two minutes to shut down. A node that takes this long is not going to answer. */
 const STOP_TIMEOUT_MS = 600_000
 
-/** Starts a rollback. Repeating the request while it runs returns the same operation. */
+/** Starts a rollback. A retry returns the same operation; without an ID, only while that runs. */
 export function decideRollbackVm(
   state: StateView,
   command: CommandOf<'RollbackVirtualMachine'>,
 ): Decision {
-  const { name, restart, stamp } = command
+  const { name, requestId, restart, stamp } = command
   const vm = findMachine(state, name)
   const snapshot = findVmSnapshot(state, command.snapshot)
   const draft = createDraft(state, stamp)
-  if (vm.status.rollback?.snapshot === command.snapshot)
+  const retried = retriedRollback(state, `vm/${name}`, requestId, snapshot)
+  if (retried) return draft.decision({ name, operation: retried })
+  if (requestId === '' && vm.status.rollback?.snapshot === command.snapshot)
     return draft.decision({ name, operation: vm.status.rollback.operation })
   refuseDuringRollback(vm)
   refuseElsewhere('VM', vm.meta, stamp, 'edit')
@@ -70,6 +73,7 @@ export function decideRollbackVm(
   const halted = updateVm(draft, vm, { ...vm.spec, runPolicy: 'Halted' })
   const message = `waiting for the VM to stop before rolling back to ${command.snapshot}`
   const operation = startOperation(draft, 'VirtualMachineRollback', `vm/${name}`, message)
+  recordRequest(draft, operation, requestId, snapshot)
   const rollback: VirtualMachineRollback = {
     snapshot: command.snapshot,
     operation,

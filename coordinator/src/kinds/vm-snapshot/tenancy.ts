@@ -12,6 +12,7 @@ export const tenancy: Tenancy = {
     CreateVmSnapshotRequest: { virtualMachine: ref('own', 'virtualMachine') },
     ListVmSnapshotsRequest: { virtualMachine: ref('see', 'virtualMachine') },
     RollbackVirtualMachineRequest: {
+      requestId: 'plain',
       name: ref('own', 'virtualMachine'),
       snapshot: ref('own', 'vmSnapshot'),
     },

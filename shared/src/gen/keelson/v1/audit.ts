@@ -126,10 +126,7 @@ export interface AuditEntry {
 
 /** Filters and position. An empty filter selects all entries. */
 export interface ListAuditEntriesRequest {
-  /**
-   * Read forward from after this sequence; 0 starts at the oldest entry. OUT_OF_RANGE if the log
-   * has not reached it.
-   */
+  /** Read forward from after this sequence; 0 starts at the oldest entry. */
   afterSequence?:
     | bigint
     | undefined;

@@ -339,6 +339,11 @@ export interface RollbackSnapshotRequest {
   snapshot: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /**
+   * Idempotency key, such as a UUID. A retry with the same ID returns the first operation and
+   * changes nothing. Without one, repeating a completed rollback discards the writes made since.
+   */
+  requestId: string;
 }
 
 /** The volume being rolled back. */
@@ -1731,7 +1736,7 @@ export const CreateSnapshotGroupResponse: MessageFns<CreateSnapshotGroupResponse
 };
 
 function createBaseRollbackSnapshotRequest(): RollbackSnapshotRequest {
-  return { snapshot: "", dryRun: false };
+  return { snapshot: "", dryRun: false, requestId: "" };
 }
 
 export const RollbackSnapshotRequest: MessageFns<RollbackSnapshotRequest> = {
@@ -1741,6 +1746,9 @@ export const RollbackSnapshotRequest: MessageFns<RollbackSnapshotRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.requestId !== "") {
+      writer.uint32(26).string(message.requestId);
     }
     return writer;
   },
@@ -1774,6 +1782,14 @@ export const RollbackSnapshotRequest: MessageFns<RollbackSnapshotRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1794,6 +1810,11 @@ export const RollbackSnapshotRequest: MessageFns<RollbackSnapshotRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      requestId: isSet(object.requestId)
+        ? globalThis.String(object.requestId)
+        : isSet(object.request_id)
+        ? globalThis.String(object.request_id)
+        : "",
     };
   },
 
@@ -1805,6 +1826,9 @@ export const RollbackSnapshotRequest: MessageFns<RollbackSnapshotRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.requestId !== "") {
+      obj.requestId = message.requestId;
+    }
     return obj;
   },
 
@@ -1815,6 +1839,7 @@ export const RollbackSnapshotRequest: MessageFns<RollbackSnapshotRequest> = {
     const message = createBaseRollbackSnapshotRequest();
     message.snapshot = object.snapshot ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.requestId = object.requestId ?? "";
     return message;
   },
 };

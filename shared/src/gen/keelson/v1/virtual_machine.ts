@@ -1155,6 +1155,11 @@ export interface RollbackVirtualMachineRequest {
   restart: boolean;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /**
+   * Idempotency key, such as a UUID. A retry with the same ID returns the first operation and
+   * changes nothing. Without one, repeating a completed rollback discards the writes made since.
+   */
+  requestId: string;
 }
 
 /** The VM being rolled back. */
@@ -7382,7 +7387,7 @@ export const ReportKubeVirtResponse: MessageFns<ReportKubeVirtResponse> = {
 };
 
 function createBaseRollbackVirtualMachineRequest(): RollbackVirtualMachineRequest {
-  return { name: "", snapshot: "", restart: false, dryRun: false };
+  return { name: "", snapshot: "", restart: false, dryRun: false, requestId: "" };
 }
 
 export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineRequest> = {
@@ -7398,6 +7403,9 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.requestId !== "") {
+      writer.uint32(42).string(message.requestId);
     }
     return writer;
   },
@@ -7447,6 +7455,14 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7469,6 +7485,11 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      requestId: isSet(object.requestId)
+        ? globalThis.String(object.requestId)
+        : isSet(object.request_id)
+        ? globalThis.String(object.request_id)
+        : "",
     };
   },
 
@@ -7486,6 +7507,9 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.requestId !== "") {
+      obj.requestId = message.requestId;
+    }
     return obj;
   },
 
@@ -7500,6 +7524,7 @@ export const RollbackVirtualMachineRequest: MessageFns<RollbackVirtualMachineReq
     message.snapshot = object.snapshot ?? "";
     message.restart = object.restart ?? false;
     message.dryRun = object.dryRun ?? false;
+    message.requestId = object.requestId ?? "";
     return message;
   },
 };

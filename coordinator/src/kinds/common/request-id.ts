@@ -1,0 +1,56 @@
+/**
+ * A rollback creates nothing whose name would identify a retry. Its operation therefore has the
+ * client's request ID as a label.
+ */
+import type { Operation, Snapshot } from '@keelson/shared/model'
+import type { StateView } from '../../state/index.ts'
+import type { Draft } from './draft.ts'
+import { invalid } from './refuse.ts'
+
+const REQUEST_LABEL = 'keelson.io/request-id'
+const SNAPSHOT_LABEL = 'keelson.io/snapshot-uid'
+const REQUEST_ID = /^[a-z\d]([\w.-]{0,61}[a-z\d])?$/i
+
+type AnySnapshot = Pick<Snapshot, 'meta'>
+
+/** The operation that a request with this ID started on the subject. */
+export function operationOfRequest(
+  state: StateView,
+  subject: string,
+  requestId: string,
+): Operation | undefined {
+  if (requestId === '') return undefined
+  return [...state.operations.values()].find(
+    (one) => one.subject === subject && one.meta.labels[REQUEST_LABEL] === requestId,
+  )
+}
+
+/** The operation's name if this is a retry. INVALID_ARGUMENT if the ID was for another snapshot. */
+export function retriedRollback(
+  state: StateView,
+  subject: string,
+  requestId: string,
+  snapshot: AnySnapshot,
+): string | undefined {
+  const meta = operationOfRequest(state, subject, requestId)?.meta
+  if (meta && meta.labels[SNAPSHOT_LABEL] !== snapshot.meta.uid)
+    invalid(
+      `request_id: "${requestId}" was used for a rollback to another snapshot; choose a new one`,
+    )
+  return meta?.name
+}
+
+/** Labels a new operation with its request, if that has an ID. */
+export function recordRequest(
+  draft: Draft,
+  name: string,
+  requestId: string,
+  snapshot: AnySnapshot,
+): void {
+  if (requestId === '') return
+  if (!REQUEST_ID.test(requestId))
+    invalid('request_id: use up to 63 letters and digits, with "-", "_" or "." between them')
+  const operation = draft.get('operation', name)!
+  const labels = { [REQUEST_LABEL]: requestId, [SNAPSHOT_LABEL]: snapshot.meta.uid }
+  draft.put('operation', name, { ...operation, meta: { ...operation.meta, labels } })
+}
