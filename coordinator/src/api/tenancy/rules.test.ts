@@ -8,7 +8,7 @@ import { RULES } from './rules.ts'
 
 const TESTDATA = fileURLToPath(new URL('./testdata', import.meta.url))
 
-const limited = (role: 'admin' | 'viewer'): CallContext['identity'] => ({
+const limited = (role: 'admin' | 'operator' | 'viewer'): CallContext['identity'] => ({
   kind: 'user',
   name: 'lee',
   role,
