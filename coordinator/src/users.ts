@@ -3,13 +3,15 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { parseUserToken, secretMatches, type UserIdentity } from '@keelson/shared/pki'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Term } from './api/index.ts'
-import type { StateView } from './state/index.ts'
+import { isEndedOidcSession, oidcProviderOf, type StateView } from './state/index.ts'
 
 /** The user behind a token; raises UNAUTHENTICATED if there is none, or none any more. */
 export function authenticate({ pipeline }: Term, clock: Clock, text: string): UserIdentity {
   // Made only when needed: every call comes through here, and an error keeps its stack.
   const refused = () =>
-    new KeelsonError('UNAUTHENTICATED', 'the token is not known, or has expired')
+    new KeelsonError('UNAUTHENTICATED', 'the token is not known, or has expired', {
+      details: oidcProviderOf(pipeline.state) ? ['to sign in, run: keelson login'] : [],
+    })
   let id: string
   let secret: string
   try {
@@ -20,6 +22,7 @@ export function authenticate({ pipeline }: Term, clock: Clock, text: string): Us
   const token = pipeline.state.userTokens.get(id)
   if (!token || !secretMatches(secret, token.secretSha256)) throw refused()
   if (token.expiresAt !== undefined && token.expiresAt <= clock.now()) throw refused()
+  if (isEndedOidcSession(pipeline.state, token, clock.now())) throw refused()
   const { parentId, role, tenant, user } = token
   // A coordinator of an older release deletes a token without its browser sessions.
   if (parentId !== undefined && !pipeline.state.userTokens.has(parentId)) throw refused()

@@ -8,6 +8,9 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
 import { type EndToEnd, poolDirectory, startEndToEnd } from '../e2e/cluster.ts'
+import { startPrograms } from '../oidc/programs.ts'
+import { startProvider } from '../oidc/provider.ts'
+import { visitProvider } from '../oidc/user.ts'
 import { type TemporaryDirectory, temporaryDirectory } from '../programs/index.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
@@ -90,6 +93,14 @@ describe('installed from a package', () => {
 
   it('it does the same', async () => {
     expect(await installed.run('node', 'list.js')).toBe(LISTED)
+  })
+
+  it('it loads the OIDC client for a single sign-on', async () => {
+    await using programs = await startPrograms(join(installed.folder, 'node_modules/.bin'))
+    await using provider = await startProvider([programs.origin])
+    await programs.keelson(...provider.setCommand)
+    const output = await programs.login((link) => visitProvider(provider, link, { login: 'ada' }))
+    expect(output).toContain('oidc:ada')
   })
 
   it('it has types for its example, which watches volumes until it is told to stop', async () => {

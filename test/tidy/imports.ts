@@ -44,6 +44,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   placement: ['state'],
   kinds: ['placement', 'state'],
   commit: ['kinds', 'state', 'store'],
+  oidc: ['kinds', 'state'],
   audit: ['commit', 'kinds', 'state'],
   readings: ['state'],
   uploads: [],
@@ -69,6 +70,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
   api: [
     'aside',
     'audit',
+    'oidc',
     'commit',
     'controllers',
     'dispatch',

@@ -84,6 +84,7 @@ function createSession(
     timeoutMs: globals.timeoutMs,
     givenTimeoutMs: globals.givenTimeoutMs,
     context: globals.context.context,
+    contextFlags: globals.context,
     paint,
     progress,
     client() {

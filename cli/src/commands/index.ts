@@ -203,6 +203,24 @@ export const nouns: readonly Noun[] = [
     load: async () => (await import('./console/index.ts')).webConsole,
   },
   {
+    name: 'login',
+    summary: 'sign in with single sign-on',
+    heading: 'Client:',
+    load: async () => (await import('./login/index.ts')).login,
+  },
+  {
+    name: 'logout',
+    summary: 'end the session that login started',
+    heading: 'Client:',
+    load: async () => (await import('./login/index.ts')).logout,
+  },
+  {
+    name: 'whoami',
+    summary: 'show your user name, role and tenant',
+    heading: 'Client:',
+    load: async () => (await import('./login/index.ts')).whoami,
+  },
+  {
     name: 'completion',
     summary: 'print a completion script for bash, zsh or fish',
     heading: 'Client:',

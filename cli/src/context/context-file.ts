@@ -25,6 +25,8 @@ export interface Context {
   readonly authorityPem: string
   /** Bearer token of the user; empty if the file does not have it. */
   readonly token: string
+  /** The token from `keelson login`, which takes precedence. */
+  readonly session?: string
 }
 
 /** A file's contexts. */
@@ -108,7 +110,14 @@ async function parseContexts(
     const { servers } = entry
     if (!Array.isArray(servers) || !servers.every((server) => typeof server === 'string'))
       return refuse(`${at}.servers is not a list of "host:port"`)
-    return { name: text('name'), servers, authorityPem: text('authority'), token: text('token') }
+    const session = text('session')
+    return {
+      name: text('name'),
+      servers,
+      authorityPem: text('authority'),
+      token: text('token'),
+      ...(session !== '' && { session }),
+    }
   })
   const current = content.currentContext ?? contexts[0]?.name ?? ''
   if (typeof current !== 'string') return refuse('"currentContext" must be a string')

@@ -36,7 +36,7 @@ export interface Target {
  */
 export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Promise<Target> {
   const { env } = terminal
-  const server = flags.server ?? env.KEELSON_SERVER
+  const server = givenServers(flags, terminal)
   const caPath = flags.ca ?? env.KEELSON_CA
   const given = flags.tokenFile
     ? await readNamed(flags.tokenFile, terminal)
@@ -46,7 +46,7 @@ export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Pr
   const context = file && chosen(file, flags.context)
   if (flags.context !== undefined && context === undefined)
     throw new KeelsonError('INVALID_ARGUMENT', '--context needs a context file, but none was found')
-  const servers = server ? server.split(',').map((each) => each.trim()) : (context?.servers ?? [])
+  const servers = server ?? context?.servers ?? []
   if (servers.length === 0)
     throw new KeelsonError('INVALID_ARGUMENT', 'no coordinator address is configured', {
       details: NO_SERVER,
@@ -60,7 +60,7 @@ export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Pr
         details: ["pass the cluster's CA certificate (PEM) with --ca or KEELSON_CA"],
       },
     )
-  const token = firstLine(given || context?.token || '')
+  const token = firstLine(given || context?.session || context?.token || '')
   const leaks = file?.exposed && !given && token !== ''
   return {
     servers,
@@ -70,6 +70,12 @@ export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Pr
       ? [`${file.path} holds a token and others can read it; run: chmod 600 ${file.path}`]
       : [],
   }
+}
+
+/** The addresses in --server or KEELSON_SERVER, if either is set. */
+export function givenServers(flags: ContextFlags, { env }: Terminal): string[] | undefined {
+  const list = flags.server ?? env.KEELSON_SERVER
+  return list ? list.split(',').map((each) => each.trim()) : undefined
 }
 
 /** What is pasted or saved often brings a line end along, and sometimes a note below. */
@@ -82,7 +88,8 @@ const NO_SERVER = [
   'for a remote cluster, set KEELSON_CONFIG or pass --server, --ca and --token',
 ]
 
-function chosen(file: ContextFile, wanted: string | undefined): Context {
+/** The named context, or the current one. Raises INVALID_ARGUMENT if there is none. */
+export function chosen(file: ContextFile, wanted: string | undefined): Context {
   const name = wanted ?? file.currentContext
   const context = file.contexts.find((each) => each.name === name)
   if (context) return context
@@ -92,6 +99,7 @@ function chosen(file: ContextFile, wanted: string | undefined): Context {
   })
 }
 
-async function readNamed(path: string, { directory }: Terminal): Promise<string> {
+/** Reads a file that a flag or variable names. */
+export async function readNamed(path: string, { directory }: Terminal): Promise<string> {
   return readText(resolve(directory, path), path)
 }

@@ -1,6 +1,7 @@
 /** One invocation: what the user asked for besides the verb, and the way back to the user. */
 import { LONGEST_TIMER_MS } from '@keelson/shared/runtime'
 import type { Client } from '../client/index.ts'
+import type { ContextFlags } from '../context/index.ts'
 import type { ExitCode } from '../errors/index.ts'
 import {
   type Column,
@@ -27,6 +28,8 @@ export interface Session {
   readonly givenTimeoutMs: number | undefined
   /** What `--context` names, for verbs that have contexts of their own. */
   readonly context: string | undefined
+  /** The flags that select a cluster. */
+  readonly contextFlags: ContextFlags
   /** Colours of stdout. */
   readonly paint: Paint
   readonly progress: Progress

@@ -8,13 +8,14 @@ import { KeysHelp, useFrameKeys } from './keys.tsx'
 import { Palette } from './palette.tsx'
 import { Side } from './side.tsx'
 import { SignIn } from './sign-in.tsx'
+import { isCallback } from './single-sign-on.tsx'
 import { Top } from './top.tsx'
 
 export function Console() {
   const address = useAddress()
   const { isSignedOut } = useConnection()
   const [first = '', code = ''] = address.path
-  if (isSignedOut || first === 'sign-in')
+  if (isSignedOut || first === 'sign-in' || isCallback())
     return (
       <main class="out">
         <SignIn code={first === 'sign-in' ? code : ''} />

@@ -1,21 +1,30 @@
-/** Nobody is signed in: the link that the command line opens, or a token. */
+/** Nobody is signed in: single sign-on, the link that the command line opens, or a token. */
 import { ask, Refusal, signIn } from '@keelson/shared/web'
 import { useEffect, useState } from 'preact/hooks'
-import { to } from '../address.ts'
+import { currentAddress, to } from '../address.ts'
 import { askAgain, connection, SIGNED_IN } from '../data/index.ts'
 import { CopyCommand } from '../parts/index.ts'
+import { finishSingleSignOn, isCallback, SingleSignOn } from './single-sign-on.tsx'
 
 /** With a code in the address it signs in by itself. */
 export function SignIn({ code }: { readonly code: string }) {
   const [problem, setProblem] = useState('')
+  const [isReturning, setReturning] = useState(isCallback)
+  const fail = (error: unknown): void => {
+    setReturning(false)
+    setProblem(
+      error instanceof Refusal ? [error.message, ...error.lines].join('; ') : String(error),
+    )
+  }
   const enter = async (proof: { readonly code: string } | { readonly token: string }) => {
     try {
       await ask(signIn, proof)
+      if (currentAddress().path[0] === 'sign-in') location.replace(to('overview'))
       connection.isWell()
       askAgain()
       dispatchEvent(new Event(SIGNED_IN))
     } catch (error) {
-      setProblem(error instanceof Refusal ? error.message : String(error))
+      fail(error)
     }
   }
   useEffect(() => {
@@ -24,6 +33,15 @@ export function SignIn({ code }: { readonly code: string }) {
     history.replaceState(null, '', to('overview'))
     void enter({ code })
   }, [code])
+  useEffect(() => {
+    if (isCallback()) finishSingleSignOn().catch(fail)
+  }, [])
+  if (isReturning)
+    return (
+      <div class="page login">
+        <h1 class="said">Signing in…</h1>
+      </div>
+    )
   return (
     <div class="page login">
       <h1 class="said">Sign in</h1>
@@ -32,6 +50,7 @@ export function SignIn({ code }: { readonly code: string }) {
           {problem}
         </p>
       )}
+      <SingleSignOn onError={fail} />
       <p>
         Run this on a computer where <code>keelson</code> is configured for this cluster:
       </p>

@@ -1,6 +1,6 @@
 /** User tokens, browser sessions and join tokens. */
-import type { JoinToken, UserToken } from '@keelson/shared/model'
-import { listJoinTokens, listUserTokens } from '@keelson/shared/web'
+import type { JoinToken, OidcGroup, OidcSettings, UserToken } from '@keelson/shared/model'
+import { getOidcSettings, listJoinTokens, listUserTokens } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import {
   ActionButtons,
@@ -14,10 +14,21 @@ import { useAnswer } from '../data/index.ts'
 import { moment } from '../format.ts'
 import { Answered, type Column, CopyCommand, Section, Table } from '../parts/index.ts'
 
+function typeOf({ oidcSubject, parentId }: UserToken): string {
+  if (parentId) return `browser session of ${parentId}`
+  return oidcSubject ? 'single sign-on session' : 'token'
+}
+
+const GROUP_COLUMNS: readonly Column<OidcGroup>[] = [
+  ['Group', ({ name }) => name, 'strong'],
+  ['Role', ({ role }) => role],
+  ['Tenant', ({ tenant }) => tenant || 'whole cluster'],
+]
+
 const USER_COLUMNS: readonly Column<UserToken>[] = [
   ['User', ({ user }) => user, 'strong'],
   ['ID', ({ id }) => <code>{id}</code>],
-  ['Type', ({ parentId }) => (parentId ? `browser session of ${parentId}` : 'token')],
+  ['Type', typeOf],
   ['Role', ({ role }) => role],
   ['Tenant', ({ tenant }) => tenant ?? 'whole cluster'],
   ['Expires (UTC)', ({ expiresAt }) => (expiresAt ? moment(expiresAt) : 'never')],
@@ -53,9 +64,28 @@ const JOIN_COLUMNS: readonly Column<JoinToken>[] = [
   ],
 ]
 
+function Provider({ settings }: { readonly settings: OidcSettings | undefined }): JSX.Element {
+  if (!settings)
+    return (
+      <p class="dim">
+        Off. Turn it on with <code>keelson cluster oidc set</code>.
+      </p>
+    )
+  return (
+    <>
+      <p>
+        Users sign in at <code>{settings.issuer}</code>. These groups grant access, as do tenant
+        groups such as <code>tenant-shop-admin</code>.
+      </p>
+      <Table caption="Groups" columns={GROUP_COLUMNS} rows={settings.groups} empty="None." />
+    </>
+  )
+}
+
 export function Tokens(): JSX.Element {
   const users = useAnswer(listUserTokens, {}, { on: ['userToken'] })
   const joins = useAnswer(listJoinTokens, {}, { on: ['joinToken'] })
+  const oidc = useAnswer(getOidcSettings, {}, { on: ['oidcProvider'] })
   return (
     <div class="page">
       <header class="title">
@@ -90,6 +120,11 @@ export function Tokens(): JSX.Element {
               />
             )}
           </Answered>
+        </Section>
+      </div>
+      <div class="grid">
+        <Section title="Single sign-on">
+          <Answered of={oidc}>{({ settings }) => <Provider settings={settings} />}</Answered>
         </Section>
       </div>
     </div>

@@ -61,7 +61,15 @@ const NO_READS: ReadonlySet<string> = new Set([
   'VerifyVolume',
 ])
 /** What every user may do to their own sign-in. */
-const OWN: ReadonlySet<string> = new Set(['CreateSignInCode', 'SignIn', 'SignOut'])
+const OWN: ReadonlySet<string> = new Set([
+  'CreateSignInCode',
+  'SignIn',
+  'SignOut',
+  'BeginBrowserSignIn',
+  'FinishBrowserSignIn',
+  'BeginDeviceSignIn',
+  'FinishDeviceSignIn',
+])
 
 /** Whether a method changes nothing and shows no secret. */
 export function isRead(method: string): boolean {

@@ -11,6 +11,7 @@ import {
   EventServiceService,
   FencerServiceService,
   LayerServiceService,
+  OidcServiceService,
   PlacementServiceService,
   ReplicationServiceService,
   ResourceServiceService,
@@ -36,6 +37,8 @@ import {
   type ClusterApiOptions,
   clusterHandlers,
   eventHandlers,
+  oidcSettingsHandlers,
+  oidcSignInHandlers,
   operationHandlers,
 } from './cluster/index.ts'
 import { withDurableAbsence } from './durable.ts'
@@ -159,6 +162,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   const methodsOf = (user: UserIdentity) => [...names].filter((name) => mayUse(user, name))
   const readings = readingHandlers(options)
   for (const [service, handlers] of resourceServices(options, readings)) serve(service, handlers)
+  serve(OidcServiceService, { ...oidcSettingsHandlers(options), ...oidcSignInHandlers(options) })
   serve(ConsoleServiceService, consoleHandlers(current))
   serve(AppServiceService, appHandlers(current, options.clock))
   serve(DiskServiceService, diskHandlers(current, options.clock))

@@ -13,6 +13,7 @@ import { image } from './image/index.ts'
 import { loadBalancer } from './load-balancer/index.ts'
 import { network } from './network/index.ts'
 import { node } from './node/index.ts'
+import { oidc } from './oidc/index.ts'
 import { operation } from './operation/index.ts'
 import { policy } from './policy/index.ts'
 import { pool } from './pool/index.ts'
@@ -60,6 +61,7 @@ export const KINDS = [
   router,
   loadBalancer,
   securityGroup,
+  oidc,
   tenant,
   app,
   recovery,

@@ -24,6 +24,7 @@ import { gauge, type Metric, type Sample } from './exposition.ts'
 import { fencingMetrics } from './fencing.ts'
 import { imageMetrics } from './images.ts'
 import { networkMetrics } from './networks.ts'
+import { oidcMetrics } from './oidc.ts'
 import { readingMetrics } from './readings.ts'
 import { useMetrics } from './use.ts'
 
@@ -47,6 +48,7 @@ export async function clusterMetrics(
     ...fencingMetrics(term),
     ...storageMetrics(pipeline.state),
     ...resyncMetrics(term),
+    ...oidcMetrics(pipeline.state, Date.now()),
     ...controllerMetrics(term),
     ...tenantMetrics(pipeline.state),
     ...networkMetrics(pipeline.state),

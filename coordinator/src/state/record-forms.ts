@@ -193,7 +193,7 @@ const FORM_17 = additive(NEW_IN_FORM_17, [
   'schedule',
 ])
 
-const FORM_18 = additive(NEW_IN_FORM_18, ['securityAudit', 'securityAuditExpiry'])
+const FORM_18 = additive(NEW_IN_FORM_18, ['oidcProvider', 'securityAudit', 'securityAuditExpiry'])
 
 /** What came since. A changed form or a new kind is added here, and never taken away. */
 const CHANGES: readonly FormChange[] = [

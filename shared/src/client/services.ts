@@ -49,6 +49,7 @@ export interface Services {
   readonly loadBalancers: Service<typeof api.LoadBalancerServiceService>
   readonly networks: Service<typeof api.NetworkServiceService>
   readonly nodes: Service<typeof api.NodeServiceService>
+  readonly oidc: Service<typeof api.OidcServiceService>
   readonly operations: Service<typeof api.OperationServiceService>
   readonly placement: Service<typeof api.PlacementServiceService>
   readonly replication: Service<typeof api.ReplicationServiceService>
@@ -80,6 +81,7 @@ const SERVICES: Readonly<Record<keyof Services, ServiceMethods>> = {
   loadBalancers: api.LoadBalancerServiceService,
   networks: api.NetworkServiceService,
   nodes: api.NodeServiceService,
+  oidc: api.OidcServiceService,
   operations: api.OperationServiceService,
   placement: api.PlacementServiceService,
   replication: api.ReplicationServiceService,

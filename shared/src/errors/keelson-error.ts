@@ -35,6 +35,7 @@ export type Reason =
   | 'not-placeable'
   | 'over-quota'
   | 'rate-limited'
+  | 'provider-unavailable'
   | 'breaks-redundancy'
   | 'in-use'
   | 'ambiguous'

@@ -877,6 +877,46 @@ export const tracePackets: Method<{ readonly from?: string; readonly to?: string
   answer: () => TracePacketsResponseShape,
 }
 
+export const getOidcSettings: Method<object, GetOidcSettingsResponse> = {
+  path: '/keelson.v1.OidcService/GetOidcSettings',
+  answer: () => GetOidcSettingsResponseShape,
+}
+
+export const setOidcSettings: Method<{ readonly settings?: object; readonly clientSecret?: string; readonly dryRun?: boolean }, SetOidcSettingsResponse> = {
+  path: '/keelson.v1.OidcService/SetOidcSettings',
+  answer: () => SetOidcSettingsResponseShape,
+}
+
+export const deleteOidcSettings: Method<{ readonly dryRun?: boolean }, DeleteOidcSettingsResponse> = {
+  path: '/keelson.v1.OidcService/DeleteOidcSettings',
+  answer: () => DeleteOidcSettingsResponseShape,
+}
+
+export const getSignInOptions: Method<object, GetSignInOptionsResponse> = {
+  path: '/keelson.v1.OidcService/GetSignInOptions',
+  answer: () => GetSignInOptionsResponseShape,
+}
+
+export const beginBrowserSignIn: Method<{ readonly tenant?: string }, BeginBrowserSignInResponse> = {
+  path: '/keelson.v1.OidcService/BeginBrowserSignIn',
+  answer: () => BeginBrowserSignInResponseShape,
+}
+
+export const finishBrowserSignIn: Method<{ readonly flowToken?: string; readonly callbackQuery?: string }, FinishBrowserSignInResponse> = {
+  path: '/keelson.v1.OidcService/FinishBrowserSignIn',
+  answer: () => FinishBrowserSignInResponseShape,
+}
+
+export const beginDeviceSignIn: Method<{ readonly tenant?: string }, BeginDeviceSignInResponse> = {
+  path: '/keelson.v1.OidcService/BeginDeviceSignIn',
+  answer: () => BeginDeviceSignInResponseShape,
+}
+
+export const finishDeviceSignIn: Method<{ readonly flowToken?: string }, FinishDeviceSignInResponse> = {
+  path: '/keelson.v1.OidcService/FinishDeviceSignIn',
+  answer: () => FinishDeviceSignInResponseShape,
+}
+
 export const listOperations: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly subject?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListOperationsResponse> = {
   path: '/keelson.v1.OperationService/ListOperations',
   answer: () => ListOperationsResponseShape,
@@ -1708,6 +1748,7 @@ export interface GetIdentityResponse {
   readonly role: model.Role
   readonly tenant?: string
   readonly methods: readonly string[]
+  readonly userToken?: model.UserToken
 }
 
 export interface CreateSignInCodeResponse {
@@ -1951,6 +1992,49 @@ export interface ListNetworkPortsResponse {
 export interface TracePacketsResponse {
   readonly arrives: boolean
   readonly steps: readonly model.TraceStep[]
+}
+
+export interface GetOidcSettingsResponse {
+  readonly settings?: model.OidcSettings
+  readonly hasClientSecret: boolean
+  readonly sessions: number
+}
+
+export interface SetOidcSettingsResponse {
+  readonly settings?: model.OidcSettings
+  readonly endedSessions: number
+}
+
+export interface DeleteOidcSettingsResponse {
+  readonly endedSessions: number
+}
+
+export interface GetSignInOptionsResponse {
+  readonly oidc: boolean
+}
+
+export interface BeginBrowserSignInResponse {
+  readonly authorizationUrl: string
+  readonly flowToken: string
+}
+
+export interface FinishBrowserSignInResponse {
+  readonly userToken?: model.UserToken
+}
+
+export interface BeginDeviceSignInResponse {
+  readonly verificationUrl: string
+  readonly userCode: string
+  readonly flowToken: string
+  readonly intervalSeconds: number
+  readonly validForSeconds: number
+}
+
+export interface FinishDeviceSignInResponse {
+  readonly token: string
+  readonly userToken?: model.UserToken
+  readonly slowDown: boolean
+  readonly groups: readonly model.OidcGroup[]
 }
 
 export interface ListOperationsResponse {
@@ -4269,6 +4353,7 @@ const UserTokenShape: Shape = {
   expiresAt: { maybe: TIME },
   tenant: { maybe: '' },
   parentId: { maybe: '' },
+  oidcSubject: { maybe: '' },
 }
 
 const ListUserTokensResponseShape: Shape = {
@@ -4283,6 +4368,7 @@ const GetIdentityResponseShape: Shape = {
   role: { after: 'ROLE_', called: { ROLE_ADMIN: 'admin', ROLE_VIEWER: 'viewer', ROLE_KUBERNETES: 'kubernetes', ROLE_FENCER: 'fencer', ROLE_OPERATOR: 'operator' } },
   tenant: { maybe: '' },
   methods: [''],
+  userToken: { maybe: () => UserTokenShape },
 }
 
 const CreateSignInCodeResponseShape: Shape = {
@@ -4726,6 +4812,66 @@ const TraceStepShape: Shape = {
   subject: '',
   passes: false,
   message: '',
+}
+
+const GetOidcSettingsResponseShape: Shape = {
+  settings: { maybe: () => OidcSettingsShape },
+  hasClientSecret: false,
+  sessions: 0,
+}
+
+const OidcSettingsShape: Shape = {
+  issuer: '',
+  clientId: '',
+  issuerCaPem: '',
+  scopes: [''],
+  usernameClaim: '',
+  groupsClaim: '',
+  groups: [() => OidcGroupShape],
+  sessionSeconds: 0,
+}
+
+const OidcGroupShape: Shape = {
+  name: '',
+  role: { after: 'ROLE_', called: { ROLE_ADMIN: 'admin', ROLE_VIEWER: 'viewer', ROLE_KUBERNETES: 'kubernetes', ROLE_FENCER: 'fencer', ROLE_OPERATOR: 'operator' } },
+  tenant: '',
+}
+
+const SetOidcSettingsResponseShape: Shape = {
+  settings: { maybe: () => OidcSettingsShape },
+  endedSessions: 0,
+}
+
+const DeleteOidcSettingsResponseShape: Shape = {
+  endedSessions: 0,
+}
+
+const GetSignInOptionsResponseShape: Shape = {
+  oidc: false,
+}
+
+const BeginBrowserSignInResponseShape: Shape = {
+  authorizationUrl: '',
+  flowToken: '',
+}
+
+const FinishBrowserSignInResponseShape: Shape = {
+  userToken: { maybe: () => UserTokenShape },
+}
+
+const BeginDeviceSignInResponseShape: Shape = {
+  verificationUrl: '',
+  userCode: '',
+  flowToken: '',
+  intervalSeconds: 0,
+  validForSeconds: 0,
+}
+
+const FinishDeviceSignInResponseShape: Shape = {
+  token: '',
+  userToken: { maybe: () => UserTokenShape },
+  slowDown: false,
+  groups: [() => OidcGroupShape],
 }
 
 const ListOperationsResponseShape: Shape = {

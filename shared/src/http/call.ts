@@ -7,6 +7,9 @@ import { parseTimeout } from '../port/index.ts'
 import { LONGEST_TIMER_MS } from '../runtime/index.ts'
 import { tokenIn } from './session-cookie.ts'
 
+/** Methods that ignore the cookie, so that a revoked session does not prevent the next sign-in. */
+const SIGN_IN = /\/(SignIn|GetSignInOptions|BeginBrowserSignIn|FinishBrowserSignIn)$/
+
 /**
  * A call of `method`; raises INVALID_ARGUMENT for a deadline that is none. A page that was signed
  * in to the cluster is its user by the cookie; its origin has been checked.
@@ -17,7 +20,8 @@ export function createIncomingCall(
   { clusterId, method }: { readonly clusterId: string; readonly method: string },
 ): IncomingCall {
   const { certificate, peer } = request
-  const token = request.headers.origin && tokenIn(request.headers.cookie, clusterId)
+  const usesCookie = request.headers.origin && !SIGN_IN.test(method)
+  const token = usesCookie && tokenIn(request.headers.cookie, clusterId)
   const shown = token ? { authorization: `Bearer ${token}` } : {}
   const headers: IncomingHttpHeaders = { ...shown, ...request.headers }
   const timeoutMs = timeoutOf(headers['grpc-timeout']?.toString())

@@ -8,4 +8,6 @@ export interface JoinToken extends contract.JoinToken {
 /** A user's bearer token; only the hash of its secret is kept. */
 export interface UserToken extends contract.UserToken {
   readonly secretSha256: string
+  /** For a single sign-on session, the epoch of the settings that issued it. */
+  readonly oidcEpoch?: string
 }

@@ -4,6 +4,7 @@ import type { VerbGroup } from '../../verb/index.ts'
 import { adopt } from './adopt/index.ts'
 import { backup } from './backup.ts'
 import { joinToken } from './join-token/index.ts'
+import { oidc } from './oidc.ts'
 import { replication } from './replication/index.ts'
 import { restore } from './restore.ts'
 import { status } from './status.ts'
@@ -26,6 +27,7 @@ export const cluster: VerbGroup = {
     vmDefaults,
     token,
     joinToken,
+    oidc,
     adopt,
   ],
 }

@@ -37,14 +37,13 @@ export function auditCall(origin: CallOrigin, request: Message): AuditedCall {
   const isExempt = isInternal(path, identity)
   let isOver = false
   let signedIn: Caller | undefined
-  let claimedUser: string | undefined
 
   function draft(item: Message, outcome: AuditOutcome, code: string, id = ''): AuditDraft {
     const { actor, role, tenant, tokenId } = signedIn ?? callerOf(origin)
     const { parameters, target: named } = describeRequest(path, item)
     // A decision knows the object's ID, which includes its tenant.
     const isResolved = id !== '' && (named === '' || id.endsWith(`/${named}`))
-    const target = claimedUser ?? (isResolved ? safeName(id) : named)
+    const target = isResolved ? safeName(id) : named
     const address = origin.address()
     return { actor, role, tenant, tokenId, address, method, target, parameters, outcome, code }
   }
@@ -71,7 +70,7 @@ export function auditCall(origin: CallOrigin, request: Message): AuditedCall {
       return draft(item, 'Succeeded', 'OK', name)
     },
     nameCaller(user) {
-      claimedUser = safeName(user)
+      signedIn = { actor: `user/${user}`, role: '', tenant: '', tokenId: '' }
     },
     succeeded(response) {
       isOver = true

@@ -5,14 +5,14 @@
  */
 
 import type { ClusterServiceService } from '@keelson/shared/api'
-import { roleCodec } from '@keelson/shared/codec'
+import { roleCodec, userTokenCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import { bearerToken, type CallContext, type ServiceHandlers } from '@keelson/shared/grpc'
 import { sessionCookie } from '@keelson/shared/http'
 import type { UserToken } from '@keelson/shared/model'
 import { createUserToken, parseUserToken, type UserIdentity } from '@keelson/shared/pki'
 import type { Clock, Rng } from '@keelson/shared/runtime'
-import { createUserTokenCommand } from '../../kinds/index.ts'
+import type { Command } from '../../kinds/index.ts'
 import { reader } from '../access.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
@@ -73,11 +73,14 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
     async getIdentity(_request, context) {
       const user = userIn(context)
       const { name, role, tenant } = user
+      const { pipeline, whole = pipeline.state } = current(context)
+      const token = whole.userTokens.get(tokenIn(context).split('.')[1] ?? '')
       return {
         user: name,
         role: roleCodec.write(role),
         tenant,
         methods: [...methodsOf(user)],
+        userToken: token && userTokenCodec.write(token),
       }
     },
 
@@ -100,13 +103,17 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
     async signIn({ code, token }, context) {
       const term = current()
       const parent = parentOf(code === '' ? token : takeCode(code))
-      const { role, tenant = '', user } = parent
       const now = clock.now()
       const expiresAt = Math.min(now + SESSION_MS, parent.expiresAt ?? Infinity)
       const issued = createUserToken(rng)
-      const request = { user, role, tenant, validForMs: SESSION_MS }
-      const command = createUserTokenCommand(term.admission, `user/${user}`, issued, request)
-      await term.pipeline.submit({ ...command, expiresAt, parentId: parent.id })
+      const session = {
+        ...parent,
+        id: issued.id,
+        secretSha256: issued.secretHash,
+        expiresAt,
+        parentId: parent.id,
+      }
+      await term.pipeline.submit(sessionCommand(term, session))
       const seconds = Math.ceil((expiresAt - now) / 1_000)
       context.tell('set-cookie', sessionCookie(clusterOf(term), issued.text, seconds))
       return { expiresAt: new Date(expiresAt) }
@@ -124,6 +131,13 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
   }
 }
 
+function sessionCommand({ admission }: Term, session: UserToken): Command {
+  const actor = `user/${session.user}`
+  return session.oidcEpoch === undefined
+    ? admission.plain('CreateUserToken', actor, session)
+    : admission.plain('CreateOidcSession', actor, { session })
+}
+
 function tokenIn(context: CallContext): string {
   return bearerToken(context.header('authorization')) ?? ''
 }
@@ -133,6 +147,7 @@ function userIn(context: CallContext): UserIdentity {
   return context.identity as UserIdentity
 }
 
-function clusterOf({ pipeline }: Term): string {
+/** The ID that names the session cookie. */
+export function clusterOf({ pipeline }: Term): string {
   return pipeline.state.cluster.get('info')?.clusterId ?? ''
 }

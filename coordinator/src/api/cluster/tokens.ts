@@ -4,9 +4,9 @@ import { joinTokenCodec, roleCodec, userTokenCodec } from '@keelson/shared/codec
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { JoinToken, UserToken } from '@keelson/shared/model'
 import { createJoinToken, createUserToken } from '@keelson/shared/pki'
-import type { Rng } from '@keelson/shared/runtime'
+import type { Clock, Rng } from '@keelson/shared/runtime'
 import { createJoinTokenCommand, createUserTokenCommand } from '../../kinds/index.ts'
-import type { ReadonlyTable } from '../../state/index.ts'
+import { isEndedOidcSession, type ReadonlyTable } from '../../state/index.ts'
 import { admin } from '../access.ts'
 import { changing } from '../changing.ts'
 import type { CurrentTerm } from '../term.ts'
@@ -14,6 +14,7 @@ import type { CurrentTerm } from '../term.ts'
 /** What tokens are made with. */
 export interface TokenApiOptions {
   readonly current: CurrentTerm
+  readonly clock: Clock
   readonly rng: Rng
   readonly caFingerprint: string
 }
@@ -23,6 +24,7 @@ const DEFAULT_JOIN_TOKEN_SECONDS = 3600
 /** The handlers of ClusterService for tokens. */
 export function tokenHandlers({
   caFingerprint,
+  clock,
   current,
   rng,
 }: TokenApiOptions): ServiceHandlers<typeof ClusterServiceService> {
@@ -73,7 +75,9 @@ export function tokenHandlers({
     async listUserTokens(_request, context) {
       admin(context)
       const { pipeline } = current()
-      const userTokens = inOrder(pipeline.state.userTokens).map(publicUserToken)
+      const userTokens = inOrder(pipeline.state.userTokens)
+        .filter((token) => !isEndedOidcSession(pipeline.state, token, clock.now()))
+        .map(publicUserToken)
       await pipeline.settled()
       return { userTokens }
     },

@@ -126,6 +126,14 @@ export const RULES: Readonly<Record<string, Rule>> = {
   CreateSignInCode: 'open',
   SignIn: 'open',
   SignOut: 'open',
+  GetSignInOptions: 'open',
+  BeginBrowserSignIn: 'open',
+  FinishBrowserSignIn: 'open',
+  BeginDeviceSignIn: 'open',
+  FinishDeviceSignIn: 'open',
+  GetOidcSettings: 'closed',
+  SetOidcSettings: 'closed',
+  DeleteOidcSettings: 'closed',
 
   // Hosts, and what they are made of.
   ListNodes: 'closed',

@@ -1,6 +1,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { UserToken } from '@keelson/shared/model'
-import { eventId, type StateView } from '../../state/index.ts'
+import { eventId, isEndedOidcSession, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, MAXIMUM_WRITES } from '../common/draft.ts'
 import { found } from '../common/lookup.ts'
@@ -92,6 +92,11 @@ export function decideCreateUserToken(
 /** Whoever is let in for less than that lets nobody in tomorrow. */
 const LASTING_MS = 24 * 3600 * 1000
 
+function isStaticAdmin({ oidcEpoch, parentId, role, tenant }: UserToken): boolean {
+  const isSession = parentId !== undefined || oidcEpoch !== undefined
+  return role === 'admin' && tenant === undefined && !isSession
+}
+
 /** Revokes a user token; the last that may let others in stays. */
 export function decideDeleteUserToken(
   state: StateView,
@@ -99,8 +104,8 @@ export function decideDeleteUserToken(
 ): Decision {
   const token = found(state.userTokens.get(command.id), 'user token', command.id)
   const { now } = command.stamp
-  const letsIn = ({ expiresAt = Infinity, parentId, role, tenant }: UserToken, until: number) =>
-    role === 'admin' && tenant === undefined && parentId === undefined && expiresAt > until
+  const letsIn = (one: UserToken, until: number) =>
+    isStaticAdmin(one) && (one.expiresAt ?? Infinity) > until
   const others = [...state.userTokens.values()].filter((one) => one !== token)
   if (letsIn(token, now) && !others.some((one) => letsIn(one, now + LASTING_MS)))
     throw new KeelsonError('FAILED_PRECONDITION', `token ${command.id} is the last admin token`)
@@ -139,7 +144,9 @@ export function decidePruneHistory(state: StateView, command: CommandOf<'PruneHi
   )
   for (const token of dead.slice(0, 10)) draft.remove('joinToken', token.id)
   const ended = [...state.userTokens.values()].filter(
-    ({ expiresAt = Infinity }) => expiresAt + KEEP_DEAD_TOKENS_MS < command.stamp.now,
+    (token) =>
+      isEndedOidcSession(state, token, command.stamp.now) ||
+      (token.expiresAt ?? Infinity) + KEEP_DEAD_TOKENS_MS < command.stamp.now,
   )
   for (const token of ended.slice(0, 10)) draft.remove('userToken', token.id)
   return draft.decision({ name: eventId(state.lastEventSequence) })

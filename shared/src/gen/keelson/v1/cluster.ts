@@ -326,7 +326,11 @@ export interface UserToken {
     | string
     | undefined;
   /** For a browser session, the id of the token that signed in. The session ends with that token. */
-  parentId?: string | undefined;
+  parentId?:
+    | string
+    | undefined;
+  /** For a single sign-on session, the user's stable ID at the identity provider. */
+  oidcSubject?: string | undefined;
 }
 
 /** No fields. */
@@ -345,6 +349,8 @@ export interface GetIdentityResponse {
     | undefined;
   /** Names of all methods that it may call, such as "CreateVolume". */
   methods: string[];
+  /** The caller's token, without its secret. */
+  userToken?: UserToken | undefined;
 }
 
 /** No fields. */
@@ -1878,6 +1884,7 @@ function createBaseUserToken(): UserToken {
     expiresAt: undefined,
     tenant: undefined,
     parentId: undefined,
+    oidcSubject: undefined,
   };
 }
 
@@ -1903,6 +1910,9 @@ export const UserToken: MessageFns<UserToken> = {
     }
     if (message.parentId !== undefined) {
       writer.uint32(58).string(message.parentId);
+    }
+    if (message.oidcSubject !== undefined) {
+      writer.uint32(66).string(message.oidcSubject);
     }
     return writer;
   },
@@ -1976,6 +1986,14 @@ export const UserToken: MessageFns<UserToken> = {
             message.parentId = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.oidcSubject = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2009,6 +2027,11 @@ export const UserToken: MessageFns<UserToken> = {
         : isSet(object.parent_id)
         ? globalThis.String(object.parent_id)
         : undefined,
+      oidcSubject: isSet(object.oidcSubject)
+        ? globalThis.String(object.oidcSubject)
+        : isSet(object.oidc_subject)
+        ? globalThis.String(object.oidc_subject)
+        : undefined,
     };
   },
 
@@ -2035,6 +2058,9 @@ export const UserToken: MessageFns<UserToken> = {
     if (message.parentId !== undefined) {
       obj.parentId = message.parentId;
     }
+    if (message.oidcSubject !== undefined) {
+      obj.oidcSubject = message.oidcSubject;
+    }
     return obj;
   },
 
@@ -2050,6 +2076,7 @@ export const UserToken: MessageFns<UserToken> = {
     message.expiresAt = object.expiresAt ?? undefined;
     message.tenant = object.tenant ?? undefined;
     message.parentId = object.parentId ?? undefined;
+    message.oidcSubject = object.oidcSubject ?? undefined;
     return message;
   },
 };
@@ -2107,7 +2134,7 @@ export const GetIdentityRequest: MessageFns<GetIdentityRequest> = {
 };
 
 function createBaseGetIdentityResponse(): GetIdentityResponse {
-  return { user: "", role: 0, tenant: undefined, methods: [] };
+  return { user: "", role: 0, tenant: undefined, methods: [], userToken: undefined };
 }
 
 export const GetIdentityResponse: MessageFns<GetIdentityResponse> = {
@@ -2123,6 +2150,9 @@ export const GetIdentityResponse: MessageFns<GetIdentityResponse> = {
     }
     for (const v of message.methods) {
       writer.uint32(34).string(v!);
+    }
+    if (message.userToken !== undefined) {
+      UserToken.encode(message.userToken, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -2172,6 +2202,14 @@ export const GetIdentityResponse: MessageFns<GetIdentityResponse> = {
             message.methods.push(reader.string());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.userToken = UserToken.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2190,6 +2228,11 @@ export const GetIdentityResponse: MessageFns<GetIdentityResponse> = {
       role: isSet(object.role) ? roleFromJSON(object.role) : 0,
       tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : undefined,
       methods: globalThis.Array.isArray(object?.methods) ? object.methods.map((e: any) => globalThis.String(e)) : [],
+      userToken: isSet(object.userToken)
+        ? UserToken.fromJSON(object.userToken)
+        : isSet(object.user_token)
+        ? UserToken.fromJSON(object.user_token)
+        : undefined,
     };
   },
 
@@ -2207,6 +2250,9 @@ export const GetIdentityResponse: MessageFns<GetIdentityResponse> = {
     if (message.methods?.length) {
       obj.methods = message.methods;
     }
+    if (message.userToken !== undefined) {
+      obj.userToken = UserToken.toJSON(message.userToken);
+    }
     return obj;
   },
 
@@ -2219,6 +2265,9 @@ export const GetIdentityResponse: MessageFns<GetIdentityResponse> = {
     message.role = object.role ?? 0;
     message.tenant = object.tenant ?? undefined;
     message.methods = object.methods?.map((e) => e) || [];
+    message.userToken = (object.userToken !== undefined && object.userToken !== null)
+      ? UserToken.fromPartial(object.userToken)
+      : undefined;
     return message;
   },
 };

@@ -1,0 +1,58 @@
+/** The authorization code flow: to the identity provider, and back with its response. */
+import { ask, beginBrowserSignIn, finishBrowserSignIn, getSignInOptions } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import { useAnswer } from '../data/index.ts'
+
+/** Session storage ties the flow to this tab, so a link with somebody else's code is useless. */
+const FLOW = 'keelson.sign-in.flow'
+const PAGE = 'keelson.sign-in.page'
+
+/** Whether the provider has just redirected the browser here. */
+export function isCallback(): boolean {
+  return new URLSearchParams(location.search).has('state')
+}
+
+/** Redeems the provider's response, and loads the page that the user first asked for. */
+export async function finishSingleSignOn(): Promise<void> {
+  const request = { flowToken: sessionStorage.getItem(FLOW) ?? '', callbackQuery: location.search }
+  sessionStorage.removeItem(FLOW)
+  history.replaceState(null, '', '/#/sign-in')
+  await ask(finishBrowserSignIn, request)
+  history.replaceState(null, '', `/${sessionStorage.getItem(PAGE) ?? ''}`)
+  location.reload()
+}
+
+async function begin(tenant: string): Promise<void> {
+  const { authorizationUrl, flowToken } = await ask(beginBrowserSignIn, { tenant })
+  sessionStorage.setItem(FLOW, flowToken)
+  if (!location.hash.startsWith('#/sign-in')) sessionStorage.setItem(PAGE, location.hash)
+  location.assign(authorizationUrl)
+}
+
+/** Renders nothing unless the cluster has an identity provider. */
+export function SingleSignOn({
+  onError,
+}: {
+  readonly onError: (error: unknown) => void
+}): JSX.Element | null {
+  const { value } = useAnswer(getSignInOptions, {}, { everyMs: 10_000 })
+  if (!value?.oidc) return null
+  return (
+    <form
+      class="sso"
+      onSubmit={(event) => {
+        event.preventDefault()
+        const tenant = new FormData(event.currentTarget).get('tenant')
+        begin(String(tenant).trim()).catch(onError)
+      }}
+    >
+      <label>
+        Tenant (optional)
+        <input name="tenant" placeholder="Only if you belong to several" />
+      </label>
+      <button type="submit" class="button main">
+        Continue with single sign-on
+      </button>
+    </form>
+  )
+}

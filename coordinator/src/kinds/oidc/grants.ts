@@ -1,0 +1,62 @@
+/** Maps a user's groups to a role and a tenant. */
+import {
+  isWithin,
+  lineOfTenant,
+  type OidcGroup,
+  type Role,
+  tenantOfNamespace,
+} from '@keelson/shared/model'
+
+/** The roles for people, strongest first. */
+export const PERSONAL_ROLES: readonly Role[] = ['admin', 'operator', 'viewer']
+
+/** The suffixes of the groups that a tenant's Kubernetes roles are bound to. */
+const LEVELS: readonly (readonly [suffix: string, role: Role])[] = [
+  ['-super-admin', 'admin'],
+  ['-admin', 'admin'],
+  ['-use', 'operator'],
+  ['-view', 'viewer'],
+]
+
+/** Keycloak writes a top-level group as "/ops" by default. */
+export function withoutSlash(name: string): string {
+  return name.replace(/^\//, '')
+}
+
+function tenantGrants(name: string): OidcGroup[] {
+  return LEVELS.flatMap(([suffix, role]) => {
+    const tenant = name.endsWith(suffix) ? tenantOfNamespace(name.slice(0, -suffix.length)) : ''
+    return tenant === '' ? [] : [{ name, role, tenant }]
+  })
+}
+
+function byRole(a: OidcGroup, b: OidcGroup): number {
+  return PERSONAL_ROLES.indexOf(a.role) - PERSONAL_ROLES.indexOf(b.role)
+}
+
+function byWidth(a: OidcGroup, b: OidcGroup): number {
+  const depth = lineOfTenant(a.tenant).length - lineOfTenant(b.tenant).length
+  return depth || byRole(a, b) || (a.tenant < b.tenant ? -1 : 1)
+}
+
+/** What the groups grant, widest scope first. */
+export function grantsOf(
+  groups: readonly string[],
+  configured: readonly OidcGroup[],
+  tenantExists: (name: string) => boolean,
+): OidcGroup[] {
+  return [...new Set(groups.map(withoutSlash))]
+    .flatMap((name) => [
+      ...configured.filter((one) => withoutSlash(one.name) === name),
+      ...tenantGrants(name),
+    ])
+    .filter(({ tenant }) => tenant === '' || tenantExists(tenant))
+    .sort(byWidth)
+}
+
+/** The strongest grant that covers `tenant`, narrowed to it. Without a tenant, the first grant. */
+export function chooseGrant(grants: readonly OidcGroup[], tenant: string): OidcGroup | undefined {
+  if (tenant === '') return grants[0]
+  const [strongest] = grants.filter((grant) => isWithin(tenant, grant.tenant)).sort(byRole)
+  return strongest && { ...strongest, tenant }
+}
