@@ -27,6 +27,8 @@ export interface Switch {
    * host has said where the interface is, which its lldpd does every half minute.
    */
   announce(name: string, neighbour: Neighbour): void
+  /** Passes every frame that a host sends from now on to the listener. */
+  capture(listener: (frame: Buffer) => void): void
   close(): void
 }
 
@@ -95,10 +97,12 @@ export async function startSwitch(path: string): Promise<Switch> {
   const portOf = new Map<string, Socket>()
   /** Where an interface is, by the name its host gives it. */
   const interfaces = new Map<string, Socket>()
+  const listeners: ((frame: Buffer) => void)[] = []
   const cuts = new Set<string>()
   const link = (a = 0, b = 0) => (a < b ? `${a}-${b}` : `${b}-${a}`)
 
   const forward = (from: Socket, frame: Buffer) => {
+    for (const listener of listeners) listener(frame.subarray(4))
     // What neighbours say to each other goes no further.
     if (frame.subarray(4, 10).equals(GROUP)) return void interfaces.set(interfaceIn(frame), from)
     const to = frame.toString('hex', 4, 10)
@@ -138,6 +142,7 @@ export async function startSwitch(path: string): Promise<Switch> {
   return {
     cut: (a, b) => void cuts.add(link(a, b)),
     heal: (a, b) => void cuts.delete(link(a, b)),
+    capture: (listener) => void listeners.push(listener),
     announce(name, neighbour) {
       const frame = announcement(neighbour)
       const length = Buffer.alloc(4)

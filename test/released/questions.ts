@@ -52,6 +52,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   ListOperations: {},
   GetOperation: (answers) => ({ name: operation('OPERATION_KIND_REBALANCE')(answers) }),
   WatchOperations: {},
+  GetTransitEncryption: {},
   GetReplicationSettings: {},
   GetVmDefaults: {},
   GetVmEngine: {},
@@ -121,6 +122,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   CreateHardwareProfile: { name: 'rack', spec: { description: 'of a rack' } },
   UpdateHardwareProfile: { name: 'generic-x86', spec: { description: 'another' }, dryRun },
   DeleteHardwareProfile: { name: 'rack', dryRun },
+  SetTransitEncryption: { enabled: false, dryRun },
   UpdateReplicationSettings: { resyncsPerNode: 4, dryRun },
   UpdateResync: { volume: 'pair', paused: true, dryRun },
   CreateStoragePool: {

@@ -42,6 +42,8 @@ export interface TestAgent {
   disconnect(): void
   /** Reports its DRBD connections to this node as lost from now on. */
   losePeer(peer: string): void
+  /** Reports this status for its items of a kind from now on. */
+  setStatus(kind: string, status: ObservedItem['status']): void
   /** Sends a report if there is news, or else a heartbeat; returns whether there was news. */
   report(): Promise<boolean>
 }
@@ -90,6 +92,7 @@ export function createTestAgent(
 ): TestAgent {
   const guests = new Set<string>()
   const apart = new Map<string, number>()
+  const statuses = new Map<string, ObservedItem['status']>()
   let desired: DesiredState | undefined
   let items: readonly ObservedItem[] = []
   let link: { readonly term: Term; readonly session: AgentSession } | undefined
@@ -121,12 +124,15 @@ export function createTestAgent(
       ({ phase }, index) =>
         !pools.isSlow || phase === 'Absent' || desired!.snapshots[index]!.provisioned,
     )
+    const others = items
+      .filter(({ kind }) => kind !== 'backupJob')
+      .map((item) => ({ ...item, status: statuses.get(item.kind) ?? item.status }))
     return {
       ...storage,
       pools: storage.pools.map((pool) => ({ ...pool, reflink: pools.reflink })),
       snapshots,
       replicas,
-      items: [...items.filter(({ kind }) => kind !== 'backupJob'), ...jobs],
+      items: [...others, ...jobs],
     }
   }
 
@@ -169,6 +175,10 @@ export function createTestAgent(
     },
     losePeer(peer) {
       apart.set(peer, 0)
+      hasNews = true
+    },
+    setStatus(kind, status) {
+      statuses.set(kind, status)
       hasNews = true
     },
     async report() {

@@ -133,6 +133,7 @@ describe('an agent', () => {
       'tpm',
       'machine-tuning',
       'backupJob',
+      'wireguard',
     ]
     expect(heard).toMatchObject([{ hello: { itemKinds } }])
     peer()?.offer(welcome)

@@ -8,6 +8,7 @@
  *   storage/       the storage drivers' records
  *   drbd/          configurations and records of replicated devices
  *   networks/      databases of its networks, which can be made anew from the document
+ *   wireguard/     the private key for encryption in transit
  *   machines/      when machines started, and why they ended
  *   bridge-trial.json  what to put back, when the way to the coordinator is in a bridge
  *   disk-tasks/    what was done to disks, and must not be done again
@@ -31,8 +32,9 @@ import { createGrpcTransport } from '../connection/transport/index.ts'
 import { realDrivers } from '../drivers/index.ts'
 import { createHostDisks } from '../hardware/disk-tools/index.ts'
 import { createSysReader, type InventoryWatch, startInventory } from '../hardware/index.ts'
-import { openFileLedger, readLedgerFile } from '../ledger/index.ts'
+import { openFileLedger, readLedgerFile, requiresEncryption } from '../ledger/index.ts'
 import { createPortCounters } from '../networks/ovn/index.ts'
+import { openWireguard } from '../networks/wireguard/index.ts'
 import type { NodePluginOptions } from '../storage/csi/index.ts'
 import { ensureFilesystem, findHolders, installUdevRules } from '../storage/pools/index.ts'
 import { createTlsTransport } from '../storage/transfer/index.ts'
@@ -102,6 +104,7 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
   const runner = createHostRunner(options, clock, log)
   await prepareNode(options, runner, log)
   const places = { runner, clock, dataDirectory, deviceDirectory }
+  const wireguard = await openWireguard(ledger, { ...places, node, servers, sysroot })
   const { driver, missing, poolKinds } = await openHostStorage(places)
   let running: Agent | undefined
   const replication = await openHostReplication({
@@ -141,7 +144,7 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
     node,
     facts: { ...readHostFacts(sysroot, replication?.facts), transferAddress },
     transfers,
-    ledger,
+    ledger: wireguard.ledger,
     driver,
     replication: replication?.driver,
     makeFilesystem: (device, type, call) => ensureFilesystem(runner, device, type, call),
@@ -171,7 +174,8 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
       readUpload: transport.readUpload,
       writeExport: transport.writeExport,
       clusterId: () => ledger.current()?.clusterId ?? '',
-    }),
+      requiresEncryption: () => requiresEncryption(ledger.current()),
+    }).concat(() => wireguard.driver),
     transport,
     inventory: (onNews) => {
       watch = startInventory({

@@ -1,6 +1,7 @@
 /** The drivers of all node items. */
 import { bridges } from '../networks/bridges/index.ts'
 import { networks } from '../networks/ovn/index.ts'
+import { simulateWireguard } from '../networks/wireguard/index.ts'
 import type { CreateDriver, DriverHost, DriverModule, SimulatedNode } from '../reconcile/index.ts'
 import { backups } from '../storage/backups/index.ts'
 import { volumeExports } from '../storage/export/index.ts'
@@ -18,12 +19,12 @@ const MODULES: readonly DriverModule[] = [
   backups,
 ]
 
-/** The drivers of a real node. */
+/** The drivers of a real node, except for WireGuard's, which opens with the ledger. */
 export function realDrivers(host: DriverHost): readonly CreateDriver[] {
   return MODULES.map((module) => module.real(host))
 }
 
 /** The drivers of a simulated node. */
 export function simulatedDrivers(node: SimulatedNode): readonly CreateDriver[] {
-  return MODULES.flatMap((module) => module.simulated?.(node) ?? [])
+  return [...MODULES.flatMap((module) => module.simulated?.(node) ?? []), simulateWireguard]
 }

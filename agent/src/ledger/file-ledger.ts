@@ -10,9 +10,12 @@ import { dirname } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
 import type { DesiredState } from '@keelson/shared/model'
+import { requiresEncryption } from './encryption.ts'
 import { type Ledger, successorOf, withMade } from './ledger.ts'
 
-const VERSION = 1
+/** Written only with encryption in transit, so that an agent that would ignore it cannot start. */
+const VERSION = 2
+const PLAIN_VERSION = 1
 
 /** The file's content. */
 interface LedgerRecord {
@@ -113,7 +116,7 @@ function textOf(desired: DesiredState): string {
   // Written once, for it may have thousands of replicas.
   const text = JSON.stringify(desired)
   const head: Omit<LedgerRecord, 'desired'> = {
-    version: VERSION,
+    version: requiresEncryption(desired) ? VERSION : PLAIN_VERSION,
     clusterId,
     generation,
     sha256: hashOf(text),

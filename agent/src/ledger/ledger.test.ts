@@ -264,9 +264,9 @@ describe('the file of the ledger', () => {
   it('is not touched when a newer agent wrote it, or when it is another host’s', async () => {
     await (await open()).store(documentOf(5))
     await expect(openFileLedger({ path, node: 'n2' })).rejects.toThrow('belongs to node "n1"')
-    const newer = (await readFile(path, 'utf8')).replace('"version":1', '"version":2')
+    const newer = (await readFile(path, 'utf8')).replace('"version":1', '"version":3')
     await writeFile(path, newer)
-    await expect(open()).rejects.toThrow('has version 2, this agent knows 1')
+    await expect(open()).rejects.toThrow('has version 3, this agent knows 2')
     expect(await readFile(path, 'utf8')).toBe(newer)
   })
 

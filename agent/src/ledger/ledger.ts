@@ -8,6 +8,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { DesiredReplica, DesiredSnapshot, DesiredState } from '@keelson/shared/model'
+import { keepEncryption } from './encryption.ts'
 
 /** A replica or snapshot that is in its pool. */
 export interface MadeItem {
@@ -67,7 +68,7 @@ export function successorOf(
   node: string,
 ): DesiredState {
   checkSuccessor(stored, next, node)
-  return stored === undefined ? next : withMade(next, madeIn(stored, next))
+  return stored === undefined ? next : withMade(keepEncryption(stored, next), madeIn(stored, next))
 }
 
 /** The document with these items marked `provisioned`; the very same one if they all are. */

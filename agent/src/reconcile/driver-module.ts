@@ -7,6 +7,8 @@ export interface DriverHost {
   readonly node: string
   /** UUID of the cluster that sent the desired state; empty for none. */
   readonly clusterId: () => string
+  /** Whether DRBD and overlay traffic must go through WireGuard. */
+  readonly requiresEncryption: () => boolean
   /** Root of the host's file system; "/" except in tests. */
   readonly sysroot: string
   /** "host:port" of the coordinators. */

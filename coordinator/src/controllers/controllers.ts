@@ -19,6 +19,7 @@
  *   exports         exports, snapshots exports (phase), their images and snapshots
  *   lost-pools      pools              takes away what was in pools that are lost
  *   carriers        machines, networks what hosts carry, of which they are told
+ *   wireguard       nodes, tunnels     the rollout of encryption in transit
  *   tenants         volumes, machines  tenants that only have a name
  *   tenant-usage    tenants            what they have used, by day
  *   history         events, operations removes the oldest
@@ -56,6 +57,7 @@ import { advanceSchedules } from './schedules.ts'
 import { type StandbyParts, standbyKeeper } from './standbys.ts'
 import { countUse, isNobodys, makeTenants } from './tenants.ts'
 import { createThrottle } from './throttle.ts'
+import { advanceEncryption } from './transit-encryption.ts'
 import { refreshVmSnapshots } from './vm-snapshots.ts'
 import { volumeKeeper } from './volume-state.ts'
 
@@ -178,6 +180,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     REST,
   )
   const backups = start('backups', 1_000, (parts) => () => advanceBackups(parts), REST)
+  const wireguard = start('wireguard', 5_000, (parts) => () => advanceEncryption(parts), REST)
   const loops: ReconcileLoop[] = [
     start('node-liveness', LIVENESS_PERIOD_MS, nodeJudge),
     volumePhase,
@@ -194,6 +197,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     start('disks', 10_000, (parts) => () => careForDisks(parts)),
     vmSnapshots,
     carriers,
+    wireguard,
     tenants,
     start('tenant-usage', TENANT_USAGE_PERIOD_MS, (parts) => (signal) => countUse(parts, signal)),
     start('history', 10_000, (parts) => (signal) => pruneHistory(parts, signal)),
@@ -215,6 +219,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     if (changes.some(({ kind }) => kind === 'settings')) resyncs.trigger()
     if (changes.some(({ value }) => isNobodys(pipeline.state, value))) tenants.trigger()
     if (changes.some(({ kind }) => kind === 'snapshot')) vmSnapshots.trigger()
+    if (changes.some(({ kind }) => kind === 'wireguard' || kind === 'cluster')) wireguard.trigger()
     if (changes.some(concernsBackups)) backups.trigger()
     if (changes.some(({ kind }) => kind === 'policy')) standbys.trigger()
     if (changes.some(({ kind }) => JUDGED_KINDS.has(kind))) hardware.trigger()

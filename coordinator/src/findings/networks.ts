@@ -1,5 +1,5 @@
 /** Networks that hosts cannot have, and those that are full. */
-import { subnetUsage } from '../kinds/index.ts'
+import { subnetUsage, transitEncryptionStatus } from '../kinds/index.ts'
 import type { RecordTypes, StateView } from '../state/index.ts'
 import { type Case, createFinder } from './cases.ts'
 import { type Trouble, withCases } from './trouble.ts'
@@ -28,6 +28,14 @@ export function networkTroubles(state: StateView): readonly Trouble[] {
   return [
     ...lacking,
     {
+      reason: 'WireguardDown',
+      urgency: state.cluster.get('info')?.transitEncryption === 'Enabled' ? 'Now' : 'Soon',
+      one: 'The WireGuard tunnel of {} is not ready',
+      many: 'The WireGuard tunnels of {} nodes are not ready',
+      command: 'keelson cluster transit-encryption show',
+      cases: brokenTunnels(state),
+    },
+    {
       reason: 'NetworkFull',
       urgency: 'Soon',
       one: 'Network {} is running out of addresses',
@@ -37,6 +45,15 @@ export function networkTroubles(state: StateView): readonly Trouble[] {
       cases: fullNetworks(state),
     },
   ]
+}
+
+function brokenTunnels(state: StateView): readonly Case[] {
+  const { nodes } = transitEncryptionStatus(state)
+  return nodes
+    .filter(
+      ({ node, problem }) => problem !== '' && state.nodes.get(node)?.status.phase === 'Online',
+    )
+    .map(({ node, problem }) => ({ subject: `node/${node}`, message: problem }))
 }
 
 function fullNetworks(state: StateView): readonly Case[] {

@@ -27,6 +27,7 @@ import { schedule } from './schedule/index.ts'
 import { securityGroup } from './security-group/index.ts'
 import { snapshot } from './snapshot/index.ts'
 import { tenant } from './tenant/index.ts'
+import { transitEncryption } from './transit-encryption/index.ts'
 import { virtualMachine } from './vm/index.ts'
 import { vmSnapshot } from './vm-snapshot/index.ts'
 import { volume } from './volume/index.ts'
@@ -62,6 +63,7 @@ export const KINDS = [
   loadBalancer,
   securityGroup,
   oidc,
+  transitEncryption,
   tenant,
   app,
   recovery,

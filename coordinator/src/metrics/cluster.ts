@@ -26,6 +26,7 @@ import { imageMetrics } from './images.ts'
 import { networkMetrics } from './networks.ts'
 import { oidcMetrics } from './oidc.ts'
 import { readingMetrics } from './readings.ts'
+import { transitEncryptionMetrics } from './transit-encryption.ts'
 import { useMetrics } from './use.ts'
 
 /** Everything that only the coordinator that leads can tell. */
@@ -45,6 +46,7 @@ export async function clusterMetrics(
   const readings = readingsOf(term)
   return [
     ...nodeMetrics(term, readings),
+    ...transitEncryptionMetrics(term.pipeline.state),
     ...fencingMetrics(term),
     ...storageMetrics(pipeline.state),
     ...resyncMetrics(term),

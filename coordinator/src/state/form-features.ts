@@ -36,5 +36,6 @@ export const NEW_IN_FORM_17: NewFeatures = {
 
 /** Features that need schema version 18. */
 export const NEW_IN_FORM_18: NewFeatures = {
+  cluster: ({ transitEncryption }) => transitEncryption && 'setting for encryption in transit',
   userToken: ({ role }) => (role === 'operator' ? 'token of the role operator' : undefined),
 }

@@ -193,7 +193,12 @@ const FORM_17 = additive(NEW_IN_FORM_17, [
   'schedule',
 ])
 
-const FORM_18 = additive(NEW_IN_FORM_18, ['oidcProvider', 'securityAudit', 'securityAuditExpiry'])
+const FORM_18 = additive(NEW_IN_FORM_18, [
+  'wireguard',
+  'oidcProvider',
+  'securityAudit',
+  'securityAuditExpiry',
+])
 
 /** What came since. A changed form or a new kind is added here, and never taken away. */
 const CHANGES: readonly FormChange[] = [

@@ -33,6 +33,8 @@ export interface ClusterInfo {
   readonly vmEngine?: 'libvirt' | 'KubeVirt'
   /** The last report of the Kubernetes layer; absent if there was none. */
   readonly kubevirtInstalled?: boolean
+  /** The phase of encryption in transit; absent while it is disabled. */
+  readonly transitEncryption?: 'Enabling' | 'Enabled' | 'Disabling' | 'Removing'
   /** The CPU model of new VMs that name none; absent for "host-model". */
   readonly defaultCpuModel?: string
 }

@@ -22,6 +22,16 @@ export const updateResync: Method<{ readonly volume?: string; readonly paused?: 
   answer: () => UpdateResyncResponseShape,
 }
 
+export const getTransitEncryption: Method<object, GetTransitEncryptionResponse> = {
+  path: '/keelson.v1.ReplicationService/GetTransitEncryption',
+  answer: () => GetTransitEncryptionResponseShape,
+}
+
+export const setTransitEncryption: Method<{ readonly enabled?: boolean; readonly dryRun?: boolean }, SetTransitEncryptionResponse> = {
+  path: '/keelson.v1.ReplicationService/SetTransitEncryption',
+  answer: () => SetTransitEncryptionResponseShape,
+}
+
 export const createStoragePool: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateStoragePoolResponse> = {
   path: '/keelson.v1.StoragePoolService/CreateStoragePool',
   answer: () => CreateStoragePoolResponseShape,
@@ -1126,6 +1136,14 @@ export interface ListResyncsResponse {
 }
 
 export interface UpdateResyncResponse {
+}
+
+export interface GetTransitEncryptionResponse {
+  readonly status?: model.TransitEncryption
+}
+
+export interface SetTransitEncryptionResponse {
+  readonly status?: model.TransitEncryption
 }
 
 export interface CreateStoragePoolResponse {
@@ -2268,6 +2286,27 @@ const ResyncShape: Shape = {
 }
 
 const UpdateResyncResponseShape: Shape = {
+}
+
+const GetTransitEncryptionResponseShape: Shape = {
+  status: { maybe: () => TransitEncryptionShape },
+}
+
+const TransitEncryptionShape: Shape = {
+  phase: { after: 'TRANSIT_ENCRYPTION_PHASE_' },
+  nodes: [() => NodeTransitEncryptionShape],
+}
+
+const NodeTransitEncryptionShape: Shape = {
+  node: '',
+  address: '',
+  publicKey: '',
+  encrypted: false,
+  problem: '',
+}
+
+const SetTransitEncryptionResponseShape: Shape = {
+  status: { maybe: () => TransitEncryptionShape },
 }
 
 const CreateStoragePoolResponseShape: Shape = {

@@ -36,3 +36,4 @@ export {
   type VmDiskSpec,
   type VmLayout,
 } from './vm.ts'
+export { mtuInsideWireguard, WIREGUARD_PORT } from './wireguard.ts'

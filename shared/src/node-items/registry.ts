@@ -11,6 +11,7 @@ import { router } from './router.ts'
 import { securityGroup } from './security-group.ts'
 import { machine } from './vm.ts'
 import { volumeExport } from './volume-export.ts'
+import { wireguard } from './wireguard.ts'
 
 type ObjectSchema = v.GenericSchema & { readonly entries: v.ObjectEntries }
 
@@ -39,6 +40,7 @@ export const ITEMS = {
   router,
   securityGroup,
   volumeExport,
+  wireguard,
 } as const satisfies Record<string, ItemSchemas>
 
 /** A kind that this release knows. */

@@ -8,6 +8,7 @@ import type { DriverModule } from '../../reconcile/index.ts'
 
 export { METADATA_ADDRESS, metadataMacOf, metadataPortOf } from './northbound/index.ts'
 export { createPortCounters } from './port-counters.ts'
+export { GENEVE_PORT } from './southbound.ts'
 
 import { createOvnDriver } from './driver.ts'
 import { simulateNetworks } from './simulated.ts'
@@ -21,8 +22,9 @@ export const networks: DriverModule = {
       stateDirectory: join(dataDirectory, 'networks'),
       runDirectory: networksDirectory,
       switchSocket: join(sysroot, 'run/openvswitch/db.sock'),
-      // The module may come later, with the package of Open vSwitch.
-      datapath: () => (existsSync(module) ? 'system' : 'netdev'),
+      // The module may come later, with the package of Open vSwitch. The userspace datapath
+      // ignores routing rules, and would bypass WireGuard.
+      datapath: () => (existsSync(module) || host.requiresEncryption() ? 'system' : 'netdev'),
     }
     return (context) => createOvnDriver(parts, context)
   },

@@ -29,7 +29,7 @@ export const SOUTHBOUND_COLUMNS = {
 } as const
 
 /** Not the usual one, which another OVN on the same host may have. */
-const GENEVE_PORT = '6091'
+export const GENEVE_PORT = '6091'
 /** Type of a port on another host. */
 const REMOTE = 'remote'
 

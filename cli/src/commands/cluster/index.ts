@@ -9,6 +9,7 @@ import { replication } from './replication/index.ts'
 import { restore } from './restore.ts'
 import { status } from './status.ts'
 import { token } from './token/index.ts'
+import { transitEncryption } from './transit-encryption.ts'
 import { verify } from './verify.ts'
 import { vmDefaults } from './vm-defaults.ts'
 import { vmEngine } from './vm-engine.ts'
@@ -23,6 +24,7 @@ export const cluster: VerbGroup = {
     backup,
     restore,
     replication,
+    transitEncryption,
     vmEngine,
     vmDefaults,
     token,

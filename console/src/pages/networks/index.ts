@@ -50,4 +50,11 @@ export const NETWORK_PAGES: readonly Page[] = [
     view: lazy(async () => (await import('./topology/index.ts')).Topology),
     needs: 'TracePackets',
   },
+  {
+    name: 'transit-encryption',
+    title: 'Encryption in transit',
+    parent: 'networks',
+    view: lazy(async () => (await import('./encryption.tsx')).Encryption),
+    needs: 'GetTransitEncryption',
+  },
 ]

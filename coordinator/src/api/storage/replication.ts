@@ -1,7 +1,18 @@
 import type { ReplicationServiceService } from '@keelson/shared/api'
-import { int64, optional, replicationSettingsCodec, resyncCodec } from '@keelson/shared/codec'
+import {
+  int64,
+  optional,
+  replicationSettingsCodec,
+  resyncCodec,
+  transitEncryptionCodec,
+} from '@keelson/shared/codec'
+import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { replicationSettings, updateReplicationSettingsCommand } from '../../kinds/index.ts'
+import {
+  replicationSettings,
+  transitEncryptionStatus,
+  updateReplicationSettingsCommand,
+} from '../../kinds/index.ts'
 import { reader } from '../access.ts'
 import { changing } from '../changing.ts'
 import type { CurrentTerm } from '../term.ts'
@@ -29,6 +40,23 @@ export function replicationHandlers(
       const { record } = await term.pipeline.submit(command)
       const settings = record('settings', 'replication') ?? replicationSettings(term.pipeline.state)
       return { settings: replicationSettingsCodec.write(settings) }
+    },
+
+    async getTransitEncryption(_request, context) {
+      reader(context)
+      const { pipeline } = current(context)
+      const status = transitEncryptionCodec.write(transitEncryptionStatus(pipeline.state))
+      await pipeline.settled()
+      return { status }
+    },
+
+    async setTransitEncryption({ dryRun, enabled }, context) {
+      const { submit, term } = changing(current, context)
+      if (enabled === undefined) throw new KeelsonError('INVALID_ARGUMENT', 'enabled is required')
+      const { record } = await submit('SetTransitEncryption', { dryRun, enabled })
+      const status = transitEncryptionStatus(term.pipeline.state)
+      const phase = record('cluster', 'info')?.transitEncryption ?? status.phase
+      return { status: transitEncryptionCodec.write({ ...status, phase }) }
     },
 
     async listResyncs(_request, context) {

@@ -194,6 +194,8 @@ export const RULES: Readonly<Record<string, Rule>> = {
   ResumeRebalance: 'closed',
   GetPolicy: 'closed',
   SetPolicy: 'closed',
+  GetTransitEncryption: 'closed',
+  SetTransitEncryption: 'closed',
   GetReplicationSettings: 'closed',
   UpdateReplicationSettings: 'closed',
   ListResyncs: 'closed',

@@ -18,6 +18,8 @@ import { addressOf, freeRanges, networkOf, overlaps } from './subnets.ts'
 const LAST_VLAN = 4_094
 /** What is left of an Ethernet packet in a Geneve tunnel over IPv4, with OVN's options. */
 const TUNNEL_BYTES = 1_442
+/** The same inside WireGuard. */
+const ENCRYPTED_TUNNEL_BYTES = 1_382
 /** What cannot change: hosts and guests hold on to it. */
 const LASTING = ['kind', 'vni', 'vlanId', 'physicalNetwork'] as const
 
@@ -36,7 +38,7 @@ export function decideCreateNetwork(
   const vlanId = spec.kind === 'Vlan' ? vlanFor(state, spec) : 0
   const meta = newMeta(name, labels, stamp, command)
   const isTunnel = spec.kind === 'Geneve'
-  const mtuBytes = mtuOf(spec)
+  const mtuBytes = mtuOf(state, spec)
   draft.put('network', name, {
     meta,
     spec,
@@ -60,8 +62,10 @@ export function decideCreateNetwork(
   return draft.decision({ name })
 }
 
-function mtuOf({ kind, mtuBytes }: NetworkSpec): number {
-  return mtuBytes || (kind === 'Geneve' ? TUNNEL_BYTES : ETHERNET_BYTES)
+function mtuOf(state: StateView, { kind, mtuBytes }: NetworkSpec): number {
+  if (mtuBytes !== 0) return mtuBytes
+  if (kind !== 'Geneve') return ETHERNET_BYTES
+  return state.cluster.get('info')?.transitEncryption ? ENCRYPTED_TUNNEL_BYTES : TUNNEL_BYTES
 }
 
 /** Replaces labels and what of the spec may change. */
@@ -82,7 +86,8 @@ export function decideUpdateNetwork(
   const changed = !sameData(spec, before.spec)
   if (changed) checkChange(state, before, spec)
   const generation = before.meta.generation + (changed ? 1 : 0)
-  const mtuBytes = spec.mtuBytes === before.spec.mtuBytes ? before.status.mtuBytes : mtuOf(spec)
+  const mtuBytes =
+    spec.mtuBytes === before.spec.mtuBytes ? before.status.mtuBytes : mtuOf(state, spec)
   const meta = { ...before.meta, labels, generation }
   draft.put('network', name, { ...before, meta, spec, status: { ...before.status, mtuBytes } })
   if (changed) followChange(draft, before)

@@ -17,6 +17,7 @@ import { findNode, found, newMeta } from '../common/lookup.ts'
 import { checkNetworkLabels } from '../network/physical.ts'
 import { adoptProfiles } from '../profile/profile.ts'
 import { endDrain } from '../rebalance/life.ts'
+import { checkCanEncrypt } from '../transit-encryption/checks.ts'
 import { REPLACED } from '../volume/heal.ts'
 import { forgetHardware } from './hardware.ts'
 
@@ -106,7 +107,9 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
   keepAhead(draft, hello)
   if (replicatesOtherwise(node, hello) && state.hosts.volumesOn(hello.node).size > 0)
     draft.touchNode(hello.node)
-  putPhase(draft, withHello(node, hello, address), 'Online', 'the agent is connected')
+  const connected = withHello(node, hello, address)
+  checkCanEncrypt(state, connected)
+  putPhase(draft, connected, 'Online', 'the agent is connected')
   return draft.decision({ name: hello.node })
 }
 

@@ -1,5 +1,6 @@
 /** Whether the links of a node can carry the MTU that a network asks for. */
 import type { NetworkLink, NetworkSpec, NicFacts, Node } from '@keelson/shared/model'
+import { mtuInsideWireguard } from '@keelson/shared/node-items'
 import { type StateView, tunnelAddressOf } from '../../state/index.ts'
 import { bridgeTo, TUNNEL_LABEL } from '../view/index.ts'
 
@@ -11,6 +12,7 @@ export function whyMtuTooLarge(
   state: StateView,
   node: Node,
   spec: NetworkSpec,
+  isEncrypted: boolean = state.cluster.get('info')?.transitEncryption !== undefined,
 ): string | undefined {
   if (spec.mtuBytes === 0) return undefined
   const nics = state.inventory.get(`${node.meta.name}/nics`)?.facts as NicFacts | undefined
@@ -20,7 +22,13 @@ export function whyMtuTooLarge(
   const link = isOverlay ? tunnelLink(node, links) : links.find(({ name }) => name === bridge)
   const underlay = tunnelAddressOf(node).split(':').length > 2 ? 'ipv6' : 'ipv4'
   const neededBytes = spec.mtuBytes + (isOverlay ? GENEVE_OVERHEAD_BYTES[underlay] : 0)
-  if (link?.mtu === undefined || link.mtu >= neededBytes) return undefined
+  if (link?.mtu === undefined) return undefined
+  if (isOverlay && isEncrypted) {
+    const maxBytes = mtuInsideWireguard(link.mtu) - GENEVE_OVERHEAD_BYTES[underlay]
+    if (spec.mtuBytes > maxBytes)
+      return `MTU ${spec.mtuBytes} exceeds the ${maxBytes} that ${link.name} carries with encryption`
+  }
+  if (link.mtu >= neededBytes) return undefined
   return `MTU ${spec.mtuBytes} needs a link MTU of ${neededBytes}, and ${link.name} has ${link.mtu}`
 }
 

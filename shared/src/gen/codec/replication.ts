@@ -13,6 +13,8 @@ export const tieBreakerModeCodec = to.defaulting(to.oneOf<pb.TieBreakerMode, mod
 
 export const resyncStateCodec = to.oneOf<pb.ResyncState, model.ResyncState>({ 1: 'Running', 2: 'Waiting', 3: 'Paused' })
 
+export const transitEncryptionPhaseCodec = to.oneOf<pb.TransitEncryptionPhase, model.TransitEncryptionPhase>({ 1: 'Disabled', 2: 'Enabling', 3: 'Enabled', 4: 'Disabling', 5: 'Removing' })
+
 export const replicationPolicyCodec = to.record<pb.ReplicationPolicy, model.ReplicationPolicy>({
   always: to.unless(false, to.bool),
   protocol: to.unless(0, replicationProtocolCodec),
@@ -66,4 +68,17 @@ export const resyncCodec = to.record<pb.Resync, model.Resync>({
   rateBytes: to.int64,
   expectedAt: to.optional(to.time),
   priority: to.number,
+})
+
+export const nodeTransitEncryptionCodec = to.record<pb.NodeTransitEncryption, model.NodeTransitEncryption>({
+  node: to.text,
+  address: to.text,
+  publicKey: to.text,
+  encrypted: to.bool,
+  problem: to.text,
+})
+
+export const transitEncryptionCodec = to.record<pb.TransitEncryption, model.TransitEncryption>({
+  phase: transitEncryptionPhaseCodec,
+  nodes: to.list(nodeTransitEncryptionCodec),
 })

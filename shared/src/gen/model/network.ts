@@ -81,7 +81,7 @@ export interface NetworkSpec {
   readonly subnets: readonly Subnet[]
   /**
    * MTU in bytes, 1280 to 9216; 0 means 1442 for overlay and 1500 for external networks, which fits
-   * a link MTU of 1500.
+   * a link MTU of 1500. With encryption in transit, overlays default to 1382.
    */
   readonly mtuBytes: number
   /** Whether ports may send from other MAC and IP addresses than their own. */

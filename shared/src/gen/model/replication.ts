@@ -15,6 +15,9 @@ export type TieBreakerMode = 'Auto' | 'Never'
 /** State of a resync. */
 export type ResyncState = 'Running' | 'Waiting' | 'Paused'
 
+/** Progress of encryption in transit. */
+export type TransitEncryptionPhase = 'Disabled' | 'Enabling' | 'Enabled' | 'Disabling' | 'Removing'
+
 /** How the volumes of a class are replicated. */
 export interface ReplicationPolicy {
   /** Whether single-replica volumes also use DRBD, so that they can move online and gain replicas. */
@@ -114,4 +117,26 @@ export interface Resync {
   readonly expectedAt?: number
   /** Priority; higher values go first. Defaults to 0. */
   readonly priority: number
+}
+
+/** A node's WireGuard tunnel, as it last reported. */
+export interface NodeTransitEncryption {
+  /** Name of the node. */
+  readonly node: string
+  /** Its replication address. */
+  readonly address: string
+  /** Its public key in base64; empty until it has one, and for a simulated node. */
+  readonly publicKey: string
+  /** Whether it sends DRBD and overlay traffic only through WireGuard. */
+  readonly encrypted: boolean
+  /** Why its tunnel does not work; empty if it does. */
+  readonly problem: string
+}
+
+/** Encryption of DRBD and overlay traffic with WireGuard. */
+export interface TransitEncryption {
+  /** Phase of the cluster. */
+  readonly phase: TransitEncryptionPhase
+  /** Nodes in order of name; empty while encryption is disabled. */
+  readonly nodes: readonly NodeTransitEncryption[]
 }

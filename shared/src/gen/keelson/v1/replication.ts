@@ -310,6 +310,82 @@ export function resyncStateToJSON(object: ResyncState): string {
   }
 }
 
+/** Progress of encryption in transit. */
+export const TransitEncryptionPhase = {
+  /** TRANSIT_ENCRYPTION_PHASE_UNSPECIFIED - Not set. */
+  TRANSIT_ENCRYPTION_PHASE_UNSPECIFIED: 0,
+  /** TRANSIT_ENCRYPTION_PHASE_DISABLED - Traffic is not encrypted. */
+  TRANSIT_ENCRYPTION_PHASE_DISABLED: 1,
+  /** TRANSIT_ENCRYPTION_PHASE_ENABLING - Nodes set up their tunnels, and then switch to them one at a time. */
+  TRANSIT_ENCRYPTION_PHASE_ENABLING: 2,
+  /** TRANSIT_ENCRYPTION_PHASE_ENABLED - No node sends plain text, including nodes that join later. */
+  TRANSIT_ENCRYPTION_PHASE_ENABLED: 3,
+  /** TRANSIT_ENCRYPTION_PHASE_DISABLING - Nodes switch to plain text one at a time. */
+  TRANSIT_ENCRYPTION_PHASE_DISABLING: 4,
+  /** TRANSIT_ENCRYPTION_PHASE_REMOVING - Nodes delete their tunnels and keys. */
+  TRANSIT_ENCRYPTION_PHASE_REMOVING: 5,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type TransitEncryptionPhase = typeof TransitEncryptionPhase[keyof typeof TransitEncryptionPhase];
+
+export namespace TransitEncryptionPhase {
+  export type TRANSIT_ENCRYPTION_PHASE_UNSPECIFIED = typeof TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_UNSPECIFIED;
+  export type TRANSIT_ENCRYPTION_PHASE_DISABLED = typeof TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_DISABLED;
+  export type TRANSIT_ENCRYPTION_PHASE_ENABLING = typeof TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_ENABLING;
+  export type TRANSIT_ENCRYPTION_PHASE_ENABLED = typeof TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_ENABLED;
+  export type TRANSIT_ENCRYPTION_PHASE_DISABLING = typeof TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_DISABLING;
+  export type TRANSIT_ENCRYPTION_PHASE_REMOVING = typeof TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_REMOVING;
+  export type UNRECOGNIZED = typeof TransitEncryptionPhase.UNRECOGNIZED;
+}
+
+export function transitEncryptionPhaseFromJSON(object: any): TransitEncryptionPhase {
+  switch (object) {
+    case 0:
+    case "TRANSIT_ENCRYPTION_PHASE_UNSPECIFIED":
+      return TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_UNSPECIFIED;
+    case 1:
+    case "TRANSIT_ENCRYPTION_PHASE_DISABLED":
+      return TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_DISABLED;
+    case 2:
+    case "TRANSIT_ENCRYPTION_PHASE_ENABLING":
+      return TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_ENABLING;
+    case 3:
+    case "TRANSIT_ENCRYPTION_PHASE_ENABLED":
+      return TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_ENABLED;
+    case 4:
+    case "TRANSIT_ENCRYPTION_PHASE_DISABLING":
+      return TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_DISABLING;
+    case 5:
+    case "TRANSIT_ENCRYPTION_PHASE_REMOVING":
+      return TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_REMOVING;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return TransitEncryptionPhase.UNRECOGNIZED;
+  }
+}
+
+export function transitEncryptionPhaseToJSON(object: TransitEncryptionPhase): string {
+  switch (object) {
+    case TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_UNSPECIFIED:
+      return "TRANSIT_ENCRYPTION_PHASE_UNSPECIFIED";
+    case TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_DISABLED:
+      return "TRANSIT_ENCRYPTION_PHASE_DISABLED";
+    case TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_ENABLING:
+      return "TRANSIT_ENCRYPTION_PHASE_ENABLING";
+    case TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_ENABLED:
+      return "TRANSIT_ENCRYPTION_PHASE_ENABLED";
+    case TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_DISABLING:
+      return "TRANSIT_ENCRYPTION_PHASE_DISABLING";
+    case TransitEncryptionPhase.TRANSIT_ENCRYPTION_PHASE_REMOVING:
+      return "TRANSIT_ENCRYPTION_PHASE_REMOVING";
+    case TransitEncryptionPhase.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** How the volumes of a class are replicated. */
 export interface ReplicationPolicy {
   /** Whether single-replica volumes also use DRBD, so that they can move online and gain replicas. */
@@ -497,6 +573,54 @@ export interface UpdateResyncRequest {
 
 /** No fields. */
 export interface UpdateResyncResponse {
+}
+
+/** Encryption of DRBD and overlay traffic with WireGuard. */
+export interface TransitEncryption {
+  /** Phase of the cluster. */
+  phase: TransitEncryptionPhase;
+  /** Nodes in order of name; empty while encryption is disabled. */
+  nodes: NodeTransitEncryption[];
+}
+
+/** A node's WireGuard tunnel, as it last reported. */
+export interface NodeTransitEncryption {
+  /** Name of the node. */
+  node: string;
+  /** Its replication address. */
+  address: string;
+  /** Its public key in base64; empty until it has one, and for a simulated node. */
+  publicKey: string;
+  /** Whether it sends DRBD and overlay traffic only through WireGuard. */
+  encrypted: boolean;
+  /** Why its tunnel does not work; empty if it does. */
+  problem: string;
+}
+
+/** No fields. */
+export interface GetTransitEncryptionRequest {
+}
+
+/** The status. */
+export interface GetTransitEncryptionResponse {
+  /** Current status. */
+  status: TransitEncryption | undefined;
+}
+
+/** The new setting. */
+export interface SetTransitEncryptionRequest {
+  /** Whether to encrypt. Required, so that an empty request cannot turn encryption off. */
+  enabled?:
+    | boolean
+    | undefined;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+}
+
+/** The status. */
+export interface SetTransitEncryptionResponse {
+  /** Status at the start of the rollout. */
+  status: TransitEncryption | undefined;
 }
 
 function createBaseReplicationPolicy(): ReplicationPolicy {
@@ -2347,6 +2471,509 @@ export const UpdateResyncResponse: MessageFns<UpdateResyncResponse> = {
   },
 };
 
+function createBaseTransitEncryption(): TransitEncryption {
+  return { phase: 0, nodes: [] };
+}
+
+export const TransitEncryption: MessageFns<TransitEncryption> = {
+  encode(message: TransitEncryption, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.phase !== 0) {
+      writer.uint32(8).int32(message.phase);
+    }
+    for (const v of message.nodes) {
+      NodeTransitEncryption.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TransitEncryption {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTransitEncryption();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.phase = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nodes.push(NodeTransitEncryption.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): TransitEncryption {
+    return {
+      phase: isSet(object.phase) ? transitEncryptionPhaseFromJSON(object.phase) : 0,
+      nodes: globalThis.Array.isArray(object?.nodes)
+        ? object.nodes.map((e: any) => NodeTransitEncryption.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: TransitEncryption): unknown {
+    const obj: any = {};
+    if (message.phase !== 0) {
+      obj.phase = transitEncryptionPhaseToJSON(message.phase);
+    }
+    if (message.nodes?.length) {
+      obj.nodes = message.nodes.map((e) => NodeTransitEncryption.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<TransitEncryption>, I>>(base?: I): TransitEncryption {
+    return TransitEncryption.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<TransitEncryption>, I>>(object: I): TransitEncryption {
+    const message = createBaseTransitEncryption();
+    message.phase = object.phase ?? 0;
+    message.nodes = object.nodes?.map((e) => NodeTransitEncryption.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseNodeTransitEncryption(): NodeTransitEncryption {
+  return { node: "", address: "", publicKey: "", encrypted: false, problem: "" };
+}
+
+export const NodeTransitEncryption: MessageFns<NodeTransitEncryption> = {
+  encode(message: NodeTransitEncryption, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== "") {
+      writer.uint32(10).string(message.node);
+    }
+    if (message.address !== "") {
+      writer.uint32(18).string(message.address);
+    }
+    if (message.publicKey !== "") {
+      writer.uint32(26).string(message.publicKey);
+    }
+    if (message.encrypted !== false) {
+      writer.uint32(32).bool(message.encrypted);
+    }
+    if (message.problem !== "") {
+      writer.uint32(42).string(message.problem);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeTransitEncryption {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeTransitEncryption();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.publicKey = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.encrypted = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.problem = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): NodeTransitEncryption {
+    return {
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      address: isSet(object.address) ? globalThis.String(object.address) : "",
+      publicKey: isSet(object.publicKey)
+        ? globalThis.String(object.publicKey)
+        : isSet(object.public_key)
+        ? globalThis.String(object.public_key)
+        : "",
+      encrypted: isSet(object.encrypted) ? globalThis.Boolean(object.encrypted) : false,
+      problem: isSet(object.problem) ? globalThis.String(object.problem) : "",
+    };
+  },
+
+  toJSON(message: NodeTransitEncryption): unknown {
+    const obj: any = {};
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.address !== "") {
+      obj.address = message.address;
+    }
+    if (message.publicKey !== "") {
+      obj.publicKey = message.publicKey;
+    }
+    if (message.encrypted !== false) {
+      obj.encrypted = message.encrypted;
+    }
+    if (message.problem !== "") {
+      obj.problem = message.problem;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<NodeTransitEncryption>, I>>(base?: I): NodeTransitEncryption {
+    return NodeTransitEncryption.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<NodeTransitEncryption>, I>>(object: I): NodeTransitEncryption {
+    const message = createBaseNodeTransitEncryption();
+    message.node = object.node ?? "";
+    message.address = object.address ?? "";
+    message.publicKey = object.publicKey ?? "";
+    message.encrypted = object.encrypted ?? false;
+    message.problem = object.problem ?? "";
+    return message;
+  },
+};
+
+function createBaseGetTransitEncryptionRequest(): GetTransitEncryptionRequest {
+  return {};
+}
+
+export const GetTransitEncryptionRequest: MessageFns<GetTransitEncryptionRequest> = {
+  encode(_: GetTransitEncryptionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetTransitEncryptionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetTransitEncryptionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): GetTransitEncryptionRequest {
+    return {};
+  },
+
+  toJSON(_: GetTransitEncryptionRequest): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GetTransitEncryptionRequest>, I>>(base?: I): GetTransitEncryptionRequest {
+    return GetTransitEncryptionRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetTransitEncryptionRequest>, I>>(_: I): GetTransitEncryptionRequest {
+    const message = createBaseGetTransitEncryptionRequest();
+    return message;
+  },
+};
+
+function createBaseGetTransitEncryptionResponse(): GetTransitEncryptionResponse {
+  return { status: undefined };
+}
+
+export const GetTransitEncryptionResponse: MessageFns<GetTransitEncryptionResponse> = {
+  encode(message: GetTransitEncryptionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.status !== undefined) {
+      TransitEncryption.encode(message.status, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetTransitEncryptionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetTransitEncryptionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.status = TransitEncryption.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): GetTransitEncryptionResponse {
+    return { status: isSet(object.status) ? TransitEncryption.fromJSON(object.status) : undefined };
+  },
+
+  toJSON(message: GetTransitEncryptionResponse): unknown {
+    const obj: any = {};
+    if (message.status !== undefined) {
+      obj.status = TransitEncryption.toJSON(message.status);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GetTransitEncryptionResponse>, I>>(base?: I): GetTransitEncryptionResponse {
+    return GetTransitEncryptionResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetTransitEncryptionResponse>, I>>(object: I): GetTransitEncryptionResponse {
+    const message = createBaseGetTransitEncryptionResponse();
+    message.status = (object.status !== undefined && object.status !== null)
+      ? TransitEncryption.fromPartial(object.status)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseSetTransitEncryptionRequest(): SetTransitEncryptionRequest {
+  return { enabled: undefined, dryRun: false };
+}
+
+export const SetTransitEncryptionRequest: MessageFns<SetTransitEncryptionRequest> = {
+  encode(message: SetTransitEncryptionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.enabled !== undefined) {
+      writer.uint32(8).bool(message.enabled);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(16).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetTransitEncryptionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetTransitEncryptionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.enabled = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SetTransitEncryptionRequest {
+    return {
+      enabled: isSet(object.enabled) ? globalThis.Boolean(object.enabled) : undefined,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: SetTransitEncryptionRequest): unknown {
+    const obj: any = {};
+    if (message.enabled !== undefined) {
+      obj.enabled = message.enabled;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SetTransitEncryptionRequest>, I>>(base?: I): SetTransitEncryptionRequest {
+    return SetTransitEncryptionRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetTransitEncryptionRequest>, I>>(object: I): SetTransitEncryptionRequest {
+    const message = createBaseSetTransitEncryptionRequest();
+    message.enabled = object.enabled ?? undefined;
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseSetTransitEncryptionResponse(): SetTransitEncryptionResponse {
+  return { status: undefined };
+}
+
+export const SetTransitEncryptionResponse: MessageFns<SetTransitEncryptionResponse> = {
+  encode(message: SetTransitEncryptionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.status !== undefined) {
+      TransitEncryption.encode(message.status, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetTransitEncryptionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetTransitEncryptionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.status = TransitEncryption.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SetTransitEncryptionResponse {
+    return { status: isSet(object.status) ? TransitEncryption.fromJSON(object.status) : undefined };
+  },
+
+  toJSON(message: SetTransitEncryptionResponse): unknown {
+    const obj: any = {};
+    if (message.status !== undefined) {
+      obj.status = TransitEncryption.toJSON(message.status);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SetTransitEncryptionResponse>, I>>(base?: I): SetTransitEncryptionResponse {
+    return SetTransitEncryptionResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetTransitEncryptionResponse>, I>>(object: I): SetTransitEncryptionResponse {
+    const message = createBaseSetTransitEncryptionResponse();
+    message.status = (object.status !== undefined && object.status !== null)
+      ? TransitEncryption.fromPartial(object.status)
+      : undefined;
+    return message;
+  },
+};
+
 /** The resync queue and the replica replacement settings. */
 export type ReplicationServiceService = typeof ReplicationServiceService;
 export const ReplicationServiceService = {
@@ -2398,6 +3025,33 @@ export const ReplicationServiceService = {
       Buffer.from(UpdateResyncResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UpdateResyncResponse => UpdateResyncResponse.decode(value),
   },
+  /** Returns whether DRBD and overlay traffic is encrypted, with the state of each node. */
+  getTransitEncryption: {
+    path: "/keelson.v1.ReplicationService/GetTransitEncryption" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetTransitEncryptionRequest): Buffer =>
+      Buffer.from(GetTransitEncryptionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetTransitEncryptionRequest => GetTransitEncryptionRequest.decode(value),
+    responseSerialize: (value: GetTransitEncryptionResponse): Buffer =>
+      Buffer.from(GetTransitEncryptionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetTransitEncryptionResponse => GetTransitEncryptionResponse.decode(value),
+  },
+  /**
+   * Starts to turn encryption of DRBD and overlay traffic on or off, node by node. Enabling fails
+   * with FAILED_PRECONDITION if a node is offline or unsupported, or an overlay's MTU is too large.
+   */
+  setTransitEncryption: {
+    path: "/keelson.v1.ReplicationService/SetTransitEncryption" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetTransitEncryptionRequest): Buffer =>
+      Buffer.from(SetTransitEncryptionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetTransitEncryptionRequest => SetTransitEncryptionRequest.decode(value),
+    responseSerialize: (value: SetTransitEncryptionResponse): Buffer =>
+      Buffer.from(SetTransitEncryptionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetTransitEncryptionResponse => SetTransitEncryptionResponse.decode(value),
+  },
 } as const;
 
 export interface ReplicationServiceServer extends UntypedServiceImplementation {
@@ -2409,6 +3063,13 @@ export interface ReplicationServiceServer extends UntypedServiceImplementation {
   listResyncs: handleUnaryCall<ListResyncsRequest, ListResyncsResponse>;
   /** Pauses, resumes or prioritizes a volume's resyncs. */
   updateResync: handleUnaryCall<UpdateResyncRequest, UpdateResyncResponse>;
+  /** Returns whether DRBD and overlay traffic is encrypted, with the state of each node. */
+  getTransitEncryption: handleUnaryCall<GetTransitEncryptionRequest, GetTransitEncryptionResponse>;
+  /**
+   * Starts to turn encryption of DRBD and overlay traffic on or off, node by node. Enabling fails
+   * with FAILED_PRECONDITION if a node is offline or unsupported, or an overlay's MTU is too large.
+   */
+  setTransitEncryption: handleUnaryCall<SetTransitEncryptionRequest, SetTransitEncryptionResponse>;
 }
 
 export interface ReplicationServiceClient extends Client {
@@ -2475,6 +3136,41 @@ export interface ReplicationServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UpdateResyncResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns whether DRBD and overlay traffic is encrypted, with the state of each node. */
+  getTransitEncryption(
+    request: GetTransitEncryptionRequest,
+    callback: (error: ServiceError | null, response: GetTransitEncryptionResponse) => void,
+  ): ClientUnaryCall;
+  getTransitEncryption(
+    request: GetTransitEncryptionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetTransitEncryptionResponse) => void,
+  ): ClientUnaryCall;
+  getTransitEncryption(
+    request: GetTransitEncryptionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetTransitEncryptionResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Starts to turn encryption of DRBD and overlay traffic on or off, node by node. Enabling fails
+   * with FAILED_PRECONDITION if a node is offline or unsupported, or an overlay's MTU is too large.
+   */
+  setTransitEncryption(
+    request: SetTransitEncryptionRequest,
+    callback: (error: ServiceError | null, response: SetTransitEncryptionResponse) => void,
+  ): ClientUnaryCall;
+  setTransitEncryption(
+    request: SetTransitEncryptionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetTransitEncryptionResponse) => void,
+  ): ClientUnaryCall;
+  setTransitEncryption(
+    request: SetTransitEncryptionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetTransitEncryptionResponse) => void,
   ): ClientUnaryCall;
 }
 

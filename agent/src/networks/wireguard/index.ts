@@ -1,0 +1,6 @@
+/**
+ * Encryption in transit. DRBD and OVN keep their addresses: routing rules send their ports through
+ * a WireGuard interface, and to an unreachable route when the interface or the peer is missing.
+ */
+export { openWireguard } from './driver.ts'
+export { simulateWireguard } from './simulated.ts'

@@ -1,0 +1,70 @@
+/** Encryption of DRBD and overlay traffic. */
+import type { NodeTransitEncryption, TransitEncryptionPhase } from '@keelson/shared/model'
+import { ask, getTransitEncryption, setTransitEncryption } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import { type Action, ActionButtons, NOTHING } from '../../actions/index.ts'
+import { type Named, useAnswer } from '../../data/index.ts'
+import { Answered, type Column, CopyCommand, Section, Table } from '../../parts/index.ts'
+
+const COLUMNS: readonly Column<NodeTransitEncryption>[] = [
+  ['Node', ({ node }) => node, 'strong'],
+  ['Address', ({ address }) => address],
+  ['Encrypted', ({ encrypted }) => (encrypted ? 'yes' : 'no')],
+  ['Public key', ({ publicKey }) => (publicKey ? <code>{publicKey}</code> : 'none')],
+  ['Problem', ({ problem }) => problem || 'none'],
+]
+
+function switchAction(enabled: boolean): Action<Named> {
+  return {
+    title: enabled ? 'Enable encryption' : 'Disable encryption',
+    done: 'started',
+    method: 'SetTransitEncryption',
+    commandOf: () => `keelson cluster transit-encryption ${enabled ? 'enable' : 'disable'}`,
+    async run(_row, _values, dryRun) {
+      await ask(setTransitEncryption, { enabled, dryRun })
+      return `nodes switch to ${enabled ? 'WireGuard' : 'plain text'} one at a time`
+    },
+  }
+}
+
+const ENABLE = switchAction(true)
+const DISABLE = switchAction(false)
+
+function actionsIn(phase: TransitEncryptionPhase): readonly Action<Named>[] {
+  return [phase === 'Enabling' || phase === 'Enabled' ? DISABLE : ENABLE]
+}
+
+export function Encryption(): JSX.Element {
+  const answer = useAnswer(getTransitEncryption, {}, { on: ['cluster', 'node', 'wireguard'] })
+  return (
+    <div class="page">
+      <header class="title">
+        <h1>Encryption in transit</h1>
+        <span class="acts">
+          {answer.value && (
+            <ActionButtons
+              actions={actionsIn(answer.value.status.phase)}
+              rows={[NOTHING]}
+              noun="cluster"
+            />
+          )}
+          <CopyCommand command="keelson cluster transit-encryption show" />
+        </span>
+      </header>
+      <div class="grid">
+        <Answered of={answer}>
+          {({ status }) => (
+            <Section title={status.phase}>
+              <Table
+                caption="Nodes"
+                columns={COLUMNS}
+                rows={status.nodes}
+                empty="No node encrypts DRBD or overlay traffic."
+              />
+            </Section>
+          )}
+        </Answered>
+      </div>
+    </div>
+  )
+}

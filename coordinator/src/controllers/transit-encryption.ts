@@ -1,0 +1,13 @@
+import type { Pipeline } from '../commit/index.ts'
+import type { Admission } from '../kinds/index.ts'
+
+interface Parts {
+  readonly pipeline: Pipeline
+  readonly admission: Admission
+}
+
+/** Distributes the WireGuard keys, and takes the next step of a rollout. */
+export async function advanceEncryption({ admission, pipeline }: Parts): Promise<void> {
+  if (!pipeline.state.cluster.get('info')?.transitEncryption) return
+  await pipeline.submit(admission.plain('AdvanceTransitEncryption', 'controller/wireguard', {}))
+}

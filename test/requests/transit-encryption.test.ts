@@ -1,0 +1,116 @@
+/** The rollout of encryption in transit. The test reports for each node's WireGuard driver. */
+import type { Hello } from '@keelson/shared/model'
+import { type ItemSpec, type ItemStatus, presentSpecs } from '@keelson/shared/node-items'
+import { beforeEach, expect, it } from 'vitest'
+import { transitEncryptionStatus } from '../../coordinator/src/kinds/index.ts'
+import { drbdOf, helloOf } from '../../coordinator/src/testing/index.ts'
+import { startCluster, type TestCluster } from './cluster.ts'
+
+let cluster: TestCluster
+
+beforeEach(async () => {
+  cluster = await startCluster({ capabilities: ['wireguard'], nodeCount: 3 })
+  return async () => {
+    await cluster[Symbol.asyncDispose]()
+    expect(cluster.problems).toEqual([])
+  }
+})
+
+const set = (enabled: boolean): Promise<object> => cluster.call('SetTransitEncryption', { enabled })
+const phase = (): string => transitEncryptionStatus(cluster.state).phase
+const encrypting = (): readonly number[] => [0, 1, 2].filter((index) => specOn(index)?.encrypts)
+
+function specOn(index: number): ItemSpec<'wireguard'> | undefined {
+  const [spec] = presentSpecs('wireguard', cluster.agents[index]!.desired()?.items ?? []).values()
+  return spec
+}
+
+/** The nodes confirm what they were last sent. */
+async function confirm(rounds = 1, onN2: ItemStatus<'wireguard'> = {}): Promise<void> {
+  for (let round = 0; round < rounds; round++) {
+    for (const [index, agent] of cluster.agents.entries()) {
+      const { encrypts, mesh } = specOn(index) ?? {}
+      const publicKey = Buffer.alloc(32, index).toString('base64')
+      agent.setStatus('wireguard', {
+        encrypts,
+        mesh,
+        publicKey,
+        unreached: [],
+        ...(index === 2 && onN2),
+      })
+    }
+    await cluster.wait(2)
+  }
+}
+
+function sayHello(changes: Partial<Hello>): Promise<unknown> {
+  const { admission, pipeline } = cluster.term()
+  const hello = helloOf('n2', { capabilities: ['wireguard'], simulated: false, ...changes })
+  return pipeline.submit(admission.plain('RecordHello', 'node/n2', { hello, address: '' }))
+}
+
+it('switches one node at a time, once all tunnels work, across a leader change', async () => {
+  await set(true)
+  await confirm(3, { unreached: ['n0'] })
+  expect(specOn(0)?.peers.map(({ node }) => node)).toEqual(['n1', 'n2'])
+  expect(encrypting()).toEqual([])
+  expect(await cluster.findings()).toContainEqual(
+    expect.objectContaining({ effect: 'waiting for a handshake on UDP port 6094 with n0' }),
+  )
+  await confirm()
+  await cluster.restart(await cluster.records())
+  await cluster.connect()
+  for (const expected of [[0], [0, 1], [0, 1, 2]]) {
+    expect([phase(), encrypting()]).toEqual(['Enabling', expected])
+    await confirm()
+  }
+  expect(phase()).toBe('Enabled')
+  await set(false)
+  for (const expected of [[1, 2], [2], []]) {
+    expect([phase(), encrypting()]).toEqual(['Disabling', expected])
+    await confirm()
+  }
+  expect([phase(), cluster.state.table('wireguard').size]).toEqual(['Disabled', 0])
+})
+
+it('keeps the tunnels while an offline node still encrypts, until it is deleted', async () => {
+  await set(true)
+  await confirm(5)
+  cluster.agents[0]!.disconnect()
+  await cluster.wait(30)
+  await set(false)
+  await confirm(4)
+  expect([phase(), encrypting(), specOn(1)?.peers.length]).toEqual(['Disabling', [0], 2])
+  await expect(set(true)).rejects.toMatchObject({ details: ['node n0: it is offline'] })
+  await cluster.call('DeleteNode', { name: 'n0', lost: true })
+  await confirm(10)
+  expect(phase()).toBe('Disabled')
+})
+
+it.each<[string, Partial<Hello>]>([
+  ['agent is too old', { capabilities: [] }],
+  ['not a routable IPv4', { replication: { ...drbdOf('n2', 9), address: '2001:db8::2' } }],
+  ['not a routable IPv4', { replication: { ...drbdOf('n2', 9), address: '127.0.0.1' } }],
+])('refuses to enable, and later refuses the session: %s', async (why, hello) => {
+  await sayHello(hello)
+  await expect(set(true)).rejects.toMatchObject({ details: [expect.stringContaining(why)] })
+  await sayHello({ simulated: true })
+  await set(true)
+  await expect(sayHello(hello)).rejects.toThrow(why)
+})
+
+it('checks the MTU of overlays, and lowers the default', async () => {
+  await cluster.call('CreateNetwork', { name: 'old', spec: {} })
+  const details = [expect.stringContaining('MTU 1442 exceeds the 1382 that eth0 carries')]
+  await expect(set(true)).rejects.toMatchObject({ details })
+  await cluster.call('UpdateNetwork', { name: 'old', spec: { mtuBytes: 1382 } })
+  await set(true)
+  await cluster.call('CreateNetwork', { name: 'new', spec: {} })
+  expect(cluster.state.table('network').get('new')?.status.mtuBytes).toBe(1382)
+})
+
+it('changes nothing in a dry run, and refuses an empty request', async () => {
+  await cluster.call('SetTransitEncryption', { enabled: true, dryRun: true })
+  expect(phase()).toBe('Disabled')
+  await expect(cluster.call('SetTransitEncryption', {})).rejects.toThrow('enabled is required')
+})
