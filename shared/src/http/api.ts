@@ -118,8 +118,9 @@ async function call(
     const lines = createLines(reply, { keepalive: limits.keepalive, reports })
     incoming.onGone(() => reply.isOver() || lines.end(gone(incoming)))
     const answers = async function* (_: undefined, context: Parameters<typeof stream>[1]) {
-      for await (const response of stream(await read(), context))
-        yield writeMessage(method, response)
+      const message = await read()
+      lines.start()
+      for await (const response of stream(message, context)) yield writeMessage(method, response)
     }
     return calls.stream(answers, undefined, incoming, lines)
   }

@@ -11,6 +11,12 @@ import { statusJson } from './status.ts'
 /** A stream that says nothing for so long has been let in, and its client learns of that. */
 const LET_IN_MS = 200
 
+/** The outlet of a stream. */
+export interface Lines extends Outlet<string> {
+  /** Call it once the request is read: a slow, invalid body must still get its HTTP status. */
+  start(): void
+}
+
 /** Sends responses that are JSON already. */
 export function createLines(
   reply: Reply,
@@ -18,7 +24,7 @@ export function createLines(
     keepalive,
     reports,
   }: { readonly keepalive: Keepalive; readonly reports: ReportCodec | undefined },
-): Outlet<string> {
+): Lines {
   const { response } = reply
   let hasRoom = true
   const write = (line: string) => {
@@ -26,7 +32,7 @@ export function createLines(
     hasRoom = response.write(`${line}\n`)
     return hasRoom
   }
-  const opening = setTimeout(() => reply.begin('application/x-ndjson'), LET_IN_MS)
+  let opening: NodeJS.Timeout | undefined
   const beat = setInterval(() => {
     if (hasRoom) write('')
   }, keepalive.idleMs)
@@ -35,6 +41,10 @@ export function createLines(
     clearInterval(beat)
   })
   return {
+    start() {
+      if (!reply.isOver())
+        opening = setTimeout(() => reply.begin('application/x-ndjson'), LET_IN_MS)
+    },
     write: (json) => write(`{"result":${json}}`),
     async drained(signal) {
       await once(response, 'drain', { signal }).catch(() => undefined)
