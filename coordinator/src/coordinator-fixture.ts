@@ -38,6 +38,8 @@ export function createSite(): Site {
         clock: systemClock,
         rng: systemRng,
         version: '',
+        // A busy machine must not change the leader. One that stops resigns at once.
+        leaseMs: 60_000,
         startedAt: Date.now(),
         options: invocation.options,
         data: await openDataDirectory(path),

@@ -39,6 +39,7 @@ export async function openerOf(parts: CoordinatorParts): Promise<Opener> {
     rng,
     name,
     etcd: options.etcd,
+    ...(parts.leaseMs && { leaseMs: parts.leaseMs }),
     version: parts.version,
     recordForm: RECORD_FORMS.newest,
     copier: stateCopier(),

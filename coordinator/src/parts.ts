@@ -15,6 +15,8 @@ export interface CoordinatorParts {
   readonly port?: StartedPort
   /** Called when a state has been read for the first time, as leader or as standby. */
   readonly onLoaded?: () => void
+  /** Length of the leader lease, if not the default. */
+  readonly leaseMs?: number
   readonly version: string
   /** When the process began. */
   readonly startedAt: number
