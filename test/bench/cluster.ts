@@ -56,7 +56,10 @@ export function createVolume(name: string): CreateVolumeRequest {
 /** Asking costs the coordinator, too. */
 const ASK_MS = 50
 /** Starts a coordinator and `hosts` simulated hosts with a pool each. */
-export async function startCluster(hosts: number): Promise<BenchCluster> {
+export async function startCluster(
+  hosts: number,
+  flags: readonly string[] = [],
+): Promise<BenchCluster> {
   const temporary = await temporaryDirectory()
   const directory = temporary.path
   const port = await freePort()
@@ -75,6 +78,7 @@ export async function startCluster(hosts: number): Promise<BenchCluster> {
         contextFile,
         '--log-level',
         'warn',
+        ...flags,
       ],
       pauses.environment,
     )

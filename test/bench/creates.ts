@@ -67,6 +67,34 @@ export async function benchCreates(note: Note): Promise<void> {
   note(await cluster.longestPause('creates', began))
 }
 
+/** Two clusters of 100 nodes take turns. */
+export async function benchAudit(note: Note): Promise<void> {
+  await using audited = await startCluster(100)
+  await using plain = await startCluster(100, ['--audit-days', '0'])
+  const [rounds, count] = [8, 1_000]
+  async function cpuSecondsOf(cluster: BenchCluster, round: number): Promise<number> {
+    const before = await cluster.cpuSeconds()
+    await createEach(cluster, `a${round}`, count)
+    await cluster.quiet()
+    return (await cluster.cpuSeconds()).coordinator - before.coordinator
+  }
+  await cpuSecondsOf(audited, 0)
+  await cpuSecondsOf(plain, 0)
+  let [auditedSeconds, plainSeconds] = [0, 0]
+  for (let round = 1; round <= rounds; round++) {
+    auditedSeconds += await cpuSecondsOf(audited, round)
+    plainSeconds += await cpuSecondsOf(plain, round)
+  }
+  note({
+    name: 'coordinator CPU time per create, with the audit log and without',
+    value: (auditedSeconds * 1e6) / (rounds * count),
+    peer: (plainSeconds * 1e6) / (rounds * count),
+    unit: 'µs',
+    better: 'lower',
+    goal: 1.1,
+  })
+}
+
 /** Processor time so far of the coordinator, and of it with the hosts and this client. */
 async function usedSeconds(cluster: BenchCluster) {
   const { coordinator, hosts } = await cluster.cpuSeconds()

@@ -24,6 +24,7 @@ const USUAL = [
   'calls',
   'store',
   'creates',
+  'audit',
   'many-volumes',
   'volumes',
   'coordinators',

@@ -12,6 +12,7 @@ const SUITES: Readonly<Record<string, () => Promise<(note: Note) => Promise<void
   calls: async () => (await import('./calls.ts')).benchCalls,
   cli: async () => (await import('./cli.ts')).benchCli,
   coordinators: async () => (await import('./coordinators.ts')).benchCoordinators,
+  audit: async () => (await import('./creates.ts')).benchAudit,
   creates: async () => (await import('./creates.ts')).benchCreates,
   decisions: async () => (await import('./placement-scale.ts')).benchDecisions,
   packing: async () => (await import('./placement/packing.ts')).benchPacking,
