@@ -191,6 +191,12 @@ export const nouns: readonly Noun[] = [
     load: async () => (await import('./event/index.ts')).event,
   },
   {
+    name: 'audit',
+    summary: 'show the audit log',
+    heading: 'Cluster administration:',
+    load: async () => (await import('./audit/index.ts')).audit,
+  },
+  {
     name: 'cluster',
     summary: 'manage cluster health, backups, tokens and replication',
     heading: 'Cluster administration:',

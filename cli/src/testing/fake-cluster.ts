@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
   AppServiceService,
+  AuditServiceService,
   BackupTargetServiceService,
   BridgeServiceService,
   ClusterServiceService,
@@ -50,6 +51,7 @@ const SERVICES = {
   machines: VirtualMachineServiceService,
   snapshots: SnapshotServiceService,
   operations: OperationServiceService,
+  audit: AuditServiceService,
   events: EventServiceService,
   cluster: ClusterServiceService,
   placement: PlacementServiceService,

@@ -3,7 +3,8 @@ import { CODE, follow, Refusal, watchChanges } from '@keelson/shared/web'
 import { changed } from './answers.ts'
 import { connection } from './connection.ts'
 
-const RETRY_MS = { first: 500, longest: 5_000 }
+/** Each attempt of a signed-out page is a denial in the audit log. */
+const RETRY_MS = { first: 500, longest: 5_000, longestSignedOut: 3_600_000 }
 /** The coordinator says something every 20 s. */
 const SILENT_MS = 45_000
 /** Told by who has just signed in. */
@@ -12,7 +13,11 @@ export const SIGNED_IN = 'keelson-signed-in'
 /** Goes on for as long as the page is open. */
 export async function followChanges(): Promise<never> {
   let retryMs = RETRY_MS.first
+  addEventListener(SIGNED_IN, () => {
+    retryMs = RETRY_MS.first
+  })
   for (;;) {
+    let isSignedOut = false
     const over = new AbortController()
     let silence: ReturnType<typeof setTimeout> | undefined
     const onSign = () => {
@@ -28,12 +33,14 @@ export async function followChanges(): Promise<never> {
         changed(kinds.length > 0 ? kinds : undefined)
       }
     } catch (error) {
-      if (error instanceof Refusal && error.code === CODE.signedOut) connection.isSignedOut()
+      isSignedOut = error instanceof Refusal && error.code === CODE.signedOut
+      if (isSignedOut) connection.isSignedOut()
       else connection.isLost()
     }
     clearTimeout(silence)
+    retryMs = Math.min(retryMs, isSignedOut ? RETRY_MS.longestSignedOut : RETRY_MS.longest)
     await pause(retryMs)
-    retryMs = Math.min(RETRY_MS.longest, retryMs * 2)
+    retryMs *= 2
   }
 }
 
@@ -42,7 +49,7 @@ function pause(ms: number): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
   const over = new AbortController()
   const timer = setTimeout(resolve, ms)
-  for (const name of ['online', SIGNED_IN])
+  for (const name of ['focus', 'online', SIGNED_IN])
     addEventListener(name, () => resolve(), { signal: over.signal })
   return promise.then(() => {
     clearTimeout(timer)

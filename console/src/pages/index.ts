@@ -142,6 +142,13 @@ export const PAGES: readonly Page[] = [
     needs: 'ListUserTokens',
   },
   {
+    name: 'audit',
+    title: 'Audit log',
+    icon: 'M3.5 2h9v12h-9zM6 5.5h4M6 8h4M6 10.5h2',
+    view: lazy(async () => (await import('./audit.tsx')).Audit),
+    needs: 'ListAuditEntries',
+  },
+  {
     name: 'placement',
     title: 'Placement',
     key: 'e',

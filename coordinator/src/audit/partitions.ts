@@ -24,7 +24,7 @@ export const DEFAULT_RETENTION: AuditRetention = {
 
 /** Such as "shop/admin/ok". Callers cannot add partitions, because tenants cannot issue tokens. */
 export function partitionOf({ actor, outcome, role, tenant }: AuditDraft): string {
-  const caller = role || (actor === 'anonymous' ? actor : 'node')
+  const caller = role || actor.split('/')[0] || 'several'
   return `${tenant || '-'}/${caller}/${outcome === 'Succeeded' ? 'ok' : 'error'}`
 }
 

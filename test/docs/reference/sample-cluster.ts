@@ -41,6 +41,8 @@ export function sampleTerm(): Term {
       status: () => [{ name: 'healing', passes: 1, lastError: '' }],
       resyncs: () => [{ state: 'Running', remainingBytes: 1 }],
     },
+    audit: { counts: { Denied: 1 } },
+    rateLimited: new Map([['shop', 1]]),
     power: { status: () => ({ attempts: { succeeded: 1, failed: 0 }, fencerCount: 1 }) },
   } as unknown as Term
 }

@@ -70,7 +70,7 @@ export function auditCall(origin: CallOrigin, request: Message): AuditedCall {
       return draft(item, 'Succeeded', 'OK', name)
     },
     nameCaller(user) {
-      signedIn = { actor: `user/${user}`, role: '', tenant: '', tokenId: '' }
+      signedIn = { actor: `user/${safeName(user)}`, role: '', tenant: '', tokenId: '' }
     },
     succeeded(response) {
       isOver = true

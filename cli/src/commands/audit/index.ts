@@ -1,0 +1,10 @@
+/** `keelson audit`: who did what. */
+import type { VerbGroup } from '../../verb/index.ts'
+import { list } from './list.ts'
+
+/** The noun. */
+export const audit: VerbGroup = {
+  name: 'audit',
+  summary: 'show the audit log',
+  verbs: [list],
+}
