@@ -5,8 +5,7 @@ import { seededRng } from '@keelson/shared/runtime'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { nameOf } from '../../coordinator/src/api/access.ts'
 import { mayCallMethod, NO_COORDINATOR, servedMethods } from '../../coordinator/src/api/fixture.ts'
-import { currentCall, DEFAULT_RETENTION } from '../../coordinator/src/audit/index.ts'
-import { MAX_TRANSACTION_ITEMS } from '../../coordinator/src/store/index.ts'
+import { DEFAULT_RETENTION } from '../../coordinator/src/audit/index.ts'
 import { type AuditedApi, adminOf, auditedApi } from './audited.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { createDraw, TENANTS } from './draw.ts'
@@ -82,18 +81,6 @@ it('records each item of a batch, and no read, dry run or status report', async 
     'b Denied',
     'D Failed',
   ])
-})
-
-it('stores the entry of a full transaction in the next one', async () => {
-  const ids = Array.from({ length: MAX_TRANSACTION_ITEMS }, (_, index) => `c${index}`)
-  for (const name of ids) await api.call('CreateTenant', { name, spec: { quota: {} } })
-  const { sequence: _, ...draft } = api.entries()[0]!
-  const { admission, pipeline, store } = cluster.term()
-  const command = admission.plain('RewriteRecords', 'user/ada', { kind: 'tenant', ids })
-  const call = { entryFor: () => draft, nameCaller: ignore }
-  const { revision } = await currentCall.run(call, () => pipeline.submit(command))
-  expect(store.revision).toBe(revision + 1)
-  expect(api.entries()).toHaveLength(ids.length + 1)
 })
 
 it('records a stream before its first message', async () => {

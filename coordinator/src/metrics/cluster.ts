@@ -19,6 +19,7 @@ import {
   type StateView,
   usedBy,
 } from '../state/index.ts'
+import { auditMetrics } from './audit.ts'
 import { backupMetrics } from './backups.ts'
 import { gauge, type Metric, type Sample } from './exposition.ts'
 import { fencingMetrics } from './fencing.ts'
@@ -48,6 +49,7 @@ export async function clusterMetrics(
     ...nodeMetrics(term, readings),
     ...transitEncryptionMetrics(term.pipeline.state),
     ...fencingMetrics(term),
+    ...auditMetrics(term),
     ...storageMetrics(pipeline.state),
     ...resyncMetrics(term),
     ...oidcMetrics(pipeline.state, Date.now()),

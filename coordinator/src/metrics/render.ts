@@ -1,5 +1,4 @@
 import type { Term } from '../api/index.ts'
-import { auditMetrics } from './audit.ts'
 import { clusterMetrics } from './cluster.ts'
 import type { CommitTimes } from './commits.ts'
 import { expose } from './exposition.ts'
@@ -41,7 +40,6 @@ export async function renderMetrics(source: MetricsSource): Promise<string> {
     ),
     ...processMetrics(),
     source.commits.metric(),
-    ...(term ? auditMetrics(term) : []),
     ...(term ? await clusterMetrics(term, source.authorityExpiresAt) : []),
   ])
 }
