@@ -20,6 +20,8 @@ const TROUBLES: Readonly<Record<string, Said>> = {
   HostUnsound: ['bad', 'Failing part'],
   PoolUnsound: ['bad', 'Disk failing'],
   PoolFull: ['bad', 'Pool full'],
+  PoolLocked: ['bad', 'Pool locked'],
+  PoolKeyUnsaved: ['warn', 'Save pool key'],
   HostDeviates: ['warn', 'Deviates'],
   BmcUnusable: ['warn', 'Check fencing'],
   PartSuspect: ['warn', 'Check a part'],

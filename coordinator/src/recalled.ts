@@ -66,6 +66,7 @@ function recalledTerm(
       openConsole: () => undefined,
       hasDisplays: () => false,
       captureScreen: refuseLater,
+      usePoolKey: refuseLater,
       expel: refuse,
       stop: () => undefined,
     },

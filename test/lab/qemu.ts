@@ -34,10 +34,13 @@ export interface Machine {
 /** Arguments of qemu-system-x86_64. */
 export function qemuArgs(machine: Machine): string[] {
   const { accelerator, images, name, id } = machine
+  const shape = machine.shape?.(machine) ?? []
   const kernelArgs = [
     'console=ttyS0 loglevel=4 panic=1 mitigations=off nowatchdog random.trust_cpu=on net.ifnames=0',
     'cryptomgr.notests',
     accelerator.kernelArgs,
+    // With a TPM, the ACPI tables outgrow their space, and QEMU loads the initrd over them.
+    ...(shape.includes('-tpmdev') ? ['acpi=off tpm_tis.force=1 tpm_tis.interrupts=0'] : []),
     `lab_id=${id} lab_hosts=${machine.hosts}`,
   ]
   return [
@@ -70,7 +73,7 @@ export function qemuArgs(machine: Machine): string[] {
     'virtio-rng-pci',
     '-device',
     'virtio-scsi-pci,id=scsi',
-    ...(machine.shape?.(machine) ?? []),
+    ...shape,
     ...machine.disks.flatMap(({ spec, file }) => {
       const { backend, device } = diskObjects(name, spec, file)
       return ['-blockdev', JSON.stringify(backend), '-device', JSON.stringify(device)]

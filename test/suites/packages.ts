@@ -59,6 +59,8 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['ipmi_sim', 'openipmi', ['test/fencing']],
   ['ipmitool', 'ipmitool', ['test/fencing']],
   ['/usr/share/doc/python3-venv', 'python3-venv', ['test/fencing/sushy']],
+  ['/usr/libexec/tangd', 'tang', ['test/lab/scenarios/luks']],
+  ['swtpm', 'swtpm', ['test/lab/scenarios/luks']],
   ['faketime', 'faketime', ['test/chaos']],
   ['ovs-vswitchd', 'openvswitch-switch', SWITCHES],
   ['ovn-northd', 'ovn-central', OVN],

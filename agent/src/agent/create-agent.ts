@@ -3,7 +3,7 @@
  * hardware. A real host, a simulated one and a test differ only in the parts they bring. Whatever
  * waits or rolls dice does so through the clock and the chance it is given.
  */
-import type { KeelsonError } from '@keelson/shared/errors'
+import { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import type { Hello, ObservedReplica } from '@keelson/shared/model'
 import { type Clock, createSteadyClock, type LoopStatus, type Rng } from '@keelson/shared/runtime'
@@ -17,8 +17,10 @@ import {
 } from '../connection/session/index.ts'
 import { type Ledger, summarizeStored } from '../ledger/index.ts'
 import type { CreateDriver } from '../reconcile/index.ts'
+import type { PoolKeys } from '../storage/pools/index.ts'
 import {
   type Abilities,
+  configOf,
   type DiskTools,
   type ReconcilerStatus,
   type StepTools,
@@ -45,6 +47,8 @@ export interface AgentParts extends StepTools {
    * Who uses a block device, one sentence for each use. Absent where volumes are not real devices.
    */
   readonly findHolders?: (kernelDevice: string) => Promise<readonly string[]>
+  /** Absent where pools cannot be encrypted. */
+  readonly poolKeys?: PoolKeys
   /** Consoles of machines; absent where there are none. */
   readonly consoles?: SessionContent['consoles']
   /** Starts to watch the hardware; `onChange` tells that `current` has changed. */
@@ -139,6 +143,17 @@ export function createAgent(parts: AgentParts): Agent {
       return readings
     },
     observed: reconciler.observed,
+    async usePoolKey({ poolUid, recoveryKey }) {
+      const desired = ledger.current()
+      const pool = desired?.pools.find(({ uid }) => uid === poolUid)
+      if (!desired || !pool?.encrypted || !parts.poolKeys)
+        throw new KeelsonError('NOT_FOUND', `node ${node} has no such encrypted pool`)
+      if (recoveryKey === undefined) return parts.poolKeys.reveal(configOf(desired, pool))
+      await parts.poolKeys.unlock(configOf(desired, pool), recoveryKey)
+      log.info({ pool: pool.name }, 'pool unlocked with its recovery key')
+      reconciler.trigger()
+      return ''
+    },
     ...(parts.consoles && { consoles: parts.consoles }),
     ...(findHolders && {
       async holdersOf(uids) {

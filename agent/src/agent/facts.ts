@@ -2,7 +2,11 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { join } from 'node:path'
-import { type NodeReplication, REPLICATION_CAPABILITY } from '@keelson/shared/model'
+import {
+  LUKS_CAPABILITY,
+  type NodeReplication,
+  REPLICATION_CAPABILITY,
+} from '@keelson/shared/model'
 import manifest from '../../package.json' with { type: 'json' }
 import type { HostFacts } from './create-agent.ts'
 
@@ -45,7 +49,7 @@ export function readCapabilities(sysroot: string): readonly string[] {
   const offered = Object.entries(CAPABILITY_PATHS)
     .filter(([, path]) => existsSync(join(sysroot, path)))
     .map(([capability]) => capability)
-  return ['file', ...offered]
+  return ['file', LUKS_CAPABILITY, ...offered].sort()
 }
 
 /** The host's own distribution, also when the agent runs in a container with the host's pids. */

@@ -51,7 +51,7 @@ describe('the agent of a real host', () => {
     const hello = await session.stream[Symbol.asyncIterator]().next()
     expect(hello.value.message).toMatchObject({
       $case: 'hello',
-      value: { node: 'n1', capabilities: ['file'], simulated: false },
+      value: { node: 'n1', capabilities: ['file', 'luks'], simulated: false },
     })
     expect(coordinator.enrolled[0]).toMatchObject({ node: 'n1', labels: { rack: 'a' } })
     await first.stop()
@@ -115,7 +115,7 @@ describe('what a host says of itself', () => {
       bootId: 'boot-1',
       os: 'Debian GNU/Linux 12 (bookworm), Linux 6.1.0',
       memoryBytes: 2 ** 20,
-      capabilities: ['file'],
+      capabilities: ['file', 'luks'],
       simulated: false,
     })
   })
@@ -125,6 +125,13 @@ describe('what a host says of itself', () => {
       await mkdir(join(root, 'sys/module', name), { recursive: true })
     await mkdir(join(root, 'dev'))
     await symlink('/dev/null', join(root, 'dev/kvm'))
-    expect(readCapabilities(root)).toEqual(['file', 'kvm', 'lvm-thin', 'openvswitch', 'zfs'])
+    expect(readCapabilities(root)).toEqual([
+      'file',
+      'kvm',
+      'luks',
+      'lvm-thin',
+      'openvswitch',
+      'zfs',
+    ])
   })
 })

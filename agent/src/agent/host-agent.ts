@@ -105,7 +105,7 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
   await prepareNode(options, runner, log)
   const places = { runner, clock, dataDirectory, deviceDirectory }
   const wireguard = await openWireguard(ledger, { ...places, node, servers, sysroot })
-  const { driver, missing, poolKinds } = await openHostStorage(places)
+  const { driver, missing, poolKeys, poolKinds } = await openHostStorage(places)
   let running: Agent | undefined
   const replication = await openHostReplication({
     ...places,
@@ -149,6 +149,7 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
     replication: replication?.driver,
     makeFilesystem: (device, type, call) => ensureFilesystem(runner, device, type, call),
     findHolders,
+    poolKeys,
     consoles: {
       ...openConsoles(options.machinesDirectory),
       capture: openScreens(runner, libvirtUri, options.machinesDirectory),

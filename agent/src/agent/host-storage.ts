@@ -6,9 +6,12 @@ import type { Clock } from '@keelson/shared/runtime'
 import {
   createFileDriver,
   createLvmStorage,
+  createPoolKeys,
   createStorageByKind,
   createZfsStorage,
+  type PoolKeys,
   type StorageDriver,
+  withEncryption,
 } from '../storage/pools/index.ts'
 
 /** What a host's storage is opened with. */
@@ -22,6 +25,7 @@ export interface HostStorageOptions {
 /** Drivers of a host, and what they can keep. */
 export interface HostStorage {
   readonly driver: StorageDriver
+  readonly poolKeys: PoolKeys
   readonly poolKinds: ReadonlySet<StoragePoolKind>
   /** What the other kinds lack, such as "lvm2 is not installed". */
   readonly missing: ReadonlyMap<StoragePoolKind, string>
@@ -48,8 +52,8 @@ export async function openHostStorage(options: HostStorageOptions): Promise<Host
   add('LVM_THIN', lvm, lvmLack ?? (await lackOfTool('thin_check')))
   add('ZFS', zfs, zfsLack)
   add('ZFS_THIN', zfs, zfsLack)
-  const driver = createStorageByKind(drivers, stateDirectory)
-  return { driver, poolKinds: new Set(drivers.keys()), missing }
+  const driver = withEncryption(createStorageByKind(drivers, stateDirectory), parts)
+  return { driver, poolKeys: createPoolKeys(parts), poolKinds: new Set(drivers.keys()), missing }
 }
 
 /** A part of the kernel, and a path that shows that it is there, built in or loaded. */

@@ -1,11 +1,19 @@
 /** Actions on storage pools. Their rows are named "node/pool". */
-import { localName, type StoragePool, scopeOf } from '@keelson/shared/model'
+import {
+  hasUnsavedKey,
+  isLocked,
+  localName,
+  type StoragePool,
+  scopeOf,
+} from '@keelson/shared/model'
 import {
   ask,
   createStoragePool,
   deleteStoragePool,
   listDisks,
   restoreStoragePool,
+  revealRecoveryKey,
+  unlockStoragePool,
 } from '@keelson/shared/web'
 import { useAnswer } from '../data/index.ts'
 import { bytes } from '../format.ts'
@@ -69,11 +77,42 @@ export const CREATE_POOL: Action<Managed> = {
       when: (values) => !takesDisks(values) || !values.disks,
       errorPattern: /path/,
     },
+    {
+      name: 'unlocking',
+      label: 'Encryption',
+      kind: 'choice',
+      placeholder: 'None',
+      options: ['TPM', 'Tang'],
+      hint: 'Once an encrypted pool is ready, use "Show recovery key" and save the key.',
+      when: takesDisks,
+      errorPattern: /encrypted/,
+    },
+    {
+      name: 'tang',
+      label: 'Tang servers',
+      kind: 'lines',
+      required: true,
+      hint: 'One URL=THUMBPRINT per line. tang-show-keys prints the thumbprint.',
+      when: (values) => takesDisks(values) && values.unlocking === 'Tang',
+      errorPattern: /Tang/,
+    },
   ],
-  commandOf: (_, { disks, kind, name = '', node, path }) =>
-    cli('pool create', [name], { node, kind, disks: linesOf(disks), path }),
-  async run(_, { disks, kind, name = '', node, path }, dryRun) {
-    const spec = { node, kind, path, disks: linesOf(disks) }
+  commandOf: (_, { disks, kind, name = '', node, path, tang, unlocking }) =>
+    cli('pool create', [name], {
+      node,
+      kind,
+      disks: linesOf(disks),
+      path,
+      encrypted: Boolean(unlocking),
+      tang: linesOf(tang),
+    }),
+  async run(_, { disks, kind, name = '', node, path, tang, unlocking }, dryRun) {
+    const servers = linesOf(tang).map((line) => {
+      const [url, thumbprint] = line.split('=')
+      return { url, thumbprint }
+    })
+    const encryption = unlocking ? { tpm: unlocking === 'TPM', tang: servers } : undefined
+    const spec = { node, kind, path, disks: linesOf(disks), encryption }
     const { diskPlans } = await ask(createStoragePool, { name, spec, dryRun })
     const unusable = diskPlans.find(({ problem }) => problem)
     if (unusable) throw new Error(`${unusable.disk}: ${unusable.problem}`)
@@ -85,6 +124,34 @@ export const CREATE_POOL: Action<Managed> = {
 /** Actions on existing pools. */
 export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
   labelsAction('pool'),
+  {
+    title: 'Show recovery key',
+    appliesTo: hasUnsavedKey,
+    isForOne: true,
+    done: 'shown',
+    method: 'RevealRecoveryKey',
+    commandOf: ({ meta }) => cli('pool recovery-key', [meta.name]),
+    async run({ meta }, _, dryRun, { onSecret }) {
+      const { recoveryKey } = await ask(revealRecoveryKey, { ...poolRequest(meta.name), dryRun })
+      if (!dryRun) onSecret?.(recoveryKey)
+      return 'The key is shown only once. Save it outside the cluster.'
+    },
+  },
+  {
+    title: 'Unlock',
+    appliesTo: isLocked,
+    isForOne: true,
+    done: 'is unlocked',
+    method: 'UnlockStoragePool',
+    fieldsOf: () => [
+      { name: 'key', label: 'Recovery key', kind: 'password', required: true, errorPattern: /key/ },
+    ],
+    commandOf: ({ meta }) => cli('pool unlock', [meta.name], { 'key-file': 'recovery.key' }),
+    async run({ meta }, { key }, dryRun) {
+      await ask(unlockStoragePool, { ...poolRequest(meta.name), recoveryKey: key, dryRun })
+      return 'stays unlocked until its node reboots'
+    },
+  },
   {
     title: 'Uncordon',
     appliesTo: ({ spec }) => spec.cordoned === true,

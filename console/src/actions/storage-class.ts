@@ -49,6 +49,13 @@ const FORM: ResourceForm<StorageClass, GetStorageClassResponse> = {
         validate: parseSelector,
       },
       {
+        name: 'encrypted',
+        label: 'Use only encrypted pools',
+        kind: 'flag',
+        initial: spec?.encrypted ? 'yes' : '',
+        errorPattern: /encrypted/,
+      },
+      {
         name: 'domain',
         label: 'Failure domain label',
         kind: 'text',
@@ -94,11 +101,15 @@ const FORM: ResourceForm<StorageClass, GetStorageClassResponse> = {
       },
     ]
   },
-  specOf: ({ bandwidth, domain, filesystem, iops, mode, pool, replicas, selector }, current) => ({
+  specOf: (
+    { bandwidth, domain, encrypted, filesystem, iops, mode, pool, replicas, selector },
+    current,
+  ) => ({
     ...current?.spec,
     replicas: Number(replicas),
     pool,
     poolSelector: selector,
+    encrypted: encrypted ? true : null,
     failureDomain: domain,
     failureDomainMode: mode,
     filesystem,

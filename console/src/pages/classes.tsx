@@ -23,7 +23,9 @@ export const Classes = resourcePage({
     [
       'Pools',
       ({ spec }) =>
-        [spec.pool, ...spec.poolKinds, spec.poolSelector].filter(Boolean).join(', ') || 'any',
+        [spec.pool, ...spec.poolKinds, spec.poolSelector, spec.encrypted && 'encrypted']
+          .filter(Boolean)
+          .join(', ') || 'any',
     ],
     ['Failure domains', ({ spec }) => words(spec.failureDomainMode)],
     ['File system', ({ spec }) => spec.filesystem || 'none'],

@@ -1,5 +1,5 @@
 /** The storage pools of all nodes. */
-import type { StoragePool } from '@keelson/shared/model'
+import { hasUnsavedKey, isLocked, type StoragePool } from '@keelson/shared/model'
 import { getStoragePool, listStoragePools } from '@keelson/shared/web'
 import { CREATE_POOL, formatLabels, POOL_ACTIONS, poolRequest } from '../actions/index.ts'
 import { bytes } from '../format.ts'
@@ -12,10 +12,13 @@ const withNode = (pool: StoragePool): StoragePool => ({
   meta: { ...pool.meta, name: `${pool.spec.node}/${pool.meta.name}` },
 })
 
-function stateOf({ spec, status }: StoragePool): Said {
+function stateOf(pool: StoragePool): Said {
+  const { spec, status } = pool
+  if (isLocked(pool)) return ['bad', 'Locked']
   if (status.phase !== 'Ready') return VOLUME_PHASES[status.phase]
   if (status.conditions.some((condition) => condition.status === 'False'))
     return ['warn', 'Degraded']
+  if (hasUnsavedKey(pool)) return ['warn', 'Key not saved']
   return spec.cordoned ? ['hold', 'Cordoned'] : ['ok', 'Ready']
 }
 
@@ -35,7 +38,7 @@ export const Pools = resourcePage({
   rowOf: ({ storagePool }) => storagePool && withNode(storagePool),
   stateOf,
   properties: [
-    ['Type', ({ spec }) => spec.kind, 'spec.kind'],
+    ['Type', ({ spec }) => (spec.encryption ? `${spec.kind}, encrypted` : spec.kind), 'spec.kind'],
     [
       'Free',
       ({ status }) => `${bytes(status.freeBytes)} of ${bytes(status.totalBytes)}`,

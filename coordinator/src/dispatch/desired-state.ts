@@ -75,16 +75,19 @@ function desiredDiskTasks(state: StateView, node: string): DesiredDiskTask[] {
 function desiredPools(state: StateView, node: string): DesiredPool[] {
   return [...state.hosts.poolsOn(node)].sort().map((id) => {
     const { meta, spec, status } = state.pools.get(id)!
-    const { disks, kind, path, wipe } = spec
-    return {
+    const { disks, encryption, kind, path, wipe } = spec
+    const pool: DesiredPool = {
       uid: meta.uid,
       name: meta.name,
       kind,
       path,
       intent: status.phase === 'Deleting' ? 'Absent' : 'Present',
-      ...(disks && { disks }),
+      ...(disks && !encryption && { disks }),
       ...(wipe !== undefined && { wipe }),
     }
+    if (!encryption) return pool
+    // An older agent sees neither a path nor disks, so it cannot create a plain pool instead.
+    return { ...pool, path: '', encrypted: { path, disks: disks ?? [], encryption } }
   })
 }
 

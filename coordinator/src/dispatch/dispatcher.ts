@@ -13,6 +13,7 @@ import type { StateView } from '../state/index.ts'
 import { type Console, type ConsoleKind, createConsoles } from './consoles.ts'
 import { createDocuments } from './documents.ts'
 import type { SyncFault } from './faults.ts'
+import { createPoolKeyRequests, type PoolKeyRequest } from './pool-keys.ts'
 import { createQuestions } from './questions.ts'
 import { continueReadings } from './rates.ts'
 import { awaitsReport, recoverNode } from './recovery.ts'
@@ -52,6 +53,8 @@ export interface Dispatcher {
   hasDisplays(node: string): boolean
   /** What the screen of a machine on a host shows; raises as `Screens.capture`. */
   captureScreen(node: string, machineUid: string): Promise<Uint8Array>
+  /** Gets or uses a pool's recovery key; raises as `PoolKeyRequests.ask`. */
+  usePoolKey(node: string, request: PoolKeyRequest): Promise<string>
   /** Ends the session of a host that was judged offline: it comes back with a full report. */
   expel(node: string): void
   /** Ends every session; agents dial again. */
@@ -62,6 +65,7 @@ export interface Dispatcher {
 const REMEMBERED_MS = 60_000
 /** A person waits for what depends on the answer. */
 const HOLDERS_MS = 3_000
+const SECOND_HELLO = 'protocol error: the agent sent a second Hello in one session'
 /** Messages that cost less than waiting for a turn does. */
 const AT_ONCE: ReadonlySet<AgentMessage['type']> = new Set(['heartbeat', 'console'])
 
@@ -72,6 +76,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const readings = createReadingLog()
   const holders = createQuestions<readonly string[]>(clock, HOLDERS_MS)
   const screens = createScreens(clock)
+  const poolKeys = createPoolKeyRequests(clock)
   const consoles = createConsoles()
   const documents = createDocuments(pipeline, clock, sessions)
   const door = createDoor(options, sessions)
@@ -100,10 +105,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     session.lastSeenAt = clock.now()
     switch (message.type) {
       case 'hello':
-        throw new KeelsonError(
-          'INVALID_ARGUMENT',
-          'protocol error: the agent sent a second Hello in one session',
-        )
+        throw new KeelsonError('INVALID_ARGUMENT', SECOND_HELLO)
       case 'heartbeat':
         noteHeartbeat(session, message, readings)
         return documents.catchUp(session)
@@ -113,6 +115,8 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
         return holders.answered(message.id, message.holders)
       case 'screen':
         return screens.answered(message)
+      case 'poolKey':
+        return poolKeys.answered(session, message)
       case 'console':
         return consoles.said(session.link, message)
       case 'observed':
@@ -145,12 +149,9 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     },
     hasDisplays: (node) => canOpen(sessions.get(node), 'display'),
     captureScreen: (node, machineUid) => screens.capture(sessions.get(node), machineUid),
+    usePoolKey: (node, request) => poolKeys.ask(sessions.get(node), request),
     presence: (node) => presenceOf(sessions.get(node), door.arrivedAt(node), clock),
-    expel(node) {
-      const session = sessions.get(node)
-      if (session)
-        endSession(session, new KeelsonError('UNAVAILABLE', "the agent's heartbeat timed out"))
-    },
+    expel: (node) => expel(sessions.get(node)),
     stop(error) {
       door.close(error)
       unsubscribe()
@@ -158,6 +159,11 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
       endAll(sessions, error, options.onError)
     },
   }
+}
+
+function expel(session: Session | undefined): void {
+  if (session)
+    endSession(session, new KeelsonError('UNAVAILABLE', "the agent's heartbeat timed out"))
 }
 
 function canOpen(session: Session | undefined, kind: ConsoleKind | undefined): boolean {

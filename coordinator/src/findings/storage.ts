@@ -1,15 +1,25 @@
 /** Findings about pools and volumes. */
 
-import { HAS_SPACE, SOUND, type StoragePool, type Volume } from '@keelson/shared/model'
+import {
+  HAS_SPACE,
+  hasUnsavedKey,
+  isLocked,
+  SOUND,
+  type StoragePool,
+  type Volume,
+} from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
 import { type Case, createFinder, failing } from './cases.ts'
 import { type Trouble, withCases } from './trouble.ts'
 
-const casesOfPools = createFinder<StoragePool>(({ meta, spec, status: { conditions } }) => {
-  const subject = `pool/${poolId(spec.node, meta.name)}`
+const casesOfPools = createFinder<StoragePool>((pool) => {
+  const { conditions } = pool.status
+  const subject = `pool/${poolId(pool.spec.node, pool.meta.name)}`
   return [
     ...failing('PoolUnsound', SOUND, subject, conditions),
     ...failing('PoolFull', HAS_SPACE, subject, conditions),
+    ...(isLocked(pool) ? failing('PoolLocked', 'Ready', subject, conditions) : []),
+    ...(hasUnsavedKey(pool) ? [['PoolKeyUnsaved', { subject }] as const] : []),
   ]
 })
 
@@ -52,7 +62,7 @@ function copiesOf({ volumes }: StateView, { subject }: Case): string {
   return `${good} of ${replicas.length} replicas are healthy`
 }
 
-/** Pools that have a failing disk or little free space. */
+/** Pools that have a failing disk, little free space or a problem with their key. */
 export function poolTroubles(state: StateView): readonly Trouble[] {
   return withCases(casesOfPools(state.pools), [
     {
@@ -68,6 +78,22 @@ export function poolTroubles(state: StateView): readonly Trouble[] {
       one: 'Pool {} is running out of space',
       many: '{} pools are running out of space',
       command: 'keelson placement rebalance plan',
+    },
+    {
+      reason: 'PoolLocked',
+      urgency: 'Now',
+      one: 'Pool {} is locked',
+      many: '{} pools are locked',
+      command: 'keelson pool show {}',
+      commandOfMany: 'keelson pool list',
+    },
+    {
+      reason: 'PoolKeyUnsaved',
+      urgency: 'Soon',
+      one: 'The recovery key of pool {} has not been saved',
+      many: 'The recovery keys of {} pools have not been saved',
+      command: 'keelson pool recovery-key {}',
+      commandOfMany: 'keelson pool list',
     },
   ])
 }

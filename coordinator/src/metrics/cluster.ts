@@ -4,6 +4,7 @@ import {
   type Condition,
   type HardwareReadings,
   type HealthFacts,
+  isLocked,
   lineOfTenant,
   type PartHealth,
   RACK_LABEL,
@@ -230,6 +231,16 @@ function storageMetrics(state: StateView): readonly Metric[] {
       'pool_ready',
       'Whether the pool can be used.',
       each(({ status }) => Number(status.phase === 'Ready')),
+    ),
+    gauge(
+      'pool_encrypted',
+      'Whether the pool is encrypted.',
+      each(({ spec }) => Number(spec.encryption !== undefined)),
+    ),
+    gauge(
+      'pool_locked',
+      'Whether the pool is encrypted and waits to be unlocked.',
+      each((pool) => Number(isLocked(pool))),
     ),
     gauge(
       'pool_size_bytes',

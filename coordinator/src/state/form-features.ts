@@ -36,6 +36,8 @@ export const NEW_IN_FORM_17: NewFeatures = {
 
 /** Features that need schema version 18. */
 export const NEW_IN_FORM_18: NewFeatures = {
+  pool: ({ spec }) => spec.encryption && 'encrypted pool',
+  class: ({ spec }) => (spec.encrypted ? 'storage class that requires encryption' : undefined),
   cluster: ({ transitEncryption }) => transitEncryption && 'setting for encryption in transit',
   userToken: ({ role }) => (role === 'operator' ? 'token of the role operator' : undefined),
 }

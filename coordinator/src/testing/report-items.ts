@@ -36,6 +36,7 @@ export function parseItems(
         message: text('message'),
         totalBytes: size('total') ?? 0,
         freeBytes: size('free') ?? 0,
+        ...(text('locked') === 'yes' && { locked: true }),
       }),
     ),
     replicas: of('volume').map(({ name, phase, size, text }) => {

@@ -35,5 +35,6 @@ function specOf(flag: ScriptCommand['flag']): StorageClassSpec {
     failureDomain: longKey(flag('domain') ?? 'rack'),
     failureDomainMode: (flag('mode') ?? 'PreferDifferent') as FailureDomainMode,
     ...classReplication(flag),
+    ...(flag('encrypted') === 'yes' && { encrypted: true }),
   }
 }

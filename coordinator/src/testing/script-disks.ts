@@ -4,7 +4,7 @@
  *     health n1 sdb=FAILING                 what the host says of its disks
  *     judge                                 one pass of the controller that looks at pools
  *     leave                                 one pass of the one that empties them
- *     pool drain n1 fast | pool restore n1 fast
+ *     pool drain n1 fast | pool restore n1 fast | pool key n1 fast
  *     disk wipe n1 sdb | disk locate n1 sdb 60 | disk adopt n1 sdc fast
  *     disk done n1 [failed]                 the host has done what it was asked to
  */
@@ -29,6 +29,10 @@ export const DISK_VERBS: Readonly<Record<string, Verb>> = {
   'pool drain': (world, _command, [node = '', pool = '']) => drain(world, node, pool),
   'pool restore': (world, _command, [node = '', pool = '']) =>
     submit(world, 'RestorePool', `${node}/${pool}`, { node, pool }),
+  'pool key': (world, _command, [node = '', name = '']) => {
+    const uid = world.state.pools.get(`${node}/${name}`)?.meta.uid ?? ''
+    return submit(world, 'RevealPoolKey', `${node}/${name}`, { name, node, uid })
+  },
   'disk adopt': (world, _command, [node = '', disk = '', pool = '']) =>
     submit(world, 'AdoptDisk', `${node}/${disk}`, { node, disk, pool }),
   'disk wipe': (world, _command, [node = '', disk = '']) =>

@@ -289,6 +289,7 @@ function poolSpec(node: string, name: string, flag: ScriptCommand['flag']) {
     path: flag('path') ?? `/srv/${name}`,
     overcommitPercent: Number(flag('overcommit') ?? 100),
     ...(flag('disks') !== undefined && { disks: list(flag('disks')) }),
+    ...(flag('unlock') === 'tpm' && { encryption: { tpm: true, tang: [] } }),
   }
 }
 

@@ -27,6 +27,7 @@ export function capacityHandlers(cluster: Cluster): Pick<ServiceHandlers<Methods
           status.closed === '' &&
           (pool === '' || meta!.name === pool) &&
           (!rules?.poolKinds.length || rules.poolKinds.includes(spec!.kind)) &&
+          (!rules?.encrypted || spec!.encryption !== undefined) &&
           isSelected(meta!.labels),
       )
       const copies = wish.replicas || rules?.replicas || 1

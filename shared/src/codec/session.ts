@@ -9,6 +9,8 @@ import {
   holdersAnswerCodec,
   holdersQuestionCodec,
   observedStateCodec,
+  poolKeyAnswerCodec,
+  poolKeyQuestionCodec,
   screenPictureCodec,
   screenQuestionCodec,
   welcomeCodec,
@@ -44,6 +46,8 @@ export const agentMessageCodec: Codec<pb.SessionRequest, AgentMessage> = {
         return { type: 'console', ...consoleOutputCodec.read(message.value, `${path}.console`) }
       case 'screen':
         return { type: 'screen', ...screenPictureCodec.read(message.value, `${path}.screen`) }
+      case 'poolKey':
+        return { type: 'poolKey', ...poolKeyAnswerCodec.read(message.value, `${path}.poolKey`) }
       case undefined:
         throw new KeelsonError('INVALID_ARGUMENT', `${path}: unknown message from a newer agent`)
       default:
@@ -66,6 +70,8 @@ export const agentMessageCodec: Codec<pb.SessionRequest, AgentMessage> = {
         return { message: { $case: 'console', value: consoleOutputCodec.write(message) } }
       case 'screen':
         return { message: { $case: 'screen', value: screenPictureCodec.write(message) } }
+      case 'poolKey':
+        return { message: { $case: 'poolKey', value: poolKeyAnswerCodec.write(message) } }
       default:
         return unreachable(message)
     }
@@ -91,6 +97,8 @@ export const coordinatorMessageCodec: Codec<pb.SessionResponse, CoordinatorMessa
         return { type: 'console', ...consoleInputCodec.read(message.value, `${path}.console`) }
       case 'screen':
         return { type: 'screen', ...screenQuestionCodec.read(message.value, `${path}.screen`) }
+      case 'poolKey':
+        return { type: 'poolKey', ...poolKeyQuestionCodec.read(message.value, `${path}.poolKey`) }
       case undefined:
         throw new KeelsonError('INVALID_ARGUMENT', `${path}: unknown message, newer coordinator`)
       default:
@@ -111,6 +119,8 @@ export const coordinatorMessageCodec: Codec<pb.SessionResponse, CoordinatorMessa
         return { message: { $case: 'console', value: consoleInputCodec.write(message) } }
       case 'screen':
         return { message: { $case: 'screen', value: screenQuestionCodec.write(message) } }
+      case 'poolKey':
+        return { message: { $case: 'poolKey', value: poolKeyQuestionCodec.write(message) } }
       default:
         return unreachable(message)
     }

@@ -43,6 +43,7 @@ export type Reason =
   | 'protected'
   | 'compacted'
   | 'port-taken'
+  | 'locked'
   | 'newer-records'
   | 'outcome-unknown'
 

@@ -7,7 +7,10 @@ import { isAbsolute, join } from 'node:path'
 import { KeelsonError } from '../errors/index.ts'
 
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
+  clevis: ['clevis'],
+  'clevis-tpm2': ['clevis-encrypt-tpm2'],
   coreutils: ['cp', 'dd', 'sync', 'timeout', 'true'],
+  'cryptsetup-bin': ['cryptsetup'],
   dmsetup: ['dmsetup'],
   'drbd-utils': ['drbdadm', 'drbdmeta', 'drbdsetup'],
   e2fsprogs: ['filefrag', 'mkfs.ext4', 'resize2fs'],

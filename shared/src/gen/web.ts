@@ -57,6 +57,16 @@ export const restoreStoragePool: Method<{ readonly name?: string; readonly node?
   answer: () => RestoreStoragePoolResponseShape,
 }
 
+export const revealRecoveryKey: Method<{ readonly name?: string; readonly node?: string; readonly dryRun?: boolean }, RevealRecoveryKeyResponse> = {
+  path: '/keelson.v1.StoragePoolService/RevealRecoveryKey',
+  answer: () => RevealRecoveryKeyResponseShape,
+}
+
+export const unlockStoragePool: Method<{ readonly name?: string; readonly node?: string; readonly dryRun?: boolean; readonly recoveryKey?: string }, UnlockStoragePoolResponse> = {
+  path: '/keelson.v1.StoragePoolService/UnlockStoragePool',
+  answer: () => UnlockStoragePoolResponseShape,
+}
+
 export const deleteStoragePool: Method<{ readonly name?: string; readonly node?: string; readonly dryRun?: boolean; readonly lost?: boolean; readonly acceptDataLoss?: boolean }, DeleteStoragePoolResponse> = {
   path: '/keelson.v1.StoragePoolService/DeleteStoragePool',
   answer: () => DeleteStoragePoolResponseShape,
@@ -1169,6 +1179,15 @@ export interface WatchStoragePoolsResponse {
 }
 
 export interface RestoreStoragePoolResponse {
+  readonly storagePool?: model.StoragePool
+}
+
+export interface RevealRecoveryKeyResponse {
+  readonly storagePool?: model.StoragePool
+  readonly recoveryKey: string
+}
+
+export interface UnlockStoragePoolResponse {
   readonly storagePool?: model.StoragePool
 }
 
@@ -2347,6 +2366,17 @@ const StoragePoolSpecShape: Shape = {
   disks: { maybe: [''] },
   wipe: { maybe: false },
   cordoned: { maybe: false },
+  encryption: { maybe: () => PoolEncryptionShape },
+}
+
+const PoolEncryptionShape: Shape = {
+  tpm: false,
+  tang: [() => TangServerShape],
+}
+
+const TangServerShape: Shape = {
+  url: '',
+  thumbprint: '',
 }
 
 const StoragePoolStatusShape: Shape = {
@@ -2364,6 +2394,7 @@ const StoragePoolStatusShape: Shape = {
   unzeroed: { maybe: false },
   earlierSpace: { maybe: [() => SpaceSampleShape] },
   availableBytes: { maybe: 0 },
+  recoveryKeyShownAt: { maybe: TIME },
 }
 
 const ConditionShape: Shape = {
@@ -2408,6 +2439,15 @@ const RestoreStoragePoolResponseShape: Shape = {
   storagePool: { maybe: () => StoragePoolShape },
 }
 
+const RevealRecoveryKeyResponseShape: Shape = {
+  storagePool: { maybe: () => StoragePoolShape },
+  recoveryKey: '',
+}
+
+const UnlockStoragePoolResponseShape: Shape = {
+  storagePool: { maybe: () => StoragePoolShape },
+}
+
 const DeleteStoragePoolResponseShape: Shape = {
   storagePool: { maybe: () => StoragePoolShape },
 }
@@ -2431,6 +2471,7 @@ const StorageClassSpecShape: Shape = {
   replication: { maybe: () => ReplicationPolicyShape },
   filesystem: { maybe: '' },
   vmDiskLimits: { maybe: () => DiskLimitsShape },
+  encrypted: { maybe: false },
 }
 
 const ReplicationPolicyShape: Shape = {

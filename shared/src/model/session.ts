@@ -9,6 +9,8 @@ import type {
   HoldersAnswer,
   HoldersQuestion,
   ObservedState,
+  PoolKeyAnswer,
+  PoolKeyQuestion,
   ScreenPicture,
   ScreenQuestion,
   Welcome,
@@ -24,6 +26,7 @@ export type AgentMessage =
   | ({ readonly type: 'holders' } & HoldersAnswer)
   | ({ readonly type: 'console' } & ConsoleOutput)
   | ({ readonly type: 'screen' } & ScreenPicture)
+  | ({ readonly type: 'poolKey' } & PoolKeyAnswer)
 
 /** From coordinator to agent. */
 export type CoordinatorMessage =
@@ -33,6 +36,7 @@ export type CoordinatorMessage =
   | ({ readonly type: 'holders' } & HoldersQuestion)
   | ({ readonly type: 'console' } & ConsoleInput)
   | ({ readonly type: 'screen' } & ScreenQuestion)
+  | ({ readonly type: 'poolKey' } & PoolKeyQuestion)
 
 /** What a report tells of the host, list by list. */
 export type ObservedLists = Omit<

@@ -43,9 +43,10 @@ export async function openHarnesses(
   )
   const [socket] = (await connected) as [Socket]
   server.close()
-  const { backupNode, lvm, zfs } = await join<typeof HARNESSES>(socket)
+  const { backupNode, luks, lvm, zfs } = await join<typeof HARNESSES>(socket)
   return {
     backupNode,
+    luks,
     lvm: async (...args) => nearHarness(await lvm(...args)),
     zfs: async (...args) => nearHarness(await zfs(...args)),
   }

@@ -3,6 +3,7 @@
  * process outside that runs them. `node serve.ts ADDRESS PORT`.
  */
 import { connect } from 'node:net'
+import { crashAtEveryStep } from '../../../agent/src/storage/pools/luks/testing.ts'
 import { createLvmHarness } from '../../../agent/src/storage/pools/lvm/testing.ts'
 import { createZfsHarness } from '../../../agent/src/storage/pools/zfs/testing.ts'
 import { createTestNode } from '../../backups/node.ts'
@@ -10,6 +11,7 @@ import { join } from './wire.ts'
 
 /** What a host offers: a function per driver that makes a harness. */
 export const HARNESSES = {
+  luks: crashAtEveryStep,
   lvm: createLvmHarness,
   zfs: createZfsHarness,
   backupNode: async (kind: 'LVM' | 'LVM_THIN' | 'ZFS' | 'ZFS_THIN') =>

@@ -11,6 +11,7 @@ import type {
   HardwareSection,
   Hello,
   ObservedItems,
+  PoolKeyQuestion,
 } from '@keelson/shared/model'
 
 /** Consoles and screens, as the session speaks for them. */
@@ -49,6 +50,8 @@ export interface SessionContent {
    * Who uses these volumes now, one sentence for each use. Absent where they are no real devices.
    */
   holdersOf?(volumeUids: readonly string[]): Promise<readonly string[]>
+  /** Returns a pool's recovery key, or unlocks the pool with the given key and returns "". */
+  usePoolKey?(question: PoolKeyQuestion): Promise<string>
   /** Consoles of machines. Absent where there are none. */
   readonly consoles?: Consoles
 }

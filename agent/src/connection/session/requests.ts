@@ -2,6 +2,7 @@
 
 import { errorChain } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
+import type { PoolKeyQuestion } from '@keelson/shared/model'
 import type { SessionContent } from './content.ts'
 import type { SessionLink } from './transport.ts'
 
@@ -40,5 +41,20 @@ export async function sendScreenshot(
     )
   } catch (error) {
     await link.send({ ...none, refusal: errorChain(error) }).catch(() => undefined)
+  }
+}
+
+/** Reveals or uses a pool's recovery key, and sends the outcome. */
+export async function answerPoolKey(
+  { content }: Responder,
+  link: SessionLink,
+  question: PoolKeyQuestion,
+): Promise<void> {
+  const empty = { type: 'poolKey', id: question.id, recoveryKey: '', refusal: '' } as const
+  try {
+    if (!content.usePoolKey) throw new Error('this node does not support encrypted pools')
+    await link.send({ ...empty, recoveryKey: await content.usePoolKey(question) })
+  } catch (error) {
+    await link.send({ ...empty, refusal: errorChain(error) }).catch(() => undefined)
   }
 }

@@ -15,7 +15,7 @@ import {
 import { type Clock, createSteadyClock, type Rng, type Timer } from '@keelson/shared/runtime'
 import type { SessionContent } from './content.ts'
 import { createOutbox, type Outbox } from './outbox.ts'
-import { sendHolders, sendScreenshot } from './requests.ts'
+import { answerPoolKey, sendHolders, sendScreenshot } from './requests.ts'
 import {
   type ConnectionLimits,
   type ConnectionState,
@@ -156,6 +156,8 @@ export function startSession(options: SessionOptions): Session {
         content.consoles?.take(message, (output) => link.send({ type: 'console', ...output }))
       } else if (message.type === 'screen') {
         void sendScreenshot(options, link, message.id, message.machineUid)
+      } else if (message.type === 'poolKey') {
+        void answerPoolKey(options, link, message)
       } else {
         throw new KeelsonError('INTERNAL', 'the coordinator welcomed this agent twice')
       }

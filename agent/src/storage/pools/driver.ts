@@ -15,6 +15,7 @@
 
 import {
   alignUp,
+  type PoolEncryption,
   type SnapshotMethod,
   type StoragePoolKind,
   VOLUME_ALIGNMENT_BYTES,
@@ -45,6 +46,8 @@ export interface PoolConfig {
    * are added later must be free. Default false.
    */
   readonly wipe?: boolean
+  /** Encrypts the disks. Calls for a locked pool raise UNAVAILABLE with the reason `locked`. */
+  readonly encryption?: PoolEncryption
 }
 
 /** A pool as it is. */

@@ -79,7 +79,8 @@ export function placeOf(
   if (seen.kind === 'Removed' && removing) return { phase: 'Absent', message: '' }
   if (seen.kind !== 'Listed') {
     const problem = seen.kind === 'Unlisted' ? seen.problem : 'it was removed'
-    const phase = provisioned && !removing ? 'Failed' : 'Pending'
+    const isLocked = seen.kind === 'Unlisted' && seen.state === 'Locked'
+    const phase = provisioned && !removing && !isLocked ? 'Failed' : 'Pending'
     return { phase, message: `${waiting}: ${problem}` }
   }
   if (seen.listing.uncertain.has(item))

@@ -148,8 +148,8 @@ function rankOf(step: Step): number {
 
 /** A pool as the driver wants it. */
 export function configOf(desired: DesiredState, pool: DesiredPool): PoolConfig {
-  const { intent: _, ...config } = pool
-  return { ...config, clusterId: desired.clusterId }
+  const { encrypted, intent: _, ...config } = pool
+  return { ...config, ...encrypted, clusterId: desired.clusterId }
 }
 
 function planPool(context: PlanContext, wanted: DesiredPool): Planned<ObservedPool> {
@@ -179,10 +179,13 @@ function planPool(context: PlanContext, wanted: DesiredPool): Planned<ObservedPo
   const problem = seen.kind === 'Unlisted' ? seen.problem : 'it was removed'
   const reason = state === 'New' ? 'it is not in its place yet' : problem
   if (state === 'Silent') return { item, observed: report('Failed', reason) }
+  const step: Step = { type: 'PreparePool', item, pool: config, reason }
+  if (state === 'Locked')
+    return { item, observed: { ...report('Pending', reason), locked: true }, step }
   return {
     item,
     observed: state === 'Lost' ? report('Failed', reason) : report('Pending', 'being prepared'),
-    step: { type: 'PreparePool', item, pool: config, reason },
+    step,
   }
 }
 

@@ -4,6 +4,7 @@
  * steps bring the picture up to date. A pool that does not answer holds nobody else up.
  */
 
+import { KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
 import { describeError } from '../../reconcile/index.ts'
 import type {
@@ -115,7 +116,8 @@ export function createSurvey(options: SurveyOptions): Survey {
       record.listing = listing
       record.view = { kind: 'Listed', listing }
     } catch (error) {
-      const state = record.listing === undefined ? 'New' : 'Lost'
+      const absence = record.listing === undefined ? 'New' : 'Lost'
+      const state = KeelsonError.from(error).reason === 'locked' ? 'Locked' : absence
       record.view = { kind: 'Unlisted', problem: describeError(error), state }
     }
     record.listedAt = clock.now()

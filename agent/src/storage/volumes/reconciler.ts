@@ -349,7 +349,7 @@ function show<T extends Reported>(
     if (!made || !unrecorded) return observed
     return { ...observed, message: `made, but not recorded: ${describeError(unrecorded)}` }
   }
-  const phase = observed.phase === 'Ready' ? 'Ready' : 'Failed'
+  const phase = observed.phase === 'Ready' || 'locked' in observed ? observed.phase : 'Failed'
   const port = failure.error.reason === 'port-taken' && portOf(failure.step)
   const message = describeError(failure.error)
   return { ...observed, phase, message, ...(port && { takenPort: port }) }

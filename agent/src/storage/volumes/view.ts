@@ -28,8 +28,9 @@ export type PoolView =
       /**
        * New: it was never listed, so it may have to be prepared. Lost: it was listed before.
        * Silent: listing it does not end, so nothing else of it would.
+       * Locked: its encrypted disks are present, but not open.
        */
-      readonly state: 'New' | 'Lost' | 'Silent'
+      readonly state: 'New' | 'Lost' | 'Silent' | 'Locked'
     }
   | { readonly kind: 'Removed' }
 

@@ -9,6 +9,7 @@ import {
   mutating,
   required,
   text,
+  toggle,
   wholeNumber,
 } from '../../verb/index.ts'
 import { POOL_KINDS, poolKindValue } from '../pool/kind.ts'
@@ -28,6 +29,7 @@ export const create = defineVerb({
     pool: text('name', 'use only pools with this name', { complete: 'pool' }),
     kind: choices(POOL_KINDS, 'use only pools of these kinds; may be repeated'),
     poolSelector: text('selector', 'use only pools with matching labels, such as "tier=gold"'),
+    encrypted: toggle('use only encrypted pools'),
     failureDomain: text('label', 'node label that defines failure domains (default: rack)'),
     failureDomainMode: choice(
       MODES,
@@ -44,6 +46,7 @@ export const create = defineVerb({
     'class create gold --replicas 2 --pool-selector tier=gold --kind FILE',
     'class create safe --replicas 3 --quorum majority --on-no-quorum io-error --filesystem xfs',
     'class create bronze --replicas 2 --iops 500 --bandwidth 50MiB/s',
+    'class create secure --replicas 2 --encrypted',
     'class create far --replicas 2 --protocol A --drbd-option net.ping-int=20',
     'class create zonal --replicas 2 --failure-domain topology.kubernetes.io/zone',
   ],
@@ -56,6 +59,7 @@ export const create = defineVerb({
         pool: flags.pool ?? '',
         poolKinds: flags.kind.map(poolKindValue),
         poolSelector: flags.poolSelector ?? '',
+        encrypted: flags.encrypted || undefined,
         failureDomain: flags.failureDomain ?? '',
         failureDomainMode: modeValue(flags.failureDomainMode),
         replication: policyOf(flags),

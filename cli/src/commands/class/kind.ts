@@ -48,6 +48,7 @@ export const classKind: Kind<StorageClass> = {
       ['Pool', spec?.pool || 'any'],
       ['Kinds', kinds(item) || 'any'],
       ['Pool selector', spec?.poolSelector ?? ''],
+      ['Encryption', spec?.encrypted ? 'required' : ''],
       ['Failure domain', `${domain(item)} (${mode(item)})`],
       ...policyFields(spec?.replication),
       ['File system', spec?.filesystem || 'none'],

@@ -15,9 +15,10 @@ import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import type { Client } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
-import { outcomeView, rowView } from '../../resource/index.ts'
+import { outcomeView } from '../../resource/index.ts'
 import { argument, defineVerb, mutating, type Session, toggle } from '../../verb/index.ts'
 import { finishDrain } from '../drain-view.ts'
+import { encryptionFlags, printCreated } from '../pool/encryption.ts'
 import { poolKind } from '../pool/index.ts'
 import { poolKindName } from '../pool/kind.ts'
 import { waitForPool } from '../pool/wait.ts'
@@ -67,7 +68,7 @@ export const replace = defineVerb({
     const serials = [fresh, old].map(({ disk }) => disk?.serial ?? 'unknown')
     session.progress.note(`${name} (${serials[0]}) replaces ${serials[1]}`)
     const answer = GetStoragePoolResponse.toJSON({ storagePool: made })
-    await session.print(rowView(poolKind, made, answer))
+    await printCreated(session, made, answer)
   },
 })
 
@@ -207,7 +208,10 @@ function disksAfter(disks: readonly string[], { disk: old }: Disk, { disk }: Dis
 function withWayOn(error: unknown, { meta, spec }: StoragePool, disk: Disk): KeelsonError {
   const known = KeelsonError.from(error)
   const kind = poolKindName(spec?.kind ?? 0)
-  const command = `keelson pool create ${meta?.name} --node ${spec?.node} --kind ${kind}`
+  const command = [
+    `keelson pool create ${meta?.name} --node ${spec?.node} --kind ${kind}`,
+    ...encryptionFlags(spec?.encryption),
+  ].join(' ')
   const disks = disksAfter(spec?.disks ?? [], disk, disk).slice(0, -1)
   return new KeelsonError(known.code, known.message, {
     ...(known.reason && { reason: known.reason }),

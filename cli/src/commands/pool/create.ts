@@ -5,7 +5,7 @@ import {
 } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { renderTable } from '../../output/index.ts'
-import { present, rowView } from '../../resource/index.ts'
+import { present } from '../../resource/index.ts'
 import {
   argument,
   choice,
@@ -21,7 +21,8 @@ import {
   waiting,
 } from '../../verb/index.ts'
 import { checkCanAsk, checkDisks, confirmWipe, diskColumns } from './disks.ts'
-import { POOL_KINDS, poolKind, poolKindValue } from './kind.ts'
+import { encryptionOf, printCreated } from './encryption.ts'
+import { POOL_KINDS, poolKindValue } from './kind.ts'
 import { waitForPool } from './wait.ts'
 
 /** `pool create`. */
@@ -44,6 +45,8 @@ export const create = defineVerb({
       'directory (FILE), or an existing volume group (LVM), group/pool (LVM_THIN) or zpool (ZFS)',
       { complete: 'file' },
     ),
+    encrypted: toggle('encrypt the disks with LUKS2, unlocked by the TPM; prints a recovery key'),
+    tang: texts('url=thumbprint', 'unlock with this Tang server instead; may be repeated'),
     wipe: toggle('wipe the disks first, after confirmation'),
     yes: toggle('skip the confirmation prompt'),
     overcommit: decimal('factor', 'overcommit ratio of a thin pool (default: 2.0)', [1, 100]),
@@ -54,12 +57,14 @@ export const create = defineVerb({
   examples: [
     'pool create fast --node n1 --kind LVM_THIN --disks /dev/nvme1n1,/dev/nvme2n1 --dry-run',
     'pool create fast --node n1 --kind LVM_THIN --disks /dev/nvme1n1 --wipe --yes',
+    'pool create vault --node n1 --kind LVM_THIN --disks /dev/nvme3n1 --encrypted',
     'pool create tank --node n1 --kind ZFS_THIN --path tank/keelson --label tier=gold',
     'pool create local --node n1 --kind FILE_THIN --path /srv/pool --overcommit 1.5',
   ],
   async run({ args: { name }, flags, session }) {
     const { disks, dryRun, node, wipe, yes, path = '' } = flags
     if (wipe && disks.length === 0) throw usageError('--wipe requires --disks')
+    const encryption = encryptionOf(flags.encrypted, flags.tang)
     if (wipe && !yes && !dryRun) checkCanAsk(session)
     const client = await session.client()
     const request: CreateStoragePoolRequest = {
@@ -72,6 +77,7 @@ export const create = defineVerb({
         wipe,
         overcommitPercent: Math.round((flags.overcommit ?? 0) * 100),
         cordoned: false,
+        encryption,
       },
       labels: { ...flags.label },
       dryRun,
@@ -85,7 +91,7 @@ export const create = defineVerb({
     const created = present(response.storagePool, `pool "${name}"`)
     const pool = flags.wait ? await waitForPool(session, created, 'ready') : created
     const json = CreateStoragePoolResponse.toJSON({ ...response, storagePool: pool })
-    await session.print(rowView(poolKind, pool, json))
+    await printCreated(session, pool, json)
   },
 })
 

@@ -2,6 +2,7 @@
 import { defineNoun, onHost, readingsVerb } from '../../noun/index.ts'
 import { checkLosing, losing, text } from '../../verb/index.ts'
 import { create } from './create.ts'
+import { recoveryKey, unlock } from './encryption.ts'
 import { poolKind, troublesOf } from './kind.ts'
 import { restore } from './restore.ts'
 import { waitForPool } from './wait.ts'
@@ -46,5 +47,5 @@ export const pool = defineNoun(
     // A file neither destroys what is on disks nor closes a pool.
     manifest: { ignores: () => ['wipe', 'cordoned'] },
   },
-  [create, readingsVerb({ kind: poolKind, example: 'n1/local' }), restore],
+  [create, readingsVerb({ kind: poolKind, example: 'n1/local' }), restore, recoveryKey, unlock],
 )

@@ -6,7 +6,7 @@ import {
   storagePoolKindToJSON,
   storagePoolPhaseToJSON,
 } from '@keelson/shared/api'
-import { HAS_SPACE } from '@keelson/shared/model'
+import { describeUnlocking, HAS_SPACE, POOL_LOCKED } from '@keelson/shared/model'
 import {
   capitals,
   count,
@@ -40,6 +40,7 @@ export function poolKindName(kind: StoragePoolKind): string {
 
 /** A pool's phase as a word. */
 export function poolPhase(pool: StoragePool): string {
+  if (lockOf(pool)) return 'Locked'
   return word(storagePoolPhaseToJSON(pool.status?.phase ?? 0), 'STORAGE_POOL_PHASE_')
 }
 
@@ -66,6 +67,7 @@ export const poolKind: Kind<StoragePool> = {
       cell: (pool) => (isReported(pool) ? yesNo(pool.status?.reflink) : ''),
       wide: true,
     },
+    { title: 'ENCRYPTED', cell: ({ spec }) => yesNo(spec?.encryption !== undefined), wide: true },
     ...metaColumns<StoragePool>(nowMs),
   ],
   describe(pool, to, nowMs) {
@@ -81,6 +83,7 @@ export const poolKind: Kind<StoragePool> = {
       ['Phase', phase, toneOf(phase)],
       ['State', closedOf(pool), 'warning'],
       ['Disks', spec?.disks.join(', ') ?? ''],
+      ['Encryption', spec?.encryption ? `LUKS2, ${describeUnlocking(spec.encryption)}` : ''],
       ['Total', exactSize(known?.totalBytes)],
       ['Free', exactSize(known?.freeBytes)],
       ['Used', useOf(usedOf(pool)), toneOfUse(usedOf(pool))],
@@ -95,12 +98,23 @@ export const poolKind: Kind<StoragePool> = {
   },
 }
 
-/** What somebody has to do about: a pool that is closed, or that writes will soon fill. */
+/** What somebody has to do about: a closed, locked or nearly full pool, or an unsaved key. */
 export function troublesOf(pool: StoragePool): string[] {
   const space = pool.status?.conditions.find(({ type }) => type === HAS_SPACE)
   const isShort = space?.status === ConditionStatus.CONDITION_STATUS_FALSE
-  const troubles = [closedOf(pool), isShort ? space.message : '']
+  const troubles = [closedOf(pool), isShort ? space.message : '', lockOf(pool), keyReminder(pool)]
   return troubles.filter(Boolean).map((trouble) => `pool/${poolKind.id(pool)}: ${trouble}`)
+}
+
+/** Why an encrypted pool is locked; empty for any other pool. */
+function lockOf({ status }: StoragePool): string {
+  return status?.conditions.find(({ reason }) => reason === POOL_LOCKED)?.message ?? ''
+}
+
+function keyReminder(pool: StoragePool): string {
+  const isUnsaved = pool.spec?.encryption && !pool.status?.recoveryKeyShownAt
+  if (!isUnsaved || poolPhase(pool) !== 'Ready') return ''
+  return `save its recovery key: keelson pool recovery-key ${poolKind.id(pool)}`
 }
 
 /** Why nothing new is placed in a pool, and the command that opens it; empty for an open one. */
@@ -116,7 +130,7 @@ function phaseCell(pool: StoragePool): string {
 }
 
 function phaseTone(text: string): Tone {
-  return text.endsWith(CLOSED) ? 'warning' : toneOf(text)
+  return text.endsWith(CLOSED) || text === 'Locked' ? 'warning' : toneOf(text)
 }
 
 function isReported({ status }: StoragePool): boolean {

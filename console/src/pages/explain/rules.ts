@@ -14,6 +14,7 @@ const RULES: Readonly<Record<string, string>> = {
   group: 'Group limit per failure domain',
   memory: 'Enough memory',
   cpu: 'Enough CPUs',
+  'pool-encrypted': 'Pool is encrypted',
   'pool-ready': 'Pool is ready',
   'pool-sound': 'Disks are healthy',
   'pool-open': 'Pool takes new volumes',

@@ -1,10 +1,19 @@
 import type { StoragePoolServiceService } from '@keelson/shared/api'
 import { poolSpecCodec, required } from '@keelson/shared/codec'
+import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { createPoolCommand, findPool, pools } from '../../kinds/index.ts'
+import {
+  createPoolCommand,
+  findPool,
+  pools,
+  requireRevealable,
+  requireUnlockable,
+} from '../../kinds/index.ts'
 import { changing } from '../changing.ts'
 import { left, resourceHandlers, shown } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
+
+const RECOVERY_KEY = /^[0-9a-f]{8}(-[0-9a-f]{8}){7}$/
 
 /** StoragePoolService. */
 export function poolHandlers(
@@ -34,6 +43,35 @@ export function poolHandlers(
       const { node } = findPool(state, name, asked).spec
       await submit('RestorePool', { node, pool: name, dryRun })
       return { storagePool: shown(term, pools, findPool(state, name, node)) }
+    },
+
+    async revealRecoveryKey({ dryRun, name, node: asked }, context) {
+      const { submit, term } = changing(current, context)
+      const pool = findPool(term.pipeline.state, name, asked)
+      const { node } = pool.spec
+      const { uid } = pool.meta
+      requireRevealable(term.pipeline.state, pool)
+      const recoveryKey = dryRun ? '' : await term.dispatcher.usePoolKey(node, { poolUid: uid })
+      // A caller that has given up must be able to ask again.
+      context.signal.throwIfAborted()
+      const committed = await submit('RevealPoolKey', { name, node, uid, dryRun })
+      return { storagePool: left(term, pools, committed.outcome.name, committed), recoveryKey }
+    },
+
+    async unlockStoragePool(request, context) {
+      const { term } = changing(current, context)
+      const pool = findPool(term.pipeline.state, request.name, request.node)
+      requireUnlockable(term.pipeline.state, pool)
+      const recoveryKey = request.recoveryKey.trim().toLowerCase()
+      if (!RECOVERY_KEY.test(recoveryKey))
+        throw new KeelsonError(
+          'INVALID_ARGUMENT',
+          'a recovery key is 8 groups of 8 hexadecimal digits, joined by hyphens',
+        )
+      await term.pipeline.settled()
+      if (!request.dryRun)
+        await term.dispatcher.usePoolKey(pool.spec.node, { poolUid: pool.meta.uid, recoveryKey })
+      return { storagePool: shown(term, pools, pool) }
     },
 
     async deleteStoragePool(request, context) {

@@ -166,6 +166,8 @@ export const RULES: Readonly<Record<string, Rule>> = {
   GetStoragePool: 'closed',
   WatchStoragePools: 'closed',
   RestoreStoragePool: 'closed',
+  RevealRecoveryKey: 'closed',
+  UnlockStoragePool: 'closed',
   DeleteStoragePool: 'closed',
   CreateBridge: 'closed',
   UpdateBridge: 'closed',

@@ -67,6 +67,7 @@ function checkOption(name: string, value: string): void {
 
 /** The rules in one of the ways they can be written. Raises INVALID_ARGUMENT. */
 export function admitClassSpec({
+  encrypted,
   replication: policy,
   vmDiskLimits,
   ...spec
@@ -76,6 +77,7 @@ export function admitClassSpec({
   return {
     ...spec,
     ...(replication && { replication }),
+    ...(encrypted && { encrypted }),
     ...(vmDiskLimits && admitDiskLimits(vmDiskLimits)),
     replicas: checkReplicas(spec.replicas || 1),
     pool: spec.pool === '' ? '' : checkName('pool', spec.pool),

@@ -10,7 +10,12 @@ export function decideCreateClass(state: StateView, command: CommandOf<'CreateCl
   const draft = createDraft(state, stamp)
   const existing = state.classes.get(name)
   if (existing) {
-    const optional = { filesystem: undefined, replication: undefined, vmDiskLimits: undefined }
+    const optional = {
+      encrypted: undefined,
+      filesystem: undefined,
+      replication: undefined,
+      vmDiskLimits: undefined,
+    }
     const changed = differences<object>(existing.spec, { ...optional, ...spec })
     if (changed.length > 0) conflicting('class', name, changed)
     return draft.decision({ name })

@@ -29,6 +29,8 @@ export function decideUpdateClass(state: StateView, command: CommandOf<'UpdateCl
       `spec.${bound[0]}: it cannot change while ${users.length} volumes use class "${name}"`,
       { reason: 'in-use', details: ['create another class and clone the volumes into it'] },
     )
+  if (before.encrypted && !spec.encrypted && users.length > 0)
+    forbid(`spec.encrypted: it cannot be turned off while volumes use class "${name}"`)
   if (spec.vmDiskLimits && !before.vmDiskLimits)
     for (const volume of users) checkLimitable(state, name, volume.meta.name)
   const generation = meta.generation + 1

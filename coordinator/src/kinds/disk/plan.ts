@@ -93,10 +93,11 @@ export function problemOf(disk: PhysicalDisk, wipe: boolean): string {
 /** What making it part of a pool does to a disk. */
 export function actionOf(
   { signature, usage }: PhysicalDisk,
-  { kind, path }: StoragePoolSpec,
+  { encryption, kind, path }: StoragePoolSpec,
 ): string {
   const [group = ''] = path.split('/')
   const part = kind.startsWith('ZFS') ? 'part of ZFS pool' : 'a physical volume of'
   const loses = usage === 'FREE' ? '' : `loses ${signature || 'its contents'}, then `
-  return isFile(kind) ? '' : `${loses}becomes ${part} ${group}`
+  const encrypted = encryption ? 'gets encrypted and ' : ''
+  return isFile(kind) ? '' : `${loses}${encrypted}becomes ${part} ${group}`
 }

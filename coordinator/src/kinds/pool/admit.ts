@@ -5,6 +5,7 @@ import type { StoragePoolKind, StoragePoolSpec } from '@keelson/shared/model'
 import { checkName, isFile, isThin } from '@keelson/shared/model'
 import { type Admission, admitNamed, type Named } from '../common/admission.ts'
 import type { CommandOf } from '../common/command.ts'
+import { admitEncryption } from './encryption.ts'
 
 const DEFAULT_OVERCOMMIT_PERCENT = 200
 const MAXIMUM_OVERCOMMIT_PERCENT = 10_000
@@ -17,6 +18,7 @@ const MOST_DISKS = 256
 export function admitPoolSpec(name: string, spec: StoragePoolSpec): StoragePoolSpec {
   const { kind, node, wipe } = spec
   const disks = checkDisks(spec)
+  const encryption = admitEncryption(spec)
   const path = spec.path === '' && disks.length > 0 ? defaultPlace(kind, name) : spec.path
   return {
     node,
@@ -25,6 +27,7 @@ export function admitPoolSpec(name: string, spec: StoragePoolSpec): StoragePoolS
     overcommitPercent: overcommit(spec),
     ...(disks.length > 0 && { disks }),
     ...(wipe && { wipe }),
+    ...(encryption && { encryption }),
   }
 }
 

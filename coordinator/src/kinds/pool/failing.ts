@@ -1,5 +1,5 @@
 /** Which pools are emptied by themselves because a disk of theirs is about to fail. */
-import { DISK_FAILING, type StoragePool } from '@keelson/shared/model'
+import { DISK_FAILING, isLocked, type StoragePool } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { thingsOn } from '../rebalance/emptied.ts'
 import { replicationSettings } from '../replication/settings.ts'
@@ -24,6 +24,7 @@ export function poolsToLeave(state: StateView): readonly StoragePool[] {
     state.runningOperation('PoolDrain', `pool/${spec.node}/${meta.name}`) !== undefined
   const free = AT_ONCE - failing.filter(isBeingEmptied).length
   return failing
+    .filter((pool) => !isLocked(pool))
     .filter(({ meta, spec, status }) => {
       if (spec.cordoned || status.phase === 'Deleting') return false
       if (state.nodes.get(spec.node)?.status.phase !== 'Online') return false

@@ -2,6 +2,7 @@
 import type { StoragePoolSpec } from '@keelson/shared/model'
 import type { Creation } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
+import { decideRevealPoolKey } from './encryption.ts'
 import { decideJudgePools } from './judge.ts'
 import { decideForgetPool } from './lost.ts'
 import { decideCreatePool, decideDeletePool } from './pool.ts'
@@ -19,6 +20,8 @@ declare module '../common/command.ts' {
     }
     /** Goes on to forget what was in a lost pool; nothing if it is not lost. */
     readonly ForgetPool: { readonly pool: string }
+    /** Uses up the one chance to see a pool's recovery key. */
+    readonly RevealPoolKey: { readonly name: string; readonly node: string; readonly uid: string }
     /** Looks at the disks below pools, by their ids; at most 50. */
     readonly JudgePools: { readonly pools: readonly string[] }
   }
@@ -32,5 +35,6 @@ export const pool = defineKind({
     DeletePool: decideDeletePool,
     ForgetPool: decideForgetPool,
     JudgePools: decideJudgePools,
+    RevealPoolKey: decideRevealPoolKey,
   },
 })

@@ -5,7 +5,13 @@
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import { isDiskful, type Replica, type StoragePool, type Volume } from '@keelson/shared/model'
+import {
+  isDiskful,
+  isLocked,
+  type Replica,
+  type StoragePool,
+  type Volume,
+} from '@keelson/shared/model'
 import { poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
@@ -46,7 +52,13 @@ export function requireLost(
       'in-use',
       `if it is gone: keelson node delete ${node} --lost`,
     )
-  if (pool.status.phase !== 'Failed')
+  if (isLocked(pool) && !acceptDataLoss)
+    refuse(
+      'is locked, not lost',
+      'in-use',
+      `use keelson pool unlock ${id}; if its key is gone for good: --accept-data-loss`,
+    )
+  if (pool.status.phase !== 'Failed' && !isLocked(pool))
     refuse(
       `is ${pool.status.phase}, not lost: node ${node} still reports it`,
       'in-use',

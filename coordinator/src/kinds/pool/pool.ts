@@ -13,6 +13,7 @@ import {
   stillDeleting,
 } from '../common/lookup.ts'
 import { planDisks } from '../disk/plan.ts'
+import { requireEncryptionSupport } from './encryption.ts'
 import { requireLost } from './lost.ts'
 
 /** Creates a pool on a host; the host prepares it when it next looks. */
@@ -26,12 +27,13 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
   const existing = state.pools.get(id)
   if (existing) {
     if (existing.status.phase === 'Deleting') stillDeleting('pool', id)
-    const wanted = { disks: undefined, wipe: undefined }
+    const wanted = { disks: undefined, encryption: undefined, wipe: undefined }
     const changed = differences<object>(existing.spec, { ...wanted, ...spec })
     if (changed.length > 0) conflicting('pool', id, changed)
     return draft.decision({ name: id })
   }
   refuseSharedPlace(state, spec)
+  if (spec.encryption) requireEncryptionSupport(state, spec.node)
   if (!command.dryRun) requireFit(id, diskPlans)
   const pool: StoragePool = {
     meta: newMeta(name, labels, stamp),

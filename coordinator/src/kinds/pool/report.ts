@@ -1,8 +1,16 @@
 /** What a host says of its pools. */
 import type { ItemPhase, ObservedPool, StoragePool } from '@keelson/shared/model'
-import { formatSize, sameData, setCondition } from '@keelson/shared/model'
+import { formatSize, POOL_LOCKED, sameData, setCondition } from '@keelson/shared/model'
 import type { Draft } from '../common/draft.ts'
+import { supportsEncryption } from './encryption.ts'
 import { judgeSpace } from './space.ts'
+
+/** A downgraded agent reports an encrypted pool as failed, although its data is intact. */
+const AGENT_TOO_OLD = {
+  phase: 'Pending',
+  locked: true,
+  message: 'the agent does not support encrypted pools; upgrade it',
+} as const
 
 /** Records how a pool of the host fares; one on its way out is gone when its host says so. */
 export function recordPool(draft: Draft, node: string, item: ObservedPool): void {
@@ -17,7 +25,9 @@ export function recordPool(draft: Draft, node: string, item: ObservedPool): void
     draft.event('Normal', 'PoolDeleted', `pool/${id}`, `removed from node ${node}`)
     return
   }
-  const next = judgeSpace(draft, withReport(pool, item, draft.stamp.now))
+  const isUnsupported = pool.spec.encryption && !supportsEncryption(draft.state, node)
+  const report = isUnsupported ? { ...item, ...AGENT_TOO_OLD } : item
+  const next = judgeSpace(draft, withReport(pool, report, draft.stamp.now))
   if (sameData(next.status, pool.status)) return
   draft.put('pool', id, next)
   if (next.status.phase === pool.status.phase) return
@@ -30,12 +40,13 @@ export function recordPool(draft: Draft, node: string, item: ObservedPool): void
 function withReport(pool: StoragePool, item: ObservedPool, now: number): StoragePool {
   const phase = pool.status.phase === 'Deleting' ? 'Deleting' : poolPhase(item.phase)
   const seen = item.phase === 'Ready'
+  const whyNot = item.locked ? POOL_LOCKED : 'PoolNotReady'
   const conditions = setCondition(
     pool.status.conditions,
     {
       type: 'Ready',
       status: seen ? 'True' : 'False',
-      reason: seen ? 'PoolReady' : 'PoolNotReady',
+      reason: seen ? 'PoolReady' : whyNot,
       message: item.message,
     },
     now,

@@ -18,7 +18,7 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { demandOfVolume, placeTieBreaker } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
+import { poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import type { Life, Taken } from '../common/life.ts'
@@ -211,7 +211,15 @@ function makeOf(
   { isCountImplied = false, spare = [] }: Fallbacks = {},
 ): void {
   const { state } = draft
-  const used = sources.slice(0, spec.replicas)
+  const needsEncryption = state.classes.get(spec.storageClass)?.spec.encrypted
+  const isAllowed = ({ node, pool }: Place): boolean =>
+    !needsEncryption || state.pools.get(poolId(node, pool))?.spec.encryption !== undefined
+  const used = sources.filter(isAllowed).slice(0, spec.replicas)
+  if (needsEncryption && used.length === 0)
+    forbid(
+      `class "${spec.storageClass}" requires encryption, but the source is in an unencrypted pool`,
+      'a copy starts in the pool of its source; move the source to an encrypted pool first',
+    )
   for (const source of used) requireRoom(state, source, neededBytes)
   const isReplicated = spec.replicas > 1 || alwaysReplicates(state, spec)
   if (isReplicated) for (const { node } of used) requireReplication(state, node, meta.name)
@@ -224,7 +232,9 @@ function makeOf(
       replicas = withNewCopy(state, replicas, placeAdded(state, volume, request).place).replicas
     } catch (error) {
       if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
-      const place = spare.find(({ node }) => replicas.every((one) => one.node !== node))
+      const place = spare
+        .filter(isAllowed)
+        .find(({ node }) => replicas.every((one) => one.node !== node))
       if (!place && isCountImplied) break
       if (!place) throw error
       requireRoom(state, place, neededBytes)

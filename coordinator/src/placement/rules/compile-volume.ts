@@ -30,6 +30,7 @@ import { onItsHosts, volumeIsolation } from './tenant-rules.ts'
 /** A demand with the rules of its class where it leaves a choice. */
 export interface Wanted extends VolumeDemand {
   readonly poolSelector: string
+  readonly encrypted: boolean
   /** Those of the class, its own, and those of enforced guarantees. */
   readonly replicaRules: readonly ReplicaRule[]
   /** Absent without a class, or where it leaves everything to the defaults. */
@@ -145,6 +146,7 @@ export function withClass(view: FleetView, demand: VolumeDemand): Wanted {
     pool: demand.pool || rest.pool,
     poolKinds: demand.poolKinds.length > 0 ? demand.poolKinds : poolKinds,
     poolSelector,
+    encrypted: rest.encrypted ?? false,
     replicaRules: [ofClass, ...demand.replicaRules, ...packedRules(demand), ...guaranteed],
     ...(replication && { replication }),
     ...(replication?.tieBreakerMode === 'Never' && { tieBreakerMode: 'Never' as const }),
@@ -205,6 +207,12 @@ function poolSelectionRules({ pools }: FleetView, wanted: Wanted): Rule[] {
         if (poolKinds.includes(kind)) return null
         return `pool kind is ${kind}, needs ${poolKinds.join(' or ')}`
       },
+    })
+  if (wanted.encrypted)
+    found.push({
+      name: 'pool-encrypted',
+      check: (row) =>
+        pools[row]!.pool.spec.encryption ? null : 'pool is not encrypted, which the class requires',
     })
   if (poolSelector !== '') {
     const selects = parseSelector(poolSelector)

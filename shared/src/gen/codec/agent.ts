@@ -5,7 +5,7 @@ import * as to from '../../codec/record.ts'
 import * as words from '../../codec/words.ts'
 import { noQuorumPolicyCodec, nodeReplicationCodec, replicationProtocolCodec, replicationStateCodec } from './replication.ts'
 import { hardwareReadingsCodec } from './hardware.ts'
-import { storagePoolKindCodec } from './storage_pool.ts'
+import { poolEncryptionCodec, storagePoolKindCodec } from './storage_pool.ts'
 import { replicaRoleCodec } from './volume.ts'
 import { snapshotMethodCodec } from './snapshot.ts'
 
@@ -87,6 +87,12 @@ export const heartbeatCodec = to.record<pb.Heartbeat, model.Heartbeat>({
   ledgerGeneration: to.int64,
 })
 
+export const encryptedPoolCodec = to.record<pb.EncryptedPool, model.EncryptedPool>({
+  path: to.text,
+  disks: to.texts,
+  encryption: to.required(poolEncryptionCodec),
+})
+
 export const desiredPoolCodec = to.record<pb.DesiredPool, model.DesiredPool>({
   uid: to.text,
   name: to.text,
@@ -95,6 +101,7 @@ export const desiredPoolCodec = to.record<pb.DesiredPool, model.DesiredPool>({
   intent: intentCodec,
   disks: to.unlessEmpty(to.texts),
   wipe: to.unless(false, to.bool),
+  encrypted: to.optional(encryptedPoolCodec),
 })
 
 export const desiredPeerCodec = to.record<pb.DesiredPeer, model.DesiredPeer>({
@@ -207,6 +214,18 @@ export const desiredDeltaCodec = to.record<pb.DesiredDelta, model.DesiredDelta>(
   unnamed: to.texts,
 })
 
+export const poolKeyQuestionCodec = to.record<pb.PoolKeyQuestion, model.PoolKeyQuestion>({
+  id: to.int64,
+  poolUid: to.text,
+  recoveryKey: to.optional(to.text),
+})
+
+export const poolKeyAnswerCodec = to.record<pb.PoolKeyAnswer, model.PoolKeyAnswer>({
+  id: to.int64,
+  recoveryKey: to.text,
+  refusal: to.text,
+})
+
 export const observedPoolCodec = to.record<pb.ObservedPool, model.ObservedPool>({
   uid: to.text,
   phase: itemPhaseCodec,
@@ -218,6 +237,7 @@ export const observedPoolCodec = to.record<pb.ObservedPool, model.ObservedPool>(
   metadataTotalBytes: to.unless(0n, to.int64),
   metadataFreeBytes: to.unless(0n, to.int64),
   unzeroed: to.unless(false, to.bool),
+  locked: to.optional(to.bool),
 })
 
 export const observedReplicaCodec = to.record<pb.ObservedReplica, model.ObservedReplica>({

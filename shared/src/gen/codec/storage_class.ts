@@ -24,6 +24,7 @@ export const storageClassSpecCodec = to.record<pb.StorageClassSpec, model.Storag
   replication: to.optional(replicationPolicyCodec),
   filesystem: to.unless('', words.filesystem),
   vmDiskLimits: to.optional(diskLimitsCodec),
+  encrypted: to.optional(to.bool),
 })
 
 export const storageClassCodec = to.record<pb.StorageClass, model.StorageClass>({

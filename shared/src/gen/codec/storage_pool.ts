@@ -8,6 +8,16 @@ export const storagePoolKindCodec = to.oneOf<pb.StoragePoolKind, model.StoragePo
 
 export const storagePoolPhaseCodec = to.oneOf<pb.StoragePoolPhase, model.StoragePoolPhase>({ 1: 'Pending', 2: 'Ready', 3: 'Failed', 4: 'Deleting' })
 
+export const tangServerCodec = to.record<pb.TangServer, model.TangServer>({
+  url: to.text,
+  thumbprint: to.text,
+})
+
+export const poolEncryptionCodec = to.record<pb.PoolEncryption, model.PoolEncryption>({
+  tpm: to.bool,
+  tang: to.list(tangServerCodec),
+})
+
 export const storagePoolSpecCodec = to.record<pb.StoragePoolSpec, model.StoragePoolSpec>({
   node: to.text,
   kind: storagePoolKindCodec,
@@ -16,6 +26,7 @@ export const storagePoolSpecCodec = to.record<pb.StoragePoolSpec, model.StorageP
   disks: to.unlessEmpty(to.texts),
   wipe: to.unless(false, to.bool),
   cordoned: to.unless(false, to.bool),
+  encryption: to.optional(poolEncryptionCodec),
 })
 
 export const spaceSampleCodec = to.record<pb.SpaceSample, model.SpaceSample>({
@@ -38,6 +49,7 @@ export const storagePoolStatusCodec = to.record<pb.StoragePoolStatus, model.Stor
   unzeroed: to.unless(false, to.bool),
   earlierSpace: to.unlessEmpty(to.list(spaceSampleCodec)),
   availableBytes: to.optional(to.int64),
+  recoveryKeyShownAt: to.optional(to.time),
 })
 
 export const storagePoolCodec = to.record<pb.StoragePool, model.StoragePool>({

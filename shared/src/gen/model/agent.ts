@@ -2,7 +2,7 @@
 import type * as words from '../../model/words.ts'
 import { type NoQuorumPolicy, type NodeReplication, type ReplicationProtocol, type ReplicationState } from './replication.ts'
 import { type HardwareReadings } from './hardware.ts'
-import { type StoragePoolKind } from './storage_pool.ts'
+import { type PoolEncryption, type StoragePoolKind } from './storage_pool.ts'
 import { type ReplicaRole } from './volume.ts'
 import { type SnapshotMethod } from './snapshot.ts'
 
@@ -156,6 +156,16 @@ export interface Heartbeat {
   readonly ledgerGeneration: number
 }
 
+/** Location and settings of an encrypted pool. */
+export interface EncryptedPool {
+  /** See StoragePoolSpec.path. */
+  readonly path: string
+  /** Disks to encrypt and create it on. */
+  readonly disks: readonly string[]
+  /** How it is unlocked. */
+  readonly encryption: PoolEncryption
+}
+
 /** One pool of the host. */
 export interface DesiredPool {
   /** UUID. */
@@ -172,6 +182,11 @@ export interface DesiredPool {
   readonly disks?: readonly string[]
   /** Whether what is on these disks may be destroyed. */
   readonly wipe?: boolean
+  /**
+   * Set for an encrypted pool. Its path and disks above are then empty, so that an agent that does
+   * not know this field can neither create nor adopt a plain pool.
+   */
+  readonly encrypted?: EncryptedPool
 }
 
 /** Another host with a replica of the volume. */
@@ -396,6 +411,26 @@ export interface DesiredDelta {
   readonly unnamed: readonly string[]
 }
 
+/** Asks for a pool's recovery key, or unlocks the pool with it. */
+export interface PoolKeyQuestion {
+  /** Comes back with the answer. */
+  readonly id: number
+  /** UUID of the pool. */
+  readonly poolUid: string
+  /** The key to unlock the pool with; absent asks for the key. */
+  readonly recoveryKey?: string
+}
+
+/** The outcome of a PoolKeyQuestion. */
+export interface PoolKeyAnswer {
+  /** Of the question. */
+  readonly id: number
+  /** The key, if it was asked for. */
+  readonly recoveryKey: string
+  /** Why the request failed; empty on success. */
+  readonly refusal: string
+}
+
 /** How a pool fares. */
 export interface ObservedPool {
   /** UUID. */
@@ -418,6 +453,8 @@ export interface ObservedPool {
   readonly metadataFreeBytes?: number
   /** Whether space that volumes get may read as what was written there before. */
   readonly unzeroed?: boolean
+  /** Whether its encrypted disks are present but not unlocked. */
+  readonly locked?: boolean
 }
 
 /** How a replica fares. */

@@ -35,6 +35,8 @@ export interface StorageClassSpec {
   readonly filesystem?: words.Filesystem
   /** Limits for each volume of the class while it is a VM's disk. Changes apply to running VMs. */
   readonly vmDiskLimits?: DiskLimits
+  /** Use only encrypted pools. It cannot be turned off while a volume uses the class. */
+  readonly encrypted?: boolean
 }
 
 /** A named set of rules, chosen by volumes. */

@@ -7,6 +7,22 @@ export type StoragePoolKind = 'LVM' | 'LVM_THIN' | 'ZFS' | 'ZFS_THIN' | 'FILE' |
 /** Lifecycle phase of a pool. */
 export type StoragePoolPhase = 'Pending' | 'Ready' | 'Failed' | 'Deleting'
 
+/** A Tang server. */
+export interface TangServer {
+  /** Its URL, such as "http://tang.example.com". */
+  readonly url: string
+  /** SHA-256 thumbprint of its signing key, as printed by tang-show-keys. */
+  readonly thumbprint: string
+}
+
+/** How a node unlocks an encrypted pool. Set exactly one field. */
+export interface PoolEncryption {
+  /** Seal the key to the node's TPM 2.0. */
+  readonly tpm: boolean
+  /** Seal the key to up to three Tang servers, any one of which can unlock the pool. */
+  readonly tang: readonly TangServer[]
+}
+
 /** Desired state of a pool. */
 export interface StoragePoolSpec {
   /** Node that has the pool. */
@@ -33,6 +49,8 @@ export interface StoragePoolSpec {
   readonly wipe?: boolean
   /** Whether the pool is closed to new replicas. */
   readonly cordoned?: boolean
+  /** Encrypts the disks with LUKS2; absent for a plain pool. Requires disks, and cannot be changed. */
+  readonly encryption?: PoolEncryption
 }
 
 /** Free space of a pool at one time. */
@@ -47,7 +65,10 @@ export interface SpaceSample {
 export interface StoragePoolStatus {
   /** Lifecycle phase of the pool. */
   readonly phase: StoragePoolPhase
-  /** "Ready", and "Sound" for disk health. A pool that is not Sound takes no new replicas. */
+  /**
+   * "Ready", and "Sound" for disk health. A pool that is not Sound takes no new replicas.
+   * While an encrypted pool is locked, "Ready" has the reason "PoolLocked".
+   */
   readonly conditions: readonly Condition[]
   /** Bytes the pool has in total; 0 until the node reported it. */
   readonly totalBytes: number
@@ -82,6 +103,8 @@ export interface StoragePoolStatus {
   readonly earlierSpace?: readonly SpaceSample[]
   /** Maximum size of a new replica, in bytes. */
   readonly availableBytes?: number
+  /** When the recovery key of an encrypted pool was shown; absent until then. */
+  readonly recoveryKeyShownAt?: number
 }
 
 /** A storage pool on one node. Names are unique per node; a volume can select all pools of one name. */

@@ -1,4 +1,4 @@
-import type { StoragePool, StoragePoolKind } from '../../gen/model/index.ts'
+import type { PoolEncryption, StoragePool, StoragePoolKind } from '../../gen/model/index.ts'
 import { SOUND } from '../hardware/index.ts'
 
 /** Reason of `SOUND`: a disk is about to fail, or has. */
@@ -37,4 +37,25 @@ export function isThin(kind: StoragePoolKind): boolean {
 /** Whether the kind lives in a directory. */
 export function isFile(kind: StoragePoolKind): boolean {
   return kind === 'FILE' || kind === 'FILE_THIN'
+}
+
+/** Capability of agents that know encrypted pools. */
+export const LUKS_CAPABILITY = 'luks'
+/** Reason of the Ready condition while an encrypted pool is locked. */
+export const POOL_LOCKED = 'PoolLocked'
+
+/** Whether the pool's node has its disks, but has not unlocked them. */
+export function isLocked({ status }: StoragePool): boolean {
+  return status.conditions.some(({ reason }) => reason === POOL_LOCKED)
+}
+
+/** Whether the pool has a recovery key that nobody has retrieved. */
+export function hasUnsavedKey({ spec, status }: StoragePool): boolean {
+  const isShown = status.recoveryKeyShownAt !== undefined
+  return spec.encryption !== undefined && status.phase === 'Ready' && !isShown
+}
+
+/** "TPM", or "Tang" with the servers' URLs. */
+export function describeUnlocking({ tang, tpm }: PoolEncryption): string {
+  return tpm ? 'TPM' : `Tang (${tang.map(({ url }) => url).join(', ')})`
 }

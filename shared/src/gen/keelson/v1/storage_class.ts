@@ -121,7 +121,11 @@ export interface StorageClassSpec {
   /** File system a new volume gets: "ext4" or "xfs"; empty for none. */
   filesystem: string;
   /** Limits for each volume of the class while it is a VM's disk. Changes apply to running VMs. */
-  vmDiskLimits?: DiskLimits | undefined;
+  vmDiskLimits?:
+    | DiskLimits
+    | undefined;
+  /** Use only encrypted pools. It cannot be turned off while a volume uses the class. */
+  encrypted?: boolean | undefined;
 }
 
 /** I/O limits of one disk, for reads and writes together. */
@@ -359,6 +363,7 @@ function createBaseStorageClassSpec(): StorageClassSpec {
     replication: undefined,
     filesystem: "",
     vmDiskLimits: undefined,
+    encrypted: undefined,
   };
 }
 
@@ -394,6 +399,9 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
     }
     if (message.vmDiskLimits !== undefined) {
       DiskLimits.encode(message.vmDiskLimits, writer.uint32(74).fork()).join();
+    }
+    if (message.encrypted !== undefined) {
+      writer.uint32(80).bool(message.encrypted);
     }
     return writer;
   },
@@ -493,6 +501,14 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
             message.vmDiskLimits = DiskLimits.decode(reader, reader.uint32());
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.encrypted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -536,6 +552,7 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
         : isSet(object.vm_disk_limits)
         ? DiskLimits.fromJSON(object.vm_disk_limits)
         : undefined,
+      encrypted: isSet(object.encrypted) ? globalThis.Boolean(object.encrypted) : undefined,
     };
   },
 
@@ -568,6 +585,9 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
     if (message.vmDiskLimits !== undefined) {
       obj.vmDiskLimits = DiskLimits.toJSON(message.vmDiskLimits);
     }
+    if (message.encrypted !== undefined) {
+      obj.encrypted = message.encrypted;
+    }
     return obj;
   },
 
@@ -589,6 +609,7 @@ export const StorageClassSpec: MessageFns<StorageClassSpec> = {
     message.vmDiskLimits = (object.vmDiskLimits !== undefined && object.vmDiskLimits !== null)
       ? DiskLimits.fromPartial(object.vmDiskLimits)
       : undefined;
+    message.encrypted = object.encrypted ?? undefined;
     return message;
   },
 };

@@ -117,9 +117,9 @@ export function storagePoolKindToJSON(object: StoragePoolKind): string {
 export const StoragePoolPhase = {
   /** STORAGE_POOL_PHASE_UNSPECIFIED - Not set. */
   STORAGE_POOL_PHASE_UNSPECIFIED: 0,
-  /** STORAGE_POOL_PHASE_PENDING - The node has not prepared it yet. Next: Ready, Failed, Deleting. */
+  /** STORAGE_POOL_PHASE_PENDING - The node has not prepared or unlocked it yet. Next: Ready, Failed, Deleting. */
   STORAGE_POOL_PHASE_PENDING: 1,
-  /** STORAGE_POOL_PHASE_READY - In use. Next: Failed, Deleting. */
+  /** STORAGE_POOL_PHASE_READY - In use. Next: Pending, Failed, Deleting. */
   STORAGE_POOL_PHASE_READY: 2,
   /** STORAGE_POOL_PHASE_FAILED - The node reports an error, see conditions. Next: Ready, Deleting. */
   STORAGE_POOL_PHASE_FAILED: 3,
@@ -221,13 +221,34 @@ export interface StoragePoolSpec {
   wipe: boolean;
   /** Whether the pool is closed to new replicas. */
   cordoned: boolean;
+  /** Encrypts the disks with LUKS2; absent for a plain pool. Requires disks, and cannot be changed. */
+  encryption?: PoolEncryption | undefined;
+}
+
+/** How a node unlocks an encrypted pool. Set exactly one field. */
+export interface PoolEncryption {
+  /** Seal the key to the node's TPM 2.0. */
+  tpm: boolean;
+  /** Seal the key to up to three Tang servers, any one of which can unlock the pool. */
+  tang: TangServer[];
+}
+
+/** A Tang server. */
+export interface TangServer {
+  /** Its URL, such as "http://tang.example.com". */
+  url: string;
+  /** SHA-256 thumbprint of its signing key, as printed by tang-show-keys. */
+  thumbprint: string;
 }
 
 /** Observed state of a pool. */
 export interface StoragePoolStatus {
   /** Lifecycle phase of the pool. */
   phase: StoragePoolPhase;
-  /** "Ready", and "Sound" for disk health. A pool that is not Sound takes no new replicas. */
+  /**
+   * "Ready", and "Sound" for disk health. A pool that is not Sound takes no new replicas.
+   * While an encrypted pool is locked, "Ready" has the reason "PoolLocked".
+   */
   conditions: Condition[];
   /** Bytes the pool has in total; 0 until the node reported it. */
   totalBytes: bigint;
@@ -261,7 +282,11 @@ export interface StoragePoolStatus {
    */
   earlierSpace: SpaceSample[];
   /** Maximum size of a new replica, in bytes. */
-  availableBytes?: bigint | undefined;
+  availableBytes?:
+    | bigint
+    | undefined;
+  /** When the recovery key of an encrypted pool was shown; absent until then. */
+  recoveryKeyShownAt?: Date | undefined;
 }
 
 /** Free space of a pool at one time. */
@@ -430,6 +455,44 @@ export interface RestoreStoragePoolResponse {
   storagePool: StoragePool | undefined;
 }
 
+/** The pool whose recovery key to show. */
+export interface RevealRecoveryKeyRequest {
+  /** Resource name. */
+  name: string;
+  /** Its node; may be empty while only one node has a pool of the name. */
+  node: string;
+  /** Validate the request without contacting the node. */
+  dryRun: boolean;
+}
+
+/** A recovery key. */
+export interface RevealRecoveryKeyResponse {
+  /** The updated pool. */
+  storagePool:
+    | StoragePool
+    | undefined;
+  /** The LUKS passphrase of all disks of the pool; empty in a dry run. */
+  recoveryKey: string;
+}
+
+/** A pool to unlock. */
+export interface UnlockStoragePoolRequest {
+  /** Resource name. */
+  name: string;
+  /** Its node; may be empty while only one node has a pool of the name. */
+  node: string;
+  /** Validate the request without contacting the node. */
+  dryRun: boolean;
+  /** The pool's recovery key. It is passed to the node and not stored. */
+  recoveryKey: string;
+}
+
+/** The unlocked pool. */
+export interface UnlockStoragePoolResponse {
+  /** The pool, which becomes Ready with the node's next report. */
+  storagePool: StoragePool | undefined;
+}
+
 function createBaseStoragePool(): StoragePool {
   return { meta: undefined, spec: undefined, status: undefined };
 }
@@ -538,7 +601,16 @@ export const StoragePool: MessageFns<StoragePool> = {
 };
 
 function createBaseStoragePoolSpec(): StoragePoolSpec {
-  return { node: "", kind: 0, path: "", overcommitPercent: 0, disks: [], wipe: false, cordoned: false };
+  return {
+    node: "",
+    kind: 0,
+    path: "",
+    overcommitPercent: 0,
+    disks: [],
+    wipe: false,
+    cordoned: false,
+    encryption: undefined,
+  };
 }
 
 export const StoragePoolSpec: MessageFns<StoragePoolSpec> = {
@@ -563,6 +635,9 @@ export const StoragePoolSpec: MessageFns<StoragePoolSpec> = {
     }
     if (message.cordoned !== false) {
       writer.uint32(56).bool(message.cordoned);
+    }
+    if (message.encryption !== undefined) {
+      PoolEncryption.encode(message.encryption, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -636,6 +711,14 @@ export const StoragePoolSpec: MessageFns<StoragePoolSpec> = {
             message.cordoned = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.encryption = PoolEncryption.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -661,6 +744,7 @@ export const StoragePoolSpec: MessageFns<StoragePoolSpec> = {
       disks: globalThis.Array.isArray(object?.disks) ? object.disks.map((e: any) => globalThis.String(e)) : [],
       wipe: isSet(object.wipe) ? globalThis.Boolean(object.wipe) : false,
       cordoned: isSet(object.cordoned) ? globalThis.Boolean(object.cordoned) : false,
+      encryption: isSet(object.encryption) ? PoolEncryption.fromJSON(object.encryption) : undefined,
     };
   },
 
@@ -687,6 +771,9 @@ export const StoragePoolSpec: MessageFns<StoragePoolSpec> = {
     if (message.cordoned !== false) {
       obj.cordoned = message.cordoned;
     }
+    if (message.encryption !== undefined) {
+      obj.encryption = PoolEncryption.toJSON(message.encryption);
+    }
     return obj;
   },
 
@@ -702,6 +789,179 @@ export const StoragePoolSpec: MessageFns<StoragePoolSpec> = {
     message.disks = object.disks?.map((e) => e) || [];
     message.wipe = object.wipe ?? false;
     message.cordoned = object.cordoned ?? false;
+    message.encryption = (object.encryption !== undefined && object.encryption !== null)
+      ? PoolEncryption.fromPartial(object.encryption)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePoolEncryption(): PoolEncryption {
+  return { tpm: false, tang: [] };
+}
+
+export const PoolEncryption: MessageFns<PoolEncryption> = {
+  encode(message: PoolEncryption, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tpm !== false) {
+      writer.uint32(8).bool(message.tpm);
+    }
+    for (const v of message.tang) {
+      TangServer.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolEncryption {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolEncryption();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.tpm = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.tang.push(TangServer.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PoolEncryption {
+    return {
+      tpm: isSet(object.tpm) ? globalThis.Boolean(object.tpm) : false,
+      tang: globalThis.Array.isArray(object?.tang) ? object.tang.map((e: any) => TangServer.fromJSON(e)) : [],
+    };
+  },
+
+  toJSON(message: PoolEncryption): unknown {
+    const obj: any = {};
+    if (message.tpm !== false) {
+      obj.tpm = message.tpm;
+    }
+    if (message.tang?.length) {
+      obj.tang = message.tang.map((e) => TangServer.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<PoolEncryption>, I>>(base?: I): PoolEncryption {
+    return PoolEncryption.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PoolEncryption>, I>>(object: I): PoolEncryption {
+    const message = createBasePoolEncryption();
+    message.tpm = object.tpm ?? false;
+    message.tang = object.tang?.map((e) => TangServer.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseTangServer(): TangServer {
+  return { url: "", thumbprint: "" };
+}
+
+export const TangServer: MessageFns<TangServer> = {
+  encode(message: TangServer, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.url !== "") {
+      writer.uint32(10).string(message.url);
+    }
+    if (message.thumbprint !== "") {
+      writer.uint32(18).string(message.thumbprint);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TangServer {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTangServer();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.url = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.thumbprint = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): TangServer {
+    return {
+      url: isSet(object.url) ? globalThis.String(object.url) : "",
+      thumbprint: isSet(object.thumbprint) ? globalThis.String(object.thumbprint) : "",
+    };
+  },
+
+  toJSON(message: TangServer): unknown {
+    const obj: any = {};
+    if (message.url !== "") {
+      obj.url = message.url;
+    }
+    if (message.thumbprint !== "") {
+      obj.thumbprint = message.thumbprint;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<TangServer>, I>>(base?: I): TangServer {
+    return TangServer.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<TangServer>, I>>(object: I): TangServer {
+    const message = createBaseTangServer();
+    message.url = object.url ?? "";
+    message.thumbprint = object.thumbprint ?? "";
     return message;
   },
 };
@@ -722,6 +982,7 @@ function createBaseStoragePoolStatus(): StoragePoolStatus {
     unzeroed: false,
     earlierSpace: [],
     availableBytes: undefined,
+    recoveryKeyShownAt: undefined,
   };
 }
 
@@ -786,6 +1047,9 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
         throw new globalThis.Error("value provided for field message.availableBytes of type uint64 too large");
       }
       writer.uint32(112).uint64(message.availableBytes);
+    }
+    if (message.recoveryKeyShownAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.recoveryKeyShownAt), writer.uint32(122).fork()).join();
     }
     return writer;
   },
@@ -915,6 +1179,14 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
             message.availableBytes = reader.uint64() as bigint;
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.recoveryKeyShownAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -981,6 +1253,11 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
         : isSet(object.available_bytes)
         ? BigInt(object.available_bytes)
         : undefined,
+      recoveryKeyShownAt: isSet(object.recoveryKeyShownAt)
+        ? fromJsonTimestamp(object.recoveryKeyShownAt)
+        : isSet(object.recovery_key_shown_at)
+        ? fromJsonTimestamp(object.recovery_key_shown_at)
+        : undefined,
     };
   },
 
@@ -1028,6 +1305,9 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
     if (message.availableBytes !== undefined) {
       obj.availableBytes = message.availableBytes.toString();
     }
+    if (message.recoveryKeyShownAt !== undefined) {
+      obj.recoveryKeyShownAt = message.recoveryKeyShownAt.toISOString();
+    }
     return obj;
   },
 
@@ -1060,6 +1340,7 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
     message.availableBytes = (object.availableBytes !== undefined && object.availableBytes !== null)
       ? BigInt(object.availableBytes)
       : undefined;
+    message.recoveryKeyShownAt = object.recoveryKeyShownAt ?? undefined;
     return message;
   },
 };
@@ -2774,6 +3055,406 @@ export const RestoreStoragePoolResponse: MessageFns<RestoreStoragePoolResponse> 
   },
 };
 
+function createBaseRevealRecoveryKeyRequest(): RevealRecoveryKeyRequest {
+  return { name: "", node: "", dryRun: false };
+}
+
+export const RevealRecoveryKeyRequest: MessageFns<RevealRecoveryKeyRequest> = {
+  encode(message: RevealRecoveryKeyRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.node !== "") {
+      writer.uint32(18).string(message.node);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(24).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RevealRecoveryKeyRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRevealRecoveryKeyRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RevealRecoveryKeyRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: RevealRecoveryKeyRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<RevealRecoveryKeyRequest>, I>>(base?: I): RevealRecoveryKeyRequest {
+    return RevealRecoveryKeyRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RevealRecoveryKeyRequest>, I>>(object: I): RevealRecoveryKeyRequest {
+    const message = createBaseRevealRecoveryKeyRequest();
+    message.name = object.name ?? "";
+    message.node = object.node ?? "";
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseRevealRecoveryKeyResponse(): RevealRecoveryKeyResponse {
+  return { storagePool: undefined, recoveryKey: "" };
+}
+
+export const RevealRecoveryKeyResponse: MessageFns<RevealRecoveryKeyResponse> = {
+  encode(message: RevealRecoveryKeyResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.storagePool !== undefined) {
+      StoragePool.encode(message.storagePool, writer.uint32(10).fork()).join();
+    }
+    if (message.recoveryKey !== "") {
+      writer.uint32(18).string(message.recoveryKey);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RevealRecoveryKeyResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRevealRecoveryKeyResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.storagePool = StoragePool.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.recoveryKey = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RevealRecoveryKeyResponse {
+    return {
+      storagePool: isSet(object.storagePool)
+        ? StoragePool.fromJSON(object.storagePool)
+        : isSet(object.storage_pool)
+        ? StoragePool.fromJSON(object.storage_pool)
+        : undefined,
+      recoveryKey: isSet(object.recoveryKey)
+        ? globalThis.String(object.recoveryKey)
+        : isSet(object.recovery_key)
+        ? globalThis.String(object.recovery_key)
+        : "",
+    };
+  },
+
+  toJSON(message: RevealRecoveryKeyResponse): unknown {
+    const obj: any = {};
+    if (message.storagePool !== undefined) {
+      obj.storagePool = StoragePool.toJSON(message.storagePool);
+    }
+    if (message.recoveryKey !== "") {
+      obj.recoveryKey = message.recoveryKey;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<RevealRecoveryKeyResponse>, I>>(base?: I): RevealRecoveryKeyResponse {
+    return RevealRecoveryKeyResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RevealRecoveryKeyResponse>, I>>(object: I): RevealRecoveryKeyResponse {
+    const message = createBaseRevealRecoveryKeyResponse();
+    message.storagePool = (object.storagePool !== undefined && object.storagePool !== null)
+      ? StoragePool.fromPartial(object.storagePool)
+      : undefined;
+    message.recoveryKey = object.recoveryKey ?? "";
+    return message;
+  },
+};
+
+function createBaseUnlockStoragePoolRequest(): UnlockStoragePoolRequest {
+  return { name: "", node: "", dryRun: false, recoveryKey: "" };
+}
+
+export const UnlockStoragePoolRequest: MessageFns<UnlockStoragePoolRequest> = {
+  encode(message: UnlockStoragePoolRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.node !== "") {
+      writer.uint32(18).string(message.node);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.recoveryKey !== "") {
+      writer.uint32(34).string(message.recoveryKey);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnlockStoragePoolRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnlockStoragePoolRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.recoveryKey = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UnlockStoragePoolRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      recoveryKey: isSet(object.recoveryKey)
+        ? globalThis.String(object.recoveryKey)
+        : isSet(object.recovery_key)
+        ? globalThis.String(object.recovery_key)
+        : "",
+    };
+  },
+
+  toJSON(message: UnlockStoragePoolRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.recoveryKey !== "") {
+      obj.recoveryKey = message.recoveryKey;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<UnlockStoragePoolRequest>, I>>(base?: I): UnlockStoragePoolRequest {
+    return UnlockStoragePoolRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UnlockStoragePoolRequest>, I>>(object: I): UnlockStoragePoolRequest {
+    const message = createBaseUnlockStoragePoolRequest();
+    message.name = object.name ?? "";
+    message.node = object.node ?? "";
+    message.dryRun = object.dryRun ?? false;
+    message.recoveryKey = object.recoveryKey ?? "";
+    return message;
+  },
+};
+
+function createBaseUnlockStoragePoolResponse(): UnlockStoragePoolResponse {
+  return { storagePool: undefined };
+}
+
+export const UnlockStoragePoolResponse: MessageFns<UnlockStoragePoolResponse> = {
+  encode(message: UnlockStoragePoolResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.storagePool !== undefined) {
+      StoragePool.encode(message.storagePool, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnlockStoragePoolResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnlockStoragePoolResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.storagePool = StoragePool.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UnlockStoragePoolResponse {
+    return {
+      storagePool: isSet(object.storagePool)
+        ? StoragePool.fromJSON(object.storagePool)
+        : isSet(object.storage_pool)
+        ? StoragePool.fromJSON(object.storage_pool)
+        : undefined,
+    };
+  },
+
+  toJSON(message: UnlockStoragePoolResponse): unknown {
+    const obj: any = {};
+    if (message.storagePool !== undefined) {
+      obj.storagePool = StoragePool.toJSON(message.storagePool);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<UnlockStoragePoolResponse>, I>>(base?: I): UnlockStoragePoolResponse {
+    return UnlockStoragePoolResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UnlockStoragePoolResponse>, I>>(object: I): UnlockStoragePoolResponse {
+    const message = createBaseUnlockStoragePoolResponse();
+    message.storagePool = (object.storagePool !== undefined && object.storagePool !== null)
+      ? StoragePool.fromPartial(object.storagePool)
+      : undefined;
+    return message;
+  },
+};
+
 /** Pools: create, list, watch, open again, delete. */
 export type StoragePoolServiceService = typeof StoragePoolServiceService;
 export const StoragePoolServiceService = {
@@ -2837,6 +3518,36 @@ export const StoragePoolServiceService = {
       Buffer.from(RestoreStoragePoolResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RestoreStoragePoolResponse => RestoreStoragePoolResponse.decode(value),
   },
+  /**
+   * Returns the recovery key of an encrypted pool, once. FAILED_PRECONDITION if it has been shown
+   * before, the pool is not Ready, or the node cannot unseal the key.
+   */
+  revealRecoveryKey: {
+    path: "/keelson.v1.StoragePoolService/RevealRecoveryKey" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RevealRecoveryKeyRequest): Buffer =>
+      Buffer.from(RevealRecoveryKeyRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RevealRecoveryKeyRequest => RevealRecoveryKeyRequest.decode(value),
+    responseSerialize: (value: RevealRecoveryKeyResponse): Buffer =>
+      Buffer.from(RevealRecoveryKeyResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RevealRecoveryKeyResponse => RevealRecoveryKeyResponse.decode(value),
+  },
+  /**
+   * Unlocks an encrypted pool until its node reboots. FAILED_PRECONDITION if the pool is not
+   * locked or the key is wrong.
+   */
+  unlockStoragePool: {
+    path: "/keelson.v1.StoragePoolService/UnlockStoragePool" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: UnlockStoragePoolRequest): Buffer =>
+      Buffer.from(UnlockStoragePoolRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): UnlockStoragePoolRequest => UnlockStoragePoolRequest.decode(value),
+    responseSerialize: (value: UnlockStoragePoolResponse): Buffer =>
+      Buffer.from(UnlockStoragePoolResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): UnlockStoragePoolResponse => UnlockStoragePoolResponse.decode(value),
+  },
   /** Deletes a pool; FAILED_PRECONDITION while it holds replicas or snapshots. */
   deleteStoragePool: {
     path: "/keelson.v1.StoragePoolService/DeleteStoragePool" as const,
@@ -2862,6 +3573,16 @@ export interface StoragePoolServiceServer extends UntypedServiceImplementation {
   watchStoragePools: handleServerStreamingCall<WatchStoragePoolsRequest, WatchStoragePoolsResponse>;
   /** Lets new volumes into a pool again, and ends its drain. */
   restoreStoragePool: handleUnaryCall<RestoreStoragePoolRequest, RestoreStoragePoolResponse>;
+  /**
+   * Returns the recovery key of an encrypted pool, once. FAILED_PRECONDITION if it has been shown
+   * before, the pool is not Ready, or the node cannot unseal the key.
+   */
+  revealRecoveryKey: handleUnaryCall<RevealRecoveryKeyRequest, RevealRecoveryKeyResponse>;
+  /**
+   * Unlocks an encrypted pool until its node reboots. FAILED_PRECONDITION if the pool is not
+   * locked or the key is wrong.
+   */
+  unlockStoragePool: handleUnaryCall<UnlockStoragePoolRequest, UnlockStoragePoolResponse>;
   /** Deletes a pool; FAILED_PRECONDITION while it holds replicas or snapshots. */
   deleteStoragePool: handleUnaryCall<DeleteStoragePoolRequest, DeleteStoragePoolResponse>;
 }
@@ -2940,6 +3661,44 @@ export interface StoragePoolServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RestoreStoragePoolResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Returns the recovery key of an encrypted pool, once. FAILED_PRECONDITION if it has been shown
+   * before, the pool is not Ready, or the node cannot unseal the key.
+   */
+  revealRecoveryKey(
+    request: RevealRecoveryKeyRequest,
+    callback: (error: ServiceError | null, response: RevealRecoveryKeyResponse) => void,
+  ): ClientUnaryCall;
+  revealRecoveryKey(
+    request: RevealRecoveryKeyRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RevealRecoveryKeyResponse) => void,
+  ): ClientUnaryCall;
+  revealRecoveryKey(
+    request: RevealRecoveryKeyRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RevealRecoveryKeyResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Unlocks an encrypted pool until its node reboots. FAILED_PRECONDITION if the pool is not
+   * locked or the key is wrong.
+   */
+  unlockStoragePool(
+    request: UnlockStoragePoolRequest,
+    callback: (error: ServiceError | null, response: UnlockStoragePoolResponse) => void,
+  ): ClientUnaryCall;
+  unlockStoragePool(
+    request: UnlockStoragePoolRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: UnlockStoragePoolResponse) => void,
+  ): ClientUnaryCall;
+  unlockStoragePool(
+    request: UnlockStoragePoolRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: UnlockStoragePoolResponse) => void,
   ): ClientUnaryCall;
   /** Deletes a pool; FAILED_PRECONDITION while it holds replicas or snapshots. */
   deleteStoragePool(

@@ -1,0 +1,56 @@
+/** Seals a pool's key to the TPM or to Tang servers. Keys pass only through stdin and stdout. */
+import { randomBytes } from 'node:crypto'
+import { KeelsonError } from '@keelson/shared/errors'
+import { type CommandRunner, requireTool } from '@keelson/shared/exec'
+import { describeUnlocking, type PoolEncryption } from '@keelson/shared/model'
+
+/** clevis sets no timeout of its own for a Tang server that drops packets. */
+const TIMEOUT_MS = 60_000
+
+/** Generates a 256-bit key, and returns it sealed as a compact JWE. */
+export async function createSealedKey(
+  runner: CommandRunner,
+  encryption: PoolEncryption,
+  signal?: AbortSignal,
+): Promise<string> {
+  const input = Array.from({ length: 8 }, () => randomBytes(4).toString('hex')).join('-')
+  const [pin, config] = pinOf(encryption)
+  const args = ['encrypt', pin, JSON.stringify(config)]
+  try {
+    if (encryption.tpm) await requireTool('clevis-encrypt-tpm2')
+    const result = await runner.run({ file: 'clevis', args, input, timeoutMs: TIMEOUT_MS, signal })
+    return result.stdout.trim()
+  } catch (cause) {
+    const hint = encryption.tpm ? 'the node needs a TPM 2.0' : 'check the URL and the thumbprint'
+    throw failure(`cannot seal the key to ${describeUnlocking(encryption)}`, cause, hint)
+  }
+}
+
+/** Returns the key in a JWE. Raises UNAVAILABLE if the TPM or Tang does not release it. */
+export async function unsealKey(
+  runner: CommandRunner,
+  sealedKey: string,
+  signal?: AbortSignal,
+): Promise<string> {
+  const command = { file: 'clevis', args: ['decrypt'], input: sealedKey, timeoutMs: TIMEOUT_MS }
+  try {
+    return (await runner.run({ ...command, signal })).stdout
+  } catch (cause) {
+    throw failure('cannot unseal the key', cause)
+  }
+}
+
+function pinOf({ tang, tpm }: PoolEncryption): readonly [pin: string, config: object] {
+  if (tpm) return ['tpm2', {}]
+  const servers = tang.map(({ thumbprint, url }) => ({ url, thp: thumbprint }))
+  if (servers.length === 1) return ['tang', servers[0]!]
+  return ['sss', { t: 1, pins: { tang: servers } }]
+}
+
+/** Reports show only the message of a cause, so it must include what clevis printed. */
+function failure(problem: string, cause: unknown, ...details: string[]): KeelsonError {
+  const error = KeelsonError.from(cause)
+  const printed = error.details.filter((line) => !line.startsWith('command: '))
+  const message = `${problem}: ${printed.join(' ') || error.message}`
+  return new KeelsonError('UNAVAILABLE', message, { details })
+}

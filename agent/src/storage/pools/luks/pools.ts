@@ -1,0 +1,151 @@
+/**
+ * Puts LUKS2 below the pools of another driver, which sees only the decrypted devices. That driver
+ * is not asked about a locked pool, because it would report the pool as vanished.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import { requireTool } from '@keelson/shared/exec'
+import type { PoolEncryption } from '@keelson/shared/model'
+import { vanishedPool } from '../checks.ts'
+import { checkDisksFree } from '../disk-check.ts'
+import type {
+  CallOptions,
+  PoolConfig,
+  PoolInventory,
+  PoolState,
+  RemovePoolOptions,
+  StorageDriver,
+} from '../driver.ts'
+import { type DriverContext, type DriverOptions, driverContext } from '../driver-base.ts'
+import { describeAddedDisks } from '../pool-disks.ts'
+import { readPoolRecord } from '../pool-record.ts'
+import { createSealedKey, unsealKey } from './clevis.ts'
+import { mappingOf, openDisk } from './cryptsetup.ts'
+import { addMember, disksToAdd, eraseMember, findEmpty, findLocked } from './members.ts'
+import { deleteRecord, type LuksRecord, loadRecord, saveRecord } from './record.ts'
+
+interface LuksContext extends DriverContext {
+  readonly inner: StorageDriver
+}
+
+/** Pools without `encryption` go straight to `inner`. */
+export function withEncryption(inner: StorageDriver, options: DriverOptions): StorageDriver {
+  const context: LuksContext = { ...driverContext(options), inner }
+  return {
+    ...inner,
+    preparePool: (pool, call = {}) =>
+      pool.encryption
+        ? preparePool(context, pool, pool.encryption, call)
+        : inner.preparePool(pool, call),
+    listPool: (pool, call = {}) =>
+      pool.encryption ? listPool(context, pool, call) : inner.listPool(pool, call),
+    removePool: (pool, call = {}) =>
+      pool.encryption ? removePool(context, pool, call) : inner.removePool(pool, call),
+  }
+}
+
+async function preparePool(
+  context: LuksContext,
+  pool: PoolConfig,
+  encryption: PoolEncryption,
+  call: CallOptions,
+): Promise<PoolState> {
+  const { inner, runner } = context
+  let record =
+    (await loadRecord(context, pool)) ?? (await createRecord(context, pool, encryption, call))
+  await unlock(context, pool, record, call)
+  const added = disksToAdd(pool, record)
+  if (added.length > 0) {
+    // An existing pool must work even if its new disks cannot be added.
+    if (!record.initialDisks) await inner.preparePool(decrypted(pool, record), call)
+    const key = await unsealKey(runner, record.sealedKey, call.signal)
+    for (const disk of added) {
+      call.signal?.throwIfAborted()
+      record = await addMember(context, pool, record, { disk, key })
+    }
+  }
+  const state = await inner.preparePool(decrypted(pool, record), call)
+  await saveRecord(context, pool, { ...record, initialDisks: undefined })
+  return state
+}
+
+/** Checks all disks and seals the key before any disk is written. */
+async function createRecord(
+  context: LuksContext,
+  pool: PoolConfig,
+  encryption: PoolEncryption,
+  { signal }: CallOptions,
+): Promise<LuksRecord> {
+  const { disks = [], wipe = false } = pool
+  if (await readPoolRecord(context.stateDirectory, pool)) throw vanishedPool(pool)
+  if (disks.length === 0)
+    throw new KeelsonError('INVALID_ARGUMENT', `encrypted pool ${pool.name} has no disks`)
+  await requireTool('cryptsetup')
+  await requireTool('clevis')
+  await checkDisksFree(context.runner, disks, { wipe, signal })
+  const sealedKey = await createSealedKey(context.runner, encryption, signal)
+  return saveRecord(context, pool, { sealedKey, members: [], initialDisks: disks })
+}
+
+async function unlock(
+  { runner }: LuksContext,
+  pool: PoolConfig,
+  record: LuksRecord,
+  { signal }: CallOptions,
+): Promise<void> {
+  const locked = await findLocked(runner, record)
+  if (locked.length === 0) return
+  try {
+    const key = await unsealKey(runner, record.sealedKey, signal)
+    for (const { disk, uuid } of locked) await openDisk(runner, disk, uuid, key)
+  } catch (cause) {
+    throw lockedPool(pool, cause)
+  }
+}
+
+async function listPool(
+  context: LuksContext,
+  pool: PoolConfig,
+  call: CallOptions,
+): Promise<PoolInventory> {
+  const record = await loadRecord(context, pool)
+  if (!record) throw vanishedPool(pool)
+  if ((await findLocked(context.runner, record)).length > 0) throw lockedPool(pool)
+  // No volume may exist while the disks can still be wiped.
+  if (record.initialDisks)
+    throw new KeelsonError('FAILED_PRECONDITION', `pool ${pool.name} is still being created`)
+  const inventory = await context.inner.listPool(decrypted(pool, record), call)
+  const repair = describeAddedDisks(disksToAdd(pool, record))
+  return repair ? { ...inventory, state: { ...inventory.state, repair } } : inventory
+}
+
+/** With `lost`, a pool that stays locked is forgotten, and its disks are left as they are. */
+async function removePool(
+  context: LuksContext,
+  pool: PoolConfig,
+  call: RemovePoolOptions,
+): Promise<void> {
+  let record = await loadRecord(context, pool)
+  if (!record) return context.inner.removePool({ ...pool, disks: [] }, call)
+  if (!record.isErasing) {
+    await unlock(context, pool, record, call).catch((error: unknown) => {
+      if (!call.lost) throw error
+    })
+    await context.inner.removePool(decrypted(pool, record), call)
+    const members = await findEmpty(context.runner, record)
+    record = await saveRecord(context, pool, { ...record, members, isErasing: true })
+  }
+  for (const member of record.members) await eraseMember(context, member)
+  await deleteRecord(context, pool)
+}
+
+/** New mappings are wiped: they decrypt to noise, which can look like a signature. */
+function decrypted(pool: PoolConfig, { initialDisks, members }: LuksRecord): PoolConfig {
+  const disks = members.map(({ uuid }) => mappingOf(uuid))
+  return { ...pool, disks, wipe: initialDisks !== undefined }
+}
+
+function lockedPool({ name }: PoolConfig, cause?: unknown): KeelsonError {
+  const details = cause instanceof KeelsonError ? cause.details : []
+  const options = { reason: 'locked', cause, details } as const
+  return new KeelsonError('UNAVAILABLE', `pool ${name} is locked`, options)
+}

@@ -1,0 +1,69 @@
+/** The node's record of an encrypted pool. It decides which disks may be formatted. */
+import { mkdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { writeFileDurably } from '@keelson/shared/exec'
+import type { PoolConfig } from '../driver.ts'
+import type { DriverContext } from '../driver-base.ts'
+import { attempt } from '../errno.ts'
+import { readJsonFile } from '../pool-record.ts'
+import { readHeader, readToken } from './cryptsetup.ts'
+
+/** An encrypted disk. */
+export interface Member {
+  /** Its path in the pool's spec. */
+  readonly disk: string
+  readonly uuid: string
+}
+
+/** The state of a pool's encryption. */
+export interface LuksRecord {
+  /** The key of all members, as a clevis JWE. */
+  readonly sealedKey: string
+  /** Disks that may hold data. They are never formatted again, even if they look empty. */
+  readonly members: readonly Member[]
+  /** A disk that is being formatted and holds no data yet. */
+  readonly formatting?: Member | undefined
+  /** The disks that the pool was requested with, until its creation is complete. */
+  readonly initialDisks?: readonly string[] | undefined
+  /** The pool is gone, and its members are being erased. */
+  readonly isErasing?: boolean
+}
+
+/** Falls back on the disks' headers if the record is lost. Undefined for a new pool. */
+export async function loadRecord(
+  context: DriverContext,
+  pool: PoolConfig,
+): Promise<LuksRecord | undefined> {
+  const stored = await readJsonFile<LuksRecord>(pathOf(context, pool))
+  if (stored) return stored
+  const members: Member[] = []
+  for (const disk of pool.disks ?? []) {
+    const header = await readHeader(context.runner, disk)
+    if (header?.label === pool.uid) members.push({ disk, uuid: header.uuid })
+  }
+  const [first] = members
+  return first && { members, sealedKey: await readToken(context.runner, first.disk) }
+}
+
+/** Stores the record durably, and returns it. */
+export async function saveRecord(
+  context: DriverContext,
+  pool: PoolConfig,
+  record: LuksRecord,
+): Promise<LuksRecord> {
+  await attempt(`record the encryption of pool ${pool.name}`, async () => {
+    await mkdir(context.stateDirectory, { recursive: true, mode: 0o700 })
+    await writeFileDurably(pathOf(context, pool), `${JSON.stringify(record)}\n`)
+  })
+  context.step('encryption recorded')
+  return record
+}
+
+/** Deletes the record, if there is one. */
+export async function deleteRecord(context: DriverContext, pool: PoolConfig): Promise<void> {
+  await rm(pathOf(context, pool), { force: true })
+}
+
+function pathOf({ stateDirectory }: DriverContext, { uid }: PoolConfig): string {
+  return join(stateDirectory, `luks-${uid}.json`)
+}

@@ -1,0 +1,41 @@
+/** For lab tests: the real LUKS and LVM drivers, interrupted after each of their steps. */
+import { existsSync, readFileSync } from 'node:fs'
+import { createLocalRunner } from '@keelson/shared/exec'
+import type { PoolConfig } from '../driver.ts'
+import { createLvmStorage } from '../lvm/index.ts'
+import { withEncryption } from './pools.ts'
+
+/** A call to repeat until it completes. */
+export interface InterruptedCall {
+  readonly method: 'preparePool' | 'removePool'
+  readonly pool: PoolConfig
+  readonly stateDirectory: string
+}
+
+/** Crashes once at every step, with a new driver each time. Returns the steps in order. */
+export async function crashAtEveryStep(call: InterruptedCall): Promise<string[]> {
+  const { method, pool, stateDirectory } = call
+  const recordPath = `${stateDirectory}/luks-${pool.uid}.json`
+  const crashes = new Map<string, string>()
+
+  function onStep(step: string): void {
+    const record = existsSync(recordPath) ? JSON.parse(readFileSync(recordPath, 'utf8')) : {}
+    // The same steps come again for each disk.
+    const position = `${step} ${record.members?.length} ${Object.keys(record).sort()}`
+    if (crashes.has(position)) return
+    crashes.set(position, step)
+    throw new Error(`crashed after: ${step}`)
+  }
+
+  const runner = createLocalRunner()
+  const options = { runner, stateDirectory, deviceDirectory: '/run/luks-test', onStep }
+  for (;;) {
+    const before = crashes.size
+    try {
+      await withEncryption(createLvmStorage(options), options)[method](pool)
+      return [...crashes.values()]
+    } catch (error) {
+      if (crashes.size === before) throw error
+    }
+  }
+}

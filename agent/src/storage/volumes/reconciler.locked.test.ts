@@ -1,0 +1,40 @@
+import { KeelsonError } from '@keelson/shared/errors'
+import { expect, it } from 'vitest'
+import { desiredPool, desiredReplica, desiredSnapshot, document } from './fixture.ts'
+import { HOUR_MS, setup } from './reconciler-fixture.ts'
+
+it('reports nothing in a locked pool as failed, and keeps trying to unlock it', async () => {
+  const encrypted = { path: '/srv/p1', disks: ['/dev/sdb'], encryption: { tpm: true, tang: [] } }
+  const first = setup(
+    document({
+      pools: [desiredPool('p1', { path: '', encrypted })],
+      replicas: [desiredReplica('v1')],
+      snapshots: [desiredSnapshot('s1')],
+    }),
+  )
+  await first.clock.advance(1_000)
+  await first.reconciler.stop()
+  expect([...first.disk.pools.keys()]).toEqual(['/srv/p1'])
+
+  let isTangUp = false
+  let isLocked = true
+  const rebooted = setup(undefined, {
+    disk: first.disk,
+    ledger: first.ledger,
+    before({ method }) {
+      if (method === 'preparePool' && isTangUp) isLocked = false
+      if (isLocked) throw new KeelsonError('UNAVAILABLE', 'it is locked', { reason: 'locked' })
+    },
+  })
+  const phases = () =>
+    [rebooted.pool(), rebooted.replica('v1'), rebooted.snapshot('s1')].map((item) => item?.phase)
+  await rebooted.clock.advance(HOUR_MS)
+  expect(phases()).toEqual(['Pending', 'Pending', 'Pending'])
+  expect(rebooted.pool()).toMatchObject({ locked: true, message: 'it is locked' })
+
+  isTangUp = true
+  await rebooted.clock.advance(120_000)
+  expect(phases()).toEqual(['Ready', 'Ready', 'Ready'])
+  expect(rebooted.pool()?.locked).toBeUndefined()
+  await rebooted.reconciler.stop()
+})
