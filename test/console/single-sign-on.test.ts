@@ -47,7 +47,7 @@ it('returns to the requested page, and signs in again after a revocation', async
   await authenticate(page, 'ada')
   const session = page.getByRole('row', { name: 'single sign-on session' }).locator('code')
   const id = (await session.textContent())!
-  await page.getByText('Users sign in').waitFor()
+  await page.getByText(provider.issuer).waitFor()
   expect(page.url()).toBe(`${programs.origin}/#/tokens`)
   await programs.keelson('cluster', 'token', 'delete', id)
   await press(page, 'Continue with single sign-on')

@@ -19,6 +19,12 @@ function typeOf({ oidcSubject, parentId }: UserToken): string {
   return oidcSubject ? 'single sign-on session' : 'token'
 }
 
+const TENANT_GROUPS: readonly OidcGroup[] = [
+  { name: 'tenant-<name>-admin, -super-admin', role: 'admin', tenant: '<name>' },
+  { name: 'tenant-<name>-use', role: 'operator', tenant: '<name>' },
+  { name: 'tenant-<name>-view', role: 'viewer', tenant: '<name>' },
+]
+
 const GROUP_COLUMNS: readonly Column<OidcGroup>[] = [
   ['Group', ({ name }) => name, 'strong'],
   ['Role', ({ role }) => role],
@@ -72,13 +78,7 @@ function Provider({ settings }: { readonly settings: OidcSettings | undefined })
       </p>
     )
   return (
-    <>
-      <p>
-        Users sign in at <code>{settings.issuer}</code>. These groups grant access, as do tenant
-        groups such as <code>tenant-shop-admin</code>.
-      </p>
-      <Table caption="Groups" columns={GROUP_COLUMNS} rows={settings.groups} empty="None." />
-    </>
+    <Table caption="Groups" columns={GROUP_COLUMNS} rows={[...settings.groups, ...TENANT_GROUPS]} />
   )
 }
 
@@ -123,7 +123,7 @@ export function Tokens(): JSX.Element {
         </Section>
       </div>
       <div class="grid">
-        <Section title="Single sign-on">
+        <Section title="Single sign-on" note={oidc.value?.settings?.issuer}>
           <Answered of={oidc}>{({ settings }) => <Provider settings={settings} />}</Answered>
         </Section>
       </div>
