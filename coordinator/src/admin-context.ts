@@ -2,28 +2,32 @@
  * The admin CLI context that `--cli-context` asks for. Its token's secret is derived from the CA
  * key and the token's random ID, so that a standby, which cannot create tokens, can write it too.
  */
-import { createHmac } from 'node:crypto'
-import {
-  type Authority,
-  createUserToken,
-  formatUserToken,
-  hashSecret,
-  type IssuedToken,
-} from '@keelson/shared/pki'
+import { createUserToken } from '@keelson/shared/pki'
 import { sleep } from '@keelson/shared/runtime'
 import type { Term } from './api/index.ts'
-import { type CliContext, createContext, readContextToken, writeContext } from './config/index.ts'
+import {
+  type Authorities,
+  deriveAdminToken,
+  findDerivedToken,
+  type Keyring,
+} from './authority/index.ts'
+import {
+  type CliContext,
+  createContext,
+  readContextToken,
+  updateContextAuthority,
+  writeContext,
+} from './config/index.ts'
 import { createUserTokenCommand } from './kinds/index.ts'
 import type { CoordinatorParts } from './parts.ts'
 import type { Recall } from './recalled.ts'
 import { addressOf } from './server-identity.ts'
-import type { StateView } from './state/index.ts'
 import { authenticate } from './users.ts'
 
 const STANDBY_INTERVAL_MS = 500
 
 interface Listener {
-  readonly authority: Authority
+  readonly keyring: Keyring
   readonly port: number
 }
 
@@ -37,6 +41,7 @@ export async function offerContext(
   const { cliContext } = options
   if (cliContext === '') return
   const { admission, pipeline } = term
+  await listener.keyring.refresh(pipeline)
   let token = await readContextToken(cliContext)
   try {
     if (token !== undefined) authenticate(term, clock, token)
@@ -45,7 +50,7 @@ export async function offerContext(
     token = undefined
   }
   if (token === undefined) {
-    const issued = deriveToken(pipeline.state, createUserToken(rng).id)
+    const issued = deriveAdminToken(pipeline.state.authority.get('ca')!, createUserToken(rng).id)
     await pipeline.submit(
       createUserTokenCommand(admission, 'controller/start', issued, {
         user: 'admin',
@@ -84,29 +89,29 @@ export async function offerContextAsStandby(
   }
 }
 
-function deriveToken(state: StateView, id: string): IssuedToken {
-  const key = state.authority.get('ca')!.privateKeyPem
-  const secret = createHmac('sha256', key).update(`admin context\n${id}`).digest('hex')
-  return { id, text: formatUserToken({ id, secret }), secretHash: hashSecret(secret) }
-}
-
-function findDerivedToken(state: StateView): string | undefined {
-  for (const { id, secretSha256, user } of state.userTokens.values()) {
-    if (user !== 'admin') continue
-    const derived = deriveToken(state, id)
-    if (derived.secretHash === secretSha256) return derived.text
-  }
-  return undefined
+/** Keeps the CAs of an existing context current, including rotations that it missed while down. */
+export async function followBundle(
+  keyring: Keyring,
+  { log, options: { cliContext } }: CoordinatorParts,
+): Promise<void> {
+  if (cliContext === '') return
+  const update = ({ bundlePem }: Authorities) =>
+    updateContextAuthority(cliContext, bundlePem).catch((err) =>
+      log.warn({ err }, 'cannot update the CA certificates in the CLI context'),
+    )
+  keyring.onNewBundle(update)
+  const { next, rotated } = keyring.current().record
+  if (next ?? rotated) await update(keyring.current())
 }
 
 function contextOf(
   token: string,
   { options }: CoordinatorParts,
-  { authority, port }: Listener,
+  { keyring, port }: Listener,
 ): CliContext {
   return {
     servers: options.servers.length > 0 ? options.servers : [addressOf(options, port, '127.0.0.1')],
-    authority: authority.certificatePem,
+    authority: keyring.current().bundlePem,
     token,
   }
 }

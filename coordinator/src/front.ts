@@ -4,9 +4,16 @@ import { fileURLToPath } from 'node:url'
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { REVISION_HEADER } from '@keelson/shared/grpc'
 import { readPages } from '@keelson/shared/http'
-import { type Authority, loadAuthority, validityOf } from '@keelson/shared/pki'
+import { followBundle } from './admin-context.ts'
 import { type Health, serveApi } from './api/index.ts'
 import type { Ask } from './aside/index.ts'
+import {
+  createClientTrust,
+  createNodeSessions,
+  type Keyring,
+  openKeyring,
+} from './authority/index.ts'
+import { startAuthorityLoop } from './authority-loop.ts'
 import { browserCertificate } from './browser-certificate.ts'
 import { type DataDirectory, readProfileLibrary } from './config/index.ts'
 import { listenerOf, type TermFor, takesRecalled } from './listener.ts'
@@ -26,9 +33,7 @@ import type { StateView } from './state/index.ts'
 import { openUploads } from './uploads/index.ts'
 import { authenticate, authenticateForAll } from './users.ts'
 
-/**
- * Renewed after two thirds; a host that was down over a long weekend still comes back by itself.
- */
+/** Agents renew daily, and can also renew an expired certificate. */
 const AGENT_CERTIFICATE_VALID_FOR_MS = 7 * 24 * 3600 * 1000
 const STOP_GRACE_MS = 2_000
 /** Hardware profiles that come with this program. */
@@ -39,7 +44,7 @@ const CONSOLE = new URL('../../dist/console/', import.meta.url)
 
 /** The open ports of a coordinator. */
 export interface Front {
-  readonly authority: Authority
+  readonly keyring: Keyring
   readonly health: Health
   readonly port: number
   /** Notes how long the start took, for those who ask. */
@@ -66,11 +71,15 @@ export async function openFront(
   const keys = state.authority.get('ca')
   assert(clusterId && keys, 'a term has a cluster and its authority')
   await checkOwner(data, clusterId)
-  const authority = await loadAuthority(keys, { clock, rng })
-  const caExpiresAt = validityOf(authority.certificatePem).notAfter
-  const identity = await serverIdentity(authority, options, parts)
+  const keyring = await openKeyring(keys, { clock, rng })
+  const caExpiresAt = () => keyring.current().expiresAt
+  const clientTrust = createClientTrust()
+  const nodeSessions = createNodeSessions()
+  const identity = await serverIdentity(keyring, options, parts)
+  await followBundle(keyring, parts)
+  const trust = { certificates: identity.source, clientTrust, keyring }
   let among: Among | undefined
-  const server = listenerOf(parts, identity.source, termFor, {
+  const server = listenerOf(parts, trust, termFor, {
     clusterId,
     pages: await readPages(fileURLToPath(CONSOLE)),
     certificateFor: await browserCertificate(options, parts),
@@ -78,7 +87,9 @@ export async function openFront(
       among?.forwarding ? among.forwarding.divert(head, lane, here) : here(),
     elsewhere() {
       const address = leader()
-      return address === undefined ? undefined : { address, authorityPem: authority.certificatePem }
+      return address === undefined
+        ? undefined
+        : { address, authorityPem: keyring.current().bundlePem }
     },
   })
   let startMs = 0
@@ -91,7 +102,10 @@ export async function openFront(
       return term
     },
     ask,
-    authority,
+    keyring,
+    clientTrust,
+    nodeSessions,
+    checkLeading: () => void termFor(),
     caExpiresAt,
     clock,
     readings,
@@ -100,7 +114,7 @@ export async function openFront(
     uploads,
     userOf: (token) => authenticate(termFor(), clock, token),
     library: await readProfileLibrary(PROFILES),
-    caFingerprint: authority.fingerprint,
+    caFingerprint: keyring.current().server.fingerprint,
     certificateValidForMs: AGENT_CERTIFICATE_VALID_FOR_MS,
     startMs: () => startMs,
     address: () => address,
@@ -116,7 +130,7 @@ export async function openFront(
   })
   among = startAmongOthers(parts, {
     address,
-    authority,
+    keyring,
     clusterId,
     leader,
     readings,
@@ -126,8 +140,14 @@ export async function openFront(
     behindMs: server.behindMs,
     isLeading: () => source.term() !== undefined,
   })
+  const authorityLoop = startAuthorityLoop(parts, {
+    keyring,
+    nodeSessions,
+    recall,
+    term: source.term,
+  })
   return {
-    authority,
+    keyring,
     health,
     port,
     noteStart(tookMs) {
@@ -135,6 +155,7 @@ export async function openFront(
     },
     async close() {
       identity.renewal.timer?.cancel()
+      await authorityLoop.stop()
       await among.stop()
       metrics?.close()
       await server.close(STOP_GRACE_MS)

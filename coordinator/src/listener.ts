@@ -1,4 +1,5 @@
 /** The one port of a coordinator: who calls, and from which term they are answered. */
+import { X509Certificate } from 'node:crypto'
 import { PlacementReport } from '@keelson/shared/api'
 import { placementReportCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -10,17 +11,20 @@ import {
   type ReportCodec,
   type Server,
   type ServerOptions,
+  TRUSTED_CAS_HEADER,
 } from '@keelson/shared/grpc'
 import { createHttpApi, type HttpApiOptions } from '@keelson/shared/http'
 import type { PlacementReport as Report } from '@keelson/shared/model'
-import { identityOf, isOfCoordinator } from '@keelson/shared/pki'
+import { findIssuer, identityOf, isOfCoordinator } from '@keelson/shared/pki'
 import {
+  certificateOwner,
   createRateLimit,
   createRecorder,
   forwardingHeaders,
   intercepted,
   type Term,
 } from './api/index.ts'
+import type { ClientTrust, Keyring } from './authority/index.ts'
 import type { CoordinatorParts } from './parts.ts'
 import type { Recall } from './recalled.ts'
 import type { Terms } from './terms.ts'
@@ -71,10 +75,23 @@ export function answerFrom(terms: () => Terms | undefined, recall: Recall): Term
 /** For those who take what was last known. */
 export const takesRecalled = () => ''
 
+interface ListenerTrust {
+  readonly certificates: CertificateSource
+  readonly clientTrust: ClientTrust
+  readonly keyring: Keyring
+}
+
+/** A connection outlives its handshake, and a standby may not know of a retirement yet. */
+function refuseRetiredCa(der: Uint8Array, keyring: Keyring): void {
+  const { record, trusted } = keyring.current()
+  if (record.rotated && !findIssuer(new X509Certificate(der), trusted))
+    throw new KeelsonError('UNAUTHENTICATED', 'client certificate refused: its CA was retired')
+}
+
 /** The server for users and agents, and who they are. */
 export function listenerOf(
   { clock, log, options, port, rng }: CoordinatorParts,
-  certificates: CertificateSource,
+  { certificates, clientTrust, keyring }: ListenerTrust,
   termFor: TermFor,
   web: Omit<HttpApiOptions, 'checkReady'> & Pick<ServerOptions, 'certificateFor' | 'divert'>,
 ): Server {
@@ -89,12 +106,18 @@ export function listenerOf(
     keepalive: SERVER_KEEPALIVE,
     certificates,
     authenticator: {
-      user: (token, header) => authenticate(termFor(header), clock, token),
+      user(token, header) {
+        const term = termFor(header)
+        const user = authenticate(term, clock, token)
+        clientTrust.note(term.pipeline.state, token, header(TRUSTED_CAS_HEADER))
+        return user
+      },
       node(der) {
+        refuseRetiredCa(der, keyring)
         if (isOfCoordinator(der, web.clusterId, clock)) return { kind: 'coordinator' }
         // An agent goes on to the next coordinator at once if this one does not let it in.
-        const { nodes } = termFor().pipeline.state
-        return identityOf(der, web.clusterId, clock, (node) => nodes.get(node)?.meta)
+        const { state } = termFor().pipeline
+        return identityOf(der, web.clusterId, clock, (node) => certificateOwner(state, node))
       },
     },
     onUnauthenticated: (call, error) =>

@@ -1,6 +1,6 @@
 /** What a coordinator does with the other coordinators, once it knows its own address. */
 import type { Server } from '@keelson/shared/grpc'
-import type { Authority } from '@keelson/shared/pki'
+import type { Keyring } from './authority/index.ts'
 import { type Forwarding, startForwarding } from './forwarding/index.ts'
 import { startImageFileCopies } from './image-file-copies.ts'
 import { type TermFor, takesRecalled } from './listener.ts'
@@ -14,7 +14,7 @@ import type { UploadStore } from './uploads/index.ts'
 /** One coordinator, as the others concern it. */
 export interface Member extends Pick<Opener, 'leader' | 'recall'>, Pick<Server, 'behindMs'> {
   readonly address: string
-  readonly authority: Authority
+  readonly keyring: Keyring
   readonly clusterId: string
   readonly readings: ReadingHistory
   readonly termFor: TermFor
@@ -34,7 +34,7 @@ export function startAmongOthers(
   member: Member,
 ): Among {
   const { address, behindMs, isLeading, leader, readings, recall, termFor } = member
-  const certificates = () => clientIdentity(member.authority, member.clusterId)
+  const certificates = () => clientIdentity(member.keyring.current(), member.clusterId)
   async function others(): Promise<readonly string[]> {
     const { coordinators = [] } = await termFor(takesRecalled).store.status()
     return coordinators.flatMap((one) => (one.address === address ? [] : [one.address]))

@@ -3,13 +3,9 @@ import { isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { type CertificateSource, createCertificateSource } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
-import {
-  type Authority,
-  issueCoordinatorClient,
-  issueServerCertificate,
-  renewalTime,
-} from '@keelson/shared/pki'
+import { issueCoordinatorClient, issueServerCertificate, renewalTime } from '@keelson/shared/pki'
 import type { Clock, Timer } from '@keelson/shared/runtime'
+import type { Authorities, Keyring } from './authority/index.ts'
 import type { RunOptions } from './config/index.ts'
 
 const SERVER_CERTIFICATE_VALID_FOR_MS = 30 * 24 * 3600 * 1000
@@ -20,24 +16,36 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1
 
 /** A certificate for this process, made anew at each start and renewed while it runs. */
 export async function serverIdentity(
-  authority: Authority,
+  keyring: Keyring,
   options: RunOptions,
   { clock, log }: { readonly clock: Clock; readonly log: Pick<Logger, 'error'> },
 ) {
   const names = serverNames(options)
+  let authorities = keyring.current()
   const issue = () =>
-    issueServerCertificate(authority, {
+    issueServerCertificate(authorities.server, {
       commonName: 'keelson-coordinator',
       ...names,
       validForMs: SERVER_CERTIFICATE_VALID_FOR_MS,
     })
-  const source = createCertificateSource(authority.certificatePem, await issue())
+  const source = createCertificateSource(authorities.bundlePem, await issue())
+  async function renew(): Promise<void> {
+    const used = authorities
+    const pair = await issue()
+    if (used === authorities) source.replace(pair, used.bundlePem)
+  }
+  keyring.onNewBundle(async (next) => {
+    authorities = next
+    // A browser's exception is for one certificate, so it is kept while its CA stays.
+    if (next.server.fingerprint !== keyring.current().server.fingerprint) await renew()
+    else source.replace(source.current(), next.bundlePem)
+  })
   const renewal: { timer: Timer | undefined } = { timer: undefined }
   const schedule = () => {
     const dueInMs = renewalTime(source.current().certificatePem) - clock.now()
     renewal.timer = clock.after(Math.min(Math.max(dueInMs, 1_000), LONGEST_TIMER_MS), async () => {
       try {
-        source.replace(await issue())
+        await renew()
       } catch (err) {
         log.error({ err }, 'the server certificate cannot be renewed')
       }
@@ -50,11 +58,11 @@ export async function serverIdentity(
 
 /** A new certificate with which to call other coordinators. */
 export async function clientIdentity(
-  authority: Authority,
+  { bundlePem, issuer }: Authorities,
   clusterId: string,
 ): Promise<CertificateSource> {
-  const pair = await issueCoordinatorClient(authority, clusterId, CLIENT_CERTIFICATE_VALID_FOR_MS)
-  return createCertificateSource(authority.certificatePem, pair)
+  const pair = await issueCoordinatorClient(issuer, clusterId, CLIENT_CERTIFICATE_VALID_FOR_MS)
+  return createCertificateSource(bundlePem, pair)
 }
 
 /** How clients reach this coordinator; `own` stands for it when it listens on every address. */

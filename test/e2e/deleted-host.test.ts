@@ -1,7 +1,6 @@
 /** A host that was deleted speaks for nobody, though another one has its name a moment later. */
 import { join } from 'node:path'
 import { ClusterServiceService, NodeServiceService } from '@keelson/shared/api'
-import { createCertificateSource } from '@keelson/shared/grpc'
 import { freePort } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { enroll, renew } from '../../agent/src/connection/identity/enrollment.ts'
@@ -34,7 +33,7 @@ it('the certificate of a deleted host ends with its record', async () => {
         machineKey: machineKey.repeat(64),
       })
     const renewed = (identity: Identity) =>
-      renew(identity, createCertificateSource(authority, identity), [server], signal)
+      renew(identity, { isExpired: false, machineKey: 'b'.repeat(64), servers: [server], signal })
 
     const first = await join('a')
     const deletion = { name: 'n1', dryRun: false, lost: false, acceptDataLoss: false }

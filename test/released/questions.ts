@@ -76,6 +76,8 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   WatchVirtualMachines: {},
   GetPolicy: { scope: 'POLICY_SCOPE_CLUSTER' },
   GetRebalance: (answers) => ({ operation: operation('OPERATION_KIND_REBALANCE')(answers) }),
+  GetCaBundle: {},
+  GetCaStatus: {},
   ListJoinTokens: {},
   ListUserTokens: {},
   BackupCluster: {},
@@ -194,6 +196,9 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   },
   CreateUserToken: { user: 'ada', role: 'ROLE_VIEWER', validForSeconds: '60' },
   DeleteUserToken: ({ CreateUserToken }) => ({ id: CreateUserToken.userToken?.id }),
+  RotateCa: { dryRun: true },
+  RetireCa: { dryRun: true },
+  RevokeNodeCertificate: { node: 'missing', dryRun: true },
   CreateJoinToken: { validForSeconds: '600' },
   DeleteJoinToken: ({ ListJoinTokens }) => ({ id: ListJoinTokens.joinTokens[0].id }),
 

@@ -43,7 +43,12 @@ it('records every RPC that a viewer may not call, and its denial', async () => {
     count++
   }
   expect(count).toBeGreaterThan(100)
-  expect(unrecorded.sort()).toEqual(['ListJoinTokens', 'ListUserTokens', 'WriteConsole'])
+  expect(unrecorded.sort()).toEqual([
+    'GetCaStatus',
+    'ListJoinTokens',
+    'ListUserTokens',
+    'WriteConsole',
+  ])
 })
 
 it("stores the entry of each random change in the change's first transaction", async () => {

@@ -150,7 +150,7 @@ function serve(parts: Pick<ApiOptions, 'clock' | 'rng' | 'current' | 'uploads'>)
     ...parts,
     address: () => 'c1:7443',
     ask: askHere,
-    caExpiresAt: Date.UTC(2100, 0),
+    caExpiresAt: () => Date.UTC(2100, 0),
     library: new Map(),
     startMs: () => 1,
     version: '1',

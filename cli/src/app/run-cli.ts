@@ -91,7 +91,13 @@ function createSession(
       connecting ??= connect()
       return connecting
     },
+    reconnect() {
+      resolving = undefined
+      connecting = connect()
+      return connecting
+    },
     servers: async () => (await findTarget()).servers,
+    target: findTarget,
     endWith(exitCode) {
       ending.exitCode = exitCode
     },

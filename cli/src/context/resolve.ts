@@ -23,6 +23,8 @@ export interface Target {
   /** At least one. */
   readonly servers: readonly string[]
   readonly authorityPem: string
+  /** The context that `authorityPem` came from; absent if it was given directly. */
+  readonly authoritySource?: { readonly path: string; readonly context: string }
   /** Absent: the caller is nobody. */
   readonly token?: string
   /** What the user should know before the call. */
@@ -65,6 +67,9 @@ export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Pr
   return {
     servers,
     authorityPem,
+    ...(!caPath &&
+      file &&
+      context && { authoritySource: { path: file.path, context: context.name } }),
     ...(token ? { token } : {}),
     warnings: leaks
       ? [`${file.path} holds a token and others can read it; run: chmod 600 ${file.path}`]

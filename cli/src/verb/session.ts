@@ -1,7 +1,7 @@
 /** One invocation: what the user asked for besides the verb, and the way back to the user. */
 import { LONGEST_TIMER_MS } from '@keelson/shared/runtime'
 import type { Client } from '../client/index.ts'
-import type { ContextFlags } from '../context/index.ts'
+import type { ContextFlags, Target } from '../context/index.ts'
 import type { ExitCode } from '../errors/index.ts'
 import {
   type Column,
@@ -35,8 +35,12 @@ export interface Session {
   readonly progress: Progress
   /** Connects on first use. */
   client(): Promise<Client>
+  /** Reads the context again, and replaces the client. */
+  reconnect(): Promise<Client>
   /** "host:port" of the coordinators, as the user reaches them. */
   servers(): Promise<readonly string[]>
+  /** The cluster and credentials in use. */
+  target(): Promise<Target>
   /** Shows a result. */
   print(view: View): Promise<void>
   /** Exit code of a run that went well and has more to tell than that. */

@@ -55,6 +55,7 @@ const READS = /^(Check|Explain|Get|List|Plan|Summarize|Verify|Watch)|^WhatIf$/
 /** What begins like these and is something else. */
 const NO_READS: ReadonlySet<string> = new Set([
   'GetAppSecret',
+  'GetCaStatus',
   'ListJoinTokens',
   'ListUserTokens',
   'VerifyBackup',

@@ -187,7 +187,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   serve(ClusterServiceService, clusterHandlers({ ...options, methodsOf }))
   serve(EnrollmentServiceService, enrollmentHandlers(options))
   serve(AGENT_SERVICE, {
-    ...agentHandlers(current, server),
+    ...agentHandlers(options, server),
     ...imageFileHandlers(options),
     ...exportFileHandlers(options),
   })

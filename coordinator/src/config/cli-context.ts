@@ -1,6 +1,6 @@
 /** The CLI context a coordinator writes for its first user. */
 import { existsSync } from 'node:fs'
-import { link, mkdir, readFile, unlink } from 'node:fs/promises'
+import { link, mkdir, readFile, rename, unlink } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'
 import { parse, stringify } from 'yaml'
@@ -25,6 +25,19 @@ export async function writeContext(path: string, context: CliContext): Promise<v
   const file = { currentContext: 'default', contexts: [{ name: 'default', ...context }] }
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })
   await writeFileDurably(path, stringify(file), { mode: 0o600 })
+}
+
+/** Replaces the CA certificates of the context, if it exists. Coordinators may share the file. */
+export async function updateContextAuthority(path: string, authority: string): Promise<void> {
+  if (!existsSync(path)) return
+  // Pretty errors quote the file, and with it the token.
+  const file = parse(await readFile(path, 'utf8'), { prettyErrors: false })
+  const context = file?.contexts?.find(({ name }: { name?: string }) => name === 'default')
+  if (!context || context.authority === authority) return
+  context.authority = authority
+  const draft = `${path}.${process.pid}.ca`
+  await writeFileDurably(draft, stringify(file), { mode: 0o600 })
+  await rename(draft, path)
 }
 
 /** Like `writeContext`, but keeps a file that exists: coordinators on one host may share it. */

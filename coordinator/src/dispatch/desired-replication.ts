@@ -109,7 +109,8 @@ function isHalfUpgraded(
 
 /** Hosts of a volume know each other by it; who has no part in the volume cannot make it. */
 function secretOf(state: StateView, volume: Volume): string {
-  const key = state.authority.get('ca')?.privateKeyPem ?? ''
+  const { privateKeyPem = '', rotated } = state.authority.get('ca') ?? {}
+  const key = rotated ? Buffer.from(rotated.replicationKey, 'hex') : privateKeyPem
   return createHmac('sha256', key)
     .update(`drbd/${contentUidOf(volume)}`)
     .digest('hex')

@@ -1,5 +1,6 @@
 /** Findings about the control plane. */
 
+import { pendingNodes, revokedNodes } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
 import type { Case } from './cases.ts'
 import type { Trouble } from './trouble.ts'
@@ -56,10 +57,11 @@ export function clusterTroubles(state: StateView, around: Surroundings): readonl
       urgency: 'Soon',
       one: 'The cluster CA certificate expires',
       many: '',
-      command,
+      command: 'keelson cluster ca rotate',
       effect: () => `in ${days} days; after that no node can connect`,
       cases: caExpiresAt - now < AUTHORITY_MS ? [{ subject: 'cluster/authority' }] : [],
     },
+    ...certificateTroubles(state),
     {
       reason: 'BackupOld',
       urgency: 'Soon',
@@ -68,6 +70,42 @@ export function clusterTroubles(state: StateView, around: Surroundings): readonl
       command: 'keelson cluster backup keelson.backup',
       effect: () => 'without a backup, losing the store loses the cluster state',
       cases: backupDays > BACKUP_DAYS ? [{ subject: 'cluster/backup', since: lastBackupAt }] : [],
+    },
+  ]
+}
+
+function certificateTroubles(state: StateView): readonly Trouble[] {
+  const command = 'keelson cluster ca status'
+  const next = state.authority.get('ca')?.next
+  return [
+    {
+      reason: 'CaRotationUnfinished',
+      urgency: 'Soon',
+      one: 'A CA rotation is in progress',
+      many: '',
+      command,
+      effect: () => 'the old CA stays trusted until it is retired',
+      cases: next ? [{ subject: 'cluster/authority', since: next.startedAt }] : [],
+    },
+    {
+      reason: 'NodeCaOutdated',
+      urgency: 'Soon',
+      one: '{} has not followed the CA rotation',
+      many: '{} nodes have not followed the CA rotation',
+      command,
+      cases: pendingNodes(state).map(({ name, reason }) => ({
+        subject: `node/${name}`,
+        message: reason,
+      })),
+    },
+    {
+      reason: 'NodeRevoked',
+      urgency: 'Soon',
+      one: 'The certificate of {} is revoked',
+      many: 'The certificates of {} nodes are revoked',
+      command,
+      effect: () => 'a revoked node stays offline until it is enrolled again',
+      cases: revokedNodes(state).map((name) => ({ subject: `node/${name}` })),
     },
   ]
 }

@@ -142,7 +142,7 @@ async function leaderMetrics(): Promise<string> {
   const text = await renderMetrics({
     version: '1.0',
     commits,
-    authorityExpiresAt: 9_000,
+    authorityExpiresAt: () => 9_000,
     forwardedCount: () => 0,
     term: () => term,
   })
@@ -206,7 +206,7 @@ describe('the metrics of a coordinator that leads', () => {
 })
 
 it('a coordinator that stands by tells of itself only', async () => {
-  const source = { version: '1.0', commits: timeCommits(), authorityExpiresAt: 0 }
+  const source = { version: '1.0', commits: timeCommits(), authorityExpiresAt: () => 0 }
   const text = await renderMetrics({ ...source, term: () => undefined, forwardedCount: () => 7 })
   expect(text).toContain('keelson_forwarded_sessions 7\n')
   expect(text).toContain('keelson_coordinator_leading 0\n')

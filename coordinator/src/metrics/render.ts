@@ -13,7 +13,7 @@ export interface MetricsSource {
   forwardedCount(): number
   readonly commits: CommitTimes
   /** When the certificate authority ends; undefined before it is known. */
-  readonly authorityExpiresAt: number
+  readonly authorityExpiresAt: () => number
 }
 
 /** All metrics as text. A coordinator that does not lead tells of itself only. */
@@ -36,10 +36,10 @@ export async function renderMetrics(source: MetricsSource): Promise<string> {
     one(
       'authority_expiry_timestamp_seconds',
       'Unix time at which the cluster CA certificate expires.',
-      source.authorityExpiresAt / 1_000,
+      source.authorityExpiresAt() / 1_000,
     ),
     ...processMetrics(),
     source.commits.metric(),
-    ...(term ? await clusterMetrics(term, source.authorityExpiresAt) : []),
+    ...(term ? await clusterMetrics(term, source.authorityExpiresAt()) : []),
   ])
 }

@@ -39,5 +39,8 @@ export const NEW_IN_FORM_18: NewFeatures = {
   pool: ({ spec }) => spec.encryption && 'encrypted pool',
   class: ({ spec }) => (spec.encrypted ? 'storage class that requires encryption' : undefined),
   cluster: ({ transitEncryption }) => transitEncryption && 'setting for encryption in transit',
+  authority: ({ next, rotated }) => (next ?? rotated) && 'CA rotation',
+  machine: ({ certificateGeneration }) =>
+    certificateGeneration ? 'certificate revocation' : undefined,
   userToken: ({ role }) => (role === 'operator' ? 'token of the role operator' : undefined),
 }

@@ -7,6 +7,7 @@ import type {
   HardwareProfile,
   HardwareSection,
   JoinToken,
+  NodeTrust,
   Operation,
   PlacementPolicy,
   PolicyScope,
@@ -53,11 +54,35 @@ export interface StoredForms {
 export interface AuthorityRecord {
   readonly certificatePem: string
   readonly privateKeyPem: string
+  /** The CA that will replace this one, during a rotation. */
+  readonly next?: NextAuthority
+  /** Present if this CA has replaced another. */
+  readonly rotated?: {
+    /** Of this CA. */
+    readonly fingerprint: string
+    /** HMAC key of the DRBD shared secrets, in hex. It outlives every CA. */
+    readonly replicationKey: string
+  }
+}
+
+/** The new CA of a rotation. */
+export interface NextAuthority {
+  readonly certificatePem: string
+  readonly privateKeyPem: string
+  readonly fingerprint: string
+  readonly stage: 'Trusting' | 'Reissuing'
+  readonly startedAt: number
 }
 
 /** What a host proves itself with when it enrolls again; only the hash is kept. */
 export interface HostKey {
   readonly machineKeySha256: string
+  /** Certificates of a lower generation are revoked; absent if none ever was. */
+  readonly certificateGeneration?: number
+  /** Present from a revocation until the node is readmitted. */
+  readonly revokedAt?: number
+  /** The agent's last report; absent before the first CA rotation. */
+  readonly trust?: NodeTrust
 }
 
 /** Something that a host is asked to do to a disk. */

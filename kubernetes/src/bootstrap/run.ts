@@ -9,7 +9,7 @@ import { decodeText } from '@keelson/shared/text'
 import { parse } from 'yaml'
 import { type ApiServer, connectTo, createApiServer } from '../api-server/index.ts'
 import type { BootstrapOptions } from '../config/index.ts'
-import { refreshSecret, tokenSecrets } from './secrets.ts'
+import { refreshCaBundle, refreshSecret, tokenSecrets } from './secrets.ts'
 
 const INTERVAL_MS = 60_000
 const RETRY_MS = 5_000
@@ -42,6 +42,7 @@ async function refreshAll(api: ApiServer, cliContext: string, log: Logger): Prom
     const { cluster } = servicesOf({ channel, onInterruption, timeoutMs: CALL_TIMEOUT_MS })
     for (const secret of tokenSecrets(cluster, authority, systemClock.now()))
       if (await refreshSecret(api, secret)) log.info({ name: secret.key }, 'stored a new token')
+    if (await refreshCaBundle(api, cluster)) log.info({}, 'stored new CA certificates')
   } finally {
     channel.close()
   }

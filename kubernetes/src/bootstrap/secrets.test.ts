@@ -2,7 +2,7 @@ import type { Services } from '@keelson/shared/client'
 import { KeelsonError } from '@keelson/shared/errors'
 import { expect, it } from 'vitest'
 import type { ApiServer } from '../api-server/index.ts'
-import { refreshSecret, tokenSecrets } from './secrets.ts'
+import { refreshCaBundle, refreshSecret, tokenSecrets } from './secrets.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -55,4 +55,18 @@ it('leaves one valid token when three sidecars race', async () => {
   const { refreshAt, stored, tokens } = fixture()
   await Promise.all([0, 0, 0].map(refreshAt))
   expect([...tokens.keys()].map((id) => `kjt.${id}.secret`)).toEqual([stored()])
+})
+
+it("updates the layer's CA certificates only when they change, and keeps its token", async () => {
+  const metadata = { resourceVersion: '7' }
+  const patches: unknown[] = []
+  const api = {
+    get: async () => ({ metadata, data: { 'ca.pem': btoa('old') } }),
+    patch: async (_: unknown, key: string, change: object) => patches.push([key, change]),
+  } as unknown as ApiServer
+  for (const bundlePem of ['old', 'old and new'])
+    await refreshCaBundle(api, { getCaBundle: async () => ({ bundlePem }) })
+  expect(patches).toEqual([
+    ['keelson-csi/keelson-access', { metadata, stringData: { 'ca.pem': 'old and new' } }],
+  ])
 })

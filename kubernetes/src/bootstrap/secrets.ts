@@ -4,6 +4,7 @@ import type { Services } from '@keelson/shared/client'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { type ApiServer, type KubeObject, SECRETS } from '../api-server/index.ts'
 
+const ACCESS_SECRET = 'keelson-csi/keelson-access'
 const JOIN_TOKEN_SECONDS = 24 * 3_600
 
 /** A Secret, and how its token is managed. */
@@ -24,7 +25,7 @@ export function tokenSecrets(
   now: number,
 ): readonly TokenSecret[] {
   const access: TokenSecret = {
-    key: 'keelson-csi/keelson-access',
+    key: ACCESS_SECRET,
     validIds: async () => (await cluster.listUserTokens({})).userTokens.map(({ id }) => id),
     async issue() {
       const user = { user: 'kubernetes', role: Role.ROLE_KUBERNETES }
@@ -68,6 +69,30 @@ export async function refreshSecret(
   } catch (error) {
     await revoke(idOf(stringData.token))
     if (isCode(error, 'ABORTED')) return false
+    throw error
+  }
+}
+
+/** Keeps the layer's CA certificates current. Returns whether it changed them. */
+export async function refreshCaBundle(
+  api: Pick<ApiServer, 'get' | 'patch'>,
+  cluster: Pick<Services['cluster'], 'getCaBundle'>,
+): Promise<boolean> {
+  // The Secret is read first, so that an older bundle cannot overwrite a newer one.
+  const secret = await api.get<KubeObject & { data?: Record<string, string> }>(
+    SECRETS,
+    ACCESS_SECRET,
+  )
+  if (!secret) return false
+  try {
+    const { bundlePem } = await cluster.getCaBundle({})
+    if (secret.data?.['ca.pem'] === btoa(bundlePem)) return false
+    const metadata = { resourceVersion: secret.metadata.resourceVersion }
+    await api.patch(SECRETS, ACCESS_SECRET, { metadata, stringData: { 'ca.pem': bundlePem } })
+    return true
+  } catch (error) {
+    // Another sidecar was faster, or the leader is too old to rotate its CA.
+    if (isCode(error, 'ABORTED') || isCode(error, 'UNIMPLEMENTED')) return false
     throw error
   }
 }

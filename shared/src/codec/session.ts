@@ -13,6 +13,7 @@ import {
   poolKeyQuestionCodec,
   screenPictureCodec,
   screenQuestionCodec,
+  trustNoticeCodec,
   welcomeCodec,
 } from '../gen/codec/agent.ts'
 import type * as pb from '../gen/keelson/agent/v1/agent.ts'
@@ -99,6 +100,8 @@ export const coordinatorMessageCodec: Codec<pb.SessionResponse, CoordinatorMessa
         return { type: 'screen', ...screenQuestionCodec.read(message.value, `${path}.screen`) }
       case 'poolKey':
         return { type: 'poolKey', ...poolKeyQuestionCodec.read(message.value, `${path}.poolKey`) }
+      case 'trust':
+        return { type: 'trust', ...trustNoticeCodec.read(message.value, `${path}.trust`) }
       case undefined:
         throw new KeelsonError('INVALID_ARGUMENT', `${path}: unknown message, newer coordinator`)
       default:
@@ -121,6 +124,8 @@ export const coordinatorMessageCodec: Codec<pb.SessionResponse, CoordinatorMessa
         return { message: { $case: 'screen', value: screenQuestionCodec.write(message) } }
       case 'poolKey':
         return { message: { $case: 'poolKey', value: poolKeyQuestionCodec.write(message) } }
+      case 'trust':
+        return { message: { $case: 'trust', value: trustNoticeCodec.write(message) } }
       default:
         return unreachable(message)
     }

@@ -632,6 +632,31 @@ export const deleteJoinToken: Method<{ readonly id?: string; readonly dryRun?: b
   answer: () => DeleteJoinTokenResponseShape,
 }
 
+export const getCaBundle: Method<object, GetCaBundleResponse> = {
+  path: '/keelson.v1.ClusterService/GetCaBundle',
+  answer: () => GetCaBundleResponseShape,
+}
+
+export const getCaStatus: Method<object, GetCaStatusResponse> = {
+  path: '/keelson.v1.ClusterService/GetCaStatus',
+  answer: () => GetCaStatusResponseShape,
+}
+
+export const rotateCa: Method<{ readonly dryRun?: boolean }, RotateCaResponse> = {
+  path: '/keelson.v1.ClusterService/RotateCa',
+  answer: () => RotateCaResponseShape,
+}
+
+export const retireCa: Method<{ readonly ignoreNodes?: boolean; readonly ignoreClients?: boolean; readonly dryRun?: boolean }, RetireCaResponse> = {
+  path: '/keelson.v1.ClusterService/RetireCa',
+  answer: () => RetireCaResponseShape,
+}
+
+export const revokeNodeCertificate: Method<{ readonly node?: string; readonly dryRun?: boolean }, RevokeNodeCertificateResponse> = {
+  path: '/keelson.v1.ClusterService/RevokeNodeCertificate',
+  answer: () => RevokeNodeCertificateResponseShape,
+}
+
 export const createUserToken: Method<{ readonly user?: string; readonly role?: model.Role; readonly validForSeconds?: number; readonly tenant?: string; readonly dryRun?: boolean }, CreateUserTokenResponse> = {
   path: '/keelson.v1.ClusterService/CreateUserToken',
   answer: () => CreateUserTokenResponseShape,
@@ -1766,6 +1791,26 @@ export interface ListJoinTokensResponse {
 }
 
 export interface DeleteJoinTokenResponse {
+}
+
+export interface GetCaBundleResponse {
+  readonly bundlePem: string
+}
+
+export interface GetCaStatusResponse {
+  readonly status?: model.CaStatus
+}
+
+export interface RotateCaResponse {
+  readonly status?: model.CaStatus
+}
+
+export interface RetireCaResponse {
+  readonly status?: model.CaStatus
+  readonly joinTokenIds: readonly string[]
+}
+
+export interface RevokeNodeCertificateResponse {
 }
 
 export interface CreateUserTokenResponse {
@@ -4418,6 +4463,54 @@ const ListJoinTokensResponseShape: Shape = {
 }
 
 const DeleteJoinTokenResponseShape: Shape = {
+}
+
+const GetCaBundleResponseShape: Shape = {
+  bundlePem: '',
+}
+
+const GetCaStatusResponseShape: Shape = {
+  status: { maybe: () => CaStatusShape },
+}
+
+const CaStatusShape: Shape = {
+  stage: { after: 'CA_STAGE_' },
+  current: () => CaCertificateShape,
+  next: { maybe: () => CaCertificateShape },
+  pendingNodes: [() => CaPendingNodeShape],
+  pendingClients: [() => CaPendingClientShape],
+  needsBackup: false,
+  revokedNodes: [''],
+}
+
+const CaCertificateShape: Shape = {
+  fingerprint: '',
+  expiresAt: TIME,
+}
+
+const CaPendingNodeShape: Shape = {
+  name: '',
+  reason: '',
+  progressing: false,
+  online: false,
+}
+
+const CaPendingClientShape: Shape = {
+  tokenId: '',
+  user: '',
+  reason: '',
+}
+
+const RotateCaResponseShape: Shape = {
+  status: { maybe: () => CaStatusShape },
+}
+
+const RetireCaResponseShape: Shape = {
+  status: { maybe: () => CaStatusShape },
+  joinTokenIds: [''],
+}
+
+const RevokeNodeCertificateResponseShape: Shape = {
 }
 
 const CreateUserTokenResponseShape: Shape = {

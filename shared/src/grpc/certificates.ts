@@ -13,8 +13,8 @@ export interface CertificateSource {
   /** What the next handshake shows. */
   current(): KeyPairPem
   /** Shows `next` from now on. Raises INVALID_ARGUMENT, and keeps the old, when it is unusable. */
-  replace(next: KeyPairPem): void
-  /** Whom it believes. */
+  replace(next: KeyPairPem, authorityPem?: string): void
+  /** The trusted CAs. A server follows a replacement; a client needs a new channel. */
   readonly authorityPem: string
   /** Calls `listener` after each `replace`. */
   onReplace(listener: () => void): void
@@ -27,12 +27,12 @@ export interface CertificateSource {
  * INVALID_ARGUMENT when either is unusable.
  */
 export function createCertificateSource(
-  authorityPem: string,
+  initialAuthorityPem: string,
   initial: KeyPairPem,
 ): CertificateSource {
   const listeners = new Set<experimental.IdentityCertificateUpdateListener>()
   const others = new Set<() => void>()
-  const caCertificate = Buffer.from(authorityPem)
+  let authorityPem = initialAuthorityPem
   let pair = usable(initial, authorityPem)
   const update = () => ({
     certificate: Buffer.from(pair.certificatePem),
@@ -40,16 +40,20 @@ export function createCertificateSource(
   })
   return {
     current: () => pair,
-    replace(next) {
-      pair = usable(next, authorityPem)
+    replace(next, nextAuthorityPem = authorityPem) {
+      pair = usable(next, nextAuthorityPem)
+      authorityPem = nextAuthorityPem
       for (const listener of listeners) listener(update())
       for (const listener of others) listener()
     },
-    authorityPem,
+    get authorityPem() {
+      return authorityPem
+    },
     onReplace: (listener) => void others.add(listener),
     provider: {
       // The transport must have finished subscribing before it is told, or it forgets the news.
-      addCaCertificateListener: (listener) => process.nextTick(listener, { caCertificate }),
+      addCaCertificateListener: (listener) =>
+        process.nextTick(listener, { caCertificate: Buffer.from(authorityPem) }),
       removeCaCertificateListener: () => undefined,
       addIdentityCertificateListener(listener) {
         listeners.add(listener)

@@ -2,14 +2,19 @@
  * A client's connections to the coordinators of one cluster: always TLS, always verified against
  * the cluster's own authority, in the order given, with the one that answered last tried first.
  */
-import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { checkServerIdentity, createSecureContext, type SecureContext } from 'node:tls'
 import * as grpc from '@grpc/grpc-js'
 import { KeelsonError } from '../errors/index.ts'
+import { bundleFingerprints, parseBundle } from '../pki/index.ts'
 import type { CertificateSource } from './certificates.ts'
 import { type LimitOptions, transportLimits } from './limits.ts'
 import type { ReportCodec } from './status.ts'
+
+/** Header with the fingerprints of a client's CAs, by which a rotation finds outdated clients. */
+export const TRUSTED_CAS_HEADER = 'keelson-trusted-cas'
+/** A system-wide bundle would not fit in a header. Additions are usually at its end. */
+const MAX_REPORTED_CAS = 4
 
 /** Whom to call. */
 interface ServersOptions extends LimitOptions {
@@ -128,11 +133,14 @@ function credentials(options: ChannelOptions, host: string): grpc.ChannelCredent
       'INVALID_ARGUMENT',
       'the token contains invalid characters; check that it was saved or pasted as plain text',
     )
+  const { authorityPem } = 'certificates' in options ? options.certificates : options
+  const trusted = bundleFingerprints(authorityPem).slice(-MAX_REPORTED_CAS).join(' ')
   return grpc.credentials.combineChannelCredentials(
     transport,
     grpc.credentials.createFromMetadataGenerator((_, callback) => {
       const metadata = new grpc.Metadata()
       metadata.set('authorization', `Bearer ${token}`)
+      metadata.set(TRUSTED_CAS_HEADER, trusted)
       callback(null, metadata)
     }),
   )
@@ -141,7 +149,7 @@ function credentials(options: ChannelOptions, host: string): grpc.ChannelCredent
 function trusting(authorityPem: string): SecureContext {
   try {
     // The context would take any text, and then trust nobody.
-    new X509Certificate(authorityPem)
+    if (parseBundle(authorityPem).length === 0) throw new Error('no certificate found')
     return createSecureContext({ ca: authorityPem, minVersion: 'TLSv1.2' })
   } catch (cause) {
     throw new KeelsonError('INVALID_ARGUMENT', 'the configured CA is not a valid PEM certificate', {

@@ -134,8 +134,9 @@ export function createServer(options: ServerOptions): Server {
       const started = options.port ?? startPortHere()
       const opened = await openPort(started, { ...order, methods: offered }, takers)
       port = opened
-      certificates.onReplace(() => opened.show(current()))
-      if (current() !== pair) opened.show(current())
+      const show = () => opened.show(current(), certificates.authorityPem)
+      certificates.onReplace(show)
+      if (current() !== pair) show()
       return opened.number
     },
 

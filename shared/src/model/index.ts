@@ -1,6 +1,7 @@
 /** The words of the domain: resources, documents, messages, and the few functions on them. */
 // Most types are made of the contract; those that have more than it are in files of this room.
 export type * from '../gen/model/index.ts'
+export * from './certificates.ts'
 export type { JoinToken, UserToken } from './cluster.ts'
 export * from './console.ts'
 export * from './desired-delta.ts'

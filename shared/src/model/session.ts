@@ -13,6 +13,7 @@ import type {
   PoolKeyQuestion,
   ScreenPicture,
   ScreenQuestion,
+  TrustNotice,
   Welcome,
 } from '../gen/model/index.ts'
 import type { HardwareSection } from './hardware/index.ts'
@@ -37,6 +38,7 @@ export type CoordinatorMessage =
   | ({ readonly type: 'console' } & ConsoleInput)
   | ({ readonly type: 'screen' } & ScreenQuestion)
   | ({ readonly type: 'poolKey' } & PoolKeyQuestion)
+  | ({ readonly type: 'trust' } & TrustNotice)
 
 /** What a report tells of the host, list by list. */
 export type ObservedLists = Omit<

@@ -29,6 +29,7 @@ const REQUEST_LIMIT_BYTES = 16_384
 
 /** Of a subject, not of its certificate: id-at-serialNumber. */
 const SERIAL_NUMBER = '2.5.4.5'
+const GENERATION_QUALIFIER = '2.5.4.44'
 
 /** An authority ready to sign. Its key stays inside. */
 export interface Authority {
@@ -46,6 +47,8 @@ export interface CertificateRequest {
   readonly commonName: string
   /** Tells subjects apart that have had the same name. */
   readonly subjectId?: string
+  /** Distinguishes the certificates issued after a revocation. */
+  readonly generation?: number | undefined
   /** The subject's key: SPKI in DER, or a CryptoKey. */
   readonly publicKey: Uint8Array<ArrayBuffer> | CryptoKey
   readonly usage: 'serverAuth' | 'clientAuth'
@@ -103,6 +106,7 @@ export async function loadAuthority(
         subject: [
           ...commonName(request.commonName),
           ...(request.subjectId ? [{ [SERIAL_NUMBER]: [request.subjectId] }] : []),
+          ...(request.generation ? [{ [GENERATION_QUALIFIER]: [String(request.generation)] }] : []),
         ],
         issuer: issuer.subjectName,
         serialNumber: serialNumber(rng),
@@ -178,6 +182,8 @@ export interface AgentCertificateRequest {
   readonly nodeName: string
   /** Uid of the node's record: the certificate ends with it, also when the name lives on. */
   readonly nodeUid?: string
+  /** The node's `certificateGeneration`. */
+  readonly generation?: number | undefined
   readonly clusterId: string
   readonly validForMs?: number
 }
@@ -196,6 +202,7 @@ export async function signAgentCertificate(
   return authority.sign({
     commonName: request.nodeName,
     ...(request.nodeUid && { subjectId: request.nodeUid }),
+    generation: request.generation,
     publicKey: await provenKey(csrPem),
     usage: 'clientAuth',
     names: [{ type: 'url', value: uri }],

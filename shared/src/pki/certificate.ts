@@ -4,6 +4,7 @@
  */
 import { createHash, X509Certificate } from 'node:crypto'
 import { KeelsonError } from '../errors/index.ts'
+import { certificateRevoked } from '../model/index.ts'
 import type { Clock } from '../runtime/index.ts'
 import type { NodeIdentity } from './identity.ts'
 
@@ -50,12 +51,12 @@ export function nodeUri(clusterId: string, node: string): string {
  * cluster's authority; the validity is looked at again, because a connection outlives a handshake.
  * Raises UNAUTHENTICATED for a certificate of another cluster, of another kind or out of date, and
  * PERMISSION_DENIED, on which agents join anew if they can, for one that was made for another
- * record than that of `recordOf`.
+ * record than that of `recordOf`, or revoked.
  */
 export function identityOf(
   certificateDer: Uint8Array,
   clusterId: string,
-  clock: Clock,
+  clock: Pick<Clock, 'now'>,
   recordOf: (node: string) => NodeRecord | undefined = () => undefined,
 ): NodeIdentity {
   const certificate = parseOnce(certificateDer)
@@ -72,6 +73,8 @@ export function identityOf(
       `client certificate refused: it was issued to an earlier node called ${node}`,
       { details: ['to use this server as that node, join it again with a new token'] },
     )
+  const generation = Number(/^generationQualifier=(\d+)$/m.exec(certificate.subject)?.[1] ?? 0)
+  if (generation < (record?.certificateGeneration ?? 0)) throw certificateRevoked(node)
   return { kind: 'node', node }
 }
 
@@ -91,7 +94,7 @@ export function isOfCoordinator(
 }
 
 /** When a certificate begins that a client may show now; UNAUTHENTICATED for others. */
-function checkClient(certificate: X509Certificate, clock: Clock): number {
+function checkClient(certificate: X509Certificate, clock: Pick<Clock, 'now'>): number {
   if (certificate.ca || !(certificate.keyUsage ?? []).includes(CLIENT_AUTH))
     throw refused('it is not valid for client authentication')
   const { notBefore, notAfter } = validityOf(certificate)
@@ -105,6 +108,8 @@ function checkClient(certificate: X509Certificate, clock: Clock): number {
 export interface NodeRecord {
   readonly uid: string
   readonly createdAt: number
+  /** Certificates of a lower generation are revoked. */
+  readonly certificateGeneration?: number | undefined
 }
 
 /**

@@ -23,7 +23,7 @@ export interface Takers {
 export interface OpenPort {
   readonly number: number
   /** Shows this certificate from the next handshake on. */
-  show(pair: KeyPairPem): void
+  show(pair: KeyPairPem, authorityPem: string): void
   /** Takes no more connections and calls; those there are have `graceMs` to end by themselves. */
   close(graceMs: number): Promise<void>
 }
@@ -78,7 +78,7 @@ export async function openPort(
   })
   return {
     number,
-    show: (pair) => send(['certificate', pair]),
+    show: (pair, authorityPem) => send(['certificate', pair, authorityPem]),
     close(graceMs) {
       send(['close', graceMs])
       return closed

@@ -33,8 +33,8 @@ type Done = (error: Error | null, context?: SecureContext) => void
 export interface Listener {
   /** Opens the port and returns its number. Raises why it cannot be had. */
   listen(): Promise<number>
-  /** Shows this certificate from the next handshake on. */
-  show(pair: KeyPairPem): void
+  /** Shows this certificate, and trusts these CAs, from the next handshake on. */
+  show(pair: KeyPairPem, authorityPem: string): void
   /** Takes no more connections; those there are have `graceMs` to end by themselves. */
   close(graceMs: number): Promise<void>
 }
@@ -129,7 +129,7 @@ export function createListener(options: ListenerOptions): Listener {
       throw listenCause(problems[0])
     },
 
-    show: (next) => tls.setSecureContext(contextOf(authorityPem, next)),
+    show: (next, trustedPem) => tls.setSecureContext(contextOf(trustedPem, next)),
 
     async close(graceMs) {
       closing = true

@@ -95,6 +95,6 @@ export type FromPort =
 export type ToPort =
   | OfServer
   | ['listen', order: PortOrder]
-  | ['certificate', pair: KeyPairPem]
+  | ['certificate', pair: KeyPairPem, authorityPem: string]
   | ['shown', id: number, pair: KeyPairPem | undefined]
   | ['close', graceMs: number]

@@ -59,7 +59,7 @@ export function servePort(line: MessagePort, heard?: Heard): void {
       case 'listen':
         return listen(note[1])
       case 'certificate':
-        return open?.show(note[1])
+        return open?.show(note[1], note[2])
       case 'shown': {
         const [, id, pair] = note
         asking.get(id)?.(

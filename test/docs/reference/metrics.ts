@@ -22,7 +22,7 @@ export async function metricsPage(api: Api): Promise<Page> {
   const standby = await renderMetrics({
     version: '',
     commits: timeCommits(),
-    authorityExpiresAt: 0,
+    authorityExpiresAt: () => 0,
     forwardedCount: () => 0,
     term: () => undefined,
   })

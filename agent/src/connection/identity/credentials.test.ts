@@ -143,6 +143,15 @@ describe('the credentials of a host', () => {
     expect(coordinator.renewed).toHaveLength(1)
   })
 
+  it('are renewed after a day if they last a week', async () => {
+    coordinator.validForMs = 7 * 24 * HOUR_MS
+    await start().source(signal)
+    await clock.advance(23 * HOUR_MS)
+    expect(coordinator.renewed).toEqual([])
+    await clock.advance(2 * HOUR_MS)
+    await expect.poll(() => coordinator.renewed).toContain('n1')
+  })
+
   it('say what to do when they have expired, and come anew with a token, as the same machine', async () => {
     await start().source(signal)
     token = undefined

@@ -1,12 +1,14 @@
 /**
- * Keeps the host a member: joins when it is not, renews the certificate in time, and joins again
- * when that did not happen. Nothing here ever stops the agent. A host without a certificate is cut
- * off from the coordinator, but its volumes are served all the same.
+ * Keeps the node a member: joins, renews the certificate daily or after it has expired, and follows
+ * CA rotations. Nothing here ever stops the agent. A node without a certificate is cut off from the
+ * coordinator, but its volumes are served all the same.
  */
-import { ifFound, KeelsonError } from '@keelson/shared/errors'
+import type { TrustNotice } from '@keelson/shared/agent-api'
+import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
 import { type CertificateSource, createCertificateSource } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
-import { parseJoinToken, renewalTime, validityOf } from '@keelson/shared/pki'
+import { sameData } from '@keelson/shared/model'
+import { BACKDATED_MS, parseJoinToken, renewalTime, validityOf } from '@keelson/shared/pki'
 import {
   type Clock,
   createKeyedQueue,
@@ -14,7 +16,7 @@ import {
   type Rng,
   startReconcileLoop,
 } from '@keelson/shared/runtime'
-import { enroll, renew } from './enrollment.ts'
+import { enroll, renew, reportTrust, trustOf } from './enrollment.ts'
 import type { Identity, IdentityStore } from './identity.ts'
 
 /** What credentials need. */
@@ -42,15 +44,18 @@ export interface Credentials {
    * when a person has to do something, and whatever joining raises.
    */
   source(signal: AbortSignal): Promise<CertificateSource>
-  /** The coordinator said that it does not know this host: a new join token may be used. */
+  /** The coordinator and this node do not accept each other: a new join token may be used. */
   disowned(): void
+  /** Renews the certificate in the background, if the notice names other CAs. */
+  follow(notice: TrustNotice): void
   status(): LoopStatus
   stop(): Promise<void>
 }
 
 /** How often it is looked whether the certificate is to be renewed. */
 const RENEWAL_CHECK_MS = 60_000
-const RENEWAL_BACKOFF = { initialMs: 10_000, maximumMs: 600_000 }
+const RENEWAL_BACKOFF = { initialMs: 2_000, maximumMs: 120_000 }
+const RENEW_AFTER_MS = 24 * 3_600_000
 
 /** Starts to keep a host's credentials. */
 export function createCredentials(options: CredentialsOptions): Credentials {
@@ -59,6 +64,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
   let identity: Identity | undefined
   let source: CertificateSource | undefined
   let isDisowned = false
+  let notice: TrustNotice | undefined
 
   async function take(next: Identity): Promise<CertificateSource> {
     await store.save(next)
@@ -84,11 +90,33 @@ export function createCredentials(options: CredentialsOptions): Credentials {
       if (stored !== undefined) use(stored)
     }
     if (identity === undefined) return join(signal, notJoined())
-    if (isExpired(identity)) return join(signal, expired(identity))
+    if (isExpired(identity)) return recover(identity, signal)
     const text = isDisowned ? await joinToken() : undefined
     if (text !== undefined && parseJoinToken(text).id !== identity.joinTokenId)
-      return join(signal, notJoined())
+      return join(signal, notJoined()).catch((error) => {
+        // A useless token must not keep the node from trying its certificate again.
+        isDisowned = isCode(error, 'UNAVAILABLE')
+        throw error
+      })
     return source ?? use(identity)
+  }
+
+  /** Replaces an expired certificate, with a join token if the coordinator refuses to renew it. */
+  async function recover(old: Identity, signal: AbortSignal): Promise<CertificateSource> {
+    try {
+      return await replace(old, signal)
+    } catch (error) {
+      if (isCode(error, 'UNAVAILABLE')) throw error
+      return join(signal, expired(old, error))
+    }
+  }
+
+  async function replace(old: Identity, signal: AbortSignal): Promise<CertificateSource> {
+    const machineKey = await store.machineKey()
+    const next = await renew(old, { isExpired: isExpired(old), machineKey, servers, signal })
+    const renewed = await take(next)
+    log.info({ until: endOf(next) }, 'certificate renewed')
+    return renewed
   }
 
   async function join(signal: AbortSignal, otherwise: KeelsonError): Promise<CertificateSource> {
@@ -109,11 +137,12 @@ export function createCredentials(options: CredentialsOptions): Credentials {
   }
 
   async function renewIfDue(signal: AbortSignal): Promise<void> {
-    if (identity === undefined || source === undefined || isExpired(identity)) return
-    if (clock.now() < renewalTime(identity.certificatePem)) return
-    const next = await renew(identity, source, servers, signal)
-    await take(next)
-    log.info({ until: endOf(next) }, 'certificate renewed')
+    if (identity === undefined) return
+    const handled = notice
+    const isOutdated = handled !== undefined && !sameData(handled.wanted, trustOf(identity))
+    if (isOutdated || isDue(identity, clock.now())) await replace(identity, signal)
+    if (isOutdated || handled?.wantsReport) await reportTrust(identity, servers, signal)
+    if (notice === handled) notice = undefined
   }
 
   const loop = startReconcileLoop({
@@ -126,7 +155,15 @@ export function createCredentials(options: CredentialsOptions): Credentials {
     onError: (error) => log.warn({ err: error }, 'certificate not renewed'),
   })
   return {
-    source: (signal) => queue.run('identity', () => ready(signal)),
+    async source(signal) {
+      // A reconnect does not wait for a renewal, which may hang on a lost leader.
+      if (source && identity && !isDisowned && !isExpired(identity)) return source
+      return queue.run('identity', () => ready(signal))
+    },
+    follow(next) {
+      notice = next
+      loop.trigger()
+    },
     disowned() {
       isDisowned = true
     },
@@ -147,11 +184,16 @@ function notJoined(): KeelsonError {
   })
 }
 
-function expired(identity: Identity): KeelsonError {
+function isDue({ certificatePem }: Identity, now: number): boolean {
+  const issuedAt = validityOf(certificatePem).notBefore + BACKDATED_MS
+  return now >= Math.min(issuedAt + RENEW_AFTER_MS, renewalTime(certificatePem))
+}
+
+function expired(identity: Identity, cause: unknown): KeelsonError {
   return new KeelsonError(
     'UNAUTHENTICATED',
     `the certificate of this node expired at ${endOf(identity)}`,
-    { details: [...JOIN_ADVICE, 'until then its volumes are served as they were'] },
+    { cause, details: [...JOIN_ADVICE, 'until then its volumes are served as they were'] },
   )
 }
 

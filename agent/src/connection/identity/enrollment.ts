@@ -1,17 +1,24 @@
-/** The two calls that get a host a certificate: first with a join token, then with the old one. */
-import {
-  EnrollmentServiceService,
-  type EnrollResponse,
-  type RenewCertificateResponse,
-} from '@keelson/shared/agent-api'
+/** The calls that get a node its certificate: first with a join token, then with the old one. */
+import { X509Certificate } from 'node:crypto'
+import { EnrollmentServiceService, type NodeTrust } from '@keelson/shared/agent-api'
 import { KeelsonError } from '@keelson/shared/errors'
 import {
-  type CertificateSource,
+  type ChannelOptions,
   callUnary,
   createCertificateSource,
   createChannel,
+  type UnaryMethod,
 } from '@keelson/shared/grpc'
-import { createSigningRequest, fetchPinnedAuthority, parseJoinToken } from '@keelson/shared/pki'
+import {
+  authorityFingerprint,
+  bundleFingerprints,
+  createSigningRequest,
+  fetchPinnedAuthority,
+  findIssuer,
+  parseBundle,
+  parseJoinToken,
+  signRenewal,
+} from '@keelson/shared/pki'
 import type { Identity } from './identity.ts'
 
 /** A host that wants to join. */
@@ -40,59 +47,97 @@ export async function enroll(request: EnrollmentRequest): Promise<Identity> {
     fetchPinnedAuthority(server, token.fingerprint, { signal }),
   )
   const { csrPem, privateKeyPem } = createSigningRequest(node)
-  const channel = createChannel({ servers, authorityPem })
-  let response: EnrollResponse
-  try {
-    const { machineKey, labels } = request
-    const joinToken = request.joinToken.trim()
-    response = await callUnary(
-      channel,
-      EnrollmentServiceService.enroll,
-      { joinToken, node, csrPem, labels: { ...labels }, machineKey },
-      { signal },
-    )
-  } finally {
-    channel.close()
-  }
-  const { clusterId, certificatePem } = response
+  const { machineKey, labels } = request
+  const joinToken = request.joinToken.trim()
+  const response = await callOnce(
+    { servers, authorityPem },
+    EnrollmentServiceService.enroll,
+    { joinToken, node, csrPem, labels: { ...labels }, machineKey },
+    signal,
+  )
+  const { caPem, clusterId, certificatePem } = response
   if (request.clusterId !== '' && request.clusterId !== clusterId)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `this node holds data of cluster ${request.clusterId}, but the join token is for ${clusterId}`,
       { details: ['to join another cluster, start with another data directory'] },
     )
-  const identity = { node, clusterId, certificatePem, privateKeyPem, authorityPem }
+  const identity = { node, clusterId, certificatePem, privateKeyPem, authorityPem: caPem }
   checkUsable(identity)
   return { ...identity, joinTokenId: token.id }
 }
 
-/**
- * The identity with a new key and certificate. The connection is one of its own: an old one would
- * go on showing the certificate it was made with, long expired by the time of the next renewal.
- */
+/** What a renewal needs besides the identity. */
+export interface RenewalRequest
+  extends Pick<EnrollmentRequest, 'machineKey' | 'servers' | 'signal'> {
+  readonly isExpired: boolean
+}
+
+/** The identity with a new key and certificate, and the CAs that the cluster trusts now. */
 export async function renew(
   identity: Identity,
-  source: CertificateSource,
-  servers: readonly string[],
-  signal: AbortSignal,
+  { isExpired, machineKey, servers, signal }: RenewalRequest,
 ): Promise<Identity> {
   const { csrPem, privateKeyPem } = createSigningRequest(identity.node)
-  const channel = createChannel({ servers, certificates: source })
-  let response: RenewCertificateResponse
-  try {
-    response = await callUnary(
-      channel,
-      EnrollmentServiceService.renewCertificate,
-      { csrPem },
-      { signal },
-    )
-  } finally {
-    channel.close()
-  }
-  const { certificatePem, caPem } = response
+  const { caPem, certificatePem } = isExpired
+    ? await callOnce(
+        { servers, authorityPem: identity.authorityPem },
+        EnrollmentServiceService.renewExpiredCertificate,
+        {
+          csrPem,
+          machineKey,
+          certificatePem: identity.certificatePem,
+          signature: signRenewal(csrPem, identity.privateKeyPem),
+        },
+        signal,
+      )
+    : await callOnce(
+        asNode(identity, servers),
+        EnrollmentServiceService.renewCertificate,
+        { csrPem, machineKey },
+        signal,
+      )
   const next = { ...identity, certificatePem, privateKeyPem, authorityPem: caPem }
   checkUsable(next)
   return next
+}
+
+/** The CAs of an identity. */
+export function trustOf({ authorityPem, certificatePem }: Identity): NodeTrust {
+  const issuer = findIssuer(new X509Certificate(certificatePem), parseBundle(authorityPem))
+  return {
+    issuer: issuer ? authorityFingerprint(issuer) : '',
+    trusted: bundleFingerprints(authorityPem),
+  }
+}
+
+/** Tells the coordinator the CAs of an identity, which must be stored already. */
+export async function reportTrust(
+  identity: Identity,
+  servers: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const request = { trust: trustOf(identity) }
+  await callOnce(asNode(identity, servers), EnrollmentServiceService.reportTrust, request, signal)
+}
+
+function asNode(identity: Identity, servers: readonly string[]): ChannelOptions {
+  return { servers, certificates: createCertificateSource(identity.authorityPem, identity) }
+}
+
+/** Uses a new connection, because an old one keeps the certificate that it was opened with. */
+async function callOnce<Request, Response>(
+  options: ChannelOptions,
+  method: UnaryMethod<Request, Response>,
+  request: Request,
+  signal: AbortSignal,
+): Promise<Response> {
+  const channel = createChannel(options)
+  try {
+    return await callUnary(channel, method, request, { signal })
+  } finally {
+    channel.close()
+  }
 }
 
 /** Nothing that could not be used is stored. */

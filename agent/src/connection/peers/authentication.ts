@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { KeelsonError } from '@keelson/shared/errors'
-import { identityOf } from '@keelson/shared/pki'
+import { findIssuer, identityOf, parseBundle } from '@keelson/shared/pki'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Identity } from '../identity/index.ts'
 
@@ -38,9 +38,7 @@ export function hostBehind(
 ): string {
   const { raw } = socket.getPeerCertificate()
   if (!raw) throw new KeelsonError('UNAUTHENTICATED', 'the peer node presented no certificate')
-  const certificate = new X509Certificate(raw)
-  const authority = new X509Certificate(authorityPem)
-  if (!certificate.checkIssued(authority) || !certificate.verify(authority.publicKey))
+  if (!findIssuer(new X509Certificate(raw), parseBundle(authorityPem)))
     throw new KeelsonError(
       'UNAUTHENTICATED',
       "the peer's certificate is not signed by the cluster CA",

@@ -1,6 +1,7 @@
 /** Where other hosts reach this one. It is open only while somebody is expected. */
 import { once } from 'node:events'
 import { createServer } from 'node:https'
+import { createServer as createTcpServer } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { TLSSocket } from 'node:tls'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -19,7 +20,8 @@ export interface DoorOptions {
   readonly address: string
   /** Default: NEIGHBOUR_PORT. */
   readonly port?: number
-  readonly proof: Proof
+  /** Read for each connection, because the certificate and the CAs change while it listens. */
+  readonly proof: () => Promise<Proof>
   readonly clock: Clock
   /** Uid of the record of a host that is expected; undefined for all others. */
   readonly uidOf: (node: string) => string | undefined
@@ -43,7 +45,8 @@ export interface Door {
 
 /** Opens it. Raises UNAVAILABLE if the port cannot be had. */
 export async function openDoor(options: DoorOptions): Promise<Door> {
-  const { address, clock, port = NEIGHBOUR_PORT, proof, uidOf } = options
+  const { address, clock, port = NEIGHBOUR_PORT, uidOf } = options
+  let proof = await options.proof()
   const visitors = new Set<Duplex>()
   /** Raises for whoever is not expected. */
   const visitorOf = (socket: Duplex) => {
@@ -52,17 +55,25 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
       throw new KeelsonError('PERMISSION_DENIED', `no connection is expected from node ${node}`)
     return node
   }
-  const server = createServer({
-    ...tlsOptionsOf(proof),
-    requestCert: true,
-    rejectUnauthorized: true,
+  const server = createServer({ requestCert: true, rejectUnauthorized: true })
+  const listener = createTcpServer({
+    pauseOnConnect: true,
+    noDelay: true,
     // A visitor that has gone while the network was cut would be waited for for ever.
     keepAlive: true,
     keepAliveInitialDelay: SILENT_MS,
   })
-  server.on('secureConnection', (socket) => {
+  listener.on('connection', async (socket) => {
     visitors.add(socket)
     socket.once('close', () => visitors.delete(socket))
+    socket.on('error', () => undefined)
+    try {
+      proof = await options.proof()
+      server.setSecureContext(tlsOptionsOf(proof))
+      if (!socket.destroyed) server.emit('connection', socket)
+    } catch {
+      socket.destroy()
+    }
   })
   server.on('request', async (request, response) => {
     const answer = await Promise.resolve()
@@ -91,14 +102,14 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
     }
     socket.end()
   })
-  server.listen(port, address)
-  await once(server, 'listening').catch((cause) => {
+  listener.listen(port, address)
+  await once(listener, 'listening').catch((cause) => {
     throw new KeelsonError('UNAVAILABLE', `cannot listen at ${address} port ${port}`, { cause })
   })
   return {
     async close() {
-      const closed = once(server, 'close')
-      server.close()
+      const closed = once(listener, 'close')
+      listener.close()
       for (const one of visitors) one.destroy()
       await closed
     },

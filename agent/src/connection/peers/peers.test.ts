@@ -19,6 +19,7 @@ const { signal } = new AbortController()
 describe('hosts of a cluster', () => {
   let authority: Authority
   let door: Door
+  let doorProof: Promise<Proof> | undefined
   const newAuthority = async () =>
     loadAuthority(await createAuthority({ name: 'test', clock, rng }), { clock, rng })
 
@@ -36,7 +37,7 @@ describe('hosts of a cluster', () => {
     authority = await newAuthority()
     door = await openDoor({
       address,
-      proof: await proofOf('n2'),
+      proof: () => doorProof ?? proofOf('n2'),
       clock,
       uidOf: (node) => (node === 'n1' ? 'uid-n1' : undefined),
       async answer(node, path) {
@@ -63,6 +64,24 @@ describe('hosts of a cluster', () => {
     const way = await connectTo(n2, '/machines/web/libvirt', call)
     way.end('there and back')
     expect(await text(way)).toBe('there and back')
+  })
+
+  it('follow a CA rotation on a listener that stays open', async ({ onTestFinished }) => {
+    onTestFinished(() => {
+      doorProof = undefined
+    })
+    const next = await newAuthority()
+    const both = authority.certificatePem + next.certificatePem
+    const issued = async (node: string, by: Authority, authorityPem: string) => ({
+      ...(await proofOf(node, {}, by)),
+      authorityPem,
+    })
+    doorProof = issued('n2', authority, both)
+    expect(await askAs(issued('n1', next, both))).toMatchObject({ node: 'n1' })
+    doorProof = issued('n2', next, both)
+    expect(await askAs(issued('n1', authority, both))).toMatchObject({ node: 'n1' })
+    doorProof = issued('n2', next, next.certificatePem)
+    await expect(askAs(issued('n1', authority, both))).rejects.toThrow('n2 does not answer')
   })
 
   it('pass on more than is read ahead, and nothing that is forbidden', async () => {

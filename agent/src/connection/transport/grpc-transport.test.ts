@@ -25,7 +25,11 @@ beforeEach(async () => {
   transport = createGrpcTransport({
     node: 'n1',
     servers: [coordinator.address],
-    credentials: { source: async () => source, disowned: () => disowned++ },
+    credentials: {
+      source: async () => source,
+      follow: () => undefined,
+      disowned: () => disowned++,
+    },
   })
 })
 afterEach(async () => {

@@ -1,6 +1,6 @@
 /** The session over gRPC: here, and nowhere else in the agent, messages are protobuf. */
 import { createHash } from 'node:crypto'
-import { AgentServiceService } from '@keelson/shared/agent-api'
+import { AgentServiceService, type TrustNotice } from '@keelson/shared/agent-api'
 import { agentMessageCodec, coordinatorMessageCodec } from '@keelson/shared/codec'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
@@ -10,6 +10,7 @@ import {
   createChannel,
   openSession,
 } from '@keelson/shared/grpc'
+import { type AgentMessage, CA_ROTATION_CAPABILITY } from '@keelson/shared/model'
 import type { KeyPairPem } from '@keelson/shared/pki'
 import type { DriverHost } from '../../reconcile/index.ts'
 import type { SessionLink, SessionTransport } from '../session/index.ts'
@@ -18,6 +19,7 @@ import type { SessionLink, SessionTransport } from '../session/index.ts'
 export interface CredentialSource {
   source(signal: AbortSignal): Promise<CertificateSource>
   disowned(): void
+  follow(notice: TrustNotice): void
 }
 
 /** What a transport needs. */
@@ -52,7 +54,11 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
   }
 
   function noted(error: unknown): unknown {
-    if (isCode(error, 'PERMISSION_DENIED')) credentials.disowned()
+    if (isCode(error, 'PERMISSION_DENIED') || isCode(error, 'UNAUTHENTICATED')) {
+      credentials.disowned()
+      // The server's verdict on a certificate lasts as long as the connection.
+      shown = undefined
+    }
     return error
   }
 
@@ -61,7 +67,8 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
       for await (const response of session) {
         // A newer coordinator may say things that this agent does not know yet.
         if (response.message === undefined) continue
-        yield coordinatorMessageCodec.read(response, 'message')
+        if (response.message.$case === 'trust') credentials.follow(response.message.value)
+        else yield coordinatorMessageCodec.read(response, 'message')
       }
     } catch (error) {
       throw noted(error)
@@ -77,7 +84,7 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
         })
         return {
           [Symbol.asyncIterator]: () => incoming(session),
-          send: (message) => session.send(agentMessageCodec.write(message)),
+          send: (message) => session.send(agentMessageCodec.write(withCapability(message))),
           close: () => session.close(new KeelsonError('CANCELLED', 'the agent closed the session')),
         }
       } catch (error) {
@@ -103,6 +110,13 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
       channel = undefined
     },
   }
+}
+
+/** Trust notices end at this transport, so it announces the support for them. */
+function withCapability(message: AgentMessage): AgentMessage {
+  if (message.type !== 'hello') return message
+  const capabilities = [...message.hello.capabilities, CA_ROTATION_CAPABILITY]
+  return { ...message, hello: { ...message.hello, capabilities } }
 }
 
 /** Each host has its own order, whatever that of the list: hosts spread over the coordinators. */

@@ -43,7 +43,7 @@ export function createTlsTransport(options: TlsTransportOptions): TransferTransp
     listener ??= await openDoor({
       address,
       port: TRANSFER_PORT,
-      proof: await options.proof(),
+      proof: options.proof,
       clock,
       uidOf: (node) =>
         [...senders.values()].find(({ transfer }) => transfer.target.node === node)?.transfer.target

@@ -167,7 +167,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
         if (next === '') return undefined
         return openDoor({
           address: next,
-          proof: await proof(),
+          proof,
           clock,
           uidOf: (node) =>
             [...guests.values()].find(({ order }) => order.peer.node === node)?.order.peer.uid,

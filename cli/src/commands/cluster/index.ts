@@ -3,6 +3,7 @@
 import type { VerbGroup } from '../../verb/index.ts'
 import { adopt } from './adopt/index.ts'
 import { backup } from './backup.ts'
+import { ca } from './ca/index.ts'
 import { joinToken } from './join-token/index.ts'
 import { oidc } from './oidc.ts'
 import { replication } from './replication/index.ts'
@@ -30,6 +31,7 @@ export const cluster: VerbGroup = {
     token,
     joinToken,
     oidc,
+    ca,
     adopt,
   ],
 }

@@ -11,6 +11,7 @@ import { hardware } from './hardware.ts'
 import { outliers } from './outliers.ts'
 import { power } from './power.ts'
 import { reboot } from './reboot.ts'
+import { revoke } from './revoke.ts'
 import { taint } from './taint.ts'
 import { unenroll } from './unenroll.ts'
 import { upgrade } from './upgrade.ts'
@@ -36,5 +37,6 @@ export const node = defineNoun(
     enroll,
     upgrade,
     unenroll,
+    revoke,
   ],
 )

@@ -1,73 +1,13 @@
-/** EnrollmentService and AgentService: the border between hosts and the coordinator. */
-import {
-  AgentServiceService,
-  type CoordinatorServiceService,
-  type EnrollmentServiceService,
-} from '@keelson/shared/api'
+/** AgentService: the border between hosts and the coordinator. */
+import { AgentServiceService, type CoordinatorServiceService } from '@keelson/shared/api'
 import { coordinatorMessageCodec } from '@keelson/shared/codec'
-import { KeelsonError } from '@keelson/shared/errors'
 import type { Server, ServiceHandlers } from '@keelson/shared/grpc'
-import {
-  type Authority,
-  hashSecret,
-  parseJoinToken,
-  provenKey,
-  signAgentCertificate,
-} from '@keelson/shared/pki'
 import type { Clock } from '@keelson/shared/runtime'
 import { takeForwarded } from '../../forwarding/index.ts'
-import { enrollNodeCommand, findNode } from '../../kinds/index.ts'
-import { agent, coordinator } from '../access.ts'
+import { coordinator } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
+import { type AgentApiOptions, callingNode } from './enrollment.ts'
 import { createAgentReader } from './message-decoder.ts'
-
-/** What the agents' services need besides the term. */
-export interface AgentApiOptions {
-  readonly current: CurrentTerm
-  readonly authority: Authority
-  readonly certificateValidForMs: number
-}
-
-/** EnrollmentService. */
-export function enrollmentHandlers(
-  options: AgentApiOptions,
-): ServiceHandlers<typeof EnrollmentServiceService> {
-  const { current, authority } = options
-  const clusterId = () => current().pipeline.state.cluster.get('info')?.clusterId ?? ''
-  const sign = (csrPem: string, nodeName: string) =>
-    signAgentCertificate(authority, csrPem, {
-      nodeName,
-      nodeUid: findNode(current().pipeline.state, nodeName).meta.uid,
-      clusterId: clusterId(),
-      validForMs: options.certificateValidForMs,
-    })
-
-  return {
-    async enroll(request) {
-      const { admission, pipeline } = current()
-      const token = parseJoinToken(request.joinToken)
-      if (request.machineKey.length < 32)
-        throw new KeelsonError('INVALID_ARGUMENT', 'machine_key must have at least 32 characters')
-      const command = enrollNodeCommand(admission, {
-        node: request.node,
-        labels: request.labels,
-        joinTokenId: token.id,
-        joinSecretSha256: hashSecret(token.secret),
-        machineKeySha256: hashSecret(request.machineKey),
-      })
-      // A bad request costs no use of the token.
-      await provenKey(request.csrPem)
-      await pipeline.submit(command)
-      const certificatePem = await sign(request.csrPem, request.node)
-      return { certificatePem, caPem: authority.certificatePem, clusterId: clusterId() }
-    },
-
-    async renewCertificate({ csrPem }, context) {
-      const node = agent(context)
-      return { certificatePem: await sign(csrPem, node), caPem: authority.certificatePem }
-    },
-  }
-}
 
 /** AgentService, whose sessions get their messages as bytes. */
 export const AGENT_SERVICE = {
@@ -84,13 +24,13 @@ const MOST_BEHIND_MS = 3_000
 
 /** Its sessions. */
 export function agentHandlers(
-  current: CurrentTerm,
+  options: AgentApiOptions,
   { behindMs, turn }: Pick<Server, 'behindMs' | 'turn'>,
 ): ServiceHandlers<typeof AGENT_SERVICE> {
   return {
     async session(stream, context) {
-      const node = agent(context)
-      const { dispatcher } = current()
+      const node = callingNode(options, context)
+      const { dispatcher } = options.current()
       const { way } = context
       const session = dispatcher.accept({
         node,
@@ -100,6 +40,12 @@ export function agentHandlers(
         turn,
         isBehind: () => (way ? way.behindMs() : behindMs()) > MOST_BEHIND_MS,
         isCutOff: way?.isLost,
+      })
+      using _registered = options.nodeSessions.add({
+        node,
+        offer: (notice) =>
+          stream.offer(coordinatorMessageCodec.write({ type: 'trust', ...notice })),
+        close: (error) => stream.close(error),
       })
       const read = createAgentReader()
       try {

@@ -1,8 +1,7 @@
 /** The services that agents call: enrollment and the session. */
 export {
   AGENT_SERVICE,
-  type AgentApiOptions,
   agentHandlers,
-  enrollmentHandlers,
   forwardedHandlers,
 } from './agents.ts'
+export { type AgentApiOptions, certificateOwner, enrollmentHandlers } from './enrollment.ts'

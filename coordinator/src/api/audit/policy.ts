@@ -5,6 +5,7 @@ import type { Message } from '../tenancy/index.ts'
 
 /** Reads that `isRead` does not cover, and input to a console whose opening was recorded. */
 const UNRECORDED: ReadonlySet<string> = new Set([
+  'GetCaStatus',
   'ListJoinTokens',
   'ListUserTokens',
   'ServerReflectionInfo',

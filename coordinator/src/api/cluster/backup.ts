@@ -24,6 +24,9 @@ export function backupHandlers(
       // The file is private (0600, own directory) and goes when the client has it or is gone.
       const directory = await mkdtemp(join(tmpdir(), 'keelson-backup-'))
       try {
+        // The recorded time promises that the backup has every earlier change.
+        const stamp = admission.stamp(actor)
+        await pipeline.settled()
         const info = await writeBackup(store, join(directory, 'backup'), clock)
         await using file = await open(info.path)
         for (;;) {
@@ -38,7 +41,7 @@ export function backupHandlers(
         }
         const done = admission.plain('RecordBackup', actor, { revision: info.clusterRevision })
         // The backup is good, also if nobody can write that down.
-        await pipeline.submit(done).catch(() => undefined)
+        await pipeline.submit({ ...done, stamp }).catch(() => undefined)
       } finally {
         await rm(directory, { recursive: true, force: true })
       }

@@ -7,6 +7,7 @@ import { backupCoverage, summarizeCoverage } from '../../kinds/index.ts'
 import { checkInvariants, countByPhase, type StateView, storedForms } from '../../state/index.ts'
 import { admin, reader } from '../access.ts'
 import { backupHandlers } from './backup.ts'
+import { type CertificateApiOptions, certificateHandlers } from './certificates.ts'
 import { changeHandlers } from './changes.ts'
 import { createReported } from './reported-findings.ts'
 import { type SignInOptions, signInHandlers } from './sign-in.ts'
@@ -14,10 +15,10 @@ import { type TokenApiOptions, tokenHandlers } from './tokens.ts'
 import { verifyStore } from './verify.ts'
 
 /** What ClusterService needs besides the term. */
-export interface ClusterApiOptions extends TokenApiOptions, SignInOptions {
+export interface ClusterApiOptions extends TokenApiOptions, CertificateApiOptions, SignInOptions {
   readonly clock: Clock
   readonly version: string
-  readonly caExpiresAt: number
+  readonly caExpiresAt: () => number
   /** "host:port" that clients know this coordinator by. */
   readonly address: () => string
   /** Time from the start of the process to serving. */
@@ -49,7 +50,7 @@ export function clusterHandlers(
           servingSince,
           startMs: options.startMs(),
           counts: counts(state),
-          caExpiresAt: options.caExpiresAt,
+          caExpiresAt: options.caExpiresAt(),
           controllers: controllers.status(),
           storeMembers: members,
           leader: isRecalled ? '' : options.address(),
@@ -61,7 +62,7 @@ export function clusterHandlers(
           }),
           findings: findingsOf(state, {
             now: clock.now(),
-            caExpiresAt: options.caExpiresAt,
+            caExpiresAt: options.caExpiresAt(),
             members,
             syncFaults: dispatcher.faults(),
             controllers: controllers.status(),
@@ -91,6 +92,7 @@ export function clusterHandlers(
     },
 
     ...backupHandlers(current, clock),
+    ...certificateHandlers(options),
     ...tokenHandlers(options),
     ...signInHandlers(options),
     ...changeHandlers(current, clock),

@@ -16,6 +16,7 @@ export interface TokenApiOptions {
   readonly current: CurrentTerm
   readonly clock: Clock
   readonly rng: Rng
+  /** Of the CA at startup. */
   readonly caFingerprint: string
 }
 
@@ -32,7 +33,8 @@ export function tokenHandlers({
     async createJoinToken({ dryRun = false, ...request }, context) {
       const { actor, term } = changing(current, context)
       const { admission, pipeline } = term
-      const token = createJoinToken(rng, caFingerprint)
+      const { rotated } = pipeline.state.authority.get('ca') ?? {}
+      const token = createJoinToken(rng, rotated?.fingerprint ?? caFingerprint)
       const validForMs = (request.validForSeconds || DEFAULT_JOIN_TOKEN_SECONDS) * 1000
       const command = createJoinTokenCommand(admission, actor, token, { ...request, validForMs })
       const { record } = await pipeline.submit({ ...command, dryRun })

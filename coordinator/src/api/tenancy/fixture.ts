@@ -91,7 +91,7 @@ export async function startCluster(form = RECORD_FORMS.newest): Promise<Cluster>
       faults: () => [],
     },
   } as unknown as Term
-  const options = { address: () => 'c1:7443', caExpiresAt: 1, startMs: () => 1, version: '1' }
+  const options = { address: () => 'c1:7443', caExpiresAt: () => 1, startMs: () => 1, version: '1' }
   // Tells of what it was asked about, which must be one's own.
   const read = async (of: string) => [{ name: of, points: [] }]
   const readings = { read } as unknown as ReadingHistory

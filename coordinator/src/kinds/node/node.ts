@@ -1,5 +1,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import {
+  certificateRevoked,
   checkLabels,
   checkTaints,
   formatTaint,
@@ -20,6 +21,7 @@ import { endDrain } from '../rebalance/life.ts'
 import { checkCanEncrypt } from '../transit-encryption/checks.ts'
 import { REPLACED } from '../volume/heal.ts'
 import { forgetHardware } from './hardware.ts'
+import { isRevoked, readmitNode } from './revocation.ts'
 
 /** Lets a host in for a join token. The certificate is signed only after this is durable. */
 export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNode'>): Decision {
@@ -30,6 +32,10 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
   // A host whose first answer was lost asks again, and that is one use of the token, not two.
   const again = known && same
   const token = usableToken(state, command, again)
+  // A token for any node may have leaked together with the machine key.
+  if (state.hostKeys.get(name)?.certificateGeneration && token.node !== name)
+    throw certificateRevoked(name)
+  if (isRevoked(state, name)) return readmitNode(state, command, token)
   if (known && !same)
     throw new KeelsonError(
       'ALREADY_EXISTS',
@@ -95,6 +101,7 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
     throw new KeelsonError('PERMISSION_DENIED', `node "${hello.node}" is not enrolled here`, {
       details: ['it was deleted; join it again with a new token'],
     })
+  if (isRevoked(state, hello.node)) throw certificateRevoked(hello.node)
   const cluster = state.cluster.get('info')
   if (hello.clusterId !== '' && hello.clusterId !== cluster?.clusterId)
     throw new KeelsonError(

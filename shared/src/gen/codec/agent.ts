@@ -17,6 +17,16 @@ export const firstSyncCodec = to.oneOf<pb.FirstSync, model.FirstSync>({ 1: 'Skip
 
 export const itemPhaseCodec = to.oneOf<pb.ItemPhase, model.ItemPhase>({ 1: 'Pending', 2: 'Ready', 3: 'Failed', 4: 'Absent' })
 
+export const nodeTrustCodec = to.record<pb.NodeTrust, model.NodeTrust>({
+  issuer: to.text,
+  trusted: to.texts,
+})
+
+export const trustNoticeCodec = to.record<pb.TrustNotice, model.TrustNotice>({
+  wanted: to.required(nodeTrustCodec),
+  wantsReport: to.bool,
+})
+
 export const consoleInputCodec = to.record<pb.ConsoleInput, model.ConsoleInput>({
   id: to.int64,
   machineUid: to.text,

@@ -18,6 +18,22 @@ export type FirstSync = 'Skip' | 'Full'
 /** How an item fares on the host. */
 export type ItemPhase = 'Pending' | 'Ready' | 'Failed' | 'Absent'
 
+/** The CAs of a node, by fingerprint. */
+export interface NodeTrust {
+  /** The CA that signed the node's certificate. */
+  readonly issuer: string
+  /** The CAs that the node trusts, oldest first. */
+  readonly trusted: readonly string[]
+}
+
+/** The CAs that a node should have. An agent that has others renews its certificate. */
+export interface TrustNotice {
+  /** What a renewal would give the node. */
+  readonly wanted: NodeTrust
+  /** Whether to call ReportTrust even if no renewal is needed. */
+  readonly wantsReport: boolean
+}
+
 /**
  * Something for the serial console of a machine. The first of an id opens it, and ends whoever had it
  * open before.

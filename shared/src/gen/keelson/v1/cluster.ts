@@ -21,6 +21,18 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
+import {
+  GetCaBundleRequest,
+  GetCaBundleResponse,
+  GetCaStatusRequest,
+  GetCaStatusResponse,
+  RetireCaRequest,
+  RetireCaResponse,
+  RevokeNodeCertificateRequest,
+  RevokeNodeCertificateResponse,
+  RotateCaRequest,
+  RotateCaResponse,
+} from "./certificate.ts";
 import { BackupSummary } from "./schedule.ts";
 
 export const protobufPackage = "keelson.v1";
@@ -4452,6 +4464,64 @@ export const ClusterServiceService = {
       Buffer.from(DeleteJoinTokenResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteJoinTokenResponse => DeleteJoinTokenResponse.decode(value),
   },
+  /** Returns the CA certificates that clients should trust. */
+  getCaBundle: {
+    path: "/keelson.v1.ClusterService/GetCaBundle" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetCaBundleRequest): Buffer => Buffer.from(GetCaBundleRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetCaBundleRequest => GetCaBundleRequest.decode(value),
+    responseSerialize: (value: GetCaBundleResponse): Buffer => Buffer.from(GetCaBundleResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetCaBundleResponse => GetCaBundleResponse.decode(value),
+  },
+  /** Returns the CA, and the nodes and clients that have not followed its rotation. */
+  getCaStatus: {
+    path: "/keelson.v1.ClusterService/GetCaStatus" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetCaStatusRequest): Buffer => Buffer.from(GetCaStatusRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetCaStatusRequest => GetCaStatusRequest.decode(value),
+    responseSerialize: (value: GetCaStatusResponse): Buffer => Buffer.from(GetCaStatusResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetCaStatusResponse => GetCaStatusResponse.decode(value),
+  },
+  /** Creates a second CA and moves the nodes to it. Changes nothing if a rotation is in progress. */
+  rotateCa: {
+    path: "/keelson.v1.ClusterService/RotateCa" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RotateCaRequest): Buffer => Buffer.from(RotateCaRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RotateCaRequest => RotateCaRequest.decode(value),
+    responseSerialize: (value: RotateCaResponse): Buffer => Buffer.from(RotateCaResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RotateCaResponse => RotateCaResponse.decode(value),
+  },
+  /**
+   * Stops using and trusting the old CA. FAILED_PRECONDITION outside the stage REISSUING, while
+   * nodes or clients are pending, or if no cluster backup has the new CA.
+   */
+  retireCa: {
+    path: "/keelson.v1.ClusterService/RetireCa" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RetireCaRequest): Buffer => Buffer.from(RetireCaRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RetireCaRequest => RetireCaRequest.decode(value),
+    responseSerialize: (value: RetireCaResponse): Buffer => Buffer.from(RetireCaResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RetireCaResponse => RetireCaResponse.decode(value),
+  },
+  /**
+   * Revokes all certificates of a node and disconnects its agent. The node can return only with a
+   * new join token that is restricted to it. NOT_FOUND for an unknown node.
+   */
+  revokeNodeCertificate: {
+    path: "/keelson.v1.ClusterService/RevokeNodeCertificate" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RevokeNodeCertificateRequest): Buffer =>
+      Buffer.from(RevokeNodeCertificateRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RevokeNodeCertificateRequest => RevokeNodeCertificateRequest.decode(value),
+    responseSerialize: (value: RevokeNodeCertificateResponse): Buffer =>
+      Buffer.from(RevokeNodeCertificateResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RevokeNodeCertificateResponse => RevokeNodeCertificateResponse.decode(value),
+  },
   /** Creates a token for a user. */
   createUserToken: {
     path: "/keelson.v1.ClusterService/CreateUserToken" as const,
@@ -4564,6 +4634,22 @@ export interface ClusterServiceServer extends UntypedServiceImplementation {
   listJoinTokens: handleUnaryCall<ListJoinTokensRequest, ListJoinTokensResponse>;
   /** Revokes a join token. */
   deleteJoinToken: handleUnaryCall<DeleteJoinTokenRequest, DeleteJoinTokenResponse>;
+  /** Returns the CA certificates that clients should trust. */
+  getCaBundle: handleUnaryCall<GetCaBundleRequest, GetCaBundleResponse>;
+  /** Returns the CA, and the nodes and clients that have not followed its rotation. */
+  getCaStatus: handleUnaryCall<GetCaStatusRequest, GetCaStatusResponse>;
+  /** Creates a second CA and moves the nodes to it. Changes nothing if a rotation is in progress. */
+  rotateCa: handleUnaryCall<RotateCaRequest, RotateCaResponse>;
+  /**
+   * Stops using and trusting the old CA. FAILED_PRECONDITION outside the stage REISSUING, while
+   * nodes or clients are pending, or if no cluster backup has the new CA.
+   */
+  retireCa: handleUnaryCall<RetireCaRequest, RetireCaResponse>;
+  /**
+   * Revokes all certificates of a node and disconnects its agent. The node can return only with a
+   * new join token that is restricted to it. NOT_FOUND for an unknown node.
+   */
+  revokeNodeCertificate: handleUnaryCall<RevokeNodeCertificateRequest, RevokeNodeCertificateResponse>;
   /** Creates a token for a user. */
   createUserToken: handleUnaryCall<CreateUserTokenRequest, CreateUserTokenResponse>;
   /** Lists user tokens without their secrets. */
@@ -4694,6 +4780,92 @@ export interface ClusterServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteJoinTokenResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the CA certificates that clients should trust. */
+  getCaBundle(
+    request: GetCaBundleRequest,
+    callback: (error: ServiceError | null, response: GetCaBundleResponse) => void,
+  ): ClientUnaryCall;
+  getCaBundle(
+    request: GetCaBundleRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetCaBundleResponse) => void,
+  ): ClientUnaryCall;
+  getCaBundle(
+    request: GetCaBundleRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetCaBundleResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the CA, and the nodes and clients that have not followed its rotation. */
+  getCaStatus(
+    request: GetCaStatusRequest,
+    callback: (error: ServiceError | null, response: GetCaStatusResponse) => void,
+  ): ClientUnaryCall;
+  getCaStatus(
+    request: GetCaStatusRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetCaStatusResponse) => void,
+  ): ClientUnaryCall;
+  getCaStatus(
+    request: GetCaStatusRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetCaStatusResponse) => void,
+  ): ClientUnaryCall;
+  /** Creates a second CA and moves the nodes to it. Changes nothing if a rotation is in progress. */
+  rotateCa(
+    request: RotateCaRequest,
+    callback: (error: ServiceError | null, response: RotateCaResponse) => void,
+  ): ClientUnaryCall;
+  rotateCa(
+    request: RotateCaRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RotateCaResponse) => void,
+  ): ClientUnaryCall;
+  rotateCa(
+    request: RotateCaRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RotateCaResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Stops using and trusting the old CA. FAILED_PRECONDITION outside the stage REISSUING, while
+   * nodes or clients are pending, or if no cluster backup has the new CA.
+   */
+  retireCa(
+    request: RetireCaRequest,
+    callback: (error: ServiceError | null, response: RetireCaResponse) => void,
+  ): ClientUnaryCall;
+  retireCa(
+    request: RetireCaRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RetireCaResponse) => void,
+  ): ClientUnaryCall;
+  retireCa(
+    request: RetireCaRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RetireCaResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Revokes all certificates of a node and disconnects its agent. The node can return only with a
+   * new join token that is restricted to it. NOT_FOUND for an unknown node.
+   */
+  revokeNodeCertificate(
+    request: RevokeNodeCertificateRequest,
+    callback: (error: ServiceError | null, response: RevokeNodeCertificateResponse) => void,
+  ): ClientUnaryCall;
+  revokeNodeCertificate(
+    request: RevokeNodeCertificateRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RevokeNodeCertificateResponse) => void,
+  ): ClientUnaryCall;
+  revokeNodeCertificate(
+    request: RevokeNodeCertificateRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RevokeNodeCertificateResponse) => void,
   ): ClientUnaryCall;
   /** Creates a token for a user. */
   createUserToken(

@@ -1,0 +1,12 @@
+/** `keelson cluster ca`: the cluster's certificate authority and its rotation. */
+import type { VerbGroup } from '../../../verb/index.ts'
+import { retire, rotate } from './rotate.ts'
+import { status } from './status.ts'
+import { bundle, trust } from './trust.ts'
+
+/** The group. */
+export const ca: VerbGroup = {
+  name: 'ca',
+  summary: 'inspect and rotate the cluster CA',
+  verbs: [status, rotate, retire, trust, bundle],
+}

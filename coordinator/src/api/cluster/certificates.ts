@@ -1,0 +1,123 @@
+/** The part of ClusterService for CA rotation and certificate revocation. */
+import type { CaStatus, ClusterServiceService } from '@keelson/shared/api'
+import { caStatusCodec } from '@keelson/shared/codec'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import type { CaCertificate } from '@keelson/shared/model'
+import {
+  authorityFingerprint,
+  createAuthority,
+  createUserToken,
+  type KeyPairPem,
+  validityOf,
+} from '@keelson/shared/pki'
+import type { Clock, Rng } from '@keelson/shared/runtime'
+import {
+  bundleOf,
+  type ClientTrust,
+  deriveAdminToken,
+  findDerivedToken,
+  type Keyring,
+  type NodeSessions,
+  replicationKeyOf,
+} from '../../authority/index.ts'
+import { needsCaBackup, pendingNodes, revokedNodes } from '../../kinds/index.ts'
+import { admin, reader } from '../access.ts'
+import { changing } from '../changing.ts'
+import type { CurrentTerm, Term } from '../term.ts'
+
+/** What the handlers need. */
+export interface CertificateApiOptions {
+  readonly current: CurrentTerm
+  readonly clock: Clock
+  readonly rng: Rng
+  readonly keyring: Keyring
+  readonly clientTrust: ClientTrust
+  readonly nodeSessions: NodeSessions
+}
+
+/** The handlers. */
+export function certificateHandlers(
+  options: CertificateApiOptions,
+): ServiceHandlers<typeof ClusterServiceService> {
+  const { clientTrust, clock, current, nodeSessions, rng } = options
+  return {
+    async getCaBundle(_request, context) {
+      reader(context)
+      const { pipeline } = current()
+      const bundlePem = bundleOf(pipeline.state.authority.get('ca')!)
+      await pipeline.settled()
+      return { bundlePem }
+    },
+
+    async getCaStatus(_request, context) {
+      admin(context)
+      return { status: await statusOf(current(), options) }
+    },
+
+    async rotateCa({ dryRun }, context) {
+      const { submit, term } = changing(current, context)
+      const { clusterId } = term.pipeline.state.cluster.get('info')!
+      // Some TLS libraries look an issuer up by its name alone.
+      const name = `Keelson ${clusterId.slice(0, 8)} ${rng.hex(4)}`
+      const keys = await createAuthority({ clock, rng, name })
+      const next = { ...keys, fingerprint: authorityFingerprint(keys.certificatePem) }
+      await submit('RotateCa', { next, dryRun })
+      return { status: await statusOf(term, options) }
+    },
+
+    async retireCa({ dryRun, ignoreClients, ignoreNodes }, context) {
+      const { submit, term } = changing(current, context)
+      const { state } = term.pipeline
+      const ca = state.authority.get('ca')!
+      const joinTokenIds = [...state.joinTokens.values()]
+        .filter(({ expiresAt }) => expiresAt > clock.now())
+        .map(({ id }) => id)
+      const token =
+        ca.next && findDerivedToken(state)
+          ? deriveAdminToken(ca.next, createUserToken(rng).id)
+          : undefined
+      await submit('RetireCa', {
+        dryRun,
+        ignoreNodes,
+        pendingClients: ignoreClients ? [] : clientTrust.pending(state, clock.now()),
+        replicationKey: replicationKeyOf(ca),
+        adminToken: token && { id: token.id, secretSha256: token.secretHash },
+      })
+      return { status: await statusOf(term, options), joinTokenIds }
+    },
+
+    async revokeNodeCertificate({ dryRun, node }, context) {
+      await changing(current, context).submit('RevokeNodeCertificate', { node, dryRun })
+      if (!dryRun) nodeSessions.closeRevoked(node)
+      return {}
+    },
+  }
+}
+
+/** Resolves once the status is durable and this coordinator acts on it. */
+async function statusOf(
+  { pipeline }: Term,
+  { clientTrust, clock, keyring }: CertificateApiOptions,
+): Promise<CaStatus> {
+  const { state } = pipeline
+  const ca = state.authority.get('ca')!
+  const status = caStatusCodec.write({
+    stage: ca.next?.stage ?? 'Stable',
+    current: publicPart(ca),
+    ...(ca.next && { next: publicPart(ca.next) }),
+    pendingNodes: pendingNodes(state),
+    pendingClients: clientTrust.pending(state, clock.now()),
+    needsBackup: needsCaBackup(state),
+    revokedNodes: revokedNodes(state),
+  })
+  await pipeline.settled()
+  await keyring.refresh(pipeline)
+  return status
+}
+
+function publicPart({ certificatePem }: KeyPairPem): CaCertificate {
+  return {
+    fingerprint: authorityFingerprint(certificatePem),
+    expiresAt: validityOf(certificatePem).notAfter,
+  }
+}

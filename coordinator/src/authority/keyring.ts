@@ -1,0 +1,84 @@
+/** The loaded CAs of a coordinator, which follow the stored record on leaders and standbys. */
+import type { X509Certificate } from 'node:crypto'
+import type { NodeTrust } from '@keelson/shared/model'
+import {
+  type Authority,
+  type AuthorityOptions,
+  bundleFingerprints,
+  loadAuthority,
+  parseBundle,
+  validityOf,
+} from '@keelson/shared/pki'
+import { createKeyedQueue } from '@keelson/shared/runtime'
+import type { Pipeline } from '../commit/index.ts'
+import type { AuthorityRecord } from '../state/index.ts'
+
+/** The CAs of one version of the record. */
+export interface Authorities {
+  readonly record: AuthorityRecord
+  /** Signs server certificates. */
+  readonly server: Authority
+  /** When `server` expires. */
+  readonly expiresAt: number
+  /** Signs the client certificates of nodes and coordinators. */
+  readonly issuer: Authority
+  readonly bundlePem: string
+  readonly trusted: readonly X509Certificate[]
+  /** What every node should have. */
+  readonly nodeTrust: NodeTrust
+}
+
+/** Holds the current CAs. */
+export interface Keyring {
+  current(): Authorities
+  /** Loads a changed record once it is durable, and waits for the listeners. */
+  refresh(pipeline: Pick<Pipeline, 'settled' | 'state'>): Promise<Authorities>
+  /** Calls `listener` for each new bundle. If it fails, the next refresh calls it again. */
+  onNewBundle(listener: (next: Authorities) => Promise<void>): void
+}
+
+/** Loads the first record. Raises DATA_LOSS if its keys are damaged. */
+export async function openKeyring(
+  first: AuthorityRecord,
+  options: AuthorityOptions,
+): Promise<Keyring> {
+  const queue = createKeyedQueue(1)
+  const listeners: ((next: Authorities) => Promise<void>)[] = []
+  let current = await load(first, options)
+  return {
+    current: () => current,
+    refresh: (pipeline) =>
+      queue.run('refresh', async () => {
+        const record = pipeline.state.authority.get('ca')
+        if (record === undefined || record === current.record) return current
+        await pipeline.settled()
+        const next = await load(record, options)
+        if (next.bundlePem !== current.bundlePem)
+          for (const listener of listeners) await listener(next)
+        current = next
+        return current
+      }),
+    onNewBundle: (listener) => void listeners.push(listener),
+  }
+}
+
+/** The trusted CA certificates. The old one is first, because older agents read only that. */
+export function bundleOf({ certificatePem, next }: AuthorityRecord): string {
+  return certificatePem + (next?.certificatePem ?? '')
+}
+
+async function load(record: AuthorityRecord, options: AuthorityOptions): Promise<Authorities> {
+  const { next } = record
+  const server = await loadAuthority(record, options)
+  const issuer = next?.stage === 'Reissuing' ? await loadAuthority(next, options) : server
+  const bundlePem = bundleOf(record)
+  return {
+    record,
+    server,
+    expiresAt: validityOf(server.certificatePem).notAfter,
+    issuer,
+    bundlePem,
+    trusted: parseBundle(bundlePem),
+    nodeTrust: { issuer: issuer.fingerprint, trusted: bundleFingerprints(bundlePem) },
+  }
+}

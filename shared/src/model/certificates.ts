@@ -1,0 +1,15 @@
+/** The parts of certificate handling that pure decisions share with the TLS code. */
+import { KeelsonError } from '../errors/index.ts'
+
+/** Capability of an agent that follows a CA rotation. */
+export const CA_ROTATION_CAPABILITY = 'ca-rotation'
+
+/** The refusal of a revoked node. */
+export function certificateRevoked(node: string): KeelsonError {
+  return new KeelsonError('PERMISSION_DENIED', `the certificate of node "${node}" was revoked`, {
+    details: [
+      'to readmit the node, run keelson node enroll, or give its agent a token from:',
+      `keelson cluster join-token create --node ${node}`,
+    ],
+  })
+}
