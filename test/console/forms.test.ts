@@ -131,6 +131,8 @@ it('manages pools, storage classes and tokens', async () => {
   await user.visit('tokens')
   await act('New join token', { 'Node name': 'spare' })
   await act('Revoke', {}, row('spare'))
+  await act('Rotate CA')
+  await shows('The new CA issues node certificates')
   await user.open('New token', { User: 'Ada L', Role: 'admin', Tenant: 'shop' })
   await shows(/refused.*"Ada L"/s, user.dialog)
   await user.fill({ User: 'ada' })

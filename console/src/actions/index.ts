@@ -2,6 +2,7 @@
 export * from './action.ts'
 export * from './app.ts'
 export * from './buttons.tsx'
+export * from './certificate.ts'
 export * from './conflict.ts'
 export * from './create.ts'
 export * from './floating-ip.ts'

@@ -13,6 +13,7 @@ import {
 import { useAnswer } from '../data/index.ts'
 import { moment } from '../format.ts'
 import { Answered, type Column, CopyCommand, Section, Table } from '../parts/index.ts'
+import { ClusterCa } from './cluster-ca.tsx'
 
 function typeOf({ oidcSubject, parentId }: UserToken): string {
   if (parentId) return `browser session of ${parentId}`
@@ -126,6 +127,9 @@ export function Tokens(): JSX.Element {
         <Section title="Single sign-on" note={oidc.value?.settings?.issuer}>
           <Answered of={oidc}>{({ settings }) => <Provider settings={settings} />}</Answered>
         </Section>
+      </div>
+      <div class="grid">
+        <ClusterCa />
       </div>
     </div>
   )

@@ -1,0 +1,41 @@
+/** Actions on the cluster CA and node certificates. */
+import { ask, retireCa, revokeNodeCertificate, rotateCa } from '@keelson/shared/web'
+import { cli } from '../forms/index.ts'
+import type { Action, Managed } from './action.ts'
+
+/** Starts a CA rotation. */
+export const ROTATE_CA: Action<Managed> = {
+  title: 'Rotate CA',
+  done: 'started',
+  method: 'RotateCa',
+  commandOf: () => cli('cluster ca rotate', []),
+  async run(_, __, dryRun) {
+    await ask(rotateCa, { dryRun })
+    return 'Nodes move to a new CA. Clients keep working until you retire the old one.'
+  },
+}
+
+/** Completes a CA rotation. Only the CLI can leave nodes or clients behind. */
+export const RETIRE_CA: Action<Managed> = {
+  title: 'Retire old CA',
+  done: 'retired',
+  method: 'RetireCa',
+  commandOf: () => cli('cluster ca retire', []),
+  async run(_, __, dryRun) {
+    await ask(retireCa, { dryRun })
+    return 'Join tokens stop working, and browsers must trust the new CA. This cannot be undone.'
+  },
+}
+
+/** Revokes a node's certificate. */
+export const REVOKE_NODE: Action<Managed> = {
+  title: 'Revoke a node',
+  done: 'revoked',
+  method: 'RevokeNodeCertificate',
+  fieldsOf: () => [{ name: 'node', label: 'Node name', kind: 'text', required: true }],
+  commandOf: (_, { node = '' }) => cli('node revoke', [node]),
+  async run(_, { node = '' }, dryRun) {
+    await ask(revokeNodeCertificate, { node, dryRun })
+    return `${node} is offline until it is enrolled again, and its VMs may fail over.`
+  },
+}
