@@ -147,7 +147,7 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
       { name: 'key', label: 'Recovery key', kind: 'password', required: true, errorPattern: /key/ },
     ],
     commandOf: ({ meta }) => cli('pool unlock', [meta.name], { 'key-file': 'recovery.key' }),
-    async run({ meta }, { key }, dryRun) {
+    async run({ meta }, { key = '' }, dryRun) {
       await ask(unlockStoragePool, { ...poolRequest(meta.name), recoveryKey: key, dryRun })
       return 'stays unlocked until its node reboots'
     },

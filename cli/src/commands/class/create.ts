@@ -1,4 +1,8 @@
-import { CreateStorageClassResponse, StorageClassServiceService } from '@keelson/shared/api'
+import {
+  type CreateStorageClassRequest,
+  CreateStorageClassResponse,
+  StorageClassServiceService,
+} from '@keelson/shared/api'
 import { outcomeView, rowView } from '../../resource/index.ts'
 import {
   argument,
@@ -12,6 +16,7 @@ import {
   toggle,
   wholeNumber,
 } from '../../verb/index.ts'
+import { coordinatorTooOld } from '../pool/encryption.ts'
 import { POOL_KINDS, poolKindValue } from '../pool/kind.ts'
 import { classKind, MODES, modeValue } from './kind.ts'
 import { limitFlags, limitsOf } from './limit.ts'
@@ -52,7 +57,8 @@ export const create = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
-    const response = await client.call(StorageClassServiceService.createStorageClass, {
+    const { createStorageClass } = StorageClassServiceService
+    const request: CreateStorageClassRequest = {
       name,
       spec: {
         replicas: flags.replicas,
@@ -68,7 +74,12 @@ export const create = defineVerb({
       },
       labels: { ...flags.label },
       dryRun: flags.dryRun,
-    })
+    }
+    if (flags.encrypted) {
+      const { storageClass } = await client.call(createStorageClass, { ...request, dryRun: true })
+      if (!storageClass?.spec?.encrypted) throw coordinatorTooOld()
+    }
+    const response = await client.call(createStorageClass, request)
     const json = CreateStorageClassResponse.toJSON(response)
     if (flags.dryRun) return session.print(outcomeView(`class/${name}`, 'would be created', json))
     await session.print(rowView(classKind, response.storageClass, json))

@@ -21,7 +21,7 @@ import {
   waiting,
 } from '../../verb/index.ts'
 import { checkCanAsk, checkDisks, confirmWipe, diskColumns } from './disks.ts'
-import { encryptionOf, printCreated } from './encryption.ts'
+import { coordinatorTooOld, encryptionOf, printCreated } from './encryption.ts'
 import { POOL_KINDS, poolKindValue } from './kind.ts'
 import { waitForPool } from './wait.ts'
 
@@ -82,7 +82,7 @@ export const create = defineVerb({
       labels: { ...flags.label },
       dryRun,
     }
-    if (dryRun || disks.length > 0) {
+    if (dryRun || encryption || disks.length > 0) {
       await tryFirst(session, request)
       if (dryRun) return
     }
@@ -103,6 +103,7 @@ async function tryFirst(session: Session, request: CreateStoragePoolRequest): Pr
   const client = await session.client()
   const { createStoragePool } = StoragePoolServiceService
   const response = await client.call(createStoragePool, { ...request, dryRun: true })
+  if (request.spec?.encryption && !response.storagePool?.spec?.encryption) throw coordinatorTooOld()
   const { diskPlans } = response
   const subject = `pool/${request.spec?.node}/${request.name}`
   const style = { wide: false, headers: session.headers }
