@@ -2,7 +2,7 @@ import type { OidcGroup } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { chooseGrant, grantsOf } from './grants.ts'
 
-const TENANTS = ['root', 'shop', 'shop-dev', 'bank']
+const TENANTS = ['root', 'shop', 'shop-dev', 'bank', 'bank-super']
 const CONFIGURED: readonly OidcGroup[] = [
   { name: 'ops', role: 'admin', tenant: '' },
   { name: '/staff', role: 'viewer', tenant: '' },
@@ -13,6 +13,7 @@ it.each([
   ['tenant-shop-use', '', 'operator@shop'],
   ['tenant-shop-admin', '', 'admin@shop'],
   ['tenant-shop-super-admin', '', 'admin@shop'],
+  ['tenant-bank-super-admin', '', 'admin@bank-super'],
   ['tenant-root-admin', '', 'admin@root'],
   ['/tenant-shop-dev-admin', '', 'admin@shop-dev'],
   ['tenant-shop-view tenant-shop-admin', '', 'admin@shop'],

@@ -12,8 +12,8 @@ export const PERSONAL_ROLES: readonly Role[] = ['admin', 'operator', 'viewer']
 
 /** The suffixes of the groups that a tenant's Kubernetes roles are bound to. */
 const LEVELS: readonly (readonly [suffix: string, role: Role])[] = [
-  ['-super-admin', 'admin'],
   ['-admin', 'admin'],
+  ['-super-admin', 'admin'],
   ['-use', 'operator'],
   ['-view', 'viewer'],
 ]
@@ -23,11 +23,13 @@ export function withoutSlash(name: string): string {
   return name.replace(/^\//, '')
 }
 
-function tenantGrants(name: string): OidcGroup[] {
-  return LEVELS.flatMap(([suffix, role]) => {
+function tenantGrants(name: string, tenantExists: (name: string) => boolean): OidcGroup[] {
+  const readings = LEVELS.flatMap(([suffix, role]) => {
     const tenant = name.endsWith(suffix) ? tenantOfNamespace(name.slice(0, -suffix.length)) : ''
-    return tenant === '' ? [] : [{ name, role, tenant }]
+    return tenant !== '' && tenantExists(tenant) ? [{ name, role, tenant }] : []
   })
+  // The admins of a tenant "shop-super" must not become super-admins of "shop".
+  return readings.slice(0, 1)
 }
 
 function byRole(a: OidcGroup, b: OidcGroup): number {
@@ -48,7 +50,7 @@ export function grantsOf(
   return [...new Set(groups.map(withoutSlash))]
     .flatMap((name) => [
       ...configured.filter((one) => withoutSlash(one.name) === name),
-      ...tenantGrants(name),
+      ...tenantGrants(name, tenantExists),
     ])
     .filter(({ tenant }) => tenant === '' || tenantExists(tenant))
     .sort(byWidth)
