@@ -51,7 +51,7 @@ describe('the agent of a real host', () => {
     const hello = await session.stream[Symbol.asyncIterator]().next()
     expect(hello.value.message).toMatchObject({
       $case: 'hello',
-      value: { node: 'n1', capabilities: ['file', 'luks'], simulated: false },
+      value: { node: 'n1', capabilities: ['file', 'luks', 'ca-rotation'], simulated: false },
     })
     expect(coordinator.enrolled[0]).toMatchObject({ node: 'n1', labels: { rack: 'a' } })
     await first.stop()
