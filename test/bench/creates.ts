@@ -67,7 +67,7 @@ export async function benchCreates(note: Note): Promise<void> {
   note(await cluster.longestPause('creates', began))
 }
 
-/** Two clusters of 100 nodes take turns. */
+/** Two clusters of 100 nodes run at once, so that other load disturbs both alike. */
 export async function benchAudit(note: Note): Promise<void> {
   await using audited = await startCluster(100)
   await using plain = await startCluster(100, ['--audit-days', '0'])
@@ -78,12 +78,13 @@ export async function benchAudit(note: Note): Promise<void> {
     await cluster.quiet()
     return (await cluster.cpuSeconds()).coordinator - before.coordinator
   }
-  await cpuSecondsOf(audited, 0)
-  await cpuSecondsOf(plain, 0)
   let [auditedSeconds, plainSeconds] = [0, 0]
-  for (let round = 1; round <= rounds; round++) {
-    auditedSeconds += await cpuSecondsOf(audited, round)
-    plainSeconds += await cpuSecondsOf(plain, round)
+  for (let round = 0; round <= rounds; round++) {
+    const seconds = await Promise.all([cpuSecondsOf(audited, round), cpuSecondsOf(plain, round)])
+    // The first round warms both.
+    if (round === 0) continue
+    auditedSeconds += seconds[0]
+    plainSeconds += seconds[1]
   }
   note({
     name: 'coordinator CPU time per create, with the audit log and without',
