@@ -4,11 +4,12 @@ import { WAIT_MS } from './guest-shell.ts'
 const DRBD_9 = ['failover', 'quorum', 'random-faults', 'transitions'].map(
   (name) => `test/lab/scenarios/${name}.lab.ts`,
 )
+const DRBD_8 = ['test/lab/scenarios/suspend.lab.ts']
 
 export default defineConfig({
   test: {
     include: ['test/lab/scenarios/*.lab.ts'],
-    exclude: process.env.LAB_DRBD9_KO ? [] : DRBD_9,
+    exclude: process.env.LAB_DRBD9_KO ? DRBD_8 : DRBD_9,
     // Emulated processors on a busy machine: a step that hangs is found by its own bound.
     testTimeout: 1_200_000,
     hookTimeout: 1_200_000,

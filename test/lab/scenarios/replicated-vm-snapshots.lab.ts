@@ -53,6 +53,7 @@ async function overwrite(): Promise<Content> {
 /** The copy must be from the time of the call, and the guest must go on writing. */
 async function expectCurrent(copy: () => Promise<Content>): Promise<Content> {
   await untilCounting(host)
+  await cluster.untilVolume('root', isEqual)
   const before = await overwrite()
   const content = await copy()
   const after = await untilCounting(host)
@@ -81,6 +82,18 @@ beforeAll(async () => {
   await cluster.untilVolume('root', isEqual)
 })
 afterAll(() => started.disposeAsync())
+
+it('takes snapshots under constant reads, and leaves no reader hanging', async () => {
+  const read = 'dd if=/run/keelson/volumes/root of=/dev/null bs=4M iflag=direct status=none'
+  const readers = host.ok(`until [ -e /run/done ]; do ${read} || exit; done`)
+  for (const name of ['first', 'second']) {
+    await cluster.untilVolume('root', isEqual)
+    await ask(`snapshot create ${name} --volume root`)
+  }
+  await host.ok('touch /run/done')
+  await readers
+  expect(await untilCounting(host)).toMatchObject({ surprises: 0 })
+})
 
 it('clones the running VM', async () => {
   await expectCurrent(async () => {

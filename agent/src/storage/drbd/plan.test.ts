@@ -25,7 +25,14 @@ const RECORD: ResourceRecord = {
 function kernel(text: string, change: Partial<KernelResource> = {}): KernelResource {
   const [own = '', ...others] = text.split('; ')
   const [role = '', disk = ''] = own.split(' ')
-  const device = { minor: 1000, disk, sizeBytes: SIZE, quorum: undefined, lowerPending: 0 }
+  const device = {
+    minor: 1000,
+    disk,
+    sizeBytes: SIZE,
+    quorum: undefined,
+    lowerPending: 0,
+    upperPending: 0,
+  }
   const peers = others.map((other, index): KernelPeer => {
     const [connection = '', replication = 'Off', peerRole = 'Unknown', peerDisk = 'DUnknown'] =
       other.split(' ')

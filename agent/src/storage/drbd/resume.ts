@@ -7,7 +7,7 @@ import type { Timer } from '@keelson/shared/runtime'
 import type { DrbdContext } from './context.ts'
 import { isIsolatedPrimary } from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
-import { isUserSuspended } from './suspend-state.ts'
+import { hasStuckRequests, isDualPrimary, isUserSuspended } from './suspend-state.ts'
 
 const RETRY_MS = 1_000
 
@@ -24,18 +24,29 @@ export interface Resumer {
 
 /** `isLeased` tells which volumes must stay suspended. */
 export function createResumer(context: DrbdContext, isLeased: (uid: string) => boolean): Resumer {
-  const { clock, records, tools, watch, warn } = context
+  const { clock, files, profile, records, tools, watch, warn } = context
   const running = new Map<string, Promise<boolean>>()
   let retry: Timer | undefined
   let isStopped = false
 
+  /** A failure must not keep I/O suspended, and the planner restores a missing connection. */
+  async function changeConnection(verb: 'connect' | 'disconnect', name: string): Promise<void> {
+    await tools
+      .adm(files.pathOf(name), [verb, name])
+      .catch((error) => warn(`cannot ${verb} volume ${name}: ${errorChain(error)}`))
+  }
+
   async function attempt({ uid, name, minor }: ResourceRecord): Promise<boolean> {
     try {
       const kernel = await watch.read(name)
-      if (!isUserSuspended(kernel)) return false
+      if (!kernel || !isUserSuspended(kernel)) return false
       // Without quorum, `resume-io` would start a data generation that the majority does not have.
-      if (!isLeased(uid) && !isIsolatedPrimary(kernel))
-        await tools.setup(['resume-io', String(minor)])
+      if (isLeased(uid) || isIsolatedPrimary(kernel)) return true
+      // Disconnecting first is crash-safe: the next agent still finds I/O suspended.
+      const reconnects = hasStuckRequests(profile, kernel) && !isDualPrimary(kernel)
+      if (reconnects) await changeConnection('disconnect', name)
+      await tools.setup(['resume-io', String(minor)])
+      if (reconnects) await changeConnection('connect', name)
       return true
     } catch (error) {
       warn(`cannot resume I/O of volume ${name} yet: ${errorChain(error)}`)

@@ -2,6 +2,7 @@
 import type { KernelResource } from './kernel/index.ts'
 import { findPeer } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
+import type { Profile } from './versions.ts'
 
 /** Whether `suspend-io` is in effect. */
 export function isUserSuspended(kernel: KernelResource | undefined): boolean {
@@ -11,6 +12,19 @@ export function isUserSuspended(kernel: KernelResource | undefined): boolean {
 /** Whether every write has reached the local disk and all connected peers. */
 export function isDrained({ device, peers }: KernelResource): boolean {
   return device?.lowerPending === 0 && peers.every(({ inFlight }) => inFlight === 0)
+}
+
+/**
+ * DRBD 8.4 withholds the completion of requests that were in flight at `suspend-io`. `resume-io`
+ * releases them only if the peer is disconnected; otherwise their application waits for ever.
+ */
+export function hasStuckRequests({ kind }: Profile, { device }: KernelResource): boolean {
+  return kind === 'TwoReplicas' && (device?.upperPending ?? 0) > 0
+}
+
+/** Whether a disconnect would cause a split brain. */
+export function isDualPrimary({ peers, role }: KernelResource): boolean {
+  return role === 'Primary' && peers.some((peer) => peer.role === 'Primary')
 }
 
 /** The node of a diskful peer that is disconnected or resyncing, so its snapshot would differ. */

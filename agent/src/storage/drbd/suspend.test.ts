@@ -9,17 +9,26 @@ import { configFixture } from './testing.ts'
 const LEASE_MS = 10_000
 
 /** Two volumes, named after their minors; `suspend-io` takes `suspendMs`. */
-function setUp(suspendMs: number) {
+function setUp(suspendMs: number, kind = 'Full') {
   const clock = createFakeClock()
   const records = ['a', 'b'].map((uid, index) => ({
     ...newRecord(configFixture(1, { uid, name: String(1000 + index), minor: 1000 + index })),
     peers: [{ node: 'n2', nodeId: 1 }],
   }))
   const heldMinors = new Set<string>()
-  const kernel = { obeys: true, quorum: true, replication: 'Established' }
+  const kernel = {
+    obeys: true,
+    quorum: true,
+    replication: 'Established',
+    upperPending: 0,
+    peerRole: 'Secondary',
+  }
+  const commands: string[] = []
   const signals: AbortSignal[] = []
   const tools = {
+    adm: async (_: string, args: readonly string[]) => commands.push(args.join(' ')),
     async setup([command, minor]: readonly [string, string], call: { signal: AbortSignal }) {
+      commands.push(`${command} ${minor}`)
       if (command === 'resume-io') return void heldMinors.delete(minor)
       signals.push(call.signal)
       await sleep(clock, suspendMs)
@@ -30,11 +39,21 @@ function setUp(suspendMs: number) {
   const find = (name: string) => ({
     role: 'Primary',
     suspended: heldMinors.has(name) ? ['user'] : [],
-    peers: [{ nodeId: 1, disk: 'UpToDate', replication: kernel.replication, inFlight: 0 }],
-    device: { lowerPending: 0, quorum: kernel.quorum },
+    peers: [
+      {
+        nodeId: 1,
+        role: kernel.peerRole,
+        disk: 'UpToDate',
+        replication: kernel.replication,
+        inFlight: 0,
+      },
+    ],
+    device: { lowerPending: 0, upperPending: kernel.upperPending, quorum: kernel.quorum },
   })
   const context = {
     clock,
+    profile: { kind },
+    files: { pathOf: String },
     warn: () => undefined,
     records: { all: () => records, get: (uid: string) => records.find((one) => one.uid === uid) },
     watch: { find, read: async (name: string) => find(name) },
@@ -47,7 +66,7 @@ function setUp(suspendMs: number) {
     await Promise.allSettled([lease, clock.advance(waitMs)])
     return lease
   }
-  return { begin, clock, heldMinors, kernel, signals, suspensions }
+  return { begin, clock, commands, heldMinors, kernel, signals, suspensions }
 }
 
 describe('suspended I/O', () => {
@@ -57,6 +76,27 @@ describe('suspended I/O', () => {
     expect([...heldMinors]).toEqual(['1000', '1001'])
     expect(await lease.resume()).toBe(true)
     expect([...heldMinors]).toEqual([])
+  })
+
+  it.each([
+    ['TwoReplicas', 1, ['suspend-io', 'disconnect', 'resume-io', 'connect']],
+    ['TwoReplicas', 0, ['suspend-io', 'resume-io']],
+    ['Full', 1, ['suspend-io', 'resume-io']],
+  ])('with the profile %s and %i pending requests runs %j', async (kind, pending, verbs) => {
+    const { begin, commands, kernel } = setUp(100, kind)
+    kernel.upperPending = pending
+    const lease = await begin()
+    expect(await lease.resume()).toBe(true)
+    expect(commands.filter((one) => one.endsWith('1000'))).toEqual(
+      verbs.map((verb) => `${verb} 1000`),
+    )
+  })
+
+  it('is refused on DRBD 8.4 with two primaries', async () => {
+    const { begin, commands, kernel } = setUp(100, 'TwoReplicas')
+    kernel.peerRole = 'Primary'
+    await expect(begin()).rejects.toThrow('Primary on both nodes')
+    expect(commands).toEqual([])
   })
 
   it('fails when the lease expires, and resumes if the kernel obeys later', async () => {

@@ -10,7 +10,7 @@ import type { SuspendLease } from './driver.ts'
 import type { KernelResource } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'
 import { createResumer } from './resume.ts'
-import { findUnsyncedPeer, isDrained, isUserSuspended } from './suspend-state.ts'
+import { findUnsyncedPeer, isDrained, isDualPrimary, isUserSuspended } from './suspend-state.ts'
 
 const POLL_MS = 100
 
@@ -101,11 +101,17 @@ async function confirmSuspended(
   }
 }
 
-function findSuspendable({ records, watch }: DrbdContext, uid: string): ResourceRecord {
+function findSuspendable({ profile, records, watch }: DrbdContext, uid: string): ResourceRecord {
   const record = records.get(uid)
   const kernel = record && watch.find(record.name)
   if (!record || !kernel)
     throw new KeelsonError('NOT_FOUND', `volume ${uid} has no DRBD device on this node`)
+  // Resuming can take a disconnect; see `hasStuckRequests`.
+  if (profile.kind === 'TwoReplicas' && isDualPrimary(kernel))
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `DRBD 8.4 cannot suspend volume ${record.name} while it is Primary on both nodes; try again after the live migration`,
+    )
   requireSynced(record, kernel)
   return record
 }

@@ -114,6 +114,24 @@ describe('writes are held back', () => {
     expect([phase(), wanted(user), wanted(other)]).toEqual([undefined, [], []])
   })
 
+  it.each([
+    [true, 'Succeeded', false],
+    [false, 'Failed', undefined],
+  ])('and a disconnect on resume, with confirmed=%s, ends as %s', (confirmed, result, isEqual) => {
+    reportHold(user, 'Ready')
+    for (const node of [user, other]) report(node)
+    const volume = world.state.volumes.get('data')!
+    const replication = { role: 'Secondary', disk: 'UpToDate', suspended: [], peers: [] }
+    const replicas = volume.status.replicas.map((one) => ({ ...one, replication }))
+    const value = { ...volume, status: { ...volume.status, replicas } }
+    world.state.apply([{ kind: 'volume', id: 'data', value }], world.state.revision + 1)
+    advance()
+    const moment = () => world.state.snapshots.get('s1')!.status.moment!
+    const hold = { uid: moment().uid, phase: 'Absent', message: '', heldMs: 43, confirmed } as const
+    report(user, reportOf({ holds: [hold] }))
+    expect([said().phase, moment().replicasEqual]).toEqual([result, isEqual])
+  })
+
   function lose(node: string): void {
     world.run('SetNodePhase', node, { node, phase: 'Offline', reason: 'no heartbeat' })
   }

@@ -175,6 +175,17 @@ function areReady(snapshots: readonly Snapshot[]): boolean {
   return replicasOf(snapshots).every(({ phase }) => phase === 'Ready')
 }
 
+/**
+ * All snapshots exist, and DRBD 8.4 may disconnect to resume I/O. Older agents do not confirm that
+ * the replicas were in sync when they suspended it.
+ */
+function mayDisconnect({ holders, moment }: Taking): boolean {
+  const { confirmedNodes = [], heldMs, stage } = moment
+  return (
+    stage === 'Releasing' && holders.every((node) => !heldMs[node] || confirmedNodes.includes(node))
+  )
+}
+
 /** Why what is taken cannot be of one moment any more; undefined while it can. */
 function whyNotOneMoment(draft: Draft, taking: Taking): string | undefined {
   const { holders, moment, snapshots } = taking
@@ -188,7 +199,7 @@ function whyNotOneMoment(draft: Draft, taking: Taking): string | undefined {
       volume &&
       partedCopies(volume) &&
       (second ? partedCopies(volume) : partedFromWriter(volume, first!.node))
-    if (parted)
+    if (parted && !mayDisconnect(taking))
       return `${parted[0]} lost its connection to ${parted[1]}: the replicas of ${spec.volume} may differ`
   }
   const open = replicasOf(snapshots).filter(({ phase }) => phase !== 'Ready')

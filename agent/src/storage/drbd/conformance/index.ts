@@ -32,7 +32,7 @@ export function replicationDriverConformance(
 }
 
 /** A new volume of 32 MiB on both hosts, which begin as equal; nobody uses it yet. */
-async function newVolume(h: ReplicationHarness): Promise<Pair['wanted']> {
+export async function newVolume(h: ReplicationHarness): Promise<Pair['wanted']> {
   const sizeBytes = 32 * MIB
   const configs = h.hosts.map(async (host, index): Promise<ResourceConfig> => {
     const peer = h.hosts[1 - index] as (typeof h.hosts)[0]

@@ -30,6 +30,7 @@ export function viewOf(fabric: Fabric, group: Group, member: Member): KernelReso
       sizeBytes: dataOf(member)?.sizeBytes ?? member.sizeBytes,
       quorum: isFull ? quorum : undefined,
       lowerPending: 0,
+      upperPending: 0,
     },
     peers: connectedPeers(config).map(({ node, nodeId, role }) => ({
       isClient: role !== 'Diskful',

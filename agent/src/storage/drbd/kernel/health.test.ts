@@ -42,7 +42,14 @@ const lasting = (state: KernelResource, minutes: number) =>
 
 describe('states that should not last', () => {
   const copying = { replication: 'SyncTarget', outOfSyncBytes: 4096 }
-  const device = { minor: 1000, disk: 'UpToDate', sizeBytes: 4096, quorum: true, lowerPending: 0 }
+  const device = {
+    minor: 1000,
+    disk: 'UpToDate',
+    sizeBytes: 4096,
+    quorum: true,
+    lowerPending: 0,
+    upperPending: 0,
+  }
   const waiting = { replication: 'PausedSyncT', syncSuspended: ['dependency'] }
   it.each<[string, KernelResource, number, string | undefined]>([
     ['a healthy one', resource({}), 0, undefined],

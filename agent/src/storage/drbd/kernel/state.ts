@@ -25,6 +25,8 @@ export interface KernelDevice {
   readonly quorum: boolean | undefined
   /** Requests to the backing device under way. */
   readonly lowerPending: number
+  /** Application requests that DRBD has accepted and not completed. */
+  readonly upperPending: number
 }
 
 /** Another host, as far as it is known. */
@@ -169,6 +171,7 @@ function buildDevice(device: Fields): KernelDevice {
     sizeBytes: count(device.size) * 1024,
     quorum: device.quorum === undefined ? undefined : device.quorum === 'yes',
     lowerPending: count(device['lower-pending']),
+    upperPending: count(device['upper-pending']),
   }
 }
 
