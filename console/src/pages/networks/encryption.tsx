@@ -41,7 +41,7 @@ export function Encryption(): JSX.Element {
       <header class="title">
         <h1>Encryption in transit</h1>
         <span class="acts">
-          {answer.value && (
+          {answer.value?.status && (
             <ActionButtons
               actions={actionsIn(answer.value.status.phase)}
               rows={[NOTHING]}
@@ -53,16 +53,18 @@ export function Encryption(): JSX.Element {
       </header>
       <div class="grid">
         <Answered of={answer}>
-          {({ status }) => (
-            <Section title={status.phase}>
-              <Table
-                caption="Nodes"
-                columns={COLUMNS}
-                rows={status.nodes}
-                empty="No node encrypts DRBD or overlay traffic."
-              />
-            </Section>
-          )}
+          {({ status }) =>
+            status && (
+              <Section title={status.phase}>
+                <Table
+                  caption="Nodes"
+                  columns={COLUMNS}
+                  rows={status.nodes}
+                  empty="No node encrypts DRBD or overlay traffic."
+                />
+              </Section>
+            )
+          }
         </Answered>
       </div>
     </div>
