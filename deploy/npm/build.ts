@@ -158,7 +158,10 @@ const onlyTypes: Plugin = {
     handler: (code) =>
       code
         .replace(/^export const \w+: MessageFns<\w+> = \{$[\s\S]*?^\};$/gm, '')
-        .replace(/^export (interface|const) \w+(Server|Client)\b.*\{$[\s\S]*?^\}.*;?$/gm, ''),
+        .replace(
+          /^export (interface|const) (\w+Service|Health|ServerReflection)(Server|Client)\b.*\{$[\s\S]*?^\}.*;?$/gm,
+          '',
+        ),
   },
 }
 
