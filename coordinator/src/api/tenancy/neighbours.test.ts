@@ -301,6 +301,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   ListOperations: ({ volume }) => [{}, { pageSize: 1 }, { subject: `volume/${volume}` }],
   GetOperation: ({ operation }) => [{ name: operation }],
   ListEvents: ({ machine }) => [{ pageSize: 1000 }, { subject: `vm/${machine}` }],
+  ListAuditEntries: ({ machine, tenant }) => [{}, { target: machine }, { tenant }],
   CreateBackup: ({ machine, volume }) => [
     { name: 'new', volume, dryRun },
     { name: 'new', virtualMachine: machine, dryRun },
