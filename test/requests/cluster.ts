@@ -1,6 +1,7 @@
 /** A whole coordinator in one process, with its API, controllers and dispatch, on a fake clock. */
 
 import { randomUUID } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { messagesOf } from '@keelson/shared/contract'
@@ -21,6 +22,9 @@ import { createStamps, populate } from '../../coordinator/src/testing/index.ts'
 import { openUploads } from '../../coordinator/src/uploads/index.ts'
 import { createTestAgent, type TestAgent } from './agent.ts'
 import { createBackupStore } from './backup-store.ts'
+
+/** Handlers parse the CA's certificate, but nothing here signs with it. */
+const CA_PEM = readFileSync(new URL('../e2e/foreign-ca.pem', import.meta.url), 'utf8')
 
 /** The texts of a store by key. */
 export type Records = Map<string, string>
@@ -81,7 +85,7 @@ export async function startCluster({
       checked,
       limits: { ...DEFAULT_LIMITS, keepEvents: 200, keepOperations: 20 },
       openStore: async () => ({ store }),
-      createAuthority: async () => ({ certificatePem: 'certificate', privateKeyPem: 'key' }),
+      createAuthority: async () => ({ certificatePem: CA_PEM, privateKeyPem: 'key' }),
     })
   }
   let terms = await start(new Map())
