@@ -93,6 +93,19 @@ it.each(['pools', 'classes', 'backup-status', 'schedules', 'backup-targets'])(
   },
 )
 
+// Runs before any overlay exists, because the default MTU would fail the check.
+it('turns encryption in transit on, and follows the CLI turning it off', async () => {
+  await admin.visit('transit-encryption')
+  await admin.open('Enable encryption')
+  expect(await admin.command()).toBe('keelson cluster transit-encryption enable')
+  await admin.submit()
+  await admin.section('Enabled').waitFor()
+  await admin.audit('transit-encryption')
+  expect((await cluster.ok('cluster transit-encryption show')).match(/ yes\b/g)).toHaveLength(3)
+  expect(await cluster.ok('cluster transit-encryption disable')).toContain('Disabled')
+  await admin.section('Disabled').waitFor()
+})
+
 it('guides the administrator of an empty cluster', async () => {
   await user.visit('overview')
   const step = user.page.locator('[aria-current=step]')
@@ -364,19 +377,6 @@ it.each<[string, string, Input, string | RegExp]>([
   await shows(result)
   await act('Delete')
   await shows('There are no ')
-})
-
-it('turns encryption in transit on, and follows the CLI turning it off', async () => {
-  await admin.visit('transit-encryption')
-  await admin.open('Enable encryption')
-  expect(await admin.command()).toBe('keelson cluster transit-encryption enable')
-  await admin.submit()
-  await admin.section('Enabled').waitFor()
-  await admin.audit('transit-encryption')
-  expect((await cluster.ok('cluster transit-encryption show')).match(/ yes\b/g)).toHaveLength(3)
-  expect(await cluster.ok('cluster transit-encryption disable')).toContain('Disabled')
-  await admin.section('Disabled').waitFor()
-  await admin.visit('tokens')
 })
 
 it('signs a user out when their token is revoked', async () => {
