@@ -126,6 +126,7 @@ export async function openFront(
     authorityExpiresAt: caExpiresAt,
     forwardedCount: () => among?.forwarding?.sessionCount() ?? 0,
     certificate: identity.source.current,
+    onRefused: server.auditRefusal,
     authenticate: (token) => authenticateForAll(termFor(takesRecalled), clock, token),
   })
   among = startAmongOthers(parts, {
@@ -167,7 +168,7 @@ export async function openFront(
 async function offerMetrics(
   { log, options, version }: CoordinatorParts,
   source: Omit<MetricsSource, 'version'> &
-    Pick<MetricsServerOptions, 'authenticate' | 'certificate'>,
+    Pick<MetricsServerOptions, 'authenticate' | 'certificate' | 'onRefused'>,
 ): Promise<MetricsServer | undefined> {
   if (options.metricsListen === '') return undefined
   const server = await serveMetrics({

@@ -88,19 +88,26 @@ function refuseRetiredCa(der: Uint8Array, keyring: Keyring): void {
     throw new KeelsonError('UNAUTHENTICATED', 'client certificate refused: its CA was retired')
 }
 
+interface AuditedServer extends Server {
+  /** Records a refusal on another port of this coordinator. */
+  auditRefusal(call: Pick<CallContext, 'header' | 'method' | 'peer'>, error: unknown): void
+}
+
 /** The server for users and agents, and who they are. */
 export function listenerOf(
   { clock, log, options, port, rng }: CoordinatorParts,
   { certificates, clientTrust, keyring }: ListenerTrust,
   termFor: TermFor,
   web: Omit<HttpApiOptions, 'checkReady'> & Pick<ServerOptions, 'certificateFor' | 'divert'>,
-): Server {
+): AuditedServer {
   const term = (): Term | undefined => termIfAny(termFor)
   const recorder = options.auditDays > 0 ? createRecorder({ clock, log, term }) : undefined
   const limit = createRateLimit(clock, options.tenantRateLimit, (tenant) => {
     const counts = term()?.rateLimited
     counts?.set(tenant, (counts.get(tenant) ?? 0) + 1)
   })
+  const auditRefusal: AuditedServer['auditRefusal'] = (call, error) =>
+    recorder?.failed(recorder.begin({ ...call, identity: { kind: 'anonymous' } }, {}), error)
   const server = createServer({
     listen: options.listen,
     keepalive: SERVER_KEEPALIVE,
@@ -120,8 +127,7 @@ export function listenerOf(
         return identityOf(der, web.clusterId, clock, (node) => certificateOwner(state, node))
       },
     },
-    onUnauthenticated: (call, error) =>
-      recorder?.failed(recorder.begin({ ...call, identity: { kind: 'anonymous' } }, {}), error),
+    onUnauthenticated: auditRefusal,
     log,
     port,
     reports,
@@ -137,7 +143,7 @@ export function listenerOf(
       },
     }),
   })
-  return intercepted(server, { limit, recorder })
+  return { ...intercepted(server, { limit, recorder }), auditRefusal }
 }
 
 function termIfAny(termFor: TermFor, header?: CallContext['header']): Term | undefined {

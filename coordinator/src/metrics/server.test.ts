@@ -9,7 +9,7 @@ import { type MetricsServer, serveMetrics } from './index.ts'
 let server: MetricsServer | undefined
 afterEach(() => server?.close())
 
-async function start(listen: string) {
+async function start(listen: string, refused: unknown[] = []) {
   const parts = { clock: systemClock, rng: systemRng }
   const authority = await loadAuthority(await createAuthority({ ...parts, name: 'test' }), parts)
   const names = { commonName: 'coordinator', dnsNames: ['localhost'], ipAddresses: ['127.0.0.1'] }
@@ -21,6 +21,7 @@ async function start(listen: string) {
       if (token === 'limited') throw new KeelsonError('PERMISSION_DENIED', 'this tells of all')
       if (token !== 'good') throw new KeelsonError('UNAUTHENTICATED', 'the token is not known')
     },
+    onRefused: ({ header }) => refused.push(header('authorization')),
     render: async () => 'up 1\n',
     onError: () => undefined,
   })
@@ -49,11 +50,13 @@ describe('the endpoint', () => {
   })
 
   it('wants a token from everybody else, over TLS', async () => {
-    const get = await start('0.0.0.0:0')
+    const refused: unknown[] = []
+    const get = await start('0.0.0.0:0', refused)
     expect(await get('/metrics')).toBe('401 the token is not known\n')
     expect(await get('/metrics', 'bad')).toBe('401 the token is not known\n')
     expect(await get('/metrics', 'limited')).toBe('403 this tells of all\n')
     expect(await get('/metrics', 'good')).toBe('200 up 1\n')
+    expect(refused).toEqual([undefined, 'Bearer bad', 'Bearer limited'])
   })
 
   it('says where it cannot listen', async () => {

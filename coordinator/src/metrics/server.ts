@@ -2,11 +2,17 @@
  * The endpoint that Prometheus reads. On a loopback address it is plain HTTP for everybody on this
  * machine. Everywhere else it is HTTPS with the coordinator's certificate, for users with a token.
  */
-import { createServer as createPlainServer, type RequestListener } from 'node:http'
+import {
+  createServer as createPlainServer,
+  type IncomingMessage,
+  type RequestListener,
+} from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { CODES, KeelsonError } from '@keelson/shared/errors'
-import { bearerToken } from '@keelson/shared/grpc'
+import { bearerToken, type CallContext } from '@keelson/shared/grpc'
+
+type Scrape = Pick<CallContext, 'header' | 'method' | 'peer'>
 
 /** What the endpoint needs. */
 export interface MetricsServerOptions {
@@ -16,6 +22,8 @@ export interface MetricsServerOptions {
   readonly certificate: () => { readonly certificatePem: string; readonly privateKeyPem: string }
   /** Raises UNAUTHENTICATED for a token that is not valid. */
   readonly authenticate: (token: string) => void
+  /** Called for each scrape that `authenticate` refuses. */
+  readonly onRefused?: (scrape: Scrape, error: unknown) => void
   readonly render: () => Promise<string>
   readonly onError: (error: unknown) => void
 }
@@ -60,6 +68,17 @@ function serveTls({ certificate }: MetricsServerOptions, listener: RequestListen
   return server.prependListener('connection', () => server.setSecureContext(context()))
 }
 
+function checkToken(options: MetricsServerOptions, { headers, socket }: IncomingMessage): void {
+  try {
+    options.authenticate(bearerToken(headers.authorization) ?? '')
+  } catch (error) {
+    const peer = `${socket.remoteAddress}:${socket.remotePort}`
+    const header: Scrape['header'] = (name) => headers[name]?.toString()
+    options.onRefused?.({ header, method: 'GetMetrics', peer }, error)
+    throw error
+  }
+}
+
 function answer(options: MetricsServerOptions, isOpen: boolean): RequestListener {
   return async (request, response) => {
     const say = (status: number, text: string, headers = {}) =>
@@ -69,7 +88,7 @@ function answer(options: MetricsServerOptions, isOpen: boolean): RequestListener
     if (request.url !== '/metrics') return say(404, 'there is only /metrics\n')
     if (request.method !== 'GET') return say(405, 'only GET\n', { allow: 'GET' })
     try {
-      if (!isOpen) options.authenticate(bearerToken(request.headers.authorization) ?? '')
+      if (!isOpen) checkToken(options, request)
       const text = await options.render()
       say(200, text, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' })
     } catch (error) {
