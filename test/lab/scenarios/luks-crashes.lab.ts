@@ -52,6 +52,8 @@ it('survives a crash at every step, and never formats a disk of the pool again',
     'thin pool created',
     'pool recorded',
     RECORDED,
+    // The retry after the last crash finds a complete pool.
+    'pool recorded',
   ])
   expect(await signatures()).toBe('crypto_LUKS')
   const created = await group()
