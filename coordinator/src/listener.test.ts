@@ -14,6 +14,8 @@ const METHODS = Object.entries(api as Readonly<Record<string, unknown>>)
   .flatMap(([, service]) => Object.values(service as ServiceMethods))
   .map(({ path }) => path)
   .filter((path) => path.startsWith('/keelson.v1.'))
+/** The methods that a person calls to get a token. */
+const SINGLE_SIGN_ON = /\.OidcService\/(GetSignInOptions|(Begin|Finish)(Browser|Device)SignIn)$/
 
 const site = createSite()
 const { contextFile, start } = site
@@ -54,10 +56,11 @@ async function ask(path: string, body: object, token?: string) {
   return { status: response.statusCode, answer: JSON.parse(await text(response)) }
 }
 
-it('every method of the contract is there, for nobody without a token', async () => {
+it('every method of the contract is there, and needs a token unless it signs a user in', async () => {
   expect(METHODS.length).toBeGreaterThan(80)
   for (const path of METHODS) {
-    expect(await ask(path, {}), path).toMatchObject({ status: 401, answer: { code: 16 } })
+    if (!SINGLE_SIGN_ON.test(path))
+      expect(await ask(path, {}), path).toMatchObject({ status: 401, answer: { code: 16 } })
     const misspelt = await ask(path, { nonsense: 1 }, admin)
     expect(misspelt.answer.message, path).toMatch(/^in the body nonsense is not known/)
   }
