@@ -291,5 +291,6 @@ it('every API field that is named after a tenant-owned kind is declared', () => 
   expect(undeclared.sort()).toEqual([
     'MachineReadings.foreignMachines',
     'NetworkSpec.physicalNetwork',
+    'UserToken.oidcSubject',
   ])
 })

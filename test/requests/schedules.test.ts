@@ -71,11 +71,13 @@ async function runNow(name = 'plan'): Promise<ScheduleStatus['lastRun']> {
 async function drainNodeOf(volume: string): Promise<void> {
   const { attachments, replicas } = cluster.state.volumes.get(volume)!.status
   const { node } = attachments?.[0] ?? replicas[0]!
-  expect(await cluster.call('DrainNode', { name: node })).toMatchObject({ blockers: [] })
+  const drain = (await cluster.call('DrainNode', { name: node })) as { steps: unknown[] }
+  expect(drain).toMatchObject({ blockers: [] })
   await cluster.wait(30)
   expect([...cluster.state.hosts.volumesOn(node)]).toEqual([])
-  const operations = [...cluster.state.operations.values()]
-  expect(operations.find(({ kind }) => kind === 'NodeDrain')).toMatchObject({ phase: 'Succeeded' })
+  // A node with nothing but a restore test's volume has no moves, and so no operation.
+  const drains = [...cluster.state.operations.values()].filter(({ kind }) => kind === 'NodeDrain')
+  expect(drains.map(({ phase }) => phase)).toEqual(drain.steps.length > 0 ? ['Succeeded'] : [])
 }
 
 describe('a backup schedule', () => {
