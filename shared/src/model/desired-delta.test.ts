@@ -48,9 +48,10 @@ const snapshots = some('s', (name) =>
     provisioned: fc.boolean(),
   }),
 )
-const items = some('i', (name) =>
+const items = some('s', (name) =>
   fc.record<DesiredItem>({
-    kind: fc.constant('bridge'),
+    kind: fc.constant('image'),
+    // The same UIDs as the snapshots, as for an image that is created from a volume.
     uid: fc.constant(`uid-${name}`),
     intent,
     spec: fc.record({ ports: fc.constantFrom(['a'], ['a', 'b']) }),

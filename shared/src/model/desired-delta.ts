@@ -9,17 +9,19 @@ import { sameData } from './same-data.ts'
 
 /** What turns `base` into `next`; both are of one host. */
 export function deltaBetween(base: DesiredState, next: DesiredState): DesiredDelta {
-  const unnamed: string[] = []
+  const unnamed = new Set([
+    ...removedUids(base.pools, next.pools, uidOfItem),
+    ...removedUids(base.replicas, next.replicas, uidOfReplica),
+    ...removedUids(base.snapshots, next.snapshots, uidOfItem),
+    ...removedUids(base.items ?? [], next.items ?? [], uidOfItem),
+  ])
+  // Objects can share a UID, as an image does with the snapshot that it was copied from. The
+  // receiver drops everything with an unnamed or changed UID, so what remains is sent again.
   const changed = <T>(before: readonly T[], now: readonly T[], uidOf: (item: T) => string): T[] => {
-    const known = new Map(before.map((item) => [uidOf(item), item]))
-    const news = now.filter((item) => {
-      const uid = uidOf(item)
-      const isSame = sameData(known.get(uid), item)
-      known.delete(uid)
-      return !isSame
-    })
-    unnamed.push(...known.keys())
-    return news
+    const known = Map.groupBy(before, uidOf)
+    return [...Map.groupBy(now, uidOf)].flatMap(([uid, group]) =>
+      unnamed.has(uid) || !sameData(known.get(uid), group) ? group : [],
+    )
   }
   const pools = changed(base.pools, next.pools, uidOfItem)
   const replicas = changed(base.replicas, next.replicas, uidOfReplica)
@@ -28,8 +30,17 @@ export function deltaBetween(base: DesiredState, next: DesiredState): DesiredDel
   return {
     baseGeneration: base.generation,
     next: withItems({ ...next, pools, replicas, snapshots }, items),
-    unnamed,
+    unnamed: [...unnamed],
   }
+}
+
+function removedUids<T>(
+  before: readonly T[],
+  now: readonly T[],
+  uidOf: (item: T) => string,
+): string[] {
+  const kept = new Set(now.map(uidOf))
+  return before.map(uidOf).filter((uid) => !kept.has(uid))
 }
 
 /**
