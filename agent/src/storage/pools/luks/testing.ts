@@ -30,6 +30,8 @@ export async function crashAtEveryStep(call: InterruptedCall): Promise<string[]>
   const runner = createLocalRunner()
   const options = { runner, stateDirectory, deviceDirectory: '/run/luks-test', onStep }
   for (;;) {
+    // udev holds a changed disk open for a moment, which a real agent outlasts by retrying.
+    await runner.run({ file: 'udevadm', args: ['settle'], timeoutMs: 120_000 })
     const before = crashes.size
     try {
       await withEncryption(createLvmStorage(options), options)[method](pool)
