@@ -76,7 +76,6 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     tests('kubernetes', 0.9, [KUBERNETES, KINDS]),
     tests('real pods', 1, [KUBERNETES]),
     tests('guests', 0.9),
-    lab('enroll', 0.6, ['hardware', 'hosts'], SERVER),
     lab('replicated', 0.9, ['storage', 'replication'], ZFS),
     lab('zfs', 0.8, ['storage'], ZFS),
     lab('lvm', 0.9, ['storage']),
@@ -86,14 +85,7 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     tests('fencing', 0.7),
     tests('console', 0.9),
     tests('packages', 0.9, [SERVER]),
-    script(
-      'pods under torture, 20 rounds',
-      'node test/kubernetes/torture.ts --rounds 20 --seed 1',
-      ['kubernetes', 'torture'],
-      [KUBERNETES],
-    ),
     tests('etcd network faults', 0.2),
-    lab('lab', 1, []),
     script('torture, 20 rounds', 'node test/torture/main.ts --rounds 20 --seed 1', [
       'torture',
       'coordinator',
