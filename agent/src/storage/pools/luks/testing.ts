@@ -1,5 +1,6 @@
 /** For lab tests: the real LUKS and LVM drivers, interrupted after each of their steps. */
 import { existsSync, readFileSync } from 'node:fs'
+import { KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
 import type { PoolConfig } from '../driver.ts'
 import { createLvmStorage } from '../lvm/index.ts'
@@ -30,14 +31,15 @@ export async function crashAtEveryStep(call: InterruptedCall): Promise<string[]>
   const runner = createLocalRunner()
   const options = { runner, stateDirectory, deviceDirectory: '/run/luks-test', onStep }
   for (;;) {
-    // udev holds a changed disk open for a moment, which a real agent outlasts by retrying.
     await runner.run({ file: 'udevadm', args: ['settle'], timeoutMs: 120_000 })
     const before = crashes.size
     try {
       await withEncryption(createLvmStorage(options), options)[method](pool)
       return [...crashes.values()]
     } catch (error) {
-      if (crashes.size === before) throw error
+      // udev probes a disk after its mapping is closed. The agent retries then, too.
+      const isProbed = KeelsonError.from(error).details.some((line) => line.includes('udev-worker'))
+      if (crashes.size === before && !isProbed) throw error
     }
   }
 }
