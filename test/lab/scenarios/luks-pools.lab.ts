@@ -37,6 +37,15 @@ async function writeMarker(volume: string): Promise<void> {
     dd of=${DEVICES}/${volume} bs=1M iflag=fullblock conv=nocreat,fsync status=none`)
 }
 
+async function usageOf(name: string): Promise<string | undefined> {
+  const listed: { disk: { serial: string; usage: string } }[] = (await keelson('disk list')).disks
+  return listed.find(({ disk }) => disk.serial === `n1-${name}`)?.disk.usage
+}
+
+async function untilFree(name: string): Promise<void> {
+  await expect.poll(() => usageOf(name), { interval: 5_000 }).toBe('DISK_USAGE_FREE')
+}
+
 async function powerCycle(): Promise<void> {
   await n1.powerCut()
   await tpm[Symbol.asyncDispose]()
@@ -130,11 +139,27 @@ it('frees the disks of a deleted pool', async () => {
   await keelson('volume delete tank')
   await keelson('pool delete n1/tank')
   expect(await n1.ok(`wipefs ${n1.disk('tank')}`)).toBe('')
-  await expect
-    .poll(async () => (await keelson('disk list')).disks, { interval: 5_000 })
-    .toContainEqual(
-      expect.objectContaining({
-        disk: expect.objectContaining({ serial: 'n1-tank', usage: 'DISK_USAGE_FREE' }),
-      }),
-    )
+  await untilFree('tank')
+})
+
+it('encrypts a replacement disk, with a new recovery key', async () => {
+  await n1.plugDisk({ name: 'old', sizeBytes: 2 ** 28, bus: 'scsi' })
+  await untilFree('old')
+  await keelson('class create replaced --replicas 1 --pool thick --encrypted')
+  const before = await keelson('pool create thick --node n1 --kind LVM --disks n1-old --encrypted')
+  async function swap(): Promise<void> {
+    await expect
+      .poll(async () => (await cluster.run('pool', 'show', 'thick')).code, { interval: 5_000 })
+      .not.toBe(0)
+    await n1.yankDisk('old')
+    await expect.poll(() => usageOf('old'), { interval: 5_000 }).toBeUndefined()
+    await n1.plugDisk({ name: 'new', sizeBytes: 2 ** 28, bus: 'scsi' })
+  }
+  const [after] = await Promise.all([keelson('disk replace n1/n1-old --yes'), swap()])
+  expect(after.recoveryKey).not.toBe(before.recoveryKey)
+  await n1.ok(`cryptsetup open --test-passphrase ${n1.disk('new')}`, { input: after.recoveryKey })
+  await keelson('volume create thick --size 8MiB --class replaced')
+  await n1.ok(`cmp -n 8M ${DEVICES}/thick /dev/zero`)
+  await writeMarker('thick')
+  expect(await hasMarker('new')).toBe(false)
 })
