@@ -6,7 +6,7 @@ import { SessionResponse } from '@keelson/shared/api'
 import { coordinatorMessageCodec } from '@keelson/shared/codec'
 import type { DesiredState } from '@keelson/shared/model'
 import { decodeItem, type ItemKind } from '@keelson/shared/node-items'
-import { beforeAll, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it } from 'vitest'
 import { loadState } from '../../coordinator/src/commit/index.ts'
 import { deriveDesiredState } from '../../coordinator/src/dispatch/index.ts'
 import { untoldOf } from '../../coordinator/src/kinds/index.ts'
@@ -14,43 +14,47 @@ import type { StateView } from '../../coordinator/src/state/index.ts'
 import { openLmdbStore } from '../../coordinator/src/store/index.ts'
 import { temporaryDirectory } from '../programs/index.ts'
 
-let state: StateView
-let ledger: DesiredState
+describe.each(['0.2.0', '0.3.0'])('after an upgrade from %s', (version) => {
+  let state: StateView
+  let ledger: DesiredState
 
-async function sample(name: string): Promise<Buffer> {
-  return gunzipSync(await readFile(join(import.meta.dirname, '0.2.0', `${name}.gz`)))
-}
+  async function sample(name: string): Promise<Buffer> {
+    return gunzipSync(await readFile(join(import.meta.dirname, version, `${name}.gz`)))
+  }
 
-beforeAll(async () => {
-  await using temporary = await temporaryDirectory()
-  await writeFile(join(temporary.path, 'data.mdb'), await sample('data.mdb'))
-  const store = await openLmdbStore({ directory: temporary.path, create: false })
-  state = await loadState(store).finally(() => store.close())
-  ledger = JSON.parse(JSON.parse(String(await sample('host.json')))['ledger.json']).desired
-})
+  beforeAll(async () => {
+    await using temporary = await temporaryDirectory()
+    await writeFile(join(temporary.path, 'data.mdb'), await sample('data.mdb'))
+    const store = await openLmdbStore({ directory: temporary.path, create: false })
+    state = await loadState(store).finally(() => store.close())
+    ledger = JSON.parse(JSON.parse(String(await sample('host.json')))['ledger.json']).desired
+  })
 
-it('computes the checksums that 0.2.0 has stored', () => {
-  const stored = [...state.table('hostItem').values()]
-  expect(new Set(stored.map(({ kind }) => kind))).toEqual(new Set(['machine', 'network', 'router']))
-  expect(untoldOf(state, stored)).toEqual([])
-})
+  it('computes the checksums that the release has stored', () => {
+    const stored = [...state.table('hostItem').values()]
+    expect(new Set(stored.map(({ kind }) => kind))).toEqual(
+      new Set(['machine', 'network', 'router']),
+    )
+    expect(untoldOf(state, stored)).toEqual([])
+  })
 
-it('sends a node the same bytes as 0.2.0 did', () => {
-  const encode = ({ items = [] }: DesiredState): Uint8Array =>
-    SessionResponse.encode(
-      coordinatorMessageCodec.write({ type: 'desired', desired: { ...ledger, items } }),
-    ).finish()
-  const desired = deriveDesiredState(state, ledger.node)
-  expect(ledger.items?.length).toBeGreaterThan(0)
-  expect(desired.items).toEqual(ledger.items)
-  expect(encode(desired)).toEqual(encode(ledger))
-})
+  it('sends a node the same bytes as the release did', () => {
+    const encode = ({ items = [] }: DesiredState): Uint8Array =>
+      SessionResponse.encode(
+        coordinatorMessageCodec.write({ type: 'desired', desired: { ...ledger, items } }),
+      ).finish()
+    const desired = deriveDesiredState(state, ledger.node)
+    expect(ledger.items?.length).toBeGreaterThan(0)
+    expect(desired.items).toEqual(ledger.items)
+    expect(encode(desired)).toEqual(encode(ledger))
+  })
 
-it('accepts the items of all nodes', () => {
-  const items = state.nodes
-    .sortedIds()
-    .flatMap((node) => deriveDesiredState(state, node).items ?? [])
-  expect(items.length).toBeGreaterThan(10)
-  for (const { kind, spec } of items)
-    expect(spec).toMatchObject(decodeItem(kind as ItemKind, 'spec', spec))
+  it('accepts the items of all nodes', () => {
+    const items = state.nodes
+      .sortedIds()
+      .flatMap((node) => deriveDesiredState(state, node).items ?? [])
+    expect(items.length).toBeGreaterThan(10)
+    for (const { kind, spec } of items)
+      expect(spec).toMatchObject(decodeItem(kind as ItemKind, 'spec', spec))
+  })
 })

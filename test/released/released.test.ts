@@ -42,7 +42,7 @@ const BRIEF = /(startMs|lastDurationMs) /
 
 /** Lists whose specs must come back unchanged. */
 const FIRST_LISTS = ['nodes', 'volumes', 'snapshots', 'storagePools', 'storageClasses']
-const LISTS = [
+const SECOND_LISTS = [
   ...FIRST_LISTS,
   'virtualMachines',
   'images',
@@ -52,6 +52,8 @@ const LISTS = [
   'securityGroups',
   'loadBalancers',
 ]
+const LISTS = [...SECOND_LISTS, 'vmSnapshots', 'backupTargets', 'backups', 'schedules']
+const OLDER_LISTS: Record<string, string[]> = { '0.1.0': FIRST_LISTS, '0.2.0': SECOND_LISTS }
 
 describe.each(versions)('what version %s has left', (version) => {
   const sample = async (name: string) =>
@@ -129,7 +131,7 @@ describe.each(versions)('what version %s has left', (version) => {
       const lost = [...shapeOf(answer)].filter((line) => !shape.has(line) && !BRIEF.test(line))
       expect([call, lost, now[call]?.refused]).toEqual([call, [], undefined])
     }
-    for (const list of version === '0.1.0' ? FIRST_LISTS : LISTS)
+    for (const list of OLDER_LISTS[version] ?? LISTS)
       expect(wanted(now, list)).toEqual(wanted(then, list))
   })
 
@@ -173,10 +175,18 @@ function beforeBackup(records: Answers): Answers {
   return { ...Object.fromEntries(earlier), 'cluster/info': info }
 }
 
-/** A new leader may send nodes their networks again, with a new checksum and generation. */
+/** Matches a record whose numbers may have grown. */
+function atLeast(value: Answer): Answer {
+  if (typeof value === 'number') return expect.toSatisfy((actual) => actual >= value)
+  if (typeof value !== 'object') return value
+  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, atLeast(field)]))
+}
+
+/** A new leader counts more usage, and may send networks again with a new checksum. */
 function underNewLeader(records: Answers): Answers {
   const expected = { ...records }
   for (const [key, item] of Object.entries(records)) {
+    if (key.startsWith('tenantUsage/')) expected[key] = atLeast(item)
     if (!key.startsWith('hostItem/') || item.kind !== 'network') continue
     expected[key] = { ...item, told: expect.any(String) }
     expected[`generation/${item.node}`] = { generation: expect.any(Number) }
