@@ -44,3 +44,6 @@ export const NEW_IN_FORM_18: NewFeatures = {
     certificateGeneration ? 'certificate revocation' : undefined,
   userToken: ({ role }) => (role === 'operator' ? 'token of the role operator' : undefined),
 }
+
+/** Features that need schema version 19. */
+export const NEW_IN_FORM_19: NewFeatures = {}

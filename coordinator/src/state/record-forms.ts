@@ -19,7 +19,12 @@ import type {
   Volume,
   VolumeSpec,
 } from '@keelson/shared/model'
-import { NEW_IN_FORM_17, NEW_IN_FORM_18, type NewFeatures } from './form-features.ts'
+import {
+  NEW_IN_FORM_17,
+  NEW_IN_FORM_18,
+  NEW_IN_FORM_19,
+  type NewFeatures,
+} from './form-features.ts'
 import {
   type ClusterInfo,
   type RecordKind,
@@ -200,6 +205,8 @@ const FORM_18 = additive(NEW_IN_FORM_18, [
   'securityAuditExpiry',
 ])
 
+const FORM_19 = additive(NEW_IN_FORM_19, [])
+
 /** What came since. A changed form or a new kind is added here, and never taken away. */
 const CHANGES: readonly FormChange[] = [
   { adds: ['ovsBridge'] },
@@ -315,6 +322,7 @@ const CHANGES: readonly FormChange[] = [
   SCOPED_NAMES,
   FORM_17,
   FORM_18,
+  FORM_19,
 ]
 
 /** The first form in which new objects of tenants get qualified IDs. */
