@@ -29,7 +29,7 @@ const LONGEST_LINE = 100
 
 /** Code without time, chance or I/O: three rooms, and the planners of the agent. */
 const PURE =
-  /^coordinator\/src\/(state|kinds|placement)\/|^agent\/src\/storage\/volumes\/(plan[\w-]*|step|view|observed-items)\.ts$/
+  /^coordinator\/src\/(state|operations|kinds|placement)\/|^agent\/src\/storage\/volumes\/(plan[\w-]*|step|view|observed-items)\.ts$/
 
 const IMPURE_CODE = new RegExp(
   [

@@ -1,10 +1,9 @@
 /** Removal of a node, with the resources of all kinds that are assigned to it. */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import type { StateView } from '../state/index.ts'
+import { createDraft, type StateView } from '../state/index.ts'
 import { desiredItems, forgetDirect, forgetOneTracked } from './assignments/index.ts'
-import type { CommandOf } from './common/command.ts'
-import { createDraft, type Decision } from './common/draft.ts'
+import type { CommandOf, Decision } from './common/command.ts'
 import { decideForgetNode } from './node/forget.ts'
 import { decideDeleteNode } from './node/node.ts'
 

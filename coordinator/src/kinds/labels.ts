@@ -2,9 +2,8 @@
 
 import { KeelsonError, suggestion } from '@keelson/shared/errors'
 import { checkLabels, type ObjectMeta } from '@keelson/shared/model'
-import type { ReadonlyTable, StateView } from '../state/index.ts'
-import type { CommandOf, Labels } from './common/command.ts'
-import { createDraft, type Decision } from './common/draft.ts'
+import { createDraft, type ReadonlyTable, type StateView } from '../state/index.ts'
+import type { CommandOf, Decision, Labels } from './common/command.ts'
 import { checkVersion, found } from './common/lookup.ts'
 import { forbid } from './common/refuse.ts'
 import { isScratchVolume } from './common/scratch-volume.ts'

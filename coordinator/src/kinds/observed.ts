@@ -10,10 +10,9 @@
  * transaction that is written anyway, and one more document, gathered and held like any other.
  */
 import type { ObservedState } from '@keelson/shared/model'
-import type { StateView } from '../state/index.ts'
+import { createDraft, type StateView } from '../state/index.ts'
 import { recordItems } from './assignments/index.ts'
-import type { CommandOf } from './common/command.ts'
-import { createDraft, type Decision } from './common/draft.ts'
+import type { CommandOf, Decision } from './common/command.ts'
 import { recordDiskTask } from './disk/task.ts'
 import { recordPool } from './pool/report.ts'
 import { recordHold } from './snapshot/moment.ts'

@@ -1,7 +1,7 @@
 /** Ownership of objects, events and operations, derived from the `tenancy` of each kind. */
 import { isWithin, tenantOfNamespace } from '@keelson/shared/model'
 import type { RecordKind, RecordTypes, StateView, Write } from '../state/index.ts'
-import type { Decision } from './common/draft.ts'
+import type { Decision } from './common/command.ts'
 import type { NamedKind, ReadRecord, Tenancy } from './common/tenancy.ts'
 import type { AnyResource } from './kind.ts'
 import { KINDS } from './registry.ts'

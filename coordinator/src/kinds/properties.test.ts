@@ -7,7 +7,7 @@ import { contentUidOf, isBeingEmptied, isDiskful, type Volume } from '@keelson/s
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../dispatch/index.ts'
-import type { StateView } from '../state/index.ts'
+import { MAXIMUM_WRITES, type StateView } from '../state/index.ts'
 import {
   type Action,
   commandsOf,
@@ -22,7 +22,6 @@ import {
   type World,
   walks,
 } from '../testing/index.ts'
-import { MAXIMUM_WRITES } from './common/draft.ts'
 import {
   type Command,
   type Decision,

@@ -1,7 +1,6 @@
 /** Turns deletion protection on and off. */
-import type { StateView } from '../state/index.ts'
-import type { CommandOf } from './common/command.ts'
-import { createDraft, type Decision } from './common/draft.ts'
+import { createDraft, type StateView } from '../state/index.ts'
+import type { CommandOf, Decision } from './common/command.ts'
 import { findMachine, findVolume, stillDeleting } from './common/lookup.ts'
 import { forbid } from './common/refuse.ts'
 import { isImageCopy } from './image-copy/index.ts'

@@ -1,6 +1,7 @@
 /** The cluster in memory: records, tables, indexes, invariants. Pure: no time, chance or I/O. */
 export * from './amounts.ts'
 export * from './cluster-state.ts'
+export * from './draft.ts'
 export * from './held-compute.ts'
 export type { Candidate, HostIndex } from './host-index.ts'
 export * from './invariants.ts'

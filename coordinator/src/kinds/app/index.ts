@@ -1,8 +1,7 @@
 /** Managed apps are in Kubernetes: what users do to them is an event here, and no record. */
 
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 
 declare module '../common/command.ts' {

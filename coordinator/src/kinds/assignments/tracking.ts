@@ -2,9 +2,8 @@
  * Keeps the `hostItem` records up to date. One more VM in a large network changes the desired state
  * of a thousand nodes, so a controller does this, a few nodes per transaction.
  */
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { type Carried, type HostItem, hostItemId, subjectOf } from '../common/host-item.ts'
 import { checksumOf, type OnFault } from '../common/on-nodes.ts'
 import { trackedKind } from './declarations.ts'

@@ -2,11 +2,11 @@
 import { dataKeyOf, MARKER_REPOSITORY, repositoryAccess } from '@keelson/shared/backup-format'
 import { errorChain } from '@keelson/shared/errors'
 import type { BackupTarget } from '@keelson/shared/model'
+import type { Draft } from '../../state/index.ts'
 import { backupsIn } from '../backup/lookup.ts'
 import { importBackup } from '../backup/manifest.ts'
 import { chooseNode, endJobs, failureOf, jobsOf, NO_NODE, startJob } from '../backup-job/jobs.ts'
 import type { BackupJob } from '../backup-job/records.ts'
-import type { Draft } from '../common/draft.ts'
 
 /** Backups that one transaction imports. */
 const BATCH = 50

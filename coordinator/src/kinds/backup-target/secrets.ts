@@ -1,10 +1,9 @@
 /** Stores a target's recovery key and credentials. No message repeats them. */
 import { isS3Location } from '@keelson/shared/backup-format'
-import type { StateView } from '../../state/index.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
 import { findTarget } from '../backup/lookup.ts'
 import type { BackupSecrets } from '../backup-job/records.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { forbid } from '../common/refuse.ts'
 import { refuseField } from '../common/rules.ts'
 import { beginScan } from './scan.ts'

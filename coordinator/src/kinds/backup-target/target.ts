@@ -1,11 +1,10 @@
 /** Creates, changes and deletes backup targets. */
 import { type BackupTarget, sameData } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import { backupsIn, findTarget, operationUsing } from '../backup/lookup.ts'
 import { pruneOwner } from '../backup/prune.ts'
 import { endJobs } from '../backup-job/jobs.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { checkVersion, found, isThere, newMeta } from '../common/lookup.ts'
 import { forbid, occupied } from '../common/refuse.ts'
 import { advanceScan, beginScan } from './scan.ts'

@@ -1,9 +1,8 @@
 /** What the backup controller does for each backup. */
 import { type Operation, subjectName } from '@keelson/shared/model'
-import { createSelection, type StateView } from '../../state/index.ts'
+import { createDraft, createSelection, type StateView } from '../../state/index.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { isInProgress, subjectOf } from './lookup.ts'
 import { advancePrune, needsPrune } from './prune.ts'
 import { advanceUpload } from './upload.ts'

@@ -13,11 +13,10 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { promisableBytes } from '../../placement/index.ts'
-import { poolId, type StateView } from '../../state/index.ts'
+import { type Draft, poolId, type StateView } from '../../state/index.ts'
 import { canRunJobs } from '../backup-job/jobs.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
 import type { Labels } from '../common/command.ts'
-import type { Draft } from '../common/draft.ts'
 import { idOfFlatName } from '../common/ids.ts'
 import { isOnline } from '../common/lookup.ts'
 import { refuse } from '../common/refuse.ts'

@@ -10,13 +10,12 @@ import {
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
-import { createSelection, type StateView } from '../../state/index.ts'
+import { startOperation } from '../../operations/index.ts'
+import { createDraft, createSelection, type Draft, type StateView } from '../../state/index.ts'
 import type { BackupRecord, DiskUpload } from '../backup-job/records.ts'
-import type { CommandOf } from '../common/command.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { derivedUid } from '../common/compose.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { conflicting, findMachine, findVolume, isThere, newMeta } from '../common/lookup.ts'
-import { startOperation } from '../common/operation.ts'
 import { forbid, invalid, occupied } from '../common/refuse.ts'
 import { refuseCopyName } from '../image-copy/index.ts'
 import { needsCoordination, sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'

@@ -1,8 +1,7 @@
 /** A scheduled backup gives way to drains and deletions. One that a user asked for does not. */
 import { type Snapshot, snapshotCopies } from '@keelson/shared/model'
-import { poolId, type StateView } from '../../state/index.ts'
+import { type Draft, poolId, type StateView } from '../../state/index.ts'
 import { type BackupRecord, SCHEDULE_LABEL } from '../backup-job/records.ts'
-import type { Draft } from '../common/draft.ts'
 import { DRAIN_GRACE_MS, drainAwaiting } from '../rebalance/awaited.ts'
 import { hasReplicaAt } from './base.ts'
 

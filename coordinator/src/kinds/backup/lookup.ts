@@ -1,8 +1,7 @@
 /** Reads and updates the records of backups and targets. */
 import { type BackupStatus, type BackupTarget, sameData } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
-import type { Draft } from '../common/draft.ts'
 import { found, stillDeleting } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
 

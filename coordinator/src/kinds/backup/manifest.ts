@@ -14,9 +14,9 @@ import {
   localName,
   qualifiedName,
 } from '@keelson/shared/model'
+import type { Draft } from '../../state/index.ts'
 import { type BackupRecord, SCHEDULE_LABEL } from '../backup-job/records.ts'
 import type { Labels } from '../common/command.ts'
-import type { Draft } from '../common/draft.ts'
 import { newMeta } from '../common/lookup.ts'
 import { invalid } from '../common/refuse.ts'
 import { sourceOf } from './source.ts'

@@ -2,7 +2,7 @@
  * Removes the data of deleted and failed backups. One job does that for a whole repository, and
  * never overlaps with another job on it: an upload may build on layers of a deleted backup.
  */
-import { createSelection, type StateView } from '../../state/index.ts'
+import { createSelection, type Draft, type StateView } from '../../state/index.ts'
 import {
   chooseNode,
   endJobs,
@@ -13,7 +13,6 @@ import {
   startJob,
 } from '../backup-job/jobs.ts'
 import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
-import type { Draft } from '../common/draft.ts'
 import { isOnline } from '../common/lookup.ts'
 import { isSameRepository, putBackup, subjectOf } from './lookup.ts'
 

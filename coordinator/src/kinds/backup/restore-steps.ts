@@ -4,7 +4,8 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isRestoring, type Operation, RESTORING, type Volume } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
+import { elsewhere, endOperation, type OperationType } from '../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import { INTERRUPTED } from '../backup-job/interrupted.ts'
 import {
   endJobs,
@@ -17,12 +18,9 @@ import {
   startJob,
 } from '../backup-job/jobs.ts'
 import type { BackupRecord, RestoredVolume, RestoreRecord } from '../backup-job/records.ts'
-import type { CommandOf } from '../common/command.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { include } from '../common/compose.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
-import { elsewhere, type Life } from '../common/life.ts'
 import { isOnline } from '../common/lookup.ts'
-import { endOperation } from '../common/operation.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'
 import { holdToQuotas } from '../tenant/quota.ts'
@@ -35,7 +33,7 @@ import { isPruning } from './prune.ts'
 import { recordDamage } from './verify.ts'
 
 /** The backup controller takes the steps, and cleans up after a cancellation. */
-export const backupRestore: Life<RestoreRecord, 'Running'> = {
+export const backupRestore: OperationType<RestoreRecord, 'Running'> = {
   kind: 'BackupRestore',
   find: (draft, { meta }) => draft.get('dataBackupRestore', meta.name),
   put: (draft, restore) => draft.put('dataBackupRestore', restore.operation, restore),

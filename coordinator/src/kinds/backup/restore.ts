@@ -8,14 +8,13 @@ import {
   scopeOf,
   setCondition,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
+import { startOperation } from '../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import { canRunJobs } from '../backup-job/jobs.ts'
 import type { BackupRecord, RestoredVolume } from '../backup-job/records.ts'
-import type { CommandOf } from '../common/command.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { derivedUid, include } from '../common/compose.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { idFor } from '../common/ids.ts'
-import { startOperation } from '../common/operation.ts'
 import { invalid, refuse } from '../common/refuse.ts'
 import { refuseCopyName } from '../image-copy/index.ts'
 import { copiesOf } from '../replica/stable.ts'

@@ -11,9 +11,15 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { promisableBytes } from '../../placement/index.ts'
-import { createSelection, createTally, poolId, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import {
+  createDraft,
+  createSelection,
+  createTally,
+  type Draft,
+  poolId,
+  type StateView,
+} from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { restoreInProgress } from '../replica/snapshot-copies.ts'
 import { giveUpSnapshot } from '../snapshot/moment.ts'
 import { putSnapshot } from '../snapshot/records.ts'

@@ -4,6 +4,13 @@
  */
 import { formatSize, type Operation, subjectName } from '@keelson/shared/model'
 import type { BackupTask } from '@keelson/shared/node-items'
+import {
+  elsewhere,
+  endOperation,
+  type OperationType,
+  type StepResult,
+} from '../../operations/index.ts'
+import type { Draft } from '../../state/index.ts'
 import { INTERRUPTED } from '../backup-job/interrupted.ts'
 import {
   chooseNode,
@@ -17,10 +24,7 @@ import {
   startJob,
 } from '../backup-job/jobs.ts'
 import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
-import type { Draft } from '../common/draft.ts'
-import { elsewhere, type Life, type Taken } from '../common/life.ts'
 import { isOnline } from '../common/lookup.ts'
-import { endOperation } from '../common/operation.ts'
 import { copyOn } from '../replica/snapshot-copies.ts'
 import { hostsOfWriters } from '../snapshot/moment.ts'
 import { baseOf, endChain } from './base.ts'
@@ -33,7 +37,7 @@ import { isPruning } from './prune.ts'
 const SNAPSHOT_TIMEOUT_HOURS = 6
 
 /** The backup controller takes the other steps. */
-export const backupCreate: Life<BackupRecord, 'Running'> = {
+export const backupCreate: OperationType<BackupRecord, 'Running'> = {
   kind: 'BackupCreate',
   find: (draft, operation) => draft.get('dataBackup', subjectName(operation)),
   put: putBackup,
@@ -47,7 +51,7 @@ export const backupCreate: Life<BackupRecord, 'Running'> = {
   },
 }
 
-function abandon(draft: Draft, backup: BackupRecord, message: string): Taken<BackupRecord> {
+function abandon(draft: Draft, backup: BackupRecord, message: string): StepResult<BackupRecord> {
   endJobs(draft, backup.meta.uid)
   // If the base was the cause, the next attempt must not fail in the same way.
   const isDamaged = jobsOf(draft.state, backup.meta.uid).some(

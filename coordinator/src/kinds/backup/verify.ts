@@ -1,6 +1,13 @@
 /** Verifies a backup by reading all its layers, and records damage. */
 import type { Operation } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
+import {
+  elsewhere,
+  endOperation,
+  type OperationType,
+  type StepResult,
+  startOperation,
+} from '../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import {
   chooseNode,
   endJobs,
@@ -13,23 +20,20 @@ import {
   startJob,
 } from '../backup-job/jobs.ts'
 import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
-import { elsewhere, type Life, type Taken } from '../common/life.ts'
-import { endOperation, startOperation } from '../common/operation.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { endChain } from './base.ts'
 import { findReadyBackup, putBackup, subjectOf } from './lookup.ts'
 import { isPruning } from './prune.ts'
 import { backupCreate } from './upload.ts'
 
 /** The backup controller takes the other steps. */
-export const backupVerify: Life<BackupRecord, 'Running'> = {
+export const backupVerify: OperationType<BackupRecord, 'Running'> = {
   ...backupCreate,
   kind: 'BackupVerify',
   stages: { Running: { Succeeded: elsewhere, Failed: elsewhere, Cancelled: cancel } },
 }
 
-function cancel(draft: Draft, backup: BackupRecord): Taken<BackupRecord> {
+function cancel(draft: Draft, backup: BackupRecord): StepResult<BackupRecord> {
   endJobs(draft, backup.meta.uid)
   return [backup]
 }

@@ -1,9 +1,8 @@
 /** Creates, changes and deletes bridges. The ID of a bridge is "NODE/NAME". */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type BridgeSpec, checkName, sameData } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { checkVersion, findNode, found, isThere, newMeta, stillDeleting } from '../common/lookup.ts'
 import { invalid } from '../common/refuse.ts'
 import { checkBridgeUnused } from '../network/physical.ts'

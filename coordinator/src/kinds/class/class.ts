@@ -1,7 +1,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { conflicting, differences, found, newMeta } from '../common/lookup.ts'
 
 /** Creates a storage class. */

@@ -3,9 +3,8 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { canonicalJson } from '@keelson/shared/hardware'
 import { VM_TUNING } from '@keelson/shared/node-items'
-import { engineOf, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, engineOf, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { checkVersion, found } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
 

@@ -1,6 +1,5 @@
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 
 /** Notes that a whole backup was handed out: whoever leads next knows how old it is. */

@@ -9,9 +9,13 @@ import {
   type Node,
   sameData,
 } from '@keelson/shared/model'
-import type { AuthorityRecord, StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, MAXIMUM_WRITES } from '../common/draft.ts'
+import {
+  type AuthorityRecord,
+  createDraft,
+  MAXIMUM_WRITES,
+  type StateView,
+} from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 
 const SUBJECT = 'cluster/authority'

@@ -1,6 +1,5 @@
-import { type StateView, storedForms } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView, storedForms } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 
 /** Begins to write another form, or notes that no older one is left. */

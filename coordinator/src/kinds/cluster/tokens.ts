@@ -1,8 +1,13 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { UserToken } from '@keelson/shared/model'
-import { eventId, isEndedOidcSession, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, MAXIMUM_WRITES } from '../common/draft.ts'
+import {
+  createDraft,
+  eventId,
+  isEndedOidcSession,
+  MAXIMUM_WRITES,
+  type StateView,
+} from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 
 /** Gives an empty store its cluster id and authority; nothing if it has them. */

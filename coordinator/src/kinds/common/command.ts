@@ -7,21 +7,18 @@ import type {
   HardwareProfileSpec,
   Move,
   PlacementReport,
-  Role,
   TenantResources,
 } from '@keelson/shared/model'
 
 import type { Place } from '../../placement/index.ts'
+import type { Stamp, Write } from '../../state/index.ts'
 
-/** What admission puts on every command. */
-export interface Stamp {
-  readonly now: number
-  /** "user/<name>", "node/<name>" or "controller/<name>". */
-  readonly actor: string
-  /** Of a user who asks; absent for hosts and controllers. */
-  readonly role?: Role
-  /** A fresh UUID for the thing created, if one is. */
-  readonly uid: string
+export type { Stamp }
+
+/** The writes of one transaction, and the result for the caller. */
+export interface Decision {
+  readonly writes: readonly Write[]
+  readonly outcome: Outcome
 }
 
 /** Labels of a new resource. */

@@ -1,7 +1,6 @@
 /** Combines several decisions into one transaction. */
-import { createTrial, type StateView } from '../../state/index.ts'
-import type { Outcome } from './command.ts'
-import type { Decision, Draft } from './draft.ts'
+import { createTrial, type Draft, type StateView } from '../../state/index.ts'
+import type { Decision, Outcome } from './command.ts'
 
 /**
  * Decides on the state that the draft would leave, and adds the writes to the draft. If `decide`

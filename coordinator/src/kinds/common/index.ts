@@ -1,7 +1,6 @@
-/** What the decisions of all kinds are made with: commands, drafts, lookups and refusals. */
+/** What the decisions of all kinds are made with: commands, lookups and refusals. */
 export * from './admission.ts'
 export * from './command.ts'
-export type { Decision } from './draft.ts'
 export { subjectOf } from './host-item.ts'
 export * from './ids.ts'
 export * from './item-size.ts'

@@ -7,8 +7,7 @@ import type {
   ItemSpec,
   PresentItem,
 } from '@keelson/shared/node-items'
-import type { RecordKind, StateView } from '../../state/index.ts'
-import type { Draft } from './draft.ts'
+import type { Draft, RecordKind, StateView } from '../../state/index.ts'
 import type { Assignment, HostItem } from './host-item.ts'
 import type { NamedKind } from './tenancy.ts'
 

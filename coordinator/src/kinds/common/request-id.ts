@@ -3,8 +3,7 @@
  * client's request ID as a label.
  */
 import type { Operation, Snapshot } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { Draft } from './draft.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 import { invalid } from './refuse.ts'
 
 const REQUEST_LABEL = 'keelson.io/request-id'

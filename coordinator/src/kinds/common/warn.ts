@@ -1,6 +1,6 @@
 /** Guarantees that only warn let everything through, and it is told what that costs. */
 import type { PlacementReport } from '@keelson/shared/model'
-import type { Draft } from './draft.ts'
+import type { Draft } from '../../state/index.ts'
 
 /** Tells warnings as an event and in the report, which comes back; nothing if there are none. */
 export function tellWarnings(

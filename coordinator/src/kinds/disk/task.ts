@@ -4,9 +4,15 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ObservedDiskTask, PhysicalDisk } from '@keelson/shared/model'
-import { type DiskTask, diskTaskId, poolId, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import {
+  createDraft,
+  type DiskTask,
+  type Draft,
+  diskTaskId,
+  poolId,
+  type StateView,
+} from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findPool } from '../common/lookup.ts'
 import { describeDisk, disksOf, findDisk, poolsOnDisk } from './lookup.ts'
 import { actionOf, problemOf, stablePath, useOf } from './plan.ts'

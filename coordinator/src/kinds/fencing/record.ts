@@ -1,8 +1,7 @@
 /** Decisions that record the state of a BMC and authorize power changes. */
 import { type Node, type NodePower, sameData } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findNode, isOnline } from '../common/lookup.ts'
 import { forbid, occupied } from '../common/refuse.ts'
 import { isBooting, isNodeAlive, whyNotFence } from './policy.ts'

@@ -14,10 +14,9 @@ import {
   type Volume,
   wasMade,
 } from '@keelson/shared/model'
-import { poolId, type StateView } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import { startOperation } from '../../operations/index.ts'
+import { type Draft, poolId, type StateView } from '../../state/index.ts'
 import { found } from '../common/lookup.ts'
-import { startOperation } from '../common/operation.ts'
 import { forbid, invalid } from '../common/refuse.ts'
 import { type Place, requireRoom } from '../replica/numbers.ts'
 

@@ -2,8 +2,7 @@
 
 import { contentUidOf, formatSize, type Image, sameData } from '@keelson/shared/model'
 import type { ItemSpec } from '@keelson/shared/node-items'
-import { imageBytes, type StateView } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import { type Draft, imageBytes, type StateView } from '../../state/index.ts'
 import type { DirectOnNodes, Report } from '../common/on-nodes.ts'
 import { forgetCopy, unwrittenOn } from '../image-copy/index.ts'
 import { boundOf } from '../tenant/quota.ts'

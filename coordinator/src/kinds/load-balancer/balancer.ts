@@ -1,9 +1,8 @@
 /** Load balancers are created, changed and deleted. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type LoadBalancerSpec, plural, sameData } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { checkVersion, found, isThere, newMeta } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
 import { chooseAddress } from '../network/plug.ts'

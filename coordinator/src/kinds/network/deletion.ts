@@ -1,6 +1,6 @@
 /** Networks and routers go when no host has them any more; that frees their numbers. */
 
-import type { Draft } from '../common/draft.ts'
+import type { Draft } from '../../state/index.ts'
 import { type Carried, hostItemId } from '../common/host-item.ts'
 
 const REASONS = { network: 'NetworkDeleted', router: 'RouterDeleted' } as const

@@ -1,7 +1,6 @@
 /** What routers and VMs need from their networks. Checked when either changes. */
 import type { NetworkSpec } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 import { forbid, occupied } from '../common/refuse.ts'
 import { mayUse, type NetworkRecord, type RouterRecord } from './records.ts'
 import { subnetOutside } from './routing.ts'

@@ -1,6 +1,6 @@
 /** Floating IPs follow the VM that they forward to. */
 import type { VirtualMachine } from '@keelson/shared/model'
-import type { Draft } from '../common/draft.ts'
+import type { Draft } from '../../state/index.ts'
 import { checkFloatingIps } from './dependents.ts'
 import type { RouterRecord } from './records.ts'
 

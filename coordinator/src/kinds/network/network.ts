@@ -2,9 +2,8 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkLabels, type NetworkSpec, plural, sameData } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { checkVersion, found, isThere, newMeta } from '../common/lookup.ts'
 import { endDeletion } from './deletion.ts'
 import { checkDependents } from './dependents.ts'

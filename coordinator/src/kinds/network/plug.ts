@@ -5,7 +5,7 @@ import type {
   VirtualMachineInterface,
   VirtualMachineInterfaceStatus,
 } from '@keelson/shared/model'
-import type { Draft } from '../common/draft.ts'
+import type { Draft } from '../../state/index.ts'
 import { nextPortKey } from './keys.ts'
 import { mayUse, type NetworkRecord } from './records.ts'
 import {

@@ -1,7 +1,7 @@
 /** Whether machines answer their load balancers: where they are asked from, and what hosts say. */
 
 import { sameData } from '@keelson/shared/model'
-import type { Draft } from '../common/draft.ts'
+import type { Draft } from '../../state/index.ts'
 import type { HostItem } from '../common/host-item.ts'
 import { ownValue } from '../common/own-value.ts'
 import { chooseAddress } from './plug.ts'

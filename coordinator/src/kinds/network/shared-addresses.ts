@@ -1,6 +1,6 @@
 /** Routers that reach each other's networks must be able to tell where an address is. */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Draft } from '../common/draft.ts'
+import type { Draft } from '../../state/index.ts'
 import { networkOf, overlaps } from './subnets.ts'
 
 /**

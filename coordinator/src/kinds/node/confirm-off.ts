@@ -4,9 +4,8 @@
  * absence: it is gone as soon as the agent is heard again.
  */
 import type { Node } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf, Released } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision, Released } from '../common/command.ts'
 import { findNode, offWord } from '../common/lookup.ts'
 import { invalid, occupied } from '../common/refuse.ts'
 import { isUsedOn, witnessOf } from '../replica/silent-host.ts'

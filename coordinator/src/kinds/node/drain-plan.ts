@@ -8,13 +8,14 @@ import { formatSize, isDiskful, type Move } from '@keelson/shared/model'
 import { fleetView, playSteps, worldOfView } from '../../placement/index.ts'
 import {
   type ClusterState,
+  createDraft,
   createTrial,
+  type Draft,
   poolId,
   type StateView,
   type Write,
 } from '../../state/index.ts'
 import type { DrainPlan, Stamp } from '../common/command.ts'
-import { createDraft, type Draft } from '../common/draft.ts'
 import { findNode, findPool } from '../common/lookup.ts'
 import { type Emptied, thingsOn, toldOf } from '../rebalance/emptied.ts'
 import { nameOf } from '../rebalance/next-moves.ts'

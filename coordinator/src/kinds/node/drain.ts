@@ -11,11 +11,16 @@ import {
   type MoveStatus,
   type Node,
 } from '@keelson/shared/model'
-import { poolId, type RebalanceRecord, type StateView } from '../../state/index.ts'
-import type { CommandOf, DrainPlan } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { startOperation } from '../../operations/index.ts'
+import {
+  createDraft,
+  type Draft,
+  poolId,
+  type RebalanceRecord,
+  type StateView,
+} from '../../state/index.ts'
+import type { CommandOf, Decision, DrainPlan } from '../common/command.ts'
 import { findNode, findPool } from '../common/lookup.ts'
-import { startOperation } from '../common/operation.ts'
 import { forbid, occupied } from '../common/refuse.ts'
 import { drainPlanId, type Emptied, nameOfEmptied, toldOf } from '../rebalance/emptied.ts'
 import { endDrain } from '../rebalance/life.ts'

@@ -21,11 +21,10 @@ import {
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf, Losses } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { failOperations, runningOperation } from '../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision, Losses } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
-import { failOperations, runningOperation } from '../common/operation.ts'
 import { refuseProtected } from '../common/protection.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { failWithHost } from '../operation/advance.ts'

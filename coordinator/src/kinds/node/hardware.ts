@@ -1,8 +1,7 @@
 /** What hosts report of their hardware, and what changed in it. */
 import { type HardwareSection, nextHistory, sameData } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
 
 /** Removes what is known of a host's hardware, and what was. */

@@ -11,9 +11,8 @@ import {
   setCondition,
   type Taint,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findNode, found, newMeta } from '../common/lookup.ts'
 import { checkNetworkLabels } from '../network/physical.ts'
 import { adoptProfiles } from '../profile/profile.ts'

@@ -1,7 +1,6 @@
 /** What pods of Kubernetes have on a host is not there for machines. */
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
 
 /** Counts it from now on; nothing is written if it is known. */

@@ -1,8 +1,7 @@
 /** Revoking a node's certificates, and readmitting the node. */
 import type { JoinToken } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 
 /** Whether the node was revoked and has not been readmitted. */

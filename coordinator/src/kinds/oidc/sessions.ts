@@ -1,9 +1,8 @@
 /** Sessions of single sign-on, which are user tokens. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { UserToken } from '@keelson/shared/model'
-import { oidcProviderOf, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, oidcProviderOf, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 
 const MAX_SESSIONS_PER_USER = 32

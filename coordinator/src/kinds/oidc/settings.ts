@@ -1,9 +1,8 @@
 /** Decisions on the provider's settings. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { OidcGroup, OidcSettings } from '@keelson/shared/model'
-import { OIDC_PROVIDER, oidcProviderOf, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, OIDC_PROVIDER, oidcProviderOf, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 import { invalid } from '../common/refuse.ts'
 

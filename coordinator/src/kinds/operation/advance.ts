@@ -6,15 +6,18 @@
  */
 
 import type { ObservedState, OperationKind, Volume } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
+import {
+  type AnyOperationType,
+  endOperation,
+  runningOperation,
+  takeStep,
+} from '../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import { backupRestore } from '../backup/restore-steps.ts'
 import { backupCreate } from '../backup/upload.ts'
 import { backupVerify } from '../backup/verify.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
-import { type AnyLife, takeStep } from '../common/life.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
-import { endOperation, runningOperation } from '../common/operation.ts'
 import { forbid } from '../common/refuse.ts'
 import { rebalancing } from '../rebalance/life.ts'
 import { replicaAdd } from '../replica/add.ts'
@@ -29,7 +32,7 @@ import { snapshotRestore, volumeClone } from '../volume/copy.ts'
 import { volumeResize } from '../volume/resize.ts'
 
 /** How each kind of operation goes on and ends. */
-export const LIVES: Readonly<Record<OperationKind, AnyLife>> = {
+export const LIVES: Readonly<Record<OperationKind, AnyOperationType>> = {
   SnapshotCreate: snapshotCreate,
   SnapshotRestore: snapshotRestore,
   VolumeResize: volumeResize,
@@ -81,7 +84,7 @@ export function decideCancelOperation(
     const undone = life.stages[life.stageOf(record)]?.Cancelled?.(draft, record, operation)
     if (!undone)
       forbid(
-        life.past?.(record, operation) ??
+        life.whyNotCancellable?.(record, operation) ??
           `the operation on ${operation.subject} can no longer be cancelled`,
       )
     if (undone[0] !== record) life.put(draft, undone[0])

@@ -2,9 +2,8 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { canonicalJson } from '@keelson/shared/hardware'
 import type { PlacementPolicy } from '@keelson/shared/model'
 import { checkPolicy } from '../../placement/index.ts'
-import { KEPT_POLICIES, policyId, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, KEPT_POLICIES, policyId, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 
 /**

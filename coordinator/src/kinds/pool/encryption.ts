@@ -7,9 +7,8 @@ import {
   type StoragePoolSpec,
   type TangServer,
 } from '@keelson/shared/model'
-import { poolId, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, poolId, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findPool } from '../common/lookup.ts'
 import { forbid, invalid } from '../common/refuse.ts'
 

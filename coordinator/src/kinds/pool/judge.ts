@@ -13,9 +13,8 @@ import {
   type StoragePool,
   setCondition,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { diskHealthOf, disksOf, isBelow, isCalled } from '../disk/lookup.ts'
 
 /** Puts down how the disks of pools are, and tells where that changed. */

@@ -12,9 +12,8 @@ import {
   type StoragePool,
   type Volume,
 } from '@keelson/shared/model'
-import { poolId, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, poolId, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { refuseProtected } from '../common/protection.ts'
 import { inUse } from '../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'

@@ -1,9 +1,12 @@
 import { KeelsonError } from '@keelson/shared/errors'
-import type { StoragePool, StoragePoolKind, StoragePoolSpec } from '@keelson/shared/model'
-import { isFile } from '@keelson/shared/model'
-import { poolId, type StateView } from '../../state/index.ts'
-import type { CommandOf, DiskPlan } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import {
+  isFile,
+  type StoragePool,
+  type StoragePoolKind,
+  type StoragePoolSpec,
+} from '@keelson/shared/model'
+import { createDraft, poolId, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision, DiskPlan } from '../common/command.ts'
 import {
   conflicting,
   differences,

@@ -1,7 +1,14 @@
 /** What a host says of its pools. */
-import type { ItemPhase, ObservedPool, StoragePool } from '@keelson/shared/model'
-import { formatSize, POOL_LOCKED, sameData, setCondition } from '@keelson/shared/model'
-import type { Draft } from '../common/draft.ts'
+import {
+  formatSize,
+  type ItemPhase,
+  type ObservedPool,
+  POOL_LOCKED,
+  type StoragePool,
+  sameData,
+  setCondition,
+} from '@keelson/shared/model'
+import type { Draft } from '../../state/index.ts'
 import { supportsEncryption } from './encryption.ts'
 import { judgeSpace } from './space.ts'
 

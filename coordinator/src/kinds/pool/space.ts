@@ -11,8 +11,7 @@ import {
   type StoragePool,
   setCondition,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 
 /** Free space in percent below which it is told, and above which it is over. */
 const LOW_PERCENT = 10

@@ -18,9 +18,8 @@ import {
   setCondition,
 } from '@keelson/shared/model'
 import { judge, type ResolvedProfile, resolveProfile } from '@keelson/shared/profiles'
-import type { Change, StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { type Change, createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 
 /** Deviations told in one sentence; `profile explain` lists all. */
 const TOLD = 5

@@ -2,9 +2,8 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { canonicalJson } from '@keelson/shared/hardware'
 import type { HardwareProfile } from '@keelson/shared/model'
 import { resolveProfile } from '@keelson/shared/profiles'
-import type { StateView } from '../../state/index.ts'
-import type { AdoptedProfile, CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { AdoptedProfile, CommandOf, Decision } from '../common/command.ts'
 import { conflicting, found, newMeta } from '../common/lookup.ts'
 
 /** Creates a hardware profile, and what it extends if that is in the library only. */

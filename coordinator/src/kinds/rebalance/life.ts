@@ -1,9 +1,14 @@
 /** From the first move of a plan to the last: it makes the cluster better, or empties something. */
 import type { OperationEnd } from '@keelson/shared/model'
-import type { RebalanceRecord } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
-import { elsewhere, type Life, type Step, type Taken } from '../common/life.ts'
-import { endOperation, runningOperation } from '../common/operation.ts'
+import {
+  elsewhere,
+  endOperation,
+  type OperationType,
+  runningOperation,
+  type Step,
+  type StepResult,
+} from '../../operations/index.ts'
+import type { Draft, RebalanceRecord } from '../../state/index.ts'
 import { emptiedBy, leftOn } from './emptied.ts'
 import { openMoves, summaryOf } from './progress.ts'
 
@@ -29,7 +34,7 @@ function withoutWaiting({ stamp }: Draft, record: RebalanceRecord): RebalanceRec
 const cancelled: Step<RebalanceRecord> = (draft, record) => [withoutWaiting(draft, record)]
 
 /** The same for rebalances and for drains. */
-export const rebalancing: Life<RebalanceRecord, RebalanceRecord['phase'] | 'Evicting'> = {
+export const rebalancing: OperationType<RebalanceRecord, RebalanceRecord['phase'] | 'Evicting'> = {
   kind: 'Rebalance',
   find: (draft, { meta }) => draft.get('rebalance', meta.name),
   put: (draft, record) => draft.put('rebalance', record.operation, record),
@@ -50,7 +55,7 @@ export const rebalancing: Life<RebalanceRecord, RebalanceRecord['phase'] | 'Evic
   },
 }
 
-function isAtRest(_: Draft, record: RebalanceRecord): Taken<RebalanceRecord> {
+function isAtRest(_: Draft, record: RebalanceRecord): StepResult<RebalanceRecord> {
   return openMoves(record) === 0 ? [{ ...record, phase: 'Paused' }] : undefined
 }
 

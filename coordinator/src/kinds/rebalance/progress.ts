@@ -1,7 +1,6 @@
 /** What a rebalance says about itself: how far it is, in numbers. */
 import { formatSize, type Move, type MoveStatus, plural } from '@keelson/shared/model'
-import type { RebalanceRecord } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import type { Draft, RebalanceRecord } from '../../state/index.ts'
 import { emptiedBy } from './emptied.ts'
 import { nameOf } from './next-moves.ts'
 

@@ -5,9 +5,8 @@ import {
   type StandbyChange,
   settleStandbys,
 } from '../../placement/index.ts'
-import { policyId, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, policyId, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { GUARANTEED, placeAgain, withPlace, withTruth } from '../vm/place.ts'
 import { nameOf } from './next-moves.ts'
 

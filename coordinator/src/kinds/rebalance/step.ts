@@ -9,10 +9,9 @@ import {
   type Replica,
   sourceInUseMessage,
 } from '@keelson/shared/model'
-import type { RebalanceRecord, StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
-import { takeStep } from '../common/life.ts'
+import { takeStep } from '../../operations/index.ts'
+import { createDraft, type Draft, type RebalanceRecord, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { moveReplica } from '../replica/move-start.ts'
 import { snapshotsOn } from '../replica/snapshot-copies.ts'
 import { moveMachine } from '../vm/move.ts'

@@ -1,7 +1,6 @@
 /** Updates the record of a VM to the node, volumes and addresses that it was found with. */
 import { contentUidOf, type Replica, type Volume } from '@keelson/shared/model'
-import type { StateView, VmRecord } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import type { Draft, StateView, VmRecord } from '../../state/index.ts'
 import { addressOf, freeRanges, overlaps } from '../network/subnets.ts'
 import { newReplica } from '../replica/numbers.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'

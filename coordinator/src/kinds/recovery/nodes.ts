@@ -1,7 +1,12 @@
 /** The beginning of a recovery, and its end for each node. */
-import type { NodeRecord, StateView, VmRecord } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import {
+  createDraft,
+  type Draft,
+  type NodeRecord,
+  type StateView,
+  type VmRecord,
+} from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { type HostItem, hostItemId } from '../common/host-item.ts'
 import { findNode } from '../common/lookup.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'

@@ -1,7 +1,12 @@
 /** Guests that were found after a restore and that no record describes. */
-import { type NodeRecord, nodeOfUnmanaged, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import {
+  createDraft,
+  type Draft,
+  type NodeRecord,
+  nodeOfUnmanaged,
+  type StateView,
+} from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 import type { FoundVm } from './found.ts'
 import { recordOnNode } from './nodes.ts'

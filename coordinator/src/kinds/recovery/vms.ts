@@ -1,7 +1,13 @@
 /** Where each VM is after a restore, and when it may start again. */
-import { awaitedNodes, nodeOfUnmanaged, type StateView, type VmRecord } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import {
+  awaitedNodes,
+  createDraft,
+  type Draft,
+  nodeOfUnmanaged,
+  type StateView,
+  type VmRecord,
+} from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { isOnHost, wantsPlace } from '../vm/phase.ts'
 import { withoutPlace, withTruth } from '../vm/place.ts'
 import { withPower } from '../vm/power.ts'

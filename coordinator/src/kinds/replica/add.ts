@@ -14,13 +14,11 @@ import {
   volumePhase,
   wasMade,
 } from '@keelson/shared/model'
+import { type OperationType, type StepResult, startOperation } from '../../operations/index.ts'
 import { demandOfVolume, volumeWarnings } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
-import type { Life, Taken } from '../common/life.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume, isOnline, stillDeleting } from '../common/lookup.ts'
-import { startOperation } from '../common/operation.ts'
 import { inUse, refuse } from '../common/refuse.ts'
 import { tellWarnings } from '../common/warn.ts'
 import { machineBesideIt } from './busy.ts'
@@ -85,7 +83,7 @@ function putWanted(draft: Draft, volume: Volume, replicas: number): void {
 }
 
 /** The new replica is made equal; until then it can be taken away again. */
-export const replicaAdd: Life<Volume, 'Copying'> = {
+export const replicaAdd: OperationType<Volume, 'Copying'> = {
   ...ON_VOLUME,
   kind: 'ReplicaAdd',
   stageOf: () => 'Copying',
@@ -99,13 +97,13 @@ function addedReplica(volume: Volume): Replica | undefined {
   return copiesOf(volume).at(-1)
 }
 
-function cannotBeMade(draft: Draft, volume: Volume): Taken<Volume> {
+function cannotBeMade(draft: Draft, volume: Volume): StepResult<Volume> {
   const added = addedReplica(volume)
   if (added?.phase !== 'Failed' || wasMade(added)) return undefined
   return [withoutAdded(draft, volume), `${added.node}: ${added.message}`]
 }
 
-function isEqual(draft: Draft, volume: Volume): Taken<Volume> {
+function isEqual(draft: Draft, volume: Volume): StepResult<Volume> {
   const added = addedReplica(volume)
   if (added?.phase !== 'Ready' || added.sizeBytes < volume.spec.sizeBytes) return undefined
   if (volumePhase(false, volume.status.replicas) !== 'Ready') return undefined
@@ -115,7 +113,7 @@ function isEqual(draft: Draft, volume: Volume): Taken<Volume> {
 }
 
 /** FAILED_PRECONDITION while the new replica is used already. */
-function takeAway(draft: Draft, volume: Volume): Taken<Volume> {
+function takeAway(draft: Draft, volume: Volume): StepResult<Volume> {
   const added = addedReplica(volume)
   if (!added) return [volume]
   if (isUsedOn(volume, added.node)) inUse(volume, `is used on ${added.node} already`)

@@ -9,12 +9,11 @@ import {
   type Snapshot,
   type Volume,
 } from '@keelson/shared/model'
+import { startOperation } from '../../operations/index.ts'
 import { demandOfVolume, promisableBytes, volumeWarnings } from '../../placement/index.ts'
-import { poolId, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, poolId, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume, isOnline } from '../common/lookup.ts'
-import { startOperation } from '../common/operation.ts'
 import { inUse, refuse } from '../common/refuse.ts'
 import { tellWarnings } from '../common/warn.ts'
 import { attachedUser } from './busy.ts'

@@ -17,11 +17,14 @@ import {
   volumePhase,
   wasMade,
 } from '@keelson/shared/model'
-import { parkedNode, type StateView } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
-import type { Life, Taken } from '../common/life.ts'
+import {
+  endOperation,
+  type OperationType,
+  runningOperation,
+  type StepResult,
+} from '../../operations/index.ts'
+import { type Draft, parkedNode, type StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
-import { endOperation, runningOperation } from '../common/operation.ts'
 import { forbid, inUse } from '../common/refuse.ts'
 import { attachedUser, machineBesideIt } from './busy.ts'
 import { copiedPercent } from './report.ts'
@@ -38,7 +41,7 @@ import { isTransferred, transferFailure, transferProgress } from './transfer.ts'
 import { ON_VOLUME, touchHosts, withLeaving, withoutAttachment, withStatus } from './volume.ts'
 
 /** The new replica is made equal, and the volume counts without it; then the old one is dropped. */
-export const volumeMove: Life<Volume, 'Copying' | 'Dropping'> = {
+export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
   ...ON_VOLUME,
   kind: 'VolumeMove',
   stageOf({ status: { move, replicas } }) {
@@ -62,7 +65,7 @@ export const volumeMove: Life<Volume, 'Copying' | 'Dropping'> = {
     return isSyncing ? Math.min(transferred, copiedPercent(joined)) : transferred
   },
   needs: ({ status: { move } }, node) => move?.fromNode === node || move?.toNode === node,
-  past: ({ meta, status }) =>
+  whyNotCancellable: ({ meta, status }) =>
     `the replica of volume "${meta.name}" on ${status.move?.fromNode} is already being removed`,
 }
 
@@ -98,7 +101,7 @@ function blockingUser(state: StateView, volume: Volume) {
   return attachedUser(state, volume, leaving.node)
 }
 
-function hasFailed(draft: Draft, volume: Volume): Taken<Volume> {
+function hasFailed(draft: Draft, volume: Volume): StepResult<Volume> {
   const why = transferFailure(draft, volume)
   if (why === undefined) return movesByReplication(volume) ? isPointless(draft, volume) : undefined
   const { toNode = '' } = volume.status.move ?? {}
@@ -112,7 +115,7 @@ function endsOf({ status: { move, replicas } }: Volume) {
 }
 
 /** The new replica cannot be made, or the old one has been put to use meanwhile. */
-function isPointless(draft: Draft, volume: Volume): Taken<Volume> {
+function isPointless(draft: Draft, volume: Volume): StepResult<Volume> {
   const { joined, leaving } = endsOf(volume)
   if (isUsedOn(volume, joined.node)) return undefined
   if (joined.phase === 'Failed' && !wasMade(joined))
@@ -127,7 +130,7 @@ function isPointless(draft: Draft, volume: Volume): Taken<Volume> {
 }
 
 /** So that a copy is never dropped while another is missing, all that stay are Ready as well. */
-function isEqual(draft: Draft, volume: Volume): Taken<Volume> {
+function isEqual(draft: Draft, volume: Volume): StepResult<Volume> {
   const { state } = draft
   if (!isTransferOver(draft, volume)) return undefined
   if (
@@ -184,7 +187,7 @@ function machineNeeding(state: StateView, volume: Volume): string | undefined {
  * The old host is gone and need not come back. Others may be gone as well: whoever is there has to
  * be Ready.
  */
-function isReplaced(draft: Draft, volume: Volume, operation: Operation): Taken<Volume> {
+function isReplaced(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
   const { state } = draft
   if (!movesByReplication(volume) || !isTransferOver(draft, volume)) return undefined
   const { joined, leaving } = endsOf(volume)
@@ -229,7 +232,7 @@ function tellWaiting({ put, state }: Draft, operation: Operation, volume: Volume
     put('operation', operation.meta.name, { ...operation, message })
 }
 
-function hasLetGo(draft: Draft, volume: Volume): Taken<Volume> {
+function hasLetGo(draft: Draft, volume: Volume): StepResult<Volume> {
   const move = volume.status.move!
   const { fromNode, offline, toNode } = move
   const { joined, leaving } = endsOf(volume)
@@ -244,7 +247,7 @@ function hasLetGo(draft: Draft, volume: Volume): Taken<Volume> {
 }
 
 /** FAILED_PRECONDITION once the new replica, or what runs beside it, is in use. */
-function takeBack(draft: Draft, volume: Volume): Taken<Volume> {
+function takeBack(draft: Draft, volume: Volume): StepResult<Volume> {
   if (!movesByReplication(volume)) return [withoutJoined(draft, volume)]
   const { node } = endsOf(volume).joined
   if (isUsedOn(volume, node)) inUse(volume, `is used on ${node} already`)

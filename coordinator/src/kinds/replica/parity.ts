@@ -1,8 +1,7 @@
 /** A tie-breaker comes and goes with the number of copies: an even number wants one. */
 import type { Replica, Volume } from '@keelson/shared/model'
 import { betterTieBreaker, demandOfVolume, placeTieBreaker } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 import { freeNodeId, newTieBreaker } from './numbers.ts'
 import { isUsedOn } from './silent-host.ts'
 import { copiesOf } from './stable.ts'

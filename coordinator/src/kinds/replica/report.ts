@@ -12,8 +12,7 @@ import {
   type Volume,
   wasMade,
 } from '@keelson/shared/model'
-import { firstReplica } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import { type Draft, firstReplica } from '../../state/index.ts'
 import { withStatus } from './volume.ts'
 
 /** The replica with a report of its host. */

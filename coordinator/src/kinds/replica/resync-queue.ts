@@ -7,9 +7,8 @@
  * replicas, what is going on already, what is done sooner.
  */
 import { isDiskful, type Replica, type Resync, sameData, type Volume } from '@keelson/shared/model'
-import { createSelection, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, createSelection, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume, stillDeleting } from '../common/lookup.ts'
 import { refuse } from '../common/refuse.ts'
 import { replicationSettings } from '../replication/settings.ts'

@@ -16,8 +16,7 @@ import {
   type Volume,
   wasMade,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
 
 /** Snapshots that one transaction updates; a volume may have hundreds. */

@@ -10,9 +10,8 @@ import {
   setCondition,
   type Volume,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume } from '../common/lookup.ts'
 import { inUse, refuse } from '../common/refuse.ts'
 import { isConnected, outOfSyncBytes } from './newer-data.ts'

@@ -11,8 +11,7 @@ import {
   type Volume,
   wasMade,
 } from '@keelson/shared/model'
-import { createSelection, poolId, type StateView } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import { createSelection, type Draft, poolId, type StateView } from '../../state/index.ts'
 import { findNode, isOnline } from '../common/lookup.ts'
 import { refuse } from '../common/refuse.ts'
 import type { Place } from './numbers.ts'

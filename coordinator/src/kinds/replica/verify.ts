@@ -3,12 +3,10 @@
  * hosts are given and give back when they are done; nothing is changed on any of them.
  */
 import { formatSize, type ObservedReplica, type Volume } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
-import type { Life, Taken } from '../common/life.ts'
+import { type OperationType, type StepResult, startOperation } from '../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume } from '../common/lookup.ts'
-import { startOperation } from '../common/operation.ts'
 import { refuse } from '../common/refuse.ts'
 import { partedCopies } from './newer-data.ts'
 import { copiesOf, requireStable } from './stable.ts'
@@ -40,12 +38,12 @@ export function decideVerifyVolume(
 }
 
 /** Ends by itself once every host is done. */
-export const volumeVerify: Life<Volume, 'Comparing'> = {
+export const volumeVerify: OperationType<Volume, 'Comparing'> = {
   ...ON_VOLUME,
   kind: 'VolumeVerify',
   stageOf: () => 'Comparing',
   stages: { Comparing: { Succeeded: allCompared } },
-  past: (_, { subject }) =>
+  whyNotCancellable: (_, { subject }) =>
     `the online verify of ${subject} cannot be cancelled; wait for it to finish`,
 }
 
@@ -63,7 +61,7 @@ export function noteCompared(volume: Volume, node: string, item: ObservedReplica
   return withStatus(volume, { verification: next })
 }
 
-function allCompared(draft: Draft, volume: Volume): Taken<Volume> {
+function allCompared(draft: Draft, volume: Volume): StepResult<Volume> {
   const { verification } = volume.status
   const copies = copiesOf(volume)
   if (!verification || !copies.every(({ node }) => verification.comparedNodes.includes(node)))

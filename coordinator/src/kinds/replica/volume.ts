@@ -1,22 +1,23 @@
 /** Records of volumes: what a spec is completed with, and how their status is made. */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Replica, Volume, VolumeSpec, VolumeStatus } from '@keelson/shared/model'
 import {
   checkNewVolumeName,
   countedReplicas,
   DETACHING_FROM,
   isDiskful,
   phaseOfVolume,
+  type Replica,
   subjectName,
+  type Volume,
+  type VolumeSpec,
+  type VolumeStatus,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
-import { type Life, takeStep } from '../common/life.ts'
+import { type OperationType, runningOperation, takeStep } from '../../operations/index.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 import { found } from '../common/lookup.ts'
-import { runningOperation } from '../common/operation.ts'
 
 /** Where operations on volumes find them: nothing goes on with one that is being deleted. */
-export const ON_VOLUME: Pick<Life<Volume>, 'find' | 'put'> = {
+export const ON_VOLUME: Pick<OperationType<Volume>, 'find' | 'put'> = {
   find(draft, operation) {
     const volume = draft.get('volume', subjectName(operation))
     return volume?.meta.deletionRequestedAt === undefined ? volume : undefined
@@ -25,7 +26,7 @@ export const ON_VOLUME: Pick<Life<Volume>, 'find' | 'put'> = {
 }
 
 /** The volume after the next step of its operation of that kind, if one runs and is due. */
-export function follow(draft: Draft, life: Life<Volume>, volume: Volume): Volume {
+export function follow(draft: Draft, life: OperationType<Volume>, volume: Volume): Volume {
   const operation = runningOperation(draft, life.kind, `volume/${volume.meta.name}`)
   return operation && life.find(draft, operation)
     ? takeStep(draft, life, operation, volume)

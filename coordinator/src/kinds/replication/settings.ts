@@ -1,7 +1,6 @@
 import { DEFAULT_REPLICATION_SETTINGS, type ReplicationSettings } from '@keelson/shared/model'
-import { REPLICATION_SETTINGS, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, REPLICATION_SETTINGS, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { differences } from '../common/lookup.ts'
 
 /** How the cluster cares for replicas by itself. */

@@ -1,8 +1,7 @@
 /** Which host carries the way out of a router. Only one does, and another when that is gone. */
 import { reachingHosts } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { isOnline } from '../common/lookup.ts'
 import type { RouterRecord } from '../network/records.ts'
 

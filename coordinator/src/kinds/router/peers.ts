@@ -1,7 +1,7 @@
 /** Routers that name each other: the records of both say so, and their networks do not overlap. */
 
 import { localName, qualifiedName, sameData, scopeOf } from '@keelson/shared/model'
-import type { Draft } from '../common/draft.ts'
+import type { Draft } from '../../state/index.ts'
 import type { RouterRecord } from '../network/records.ts'
 import { refuseSharedAddresses } from '../network/shared-addresses.ts'
 

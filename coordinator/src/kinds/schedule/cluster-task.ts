@@ -1,9 +1,8 @@
 /** The task of a cluster backup. A controller uploads the state and reports the result. */
-import type { StateView } from '../../state/index.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
 import { decideRecordBackup } from '../cluster/backup.ts'
-import type { CommandOf } from '../common/command.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { include } from '../common/compose.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
 import type { ScheduleRecord, ScheduleTask } from './records.ts'
 import { finish, retry, type Step } from './task.ts'
 

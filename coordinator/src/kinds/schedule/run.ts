@@ -1,10 +1,9 @@
 /** Starts, advances and finishes the runs of a schedule, one step per transaction. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ScheduleAction, ScheduleRun } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { Command, CommandOf } from '../common/command.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { Command, CommandOf, Decision } from '../common/command.ts'
 import { include } from '../common/compose.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { found } from '../common/lookup.ts'
 import { occupied } from '../common/refuse.ts'
 import { CLUSTER_SUBJECT, stepClusterTask } from './cluster-task.ts'

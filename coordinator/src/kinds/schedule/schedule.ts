@@ -1,9 +1,8 @@
 /** Creates, updates and deletes schedules. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, type ScheduleSpec, sameData } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { checkVersion, found, isThere, newMeta } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
 import { refuseField } from '../common/rules.ts'

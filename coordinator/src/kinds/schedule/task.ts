@@ -1,7 +1,8 @@
 /** What the tasks of all actions have in common. */
+
+import type { Draft } from '../../state/index.ts'
 import type { Fields } from '../common/admission.ts'
 import type { Command, Outcome } from '../common/command.ts'
-import type { Draft } from '../common/draft.ts'
 import type { ScheduleRecord, ScheduleTask } from './records.ts'
 
 /** A command's outcome, or the reason for its refusal. */

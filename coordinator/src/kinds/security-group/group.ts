@@ -1,9 +1,8 @@
 /** Security groups are created, changed and deleted. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { plural, type SecurityGroupSpec, sameData } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { checkVersion, found, isThere, newMeta } from '../common/lookup.ts'
 
 /** Creates a security group. */

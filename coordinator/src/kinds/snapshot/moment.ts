@@ -26,11 +26,14 @@ import {
   subjectName,
   type Volume,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
-import type { Life, Taken } from '../common/life.ts'
+import {
+  endOperation,
+  type OperationType,
+  runningOperation,
+  type StepResult,
+} from '../../operations/index.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
-import { endOperation, runningOperation } from '../common/operation.ts'
 import { partedCopies, partedFromWriter } from '../replica/newer-data.ts'
 import { provesEquality } from './equality.ts'
 import { markSnapshotDeleting, putSnapshot } from './records.ts'
@@ -102,7 +105,7 @@ export function recordHold(draft: Draft, node: string, item: ObservedHold): void
 }
 
 /** Where nobody writes it begins with Taking, and ends there; so does a snapshot without moment. */
-export const snapshotCreate: Life<Snapshot, SnapshotStage> = {
+export const snapshotCreate: OperationType<Snapshot, SnapshotStage> = {
   kind: 'SnapshotCreate',
   find: (draft, operation) => draft.get('snapshot', subjectName(operation)),
   put: putSnapshot,
@@ -115,7 +118,7 @@ export const snapshotCreate: Life<Snapshot, SnapshotStage> = {
   },
 }
 
-function isSpoilt(draft: Draft, snapshot: Snapshot): Taken<Snapshot> {
+function isSpoilt(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const taking = openMoment(draft, snapshot)
   const judge = taking?.holders.length ? whyNotOneMoment : whyNotWaiting
   const why = taking && judge(draft, taking)
@@ -124,7 +127,7 @@ function isSpoilt(draft: Draft, snapshot: Snapshot): Taken<Snapshot> {
   return [snapshot, why]
 }
 
-function allHold(draft: Draft, snapshot: Snapshot): Taken<Snapshot> {
+function allHold(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const taking = openMoment(draft, snapshot)
   if (!taking?.holders.every((node) => taking.moment.heldMs[node] !== undefined)) return undefined
   putMoment(draft, taking, { stage: 'Taking' })
@@ -132,7 +135,7 @@ function allHold(draft: Draft, snapshot: Snapshot): Taken<Snapshot> {
   return [snapshot]
 }
 
-function allTaken(draft: Draft, snapshot: Snapshot): Taken<Snapshot> {
+function allTaken(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const taking = openMoment(draft, snapshot)
   if (!taking?.holders.length || !areReady(taking.snapshots)) return undefined
   putMoment(draft, taking, { stage: 'Releasing' })
@@ -141,7 +144,7 @@ function allTaken(draft: Draft, snapshot: Snapshot): Taken<Snapshot> {
 }
 
 /** All are taken, and whoever held writes back has let them go on only when told to. */
-function isOver(draft: Draft, snapshot: Snapshot): Taken<Snapshot> {
+function isOver(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const taking = openMoment(draft, snapshot)
   const { holders, moment, snapshots } = taking ?? { holders: [], snapshots: [snapshot] }
   const waitedMs = (node: string) => moment?.heldMs[node] ?? 0
@@ -162,7 +165,7 @@ function areEqual(draft: Draft, { moment, snapshots }: Taking): boolean {
   })
 }
 
-function drop(draft: Draft, snapshot: Snapshot): Taken<Snapshot> {
+function drop(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   dropSnapshots(draft, snapshot)
   return [snapshot]
 }

@@ -1,6 +1,6 @@
 /** Writing snapshots, for every decision about them. */
 import { isHidden, type Snapshot, snapshotPhase } from '@keelson/shared/model'
-import type { Draft } from '../common/draft.ts'
+import type { Draft } from '../../state/index.ts'
 
 /** Puts a snapshot with the phase its replicas give it. */
 export function putSnapshot(draft: Draft, snapshot: Snapshot): void {

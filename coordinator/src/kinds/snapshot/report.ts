@@ -1,10 +1,14 @@
 /** What a host says of its parts of snapshots. */
 
-import type { ObservedSnapshot, Snapshot, SnapshotReplica } from '@keelson/shared/model'
-import { sameData, wasTaken } from '@keelson/shared/model'
-import type { Draft } from '../common/draft.ts'
-import { takeStep } from '../common/life.ts'
-import { runningOperation } from '../common/operation.ts'
+import {
+  type ObservedSnapshot,
+  type Snapshot,
+  type SnapshotReplica,
+  sameData,
+  wasTaken,
+} from '@keelson/shared/model'
+import { runningOperation, takeStep } from '../../operations/index.ts'
+import type { Draft } from '../../state/index.ts'
 import { isUnwantedCopy } from '../replica/snapshot-copies.ts'
 import { snapshotCreate, touchHolders } from './moment.ts'
 import { putSnapshot } from './records.ts'

@@ -17,12 +17,16 @@ import {
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
-import { elsewhere, type Life, type Taken } from '../common/life.ts'
+import {
+  elsewhere,
+  type OperationType,
+  type StepResult,
+  startOperation,
+  uidToMake,
+} from '../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findSnapshot, findVolume, found, stillDeleting } from '../common/lookup.ts'
-import { startOperation, uidToMake } from '../common/operation.ts'
 import { forbid } from '../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../common/request-id.ts'
 import { refuseDuringMove, refuseDuringSnapshot } from '../replica/busy.ts'
@@ -70,12 +74,13 @@ export function decideRollbackSnapshot(
 }
 
 /** Every host lets go of its replica; when the last one has, all are made anew of the snapshot. */
-export const volumeRollback: Life<Volume, 'Emptying' | 'Making'> = {
+export const volumeRollback: OperationType<Volume, 'Emptying' | 'Making'> = {
   ...ON_VOLUME,
   kind: 'VolumeRollback',
   stageOf: (volume) => (isBeingEmptied(volume) ? 'Emptying' : 'Making'),
   stages: { Emptying: { Making: elsewhere }, Making: { Succeeded: isMade } },
-  past: (_, { message, subject }) => `${subject} is ${message}; this can no longer be cancelled`,
+  whyNotCancellable: (_, { message, subject }) =>
+    `${subject} is ${message}; this can no longer be cancelled`,
 }
 
 /** FAILED_PRECONDITION unless the volume can be rolled back, once `stopping` has released it. */
@@ -173,7 +178,7 @@ function anew({ drbdMinor, drbdNodeId, drbdPort, node, pool, role }: Replica): R
   }
 }
 
-function isMade(draft: Draft, volume: Volume): Taken<Volume> {
+function isMade(draft: Draft, volume: Volume): StepResult<Volume> {
   const copies = copiesOf(volume)
   if (copies.length === 0 || !copies.every(({ phase }) => phase === 'Ready')) return undefined
   touchHosts(draft, volume)

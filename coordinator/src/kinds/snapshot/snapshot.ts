@@ -9,9 +9,15 @@ import {
   type SnapshotMoment,
   type Volume,
 } from '@keelson/shared/model'
-import { poolId, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft, MAXIMUM_WRITES } from '../common/draft.ts'
+import { startOperation } from '../../operations/index.ts'
+import {
+  createDraft,
+  type Draft,
+  MAXIMUM_WRITES,
+  poolId,
+  type StateView,
+} from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { idFor } from '../common/ids.ts'
 import {
   conflicting,
@@ -21,7 +27,6 @@ import {
   newMeta,
   stillDeleting,
 } from '../common/lookup.ts'
-import { startOperation } from '../common/operation.ts'
 import { invalid, occupied, refuse } from '../common/refuse.ts'
 import { refuseDuringMove, refuseDuringRestore, refuseDuringSnapshot } from '../replica/busy.ts'
 import { partedCopies, partedFromWriter } from '../replica/newer-data.ts'

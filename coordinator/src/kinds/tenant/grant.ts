@@ -5,9 +5,15 @@
  * somebody may still use it.
  */
 import type { KubernetesGrant, Tenant } from '@keelson/shared/model'
-import { type Amounts, amountsOf, idleIn, resourcesOf, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import {
+  type Amounts,
+  amountsOf,
+  createDraft,
+  idleIn,
+  resourcesOf,
+  type StateView,
+} from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { differences } from '../common/lookup.ts'
 import { boundKeys, boundOf, idleUnder, sharersOf } from './quota.ts'
 import { findTenant } from './tenant.ts'

@@ -7,9 +7,15 @@ import {
   type Tenant,
   type TenantSpec,
 } from '@keelson/shared/model'
-import { type Amounts, allowedClasses, amountsOf, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import {
+  type Amounts,
+  allowedClasses,
+  amountsOf,
+  createDraft,
+  type Draft,
+  type StateView,
+} from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { refuseElsewhere } from '../common/elsewhere.ts'
 import { checkVersion, conflicting, differences, found, newMeta } from '../common/lookup.ts'
 import { forbid, occupied } from '../common/refuse.ts'

@@ -5,6 +5,9 @@
 import { ROOT_TENANT, sameData, type TenantUsage } from '@keelson/shared/model'
 import {
   type Amounts,
+  createDraft,
+  type Draft,
+  MAXIMUM_WRITES,
   type StateView,
   splitKey,
   type Use,
@@ -12,8 +15,7 @@ import {
   useOf,
   type Write,
 } from '../../state/index.ts'
-import type { CommandOf, Stamp } from '../common/command.ts'
-import { createDraft, type Decision, type Draft, MAXIMUM_WRITES } from '../common/draft.ts'
+import type { CommandOf, Decision, Stamp } from '../common/command.ts'
 
 /** One month of a tenant. */
 export interface MonthOfUse {

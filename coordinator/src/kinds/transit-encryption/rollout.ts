@@ -3,9 +3,8 @@
  * nodes change what they send one at a time, and no connection is interrupted.
  */
 import type { TransitEncryptionPhase } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { forbid } from '../common/refuse.ts'
 import { checkCanEnable } from './checks.ts'
 import { type Member, membersOf, meshOf, phaseOf, type TunnelRecord } from './mesh.ts'

@@ -16,14 +16,12 @@ import {
   type Volume,
   wasMade,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
+import { type OperationType, type StepResult, startOperation } from '../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { derivedUid, include } from '../common/compose.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { idFor } from '../common/ids.ts'
-import type { Life, Taken } from '../common/life.ts'
 import { conflicting, findMachine, stillDeleting } from '../common/lookup.ts'
-import { startOperation } from '../common/operation.ts'
 import { forbid, invalid } from '../common/refuse.ts'
 import { refuseCopyName } from '../image-copy/index.ts'
 import { MOST_NEW_VOLUMES } from '../vm/admit.ts'
@@ -124,7 +122,7 @@ function clonedSpec(
 }
 
 /** The state machine of a clone. Each volume has an operation of its own that copies the data. */
-export const vmClone: Life<VirtualMachine, 'Copying'> = {
+export const vmClone: OperationType<VirtualMachine, 'Copying'> = {
   kind: 'VirtualMachineClone',
   find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
   put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
@@ -134,7 +132,7 @@ export const vmClone: Life<VirtualMachine, 'Copying'> = {
     const volumes = volumesOf(state, vm)
     return Math.floor((100 * volumes.filter(isMade).length) / volumes.length)
   },
-  past: ({ meta }) => `VM "${meta.name}" may already be running; delete it instead`,
+  whyNotCancellable: ({ meta }) => `VM "${meta.name}" may already be running; delete it instead`,
 }
 
 function volumesOf(state: StateView, { spec }: VirtualMachine): Volume[] {
@@ -157,12 +155,12 @@ function cannotHaveRun(state: StateView, vm: VirtualMachine): boolean {
   return vm.status.startedAt === undefined && unfinished(state, vm).some(isEmpty)
 }
 
-function finish({ state }: Draft, vm: VirtualMachine): Taken<VirtualMachine> {
+function finish({ state }: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   if (unfinished(state, vm).length > 0) return undefined
   return [vm, `copied ${plural(volumesOf(state, vm).length, 'disk')}`]
 }
 
-function failWithoutSource(draft: Draft, vm: VirtualMachine): Taken<VirtualMachine> {
+function failWithoutSource(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   const isLost = (volume: Volume): boolean => {
     const source = draft.get('snapshot', volume.spec.sourceSnapshot)
     return !isMade(volume) && (!source || source.status.phase === 'Deleting')
@@ -171,7 +169,7 @@ function failWithoutSource(draft: Draft, vm: VirtualMachine): Taken<VirtualMachi
   return [vm, 'the snapshot for the clone failed or was lost, so the clone was deleted']
 }
 
-function cancel(draft: Draft, vm: VirtualMachine): Taken<VirtualMachine> {
+function cancel(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   if (!cannotHaveRun(draft.state, vm)) return undefined
   endDeletion(draft, vm)
   return [vm]

@@ -8,10 +8,9 @@ import type {
   VmSnapshotDisk,
   Volume,
 } from '@keelson/shared/model'
-import { poolId, type StateView } from '../../state/index.ts'
+import { type Draft, poolId, type StateView } from '../../state/index.ts'
 import type { Labels } from '../common/command.ts'
 import { derivedUid } from '../common/compose.ts'
-import type { Draft } from '../common/draft.ts'
 import { conflicting, findNode, findVolume, stillDeleting } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
 import { refuseDuringSnapshot } from '../replica/busy.ts'

@@ -15,15 +15,13 @@ import {
   type VirtualMachineSpec,
   type VmSnapshot,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf, Stamp } from '../common/command.ts'
+import { type OperationType, type StepResult, startOperation } from '../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision, Stamp } from '../common/command.ts'
 import { derivedUid, include } from '../common/compose.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
 import { refuseElsewhere } from '../common/elsewhere.ts'
 import { hostItemId } from '../common/host-item.ts'
-import type { Life, Taken } from '../common/life.ts'
 import { findMachine, findSnapshot, findVolume } from '../common/lookup.ts'
-import { startOperation } from '../common/operation.ts'
 import { occupied } from '../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../common/request-id.ts'
 import { decideRollbackSnapshot, hostInUse, refuseRollback } from '../snapshot/rollback.ts'
@@ -87,7 +85,7 @@ export function decideRollbackVm(
 }
 
 /** The state machine of a rollback. */
-export const vmRollback: Life<VirtualMachine, 'Stopping' | 'Restoring'> = {
+export const vmRollback: OperationType<VirtualMachine, 'Stopping' | 'Restoring'> = {
   kind: 'VirtualMachineRollback',
   find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
   put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
@@ -96,7 +94,7 @@ export const vmRollback: Life<VirtualMachine, 'Stopping' | 'Restoring'> = {
     Stopping: { Failed: abandon, Restoring: restore, Cancelled: (draft, vm) => end(draft, vm, '') },
     Restoring: { Failed: failOnLostDisk, Succeeded: finish },
   },
-  past: ({ meta }) =>
+  whyNotCancellable: ({ meta }) =>
     `the disks of VM "${meta.name}" are being replaced; this can no longer be cancelled`,
 }
 
@@ -150,7 +148,11 @@ function isReleased(state: StateView, { meta, status }: VirtualMachine): boolean
   return !disks.flatMap(({ volume }) => state.volumes.get(volume) ?? []).some(hostInUse)
 }
 
-function restore(draft: Draft, vm: VirtualMachine, operation: Operation): Taken<VirtualMachine> {
+function restore(
+  draft: Draft,
+  vm: VirtualMachine,
+  operation: Operation,
+): StepResult<VirtualMachine> {
   if (!isReleased(draft.state, vm)) return undefined
   const rollback = { ...vm.status.rollback!, restoring: true }
   const saved = findVmSnapshot(draft.state, rollback.snapshot)
@@ -167,7 +169,11 @@ function restore(draft: Draft, vm: VirtualMachine, operation: Operation): Taken<
   return [{ ...restored, status: { ...restored.status, rollback } }]
 }
 
-function abandon(draft: Draft, vm: VirtualMachine, operation: Operation): Taken<VirtualMachine> {
+function abandon(
+  draft: Draft,
+  vm: VirtualMachine,
+  operation: Operation,
+): StepResult<VirtualMachine> {
   const { stamp, state } = draft
   const isLate = stamp.now - operation.meta.createdAt > STOP_TIMEOUT_MS && !isReleased(state, vm)
   const problem = isLate
@@ -176,7 +182,7 @@ function abandon(draft: Draft, vm: VirtualMachine, operation: Operation): Taken<
   return problem === undefined ? undefined : end(draft, vm, `${problem}; no disk was changed`)
 }
 
-function failOnLostDisk({ state }: Draft, vm: VirtualMachine): Taken<VirtualMachine> {
+function failOnLostDisk({ state }: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   const lost = vm.status.disks.find((disk) => {
     const volume = state.volumes.get(disk.volume)
     if (!volume || volume.meta.deletionRequestedAt !== undefined) return true
@@ -190,14 +196,14 @@ function failOnLostDisk({ state }: Draft, vm: VirtualMachine): Taken<VirtualMach
   return [withoutRollback(vm), `${problem}; the VM stays halted, so check its disks`]
 }
 
-function finish(draft: Draft, vm: VirtualMachine): Taken<VirtualMachine> {
+function finish(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   const { disks, rollback } = vm.status
   if (disks.some(({ volume }) => draft.get('volume', volume)?.status.rollback)) return undefined
   return end(draft, vm, `rolled back to ${rollback!.snapshot}`)
 }
 
 /** Gives the VM its run policy back. It stays halted if capacity or quota has run out meanwhile. */
-function end(draft: Draft, vm: VirtualMachine, message: string): Taken<VirtualMachine> {
+function end(draft: Draft, vm: VirtualMachine, message: string): StepResult<VirtualMachine> {
   const { poweredOn, runPolicy } = vm.status.rollback!
   const problem = refusalOf(() => updateVm(draft, vm, { ...vm.spec, runPolicy }))
   const next = draft.get('virtualMachine', vm.meta.name)!

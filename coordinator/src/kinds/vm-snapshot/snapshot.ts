@@ -6,9 +6,8 @@ import {
   type VmSnapshot,
   vmDiskSnapshotName,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { idFor } from '../common/ids.ts'
 import { conflicting, findMachine, findVolume, isThere, newMeta } from '../common/lookup.ts'
 import { occupied } from '../common/refuse.ts'

@@ -7,9 +7,8 @@ import {
   type VmSnapshot,
   type VmSnapshotStatus,
 } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
 import { restoreInProgress } from '../replica/snapshot-copies.ts'

@@ -8,10 +8,9 @@ import {
   type VirtualMachineSpec,
 } from '@keelson/shared/model'
 import { checkRules, demandOfMachine, type MachinePlacement } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import { checkCloudInitContent } from '../cloud-init/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { refuseElsewhere } from '../common/elsewhere.ts'
 import { findMachine, found, stillDeleting } from '../common/lookup.ts'
 import { notPlaceable } from '../common/refuse.ts'

@@ -8,9 +8,8 @@ import {
   type VirtualMachineSpec,
 } from '@keelson/shared/model'
 import { type CpuKnowledge, commonModel, fleetView, modelObstacle } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import type { Origin } from '../common/lookup.ts'
 import { forbid, invalid } from '../common/refuse.ts'
 

@@ -1,8 +1,13 @@
 /** The cluster's choice of VM engine. */
 import { sameData, type VirtualMachine } from '@keelson/shared/model'
-import { boundEngine, type ClusterInfo, type StateView, vmEngineStatus } from '../../state/index.ts'
-import type { CommandOf, Stamp } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import {
+  boundEngine,
+  type ClusterInfo,
+  createDraft,
+  type StateView,
+  vmEngineStatus,
+} from '../../state/index.ts'
+import type { CommandOf, Decision, Stamp } from '../common/command.ts'
 import { forbid, invalid } from '../common/refuse.ts'
 import { LIBVIRT } from './libvirt.ts'
 

@@ -1,8 +1,8 @@
 /** Creates a VM on volumes that were prepared for it, as a clone or a restore does. */
 import type { VirtualMachineDisk, VirtualMachineSpec } from '@keelson/shared/model'
+import type { Draft } from '../../state/index.ts'
 import type { Labels, Outcome } from '../common/command.ts'
 import { include } from '../common/compose.ts'
-import type { Draft } from '../common/draft.ts'
 import { conflicting } from '../common/lookup.ts'
 import { volumeOf } from '../volume/writers.ts'
 import { admitMachineSpec, MOST_NEW_VOLUMES } from './admit.ts'

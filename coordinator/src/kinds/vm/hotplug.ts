@@ -1,8 +1,7 @@
 /** A VM keeps its node when it gets another interface or disk, so the node has to reach them. */
 import type { VirtualMachine } from '@keelson/shared/model'
 import { whyUnreachable } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 import { forbid } from '../common/refuse.ts'
 import { isReplicated } from '../volume/attach.ts'
 import { isAssigned, releaseVolume } from '../volume/deferred-detach.ts'

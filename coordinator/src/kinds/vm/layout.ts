@@ -1,8 +1,7 @@
 /** Stores a VM's machine type and device addresses, so that they are the same on every node. */
 import { type Node, sameData, type VirtualMachine } from '@keelson/shared/model'
 import type { ItemStatus, VmLayout } from '@keelson/shared/node-items'
-import { createTally, type StateView, type VmRecord } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import { createTally, type Draft, type StateView, type VmRecord } from '../../state/index.ts'
 
 const MACHINE_TYPE = /^pc-q35-(\d+)\.(\d+)$/
 

@@ -1,7 +1,7 @@
 import { isDiskful, type PlacementPolicy } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
+import { MAXIMUM_WRITES } from '../../state/index.ts'
 import { createPopulatedWorld, machineSpec, newDisk, type World } from '../../testing/index.ts'
-import { MAXIMUM_WRITES } from '../common/draft.ts'
 import { type CommandOf, planVirtualMachines } from '../index.ts'
 
 const GIB = 2 ** 30

@@ -1,11 +1,15 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData, type VirtualMachine, type VirtualMachineSpec } from '@keelson/shared/model'
-import type { MachinePlacement, MachineWanted } from '../../placement/index.ts'
-import { checkRules, machineWarnings, placeMachines } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
+import {
+  checkRules,
+  type MachinePlacement,
+  type MachineWanted,
+  machineWarnings,
+  placeMachines,
+} from '../../placement/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import { checkCloudInitContent } from '../cloud-init/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { conflicting, differences, found, newMeta, stillDeleting } from '../common/lookup.ts'
 import { notPlaceable } from '../common/refuse.ts'
 import { tellWarnings } from '../common/warn.ts'

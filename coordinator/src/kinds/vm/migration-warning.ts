@@ -1,8 +1,7 @@
 /** Tells the creator of a VM that a drain of its node would have to restart it. */
 import type { VirtualMachine, Volume } from '@keelson/shared/model'
 import { demandOfMachine, fleetView, standingMachineRules } from '../../placement/index.ts'
-import { engineOf, replicationOf } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import { type Draft, engineOf, replicationOf } from '../../state/index.ts'
 import { isReplicated } from '../volume/attach.ts'
 import { isRunByAgent } from './agent-engine.ts'
 import { whyNotLive, whyNotTo } from './live.ts'

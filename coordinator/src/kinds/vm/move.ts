@@ -10,14 +10,18 @@ import {
   subjectName,
   type VirtualMachine,
 } from '@keelson/shared/model'
+import {
+  elsewhere,
+  endOperation,
+  type OperationType,
+  runningOperation,
+  startOperation,
+} from '../../operations/index.ts'
 import { demandOfMachine, type MachinePlacement, machineWarnings } from '../../placement/index.ts'
-import { createSelection, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, createSelection, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { hostItemId } from '../common/host-item.ts'
-import { elsewhere, type Life } from '../common/life.ts'
 import { findMachine, findNode, isOnline, offWord, stillDeleting } from '../common/lookup.ts'
-import { endOperation, runningOperation, startOperation } from '../common/operation.ts'
 import { notPlaceable } from '../common/refuse.ts'
 import { tellWarnings } from '../common/warn.ts'
 import { unfitHosts, whyNotLive } from './live.ts'
@@ -293,7 +297,7 @@ export function asArrived(machine: VirtualMachine): VirtualMachine {
 }
 
 /** From one host to another. The reports of its engine end it, or the loss of one of them. */
-export const machineMove: Life<VirtualMachine, 'Migrating' | 'Arrived'> = {
+export const machineMove: OperationType<VirtualMachine, 'Migrating' | 'Arrived'> = {
   kind: 'VirtualMachineMove',
   find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
   put: (draft, machine) => draft.put('virtualMachine', machine.meta.name, machine),

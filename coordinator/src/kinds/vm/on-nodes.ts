@@ -1,8 +1,7 @@
 /** VMs that agents run with libvirt. */
 
 import type { ItemPart } from '@keelson/shared/node-items'
-import type { StateView } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 import type { HostItem } from '../common/host-item.ts'
 import type { Report, TrackedOnNodes } from '../common/on-nodes.ts'
 import { isReplicated } from '../volume/attach.ts'

@@ -1,8 +1,7 @@
 /** Guests that are started, stopped and restarted while their machines keep place and policy. */
 import type { VirtualMachine, VirtualMachineSpec } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision } from '../common/draft.ts'
+import { createDraft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { refuseElsewhere } from '../common/elsewhere.ts'
 import { findMachine, stillDeleting } from '../common/lookup.ts'
 import { LIBVIRT } from './libvirt.ts'

@@ -1,9 +1,8 @@
 /** What an engine says about a machine becomes its record: where it runs, and how it fares. */
 
 import { type EngineReport, sameData, type VirtualMachine } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findMachine, isOnline } from '../common/lookup.ts'
 import { withObserved } from '../network/plug.ts'
 import { sayHalted } from './change.ts'

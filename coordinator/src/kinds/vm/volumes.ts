@@ -9,9 +9,8 @@ import {
   type VirtualMachineSpec,
 } from '@keelson/shared/model'
 import type { Place } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 import type { Stamp } from '../common/command.ts'
-import type { Draft } from '../common/draft.ts'
 import { findVolume, newMeta, type Origin, stillDeleting } from '../common/lookup.ts'
 import { forbid, inUse } from '../common/refuse.ts'
 import { beginWithImage, isImageCopy, requireImage } from '../image-copy/index.ts'

@@ -1,8 +1,7 @@
 /** Starting, advancing and ending exports. */
 import { hiddenName, type Image, type Volume } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume, found, isOnline } from '../common/lookup.ts'
 import { inUse, refuse } from '../common/refuse.ts'
 import { offlineMs } from '../replica/snapshot-copies.ts'

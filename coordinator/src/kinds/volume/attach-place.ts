@@ -1,9 +1,8 @@
 /** Whether a host can use a replicated volume, with a replica of its own or without data. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Attachment, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
-import { parkedNode, replicationOf, type StateView } from '../../state/index.ts'
+import { type Draft, parkedNode, replicationOf, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
-import type { Draft } from '../common/draft.ts'
 import { isOnline } from '../common/lookup.ts'
 import { inUse, refuse } from '../common/refuse.ts'
 import { isConnected, isLeftBehind, newerThan } from '../replica/newer-data.ts'

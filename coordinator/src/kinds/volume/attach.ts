@@ -6,9 +6,8 @@
  * A volume without replication is used where it is, and has no attachments.
  */
 import { type Attachment, DETACHING_FROM, type Replica, type Volume } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findNode, findVolume, isOnline, stillDeleting } from '../common/lookup.ts'
 import { inUse, refuse } from '../common/refuse.ts'
 import { openSnapshot, refuseDuringMove, refuseDuringSnapshot } from '../replica/busy.ts'

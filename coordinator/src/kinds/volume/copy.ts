@@ -17,11 +17,10 @@ import {
   snapshotCopies,
   type Volume,
 } from '@keelson/shared/model'
+import { type OperationType, type StepResult, startOperation } from '../../operations/index.ts'
 import { demandOfVolume, placeTieBreaker } from '../../placement/index.ts'
-import { poolId, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
-import type { Life, Taken } from '../common/life.ts'
+import { createDraft, type Draft, poolId, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import {
   findSnapshot,
   findVolume,
@@ -30,7 +29,6 @@ import {
   newMeta,
   type Origin,
 } from '../common/lookup.ts'
-import { startOperation } from '../common/operation.ts'
 import { forbid } from '../common/refuse.ts'
 import { refuseAttached, refuseInUse } from '../replica/busy.ts'
 import { joinProblem, placeAdded } from '../replica/move-place.ts'
@@ -135,21 +133,21 @@ export function decideCloneFromHidden(
 }
 
 /** Reports of the new volume and of the snapshot carry it on. */
-export const volumeClone: Life<Volume, 'Copying'> = {
+export const volumeClone: OperationType<Volume, 'Copying'> = {
   ...ON_VOLUME,
   kind: 'VolumeClone',
   stageOf: () => 'Copying',
   stages: { Copying: { Succeeded: isCopied, Failed: hasNoSource, Cancelled: deleteAgain } },
 }
 
-function isCopied(draft: Draft, volume: Volume): Taken<Volume> {
+function isCopied(draft: Draft, volume: Volume): StepResult<Volume> {
   if (!isMade(volume)) return undefined
   const snapshot = draft.state.snapshots.get(volume.spec.sourceSnapshot)
   if (snapshot) dropSnapshots(draft, snapshot)
   return [volume, `copied ${formatSize(volume.spec.sizeBytes)}`]
 }
 
-function hasNoSource(draft: Draft, volume: Volume, operation: Operation): Taken<Volume> {
+function hasNoSource(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
   const { image, sourceSnapshot } = volume.spec
   const snapshot = draft.state.snapshots.get(sourceSnapshot)
   if (snapshot && snapshot.status.phase !== 'Deleting') return undefined
@@ -166,14 +164,14 @@ function hasNoSource(draft: Draft, volume: Volume, operation: Operation): Taken<
 }
 
 /** Ends when every copy is there. */
-export const snapshotRestore: Life<Volume, 'Copying'> = {
+export const snapshotRestore: OperationType<Volume, 'Copying'> = {
   ...ON_VOLUME,
   kind: 'SnapshotRestore',
   stageOf: () => 'Copying',
   stages: { Copying: { Succeeded: isRestored, Cancelled: deleteAgain } },
 }
 
-function isRestored(_: Draft, volume: Volume): Taken<Volume> {
+function isRestored(_: Draft, volume: Volume): StepResult<Volume> {
   if (!isMade(volume)) return undefined
   return [volume, `restored ${formatSize(volume.status.actualSizeBytes)}`]
 }
@@ -184,7 +182,7 @@ export function isMade({ status }: Volume): boolean {
 }
 
 /** Takes a volume that is being made away; FAILED_PRECONDITION if it is used by now. */
-function deleteAgain(draft: Draft, volume: Volume): Taken<Volume> {
+function deleteAgain(draft: Draft, volume: Volume): StepResult<Volume> {
   refuseInUse(draft.state, volume.meta.name)
   refuseAttached(draft.state, volume)
   markDeleting(draft, volume)

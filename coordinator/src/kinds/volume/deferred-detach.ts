@@ -3,9 +3,8 @@
  * pending detach, which tells the attachment apart from one that a user made.
  */
 import { DETACHING_FROM, setCondition } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { hostItemId } from '../common/host-item.ts'
 import { isOnline } from '../common/lookup.ts'
 import { openSnapshot } from '../replica/busy.ts'

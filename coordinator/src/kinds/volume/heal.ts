@@ -12,9 +12,14 @@ import {
   setCondition,
   type Volume,
 } from '@keelson/shared/model'
-import { countByPhase, createSelection, type StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import {
+  countByPhase,
+  createDraft,
+  createSelection,
+  type Draft,
+  type StateView,
+} from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 import { refuse } from '../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'

@@ -1,8 +1,7 @@
 /** Where a volume that begins with an image gets it from: the copy in its pool. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp, type Image, VOLUME_ALIGNMENT_BYTES, type Volume } from '@keelson/shared/model'
-import { firstReplica } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import { type Draft, firstReplica } from '../../state/index.ts'
 import { newMeta } from '../common/lookup.ts'
 import { copyIn } from '../image-copy/index.ts'
 import { newReplicas, type Place, requireRoom } from '../replica/numbers.ts'

@@ -1,10 +1,15 @@
 /** What a host says of its replicas, and the operations that a report completes. */
 
-import type { ObservedReplica, Replica, Volume } from '@keelson/shared/model'
-import { isBeingEmptied, sameData, wasMade } from '@keelson/shared/model'
-import type { Draft } from '../common/draft.ts'
-import type { Life } from '../common/life.ts'
-import { failOperations } from '../common/operation.ts'
+import {
+  isBeingEmptied,
+  type ObservedReplica,
+  type Replica,
+  sameData,
+  type Volume,
+  wasMade,
+} from '@keelson/shared/model'
+import { failOperations, type OperationType } from '../../operations/index.ts'
+import type { Draft } from '../../state/index.ts'
 import { forgetCopy, isImageCopy } from '../image-copy/index.ts'
 import { replicaAdd } from '../replica/add.ts'
 import { volumeMove } from '../replica/move.ts'
@@ -78,7 +83,8 @@ export function putReported(draft: Draft, volume: Volume, replicas: readonly Rep
   // A cancelled growth may have reached a host before the cancellation: what has grown stays grown.
   const sizeBytes = Math.max(volume.spec.sizeBytes, ...replicas.map((replica) => replica.sizeBytes))
   const reported = withStatus({ ...volume, spec: { ...volume.spec, sizeBytes } }, { replicas })
-  const goOn = (one: Volume, life: Life<Volume>) => follow(draft, life, withActualSize(one))
+  const goOn = (one: Volume, life: OperationType<Volume>) =>
+    follow(draft, life, withActualSize(one))
   putVolume(draft, FOLLOWING.reduce(goOn, reported))
   if (sizeBytes > volume.spec.sizeBytes) touchHosts(draft, reported)
 }

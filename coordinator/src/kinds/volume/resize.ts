@@ -1,11 +1,14 @@
 /** A volume grows on all its hosts; that can be taken back until the first has grown. */
 import { formatSize, isDiskful, type Volume } from '@keelson/shared/model'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
-import type { Life, Taken } from '../common/life.ts'
+import {
+  endOperation,
+  type OperationType,
+  type StepResult,
+  startOperation,
+} from '../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume, stillDeleting } from '../common/lookup.ts'
-import { endOperation, startOperation } from '../common/operation.ts'
 import { invalid, refuse } from '../common/refuse.ts'
 import { refuseDuringMove, refuseDuringSnapshot } from '../replica/busy.ts'
 import { requireGrowth } from '../replica/numbers.ts'
@@ -39,21 +42,21 @@ export function decideResizeVolume(state: StateView, command: CommandOf<'ResizeV
 }
 
 /** Another size that is asked for meanwhile cancels it, too. */
-export const volumeResize: Life<Volume, 'Growing'> = {
+export const volumeResize: OperationType<Volume, 'Growing'> = {
   ...ON_VOLUME,
   kind: 'VolumeResize',
   stageOf: () => 'Growing',
   stages: { Growing: { Succeeded: hasGrown, Cancelled: shrinkBack } },
 }
 
-function hasGrown(_: Draft, volume: Volume): Taken<Volume> {
+function hasGrown(_: Draft, volume: Volume): StepResult<Volume> {
   const { actualSizeBytes } = volume.status
   if (actualSizeBytes < volume.spec.sizeBytes) return undefined
   return [volume, `grown to ${formatSize(actualSizeBytes)}`]
 }
 
 /** A size can be taken back only while no replica has grown past the old one. */
-function shrinkBack(draft: Draft, volume: Volume): Taken<Volume> {
+function shrinkBack(draft: Draft, volume: Volume): StepResult<Volume> {
   const { actualSizeBytes: sizeBytes, replicas } = volume.status
   const reached = Math.max(...replicas.map((replica) => replica.sizeBytes))
   if (sizeBytes === 0)

@@ -7,9 +7,8 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { brokenVolumeRules } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
-import type { CommandOf } from '../common/command.ts'
-import { createDraft, type Decision, type Draft } from '../common/draft.ts'
+import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { isCopyInTheWay } from '../image-copy/index.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'
 import { markDeleting } from './volume.ts'

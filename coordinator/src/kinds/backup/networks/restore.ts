@@ -11,11 +11,10 @@ import {
   type RouterSpec,
 } from '@keelson/shared/model'
 import { reachingHosts } from '../../../placement/index.ts'
-import type { StateView } from '../../../state/index.ts'
+import type { Draft, StateView } from '../../../state/index.ts'
 import type { BackupRecord } from '../../backup-job/records.ts'
-import type { CommandOf, Stamp } from '../../common/command.ts'
+import type { CommandOf, Decision, Stamp } from '../../common/command.ts'
 import { derivedUid, include } from '../../common/compose.ts'
-import type { Decision, Draft } from '../../common/draft.ts'
 import { newMeta } from '../../common/lookup.ts'
 import { forbid } from '../../common/refuse.ts'
 import { decideCreateBalancer } from '../../load-balancer/balancer.ts'

@@ -7,17 +7,17 @@
  * operation at any stage and is in no table.
  */
 import type { Operation, OperationEnd, OperationKind } from '@keelson/shared/model'
-import type { Draft } from './draft.ts'
-import { endOperation } from './operation.ts'
+import type { Draft } from '../state/index.ts'
+import { endOperation } from './records.ts'
 
 /** The record after a step, with what the operation says if that ends it; undefined: not due. */
-export type Taken<T> = readonly [record: T, message?: string] | undefined
+export type StepResult<T> = readonly [record: T, message?: string] | undefined
 
 /** Takes a step if it is due. Only one that somebody asks for refuses: FAILED_PRECONDITION. */
-export type Step<T> = (draft: Draft, record: T, operation: Operation) => Taken<T>
+export type Step<T> = (draft: Draft, record: T, operation: Operation) => StepResult<T>
 
 /** One kind of operation, from its begin to its end. */
-export interface Life<T, Stage extends string = string> {
+export interface OperationType<T, Stage extends string = string> {
   readonly kind: OperationKind
   /** The record it is about. */
   find(draft: Pick<Draft, 'get'>, operation: Operation): T | undefined
@@ -33,18 +33,23 @@ export interface Life<T, Stage extends string = string> {
   /** Whether it fails when that host is lost. */
   needs?(record: T, node: string): boolean
   /** Why it cannot be cancelled at a stage that `Cancelled` does not follow. */
-  past?(record: T, operation: Operation): string
+  whyNotCancellable?(record: T, operation: Operation): string
 }
 
 /** Any life, for code that treats all alike. */
 // biome-ignore lint/suspicious/noExplicitAny: each has a record of its own.
-export type AnyLife = Life<any>
+export type AnyOperationType = OperationType<any>
 
 /** A step that is taken elsewhere: by the report that makes it due, or when a user asks. */
 export const elsewhere = () => undefined
 
 /** Takes the next step if one is due; the record as that leaves it, for the caller to put. */
-export function takeStep<T>(draft: Draft, life: Life<T>, operation: Operation, record: T): T {
+export function takeStep<T>(
+  draft: Draft,
+  life: OperationType<T>,
+  operation: Operation,
+  record: T,
+): T {
   for (const [next, step] of Object.entries(life.stages[life.stageOf(record)] ?? {})) {
     const taken = next === 'Cancelled' ? undefined : step?.(draft, record, operation)
     if (!taken) continue

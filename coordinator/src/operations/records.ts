@@ -1,6 +1,11 @@
-import type { Operation, OperationEnd, OperationKind } from '@keelson/shared/model'
-import { finishOperation, OPERATION_KINDS } from '@keelson/shared/model'
-import type { Draft } from './draft.ts'
+import {
+  finishOperation,
+  OPERATION_KINDS,
+  type Operation,
+  type OperationEnd,
+  type OperationKind,
+} from '@keelson/shared/model'
+import type { Draft } from '../state/index.ts'
 
 /** Tells an operation's uid from that of the thing made with it. */
 const SUFFIX = '-op'
