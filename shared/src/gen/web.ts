@@ -32,6 +32,96 @@ export const setTransitEncryption: Method<{ readonly enabled?: boolean; readonly
   answer: () => SetTransitEncryptionResponseShape,
 }
 
+export const listNodes: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListNodesResponse> = {
+  path: '/keelson.v1.NodeService/ListNodes',
+  answer: () => ListNodesResponseShape,
+}
+
+export const summarizeNodes: Method<{ readonly failureDomain?: string; readonly labelSelector?: string; readonly domains?: readonly string[]; readonly withNodes?: boolean }, SummarizeNodesResponse> = {
+  path: '/keelson.v1.NodeService/SummarizeNodes',
+  answer: () => SummarizeNodesResponseShape,
+}
+
+export const getNode: Method<{ readonly name?: string }, GetNodeResponse> = {
+  path: '/keelson.v1.NodeService/GetNode',
+  answer: () => GetNodeResponseShape,
+}
+
+export const watchNodes: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchNodesResponse> = {
+  path: '/keelson.v1.NodeService/WatchNodes',
+  answer: () => WatchNodesResponseShape,
+}
+
+export const updateNode: Method<{ readonly name?: string; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly schedulable?: boolean; readonly dryRun?: boolean; readonly setTaints?: readonly object[]; readonly removeTaints?: readonly string[]; readonly profile?: string }, UpdateNodeResponse> = {
+  path: '/keelson.v1.NodeService/UpdateNode',
+  answer: () => UpdateNodeResponseShape,
+}
+
+export const deleteNode: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly lost?: boolean; readonly acceptDataLoss?: boolean }, DeleteNodeResponse> = {
+  path: '/keelson.v1.NodeService/DeleteNode',
+  answer: () => DeleteNodeResponseShape,
+}
+
+export const getNodeHardware: Method<{ readonly node?: string; readonly sections?: readonly string[] }, GetNodeHardwareResponse> = {
+  path: '/keelson.v1.NodeService/GetNodeHardware',
+  answer: () => GetNodeHardwareResponseShape,
+}
+
+export const getHardwareHistory: Method<{ readonly node?: string; readonly sections?: readonly string[]; readonly since?: number }, GetHardwareHistoryResponse> = {
+  path: '/keelson.v1.NodeService/GetHardwareHistory',
+  answer: () => GetHardwareHistoryResponseShape,
+}
+
+export const getReadings: Method<{ readonly node?: string; readonly nameFilter?: string; readonly periodSeconds?: number }, GetReadingsResponse> = {
+  path: '/keelson.v1.NodeService/GetReadings',
+  answer: () => GetReadingsResponseShape,
+}
+
+export const drainNode: Method<{ readonly name?: string; readonly concurrency?: number; readonly dryRun?: boolean; readonly planId?: string; readonly bandwidthBytesPerSecond?: number }, DrainNodeResponse> = {
+  path: '/keelson.v1.NodeService/DrainNode',
+  answer: () => DrainNodeResponseShape,
+}
+
+export const reportEviction: Method<{ readonly name?: string; readonly podsLeft?: number; readonly message?: string }, ReportEvictionResponse> = {
+  path: '/keelson.v1.NodeService/ReportEviction',
+  answer: () => ReportEvictionResponseShape,
+}
+
+export const reportPodUse: Method<{ readonly name?: string; readonly podUse?: object }, ReportPodUseResponse> = {
+  path: '/keelson.v1.NodeService/ReportPodUse',
+  answer: () => ReportPodUseResponseShape,
+}
+
+export const restoreNode: Method<{ readonly name?: string; readonly dryRun?: boolean }, RestoreNodeResponse> = {
+  path: '/keelson.v1.NodeService/RestoreNode',
+  answer: () => RestoreNodeResponseShape,
+}
+
+export const confirmNodeOff: Method<{ readonly name?: string; readonly reason?: string; readonly dryRun?: boolean }, ConfirmNodeOffResponse> = {
+  path: '/keelson.v1.NodeService/ConfirmNodeOff',
+  answer: () => ConfirmNodeOffResponseShape,
+}
+
+export const checkNodePower: Method<{ readonly name?: string }, CheckNodePowerResponse> = {
+  path: '/keelson.v1.NodeService/CheckNodePower',
+  answer: () => CheckNodePowerResponseShape,
+}
+
+export const setNodePower: Method<{ readonly name?: string; readonly action?: model.NodePowerAction; readonly force?: boolean; readonly dryRun?: boolean }, SetNodePowerResponse> = {
+  path: '/keelson.v1.NodeService/SetNodePower',
+  answer: () => SetNodePowerResponseShape,
+}
+
+export const checkReboot: Method<{ readonly name?: string }, CheckRebootResponse> = {
+  path: '/keelson.v1.NodeService/CheckReboot',
+  answer: () => CheckRebootResponseShape,
+}
+
+export const planMaintenance: Method<{ readonly names?: readonly string[]; readonly labelSelector?: string; readonly drain?: boolean; readonly maxUnavailable?: number }, PlanMaintenanceResponse> = {
+  path: '/keelson.v1.NodeService/PlanMaintenance',
+  answer: () => PlanMaintenanceResponseShape,
+}
+
 export const createStoragePool: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateStoragePoolResponse> = {
   path: '/keelson.v1.StoragePoolService/CreateStoragePool',
   answer: () => CreateStoragePoolResponseShape,
@@ -225,96 +315,6 @@ export const createSnapshotGroup: Method<{ readonly name?: string; readonly volu
 export const rollbackSnapshot: Method<{ readonly snapshot?: string; readonly dryRun?: boolean; readonly requestId?: string }, RollbackSnapshotResponse> = {
   path: '/keelson.v1.SnapshotService/RollbackSnapshot',
   answer: () => RollbackSnapshotResponseShape,
-}
-
-export const listNodes: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListNodesResponse> = {
-  path: '/keelson.v1.NodeService/ListNodes',
-  answer: () => ListNodesResponseShape,
-}
-
-export const summarizeNodes: Method<{ readonly failureDomain?: string; readonly labelSelector?: string; readonly domains?: readonly string[]; readonly withNodes?: boolean }, SummarizeNodesResponse> = {
-  path: '/keelson.v1.NodeService/SummarizeNodes',
-  answer: () => SummarizeNodesResponseShape,
-}
-
-export const getNode: Method<{ readonly name?: string }, GetNodeResponse> = {
-  path: '/keelson.v1.NodeService/GetNode',
-  answer: () => GetNodeResponseShape,
-}
-
-export const watchNodes: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchNodesResponse> = {
-  path: '/keelson.v1.NodeService/WatchNodes',
-  answer: () => WatchNodesResponseShape,
-}
-
-export const updateNode: Method<{ readonly name?: string; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly schedulable?: boolean; readonly dryRun?: boolean; readonly setTaints?: readonly object[]; readonly removeTaints?: readonly string[]; readonly profile?: string }, UpdateNodeResponse> = {
-  path: '/keelson.v1.NodeService/UpdateNode',
-  answer: () => UpdateNodeResponseShape,
-}
-
-export const deleteNode: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly lost?: boolean; readonly acceptDataLoss?: boolean }, DeleteNodeResponse> = {
-  path: '/keelson.v1.NodeService/DeleteNode',
-  answer: () => DeleteNodeResponseShape,
-}
-
-export const getNodeHardware: Method<{ readonly node?: string; readonly sections?: readonly string[] }, GetNodeHardwareResponse> = {
-  path: '/keelson.v1.NodeService/GetNodeHardware',
-  answer: () => GetNodeHardwareResponseShape,
-}
-
-export const getHardwareHistory: Method<{ readonly node?: string; readonly sections?: readonly string[]; readonly since?: number }, GetHardwareHistoryResponse> = {
-  path: '/keelson.v1.NodeService/GetHardwareHistory',
-  answer: () => GetHardwareHistoryResponseShape,
-}
-
-export const getReadings: Method<{ readonly node?: string; readonly nameFilter?: string; readonly periodSeconds?: number }, GetReadingsResponse> = {
-  path: '/keelson.v1.NodeService/GetReadings',
-  answer: () => GetReadingsResponseShape,
-}
-
-export const drainNode: Method<{ readonly name?: string; readonly concurrency?: number; readonly dryRun?: boolean; readonly planId?: string; readonly bandwidthBytesPerSecond?: number }, DrainNodeResponse> = {
-  path: '/keelson.v1.NodeService/DrainNode',
-  answer: () => DrainNodeResponseShape,
-}
-
-export const reportEviction: Method<{ readonly name?: string; readonly podsLeft?: number; readonly message?: string }, ReportEvictionResponse> = {
-  path: '/keelson.v1.NodeService/ReportEviction',
-  answer: () => ReportEvictionResponseShape,
-}
-
-export const reportPodUse: Method<{ readonly name?: string; readonly podUse?: object }, ReportPodUseResponse> = {
-  path: '/keelson.v1.NodeService/ReportPodUse',
-  answer: () => ReportPodUseResponseShape,
-}
-
-export const restoreNode: Method<{ readonly name?: string; readonly dryRun?: boolean }, RestoreNodeResponse> = {
-  path: '/keelson.v1.NodeService/RestoreNode',
-  answer: () => RestoreNodeResponseShape,
-}
-
-export const confirmNodeOff: Method<{ readonly name?: string; readonly reason?: string; readonly dryRun?: boolean }, ConfirmNodeOffResponse> = {
-  path: '/keelson.v1.NodeService/ConfirmNodeOff',
-  answer: () => ConfirmNodeOffResponseShape,
-}
-
-export const checkNodePower: Method<{ readonly name?: string }, CheckNodePowerResponse> = {
-  path: '/keelson.v1.NodeService/CheckNodePower',
-  answer: () => CheckNodePowerResponseShape,
-}
-
-export const setNodePower: Method<{ readonly name?: string; readonly action?: model.NodePowerAction; readonly force?: boolean; readonly dryRun?: boolean }, SetNodePowerResponse> = {
-  path: '/keelson.v1.NodeService/SetNodePower',
-  answer: () => SetNodePowerResponseShape,
-}
-
-export const checkReboot: Method<{ readonly name?: string }, CheckRebootResponse> = {
-  path: '/keelson.v1.NodeService/CheckReboot',
-  answer: () => CheckRebootResponseShape,
-}
-
-export const planMaintenance: Method<{ readonly names?: readonly string[]; readonly labelSelector?: string; readonly drain?: boolean; readonly maxUnavailable?: number }, PlanMaintenanceResponse> = {
-  path: '/keelson.v1.NodeService/PlanMaintenance',
-  answer: () => PlanMaintenanceResponseShape,
 }
 
 export const listAppKinds: Method<object, ListAppKindsResponse> = {
@@ -1181,6 +1181,117 @@ export interface SetTransitEncryptionResponse {
   readonly status?: model.TransitEncryption
 }
 
+export interface ListNodesResponse {
+  readonly nodes: readonly model.Node[]
+  readonly nextPageToken: string
+  readonly resourceVersion: number
+  readonly totalSize?: number
+}
+
+export interface SummarizeNodesResponse {
+  readonly domains: readonly model.DomainSummary[]
+}
+
+export interface GetNodeResponse {
+  readonly node?: model.Node
+}
+
+export interface WatchNodesResponse {
+  readonly type: model.WatchType
+  readonly node?: model.Node
+  readonly resourceVersion: number
+}
+
+export interface UpdateNodeResponse {
+  readonly node?: model.Node
+}
+
+export interface DeleteNodeResponse {
+  readonly lostVolumes: readonly string[]
+  readonly degradedVolumes: readonly string[]
+}
+
+export interface GetNodeHardwareResponse {
+  readonly hardware?: HardwareInventory
+  readonly readings?: model.HardwareReadings
+}
+
+export interface HardwareInventory {
+  readonly node: string
+  readonly collectedAt?: number
+  readonly sections: readonly HardwareSection[]
+}
+
+export interface HardwareSection {
+  readonly meta?: model.SectionMeta
+  readonly system?: model.SystemFacts
+  readonly cpu?: model.CpuFacts
+  readonly numa?: model.NumaFacts
+  readonly memory?: model.MemoryFacts
+  readonly disks?: model.DiskFacts
+  readonly nics?: model.NicFacts
+  readonly pci?: model.PciFacts
+  readonly os?: model.OsFacts
+  readonly bmc?: model.BmcFacts
+  readonly health?: model.HealthFacts
+}
+
+export interface GetHardwareHistoryResponse {
+  readonly sections: readonly model.SectionTimeline[]
+}
+
+export interface GetReadingsResponse {
+  readonly series: readonly model.ReadingSeries[]
+  readonly intervalSeconds: number
+}
+
+export interface DrainNodeResponse {
+  readonly operation: string
+  readonly steps: readonly model.DrainStep[]
+  readonly blockers: readonly model.DrainBlocker[]
+  readonly copyBytes: number
+  readonly planId?: string
+  readonly expiresAt?: number
+  readonly durationMs?: number
+  readonly durationAssumed?: boolean
+}
+
+export interface ReportEvictionResponse {
+  readonly waiting: boolean
+}
+
+export interface ReportPodUseResponse {
+}
+
+export interface RestoreNodeResponse {
+  readonly node?: model.Node
+}
+
+export interface ConfirmNodeOffResponse {
+  readonly node?: model.Node
+  readonly releasedVolumes: readonly string[]
+  readonly waitingVolumes: readonly string[]
+  readonly virtualMachines: readonly string[]
+}
+
+export interface CheckNodePowerResponse {
+  readonly node?: model.Node
+}
+
+export interface SetNodePowerResponse {
+  readonly node?: model.Node
+  readonly warnings: readonly string[]
+}
+
+export interface CheckRebootResponse {
+  readonly safe: boolean
+  readonly reasons: readonly string[]
+}
+
+export interface PlanMaintenanceResponse {
+  readonly steps: readonly model.MaintenanceStep[]
+}
+
 export interface CreateStoragePoolResponse {
   readonly storagePool?: model.StoragePool
   readonly diskPlans: readonly model.DiskPlan[]
@@ -1374,117 +1485,6 @@ export interface CreateSnapshotGroupResponse {
 export interface RollbackSnapshotResponse {
   readonly volume?: model.Volume
   readonly operation: string
-}
-
-export interface ListNodesResponse {
-  readonly nodes: readonly model.Node[]
-  readonly nextPageToken: string
-  readonly resourceVersion: number
-  readonly totalSize?: number
-}
-
-export interface SummarizeNodesResponse {
-  readonly domains: readonly model.DomainSummary[]
-}
-
-export interface GetNodeResponse {
-  readonly node?: model.Node
-}
-
-export interface WatchNodesResponse {
-  readonly type: model.WatchType
-  readonly node?: model.Node
-  readonly resourceVersion: number
-}
-
-export interface UpdateNodeResponse {
-  readonly node?: model.Node
-}
-
-export interface DeleteNodeResponse {
-  readonly lostVolumes: readonly string[]
-  readonly degradedVolumes: readonly string[]
-}
-
-export interface GetNodeHardwareResponse {
-  readonly hardware?: HardwareInventory
-  readonly readings?: model.HardwareReadings
-}
-
-export interface HardwareInventory {
-  readonly node: string
-  readonly collectedAt?: number
-  readonly sections: readonly HardwareSection[]
-}
-
-export interface HardwareSection {
-  readonly meta?: model.SectionMeta
-  readonly system?: model.SystemFacts
-  readonly cpu?: model.CpuFacts
-  readonly numa?: model.NumaFacts
-  readonly memory?: model.MemoryFacts
-  readonly disks?: model.DiskFacts
-  readonly nics?: model.NicFacts
-  readonly pci?: model.PciFacts
-  readonly os?: model.OsFacts
-  readonly bmc?: model.BmcFacts
-  readonly health?: model.HealthFacts
-}
-
-export interface GetHardwareHistoryResponse {
-  readonly sections: readonly model.SectionTimeline[]
-}
-
-export interface GetReadingsResponse {
-  readonly series: readonly model.ReadingSeries[]
-  readonly intervalSeconds: number
-}
-
-export interface DrainNodeResponse {
-  readonly operation: string
-  readonly steps: readonly model.DrainStep[]
-  readonly blockers: readonly model.DrainBlocker[]
-  readonly copyBytes: number
-  readonly planId?: string
-  readonly expiresAt?: number
-  readonly durationMs?: number
-  readonly durationAssumed?: boolean
-}
-
-export interface ReportEvictionResponse {
-  readonly waiting: boolean
-}
-
-export interface ReportPodUseResponse {
-}
-
-export interface RestoreNodeResponse {
-  readonly node?: model.Node
-}
-
-export interface ConfirmNodeOffResponse {
-  readonly node?: model.Node
-  readonly releasedVolumes: readonly string[]
-  readonly waitingVolumes: readonly string[]
-  readonly virtualMachines: readonly string[]
-}
-
-export interface CheckNodePowerResponse {
-  readonly node?: model.Node
-}
-
-export interface SetNodePowerResponse {
-  readonly node?: model.Node
-  readonly warnings: readonly string[]
-}
-
-export interface CheckRebootResponse {
-  readonly safe: boolean
-  readonly reasons: readonly string[]
-}
-
-export interface PlanMaintenanceResponse {
-  readonly steps: readonly model.MaintenanceStep[]
 }
 
 export interface ListAppKindsResponse {
@@ -2373,15 +2373,17 @@ const SetTransitEncryptionResponseShape: Shape = {
   status: { maybe: () => TransitEncryptionShape },
 }
 
-const CreateStoragePoolResponseShape: Shape = {
-  storagePool: { maybe: () => StoragePoolShape },
-  diskPlans: [() => DiskPlanShape],
+const ListNodesResponseShape: Shape = {
+  nodes: [() => NodeShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
 }
 
-const StoragePoolShape: Shape = {
+const NodeShape: Shape = {
   meta: () => ObjectMetaShape,
-  spec: () => StoragePoolSpecShape,
-  status: () => StoragePoolStatusShape,
+  spec: () => NodeSpecShape,
+  status: () => NodeStatusShape,
 }
 
 const ObjectMetaShape: Shape = {
@@ -2401,524 +2403,6 @@ const KubernetesObjectShape: Shape = {
   namespace: '',
   name: '',
   uid: '',
-}
-
-const StoragePoolSpecShape: Shape = {
-  node: '',
-  kind: { after: 'STORAGE_POOL_KIND_', inCapitals: true },
-  path: '',
-  overcommitPercent: 0,
-  disks: { maybe: [''] },
-  wipe: { maybe: false },
-  cordoned: { maybe: false },
-  encryption: { maybe: () => PoolEncryptionShape },
-}
-
-const PoolEncryptionShape: Shape = {
-  tpm: false,
-  tang: [() => TangServerShape],
-}
-
-const TangServerShape: Shape = {
-  url: '',
-  thumbprint: '',
-}
-
-const StoragePoolStatusShape: Shape = {
-  phase: { after: 'STORAGE_POOL_PHASE_' },
-  conditions: [() => ConditionShape],
-  totalBytes: 0,
-  freeBytes: 0,
-  promisedBytes: 0,
-  replicaCount: 0,
-  reflink: false,
-  foreignFiles: [''],
-  metadataTotalBytes: { maybe: 0 },
-  metadataFreeBytes: { maybe: 0 },
-  closed: { maybe: '' },
-  unzeroed: { maybe: false },
-  earlierSpace: { maybe: [() => SpaceSampleShape] },
-  availableBytes: { maybe: 0 },
-  recoveryKeyShownAt: { maybe: TIME },
-}
-
-const ConditionShape: Shape = {
-  type: '',
-  status: { after: 'CONDITION_STATUS_' },
-  reason: '',
-  message: '',
-  lastTransitionAt: TIME,
-}
-
-const SpaceSampleShape: Shape = {
-  time: TIME,
-  freeBytes: 0,
-}
-
-const DiskPlanShape: Shape = {
-  disk: '',
-  description: '',
-  sizeBytes: 0,
-  action: '',
-  problem: '',
-}
-
-const ListStoragePoolsResponseShape: Shape = {
-  storagePools: [() => StoragePoolShape],
-  nextPageToken: '',
-  resourceVersion: 0,
-  totalSize: { maybe: 0 },
-}
-
-const GetStoragePoolResponseShape: Shape = {
-  storagePool: { maybe: () => StoragePoolShape },
-}
-
-const WatchStoragePoolsResponseShape: Shape = {
-  type: { after: 'WATCH_TYPE_' },
-  storagePool: { maybe: () => StoragePoolShape },
-  resourceVersion: 0,
-}
-
-const RestoreStoragePoolResponseShape: Shape = {
-  storagePool: { maybe: () => StoragePoolShape },
-}
-
-const RevealRecoveryKeyResponseShape: Shape = {
-  storagePool: { maybe: () => StoragePoolShape },
-  recoveryKey: '',
-}
-
-const UnlockStoragePoolResponseShape: Shape = {
-  storagePool: { maybe: () => StoragePoolShape },
-}
-
-const DeleteStoragePoolResponseShape: Shape = {
-  storagePool: { maybe: () => StoragePoolShape },
-}
-
-const CreateStorageClassResponseShape: Shape = {
-  storageClass: { maybe: () => StorageClassShape },
-}
-
-const StorageClassShape: Shape = {
-  meta: () => ObjectMetaShape,
-  spec: () => StorageClassSpecShape,
-}
-
-const StorageClassSpecShape: Shape = {
-  replicas: 0,
-  pool: '',
-  poolKinds: [{ after: 'STORAGE_POOL_KIND_', inCapitals: true }],
-  poolSelector: '',
-  failureDomain: '',
-  failureDomainMode: { after: 'FAILURE_DOMAIN_MODE_', unset: 'PreferDifferent' },
-  replication: { maybe: () => ReplicationPolicyShape },
-  filesystem: { maybe: '' },
-  vmDiskLimits: { maybe: () => DiskLimitsShape },
-  encrypted: { maybe: false },
-}
-
-const ReplicationPolicyShape: Shape = {
-  always: { maybe: false },
-  protocol: { maybe: { after: 'REPLICATION_PROTOCOL_' } },
-  quorum: { maybe: { after: 'QUORUM_MODE_' } },
-  onNoQuorum: { maybe: { after: 'NO_QUORUM_POLICY_', called: { NO_QUORUM_POLICY_SUSPEND_IO: 'SuspendIO', NO_QUORUM_POLICY_IO_ERROR: 'IOError' } } },
-  options: { maybe: { mapOf: '' } },
-  tieBreakerMode: { maybe: { after: 'TIE_BREAKER_MODE_', unset: 'Auto' } },
-}
-
-const DiskLimitsShape: Shape = {
-  iops: 0,
-  bytesPerSecond: 0,
-}
-
-const UpdateStorageClassResponseShape: Shape = {
-  storageClass: { maybe: () => StorageClassShape },
-}
-
-const ListStorageClassesResponseShape: Shape = {
-  storageClasses: [() => StorageClassShape],
-  nextPageToken: '',
-  resourceVersion: 0,
-  totalSize: { maybe: 0 },
-}
-
-const GetStorageClassResponseShape: Shape = {
-  storageClass: { maybe: () => StorageClassShape },
-}
-
-const WatchStorageClassesResponseShape: Shape = {
-  type: { after: 'WATCH_TYPE_' },
-  storageClass: { maybe: () => StorageClassShape },
-  resourceVersion: 0,
-}
-
-const DeleteStorageClassResponseShape: Shape = {
-}
-
-const CreateVolumeResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-  placementReport: { maybe: () => PlacementReportShape },
-}
-
-const VolumeShape: Shape = {
-  meta: () => ObjectMetaShape,
-  spec: () => VolumeSpecShape,
-  status: () => VolumeStatusShape,
-}
-
-const VolumeSpecShape: Shape = {
-  sizeBytes: 0,
-  storageClass: '',
-  pool: '',
-  replicas: 0,
-  nodes: [''],
-  sourceSnapshot: '',
-  rules: { maybe: () => PlacementRulesShape },
-  replicaRules: { maybe: [() => ReplicaRuleShape] },
-  tieBreakerMode: { maybe: { after: 'TIE_BREAKER_MODE_', unset: 'Auto' } },
-  image: { maybe: '' },
-  deletionProtection: { maybe: false },
-}
-
-const PlacementRulesShape: Shape = {
-  nodeSelector: '',
-  nodes: [''],
-  excludedNodes: [''],
-  tolerations: [() => TolerationShape],
-  affinities: [() => AffinityRuleShape],
-  groups: [() => GroupRuleShape],
-  pinned: false,
-}
-
-const TolerationShape: Shape = {
-  key: '',
-  value: { maybe: '' },
-  effect: { maybe: '' },
-}
-
-const AffinityRuleShape: Shape = {
-  target: { after: 'AFFINITY_TARGET_' },
-  names: [''],
-  labelSelector: '',
-  relation: { after: 'RULE_RELATION_' },
-  failureDomain: '',
-  strength: { after: 'RULE_STRENGTH_', unset: 'Required' },
-  weight: 1,
-}
-
-const GroupRuleShape: Shape = {
-  name: '',
-  relation: { after: 'RULE_RELATION_' },
-  failureDomain: '',
-  strength: { after: 'RULE_STRENGTH_', unset: 'Required' },
-  maximumPerDomain: { from: 'maxPerDomain', as: 1 },
-}
-
-const ReplicaRuleShape: Shape = {
-  failureDomain: '',
-  mode: { after: 'FAILURE_DOMAIN_MODE_', unset: 'PreferDifferent' },
-  maximumPerDomain: { from: 'maxPerDomain', as: 1 },
-}
-
-const VolumeStatusShape: Shape = {
-  phase: { after: 'VOLUME_PHASE_' },
-  conditions: [() => ConditionShape],
-  replicas: [() => ReplicaShape],
-  actualSizeBytes: 0,
-  move: { maybe: () => ReplicaMoveShape },
-  attachments: { maybe: [() => AttachmentShape] },
-  initialized: { maybe: false },
-  contentUid: { maybe: '' },
-  rollback: { maybe: () => VolumeRollbackShape },
-  verification: { maybe: () => VolumeVerificationShape },
-  discardingNode: { maybe: '' },
-  resyncPaused: { maybe: false },
-  resyncPriority: { maybe: 0 },
-  filesystem: { maybe: '' },
-  resyncWaitingNodes: { maybe: [''] },
-}
-
-const ReplicaShape: Shape = {
-  node: '',
-  pool: '',
-  role: { after: 'REPLICA_ROLE_' },
-  phase: { after: 'REPLICA_PHASE_' },
-  devicePath: '',
-  kernelDevice: '',
-  allocatedBytes: 0,
-  sizeBytes: 0,
-  message: '',
-  drbdNodeId: { maybe: 0 },
-  drbdMinor: { maybe: 0 },
-  drbdPort: { maybe: 0 },
-  reportedAt: { maybe: TIME },
-  replication: { maybe: () => ReplicationStateShape },
-}
-
-const ReplicationStateShape: Shape = {
-  role: '',
-  disk: '',
-  suspended: [''],
-  quorum: { maybe: false },
-  peers: [() => PeerStateShape],
-}
-
-const PeerStateShape: Shape = {
-  node: '',
-  connection: '',
-  role: '',
-  disk: '',
-  replication: '',
-  outOfSyncBytes: 0,
-}
-
-const ReplicaMoveShape: Shape = {
-  fromNode: '',
-  toNode: '',
-  operation: '',
-  offline: { maybe: false },
-}
-
-const AttachmentShape: Shape = {
-  node: '',
-  attachedAt: TIME,
-  expiresAt: { maybe: TIME },
-  overridesQuorum: { maybe: false },
-}
-
-const VolumeRollbackShape: Shape = {
-  snapshot: '',
-  operation: '',
-  leavingUid: { maybe: '' },
-}
-
-const VolumeVerificationShape: Shape = {
-  operation: '',
-  startedAt: TIME,
-  finishedAt: { maybe: TIME },
-  outOfSyncBytes: 0,
-  comparedNodes: [''],
-}
-
-const PlacementReportShape: Shape = {
-  subject: '',
-  placeable: false,
-  summary: '',
-  replicasRequested: 0,
-  nodes: [() => NodeVerdictShape],
-  funnel: [() => FunnelStepShape],
-  closestMiss: '',
-  suggestedFix: '',
-  resourceVersion: 0,
-  parts: { maybe: [() => PlacementReportShape] },
-  groups: { maybe: [() => VerdictGroupShape] },
-}
-
-const NodeVerdictShape: Shape = {
-  node: '',
-  pool: '',
-  chosen: false,
-  rejectedBy: '',
-  reason: '',
-  scores: [() => ScorePartShape],
-  totalScore: 0,
-}
-
-const ScorePartShape: Shape = {
-  name: '',
-  value: 0,
-  weight: 0,
-}
-
-const FunnelStepShape: Shape = {
-  filter: '',
-  remaining: 0,
-}
-
-const VerdictGroupShape: Shape = {
-  filter: '',
-  count: 0,
-  example: '',
-  nodes: [''],
-}
-
-const BatchCreateVolumesResponseShape: Shape = {
-  results: [() => BatchCreateVolumeResultShape],
-}
-
-const BatchCreateVolumeResultShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-  code: 0,
-  message: '',
-}
-
-const ListVolumesResponseShape: Shape = {
-  volumes: [() => VolumeShape],
-  nextPageToken: '',
-  resourceVersion: 0,
-  totalSize: { maybe: 0 },
-}
-
-const GetVolumeResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-}
-
-const WatchVolumesResponseShape: Shape = {
-  type: { after: 'WATCH_TYPE_' },
-  volume: { maybe: () => VolumeShape },
-  resourceVersion: 0,
-}
-
-const ResizeVolumeResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-  operation: '',
-}
-
-const MoveReplicaResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-  operation: '',
-  placementReport: { maybe: () => PlacementReportShape },
-}
-
-const DeleteVolumeResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-}
-
-const AttachVolumeResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-}
-
-const DetachVolumeResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-}
-
-const AddReplicaResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-  operation: '',
-  placementReport: { maybe: () => PlacementReportShape },
-}
-
-const RemoveReplicaResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-}
-
-const VerifyVolumeResponseShape: Shape = {
-  operation: '',
-}
-
-const ResolveSplitBrainResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-}
-
-const CloneVolumeResponseShape: Shape = {
-  operation: '',
-}
-
-const ExportVolumeResponseShape: Shape = {
-  data: '',
-  sizeBytes: 0,
-  message: '',
-}
-
-const ProtectVolumeResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-}
-
-const CreateSnapshotResponseShape: Shape = {
-  snapshot: { maybe: () => SnapshotShape },
-  operation: '',
-}
-
-const SnapshotShape: Shape = {
-  meta: () => ObjectMetaShape,
-  spec: () => SnapshotSpecShape,
-  status: () => SnapshotStatusShape,
-}
-
-const SnapshotSpecShape: Shape = {
-  volume: '',
-}
-
-const SnapshotStatusShape: Shape = {
-  phase: { after: 'SNAPSHOT_PHASE_' },
-  conditions: [() => ConditionShape],
-  replicas: [() => SnapshotReplicaShape],
-  sizeBytes: 0,
-  moment: { maybe: () => SnapshotMomentShape },
-  contentUid: { maybe: '' },
-  vmSnapshot: { maybe: '' },
-}
-
-const SnapshotReplicaShape: Shape = {
-  node: '',
-  pool: '',
-  phase: { after: 'SNAPSHOT_PHASE_' },
-  method: { maybe: { after: 'SNAPSHOT_METHOD_' } },
-  allocatedBytes: 0,
-  copiedBytes: 0,
-  message: '',
-  transferOperation: { maybe: '' },
-}
-
-const SnapshotMomentShape: Shape = {
-  uid: '',
-  stage: { after: 'SNAPSHOT_STAGE_' },
-  snapshots: [''],
-  heldMs: { mapOf: 0 },
-  confirmedNodes: { maybe: [''] },
-  replicasEqual: { maybe: false },
-  pausedNode: { maybe: '' },
-}
-
-const ListSnapshotsResponseShape: Shape = {
-  snapshots: [() => SnapshotShape],
-  nextPageToken: '',
-  resourceVersion: 0,
-  totalSize: { maybe: 0 },
-}
-
-const GetSnapshotResponseShape: Shape = {
-  snapshot: { maybe: () => SnapshotShape },
-}
-
-const WatchSnapshotsResponseShape: Shape = {
-  type: { after: 'WATCH_TYPE_' },
-  snapshot: { maybe: () => SnapshotShape },
-  resourceVersion: 0,
-}
-
-const RestoreSnapshotResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-  operation: '',
-}
-
-const DeleteSnapshotResponseShape: Shape = {
-  snapshot: { maybe: () => SnapshotShape },
-}
-
-const CreateSnapshotGroupResponseShape: Shape = {
-  snapshots: [() => SnapshotShape],
-  operation: '',
-}
-
-const RollbackSnapshotResponseShape: Shape = {
-  volume: { maybe: () => VolumeShape },
-  operation: '',
-}
-
-const ListNodesResponseShape: Shape = {
-  nodes: [() => NodeShape],
-  nextPageToken: '',
-  resourceVersion: 0,
-  totalSize: { maybe: 0 },
-}
-
-const NodeShape: Shape = {
-  meta: () => ObjectMetaShape,
-  spec: () => NodeSpecShape,
-  status: () => NodeStatusShape,
 }
 
 const NodeSpecShape: Shape = {
@@ -2953,6 +2437,15 @@ const NodeStatusShape: Shape = {
   podUse: { maybe: () => PodUseShape },
   transferAddress: { maybe: '' },
   power: { maybe: () => NodePowerShape },
+  hypervisor: { maybe: () => NodeHypervisorShape },
+}
+
+const ConditionShape: Shape = {
+  type: '',
+  status: { after: 'CONDITION_STATUS_' },
+  reason: '',
+  message: '',
+  lastTransitionAt: TIME,
 }
 
 const NodeResourcesShape: Shape = {
@@ -2990,6 +2483,13 @@ const NodePowerShape: Shape = {
   problem: '',
   notFencedReason: '',
   poweredOnAt: { maybe: TIME },
+}
+
+const NodeHypervisorShape: Shape = {
+  accelerator: '',
+  problem: '',
+  cpuModels: [''],
+  cpuFeatures: [''],
 }
 
 const SummarizeNodesResponseShape: Shape = {
@@ -3722,6 +3222,514 @@ const MaintenanceStepShape: Shape = {
   exposedVolumes: [''],
   copyBytes: 0,
   durationMs: { maybe: 0 },
+}
+
+const CreateStoragePoolResponseShape: Shape = {
+  storagePool: { maybe: () => StoragePoolShape },
+  diskPlans: [() => DiskPlanShape],
+}
+
+const StoragePoolShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => StoragePoolSpecShape,
+  status: () => StoragePoolStatusShape,
+}
+
+const StoragePoolSpecShape: Shape = {
+  node: '',
+  kind: { after: 'STORAGE_POOL_KIND_', inCapitals: true },
+  path: '',
+  overcommitPercent: 0,
+  disks: { maybe: [''] },
+  wipe: { maybe: false },
+  cordoned: { maybe: false },
+  encryption: { maybe: () => PoolEncryptionShape },
+}
+
+const PoolEncryptionShape: Shape = {
+  tpm: false,
+  tang: [() => TangServerShape],
+}
+
+const TangServerShape: Shape = {
+  url: '',
+  thumbprint: '',
+}
+
+const StoragePoolStatusShape: Shape = {
+  phase: { after: 'STORAGE_POOL_PHASE_' },
+  conditions: [() => ConditionShape],
+  totalBytes: 0,
+  freeBytes: 0,
+  promisedBytes: 0,
+  replicaCount: 0,
+  reflink: false,
+  foreignFiles: [''],
+  metadataTotalBytes: { maybe: 0 },
+  metadataFreeBytes: { maybe: 0 },
+  closed: { maybe: '' },
+  unzeroed: { maybe: false },
+  earlierSpace: { maybe: [() => SpaceSampleShape] },
+  availableBytes: { maybe: 0 },
+  recoveryKeyShownAt: { maybe: TIME },
+}
+
+const SpaceSampleShape: Shape = {
+  time: TIME,
+  freeBytes: 0,
+}
+
+const DiskPlanShape: Shape = {
+  disk: '',
+  description: '',
+  sizeBytes: 0,
+  action: '',
+  problem: '',
+}
+
+const ListStoragePoolsResponseShape: Shape = {
+  storagePools: [() => StoragePoolShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetStoragePoolResponseShape: Shape = {
+  storagePool: { maybe: () => StoragePoolShape },
+}
+
+const WatchStoragePoolsResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  storagePool: { maybe: () => StoragePoolShape },
+  resourceVersion: 0,
+}
+
+const RestoreStoragePoolResponseShape: Shape = {
+  storagePool: { maybe: () => StoragePoolShape },
+}
+
+const RevealRecoveryKeyResponseShape: Shape = {
+  storagePool: { maybe: () => StoragePoolShape },
+  recoveryKey: '',
+}
+
+const UnlockStoragePoolResponseShape: Shape = {
+  storagePool: { maybe: () => StoragePoolShape },
+}
+
+const DeleteStoragePoolResponseShape: Shape = {
+  storagePool: { maybe: () => StoragePoolShape },
+}
+
+const CreateStorageClassResponseShape: Shape = {
+  storageClass: { maybe: () => StorageClassShape },
+}
+
+const StorageClassShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => StorageClassSpecShape,
+}
+
+const StorageClassSpecShape: Shape = {
+  replicas: 0,
+  pool: '',
+  poolKinds: [{ after: 'STORAGE_POOL_KIND_', inCapitals: true }],
+  poolSelector: '',
+  failureDomain: '',
+  failureDomainMode: { after: 'FAILURE_DOMAIN_MODE_', unset: 'PreferDifferent' },
+  replication: { maybe: () => ReplicationPolicyShape },
+  filesystem: { maybe: '' },
+  vmDiskLimits: { maybe: () => DiskLimitsShape },
+  encrypted: { maybe: false },
+}
+
+const ReplicationPolicyShape: Shape = {
+  always: { maybe: false },
+  protocol: { maybe: { after: 'REPLICATION_PROTOCOL_' } },
+  quorum: { maybe: { after: 'QUORUM_MODE_' } },
+  onNoQuorum: { maybe: { after: 'NO_QUORUM_POLICY_', called: { NO_QUORUM_POLICY_SUSPEND_IO: 'SuspendIO', NO_QUORUM_POLICY_IO_ERROR: 'IOError' } } },
+  options: { maybe: { mapOf: '' } },
+  tieBreakerMode: { maybe: { after: 'TIE_BREAKER_MODE_', unset: 'Auto' } },
+}
+
+const DiskLimitsShape: Shape = {
+  iops: 0,
+  bytesPerSecond: 0,
+}
+
+const UpdateStorageClassResponseShape: Shape = {
+  storageClass: { maybe: () => StorageClassShape },
+}
+
+const ListStorageClassesResponseShape: Shape = {
+  storageClasses: [() => StorageClassShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetStorageClassResponseShape: Shape = {
+  storageClass: { maybe: () => StorageClassShape },
+}
+
+const WatchStorageClassesResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  storageClass: { maybe: () => StorageClassShape },
+  resourceVersion: 0,
+}
+
+const DeleteStorageClassResponseShape: Shape = {
+}
+
+const CreateVolumeResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+  placementReport: { maybe: () => PlacementReportShape },
+}
+
+const VolumeShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => VolumeSpecShape,
+  status: () => VolumeStatusShape,
+}
+
+const VolumeSpecShape: Shape = {
+  sizeBytes: 0,
+  storageClass: '',
+  pool: '',
+  replicas: 0,
+  nodes: [''],
+  sourceSnapshot: '',
+  rules: { maybe: () => PlacementRulesShape },
+  replicaRules: { maybe: [() => ReplicaRuleShape] },
+  tieBreakerMode: { maybe: { after: 'TIE_BREAKER_MODE_', unset: 'Auto' } },
+  image: { maybe: '' },
+  deletionProtection: { maybe: false },
+}
+
+const PlacementRulesShape: Shape = {
+  nodeSelector: '',
+  nodes: [''],
+  excludedNodes: [''],
+  tolerations: [() => TolerationShape],
+  affinities: [() => AffinityRuleShape],
+  groups: [() => GroupRuleShape],
+  pinned: false,
+}
+
+const TolerationShape: Shape = {
+  key: '',
+  value: { maybe: '' },
+  effect: { maybe: '' },
+}
+
+const AffinityRuleShape: Shape = {
+  target: { after: 'AFFINITY_TARGET_' },
+  names: [''],
+  labelSelector: '',
+  relation: { after: 'RULE_RELATION_' },
+  failureDomain: '',
+  strength: { after: 'RULE_STRENGTH_', unset: 'Required' },
+  weight: 1,
+}
+
+const GroupRuleShape: Shape = {
+  name: '',
+  relation: { after: 'RULE_RELATION_' },
+  failureDomain: '',
+  strength: { after: 'RULE_STRENGTH_', unset: 'Required' },
+  maximumPerDomain: { from: 'maxPerDomain', as: 1 },
+}
+
+const ReplicaRuleShape: Shape = {
+  failureDomain: '',
+  mode: { after: 'FAILURE_DOMAIN_MODE_', unset: 'PreferDifferent' },
+  maximumPerDomain: { from: 'maxPerDomain', as: 1 },
+}
+
+const VolumeStatusShape: Shape = {
+  phase: { after: 'VOLUME_PHASE_' },
+  conditions: [() => ConditionShape],
+  replicas: [() => ReplicaShape],
+  actualSizeBytes: 0,
+  move: { maybe: () => ReplicaMoveShape },
+  attachments: { maybe: [() => AttachmentShape] },
+  initialized: { maybe: false },
+  contentUid: { maybe: '' },
+  rollback: { maybe: () => VolumeRollbackShape },
+  verification: { maybe: () => VolumeVerificationShape },
+  discardingNode: { maybe: '' },
+  resyncPaused: { maybe: false },
+  resyncPriority: { maybe: 0 },
+  filesystem: { maybe: '' },
+  resyncWaitingNodes: { maybe: [''] },
+}
+
+const ReplicaShape: Shape = {
+  node: '',
+  pool: '',
+  role: { after: 'REPLICA_ROLE_' },
+  phase: { after: 'REPLICA_PHASE_' },
+  devicePath: '',
+  kernelDevice: '',
+  allocatedBytes: 0,
+  sizeBytes: 0,
+  message: '',
+  drbdNodeId: { maybe: 0 },
+  drbdMinor: { maybe: 0 },
+  drbdPort: { maybe: 0 },
+  reportedAt: { maybe: TIME },
+  replication: { maybe: () => ReplicationStateShape },
+}
+
+const ReplicationStateShape: Shape = {
+  role: '',
+  disk: '',
+  suspended: [''],
+  quorum: { maybe: false },
+  peers: [() => PeerStateShape],
+}
+
+const PeerStateShape: Shape = {
+  node: '',
+  connection: '',
+  role: '',
+  disk: '',
+  replication: '',
+  outOfSyncBytes: 0,
+}
+
+const ReplicaMoveShape: Shape = {
+  fromNode: '',
+  toNode: '',
+  operation: '',
+  offline: { maybe: false },
+}
+
+const AttachmentShape: Shape = {
+  node: '',
+  attachedAt: TIME,
+  expiresAt: { maybe: TIME },
+  overridesQuorum: { maybe: false },
+}
+
+const VolumeRollbackShape: Shape = {
+  snapshot: '',
+  operation: '',
+  leavingUid: { maybe: '' },
+}
+
+const VolumeVerificationShape: Shape = {
+  operation: '',
+  startedAt: TIME,
+  finishedAt: { maybe: TIME },
+  outOfSyncBytes: 0,
+  comparedNodes: [''],
+}
+
+const PlacementReportShape: Shape = {
+  subject: '',
+  placeable: false,
+  summary: '',
+  replicasRequested: 0,
+  nodes: [() => NodeVerdictShape],
+  funnel: [() => FunnelStepShape],
+  closestMiss: '',
+  suggestedFix: '',
+  resourceVersion: 0,
+  parts: { maybe: [() => PlacementReportShape] },
+  groups: { maybe: [() => VerdictGroupShape] },
+}
+
+const NodeVerdictShape: Shape = {
+  node: '',
+  pool: '',
+  chosen: false,
+  rejectedBy: '',
+  reason: '',
+  scores: [() => ScorePartShape],
+  totalScore: 0,
+}
+
+const ScorePartShape: Shape = {
+  name: '',
+  value: 0,
+  weight: 0,
+}
+
+const FunnelStepShape: Shape = {
+  filter: '',
+  remaining: 0,
+}
+
+const VerdictGroupShape: Shape = {
+  filter: '',
+  count: 0,
+  example: '',
+  nodes: [''],
+}
+
+const BatchCreateVolumesResponseShape: Shape = {
+  results: [() => BatchCreateVolumeResultShape],
+}
+
+const BatchCreateVolumeResultShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+  code: 0,
+  message: '',
+}
+
+const ListVolumesResponseShape: Shape = {
+  volumes: [() => VolumeShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetVolumeResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+}
+
+const WatchVolumesResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  volume: { maybe: () => VolumeShape },
+  resourceVersion: 0,
+}
+
+const ResizeVolumeResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+  operation: '',
+}
+
+const MoveReplicaResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+  operation: '',
+  placementReport: { maybe: () => PlacementReportShape },
+}
+
+const DeleteVolumeResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+}
+
+const AttachVolumeResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+}
+
+const DetachVolumeResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+}
+
+const AddReplicaResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+  operation: '',
+  placementReport: { maybe: () => PlacementReportShape },
+}
+
+const RemoveReplicaResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+}
+
+const VerifyVolumeResponseShape: Shape = {
+  operation: '',
+}
+
+const ResolveSplitBrainResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+}
+
+const CloneVolumeResponseShape: Shape = {
+  operation: '',
+}
+
+const ExportVolumeResponseShape: Shape = {
+  data: '',
+  sizeBytes: 0,
+  message: '',
+}
+
+const ProtectVolumeResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+}
+
+const CreateSnapshotResponseShape: Shape = {
+  snapshot: { maybe: () => SnapshotShape },
+  operation: '',
+}
+
+const SnapshotShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => SnapshotSpecShape,
+  status: () => SnapshotStatusShape,
+}
+
+const SnapshotSpecShape: Shape = {
+  volume: '',
+}
+
+const SnapshotStatusShape: Shape = {
+  phase: { after: 'SNAPSHOT_PHASE_' },
+  conditions: [() => ConditionShape],
+  replicas: [() => SnapshotReplicaShape],
+  sizeBytes: 0,
+  moment: { maybe: () => SnapshotMomentShape },
+  contentUid: { maybe: '' },
+  vmSnapshot: { maybe: '' },
+}
+
+const SnapshotReplicaShape: Shape = {
+  node: '',
+  pool: '',
+  phase: { after: 'SNAPSHOT_PHASE_' },
+  method: { maybe: { after: 'SNAPSHOT_METHOD_' } },
+  allocatedBytes: 0,
+  copiedBytes: 0,
+  message: '',
+  transferOperation: { maybe: '' },
+}
+
+const SnapshotMomentShape: Shape = {
+  uid: '',
+  stage: { after: 'SNAPSHOT_STAGE_' },
+  snapshots: [''],
+  heldMs: { mapOf: 0 },
+  confirmedNodes: { maybe: [''] },
+  replicasEqual: { maybe: false },
+  pausedNode: { maybe: '' },
+}
+
+const ListSnapshotsResponseShape: Shape = {
+  snapshots: [() => SnapshotShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetSnapshotResponseShape: Shape = {
+  snapshot: { maybe: () => SnapshotShape },
+}
+
+const WatchSnapshotsResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  snapshot: { maybe: () => SnapshotShape },
+  resourceVersion: 0,
+}
+
+const RestoreSnapshotResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+  operation: '',
+}
+
+const DeleteSnapshotResponseShape: Shape = {
+  snapshot: { maybe: () => SnapshotShape },
+}
+
+const CreateSnapshotGroupResponseShape: Shape = {
+  snapshots: [() => SnapshotShape],
+  operation: '',
+}
+
+const RollbackSnapshotResponseShape: Shape = {
+  volume: { maybe: () => VolumeShape },
+  operation: '',
 }
 
 const ListAppKindsResponseShape: Shape = {

@@ -4,6 +4,7 @@ import type * as pb from '../keelson/agent/v1/agent.ts'
 import * as to from '../../codec/record.ts'
 import * as words from '../../codec/words.ts'
 import { noQuorumPolicyCodec, nodeReplicationCodec, replicationProtocolCodec, replicationStateCodec } from './replication.ts'
+import { nodeHypervisorCodec } from './node.ts'
 import { hardwareReadingsCodec } from './hardware.ts'
 import { poolEncryptionCodec, storagePoolKindCodec } from './storage_pool.ts'
 import { replicaRoleCodec } from './volume.ts'
@@ -83,6 +84,7 @@ export const helloCodec = to.record<pb.Hello, model.Hello>({
   capturesScreens: to.optional(to.bool),
   opensDisplays: to.optional(to.bool),
   transferAddress: to.optional(to.text),
+  hypervisor: to.optional(nodeHypervisorCodec),
 })
 
 export const welcomeCodec = to.record<pb.Welcome, model.Welcome>({

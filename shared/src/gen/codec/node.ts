@@ -52,6 +52,13 @@ export const nodePowerCodec = to.record<pb.NodePower, model.NodePower>({
   poweredOnAt: to.optional(to.time),
 })
 
+export const nodeHypervisorCodec = to.record<pb.NodeHypervisor, model.NodeHypervisor>({
+  accelerator: to.text,
+  problem: to.text,
+  cpuModels: to.texts,
+  cpuFeatures: to.texts,
+})
+
 export const nodeStatusCodec = to.record<pb.NodeStatus, model.NodeStatus>({
   phase: nodePhaseCodec,
   conditions: to.list(conditionCodec),
@@ -72,6 +79,7 @@ export const nodeStatusCodec = to.record<pb.NodeStatus, model.NodeStatus>({
   podUse: to.optional(podUseCodec),
   transferAddress: to.optional(to.text),
   power: to.optional(nodePowerCodec),
+  hypervisor: to.optional(nodeHypervisorCodec),
 })
 
 export const nodeCodec = to.record<pb.Node, model.Node>({

@@ -1,6 +1,7 @@
 // Made of keelson/agent/v1/agent.proto by `make gen`.
 import type * as words from '../../model/words.ts'
 import { type NoQuorumPolicy, type NodeReplication, type ReplicationProtocol, type ReplicationState } from './replication.ts'
+import { type NodeHypervisor } from './node.ts'
 import { type HardwareReadings } from './hardware.ts'
 import { type PoolEncryption, type StoragePoolKind } from './storage_pool.ts'
 import { type ReplicaRole } from './volume.ts'
@@ -143,6 +144,8 @@ export interface Hello {
   readonly opensDisplays?: boolean
   /** IP address on which the agent serves transfers; absent if it does not support them. */
   readonly transferAddress?: string
+  /** Absent until the agent has probed libvirt. */
+  readonly hypervisor?: NodeHypervisor
 }
 
 /** Answer to Hello. */

@@ -86,6 +86,18 @@ export interface NodePower {
   readonly poweredOnAt?: number
 }
 
+/** The hypervisor of a node, according to libvirt and a test guest. */
+export interface NodeHypervisor {
+  /** "kvm", or "qemu" for emulation; empty if libvirt cannot run VMs. */
+  readonly accelerator: string
+  /** Why the node cannot run VMs on KVM, with the remedy; empty if it can. */
+  readonly problem: string
+  /** CPU models that libvirt lists as usable. */
+  readonly cpuModels: readonly string[]
+  /** CPU features that guests can have, in libvirt's names. */
+  readonly cpuFeatures: readonly string[]
+}
+
 /** Observed state of a node. */
 export interface NodeStatus {
   /** Liveness. */
@@ -126,6 +138,8 @@ export interface NodeStatus {
   readonly transferAddress?: string
   /** Power and BMC state; absent if no fencer is configured for the node. */
   readonly power?: NodePower
+  /** What libvirt offers VMs; absent if the agent has not reported it. */
+  readonly hypervisor?: NodeHypervisor
 }
 
 /** A node that runs a Keelson agent. */

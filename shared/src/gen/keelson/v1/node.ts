@@ -310,7 +310,23 @@ export interface NodeStatus {
     | string
     | undefined;
   /** Power and BMC state; absent if no fencer is configured for the node. */
-  power?: NodePower | undefined;
+  power?:
+    | NodePower
+    | undefined;
+  /** What libvirt offers VMs; absent if the agent has not reported it. */
+  hypervisor?: NodeHypervisor | undefined;
+}
+
+/** The hypervisor of a node, according to libvirt and a test guest. */
+export interface NodeHypervisor {
+  /** "kvm", or "qemu" for emulation; empty if libvirt cannot run VMs. */
+  accelerator: string;
+  /** Why the node cannot run VMs on KVM, with the remedy; empty if it can. */
+  problem: string;
+  /** CPU models that libvirt lists as usable. */
+  cpuModels: string[];
+  /** CPU features that guests can have, in libvirt's names. */
+  cpuFeatures: string[];
 }
 
 /** The result of the latest contact with a node's BMC. */
@@ -1194,6 +1210,7 @@ function createBaseNodeStatus(): NodeStatus {
     podUse: undefined,
     transferAddress: undefined,
     power: undefined,
+    hypervisor: undefined,
   };
 }
 
@@ -1261,6 +1278,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     }
     if (message.power !== undefined) {
       NodePower.encode(message.power, writer.uint32(202).fork()).join();
+    }
+    if (message.hypervisor !== undefined) {
+      NodeHypervisor.encode(message.hypervisor, writer.uint32(242).fork()).join();
     }
     return writer;
   },
@@ -1430,6 +1450,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             message.power = NodePower.decode(reader, reader.uint32());
             continue;
           }
+          case 30: {
+            if (tag !== 242) {
+              break;
+            }
+
+            message.hypervisor = NodeHypervisor.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1503,6 +1531,7 @@ export const NodeStatus: MessageFns<NodeStatus> = {
         ? globalThis.String(object.transfer_address)
         : undefined,
       power: isSet(object.power) ? NodePower.fromJSON(object.power) : undefined,
+      hypervisor: isSet(object.hypervisor) ? NodeHypervisor.fromJSON(object.hypervisor) : undefined,
     };
   },
 
@@ -1565,6 +1594,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     if (message.power !== undefined) {
       obj.power = NodePower.toJSON(message.power);
     }
+    if (message.hypervisor !== undefined) {
+      obj.hypervisor = NodeHypervisor.toJSON(message.hypervisor);
+    }
     return obj;
   },
 
@@ -1608,6 +1640,134 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     message.power = (object.power !== undefined && object.power !== null)
       ? NodePower.fromPartial(object.power)
       : undefined;
+    message.hypervisor = (object.hypervisor !== undefined && object.hypervisor !== null)
+      ? NodeHypervisor.fromPartial(object.hypervisor)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseNodeHypervisor(): NodeHypervisor {
+  return { accelerator: "", problem: "", cpuModels: [], cpuFeatures: [] };
+}
+
+export const NodeHypervisor: MessageFns<NodeHypervisor> = {
+  encode(message: NodeHypervisor, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.accelerator !== "") {
+      writer.uint32(10).string(message.accelerator);
+    }
+    if (message.problem !== "") {
+      writer.uint32(18).string(message.problem);
+    }
+    for (const v of message.cpuModels) {
+      writer.uint32(26).string(v!);
+    }
+    for (const v of message.cpuFeatures) {
+      writer.uint32(34).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeHypervisor {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeHypervisor();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.accelerator = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.problem = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.cpuModels.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.cpuFeatures.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): NodeHypervisor {
+    return {
+      accelerator: isSet(object.accelerator) ? globalThis.String(object.accelerator) : "",
+      problem: isSet(object.problem) ? globalThis.String(object.problem) : "",
+      cpuModels: globalThis.Array.isArray(object?.cpuModels)
+        ? object.cpuModels.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.cpu_models)
+        ? object.cpu_models.map((e: any) => globalThis.String(e))
+        : [],
+      cpuFeatures: globalThis.Array.isArray(object?.cpuFeatures)
+        ? object.cpuFeatures.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.cpu_features)
+        ? object.cpu_features.map((e: any) => globalThis.String(e))
+        : [],
+    };
+  },
+
+  toJSON(message: NodeHypervisor): unknown {
+    const obj: any = {};
+    if (message.accelerator !== "") {
+      obj.accelerator = message.accelerator;
+    }
+    if (message.problem !== "") {
+      obj.problem = message.problem;
+    }
+    if (message.cpuModels?.length) {
+      obj.cpuModels = message.cpuModels;
+    }
+    if (message.cpuFeatures?.length) {
+      obj.cpuFeatures = message.cpuFeatures;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<NodeHypervisor>, I>>(base?: I): NodeHypervisor {
+    return NodeHypervisor.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<NodeHypervisor>, I>>(object: I): NodeHypervisor {
+    const message = createBaseNodeHypervisor();
+    message.accelerator = object.accelerator ?? "";
+    message.problem = object.problem ?? "";
+    message.cpuModels = object.cpuModels?.map((e) => e) || [];
+    message.cpuFeatures = object.cpuFeatures?.map((e) => e) || [];
     return message;
   },
 };
