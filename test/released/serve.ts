@@ -60,19 +60,23 @@ export async function serveStored(
 const DAY_MS = 86_400_000
 const RECORDS_AT_ONCE = 100
 
-/** Moves the days around the newest event to now: what was about to end then is so again. */
+/**
+ * Shifts the times within a day of the newest event to now, and all times of schedules, so that
+ * nothing has expired or become due since the recording.
+ */
 async function moveToNow(store: Store, now: number): Promise<void> {
   const { records } = await readAll(store, '')
   const newest = records.findLast(({ key }) => key.startsWith('event/'))
   const madeAt = JSON.parse(newest?.value ?? '').r.time
-  const moved = (text: string) => {
+  const moved = (key: string, text: string) => {
     const time = Number(text)
-    return Math.abs(time - madeAt) < DAY_MS ? String(time - madeAt + now) : text
+    const isShifted = key.startsWith('schedule/') || Math.abs(time - madeAt) < DAY_MS
+    return isShifted ? String(time - madeAt + now) : text
   }
   const operations = records.map(({ key, value }) => ({
     type: 'put' as const,
     key,
-    value: value.replaceAll(/(?<=[:[,])\d{13}(?=[\],}])/g, moved),
+    value: value.replaceAll(/(?<=[:[,])\d{13}(?=[\],}])/g, (time) => moved(key, time)),
   }))
   for (let at = 0; at < operations.length; at += RECORDS_AT_ONCE)
     await store.commit({ guards: [], operations: operations.slice(at, at + RECORDS_AT_ONCE) })
