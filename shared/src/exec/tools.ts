@@ -18,7 +18,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   gzip: ['gzip'],
   'fence-agents': ['fence_ipmilan', 'fence_redfish'],
   ipmitool: ['ipmitool'],
-  iproute2: ['ip'],
+  iproute2: ['ip', 'ss'],
   kmod: ['modprobe'],
   ledmon: ['ledctl'],
   lldpd: ['lldpcli'],

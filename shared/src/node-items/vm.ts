@@ -115,6 +115,8 @@ const status = v.object({
   movedTo: v.optional(v.string()),
   /** The `id` of the migration that has failed. */
   gaveUp: v.optional(v.string()),
+  /** Why the agents relay the current migration; absent if QEMU sends the memory directly. */
+  relayReason: v.optional(v.string()),
   /** The spec's generation, once it is fully applied. */
   generation: v.optional(integer(0)),
   layout: v.optional(layout),

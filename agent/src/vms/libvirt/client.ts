@@ -42,8 +42,15 @@ export interface Libvirt {
   /**
    * Moves a machine that runs to the libvirt behind a socket of this host. It waits there, and is
    * gone here; if this raises it may be on either side. Unless `isLive` it stands still meanwhile.
+   * `transport` has the options of `virsh migrate` that say how the memory is sent.
    */
-  move(name: string, socket: string, isLive: boolean, signal: AbortSignal): Promise<void>
+  move(
+    name: string,
+    socket: string,
+    transport: readonly string[],
+    isLive: boolean,
+    signal: AbortSignal,
+  ): Promise<void>
   /**
    * How much of its memory has been copied; undefined if it is not on its way. Allows a longer
    * pause to a move that gets no further.
@@ -65,14 +72,7 @@ export interface Progress {
 
 const TIMEOUT_MS = 60_000
 const MOVE_MS = 24 * 3_600_000
-const MOVE = [
-  '--p2p',
-  '--tunnelled',
-  '--suspend',
-  '--persistent',
-  '--undefinesource',
-  '--abort-on-error',
-]
+const MOVE = ['--p2p', '--suspend', '--persistent', '--undefinesource', '--abort-on-error']
 /** A guest that writes faster than the network is slowed down, and gets there at last. */
 const LIVE = ['--live', '--auto-converge']
 /**
@@ -153,9 +153,9 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       await writeFile(file, xml, { mode: 0o600 })
       await virsh(signal, [...command, file, ...options]).finally(() => unlink(file))
     },
-    async move(name, socket, isLive, signal) {
+    async move(name, socket, transport, isLive, signal) {
       const to = `qemu+unix:///system?socket=${encodeURIComponent(socket)}`
-      const migrate = ['migrate', name, to, ...MOVE, ...(isLive ? LIVE : [])]
+      const migrate = ['migrate', name, to, ...MOVE, ...transport, ...(isLive ? LIVE : [])]
       await run([pauseOf(name, PAUSE.firstMs), migrate], MOVE_MS, signal)
     },
     async moveProgress(name, signal) {

@@ -146,7 +146,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
       await checkTogether(uid, peer)
       recall.signal.throwIfAborted()
       copied.add(uid)
-      await libvirt.move(uid, path, isLive, end.signal)
+      await libvirt.move(uid, path, ['--tunnelled'], isLive, end.signal)
     } finally {
       copied.delete(uid)
       recall.signal.removeEventListener('abort', giveUp)
