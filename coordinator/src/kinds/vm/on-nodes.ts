@@ -2,7 +2,7 @@
 
 import type { ItemPart } from '@keelson/shared/node-items'
 import type { Draft, StateView } from '../../state/index.ts'
-import type { HostItem } from '../common/host-item.ts'
+import { type HostItem, hostItemId } from '../common/host-item.ts'
 import type { Report, TrackedOnNodes } from '../common/on-nodes.ts'
 import { isReplicated } from '../volume/attach.ts'
 import { releaseVolume } from '../volume/deferred-detach.ts'
@@ -44,7 +44,15 @@ export const onNodes: TrackedOnNodes<'machine'> = {
   observed,
   removed(draft, { name, node }) {
     const vm = draft.get('virtualMachine', name)
-    for (const { volume } of vm?.status.disks ?? []) releaseVolume(draft, volume, node, 'VmLeft')
+    for (const { volume } of vm?.status.disks ?? []) {
+      const users = [...draft.state.hosts.machinesOf(volume)]
+      const isStillUsed = users.some(
+        (other) =>
+          other !== name &&
+          draft.get('hostItem', hostItemId(node, { kind: 'machine', name: other })),
+      )
+      if (!isStillUsed) releaseVolume(draft, volume, node, 'VmLeft')
+    }
     if (!vm || (vm.status.node !== node && vm.status.node !== '')) return
     recordReport(draft, name, undefined)
   },
