@@ -3,7 +3,7 @@ import { type ItemReport, type MachineState, VM_TUNING } from '@keelson/shared/n
 import type { Timer } from '@keelson/shared/runtime'
 import type { BatchDriver, DriverContext } from '../reconcile/index.ts'
 import { type DesiredVm, readDesiredVm, specOf } from './spec.ts'
-import { MOVES, PAUSES, plainReport, TPM } from './status.ts'
+import { MOVES, PAUSES, plainReport, TPM, WATCHDOG } from './status.ts'
 
 /** Duration of a live migration. */
 const MOVE_MS = 5_000
@@ -69,7 +69,8 @@ export function simulateMachines({ clock, wake }: DriverContext): BatchDriver<'m
     mode: 'Batch',
     name: 'machines',
     kinds: ['machine'],
-    capabilities: () => ['machine', MOVES, PAUSES, TPM, VM_TUNING],
+    // Simulated guests do not write, so a partitioned node has nothing to stop.
+    capabilities: () => ['machine', MOVES, PAUSES, TPM, VM_TUNING, WATCHDOG],
     accept(items) {
       for (const item of items) {
         const desired = readDesiredVm(item)
