@@ -76,6 +76,8 @@ export async function startEndToEnd(
       'warn',
       '--label',
       'topology.kubernetes.io/rack=r1',
+      '--libvirt-uri',
+      NO_LIBVIRT,
       ...agentFlags,
     ])
   const run = (program: string, args: readonly string[], env: Record<string, string> = {}) =>
@@ -156,3 +158,6 @@ export async function poolDirectory(cluster: EndToEnd, name: string): Promise<st
   await mkdir(path, { recursive: true })
   return path
 }
+
+/** Keeps a test's agent away from any libvirt that this machine runs. */
+export const NO_LIBVIRT = 'qemu+unix:///system?socket=/nonexistent'

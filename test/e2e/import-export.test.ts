@@ -49,14 +49,9 @@ async function expectDisk(volume: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  // The VMs stay halted, so the agent gets no libvirt.
-  const libvirt = 'qemu+unix:///system?socket=/nonexistent'
-  cluster = await startEndToEnd(undefined, [
-    '--libvirt-uri',
-    libvirt,
-    '--label',
-    'machine.keelson.io/emulation=true',
-  ])
+  // The VMs stay halted. With this engine and label, placement needs neither libvirt nor KVM.
+  cluster = await startEndToEnd(undefined, ['--label', 'machine.keelson.io/emulation=true'])
+  await ok('cluster vm-engine set KubeVirt', ADMIN)
   const pool = await poolDirectory(cluster, 'pool')
   await ok(`pool create main --node ${cluster.node} --kind FILE_THIN --path ${pool}`, ADMIN)
   await ok('tenant create shop --storage 100MiB', ADMIN)
@@ -138,4 +133,12 @@ it('makes an image from a volume, which outlives the volume', async () => {
   await expectDisk('copy')
   await ok('image delete base')
   expect(uploadedFiles()).toEqual([])
+})
+
+it('names the missing package when libvirt is to run a VM', async () => {
+  await ok('cluster vm-engine set libvirt', ADMIN)
+  await expect.poll(() => ok(`node show ${cluster.node}`, ADMIN)).toContain('Hypervisor problem')
+  const { code, stderr } = await run('vm create web --cpu 1 --memory 64MiB', ADMIN)
+  expect(stderr).toContain('install libvirt-daemon-system')
+  expect(code).toBe(3)
 })

@@ -5,7 +5,7 @@ import { open, readdir, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type Program, start, until } from '../programs/index.ts'
-import { type EndToEnd, poolDirectory, startEndToEnd } from './cluster.ts'
+import { type EndToEnd, NO_LIBVIRT, poolDirectory, startEndToEnd } from './cluster.ts'
 
 const MIB = 2 ** 20
 const NETWORK = `127.${2 + (process.pid % 250)}.${(process.pid >> 8) % 250}`
@@ -26,6 +26,7 @@ function startSecond(): Program {
     node: 'second',
     'join-token-file': join(cluster.directory, 'second-token'),
     'replication-address': `${NETWORK}.2`,
+    'libvirt-uri': NO_LIBVIRT,
     'log-level': 'warn',
   }
   return start('keelson-agent', [

@@ -123,7 +123,13 @@ export function createAgent(parts: AgentParts): Agent {
     hello() {
       const { clusterId = '', generation = 0 } = ledger.current() ?? {}
       const itemKinds = reconciler.itemKinds()
-      const own = { node, ledgerGeneration: generation, clusterId }
+      const hypervisor = reconciler.hypervisor()
+      const own = {
+        node,
+        ledgerGeneration: generation,
+        clusterId,
+        ...(hypervisor && { hypervisor }),
+      }
       return { ...facts, ...own, ...(itemKinds.length > 0 && { itemKinds }) }
     },
     ledgerGeneration: () => ledger.current()?.generation ?? 0,

@@ -3,7 +3,7 @@
  * it is called, retries failures and keeps the reports.
  */
 import type { Logger } from '@keelson/shared/logging'
-import type { DesiredItem } from '@keelson/shared/model'
+import type { DesiredItem, NodeHypervisor } from '@keelson/shared/model'
 import type { ItemKind, ItemReport, ItemStatus } from '@keelson/shared/node-items'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { NodeStorage } from './node-storage.ts'
@@ -49,6 +49,8 @@ export interface PauseLease {
 interface DriverBase {
   /** What the node can currently do, as it reports to the coordinator. */
   capabilities(): readonly string[]
+  /** What the node offers VMs; undefined until that is known. */
+  hypervisor?(): NodeHypervisor | undefined
   /** The quorum or size of a volume may have changed. */
   volumesChanged?(): void
   /**

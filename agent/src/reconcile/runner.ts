@@ -1,7 +1,12 @@
 /** Hands each node item to the driver of its kind, and collects the reports. */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import { type DesiredItem, type ObservedItem, sameData } from '@keelson/shared/model'
+import {
+  type DesiredItem,
+  type NodeHypervisor,
+  type ObservedItem,
+  sameData,
+} from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import { scheduleBatch } from './batch-scheduler.ts'
 import type { BatchDriver, CreateDriver, DriverContext, ItemDriver, PauseLease } from './driver.ts'
@@ -16,6 +21,8 @@ export interface Runner {
   observed(): readonly ObservedItem[]
   /** What the drivers can currently do. */
   capabilities(): readonly string[]
+  /** What the node offers VMs; undefined until that is known. */
+  hypervisor(): NodeHypervisor | undefined
   /** The quorum or size of a volume may have changed. */
   volumesChanged(): void
   /** Freezes the users of the volumes briefly, until the returned function is called. */
@@ -42,6 +49,7 @@ export function startRunner(drivers: readonly CreateDriver[], options: RunnerOpt
     },
     observed: () => running.flatMap(({ scheduler }) => scheduler.observed()),
     capabilities: () => running.flatMap(({ driver }) => driver.capabilities()),
+    hypervisor: () => running.find(({ driver }) => driver.hypervisor)?.driver.hypervisor?.(),
     volumesChanged() {
       for (const { driver } of running) driver.volumesChanged?.()
     },

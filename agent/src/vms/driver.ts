@@ -19,7 +19,7 @@ export function createVmDriver(
   const machines = new Map<string, Machine>()
   const services = createVmServices(host, machines, context)
   const { arrivals, departures, freezer, libvirt, rights, tending, watchdog } = services
-  const monitor = createLibvirtMonitor(machines, services, context)
+  const monitor = createLibvirtMonitor(host, machines, services, context)
   const { hypervisor } = monitor
 
   function volumesChanged(): void {
@@ -67,6 +67,7 @@ export function createVmDriver(
       ...hypervisor.machineTypes.slice(0, 1),
       ...(hypervisor.hasTpm ? [TPM] : []),
     ],
+    hypervisor: () => hypervisor.report,
     accept,
     volumesChanged,
     async scan() {

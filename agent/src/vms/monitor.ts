@@ -1,9 +1,10 @@
 /** Watches libvirt: whether it can run VMs, and which domains have changed. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { findTool, type LineStream } from '@keelson/shared/exec'
-import { sameData } from '@keelson/shared/model'
+import { type NodeHypervisor, sameData } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
 import type { DriverContext } from '../reconcile/index.ts'
+import { createHypervisorProbe, explainLibvirtFailure, type ProbeHost } from './hypervisor.ts'
 import type { Machine } from './inspect.ts'
 import type { VmServices } from './services.ts'
 
@@ -13,6 +14,8 @@ interface Hypervisor {
   virtualization: 'kvm' | 'qemu'
   machineTypes: readonly string[]
   hasTpm: boolean
+  /** For the coordinator; absent until the first scan has ended. */
+  report?: NodeHypervisor
 }
 
 /** Wakes the VMs whose domains change. */
@@ -32,6 +35,7 @@ const NO_VIRSH = 'virsh is not installed (Debian package libvirt-clients)'
 
 /** Subscribes to libvirt's events when the node gets its first VM. */
 export function createLibvirtMonitor(
+  host: ProbeHost,
   machines: ReadonlyMap<string, Machine>,
   { arrivals, departures, libvirt }: VmServices,
   { clock, log, signal, wake }: DriverContext,
@@ -42,6 +46,7 @@ export function createLibvirtMonitor(
     machineTypes: [],
     hasTpm: false,
   }
+  const probe = createHypervisorProbe(libvirt, host, { clock, log, signal })
   let probedAt = 0
   let listening: Promise<void> | undefined
   let events: LineStream | undefined
@@ -69,9 +74,11 @@ export function createLibvirtMonitor(
         listening = undefined
       })
     if (!hypervisor.isAvailable || clock.now() - probedAt >= PROBE_MS) {
-      hypervisor.virtualization = await libvirt.virtualization(signal)
+      const report = await probe()
+      hypervisor.virtualization = report.accelerator === 'kvm' ? 'kvm' : 'qemu'
       hypervisor.machineTypes = await libvirt.machineTypes(signal)
       hypervisor.hasTpm = (await findTool('swtpm_setup')) !== undefined
+      hypervisor.report = report
       hypervisor.isAvailable = true
       probedAt = clock.now()
     }
@@ -86,7 +93,11 @@ export function createLibvirtMonitor(
   return {
     hypervisor,
     scan: () =>
-      scan().catch((error: unknown) => {
+      scan().catch(async (error: unknown) => {
+        const problem = await explainLibvirtFailure(error)
+        // The CPU stays known, so that a restart of libvirtd changes no migration verdict.
+        const { cpuFeatures = [], cpuModels = [] } = hypervisor.report ?? {}
+        hypervisor.report = { accelerator: '', problem, cpuModels, cpuFeatures }
         hypervisor.isAvailable = false
         throw error
       }),

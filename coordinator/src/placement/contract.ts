@@ -54,4 +54,6 @@ export interface Subject {
   readonly uid: string
   /** Its labels, which affinities of others may select; absent means none. */
   readonly labels?: Readonly<Record<string, string>>
+  /** Set if a Kubernetes object manages it. */
+  readonly kubernetes?: object | undefined
 }

@@ -21,6 +21,7 @@ export {
   commonModel,
   compileMachine,
   compileVolume,
+  cpuOf,
   idOf,
   modelObstacle,
   type PlacedThing,

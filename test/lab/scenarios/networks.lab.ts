@@ -14,7 +14,7 @@ import { type Lab, type LabHost, startLab } from '../index.ts'
 import { ask, callDuring, connectAt, type Port, plugIn, portsOf, unplug } from './stand-ins.ts'
 
 const PATIENCE = { timeout: 300_000, interval: 1_000 }
-/** Machines are placed where they could run. That there is such a file is all that tells it. */
+/** For KubeVirt, placement only checks that /dev/kvm exists. */
 const START_HOST = `
   [ -e /dev/kvm ] || mknod /dev/kvm c 10 232
   /usr/share/openvswitch/scripts/ovs-ctl --system-id=random start`
@@ -35,6 +35,8 @@ describe('machines of two tenants with the same addresses', () => {
     ;[n1, n2] = lab.hosts as [LabHost, LabHost]
     await Promise.all(lab.hosts.map((host) => host.ok(START_HOST)))
     cluster = started.use(await startLabCluster(lab))
+    // The nodes have no libvirt, and network namespaces stand in for the guests.
+    await cluster.ask('cluster', 'vm-engine', 'set', 'KubeVirt')
     for (const { name } of lab.hosts)
       await vi.waitFor(async () => {
         const { capabilities } = (await cluster.ask('node', 'show', name)).node.status

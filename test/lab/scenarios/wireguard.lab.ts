@@ -81,6 +81,8 @@ beforeAll(async () => {
   n1 = lab.host('n1')
   n2 = lab.host('n2')
   cluster = stack.use(await startLabCluster(lab, { joining: false }))
+  // The nodes have no libvirt, and network namespaces stand in for the guests.
+  await cluster.ask('cluster', 'vm-engine', 'set', 'KubeVirt')
   await Promise.all(
     [n1, n2].map(async (host) => {
       await host.ok(START_HOST)

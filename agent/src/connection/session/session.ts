@@ -8,6 +8,7 @@ import type { Logger } from '@keelson/shared/logging'
 import {
   type CoordinatorMessage,
   type DesiredState,
+  type Hello,
   sameData,
   type Welcome,
   withDelta,
@@ -82,7 +83,7 @@ export function startSession(options: SessionOptions): Session {
   let refusedDocuments = 0
   let lastError: string | undefined
   let lastCode: Code | undefined
-  let saidKinds: readonly string[] | undefined
+  let announced: object | undefined
 
   /** Does what the machine says, and comes back when it has more to say. */
   function drive(): void {
@@ -93,7 +94,7 @@ export function startSession(options: SessionOptions): Session {
     if (action === 'Disconnect')
       attempt?.abort(new KeelsonError('DEADLINE_EXCEEDED', 'the coordinator sent no welcome'))
     // Only a hello says what can be made here, and a session has one.
-    if (action === 'Heartbeat' && !sameData(saidKinds, content.hello().itemKinds))
+    if (action === 'Heartbeat' && !sameData(announced, changingPartOf(content.hello())))
       attempt?.abort(new KeelsonError('CANCELLED', "the node's capabilities have changed"))
     else if (action === 'Heartbeat') {
       current?.outbox.beat()
@@ -136,7 +137,7 @@ export function startSession(options: SessionOptions): Session {
       ...(content.consoles?.hasDisplays && { opensDisplays: true }),
     }
     const hello = { ...content.hello(), ...abilities }
-    saidKinds = hello.itemKinds
+    announced = changingPartOf(hello)
     await link.send({ type: 'hello', hello })
     // As the coordinator sent it, stored or refused: the next delta is for this document.
     let held: DesiredState | undefined
@@ -279,3 +280,7 @@ function checkWelcome(message: CoordinatorMessage, clusterId: string): Welcome {
 
 /** Codes that need a person. */
 const LOUD: ReadonlySet<Code> = new Set<Code>(['PERMISSION_DENIED', 'UNAUTHENTICATED', 'ABORTED'])
+
+function changingPartOf({ hypervisor, itemKinds }: Hello): object {
+  return { hypervisor, itemKinds }
+}

@@ -6,6 +6,7 @@ import type { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import type {
   DesiredState,
+  NodeHypervisor,
   ObservedPool,
   ObservedReplica,
   ObservedSnapshot,
@@ -76,6 +77,7 @@ export interface Reconciler {
   observed(): ItemBook | undefined
   /** Kinds of items that can be made on this host at this moment. */
   itemKinds(): readonly string[]
+  hypervisor(): NodeHypervisor | undefined
   /** Whether the pools have been read and no storage step is running or about to be planned. */
   isIdle(): boolean
   status(): ReconcilerStatus
@@ -288,6 +290,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     replan,
     observed: () => (lookedOnce ? book : undefined),
     itemKinds: itemRunner.capabilities,
+    hypervisor: itemRunner.hypervisor,
     isIdle: () => lookedOnce && !soon && !isSurveying && executor.status().running.length === 0,
     status() {
       const { running, failed } = executor.status()

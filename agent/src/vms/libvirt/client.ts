@@ -32,7 +32,9 @@ export interface Libvirt {
   askToStop(name: string, signal: AbortSignal): Promise<void>
   /** Runs a command of virsh; raises what libvirt says against it. */
   call(signal: AbortSignal, ...args: readonly string[]): Promise<void>
-  /** The same with XML, which comes last but for `options`. */
+  /** Returns the output of a command. `xml` is passed as its --file. */
+  query(signal: AbortSignal, command: readonly string[], xml?: string): Promise<string>
+  /** Runs a command with XML, which comes last but for `options`. */
   give(
     signal: AbortSignal,
     xml: string,
@@ -101,6 +103,13 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       return ''
     })
 
+  async function withFile(xml: string, use: (file: string) => Promise<string>): Promise<string> {
+    await mkdir(directory, { recursive: true, mode: 0o700 })
+    const file = join(directory, `${files++}.xml`)
+    await writeFile(file, xml, { mode: 0o600 })
+    return use(file).finally(() => unlink(file))
+  }
+
   async function look(name: string, signal: AbortSignal): Promise<SeenMachine> {
     const commands = [
       ['domstats', '--raw', '--state', name],
@@ -118,7 +127,17 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
         ? ''
         : await askQemu(signal, ['domstats', '--raw', '--nowait', '--block', name])
     const errors = pausedBy === 'Disk' ? await askQemu(signal, ['domblkerror', name]) : ''
-    return readMachine(new Map([...statsOf(state), ...statsOf(disks)]), live, defined, errors)
+    const seen = readMachine(new Map([...statsOf(state), ...statsOf(disks)]), live, defined, errors)
+    // libvirt has no pause reason for a KVM internal error. Reason 0 is "unknown".
+    if (pausedBy !== 'Libvirt' || statsOf(state).get('state.reason') !== '0') return seen
+    const status = await askQemu(signal, [
+      'qemu-monitor-command',
+      name,
+      '{"execute":"query-status"}',
+    ])
+    return status.includes('"internal-error"')
+      ? { ...seen, power: { is: 'Paused', by: 'Kvm' } }
+      : seen
   }
 
   return {
@@ -148,11 +167,12 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       await virsh(signal, args)
     },
     async give(signal, xml, command, options = []) {
-      await mkdir(directory, { recursive: true, mode: 0o700 })
-      const file = join(directory, `${files++}.xml`)
-      await writeFile(file, xml, { mode: 0o600 })
-      await virsh(signal, [...command, file, ...options]).finally(() => unlink(file))
+      await withFile(xml, (file) => virsh(signal, [...command, file, ...options]))
     },
+    query: (signal, command, xml) =>
+      xml === undefined
+        ? virsh(signal, command)
+        : withFile(xml, (file) => virsh(signal, [...command, '--file', file])),
     async move(name, socket, transport, isLive, signal) {
       const to = `qemu+unix:///system?socket=${encodeURIComponent(socket)}`
       const migrate = ['migrate', name, to, ...MOVE, ...transport, ...(isLive ? LIVE : [])]

@@ -9,7 +9,8 @@ export type Power =
   | { readonly is: 'Running' }
   /** The guest has suspended itself. */
   | { readonly is: 'Asleep' }
-  | { readonly is: 'Paused'; readonly by: 'Disk' | 'Person' | 'Libvirt' }
+  /** "Kvm" is an internal error, from which the guest cannot resume. */
+  | { readonly is: 'Paused'; readonly by: 'Disk' | 'Person' | 'Libvirt' | 'Kvm' }
   | { readonly is: 'Off'; readonly why: End }
 
 /** How a machine ended; "Unknown" once libvirtd has started anew. */

@@ -1,4 +1,5 @@
 /** Defines, controls and inspects libvirt domains through virsh. */
+export { queryCpuCapabilities, queryGuestFeatures } from './capabilities.ts'
 export { type Libvirt, openLibvirt } from './client.ts'
 export { renderMemory } from './compute-xml.ts'
 export {

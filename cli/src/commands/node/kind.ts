@@ -82,6 +82,8 @@ export const nodeKind: Kind<Node> = {
         status ? `generation ${status.desiredGeneration}, applied ${status.appliedGeneration}` : '',
         behind ? 'warning' : 'plain',
       ],
+      ['Hypervisor', status?.hypervisor?.accelerator.replace('qemu', 'emulation') ?? ''],
+      ['Hypervisor problem', status?.hypervisor?.problem ?? '', 'warning'],
       ['Capabilities', status?.capabilities.join(', ') ?? ''],
       ...lifeFields(meta, nowMs),
     ])

@@ -1,5 +1,6 @@
 /** Virtual hardware from the request to the node's item: it is delivered or refused. */
-import type { HardwareSection, VirtualMachine } from '@keelson/shared/model'
+import { inspect } from 'node:util'
+import type { HardwareSection, Hello, NodeHypervisor, VirtualMachine } from '@keelson/shared/model'
 import { type ItemSpec, type ItemStatus, VM_TUNING } from '@keelson/shared/node-items'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { vmSpec } from '../../kinds/vm/desired-item.ts'
@@ -33,16 +34,19 @@ const withDisk = (spec: object): object => ({
   disks: [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 24, ...spec } } }],
 })
 
-async function connect(node: string, ...capabilities: string[]): Promise<void> {
+async function sendHello(node: string, change: Partial<Hello>): Promise<void> {
   const { admission, pipeline } = cluster.term
-  const plain = replicatingHello(node, 0)
-  const hello = {
-    ...plain,
-    cpuCount: 12,
-    memoryBytes: 16 * GIB,
-    capabilities: plain.capabilities.concat(OLD_AGENT, capabilities),
-  }
+  const hello = { ...replicatingHello(node, 0), cpuCount: 12, memoryBytes: 16 * GIB, ...change }
   await pipeline.submit(admission.plain('RecordHello', `node/${node}`, { hello, address: '' }))
+}
+
+function connect(node: string, ...capabilities: string[]): Promise<void> {
+  return sendHello(node, { itemKinds: [...OLD_AGENT, ...capabilities] })
+}
+
+function reportHypervisor(node: string, change: Partial<NodeHypervisor>): Promise<void> {
+  const hypervisor = { accelerator: 'kvm', problem: '', cpuModels: [], cpuFeatures: [], ...change }
+  return sendHello(node, { itemKinds: OLD_AGENT, hypervisor })
 }
 
 /** Two NUMA nodes and two GPUs. Only n0 has a Broadwell CPU. */
@@ -233,4 +237,42 @@ it.each([
 ])('%s with a new field waits for the upgrade of all coordinators', async (method, request) => {
   const old = await startCluster(16)
   await expect(old.ask(method, request)).rejects.toThrow('until all coordinators are upgraded')
+})
+
+describe('a node with /dev/kvm', () => {
+  const expectRefusal = async (reason: string): Promise<void> =>
+    expect(inspect(await create('web').catch((error) => error), { depth: 6 })).toContain(reason)
+
+  it.each(['', 'qemu'])(
+    'gets only KubeVirt VMs if its accelerator is "%s"',
+    async (accelerator) => {
+      await reportHypervisor('n0', { accelerator, problem: 'install the package' })
+      await expectRefusal('install the package')
+      await cluster.ask('SetVmEngine', { setting: 'kubevirt' })
+      await create('web')
+      expect(vm('web').status.node).toBe('n0')
+    },
+  )
+
+  it('gets no VM if its older agent finds no libvirt', async () => {
+    await sendHello('n0', { itemKinds: ['machine-move'] })
+    await expectRefusal('install libvirt-daemon-system')
+  })
+
+  it('keeps its hypervisor status while its agent restarts', async () => {
+    await reportHypervisor('n0', { accelerator: 'qemu', problem: 'KVM is broken' })
+    await connect('n0')
+    await expectRefusal('KVM is broken')
+  })
+})
+
+it('takes CPU models from libvirt, whatever the kernel flags suggest', async () => {
+  for (const node of ['n0', 'n1', 'n2'])
+    await reportHypervisor(node, { cpuModels: ['IvyBridge', 'Westmere', 'qemu64'] })
+  await reportHypervisor('n3', { cpuModels: ['Nehalem', 'Westmere'] })
+  await create('web', { cpuModel: 'baseline' }, {})
+  await create('old', { cpuModel: 'qemu64' })
+  expect([item('web').cpuModel, item('old').cpuModel]).toEqual(['Westmere', 'qemu64'])
+  for (const cpuModel of ['Haswell', 'Haswell-v99'])
+    await expect(create('new', { cpuModel })).rejects.toThrow('place')
 })

@@ -155,7 +155,10 @@ function keepAhead(draft: Draft, { node, ledgerGeneration }: Hello): void {
 function withHello(node: Node, hello: Hello, address: string): Node {
   const { agentVersion, capabilities, os, simulated, bootId, cpuCount, memoryBytes } = hello
   const capacity = { cpuMillis: cpuCount * 1000, memoryBytes, storageBytes: 0 }
-  const { replication: _, transferAddress: __, ...status } = node.status
+  const { replication: _, transferAddress: __, hypervisor: known, ...status } = node.status
+  // A restarted agent connects before it has probed libvirt.
+  const isRestart = agentVersion === status.agentVersion && bootId === status.bootId
+  const hypervisor = hello.hypervisor ?? (isRestart ? known : undefined)
   const makes = [...new Set([...capabilities, ...(hello.itemKinds ?? [])])]
   return {
     ...node,
@@ -168,6 +171,7 @@ function withHello(node: Node, hello: Hello, address: string): Node {
       bootId,
       address,
       capacity,
+      ...(hypervisor && { hypervisor }),
       ...(hello.replication && { replication: hello.replication }),
       ...(hello.transferAddress && { transferAddress: hello.transferAddress }),
     },

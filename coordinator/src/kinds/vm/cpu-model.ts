@@ -7,8 +7,14 @@ import {
   type VirtualMachine,
   type VirtualMachineSpec,
 } from '@keelson/shared/model'
-import { type CpuKnowledge, commonModel, fleetView, modelObstacle } from '../../placement/index.ts'
-import { createDraft, type StateView } from '../../state/index.ts'
+import {
+  type CpuKnowledge,
+  commonModel,
+  cpuOf,
+  fleetView,
+  modelObstacle,
+} from '../../placement/index.ts'
+import { createDraft, type StateView, vmEngineStatus } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import type { Origin } from '../common/lookup.ts'
 import { forbid, invalid } from '../common/refuse.ts'
@@ -74,11 +80,13 @@ function cpusOf(
   { excludedNodes, nodes, nodeSelector }: PlacementRules,
 ): readonly CpuKnowledge[] {
   const selects = parseSelector(nodeSelector)
-  const { facts, fleet } = fleetView(state)
-  return [...state.nodes.values()].flatMap(({ meta: { labels, name } }) => {
+  const view = fleetView(state)
+  const isLibvirt = vmEngineStatus(state).engine === 'libvirt'
+  return [...state.nodes.values()].flatMap(({ meta: { labels, name }, status }) => {
     const isNamed = nodes.length === 0 || nodes.includes(name)
     if (!isNamed || excludedNodes.includes(name) || !selects(labels)) return []
-    const { cpuFlags: flags, cpuVendor: vendor } = facts(fleet.hostRow(name))
-    return flags ? { labels, flags, vendor } : []
+    const cpu = cpuOf(view, view.fleet.hostRow(name), isLibvirt)
+    const lacksLibvirt = isLibvirt && status.hypervisor?.accelerator === ''
+    return cpu.usableModels || (cpu.flags && !lacksLibvirt) ? cpu : []
   })
 }

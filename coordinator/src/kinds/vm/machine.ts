@@ -157,7 +157,7 @@ export function planVirtualMachines(
 
 function plannable(
   state: StateView,
-  { labels, name, spec, stamp, tenant = '' }: CommandOf<'CreateVirtualMachine'>,
+  { kubernetes, labels, name, spec, stamp, tenant = '' }: CommandOf<'CreateVirtualMachine'>,
 ): MachineWanted | undefined {
   if (state.virtualMachines.has(name)) return undefined
   try {
@@ -165,7 +165,7 @@ function plannable(
     checkNames(state, name, completed)
     const newVolumes = newVolumesOf(completed).map((volume) => volume.name)
     if (!wantsPlace(completed) && newVolumes.length === 0) return undefined
-    const subject = { name, uid: stamp.uid, labels }
+    const subject = { name, uid: stamp.uid, labels, kubernetes }
     return { subject, demand: demandOf(completed, tenant), newVolumes }
   } catch (error) {
     if (error instanceof KeelsonError) return undefined

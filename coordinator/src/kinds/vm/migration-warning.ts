@@ -44,7 +44,7 @@ function whyNoTarget(
 ): string | undefined {
   const { spec, status } = vm
   const view = fleetView(state)
-  const rules = standingMachineRules(view, demandOfMachine(vm)).filter(
+  const rules = standingMachineRules(view, demandOfMachine(vm), isLibvirt).filter(
     ({ name }) => !TEMPORARY.has(name),
   )
   const needsReplica =

@@ -48,12 +48,12 @@ export function demandOf(spec: VirtualMachineSpec, tenant: string): VirtualMachi
 /** A place for a machine and its new volumes: the planned one if it still keeps every rule. */
 export function placeNew(
   state: StateView,
-  { dryRun, labels, name, plan, stamp, tenant = '' }: CommandOf<'CreateVirtualMachine'>,
+  { dryRun, kubernetes, labels, name, plan, stamp, tenant = '' }: CommandOf<'CreateVirtualMachine'>,
   spec: VirtualMachineSpec,
 ): MachinePlacement {
   const demand = demandOf(spec, tenant)
   const volumes = newVolumesOf(spec).map((volume) => volume.name)
-  const subject = { name, uid: stamp.uid, labels }
+  const subject = { name, uid: stamp.uid, labels, kubernetes }
   const options = { explain: dryRun === true }
   const suits = (node: string): boolean =>
     hasSeedRoom(state, node, name, spec) && !whyAgentTooOld(state, spec, tenant, node)

@@ -23,6 +23,7 @@ import {
 } from './compiled.ts'
 import { ruleContradictions } from './contradictions.ts'
 import { type Preference, taintPreferences } from './host-rules.ts'
+import { usesLibvirt } from './hypervisor.ts'
 import { movingMachineRules, standingMachineRules } from './machine-rules.ts'
 import { neighbourRules, type PlacedThing } from './neighbours.ts'
 import { versionsOf } from './networks.ts'
@@ -51,7 +52,7 @@ export function machineRules(
   const newcomer = { kind: 'VirtualMachine', name, tenant, labels, rules: own } as const
   const neighbours = neighbourRules(view, newcomer, missingLabelAction === 'Warn', others)
   return {
-    standing: standingMachineRules(view, demand),
+    standing: standingMachineRules(view, demand, usesLibvirt(view.state, subject)),
     moving: [
       ...movingMachineRules(view, name, demand, cpuOvercommitPercent, others),
       ...neighbours.rules,
@@ -99,6 +100,7 @@ export function compileMachine(
     own,
     versionsOf(view.state, demand.networks),
     replicated,
+    usesLibvirt(view.state, subject),
     ...parts.flatMap(({ bitsPerSecond, network }) => (bitsPerSecond > 0 ? network : [])),
   ])
   const mask = maskOf(view.hostMasks, key, standing, rules.moving, fleet.hostCount)

@@ -1,4 +1,8 @@
-/** Which hosts can be which CPU model: by KubeVirt's labels, else by the model's features. */
+/**
+ * Which nodes support which CPU model. libvirt decides where the agent reports its list. For
+ * KubeVirt and older agents, the node's labels and kernel flags give an estimate.
+ */
+import type { FleetView } from '../view/index.ts'
 
 /** A model as far as it matters: its maker and the features that set it apart. */
 interface CpuModel {
@@ -32,11 +36,25 @@ export interface CpuKnowledge {
   readonly labels: Readonly<Record<string, string>>
   readonly vendor: string | undefined
   readonly flags: ReadonlySet<string> | undefined
+  /** The models that libvirt lists as usable; absent if they are not known. */
+  readonly usableModels?: readonly string[]
+}
+
+/** The CPU of a node, for a VM on libvirt or on KubeVirt. */
+export function cpuOf(view: FleetView, host: number, isLibvirt: boolean): CpuKnowledge {
+  const { cpuFlags: flags, cpuVendor: vendor } = view.facts(host)
+  const cpu = { labels: view.fleet.hosts[host]!.labels, vendor, flags }
+  const usableModels = view.nodes[host]?.status.hypervisor?.cpuModels ?? []
+  return isLibvirt && usableModels.length > 0 ? { ...cpu, usableModels } : cpu
 }
 
 /** Why a host cannot be the model; null if it can. */
 export function modelObstacle(model: string, host: CpuKnowledge): string | null {
   if (model === '' || model === 'host-model' || model === 'host-passthrough') return null
+  if (host.usableModels)
+    return host.usableModels.includes(model)
+      ? null
+      : `libvirt does not list CPU model ${model} as usable`
   if (host.labels[`cpu-model.node.kubevirt.io/${model}`] === 'true') return null
   const known = MODELS[model.replace(/-(noTSX|IBRS|v\d+)/g, '')]
   if (!known) return `node has no label cpu-model.node.kubevirt.io/${model}`
@@ -47,15 +65,37 @@ export function modelObstacle(model: string, host: CpuKnowledge): string | null 
   return missing.length > 0 ? `CPU lacks ${missing.join(', ')} of ${model}` : null
 }
 
-/** Models with instructions that newer microcode has switched off; they have a variant without. */
-const WITH_TSX = /^(Haswell|Broadwell|Cascadelake|Icelake|Skylake)/
+/**
+ * Baseline candidates, best first. Variants without TSX are preferred, because microcode updates
+ * remove it. AMD comes first, because its CPUs can also provide the older Intel models.
+ */
+const BASELINES = [
+  'EPYC-Turin',
+  'EPYC-Genoa',
+  'EPYC-Milan',
+  'EPYC-Rome',
+  'EPYC-IBPB',
+  'EPYC',
+  'GraniteRapids',
+  'SapphireRapids',
+  'SierraForest',
+  'Icelake-Server-noTSX',
+  'Cascadelake-Server-noTSX',
+  'Skylake-Server-noTSX-IBRS',
+  'Skylake-Client-noTSX-IBRS',
+  'Broadwell-noTSX',
+  'Haswell-noTSX',
+  'IvyBridge',
+  'SandyBridge',
+  'Westmere',
+  'Nehalem',
+]
 
-/** The newest model that all these hosts can be; undefined if there is none. */
+/** The best model that all nodes support. Undefined for mixed vendors, where migration is unsafe. */
 export function commonModel(hosts: readonly CpuKnowledge[]): string | undefined {
-  const fits = (model: string) => hosts.every((host) => modelObstacle(model, host) === null)
-  const model = hosts.length > 0 ? Object.keys(MODELS).findLast(fits) : undefined
-  if (model === undefined || !WITH_TSX.test(model)) return model
-  return `${model}-noTSX${model === 'Skylake-Server' ? '-IBRS' : ''}`
+  const vendors = new Set(hosts.flatMap(({ vendor }) => vendor ?? []))
+  if (hosts.length === 0 || vendors.size > 1) return undefined
+  return BASELINES.find((model) => hosts.every((host) => modelObstacle(model, host) === null))
 }
 
 /** Features of `wanted` the host lacks; undefined if its features are not known. */

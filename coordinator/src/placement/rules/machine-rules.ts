@@ -2,14 +2,19 @@
 import type { ComputeDemand, ConfidentialMode, VirtualMachineDemand } from '@keelson/shared/model'
 import { replicationOf } from '../../state/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
-import { missingFeatures, modelObstacle } from './cpu-models.ts'
+import { type CpuKnowledge, cpuOf, missingFeatures, modelObstacle } from './cpu-models.ts'
 import { hostRules, selectionRules } from './host-rules.ts'
+import { whyNoHypervisor } from './hypervisor.ts'
 import type { PlacedThing } from './neighbours.ts'
 import { linkRule, networkRule } from './networks.ts'
 import { fitNuma } from './numa.ts'
 
 /** Rules that depend on the record and inventory of the host alone. */
-export function standingMachineRules(view: FleetView, demand: VirtualMachineDemand): Rule[] {
+export function standingMachineRules(
+  view: FleetView,
+  demand: VirtualMachineDemand,
+  isLibvirt: boolean,
+): Rule[] {
   const { compute, networkReservations = [], networks, rules } = demand
   return [
     ...selectionRules(view, rules),
@@ -19,31 +24,17 @@ export function standingMachineRules(view: FleetView, demand: VirtualMachineDema
       check: (host) =>
         view.capacityKnown(host) ? null : 'node has not reported its CPU and memory capacity',
     },
-    { name: 'hypervisor', check: (host) => whyNoHypervisor(view, host) },
-    ...processorRules(view, compute),
+    { name: 'hypervisor', check: (host) => whyNoHypervisor(view, host, isLibvirt) },
+    ...processorRules(view, compute, isLibvirt),
     ...extraRules(view, compute),
     ...networks.map((network) => networkRule(view, network)),
     ...networkReservations.flatMap((part) => (part.bitsPerSecond > 0 ? linkRule(view, part) : [])),
   ]
 }
 
-/** Label of hosts whose libvirt may emulate guests, which is ten times slower than KVM. */
-const EMULATION_LABEL = 'machine.keelson.io/emulation'
-
-function whyNoHypervisor({ facts, nodes }: FleetView, host: number): string | null {
-  if (facts(host).kvm) return null
-  const { meta, status } = nodes[host] ?? {}
-  if (!status?.capabilities.includes('machine')) return 'node cannot run VMs (no KVM)'
-  if (meta?.labels[EMULATION_LABEL] === 'true') return null
-  return `node has no KVM, and emulates guests only with the label ${EMULATION_LABEL}=true`
-}
-
-function processorRules(view: FleetView, compute: ComputeDemand): Rule[] {
+function processorRules(view: FleetView, compute: ComputeDemand, isLibvirt: boolean): Rule[] {
   const { architecture: wanted, cpuFeatures, cpuModel } = compute
-  const known = (host: number) => {
-    const { cpuFlags, cpuVendor } = view.facts(host)
-    return { labels: view.fleet.hosts[host]!.labels, vendor: cpuVendor, flags: cpuFlags }
-  }
+  const known = (host: number): CpuKnowledge => cpuOf(view, host, isLibvirt)
   const found: Rule[] = [
     {
       name: 'architecture',

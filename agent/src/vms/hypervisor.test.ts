@@ -1,0 +1,70 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
+import { createLogger } from '@keelson/shared/logging'
+import type { NodeHypervisor } from '@keelson/shared/model'
+import { systemClock } from '@keelson/shared/runtime'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { createHypervisorProbe } from './hypervisor.ts'
+import { runTestGuest } from './kvm-probe.ts'
+import type { Libvirt } from './libvirt/index.ts'
+
+const { signal } = new AbortController()
+let root: string
+let now = 0
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'keelson-hypervisor-'))
+  for (const name of ['dev', 'proc']) mkdirSync(join(root, name))
+})
+afterEach(() => rmSync(root, { recursive: true }))
+
+function probeOf(type: 'kvm' | 'qemu', run = vi.fn()): () => Promise<NodeHypervisor> {
+  const libvirt: Partial<Libvirt> = {
+    virtualization: async () => type,
+    query: async () => '<domainCapabilities/>',
+  }
+  const runner: Partial<CommandRunner> = { run }
+  return createHypervisorProbe(
+    libvirt as Libvirt,
+    { runner: runner as CommandRunner, sysroot: root, runDirectory: root },
+    {
+      clock: { ...systemClock, now: () => now },
+      log: createLogger({ process: 'agent', level: 'silent' }),
+      signal,
+    },
+  )
+}
+
+it('runs the test guest to its end in QEMU, and leaves no file', async () => {
+  await runTestGuest('tcg', join(root, 'run'), createLocalRunner(), signal)
+  expect(readdirSync(join(root, 'run'))).toEqual([])
+})
+
+it('offers KVM only after the test guest has run, and rarely repeats a failed test', async () => {
+  const run = vi.fn().mockRejectedValueOnce(new Error('KVM internal error'))
+  const probe = probeOf('kvm', run)
+  const broken = { accelerator: 'qemu', problem: expect.stringContaining('test guest') }
+  expect([await probe(), await probe()]).toMatchObject([broken, broken])
+  now += 600_000
+  const working = { accelerator: 'kvm', problem: '' }
+  expect([await probe(), await probe()]).toMatchObject([working, working])
+  expect(run).toHaveBeenCalledTimes(2)
+})
+
+it.each([
+  ['fpu', 'enable Intel VT-x or AMD SVM in the firmware'],
+  ['fpu hypervisor', 'enable nested virtualization'],
+  ['fpu vmx', 'modprobe kvm_intel'],
+  ['svm hypervisor', 'modprobe kvm_amd'],
+])('names what a node with the CPU flags "%s" lacks', async (flags, remedy) => {
+  writeFileSync(join(root, 'proc/cpuinfo'), `flags\t\t: ${flags}\n`)
+  writeFileSync(join(root, 'dev/kvm'), '')
+  expect((await probeOf('qemu')()).problem).toContain(remedy)
+})
+
+it('points to the permissions of a device that libvirt does not use', async () => {
+  symlinkSync('/dev/null', join(root, 'dev/kvm'))
+  expect((await probeOf('qemu')()).problem).toContain('group kvm')
+})

@@ -1,0 +1,84 @@
+/** Finds out whether a node can run VMs, and otherwise which package or setting it lacks. */
+import { readFile, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { isCode } from '@keelson/shared/errors'
+import { type CommandRunner, findTool } from '@keelson/shared/exec'
+import type { NodeHypervisor } from '@keelson/shared/model'
+import type { DriverContext } from '../reconcile/index.ts'
+import { runTestGuest } from './kvm-probe.ts'
+import { type Libvirt, queryCpuCapabilities } from './libvirt/index.ts'
+
+/** What the probe needs of its node. */
+export interface ProbeHost {
+  readonly runner: CommandRunner
+  readonly sysroot: string
+  readonly runDirectory: string
+}
+
+/** A failing test guest delays the node's VM operations, so it is not repeated often. */
+const RETEST_MS = 600_000
+const BROKEN_KVM =
+  'KVM cannot run a test guest; if the node is a VM, enable nested virtualization for it'
+
+/** Returns a function that describes the hypervisor, and throws if libvirt cannot run VMs. */
+export function createHypervisorProbe(
+  libvirt: Libvirt,
+  { runDirectory, runner, sysroot }: ProbeHost,
+  { clock, log, signal }: Pick<DriverContext, 'clock' | 'log' | 'signal'>,
+): () => Promise<NodeHypervisor> {
+  let hasPassed = false
+  let retestAt = 0
+
+  async function testKvm(): Promise<boolean> {
+    if (hasPassed || clock.now() < retestAt) return hasPassed
+    try {
+      await runTestGuest('kvm', runDirectory, runner, signal)
+      hasPassed = true
+    } catch (err) {
+      signal.throwIfAborted()
+      log.warn({ err }, 'KVM cannot run a test guest')
+      retestAt = clock.now() + RETEST_MS
+    }
+    return hasPassed
+  }
+
+  async function findKvmProblem(): Promise<string> {
+    if ((await libvirt.virtualization(signal)) !== 'kvm') return explainMissingKvm(sysroot)
+    return (await testKvm()) ? '' : BROKEN_KVM
+  }
+
+  return async () => {
+    const problem = await findKvmProblem()
+    const accelerator = problem === '' ? 'kvm' : 'qemu'
+    const cpus = await queryCpuCapabilities(libvirt, accelerator, signal).catch((err) => {
+      if (!isCode(err, 'FAILED_PRECONDITION')) throw err
+      log.warn({ err }, 'libvirt cannot describe the CPU')
+      return { cpuModels: [], cpuFeatures: [] }
+    })
+    return { accelerator, problem, ...cpus }
+  }
+}
+
+/** The remedy for a failed probe. The texts are fixed, because a change reconnects the agent. */
+export async function explainLibvirtFailure(error: unknown): Promise<string> {
+  if ((await findTool('virsh')) === undefined)
+    return 'libvirt is not installed; install libvirt-daemon-system and qemu-system-x86'
+  if (isCode(error, 'FAILED_PRECONDITION'))
+    return 'libvirt finds no usable QEMU; install qemu-system-x86'
+  return 'libvirt does not respond; install libvirt-daemon-system and start libvirtd'
+}
+
+async function explainMissingKvm(sysroot: string): Promise<string> {
+  const device = await stat(join(sysroot, 'dev/kvm')).catch(() => undefined)
+  if (device?.isCharacterDevice())
+    return 'libvirt cannot use /dev/kvm; give it the group kvm and mode 0660'
+  const cpuInfo = await readFile(join(sysroot, 'proc/cpuinfo'), 'utf8').catch(() => '')
+  const flags = /^flags\s*:(.*)$/m.exec(cpuInfo)?.[1]?.split(' ') ?? []
+  if (flags.includes('vmx')) return 'KVM is not loaded; run modprobe kvm_intel'
+  // Unlike vmx, this flag can be present while the firmware disables the feature.
+  if (flags.includes('svm'))
+    return 'KVM is not loaded; enable SVM in the firmware and run modprobe kvm_amd'
+  return flags.includes('hypervisor')
+    ? 'the node is a VM without KVM; enable nested virtualization for it'
+    : 'KVM is unavailable; enable Intel VT-x or AMD SVM in the firmware'
+}
