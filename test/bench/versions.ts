@@ -1,6 +1,7 @@
-/** Two versions of the project, measured by the same benchmarks in turns. */
+/** Two versions of the project, benchmarked in turns. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { cp, mkdir, readdir, rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -38,8 +39,9 @@ export function isCommit(name: string): boolean {
 }
 
 /**
- * A commit in a directory of its own, with the packages of today, and the benchmarks of today: what
- * they cannot measure there did not exist yet.
+ * Checks out a commit with today's npm packages. It runs its own benchmarks, which import its
+ * internal modules, or today's if it has none. Figures are paired by name, so rename a figure when
+ * its method changes.
  */
 export async function checkOut(commit: string): Promise<TemporaryDirectory> {
   const git = (...args: readonly string[]) =>
@@ -48,10 +50,11 @@ export async function checkOut(commit: string): Promise<TemporaryDirectory> {
   const directory = await temporaryDirectory()
   git('clone', '--quiet', '--shared', '--no-checkout', ROOT, directory.path)
   git('-C', directory.path, 'checkout', '--quiet', '--detach', id)
-  for (const room of ['test/bench', 'test/lab/bench', 'test/programs']) {
-    await rm(join(directory.path, room), { recursive: true, force: true })
-    await cp(join(ROOT, room), join(directory.path, room), { recursive: true })
-  }
+  if (!existsSync(join(directory.path, 'test/bench/suite.ts')))
+    for (const folder of ['test/bench', 'test/lab/bench', 'test/programs']) {
+      await rm(join(directory.path, folder), { recursive: true, force: true })
+      await cp(join(ROOT, folder), join(directory.path, folder), { recursive: true })
+    }
   const [from, to] = [ROOT, directory.path].map((tree) => join(tree, 'node_modules')) as [
     string,
     string,
