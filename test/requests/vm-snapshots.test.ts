@@ -5,6 +5,7 @@ import { virtualMachineSpecCodec } from '@keelson/shared/codec'
 import { EXPENDABLE_LABEL, type ObservedState, type VirtualMachine } from '@keelson/shared/model'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { seedOf } from '../../coordinator/src/kinds/cloud-init/index.ts'
+import { vmSpec } from '../../coordinator/src/kinds/vm/desired-item.ts'
 import { faithfulReport } from '../../coordinator/src/testing/index.ts'
 import type { TestAgent } from './agent.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
@@ -411,4 +412,26 @@ describe('tenants', () => {
       run('CloneVirtualMachine', { snapshot: 'shop/monday', name: 'copy' }, 'blog'),
     ).rejects.toMatchObject({ code: 'NOT_FOUND' })
   })
+})
+
+it('changes the generation ID with a rollback or clone, but not with an edit or restart', async () => {
+  const idOf = (name = 'web'): unknown => vmSpec(cluster.state, getVm(name), '').generationId
+  await createVm()
+  const seen = new Set([idOf()])
+  await run('CreateVmSnapshot', SNAPSHOT)
+  await updateVm({ compute: { ...getVm().spec.compute, vcpus: 2 } })
+  await updateVm({ runPolicy: 'Halted' })
+  await updateVm({ runPolicy: 'Always' })
+  expect(seen.add(idOf()).size).toBe(1)
+  await run('RollbackVirtualMachine', ROLLBACK)
+  await cluster.wait(10)
+  expect(seen.add(idOf()).size).toBe(2)
+  await run('CloneVirtualMachine', CLONE)
+  await cluster.wait(10)
+  expect(seen.add(idOf('copy')).add(idOf()).size).toBe(3)
+  await updateVm({ runPolicy: 'Halted' })
+  await run('CreateSnapshot', { name: 'data', volume: 'web-data' })
+  await run('RollbackSnapshot', { snapshot: 'data' })
+  expect(seen.add(idOf()).size).toBe(4)
+  expect(seen).not.toContain(undefined)
 })

@@ -45,7 +45,9 @@ export function planHardware(
     }
   }
   const card = interfaces.find((one) => !cards.some((seen) => isSame(one, seen)))
-  return card && { type: 'PlugCard', card, xml: renderInterface(card, layout, kernelBridges) }
+  return (
+    card && { type: 'PlugCard', card, xml: renderInterface(card, wanted, layout, kernelBridges) }
+  )
 }
 
 /** Whether a guest has the processors and the memory that it is to have. */

@@ -23,6 +23,19 @@ export interface NodeRecord extends Node {
   readonly unmanagedSegments?: readonly number[]
 }
 
+/** The CPU of the guest that started at `startedAt`. */
+export interface GuestCpu {
+  readonly startedAt: number
+  /** What the target of a live migration must offer, in libvirt's names. */
+  readonly features: readonly string[]
+  /** Nodes whose libvirt has refused this CPU. Each refusal holds until its node reboots. */
+  readonly refusals: readonly {
+    readonly node: string
+    readonly bootId: string
+    readonly message: string
+  }[]
+}
+
 /** A VM as it is stored. */
 export interface VmRecord extends VirtualMachine {
   /**
@@ -34,6 +47,11 @@ export interface VmRecord extends VirtualMachine {
   readonly deviceAddresses?: Omit<VmLayout, 'machineType'>
   /** What its running guest is tied to. It differs from the reservation until the next start. */
   readonly binding?: VmBinding & { readonly node: string }
+  readonly guestCpu?: GuestCpu
+  /** The version of its virtual hardware; absent for version 1. */
+  readonly hardwareVersion?: number
+  /** How often one of its volumes was rolled back. */
+  readonly rollbacks?: number
 }
 
 /** Nodes that may run VMs which the records do not show. */

@@ -29,8 +29,10 @@ export type {
 } from './router.ts'
 export type { GroupRuleSpec, GroupSpec } from './security-group.ts'
 export {
+  addressBitsFor,
   type InterfaceSpec,
   type MachineState,
+  VM_HARDWARE_VERSION,
   VM_TUNING,
   type VmBinding,
   type VmDiskSpec,

@@ -84,6 +84,9 @@ const spec = v.object({
   isWindows: v.optional(v.boolean()),
   /** It has no display adapter. */
   isHeadless: v.optional(v.boolean()),
+  /** From version 2, vCPUs are sockets and virtio-net has several queues. Default: 1. */
+  hardwareVersion: v.optional(integer(1)),
+  generationId: v.optional(text('UUID', /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/)),
   layout: v.optional(layout),
   move: v.optional(moveOrder),
 })
@@ -122,6 +125,8 @@ const status = v.object({
   layout: v.optional(layout),
   /** Reported with the layout; absent if the guest is not tied to its node. */
   binding: v.optional(binding),
+  /** Of the running guest, in libvirt's names; empty for host-passthrough. */
+  cpuFeatures: v.optional(v.array(v.string())),
   /** From the guest agent. */
   addresses: v.optional(
     v.array(v.object({ interface: v.string(), ipAddresses: v.array(v.string()) })),
@@ -155,3 +160,14 @@ export type VmBinding = Infer<typeof binding>
 
 /** Capability of agents that apply limits, interface models and Windows settings. */
 export const VM_TUNING = 'machine-tuning'
+
+/** The virtual hardware of new VMs. A VM keeps the version that it was created with. */
+export const VM_HARDWARE_VERSION = 2
+
+/** The physical address width that a guest needs; undefined if QEMU's 40 bits are enough. */
+export function addressBitsFor(memoryBytes: number): number | undefined {
+  const withDevicesBytes = memoryBytes + 64 * 2 ** 30
+  if (withDevicesBytes <= 2 ** 40) return undefined
+  // With an AMD CPU, QEMU moves the memory above a reserved range that ends at 1 TiB.
+  return Math.ceil(Math.log2(2 ** 40 + withDevicesBytes))
+}

@@ -1,4 +1,5 @@
 /** The CPUs, memory, firmware and clock of a libvirt domain. */
+import { addressBitsFor } from '@keelson/shared/node-items'
 import type { MachineSpec } from '../spec.ts'
 import { escapeXml } from './xml.ts'
 
@@ -34,6 +35,7 @@ export function renderCompute(
   const pages = `<hugepages><page size='${hugepageSizeBytes / 1024}' unit='KiB'/></hugepages>`
   const maxBytes = maxMemoryBytes(spec)
   return [
+    spec.generationId ? `<genid>${spec.generationId}</genid>` : '',
     maxBytes > memoryBytes
       ? `<maxMemory slots='${MEMORY_SLOTS}' unit='b'>${maxBytes}</maxMemory>`
       : '',
@@ -61,7 +63,7 @@ function renderHyperV(features: readonly string[]): string {
   return `<hyperv><spinlocks state='on' retries='8191'/>${elements.join('')}</hyperv>`
 }
 
-/** The guest has one socket and NUMA node for each host NUMA node. */
+/** The guest has one NUMA node for each host NUMA node. */
 function cellCount({ numaNodes }: MachineSpec): number {
   return numaNodes?.length ?? 1
 }
@@ -84,16 +86,34 @@ function renderCpu(spec: MachineSpec): string {
     cpuModel === 'host-model' || cpuModel === 'host-passthrough'
       ? `mode='${cpuModel}'>`
       : `mode='custom' match='exact'><model fallback='forbid'>${escapeXml(cpuModel)}</model>`
-  const sockets = cellCount(spec)
+  const sockets = socketCount(spec)
   const cores = maxVcpus(spec) / sockets
   const topology = `<topology sockets='${sockets}' dies='1' cores='${cores}' threads='1'/>`
   // Memory hotplug needs a NUMA node to plug into.
-  const hasCells = sockets > 1 || maxMemoryBytes(spec) > memoryBytes
-  return `<cpu ${model}${topology}${hasCells ? renderCells(spec, cores) : ''}</cpu>`
+  const hasCells = cellCount(spec) > 1 || maxMemoryBytes(spec) > memoryBytes
+  return `<cpu ${model}${topology}${renderAddressWidth(spec)}${hasCells ? renderCells(spec) : ''}</cpu>`
 }
 
-function renderCells(spec: MachineSpec, cores: number): string {
+/**
+ * QEMU 7.2 and 10.0 report different features (ht, cmp_legacy) for a socket with several cores, so
+ * libvirt refuses to migrate such a guest between them. Cores remain for guests that never migrate,
+ * and for Windows, whose desktop editions use at most two sockets.
+ */
+function socketCount(spec: MachineSpec): number {
+  const { cpuIds, hardwareVersion = 1, isWindows, numaNodes } = spec
+  const hasCores = hardwareVersion < 2 || isWindows || cpuIds.length > 0 || numaNodes !== undefined
+  return hasCores ? cellCount(spec) : maxVcpus(spec)
+}
+
+/** A host-passthrough guest already has the width of its node. */
+function renderAddressWidth({ cpuModel, memoryBytes }: MachineSpec): string {
+  const bits = cpuModel === 'host-passthrough' ? undefined : addressBitsFor(memoryBytes)
+  return bits === undefined ? '' : `<maxphysaddr mode='emulate' bits='${bits}'/>`
+}
+
+function renderCells(spec: MachineSpec): string {
   const count = cellCount(spec)
+  const cores = maxVcpus(spec) / count
   const unitBytes = Math.max(2 ** 20, spec.hugepageSizeBytes)
   const startOf = (cell: number): number =>
     Math.ceil(((spec.memoryBytes / unitBytes) * cell) / count) * unitBytes

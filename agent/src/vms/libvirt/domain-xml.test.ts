@@ -63,3 +63,21 @@ it("falls back to the node's machine type if its QEMU lacks the stored one", () 
   const layout = assignLayout(readMachineSpec(machine), [stored], host.machineTypes)
   expect(layout).toMatchObject({ ...stored, machineType: 'pc-q35-7.2' })
 })
+
+it.each([
+  [{}, 1, 8],
+  [{ hardwareVersion: 2 }, 8, 1],
+  [{ hardwareVersion: 2, isWindows: true }, 1, 8],
+  [{ hardwareVersion: 2, cpuIds: [4, 5] }, 1, 2],
+])('gives a VM with %o %i sockets of %i cores', (change, sockets, cores) => {
+  const { xml } = render({ vcpus: 2, ...change })
+  expect(xml).toContain(`sockets='${sockets}' dies='1' cores='${cores}'`)
+})
+
+it.each([
+  [960, undefined],
+  [1000, '42'],
+  [4096, '43'],
+])('gives %i GiB of memory %s address bits', (gib, bits) => {
+  expect(/ bits='(\d+)'/.exec(render({ memoryBytes: gib * 2 ** 30 }).xml)?.[1]).toBe(bits)
+})

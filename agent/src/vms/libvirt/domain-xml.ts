@@ -50,6 +50,8 @@ export interface DomainDisk {
 
 /** For disks and the machine's own devices. None can be added while it runs. */
 const PORTS = 20
+/** Each queue pair of an interface takes a thread on the node and two interrupts in the guest. */
+const MAX_QUEUES = 8
 /** What can change while it runs is compared with the guest itself, and is in no mark. */
 const WHILE_RUNNING = { vcpus: 1, memoryBytes: 0, interfaces: [] } as const
 const NO_LAYOUT: VmLayout = { machineType: '', pciBuses: {}, diskTargets: {} }
@@ -165,7 +167,7 @@ function renderBody(
     "<controller type='pci' model='pcie-root-port'/>".repeat(ports),
     `<controller type='usb' model='qemu-xhci'>${at('usb/0')}</controller>`,
     `<controller type='virtio-serial'>${at('virtio-serial/0')}</controller>`,
-    ...interfaces.map((one) => renderInterface(one, layout, kernelBridges)),
+    ...interfaces.map((one) => renderInterface(one, spec, layout, kernelBridges)),
     ...devices.map((address, index) => renderDevice(address, at(`hostdev/${index}`))),
     spec.hasTpm ? "<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>" : '',
     `<serial type='unix'><source mode='bind' path='${console}'/></serial>`,
@@ -191,16 +193,19 @@ export function aliasOf({ bridge, macAddress, model, mtuBytes, port }: Interface
 /** The element of a network card. */
 export function renderInterface(
   one: InterfaceSpec,
+  { hardwareVersion = 1, vcpus }: MachineSpec,
   layout: VmLayout,
   kernelBridges: ReadonlySet<string>,
 ): string {
   const { bridge, macAddress, model = 'Virtio', mtuBytes } = one
+  const queues = hardwareVersion >= 2 && model === 'Virtio' ? Math.min(vcpus, MAX_QUEUES) : 1
   const place = kernelBridges.has(bridge)
     ? `type='bridge'><source bridge='${escapeXml(bridge)}'/>`
     : "type='ethernet'>"
   return [
     `<interface ${place}<mac address='${escapeXml(macAddress)}'/><target dev='${linkOf(one)}'/>`,
     `<alias name='${aliasOf(one)}'/>${renderAddress(layout, interfaceKey(macAddress))}`,
+    queues > 1 ? `<driver queues='${queues}'/>` : '',
     `<model type='${model.toLowerCase()}'/>${mtuBytes > 0 ? `<mtu size='${mtuBytes}'/>` : ''}</interface>`,
   ].join('')
 }

@@ -40,6 +40,7 @@ import {
   withLeaving,
   withStatus,
 } from '../replica/volume.ts'
+import { renewGenerationIds } from '../vm/generation-id.ts'
 
 /** Begins to return a volume to a snapshot; what was written since is lost. */
 export function decideRollbackSnapshot(
@@ -69,6 +70,7 @@ export function decideRollbackSnapshot(
     ),
   )
   touchHosts(draft, volume)
+  renewGenerationIds(draft, volume.meta.name)
   draft.event('Normal', 'VolumeRollback', subject, message)
   return draft.decision({ name: volume.meta.name, operation })
 }

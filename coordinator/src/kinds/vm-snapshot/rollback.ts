@@ -157,13 +157,14 @@ function restore(
   const rollback = { ...vm.status.rollback!, restoring: true }
   const saved = findVmSnapshot(draft.state, rollback.snapshot)
   requireUsable(draft.state, saved)
-  const restored = updateVm(draft, vm, restoredSpec(vm, saved))
+  updateVm(draft, vm, restoredSpec(vm, saved))
   for (const { snapshot } of saved.status.disks) {
     const stamp: Stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, snapshot) }
     include(draft, (state) =>
       decideRollbackSnapshot(state, { type: 'RollbackSnapshot', snapshot, stamp }),
     )
   }
+  const restored = draft.get('virtualMachine', vm.meta.name)!
   const message = `rolling the disks back to ${rollback.snapshot}`
   draft.put('operation', operation.meta.name, { ...operation, message, progressPercent: 50 })
   return [{ ...restored, status: { ...restored.status, rollback } }]

@@ -3,9 +3,10 @@
 import { flatName, type RunPolicy, type VirtualMachine } from '@keelson/shared/model'
 import type { ItemSpec, VmDiskSpec } from '@keelson/shared/node-items'
 import { bridgeNamed } from '../../placement/index.ts'
-import type { StateView } from '../../state/index.ts'
+import type { StateView, VmRecord } from '../../state/index.ts'
 import { seedOf } from '../cloud-init/index.ts'
 import { ETHERNET_BYTES, OWN_BRIDGE } from '../network/records.ts'
+import { generationIdOf } from './generation-id.ts'
 import { desiredLayout } from './layout.ts'
 import { wantsPlace } from './phase.ts'
 import { diskLimitsOf } from './unsupported.ts'
@@ -32,11 +33,7 @@ export function isToRun({ meta, spec, status }: VirtualMachine): boolean {
 }
 
 /** The VM on a node, apart from any migration. */
-export function vmSpec(
-  state: StateView,
-  machine: VirtualMachine,
-  node: string,
-): ItemSpec<'machine'> {
+export function vmSpec(state: StateView, machine: VmRecord, node: string): ItemSpec<'machine'> {
   const { meta, spec, status } = machine
   const { cpuModel, firmware, memoryBytes, tpm, vcpus } = spec.compute
   const { devices = [], hugepageSizeBytes = 0, numaNodes = [] } = status.reserved ?? {}
@@ -80,6 +77,8 @@ export function vmSpec(
     priority: spec.priority || undefined,
     hasTpm: tpm || undefined,
     numaNodes: isNumaBound ? numaNodes.map(({ numaNode }) => numaNode) : undefined,
+    hardwareVersion: machine.hardwareVersion,
+    generationId: generationIdOf(state, machine),
     layout: desiredLayout(state, machine),
     isWindows: spec.compute.guestOs === 'Windows' || undefined,
     isHeadless: spec.compute.headless || undefined,

@@ -1,5 +1,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData, type VirtualMachine, type VirtualMachineSpec } from '@keelson/shared/model'
+import { VM_HARDWARE_VERSION } from '@keelson/shared/node-items'
 import {
   checkRules,
   type MachinePlacement,
@@ -7,7 +8,7 @@ import {
   machineWarnings,
   placeMachines,
 } from '../../placement/index.ts'
-import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import { createDraft, type Draft, type StateView, type VmRecord } from '../../state/index.ts'
 import { checkCloudInitContent } from '../cloud-init/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { conflicting, differences, found, newMeta, stillDeleting } from '../common/lookup.ts'
@@ -85,11 +86,12 @@ function newMachine(
   draft: Draft,
   command: CommandOf<'CreateVirtualMachine'>,
   spec: VirtualMachineSpec,
-): VirtualMachine {
+): VmRecord {
   const { labels, name, stamp, tenant = '' } = command
   return {
     meta: newMeta(name, labels, stamp, command),
     spec,
+    hardwareVersion: VM_HARDWARE_VERSION,
     status: {
       phase: 'Pending',
       conditions: [],

@@ -1,0 +1,22 @@
+/** The VM generation ID, by which a guest detects that its disks were rolled back or copied. */
+import type { Draft, StateView, VmRecord } from '../../state/index.ts'
+import { derivedUid } from '../common/compose.ts'
+
+/** Undefined for a VM of hardware version 1, which has no such device. */
+export function generationIdOf(state: StateView, vm: VmRecord): string | undefined {
+  const { hardwareVersion, meta, rollbacks = 0, spec, status } = vm
+  if (hardwareVersion === undefined) return undefined
+  // A restored volume can replace the system disk of an existing VM.
+  const system = spec.disks.find(({ bus, readOnly }) => !readOnly && bus !== 'Firmware')
+  const volume = status.disks.find(({ name }) => name === system?.name)?.volume ?? ''
+  return derivedUid(meta.uid, `${rollbacks}/${state.volumes.get(volume)?.meta.uid ?? ''}`)
+}
+
+/** Gives the VMs of a volume that is being rolled back a new ID. */
+export function renewGenerationIds(draft: Draft, volume: string): void {
+  for (const name of draft.state.hosts.machinesOf(volume)) {
+    const vm: VmRecord = draft.get('virtualMachine', name)!
+    const next: VmRecord = { ...vm, rollbacks: (vm.rollbacks ?? 0) + 1 }
+    draft.put('virtualMachine', name, next)
+  }
+}
