@@ -4,6 +4,7 @@ import type {
   DeviceReservation,
   HostReservation,
   NumaReservation,
+  PciDevice,
 } from '@keelson/shared/model'
 import type { VmRecord } from '../../state/index.ts'
 import { dedicatedCpus, deviceColumn, type FleetView } from '../view/index.ts'
@@ -95,12 +96,52 @@ export function assignDevices(
   { own, pciAddresses }: Assignments,
 ): readonly DeviceReservation[] {
   const taken = new Set(pciAddresses)
+  const { iommuGroups } = facts(host)
+  for (const [address, group] of iommuGroups)
+    if (whyGroupUnusable(group, pciAddresses)) taken.add(address)
+  const preferred = own ? [...addressesOf(own)] : []
   return devices.flatMap((demand, demandIndex) => {
     const all = facts(host).devices.get(deviceColumn(demand)) ?? []
     return Array.from({ length: demand.count }, () => {
-      const [pciAddress = ''] = ownFirst(all, own ? addressesOf(own) : [], taken)
+      const [pciAddress = ''] = ownFirst(all, preferred, taken)
+      // No other VM can have the rest of the group, so this one uses it first.
+      preferred.push(...(iommuGroups.get(pciAddress) ?? []).map(({ address }) => address))
       taken.add(pciAddress)
       return { demandIndex, pciAddress }
     })
   })
+}
+
+/** Why IOMMU groups keep the VM from getting its devices; null if they do not. */
+export function iommuObstacle(
+  view: FleetView,
+  host: number,
+  compute: ComputeDemand,
+  assigned: Assignments,
+): string | null {
+  const { devices, iommuGroups } = view.facts(host)
+  const reasons = assignDevices(view, host, compute, assigned)
+    .filter(({ pciAddress }) => pciAddress === '')
+    .flatMap(({ demandIndex }) => devices.get(deviceColumn(compute.devices[demandIndex]!)) ?? [])
+    .filter((address) => !assigned.pciAddresses.has(address))
+    .flatMap((address) => {
+      const why = whyGroupUnusable(iommuGroups.get(address) ?? [], assigned.pciAddresses)
+      return why ? `device ${address} shares its IOMMU group with ${why}` : []
+    })
+  return reasons[0] ?? null
+}
+
+/** The drivers that the kernel allows in the IOMMU group of a guest's device. */
+const SAFE_DRIVER = /^(.*vfio.pci|pci-stub|pcieport)$/
+
+function whyGroupUnusable(
+  group: readonly PciDevice[],
+  ofOtherVms: ReadonlySet<string>,
+): string | undefined {
+  for (const { address, driver } of group) {
+    if (ofOtherVms.has(address)) return `${address}, which another VM has`
+    if (driver && !SAFE_DRIVER.test(driver))
+      return `${address}, which must be bound to vfio-pci instead of ${driver}`
+  }
+  return undefined
 }

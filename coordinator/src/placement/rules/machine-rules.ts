@@ -1,7 +1,9 @@
 /** Rules about one host and a machine, but for neighbours and countable resources. */
 import type { ComputeDemand, ConfidentialMode, VirtualMachineDemand } from '@keelson/shared/model'
+import { addressBitsFor } from '@keelson/shared/node-items'
 import { replicationOf } from '../../state/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
+import { assignmentsOn, iommuObstacle } from './assignments.ts'
 import { type CpuKnowledge, cpuOf, missingFeatures, modelObstacle } from './cpu-models.ts'
 import { hostRules, selectionRules } from './host-rules.ts'
 import { whyNoHypervisor } from './hypervisor.ts'
@@ -48,6 +50,16 @@ function processorRules(view: FleetView, compute: ComputeDemand, isLibvirt: bool
   ]
   if (!['', 'host-model', 'host-passthrough'].includes(cpuModel))
     found.push({ name: 'cpu-model', check: (host) => modelObstacle(cpuModel, known(host)) })
+  const neededBits = addressBitsFor(compute.memoryBytes)
+  if (neededBits !== undefined && isLibvirt)
+    found.push({
+      name: 'address-width',
+      check(host) {
+        const { physicalAddressBits: bits = neededBits } = view.facts(host)
+        if (bits >= neededBits) return null
+        return `CPU has ${bits} physical address bits, and the VM's memory needs ${neededBits}`
+      },
+    })
   if (cpuFeatures.length > 0)
     found.push({
       name: 'cpu-features',
@@ -97,6 +109,11 @@ export function movingMachineRules(
 ): Rule[] {
   const { compute } = demand
   const found = demand.volumes.flatMap((volume) => reachRule(view, volume) ?? [])
+  if (compute.devices.some(({ pciId }) => pciId !== ''))
+    found.push({
+      name: 'iommu-group',
+      check: (host) => iommuObstacle(view, host, compute, assignmentsOn(view, host, name, others)),
+    })
   if (compute.numaPolicy !== 'Any')
     found.push({
       name: 'numa',

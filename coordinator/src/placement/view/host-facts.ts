@@ -5,6 +5,7 @@ import type {
   HardwareSection,
   Node,
   NumaNode,
+  PciDevice,
   SectionName,
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
@@ -25,6 +26,9 @@ export interface HostFacts {
   readonly cpuVendor: string | undefined
   /** Features of every CPU, in the kernel's words. */
   readonly cpuFlags: ReadonlySet<string> | undefined
+  readonly physicalAddressBits: number | undefined
+  /** The members of each passthrough device's IOMMU group, by the device's address. */
+  readonly iommuGroups: ReadonlyMap<string, readonly PciDevice[]>
   readonly cells: readonly NumaCell[]
   /** Names of bridges and links. */
   readonly links: ReadonlySet<string>
@@ -68,6 +72,8 @@ export function readHostFacts(state: StateView, name: string): HostFacts {
     architecture: labels['kubernetes.io/arch'] ?? architecture,
     cpuVendor: cpu?.packages[0]?.vendor,
     cpuFlags: cpu && flagsOf(cpu),
+    physicalAddressBits: cpu?.physicalAddressBits,
+    iommuGroups: iommuGroupsOf(facts(state, name, 'pci')?.devices ?? NO_DEVICES),
     cells: cellsOf(facts(state, name, 'numa') ?? NO_CELLS),
     links: linksOf(facts(state, name, 'nics') ?? NO_LINKS),
     kvm: os?.kvmDevice === true || node?.status.capabilities.includes('kvm') === true,
@@ -80,6 +86,7 @@ export function readHostFacts(state: StateView, name: string): HostFacts {
 }
 
 const NO_CELLS: FactsBySection['numa'] = { nodes: [] }
+const NO_DEVICES: readonly PciDevice[] = []
 const NO_LINKS: FactsBySection['nics'] = { links: [] }
 
 /** Sections stay as they are for months, so what is read out of one is kept with it. */
@@ -97,6 +104,12 @@ export function kept<K extends object, V>(read: (facts: K) => V): (facts: K) => 
 
 const flagsOf = kept((cpu: FactsBySection['cpu']): ReadonlySet<string> => new Set(cpu.flags))
 const cellsOf = kept((numa: FactsBySection['numa']): readonly NumaCell[] => numa.nodes.map(cellOf))
+const iommuGroupsOf = kept((devices: readonly PciDevice[]): HostFacts['iommuGroups'] => {
+  const keyOf = ({ address, iommuGroup }: PciDevice): number | string => iommuGroup ?? address
+  const groups = Map.groupBy(devices, keyOf)
+  const offered = devices.filter(({ driver }) => driver === PASSTHROUGH_DRIVER)
+  return new Map(offered.map((device) => [device.address, groups.get(keyOf(device))!]))
+})
 const linksOf = kept(
   (nics: FactsBySection['nics']): ReadonlySet<string> =>
     new Set(nics.links.map((link) => link.name)),
