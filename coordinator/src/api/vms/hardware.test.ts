@@ -4,6 +4,7 @@ import type { HardwareSection, Hello, NodeHypervisor, VirtualMachine } from '@ke
 import { type ItemSpec, type ItemStatus, VM_TUNING } from '@keelson/shared/node-items'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { vmSpec } from '../../kinds/vm/desired-item.ts'
+import { liveTarget } from '../../kinds/vm/live.ts'
 import { faithfulReport, replicatingHello } from '../../testing/index.ts'
 import { type Cluster, startCluster } from '../tenancy/fixture.ts'
 
@@ -34,6 +35,11 @@ const withDisk = (spec: object): object => ({
   disks: [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 24, ...spec } } }],
 })
 
+async function expectRefusal(reason: string, compute: object = {}): Promise<void> {
+  const refusal = await create('web', compute).catch((error) => error)
+  expect(inspect(refusal, { depth: 6 })).toContain(reason)
+}
+
 async function sendHello(node: string, change: Partial<Hello>): Promise<void> {
   const { admission, pipeline } = cluster.term
   const hello = { ...replicatingHello(node, 0), cpuCount: 12, memoryBytes: 16 * GIB, ...change }
@@ -50,7 +56,7 @@ function reportHypervisor(node: string, change: Partial<NodeHypervisor>): Promis
 }
 
 /** Two NUMA nodes and two GPUs. Only n0 has a Broadwell CPU. */
-async function reportInventory(node: string): Promise<void> {
+async function reportInventory(node: string, change: object = {}): Promise<void> {
   const flags = node === 'n0' ? [...HASWELL, 'adx', 'rdseed', 'sev'] : HASWELL
   const gpu = { vendorId: '0x10de', deviceId: '0x1eb8', driver: 'vfio-pci' }
   const sections = Object.entries({
@@ -59,15 +65,27 @@ async function reportInventory(node: string): Promise<void> {
       nodes: ['0-5', '6-11'].map((cpus, id) => ({ id, cpus, memoryBytes: 8 * GIB, hugePages: [] })),
     },
     pci: { devices: ['0000:3b:00.0', '0000:3c:00.0'].map((address) => ({ ...gpu, address })) },
+    ...change,
   }).map(([name, facts]) => {
-    const meta = { name, sha256: '1', collectedAt: 0, collectMs: 1, status: 'OK', gaps: [] }
+    const meta = {
+      name,
+      sha256: JSON.stringify(facts),
+      collectedAt: 0,
+      collectMs: 1,
+      status: 'OK',
+      gaps: [],
+    }
     return { name, meta, facts } as unknown as HardwareSection
   })
   const { admission, pipeline } = cluster.term
   await pipeline.submit(admission.plain('RecordInventory', `node/${node}`, { node, sections }))
 }
 
-async function reportRunning(name: string, more: ItemStatus<'machine'>): Promise<void> {
+async function reportRunning(
+  name: string,
+  more: ItemStatus<'machine'>,
+  message = '',
+): Promise<void> {
   const { admission, pipeline } = cluster.term
   const { node } = vm(name).status
   await pipeline.submit(
@@ -75,7 +93,7 @@ async function reportRunning(name: string, more: ItemStatus<'machine'>): Promise
   )
   const status = { state: 'Running', startedAt: 1, layout: item(name).layout, ...more }
   const items = [
-    { kind: 'machine', uid: vm(name).meta.uid, phase: 'Ready' as const, message: '', status },
+    { kind: 'machine', uid: vm(name).meta.uid, phase: 'Ready' as const, message, status },
   ]
   const observed = { ...faithfulReport(cluster.state, node), items }
   await pipeline.submit(admission.plain('RecordObserved', `node/${node}`, { node, observed }))
@@ -240,9 +258,6 @@ it.each([
 })
 
 describe('a node with /dev/kvm', () => {
-  const expectRefusal = async (reason: string): Promise<void> =>
-    expect(inspect(await create('web').catch((error) => error), { depth: 6 })).toContain(reason)
-
   it.each(['', 'qemu'])(
     'gets only KubeVirt VMs if its accelerator is "%s"',
     async (accelerator) => {
@@ -275,4 +290,76 @@ it('takes CPU models from libvirt, whatever the kernel flags suggest', async () 
   expect([item('web').cpuModel, item('old').cpuModel]).toEqual(['Westmere', 'qemu64'])
   for (const cpuModel of ['Haswell', 'Haswell-v99'])
     await expect(create('new', { cpuModel })).rejects.toThrow('place')
+})
+
+describe("a running guest's CPU", () => {
+  const migrate = (toNode: string, more: object = {}): Promise<object> =>
+    cluster.ask('MoveVirtualMachine', { name: 'web', toNode, ...more })
+
+  beforeEach(async () => {
+    await reportHypervisor('n0', { cpuFeatures: ['aes', 'avx', 'smep'] })
+    await reportHypervisor('n1', { cpuFeatures: ['aes', 'avx'] })
+    await reportHypervisor('n2', { cpuFeatures: ['aes', 'smep'] })
+    await create('web')
+    await update('web', {}, {})
+    await reportRunning('web', { cpuFeatures: ['aes', 'smep', 'topoext'] })
+  })
+
+  it('needs a restart for a node that lacks one of its features', async () => {
+    await expect(migrate('n1', { dryRun: true })).rejects.toThrow('its CPU lacks smep, which')
+    await migrate('n1', { allowRestart: true })
+    expect(vm('web').status.targetNode).toBe('n1')
+    expect(liveTarget(cluster.state, vm('web'))).toBeUndefined()
+  })
+
+  it('is not offered again to a libvirt that refused it, until the guest restarts', async () => {
+    const { operation } = (await migrate('n2')) as { operation: string }
+    expect(liveTarget(cluster.state, vm('web'))).toBe('n2')
+    const error = "operation failed: guest CPU doesn't match specification: extra features: ht"
+    await reportRunning('web', { gaveUp: operation }, error)
+    await expect(migrate('n2')).rejects.toThrow('extra features: ht')
+    await reportRunning('web', { startedAt: 2, cpuFeatures: ['aes'] })
+    await migrate('n2')
+    expect(liveTarget(cluster.state, vm('web'))).toBe('n2')
+  })
+})
+
+describe('an IOMMU group', () => {
+  const gpus = (count: number): object => ({ devices: [{ pciId: '10de:1eb8', count }] })
+
+  function reportGroups(groups: readonly number[], lastDriver = 'vfio-pci'): Promise<void> {
+    const devices = groups.map((iommuGroup, index) => ({
+      address: `0000:0${index}:00.0`,
+      vendorId: '0x10de',
+      deviceId: '0x1eb8',
+      driver: index === groups.length - 1 ? lastDriver : 'vfio-pci',
+      iommuGroup,
+    }))
+    return reportInventory('n0', { pci: { devices } })
+  }
+
+  it('goes to one VM, also in a batch', async () => {
+    await reportGroups([7, 7, 8])
+    const requests = ['a', 'b'].map((name) => ({ name, spec: specOf(gpus(1), ON_N0) }))
+    await cluster.ask('BatchCreateVirtualMachines', { requests })
+    expect([item('a').devices, item('b').devices]).toEqual([['0000:00:00.0'], ['0000:02:00.0']])
+    await expectRefusal('IOMMU group with 0000:00:00.0, which another VM has', gpus(1))
+  })
+
+  it('is used up before a VM takes another', async () => {
+    await reportGroups([7, 8, 7])
+    await create('web', gpus(2))
+    expect(item('web').devices).toEqual(['0000:00:00.0', '0000:02:00.0'])
+  })
+
+  it('goes to no VM while a driver of the node uses it', async () => {
+    await reportGroups([7, 7], 'nouveau')
+    await expectRefusal('bound to vfio-pci instead of nouveau', gpus(1))
+  })
+})
+
+it("refuses a node whose CPU cannot address the VM's memory", async () => {
+  const cpu = { flags: [], packages: [], caches: [], vulnerabilities: {}, physicalAddressBits: 41 }
+  await reportInventory('n0', { cpu })
+  await expectRefusal('CPU has 41 physical address bits', { memoryBytes: 1024 * GIB })
 })

@@ -1,10 +1,11 @@
 /** Whether a running guest can get to another host without being shut down. */
 
 import type { VirtualMachine } from '@keelson/shared/model'
-import { bridgeNamed, fleetView } from '../../placement/index.ts'
+import { bridgeNamed } from '../../placement/index.ts'
 import type { StateView, VmRecord } from '../../state/index.ts'
 import { hostItemId } from '../common/host-item.ts'
 import { isReplicated } from '../volume/attach.ts'
+import { whyCpuIncompatible } from './guest-cpu.ts'
 import { whyQemuTooOld } from './layout.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { wantsPlace } from './phase.ts'
@@ -62,12 +63,9 @@ function canMove(state: StateView, node: string): boolean {
  */
 export function whyNotTo(state: StateView, vm: VirtualMachine, to: string): string | undefined {
   if (!canMove(state, to)) return 'its agent does not support live migration'
-  const { spec, status } = vm
-  const tooOld = whyQemuTooOld(state, vm, to)
-  if (tooOld) return tooOld
-  const missing = missingFeatures(state, status.node, to)
-  if (FROM_HOST.has(spec.compute.cpuModel) && missing.length > 0)
-    return `its CPU lacks ${missing.join(', ')}, which the guest may use`
+  const { status } = vm
+  const incompatible = whyQemuTooOld(state, vm, to) ?? whyCpuIncompatible(state, vm, to)
+  if (incompatible) return incompatible
   const differs = status.interfaces.find(
     ({ network, portKey }) =>
       portKey === undefined &&
@@ -91,22 +89,6 @@ export function unfitHosts(state: StateView, machine: VirtualMachine): ReadonlyM
     if (why !== undefined) unfit.set(name, why)
   }
   return unfit
-}
-
-/** Models with which a guest sees what its first host has. */
-const FROM_HOST: ReadonlySet<string> = new Set(['', 'host-model', 'host-passthrough'])
-/** Features that programs in guests use; the others concern the kernel of the host. */
-const OF_GUESTS =
-  /^(s*sse|avx|amx|v?aes|bmi|fma|f16c|movbe|movdir|popcnt|abm|adx|sha|rd|clflushopt|clwb|clzero|gfni|v?pclmul|xsave|fsgsbase|pku|erms|invpcid|hle|rtm|umip|la57|cx16|lahf|pdpe1gb|serialize|waitpkg|wbnoinvd)/
-
-function missingFeatures(state: StateView, from: string, to: string): readonly string[] {
-  const { facts, fleet } = fleetView(state)
-  const [here, there] = [from, to].map((name) => {
-    const row = fleet.hostRow(name)
-    return row < 0 ? undefined : facts(row).cpuFlags
-  })
-  if (!here || !there) return []
-  return [...here].filter((flag) => OF_GUESTS.test(flag) && !there.has(flag)).sort()
 }
 
 /** The host to which agents take a machine while it runs; undefined if it goes to none. */

@@ -8,6 +8,7 @@ import { isReplicated } from '../volume/attach.ts'
 import { releaseVolume } from '../volume/deferred-detach.ts'
 import { isRunByAgent } from './agent-engine.ts'
 import { isToRun, vmSpec } from './desired-item.ts'
+import { recordCpuRefusal, recordGuestCpu } from './guest-cpu.ts'
 import { recordLayout } from './layout.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { liveTarget } from './live.ts'
@@ -81,12 +82,15 @@ function observed(draft: Draft, assignment: HostItem, report: Report<'machine'>)
       addresses: [],
       ...since,
     })
+  const target = draft.get('virtualMachine', name)?.status.targetNode
   noteFailure(draft, assignment, report)
+  if (target) recordCpuRefusal(draft, name, target, report.message)
   // A node that comes back can report a VM that runs elsewhere by now.
   if (draft.get('virtualMachine', name)?.status.node !== node) return
   // The source's report of the finished migration has overtaken this one.
   if (state === 'Arriving') return
   recordLayout(draft, name, report.status)
+  recordGuestCpu(draft, name, report)
   const phase = state ?? (report.phase === 'Failed' ? 'Failed' : 'Starting')
   recordReport(draft, name, {
     name: LIBVIRT,
