@@ -112,8 +112,10 @@ export async function inspectVm(
   const usualMs = hasAgent || plan.phase === 'Pending' ? ASK_MS : LOOK_MS
   const soonMs = isNew ? SETTLE_MS : ADDRESSES_MS
   const waitMs = (hasAgent && addresses.size === 0) || lacksDiskSizes(situation) ? soonMs : usualMs
+  const report = withHardware(reportOf(plan, desired.spec, notes.startedAt, addresses), situation)
+  const relayReason = situation.journey?.relayReason ?? options.arrivals.relayReason(uid)
   return {
-    report: withHardware(reportOf(plan, desired.spec, notes.startedAt, addresses), situation),
+    report: { ...report, status: { ...report.status, relayReason } },
     nextAt: Math.min(plan.nextAt ?? Number.POSITIVE_INFINITY, now + waitMs),
   }
 }

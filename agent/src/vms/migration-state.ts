@@ -5,6 +5,8 @@ export interface Journey {
   /** "Lost" if neither host has its guest. */
   readonly is: 'UnderWay' | 'Arrived' | 'GivenUp' | 'Lost'
   readonly message: string
+  /** Why the agents relay the guest's memory; absent if QEMU sends it directly. */
+  readonly relayReason?: string | undefined
 }
 
 /** What a host says that is ready for a guest. */

@@ -8,7 +8,7 @@ import { createFreezer } from './fs-freeze.ts'
 import { createTending, type Tending } from './housekeeping.ts'
 import type { InspectOptions, Machine } from './inspect.ts'
 import { openLibvirt } from './libvirt/index.ts'
-import { createArrivals, createDepartures } from './migration/index.ts'
+import { createArrivals, createDepartures, openTlsDirectory } from './migration/index.ts'
 import { openPlugs } from './ports.ts'
 import { openNotebook } from './records.ts'
 import { createRights } from './run-permission.ts'
@@ -26,6 +26,8 @@ export interface MachinesHost {
   readonly libvirtUri: string
   /** What libvirt keeps of machines: /var/lib/libvirt. */
   readonly libvirtDirectory: string
+  /** Root of libvirt's file system, for tests that give it a mount namespace. Default: `sysroot`. */
+  readonly libvirtRoot?: string
   /** Socket of the database of Open vSwitch. */
   readonly switchSocket: string
   /** Where the devices of volumes are. */
@@ -64,6 +66,7 @@ export function createVmServices(
     notebook: openNotebook(host.notesDirectory),
     plugs: openPlugs(runner, host.switchSocket),
     firmware: openFirmware(host),
+    tlsDirectory: openTlsDirectory(host.libvirtRoot ?? sysroot),
     rights: createRights(machines, cluster, clock),
     onNews: wake,
     run: exclusive,

@@ -19,7 +19,9 @@ import { findKernelBridges, type Plugs } from '../ports.ts'
 import { type Notebook, readBootId } from '../records.ts'
 import { type MachineSpec, volumesOf } from '../spec.ts'
 import { readSizes } from '../volumes.ts'
-import { createGate } from './rpc-filter.ts'
+import { type DirectOffer, type Reservation, reserveDirect } from './direct-target.ts'
+import { createGate, watchPrepare } from './rpc-filter.ts'
+import type { TlsDirectory } from './tls-directory.ts'
 
 /** What arrivals need. */
 export interface ArrivalsOptions {
@@ -27,6 +29,7 @@ export interface ArrivalsOptions {
   readonly libvirtUri: string
   readonly notebook: Notebook
   readonly plugs: Plugs
+  readonly tlsDirectory: TlsDirectory
   readonly clock: Clock
   readonly deviceDirectory: string
   readonly consoleDirectory: string
@@ -53,6 +56,8 @@ export interface Arrivals {
   isComing(uid: string): boolean
   /** Whether it is copied at this moment; the end of that is news. */
   isCopied(uid: string): boolean
+  /** Set if the source's agent is too old to migrate directly, or to report that. */
+  relayReason(uid: string): string | undefined
   stop(): Promise<void>
 }
 
@@ -62,6 +67,8 @@ interface Guest extends Expected {
   ways: number
   /** When the last of them ended, in epoch milliseconds. */
   quietSince: number
+  reservation?: Reservation
+  relayReason?: string | undefined
 }
 
 /** The old host has so long to speak again, as after a restart of its agent. */
@@ -143,18 +150,36 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
       throw new KeelsonError('NOT_FOUND', 'the VM is not running on the target node')
   }
 
-  async function connect(guest: Guest): Promise<Passage> {
+  async function checkExpected(guest: Guest): Promise<void> {
     const { arrival } = await notebook.read(guest.uid)
     if (guest.isOver || arrival?.takenAt !== undefined)
       throw new KeelsonError('FAILED_PRECONDITION', 'the incoming migration was cancelled')
+  }
+
+  async function offerDirect(guest: Guest): Promise<DirectOffer> {
+    await checkExpected(guest)
+    await guest.reservation?.release()
+    guest.reservation = await reserveDirect(guest.order.address, options.tlsDirectory, clock)
+    return guest.reservation.offer
+  }
+
+  async function connect(guest: Guest, endpoint: string): Promise<Passage> {
+    await checkExpected(guest)
     const socket = createConnection(await socketOf(options.libvirtUri))
+    const { order, reservation } = guest
+    const release = (): void => void reservation?.release()
+    socket.on('data', watchPrepare(release)).once('close', release)
+    // Agents before 0.4.0 connect to "libvirt", later ones to "rpc".
+    const isOldSource = endpoint === 'libvirt'
+    guest.relayReason = isOldSource ? `the agent on ${order.peer.node} needs an upgrade` : undefined
+    if (isOldSource) onNews(guest.uid)
     guest.ways++
     socket.on('error', warn).once('close', () => {
       guest.ways--
       guest.quietSince = clock.now()
       onNews(guest.uid)
     })
-    return { stream: socket, look: createGate() }
+    return { stream: socket, look: createGate(reservation?.claim()) }
   }
 
   async function setDoor(next: string): Promise<void> {
@@ -173,6 +198,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
             [...guests.values()].find(({ order }) => order.peer.node === node)?.order.peer.uid,
           async answer(node, path) {
             const [guest, word] = guestOf(node, path)
+            if (word === 'direct') return offerDirect(guest)
             const words: Record<string, (guest: Guest) => Promise<object | undefined>> = {
               expect: makeReady,
               take,
@@ -184,7 +210,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
             onNews(guest.uid)
             return answer ?? {}
           },
-          connect: async (node, path) => connect(guestOf(node, path)[0]),
+          connect: async (node, path) => connect(...guestOf(node, path)),
         })
       })
       .catch((error) => {
@@ -197,11 +223,15 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
   return {
     isComing,
     isCopied: (uid) => (guests.get(uid)?.ways ?? 0) > 0,
+    relayReason: (uid) => guests.get(uid)?.relayReason,
     expect(machines) {
       const named = new Set(machines.map(({ uid }) => uid))
       for (const [uid, guest] of guests) {
         guest.isOver = !named.has(uid)
-        if (guest.isOver && !isComing(uid)) guests.delete(uid)
+        if (!guest.isOver) continue
+        guest.relayReason = undefined
+        if (guest.ways === 0) void guest.reservation?.release()
+        if (!isComing(uid)) guests.delete(uid)
       }
       for (const one of machines) {
         // Ways that are open count themselves in this very record.
@@ -212,6 +242,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
     },
     async stop() {
       signal.abort(new KeelsonError('CANCELLED', 'the agent is stopping'))
+      for (const { reservation } of guests.values()) await reservation?.release()
       guests.clear()
       await setDoor('')
       await door

@@ -2,3 +2,4 @@
 export { type Arrivals, createArrivals, type Expected } from './incoming.ts'
 export { createDepartures, type Departures } from './outgoing.ts'
 export { planMove } from './plan.ts'
+export { openTlsDirectory } from './tls-directory.ts'

@@ -1,14 +1,16 @@
 /** Guests that change hosts while they run, and what is killed meanwhile: real libvirt and QEMU. */
 
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { DesiredItem } from '@keelson/shared/model'
 import { decodeItem } from '@keelson/shared/node-items'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { createMigrationCredentials, MIGRATION_SERVER_NAME } from '@keelson/shared/pki'
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { seedPath } from '../cloud-init/index.ts'
 import type { MachineSpec } from '../spec.ts'
 import { createTwoHosts, type MovingHost, type TwoHosts } from '../testing/index.ts'
+import { openTlsDirectory } from './tls-directory.ts'
 
 /** Agents find QEMU by this UID in /proc, which also lists the guests of other test files. */
 const uid = crypto.randomUUID()
@@ -46,71 +48,102 @@ const present = (change: object = {}): DesiredItem => ({
 })
 const absent: DesiredItem = { kind: 'machine', uid, intent: 'Absent', spec: {} }
 
+let two: TwoHosts
+let moves = 0
+const directory = mkdtempSync(join(tmpdir(), 'keelson-moves-'))
+const stateOf = (host: MovingHost) =>
+  decodeItem('machine', 'status', host.told()?.status ?? {}).state
+const goesOn = (after = two.counted()) =>
+  // One that starts anew counts on only after its boot.
+  expect.poll(two.counted).toBeGreaterThan(after)
+
+const leaves = (to: MovingHost): object => ({
+  move: { role: 'Leaves', peer: to.place, id: String(++moves) },
+})
+const arrives = (from: MovingHost, to: MovingHost): object => ({
+  isRunning: false,
+  move: { role: 'Arrives', peer: from.place, address: to.place.address },
+})
+
+/** What a coordinator tells both hosts. */
+function send(from: MovingHost, to: MovingHost): void {
+  to.want(present(arrives(from, to)))
+  from.want(present(leaves(to)))
+}
+
+/** Where the guest is by what both say; undefined while it is on its way. */
+function whereIs(from: MovingHost, to: MovingHost): MovingHost | undefined {
+  const state = stateOf(from)
+  if (stateOf(to) === 'Running' || state === 'Stopped') return to
+  return state === 'Running' && from.told()?.message !== '' ? from : undefined
+}
+
+/** Follows a move to its end, as a coordinator does; returns the host that has the guest. */
+async function follow(from: MovingHost, to: MovingHost): Promise<MovingHost> {
+  await expect.poll(() => whereIs(from, to)).toBeDefined()
+  const on = whereIs(from, to)!
+  const off = on === from ? to : from
+  on.want(present(on === from ? { move: { role: 'Waits', peer: to.place } } : {}))
+  off.want(absent)
+  await expect.poll(() => off.told()).toMatchObject({ phase: 'Absent' })
+  on.want(present())
+  const running = { phase: 'Ready', status: { state: 'Running' } }
+  await expect.poll(() => on.told()).toMatchObject(running)
+  expect([on.state(), off.state()]).toEqual([expect.stringMatching(/^running/), ''])
+  // Its network card is plugged in where it is, and nowhere else.
+  const ports = [on, off].map(({ vswitch }) => vswitch.vsctl('list-ports', 'br0').trim())
+  expect(ports).toEqual(['vm020000000001', ''])
+  const link = () => on.vswitch.vsctl('get', 'Interface', 'vm020000000001', 'link_state').trim()
+  await expect.poll(link).toBe('up')
+  await goesOn()
+  expect(two.setbacks).toEqual([])
+  return on
+}
+
+function limitSpeed(from: MovingHost, mibPerSecond: number): void {
+  from.libvirt.virsh('migrate-setspeed', uid, String(mibPerSecond))
+}
+
+/** Sends the guest, and returns what it does while a part of it has been copied. */
+async function stateOnTheWay(from: MovingHost, to: MovingHost): Promise<string> {
+  await sendSlowly(from, to)
+  const state = from.state()
+  limitSpeed(from, 10_000)
+  return state
+}
+
+beforeAll(async () => {
+  two = await createTwoHosts(directory, uid)
+})
+afterAll(() => two.stop())
+
+const rootOf = (host: MovingHost): string => `/proc/${host.libvirt.pid}/root`
+const certificatesOf = (host: MovingHost): string[] =>
+  readdirSync(join(rootOf(host), 'etc/pki/qemu'))
+const relayReasonOf = (host: MovingHost, vm = uid): string | undefined =>
+  decodeItem('machine', 'status', host.told(vm)?.status ?? {}).relayReason
+
+/** The node that runs the guest, and the other. */
+function sourceAndTarget(): readonly [MovingHost, MovingHost] {
+  const [n1, n2] = two.hosts
+  return n1.state().startsWith('running') ? [n1, n2] : [n2, n1]
+}
+
+/** Starts a migration that is too slow to finish, and returns when memory flows. */
+async function sendSlowly(from: MovingHost, to: MovingHost): Promise<void> {
+  limitSpeed(from, 1)
+  send(from, to)
+  await expect.poll(() => from.told()?.message).toMatch(/^\d+ % of /)
+}
+
+/** Expects the migration to fail, and the source's QEMU to run on. */
+async function expectToStay(from: MovingHost, to: MovingHost, pid: string): Promise<void> {
+  expect(await follow(from, to)).toBe(from)
+  expect(from.libvirt.pidOf(uid)).toBe(pid)
+  limitSpeed(from, 10_000)
+}
+
 describe('a guest', () => {
-  let two: TwoHosts
-  let moves = 0
-  const directory = mkdtempSync(join(tmpdir(), 'keelson-moves-'))
-  const stateOf = (host: MovingHost) =>
-    decodeItem('machine', 'status', host.told()?.status ?? {}).state
-  const goesOn = (after = two.counted()) =>
-    // One that starts anew counts on only after its boot.
-    expect.poll(two.counted).toBeGreaterThan(after)
-
-  /** What a coordinator tells both hosts. */
-  function send(from: MovingHost, to: MovingHost): void {
-    const { address } = to.place
-    to.want(present({ isRunning: false, move: { role: 'Arrives', peer: from.place, address } }))
-    from.want(present({ move: { role: 'Leaves', peer: to.place, id: String(++moves) } }))
-  }
-
-  /** Where the guest is by what both say; undefined while it is on its way. */
-  function whereIs(from: MovingHost, to: MovingHost): MovingHost | undefined {
-    const state = stateOf(from)
-    if (stateOf(to) === 'Running' || state === 'Stopped') return to
-    return state === 'Running' && from.told()?.message !== '' ? from : undefined
-  }
-
-  /** Follows a move to its end, as a coordinator does; returns the host that has the guest. */
-  async function follow(from: MovingHost, to: MovingHost): Promise<MovingHost> {
-    await expect.poll(() => whereIs(from, to)).toBeDefined()
-    const on = whereIs(from, to)!
-    const off = on === from ? to : from
-    on.want(present(on === from ? { move: { role: 'Waits', peer: to.place } } : {}))
-    off.want(absent)
-    await expect.poll(() => off.told()).toMatchObject({ phase: 'Absent' })
-    on.want(present())
-    const running = { phase: 'Ready', status: { state: 'Running' } }
-    await expect.poll(() => on.told()).toMatchObject(running)
-    expect([on.state(), off.state()]).toEqual([expect.stringMatching(/^running/), ''])
-    // Its network card is plugged in where it is, and nowhere else.
-    const ports = [on, off].map(({ vswitch }) => vswitch.vsctl('list-ports', 'br0').trim())
-    expect(ports).toEqual(['vm020000000001', ''])
-    const link = () => on.vswitch.vsctl('get', 'Interface', 'vm020000000001', 'link_state').trim()
-    await expect.poll(link).toBe('up')
-    await goesOn()
-    expect(two.setbacks).toEqual([])
-    return on
-  }
-
-  function limitSpeed(from: MovingHost, mibPerSecond: number): void {
-    from.libvirt.virsh('migrate-setspeed', uid, String(mibPerSecond))
-  }
-
-  /** Sends the guest, and returns what it does while a part of it has been copied. */
-  async function stateOnTheWay(from: MovingHost, to: MovingHost): Promise<string> {
-    limitSpeed(from, 1)
-    send(from, to)
-    await expect.poll(() => from.told()?.message).toMatch(/^\d+ % of /)
-    const state = from.state()
-    limitSpeed(from, 10_000)
-    return state
-  }
-
-  beforeAll(async () => {
-    two = await createTwoHosts(directory, uid)
-  })
-  afterAll(() => two.stop())
-
   it('gets to another host while it runs', async () => {
     const [from, to] = two.hosts
     from.want(present())
@@ -195,8 +228,7 @@ describe('a guest', () => {
   const chosen = rounds > 0 ? Array(rounds).fill(faults).flat() : faults.slice(0, 1)
 
   it.each(chosen)('is on one host when %s is killed', async (_, kill) => {
-    const from = two.hosts.find((host) => host.state().startsWith('running'))!
-    const to = two.hosts.find((host) => host !== from)!
+    const [from, to] = sourceAndTarget()
     send(from, to)
     await expect.poll(() => to.state(), { interval: 20 }).not.toBe('')
     await new Promise((resolve) => setTimeout(resolve, rounds * Math.random() * 5_000))
@@ -207,5 +239,123 @@ describe('a guest', () => {
     for (const host of two.hosts) host.revive()
     const on = await follow(from, to)
     process.stderr.write(`${on === to ? 'arrived' : 'stayed'}\n`)
+  })
+})
+
+describe('a direct migration', () => {
+  beforeAll(async () => {
+    if (moves === 0) two.hosts[0].want(present())
+    for (const host of two.hosts) {
+      await host.killAgent({ isEmulatorSound: true })
+      host.revive()
+    }
+  })
+  beforeEach(() => goesOn())
+
+  it('uses several TLS connections between the QEMUs, and leaves no keys behind', async () => {
+    const [from, to] = sourceAndTarget()
+    await sendSlowly(from, to)
+    expect(relayReasonOf(from)).toBeUndefined()
+    const sockets = from.libvirt.run('ss', '-Htnp', 'dst', to.place.address)
+    expect(sockets.match(/"qemu-system/g)).toHaveLength(5)
+    const settings = from.libvirt.virsh('qemu-monitor-command', uid, 'query-migrate-parameters')
+    expect(JSON.parse(settings).return['tls-creds']).toMatch(/migrate_tls/)
+    await expect.poll(() => two.hosts.flatMap(certificatesOf)).toEqual([])
+    limitSpeed(from, 10_000)
+    expect(await follow(from, to)).toBe(to)
+  })
+
+  it("refuses a source that has another migration's certificate", async () => {
+    const [from, to] = sourceAndTarget()
+    const [{ server }, { client }] = [createMigrationCredentials(), createMigrationCredentials()]
+    // The source trusts the target, so only the target can refuse.
+    const trusting = { ...client, authorityPem: client.authorityPem + server.authorityPem }
+    for (const [host, role, credentials] of [
+      [to, 'server', server],
+      [from, 'client', trusting],
+    ] as const) {
+      const lease = openTlsDirectory(rootOf(host)).lease()
+      onTestFinished(lease.release)
+      await lease.install(role, credentials)
+    }
+    from.libvirt.define(`<domain type="qemu"><name>other</name><memory unit="MiB">32</memory>
+      <os><type>hvm</type></os></domain>`)
+    from.libvirt.virsh('start', 'other', '--paused')
+    const route = [to.libvirt.uri, `tcp://${to.place.address}`]
+    const tls = ['--tls', '--tls-destination', MIGRATION_SERVER_NAME]
+    expect(() => from.libvirt.virsh('migrate', 'other', ...route, ...tls)).toThrow()
+    expect(to.libvirt.run('cat', '/var/log/libvirt/qemu/other.log')).toMatch(/certificate/i)
+    from.libvirt.virsh('destroy', 'other')
+  })
+
+  it('runs in both directions at once', async () => {
+    const [from, to] = sourceAndTarget()
+    const other = crypto.randomUUID()
+    const small = { name: 'other', memoryBytes: 2 ** 25, disks: [], interfaces: [] }
+    const second = (change: object): DesiredItem => ({
+      ...present({ ...small, ...change }),
+      uid: other,
+    })
+    to.want(second({}))
+    await expect.poll(() => to.told(other)?.status).toMatchObject({ state: 'Running' })
+    from.want(present(leaves(to)), second(arrives(to, from)))
+    to.want(present(arrives(from, to)), second(leaves(from)))
+    await expect.poll(() => from.told()?.status).toMatchObject({ movedTo: to.place.node })
+    await expect.poll(() => to.told(other)?.status).toMatchObject({ movedTo: from.place.node })
+    expect([relayReasonOf(from), relayReasonOf(to, other)]).toEqual([undefined, undefined])
+    expect(await follow(from, to)).toBe(to)
+    from.libvirt.virsh('destroy', other)
+  })
+
+  it('falls back to the relay if a firewall drops its packets', async () => {
+    const [from, to] = sourceAndTarget()
+    const rule = ['sport', '49152-49215', 'blackhole']
+    to.libvirt.run('ip', 'rule', 'add', ...rule)
+    onTestFinished(() => void to.libvirt.run('ip', 'rule', 'delete', ...rule))
+    send(from, to)
+    await expect.poll(() => relayReasonOf(from)).toMatch(/^cannot reach TCP port 49\d+ on n\d/)
+    expect(await follow(from, to)).toBe(to)
+  })
+
+  it.each([
+    ['source', 0],
+    ['target', 1],
+  ] as const)('falls back to the relay if QEMU on the %s cannot read its key', async (_, index) => {
+    const hosts = sourceAndTarget()
+    const [from, to] = hosts
+    const { libvirt } = hosts[index]
+    libvirt.run('chmod', '700', '/etc/pki')
+    onTestFinished(() => void libvirt.run('chmod', '755', '/etc/pki'))
+    send(from, to)
+    await expect.poll(() => relayReasonOf(from)).toContain('Permission denied')
+    expect(await follow(from, to)).toBe(to)
+  })
+
+  it.each<readonly [string, (from: MovingHost, to: MovingHost) => unknown]>([
+    ["the target's QEMU", (_, to) => to.libvirt.killMachine(uid)],
+    ["the target's libvirtd", (_, to) => to.libvirt.killDaemon()],
+    ["the target's agent", (_, to) => to.killAgent()],
+    ["the source's libvirtd", (from) => from.libvirt.killDaemon()],
+  ])('leaves the guest on the source if %s is killed while memory flows', async (_, kill) => {
+    const [from, to] = sourceAndTarget()
+    const pid = from.libvirt.pidOf(uid)
+    await sendSlowly(from, to)
+    await kill(from, to)
+    for (const host of two.hosts) host.revive()
+    await expectToStay(from, to, pid)
+  })
+
+  it('ends without waiting for TCP if the target goes silent', async () => {
+    const [from, to] = sourceAndTarget()
+    const pid = from.libvirt.pidOf(uid)
+    await sendSlowly(from, to)
+    to.libvirt.run('ip', 'route', 'add', 'blackhole', from.place.address)
+    limitSpeed(from, 10_000)
+    await expect.poll(() => from.told()?.message).toMatch(/^migration to n\d failed/)
+    await goesOn()
+    to.libvirt.run('ip', 'route', 'delete', 'blackhole', from.place.address)
+    await expectToStay(from, to, pid)
+    send(from, to)
+    expect(await follow(from, to)).toBe(to)
   })
 })

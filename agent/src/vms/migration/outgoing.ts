@@ -1,36 +1,23 @@
 /**
- * Guests on their way to other hosts. libvirt copies a guest while it runs, through a connection
- * between the agents of both hosts. It does not go on over there before this host has said that
- * nothing is left of it here: a connection that breaks in the last moment would else leave two.
+ * Outgoing live migrations. libvirt's calls pass through both agents, and so does the guest's memory
+ * if QEMU cannot send it directly. The target resumes the guest only after this node confirms that
+ * its own instance is gone; otherwise a lost response could leave two running.
  */
 
-import { basename, join } from 'node:path'
+import { basename } from 'node:path'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
-import { backoffMs, type Clock, createKeyedQueue, type Rng, sleep } from '@keelson/shared/runtime'
-import { ask, connectTo, type Neighbour, type Proof } from '../../connection/peers/index.ts'
-import type { Libvirt, SeenMachine } from '../libvirt/index.ts'
+import { backoffMs, createKeyedQueue, sleep } from '@keelson/shared/runtime'
+import { ask, type Neighbour } from '../../connection/peers/index.ts'
+import type { SeenMachine } from '../libvirt/index.ts'
 import type { Journey, Readiness } from '../migration-state.ts'
-import { isProcessOf } from '../process.ts'
-import type { Notebook } from '../records.ts'
 import { isAway } from './plan.ts'
-import { openWay } from './proxy.ts'
+import { type TransferOptions, transferGuest } from './transfer.ts'
 
 /** What departures need. */
-export interface DeparturesOptions {
-  readonly libvirt: Libvirt
-  readonly notebook: Notebook
-  readonly clock: Clock
-  readonly rng: Rng
-  /** Where sockets are made. */
-  readonly directory: string
-  /** Root of the host's files; "/" but for tests. */
-  readonly sysroot: string
+export interface DeparturesOptions extends TransferOptions {
   /** The emulator of this host notes every write of a guest that is being copied. */
   readonly isEmulatorSound: boolean
-  readonly proof: () => Promise<Proof>
-  /** A volume of a machine whose writes do not reach that host at this moment, if there is one. */
-  readonly findApart: (uid: string, node: string) => Promise<string | undefined>
   /** A machine is further on its way, or back. */
   readonly onNews: (uid: string) => void
 }
@@ -61,6 +48,7 @@ interface Departure {
   readonly free: AbortController
   readonly peer: Neighbour
   journey: Journey
+  relayReason?: string
   done: Promise<void>
 }
 
@@ -71,20 +59,17 @@ const READY_MS = 600_000
 /** How long the other host may be silent to whom nothing is left but the word. */
 const WORD_MS = 120_000
 const RETRY = { initialMs: 50, maximumMs: 2_000 }
-const PROGRESS_MS = 1_000
-/** How often and how long it is looked whether the process of a guest that has left is gone. */
-const END = { everyMs: 4, mostMs: 1_000 }
 
 /** Departures of this host. */
 export function createDepartures(options: DeparturesOptions): Departures {
-  const { clock, directory, libvirt, notebook, onNews, proof, rng, sysroot } = options
+  const { clock, libvirt, notebook, onNews, proof, rng } = options
   const departures = new Map<string, Departure>()
   const queue = createKeyedQueue(AT_ONCE)
   const copied = new Set<string>()
   const end = new AbortController()
 
   function tell(uid: string, departure: Departure, journey: Journey): void {
-    departure.journey = journey
+    departure.journey = { ...journey, relayReason: departure.relayReason }
     if (departures.get(uid) === departure) onNews(uid)
   }
 
@@ -123,81 +108,22 @@ export function createDepartures(options: DeparturesOptions): Departures {
   }
 
   async function copy(uid: string, departure: Departure, isLive: boolean): Promise<void> {
-    const { peer, recall } = departure
-    const path = join(directory, `${uid}.way`)
-    const { pid } = await notebook.read(uid)
-    const isKnown = pid !== undefined && (await isProcessOf(uid, pid, sysroot))
-    let handing: Promise<void> | undefined
-    const connect = async () =>
-      connectTo(peer, `/machines/${uid}/libvirt`, {
-        proof: await proof(),
-        clock,
-        signal: end.signal,
-      })
-    const way = await openWay(path, connect, () => {
-      // Whatever fails here is done once more when libvirt has answered.
-      if (isKnown) handing ??= handOver(uid, pid, peer).catch(() => undefined)
-    })
-    const watch = watchProgress(uid, departure)
-    // Only libvirt can end it in such a way that the guest goes on here.
-    const giveUp = () => void libvirt.abortMove(uid).catch(() => undefined)
-    recall.signal.addEventListener('abort', giveUp)
-    try {
-      await checkTogether(uid, peer)
-      recall.signal.throwIfAborted()
-      copied.add(uid)
-      await libvirt.move(uid, path, ['--tunnelled'], isLive, end.signal)
-    } finally {
-      copied.delete(uid)
-      recall.signal.removeEventListener('abort', giveUp)
-      watch.stop()
-      way.close()
-      await handing
+    const { peer, recall: cancel } = departure
+    const onProgress = (doneBytes: number, totalBytes: number): void => {
+      const percent = Math.floor((100 * doneBytes) / Math.max(1, totalBytes))
+      const message = `${percent} % of ${formatSize(totalBytes)} are on ${peer.node}`
+      tell(uid, departure, { is: 'UnderWay', message })
     }
-  }
-
-  /**
-   * The guest is whole over there, and stands still. libvirt notices the end of its process here
-   * only after 200 ms: the word is given as soon as the kernel shows it.
-   */
-  async function handOver(uid: string, pid: number, peer: Neighbour): Promise<void> {
-    const call = { proof: await proof(), clock, signal: end.signal }
-    await ask(peer, `/machines/${uid}/take`, call, async () => {
-      for (let waitedMs = 0; await isProcessOf(uid, pid, sysroot); waitedMs += END.everyMs) {
-        if (waitedMs >= END.mostMs)
-          throw new KeelsonError('ABORTED', "the VM's QEMU process is still running")
-        await sleep(clock, END.everyMs, end.signal)
-      }
-      const noted = notebook.write(uid, { ...(await notebook.read(uid)), hasLeft: true })
-      await Promise.all([checkTogether(uid, peer), noted])
-    })
+    const onRelay = (reason: string): void => {
+      departure.relayReason = reason
+      tell(uid, departure, { is: 'UnderWay', message: `migrating to ${peer.node}` })
+    }
+    const transfer = { uid, peer, isLive, cancel, signal: end.signal, onProgress, onRelay }
+    copied.add(uid)
+    await transferGuest(transfer, options).finally(() => copied.delete(uid))
   }
 
   const hasLeft = async (uid: string) => isAway(await look(uid), await notebook.read(uid))
-
-  function watchProgress(uid: string, departure: Departure) {
-    const ended = new AbortController()
-    const follow = async () => {
-      for (;;) {
-        await sleep(clock, PROGRESS_MS, ended.signal)
-        await checkTogether(uid, departure.peer).catch((error) => departure.recall.abort(error))
-        const job = await libvirt.moveProgress(uid, ended.signal).catch(() => undefined)
-        if (!job) continue
-        const percent = Math.floor((100 * job.doneBytes) / Math.max(1, job.totalBytes))
-        const message = `${percent} % of ${formatSize(job.totalBytes)} are on ${departure.peer.node}`
-        tell(uid, departure, { is: 'UnderWay', message })
-      }
-    }
-    follow().catch(() => undefined)
-    return { stop: () => ended.abort() }
-  }
-
-  /** A guest must find on its new host all that it has written. */
-  async function checkTogether(uid: string, { node }: Neighbour): Promise<void> {
-    const volume = await options.findApart(uid, node)
-    if (volume !== undefined)
-      throw new KeelsonError('FAILED_PRECONDITION', `volume ${volume} is not connected to ${node}`)
-  }
 
   async function travel(uid: string, departure: Departure): Promise<void> {
     const { peer, recall } = departure

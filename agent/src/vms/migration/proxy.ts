@@ -1,4 +1,4 @@
-/** The way of a guest's memory: a socket for the libvirt of this host, which leads to another's. */
+/** A local socket that leads to the target's libvirt, for control calls and relayed memory. */
 import { once } from 'node:events'
 import { chmod, mkdir, rm } from 'node:fs/promises'
 import { createServer, type Server } from 'node:net'

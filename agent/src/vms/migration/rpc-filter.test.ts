@@ -40,3 +40,9 @@ it.each([
   hearFinish(() => heard++)(reply)
   expect(heard).toBe(times)
 })
+
+it('lets QEMU open a port only for a migration that has reserved one', () => {
+  const prepare = message(LIBVIRT, 303)
+  expect(() => createGate()(prepare)).toThrow('is not part of a migration')
+  expect(() => createGate(true)(prepare)).not.toThrow()
+})

@@ -11,6 +11,8 @@ const LIBVIRT = 0x20008086
 const KEEPALIVE = 0x6b656570
 
 /** Numbers of libvirt's protocol, which never change. */
+const PREPARE_DIRECT = 303
+const PREPARE_TUNNEL = 304
 const FINISH = 306
 const CALLS: ReadonlySet<number> = new Set([
   // Opening a connection, what the other side can do, and closing it.
@@ -21,7 +23,7 @@ const CALLS: ReadonlySet<number> = new Set([
   360,
   361,
   // A machine comes, with its memory as a stream of this call, and has come.
-  304,
+  PREPARE_TUNNEL,
   FINISH,
 ])
 const REPLY = 1
@@ -33,9 +35,13 @@ interface Head {
   readonly isSuccess: boolean
 }
 
-/** Raises PERMISSION_DENIED at the first call that brings no machine, before it is whole. */
-export function createGate(): Look {
+/**
+ * Throws PERMISSION_DENIED at the first call that is not part of a migration, before libvirt has all
+ * of it. QEMU may open a port only with `allowsDirect`.
+ */
+export function createGate(allowsDirect = false): Look {
   return followHeads(({ procedure, program }) => {
+    if (allowsDirect && program === LIBVIRT && procedure === PREPARE_DIRECT) return
     if (program === KEEPALIVE || (program === LIBVIRT && CALLS.has(procedure))) return
     const call = `call ${procedure} of program ${program.toString(16)}`
     throw new KeelsonError('PERMISSION_DENIED', `libvirt ${call} is not part of a migration`)
@@ -46,6 +52,13 @@ export function createGate(): Look {
 export function hearFinish(onFinish: () => void): Look {
   return followHeads(({ isSuccess, procedure, program }) => {
     if (program === LIBVIRT && procedure === FINISH && isSuccess) onFinish()
+  })
+}
+
+/** Reports libvirt's answer to the call that starts the target's QEMU, successful or not. */
+export function watchPrepare(onAnswer: () => void): Look {
+  return followHeads(({ procedure, program }) => {
+    if (program === LIBVIRT && [PREPARE_DIRECT, PREPARE_TUNNEL].includes(procedure)) onAnswer()
   })
 }
 

@@ -40,13 +40,18 @@ export interface TestAgent {
   tell(change: Partial<Omit<Document, 'number'>>): void
   /** What it says of a machine since it has the newest document. */
   told(uid: string): ObservedItem | undefined
+  /** Undefined while it is not running. */
+  pid(): number | undefined
   kinds(): readonly string[]
   /** As `kill -9`; the next one is started with `change`. */
   killAgent(change?: Partial<MachinesHost>): Promise<void>
 }
 
-/** The agent of a host. */
-export function createTestAgent(first: Omit<MachinesHost, 'runner'>): TestAgent {
+/** The agent of a node, in the network namespace of the process `networkPid`. */
+export function createTestAgent(
+  first: Omit<MachinesHost, 'runner'>,
+  networkPid = process.pid,
+): TestAgent {
   let host = first
   let agent: ChildProcess | undefined
   let document: Document = { number: 0, items: [], isHeard: true, standings: {}, still: [] }
@@ -55,7 +60,8 @@ export function createTestAgent(first: Omit<MachinesHost, 'runner'>): TestAgent 
     const standings = { ...document.standings, ...change.standings }
     document = { ...document, ...change, standings, number: document.number + 1 }
     agent ??= fork(join(import.meta.dirname, 'agent-main.ts'), [JSON.stringify(host)], {
-      execArgv: [],
+      execPath: 'nsenter',
+      execArgv: ['--net', `--target=${networkPid}`, process.execPath],
       env: { ...process.env, PATH: toolPath() },
     }).on('message', (message) => {
       said = message as Told
@@ -67,6 +73,7 @@ export function createTestAgent(first: Omit<MachinesHost, 'runner'>): TestAgent 
     want: (...items) => tell({ items }),
     told: (uid) =>
       said?.document === document.number ? said.observed.find((one) => one.uid === uid) : undefined,
+    pid: () => agent?.pid,
     kinds: () => said?.kinds ?? [],
     async killAgent(change) {
       host = { ...host, ...change }

@@ -20,7 +20,7 @@ export interface LibvirtHost {
   run(file: string, ...args: readonly string[]): string
   /** Runs virsh; returns what it prints. */
   virsh(...args: readonly string[]): string
-  /** Puts a file among the settings of libvirt, where it also looks for certificates. */
+  /** Puts a file among the settings of libvirt. */
   write(name: string, text: string): void
   /** Has libvirt know a machine. */
   define(xml: string): void
@@ -42,17 +42,16 @@ const QEMU = `security_driver = "none"
 stdio_handler = "file"
 # The default list without /dev/kvm, which is masked here.
 cgroup_device_acl = ["/dev/null", "/dev/full", "/dev/zero", "/dev/random", "/dev/urandom", "/dev/ptmx"]
-migrate_tls_x509_cert_dir = "/etc/libvirt"
 `
 
 /**
  * Without KVM, QEMU before 9.0 misses writes of a guest that is being copied, but only in memory
- * whose size is a multiple of 256 KiB. Guests of 128 or 384 MiB get 8 KiB less than requested.
+ * whose size is a multiple of 256 KiB. Guests of 128, 384 or 1280 MiB get 8 KiB less.
  */
 const SOUND_EMULATOR = `#!/bin/bash
 args=()
 for arg; do
-  for mib in 128 384; do
+  for mib in 128 384 1280; do
     kib=$((mib * 1024 - 8))
     [ "$arg" != $mib ] || arg=\${kib}k
     arg=\${arg/size=$((mib * 1024))k/size=\${kib}k}
@@ -69,8 +68,9 @@ exec /usr/bin/qemu-system-x86_64 "\${args[@]}"
  */
 const FIRST = `
 awk '$1 ~ "^/dev/" && $2 != "/" { print $2 }' /proc/mounts | xargs -r umount -l 2>/dev/null
-mkdir -p /etc/libvirt /var/lib/libvirt /var/log/libvirt /var/cache/libvirt
+mkdir -p /etc/pki /etc/libvirt /var/lib/libvirt /var/log/libvirt /var/cache/libvirt
 mount --bind etc /etc/libvirt
+mount -t tmpfs -o mode=755 tmpfs /etc/pki
 mount -t tmpfs tmpfs /var/log && mkdir /var/log/libvirt
 [ ! -d /var/lib/swtpm-localca ] || mount -t tmpfs tmpfs /var/lib/swtpm-localca
 for name in lib log cache; do mount --bind $name /var/$name/libvirt; done

@@ -42,7 +42,8 @@ export interface MovingHost {
   want(...items: readonly DesiredItem[]): void
   readonly tell: TestAgent['tell']
   /** What the agent says of the machine since it has the newest document. */
-  told(): ObservedItem | undefined
+  told(other?: string): ObservedItem | undefined
+  readonly agentPid: TestAgent['pid']
   readonly killAgent: TestAgent['killAgent']
   /** Starts libvirt and the agent again if they have ended; it still has its document. */
   revive(): void
@@ -84,7 +85,6 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
     await createAuthority({ name: 'test', ...options }),
     options,
   )
-  const subnet = `127.${1 + (process.pid % 250)}.${(process.pid >> 8) % 250}`
 
   async function createHost(node: string, number: number): Promise<MovingHost> {
     const root = place(node)
@@ -104,26 +104,31 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
     await vswitch.start('daemon')
     vswitch.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
     const libvirt = await createLibvirtHost(join(root, 'libvirt'), vswitch.pid)
-    const agent = createTestAgent({
-      node,
-      libvirtDirectory: join(root, 'libvirt/lib'),
-      sysroot: '/',
-      libvirtUri: libvirt.uri,
-      deviceDirectory: place('devices'),
-      notesDirectory: join(root, 'notes'),
-      runDirectory: join(root, 'run'),
-      switchSocket: vswitch.socket,
-      identityDirectory: root,
-      isEmulatorSound: true,
-    })
+    const agent = createTestAgent(
+      {
+        node,
+        libvirtDirectory: join(root, 'libvirt/lib'),
+        libvirtRoot: `/proc/${libvirt.pid}/root`,
+        sysroot: '/',
+        libvirtUri: libvirt.uri,
+        deviceDirectory: place('devices'),
+        notesDirectory: join(root, 'notes'),
+        runDirectory: join(root, 'run'),
+        switchSocket: vswitch.socket,
+        identityDirectory: root,
+        isEmulatorSound: true,
+      },
+      vswitch.pid,
+    )
     return {
       libvirt,
       vswitch,
       want: agent.want,
       tell: agent.tell,
+      agentPid: agent.pid,
       killAgent: agent.killAgent,
-      place: { node, uid: `uid-${node}`, address: `${subnet}.${number}` },
-      told: () => agent.told(uid),
+      place: { node, uid: `uid-${node}`, address: `192.0.2.${number}` },
+      told: (other = uid) => agent.told(other),
       revive() {
         try {
           libvirt.virsh('version')
@@ -143,6 +148,12 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
   }
 
   const hosts = [await createHost('n1', 1), await createHost('n2', 2)] as const
+  const [left, right] = hosts.map(({ vswitch }) => `name cluster netns ${vswitch.pid}`)
+  execFileSync('ip', `link add ${left} type veth peer ${right}`.split(' '), { env })
+  for (const host of hosts) {
+    host.libvirt.run('ip', 'address', 'add', `${host.place.address}/24`, 'dev', 'cluster')
+    host.libvirt.run('ip', 'link', 'set', 'cluster', 'up')
+  }
   const [data, line] = [openSync(place('data'), 'r'), Buffer.alloc(32)]
   const counted = () => {
     readSync(data, line, { position: 0 })

@@ -1,0 +1,108 @@
+/** The source's preparation for a direct migration, in which QEMU itself sends the memory. */
+import { once } from 'node:events'
+import { createConnection, isIPv6 } from 'node:net'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import type { CommandRunner } from '@keelson/shared/exec'
+import { MIGRATION_SERVER_NAME } from '@keelson/shared/pki'
+import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
+import { ask, type Neighbour, type Proof } from '../../connection/peers/index.ts'
+import type { DirectOffer } from './direct-target.ts'
+import type { TlsDirectory } from './tls-directory.ts'
+
+/** What the source needs to set up a direct migration. */
+export interface DirectOptions {
+  readonly tlsDirectory: TlsDirectory
+  readonly runner: CommandRunner
+  readonly clock: Clock
+  readonly rng: Rng
+  readonly proof: () => Promise<Proof>
+}
+
+/** A reachable port on the target, with certificates in place on both nodes. */
+export interface DirectRoute {
+  /** The options of `virsh migrate` that select this route. */
+  readonly flags: readonly string[]
+  /** Removes the certificates, which QEMU no longer needs once it has connected. */
+  release(): Promise<void>
+  /**
+   * Resets QEMU's connections. Cancelling does not interrupt its multifd threads, so a silent target
+   * would block the migration, and a guest paused for the switchover, until TCP gives up.
+   */
+  disconnect(): Promise<void>
+}
+
+/** Each multifd connection has a thread that encrypts or decrypts, on both nodes. */
+const CONNECTIONS = 4
+/** Allows for two lost SYN packets. */
+const PROBE_TIMEOUT_MS = 5_000
+const LEASE_TIMEOUT_MS = 120_000
+const RETRY = { initialMs: 50, maximumMs: 500 }
+
+/** Negotiates a route with the target. The error says why there is none. */
+export async function openDirectRoute(
+  uid: string,
+  peer: Neighbour,
+  options: DirectOptions,
+  signal: AbortSignal,
+): Promise<DirectRoute> {
+  const { clock, rng } = options
+  const deadline = clock.now() + LEASE_TIMEOUT_MS
+  for (let failures = 1; ; failures++)
+    try {
+      return await negotiate(uid, peer, options, signal)
+    } catch (error) {
+      if (isCode(error, 'UNIMPLEMENTED'))
+        throw new KeelsonError('UNIMPLEMENTED', `the agent on ${peer.node} needs an upgrade`)
+      if (!isCode(error, 'ABORTED') || clock.now() >= deadline) throw error
+      await sleep(clock, backoffMs(failures, RETRY, rng), signal)
+    }
+}
+
+/** Takes both nodes' leases or neither, so migrations in opposite directions cannot deadlock. */
+async function negotiate(
+  uid: string,
+  peer: Neighbour,
+  { clock, proof, runner, tlsDirectory }: DirectOptions,
+  signal: AbortSignal,
+): Promise<DirectRoute> {
+  const lease = tlsDirectory.lease()
+  try {
+    const call = { proof: await proof(), clock, signal }
+    const { credentials, port } = (await ask(peer, `/machines/${uid}/direct`, call)) as DirectOffer
+    await probe(peer, port, signal)
+    await lease.install('client', credentials)
+    const endpoint = `${isIPv6(peer.address) ? `[${peer.address}]` : peer.address}:${port}`
+    return {
+      flags: [
+        ['--tls', '--tls-destination', MIGRATION_SERVER_NAME],
+        ['--parallel', '--parallel-connections', String(CONNECTIONS)],
+        ['--migrateuri', `tcp://${endpoint}`, '--listen-address', peer.address],
+      ].flat(),
+      release: lease.release,
+      async disconnect() {
+        const args = ['--kill', '--tcp', '--numeric', 'dst', endpoint]
+        await runner.run({ file: 'ss', args, timeoutMs: 10_000 })
+      },
+    }
+  } catch (error) {
+    await lease.release()
+    throw error
+  }
+}
+
+/** Behind a firewall that drops packets, QEMU would try to connect for two minutes. */
+async function probe(
+  { address, node }: Neighbour,
+  port: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const socket = createConnection({ host: address, port, timeout: PROBE_TIMEOUT_MS })
+  socket.once('timeout', () => socket.destroy(new Error('connection timed out')))
+  try {
+    await once(socket, 'connect', { signal })
+  } catch (cause) {
+    throw new KeelsonError('UNAVAILABLE', `cannot reach TCP port ${port} on ${node}`, { cause })
+  } finally {
+    socket.destroy()
+  }
+}
