@@ -28,6 +28,7 @@ export {
   reachingHosts,
   SHARED,
   SWITCH_LABEL,
+  sharedVolumeCheck,
   standingMachineRules,
   type Thing,
   whyMtuTooLarge,

@@ -10,6 +10,7 @@ const RULES: Readonly<Record<string, string>> = {
   'capacity-known': 'Capacity is known',
   hypervisor: 'Runs VMs',
   architecture: 'Same architecture',
+  'shared-volume': 'With the VMs that share its volumes',
   'volume-reach': 'Reaches the volumes',
   group: 'Group limit per failure domain',
   memory: 'Enough memory',

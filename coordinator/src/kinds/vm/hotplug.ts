@@ -1,6 +1,6 @@
 /** A VM keeps its node when it gets another interface or disk, so the node has to reach them. */
 import type { VirtualMachine } from '@keelson/shared/model'
-import { whyUnreachable } from '../../placement/index.ts'
+import { sharedVolumeCheck, whyUnreachable } from '../../placement/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
 import { forbid } from '../common/refuse.ts'
 import { isReplicated } from '../volume/attach.ts'
@@ -22,6 +22,7 @@ export function checkHotplug(
     const problem = [
       ...networks.map(({ network }) => whyUnreachable(state, network, host)),
       ...volumes.map(({ volume }) => whyNotAttachable(state, volume, host)),
+      ...volumes.map(({ volume }) => sharedVolumeCheck(state, after.meta.name, volume)?.(host)),
     ].find((why) => why !== undefined)
     if (problem)
       forbid(

@@ -65,7 +65,7 @@ export function checkAttachable(
   }
 }
 
-/** FAILED_PRECONDITION if a volume that a machine on `node` writes to is attached elsewhere. */
+/** FAILED_PRECONDITION if a volume of a VM on `node` is attached elsewhere. */
 export function refuseAttachedElsewhere(
   state: StateView,
   node: string,
@@ -74,7 +74,7 @@ export function refuseAttachedElsewhere(
   for (const disk of disks) {
     const volume = state.volumes.get(volumeOf(disk))
     const other = volume?.status.attachments?.find((one) => one.node !== node)
-    if (!volume || !other || disk.readOnly) continue
+    if (!volume || !other) continue
     const { name } = volume.meta
     inUse(
       volume,

@@ -27,6 +27,7 @@ import { usesLibvirt } from './hypervisor.ts'
 import { movingMachineRules, standingMachineRules } from './machine-rules.ts'
 import { neighbourRules, type PlacedThing } from './neighbours.ts'
 import { versionsOf } from './networks.ts'
+import { failsOverToSharedVolume, sharedVolumeRule } from './shared-volumes.ts'
 import { machineIsolation, onItsHosts } from './tenant-rules.ts'
 
 /** The rules about hosts for a machine, in the order they are checked. */
@@ -55,6 +56,7 @@ export function machineRules(
     standing: standingMachineRules(view, demand, usesLibvirt(view.state, subject)),
     moving: [
       ...movingMachineRules(view, name, demand, cpuOvercommitPercent, others),
+      ...demand.volumes.flatMap((volume) => sharedVolumeRule(view, name, volume) ?? []),
       ...neighbours.rules,
       ...machineIsolation(view, newcomer, others),
     ],
@@ -117,7 +119,9 @@ export function compileMachine(
     volumes: volumes.map((volume) => volume.request),
     attached: data.attached,
     locality: data.locality,
-    standby: standbyMode(view, demand, volumes),
+    standby: failsOverToSharedVolume(view.state, name, demand.volumes)
+      ? 'None'
+      : standbyMode(view, demand, volumes),
     numa: numaRequest(compute, cpuOvercommitPercent),
     preference: preferences?.byHost,
     seed,

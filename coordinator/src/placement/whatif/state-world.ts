@@ -4,7 +4,7 @@ import { policyId, poolId, type StateView } from '../../state/index.ts'
 import { machineReport, volumeReport } from '../explain/index.ts'
 import type { MachineRules, PlacedRules, VolumeRoom, VolumeVotes } from '../guarantee/index.ts'
 import { newestPolicy } from '../policy/index.ts'
-import { compileMachine, compileVolume } from '../rules/index.ts'
+import { compileMachine, compileVolume, vmsSharing } from '../rules/index.ts'
 import { createFleetView, demandOfMachine, demandOfVolume, type FleetView } from '../view/index.ts'
 import { type Overlay, overlayState } from './overlay.ts'
 import { newHosts } from './profiles.ts'
@@ -88,7 +88,10 @@ function machineRules(view: FleetView, record: VirtualMachine, share: MaskShare)
   const volumes = status.disks.map(({ volume }) => volume)
   const lone = volumes.some(isLone)
   // What has one replica is only where its data is: that is a matter of locality, not of the mask.
-  const reached = volumes.filter((volume) => !isLone(volume))
+  // VMs that share a volume fail over together, so they do not hold each other in place.
+  const reached = volumes.filter(
+    (volume) => !isLone(volume) && vmsSharing(state, name, volume).length === 0,
+  )
   const replicated = reached.every((volume) =>
     state.volumes.get(volume)?.status.replicas.some(({ drbdMinor }) => drbdMinor !== undefined),
   )
