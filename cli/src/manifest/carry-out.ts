@@ -1,11 +1,13 @@
 /** Applies plans: checks them together, sends their calls in order and waits for the nodes. */
+import { SettingServiceService } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Session } from '../verb/index.ts'
 import { differenceText } from './compare.ts'
-import { type Plan, problemOfChange } from './plan.ts'
+import { type Plan, type PlanSummary, problemOfChange } from './plan.ts'
 import { preflight } from './preflight.ts'
 import { inFile } from './read.ts'
 import { send } from './send.ts'
+import type { SettingTexts } from './settings.ts'
 import { awaitsData, type Step, stepsFor } from './steps.ts'
 
 /** How plans are carried out. */
@@ -13,21 +15,27 @@ export interface CarryOutOptions {
   readonly dryRun: boolean
   /** Whether hosts are waited for. */
   readonly wait: boolean
+  /** Cluster settings to change first, because new resources may depend on them. */
+  readonly settings?: SettingTexts | undefined
 }
 
 /** Applies plans that are in dependency order. Nothing is changed if the check refuses one. */
 export async function carryOut(
   session: Session,
   plans: readonly Plan[],
-  { dryRun, wait }: CarryOutOptions,
+  { dryRun, settings, wait }: CarryOutOptions,
 ): Promise<void> {
   const [problem] = plans.flatMap(({ problems }) => problems)
   if (problem) throw problem
   warnOfGaps(session, plans)
   const planned = stepsFor(plans)
-  if (planned.length === 0) return
-  if (planned.length === 1 && !dryRun) return run(session, planned, wait)
-  const { steps, unchecked } = await preflight(session, planned)
+  if (!settings && planned.length === 0) return
+  if (!settings && planned.length === 1 && !dryRun) return run(session, planned, wait)
+  const { steps, unchecked } = await preflight(session, planned, settings)
+  if (settings) {
+    const client = await session.client()
+    await client.call(SettingServiceService.updateSettings, { values: settings, dryRun })
+  }
   if (!dryRun) return run(session, steps, wait)
   for (const subject of new Set(unchecked.map(({ plan }) => plan.subject)))
     session.progress.warn(`${subject} cannot be checked until the changes before it are applied`)
@@ -82,7 +90,7 @@ async function run(session: Session, steps: readonly Step[], wait: boolean): Pro
 
 /** "volume/data changed: spec.sizeBytes 10GiB → 20GiB". */
 export function outcomeOf(
-  { action, differences, madeWith, subject }: Plan,
+  { action, differences, madeWith, subject }: PlanSummary,
   dryRun: boolean,
 ): string {
   if (madeWith) return `${subject} is created with ${madeWith}`

@@ -34,6 +34,9 @@ export interface Plan {
   readonly companions: ReadonlyMap<string, Values>
 }
 
+/** The part of a plan that `apply` and `diff` print. */
+export type PlanSummary = Pick<Plan, 'action' | 'differences' | 'madeWith' | 'subject'>
+
 /** A resource in proto3 JSON. */
 interface Standing {
   readonly meta?: {

@@ -4,6 +4,7 @@ import { CODES, type Code, isCode, KeelsonError, type Reason } from '@keelson/sh
 import type { Session } from '../verb/index.ts'
 import { inFile } from './read.ts'
 import { send } from './send.ts'
+import type { SettingTexts } from './settings.ts'
 import { awaitsData, dependsOn, type Step } from './steps.ts'
 
 /** Steps in an order that the coordinator accepts. */
@@ -25,15 +26,19 @@ const MAX_JSON_BYTES = 2 * 1024 ** 2
 
 /**
  * Raises the first refusal. A refused step is first tried again after the others, because one of
- * them may release the address, volume or quota that it needs.
+ * them may release the address, volume or quota that it needs. The steps see the new `settings`.
  */
-export async function preflight(session: Session, planned: readonly Step[]): Promise<Preflight> {
+export async function preflight(
+  session: Session,
+  planned: readonly Step[],
+  settings?: SettingTexts,
+): Promise<Preflight> {
   let steps = planned
   let refusedBefore = Infinity
   for (;;) {
     const unchecked: Step[] = []
     const refused = new Map<Step, KeelsonError>()
-    for (const refusal of await check(session, steps)) {
+    for (const refusal of await check(session, steps, settings)) {
       const step = steps[refusal.index]!
       if (isInconclusive(refusal, steps, unchecked)) unchecked.push(step)
       else refused.set(step, inFile(step.plan.manifest.shown, refusal.error, step.plan.subject))
@@ -69,18 +74,29 @@ function isUnresolved({ code, reason }: KeelsonError): boolean {
   return code === 'NOT_FOUND' || reason === 'ambiguous'
 }
 
-async function check(session: Session, steps: readonly Step[]): Promise<Refusal[]> {
+async function check(
+  session: Session,
+  steps: readonly Step[],
+  settings?: SettingTexts,
+): Promise<Refusal[]> {
   const calls = steps.map(({ effect, method, request }) => ({
     method: method.path.split('/').at(-1)!,
     // UpdateVirtualMachine requires a version; CheckChanges does not compare it.
     request: effect === 'replace' ? { ...request, expectedResourceVersion: 1 } : request,
   }))
+  if (settings) calls.unshift({ method: 'UpdateSettings', request: { values: settings } })
   if (calls.length > MAX_CALLS || Buffer.byteLength(JSON.stringify(calls)) > MAX_JSON_BYTES)
     return checkSeparately(session, steps)
   const client = await session.client()
   try {
     const { refusals } = await client.call(ResourceServiceService.checkChanges, { calls })
-    return refusals.map((refusal) => ({ ...refusal, error: errorOf(refusal) }))
+    if (settings && refusals[0]?.index === 0) throw errorOf(refusals[0])
+    const offset = calls.length - steps.length
+    return refusals.map((refusal) => ({
+      ...refusal,
+      index: refusal.index - offset,
+      error: errorOf(refusal),
+    }))
   } catch (error) {
     if (isCode(error, 'UNIMPLEMENTED')) return checkSeparately(session, steps)
     throw error

@@ -7,6 +7,7 @@ import { unreadable, usageError } from '../errors/index.ts'
 import { parseTexts, readText } from '../files/index.ts'
 import type { Values } from '../resource/index.ts'
 import type { Noun } from '../verb/index.ts'
+import { isGroup } from './compare.ts'
 
 /** What a file can name. */
 export type Nameable = Pick<Noun, 'name' | 'resource'>
@@ -23,6 +24,13 @@ export interface Manifest {
   readonly labels: Readonly<Record<string, string | null>>
   /** In proto3 JSON. */
   readonly spec: Values
+}
+
+/** The unvalidated `settings` of one document. */
+export interface SettingsSection {
+  /** Its file, for messages. */
+  readonly shown: string
+  readonly content: unknown
 }
 
 /** What answers have besides resources. */
@@ -42,14 +50,23 @@ export async function readManifests(
   directory: string,
   paths: readonly string[],
   nouns: readonly Nameable[],
-): Promise<Manifest[]> {
-  const found: Manifest[] = []
+): Promise<{ manifests: Manifest[]; settings: SettingsSection[] }> {
+  const manifests: Manifest[] = []
+  const settings: SettingsSection[] = []
   for (const shown of (await Promise.all(paths.map((path) => filesOf(directory, path)))).flat()) {
     const path = shown === '-' ? '/dev/stdin' : resolve(directory, shown)
-    found.push(...(await parseManifests(await readText(path, shown), shown, nouns)))
+    const documents = await parseTexts(await readText(path, shown), shown)
+    const resources = documents.map((document) => {
+      if (!isGroup(document) || 'kind' in document) return document
+      const { settings: content, ...others } = document
+      if (content !== undefined) settings.push({ shown, content })
+      return others
+    })
+    manifests.push(...(await manifestsIn(resources, shown, nouns)))
   }
-  if (found.length === 0) throw usageError(`no resources found in ${paths.join(', ')}`)
-  return found
+  if (manifests.length + settings.length === 0)
+    throw usageError(`no resources found in ${paths.join(', ')}`)
+  return { manifests, settings }
 }
 
 async function filesOf(directory: string, path: string): Promise<string[]> {
@@ -72,7 +89,14 @@ export async function parseManifests(
   shown: string,
   nouns: readonly Nameable[],
 ): Promise<Manifest[]> {
-  const documents = await parseTexts(text, shown)
+  return manifestsIn(await parseTexts(text, shown), shown, nouns)
+}
+
+async function manifestsIn(
+  documents: readonly unknown[],
+  shown: string,
+  nouns: readonly Nameable[],
+): Promise<Manifest[]> {
   // It reads the whole contract, which other verbs need not wait for.
   const fields = await import('@keelson/shared/fields')
   // `show` prints a list when it is given several names.

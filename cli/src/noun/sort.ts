@@ -2,10 +2,9 @@
 
 import { contractOf } from '@keelson/shared/contract'
 import { KeelsonError, suggestion } from '@keelson/shared/errors'
-import { byName } from '@keelson/shared/model'
+import { byName, parseDuration } from '@keelson/shared/model'
 import { usageError } from '../errors/index.ts'
 import type { AnyResource } from '../resource/index.ts'
-import { parseDuration } from '../verb/index.ts'
 
 /**
  * The items in ascending order of `by`, such as "SIZE", "status.phase" or "{.meta.name}"; what has

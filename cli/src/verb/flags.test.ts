@@ -1,5 +1,5 @@
+import { parseDuration } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { parseDuration } from './duration.ts'
 import * as flag from './flags.ts'
 
 describe('durations', () => {

@@ -2,10 +2,9 @@
  * Flags by the type of their value. A flag's long name is its key in the verb's table, in
  * kebab-case, so that what the verb reads and what the user writes cannot drift apart.
  */
-import { checkLabels, parseSize } from '@keelson/shared/model'
+import { checkLabels, parseDuration, parseSize } from '@keelson/shared/model'
 import { usageError } from '../errors/index.ts'
 import type { Completion } from './arguments.ts'
-import { parseDuration } from './duration.ts'
 
 /** A flag; `T` is what the verb gets. */
 export interface Flag<T> {

@@ -1,7 +1,6 @@
 /** The words a command is written in: verbs, arguments, flags, and the session they run in. */
 export * from './arguments.ts'
 export * from './common-flags.ts'
-export * from './duration.ts'
 export * from './flags.ts'
 export * from './list-flags.ts'
 export * from './moment.ts'

@@ -1,6 +1,7 @@
 /** Times in the past as people write them. */
+
+import { parseDuration } from '@keelson/shared/model'
 import { usageError } from '../errors/index.ts'
-import { parseDuration } from './duration.ts'
 
 const DAY_MS = 86_400_000
 

@@ -180,6 +180,13 @@ export const PAGES: readonly Page[] = [
     needs: 'ListBundleComponents',
     icon: 'M8 1.8 13.6 5v6L8 14.2 2.4 11V5zM8 5.6v4.8M5.9 6.8l4.2 2.4M10.1 6.8 5.9 9.2',
   },
+  {
+    name: 'settings',
+    title: 'Settings',
+    view: lazy(async () => (await import('./settings.tsx')).Settings),
+    needs: 'GetSettings',
+    icon: 'M2 4h12M2 8h12M2 12h12M5 2.5v3M11 6.5v3M7 10.5v3',
+  },
 ]
 
 for (const { name, subjects = [] } of PAGES)

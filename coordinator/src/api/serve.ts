@@ -15,6 +15,7 @@ import {
   PlacementServiceService,
   ReplicationServiceService,
   ResourceServiceService,
+  SettingServiceService,
 } from '@keelson/shared/api'
 import { contractOf } from '@keelson/shared/contract'
 import type { Server } from '@keelson/shared/grpc'
@@ -40,6 +41,7 @@ import {
   oidcSettingsHandlers,
   oidcSignInHandlers,
   operationHandlers,
+  settingHandlers,
 } from './cluster/index.ts'
 import { withDurableAbsence } from './durable.ts'
 import { type Health, serveHealth } from './health.ts'
@@ -132,6 +134,7 @@ function dryRunServices(whole: ApiOptions, readings: ReturnType<typeof readingHa
   const services: Services = [
     ...resourceServices({ ...whole, current }, readings),
     [ResourceServiceService, labelHandlers(current)],
+    [SettingServiceService, settingHandlers(current)],
   ]
   return services.map(([service, handlers]) => [
     service,
@@ -168,6 +171,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   serve(DiskServiceService, diskHandlers(current, options.clock))
   serve(PlacementServiceService, placementHandlers(current, options.ask))
   serve(ReplicationServiceService, replicationHandlers(current))
+  serve(SettingServiceService, settingHandlers(current))
   const { getResourceReadings } = readings
   serve(ResourceServiceService, {
     ...labelHandlers(current),

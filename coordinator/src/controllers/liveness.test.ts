@@ -33,8 +33,21 @@ async function start(presence: LivenessParts['presence'], nowOf = (now: number) 
     expel: (node) => expelled.push(node),
   })
   await judge()
-  return { clock, expelled, judge, names: state.nodes.sortedIds() }
+  return { clock, expelled, judge, pipeline, names: state.nodes.sortedIds() }
 }
+
+it('waits for as long as the setting node.offline-after says', async () => {
+  const { clock, expelled, judge, names, pipeline } = await start(() => undefined)
+  const admission = createAdmission({ clock, rng: seededRng(2) })
+  const values = { 'node.offline-after': 20_000 }
+  await pipeline.submit(admission.plain('UpdateSettings', 'user/ada', { values }))
+  for (let second = 1; second <= 21; second++) {
+    expect(expelled).toEqual([])
+    await clock.advance(1_000)
+    await judge()
+  }
+  expect(expelled).toEqual(names)
+})
 
 it('waits for hosts while crowds of others are still being let in, and no longer', async () => {
   const heard = new Set<string>()

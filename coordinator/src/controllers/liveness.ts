@@ -1,6 +1,6 @@
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
-import type { Admission, Presence } from '../kinds/index.ts'
+import { type Admission, type Presence, SETTINGS } from '../kinds/index.ts'
 
 /** What the controller needs. */
 export interface LivenessParts {
@@ -10,7 +10,7 @@ export interface LivenessParts {
   readonly presence: (node: string) => Presence | undefined
   /** Ends the session of a host that was judged offline. */
   readonly expel: (node: string) => void
-  /** A host silent for longer is offline. */
+  /** A node silent for longer is offline, unless the setting node.offline-after was changed. */
   readonly livenessTimeoutMs: number
   /** Hosts get this long to come back after a start, or after their standby was lost. */
   readonly startGraceMs: number
@@ -28,7 +28,7 @@ const CROWD = 20
  * read: that silence was its own, so after a stall every host is listened to anew.
  */
 export function nodeJudge(options: LivenessParts): () => Promise<void> {
-  const { pipeline, admission, clock, presence, livenessTimeoutMs } = options
+  const { pipeline, admission, clock, presence } = options
   let startedAt = clock.now()
   let listeningSince = startedAt
   let lookedAt = startedAt
@@ -42,7 +42,8 @@ export function nodeJudge(options: LivenessParts): () => Promise<void> {
       listeningSince = now
     }
     lookedAt = now
-    const suspects = suspectsOf(options)
+    const livenessTimeoutMs = timeoutMsOf(options)
+    const suspects = suspectsOf({ ...options, livenessTimeoutMs })
     const unheard = suspects.filter(isAwaited).length
     if (unheardBefore - unheard >= CROWD) crowdedAt = now
     unheardBefore = unheard
@@ -72,6 +73,12 @@ export function nodeJudge(options: LivenessParts): () => Promise<void> {
     }
     lookedAt = clock.now()
   }
+}
+
+function timeoutMsOf({ livenessTimeoutMs, pipeline }: LivenessParts): number {
+  const setting = SETTINGS.nodeOfflineAfterMs
+  const valueMs = setting.read(pipeline.state)
+  return valueMs === setting.default ? livenessTimeoutMs : valueMs
 }
 
 /** A host that counts as online and is silent. */

@@ -25,6 +25,7 @@ import { replication } from './replication/index.ts'
 import { router } from './router/index.ts'
 import { schedule } from './schedule/index.ts'
 import { securityGroup } from './security-group/index.ts'
+import { setting } from './setting/index.ts'
 import { snapshot } from './snapshot/index.ts'
 import { tenant } from './tenant/index.ts'
 import { transitEncryption } from './transit-encryption/index.ts'
@@ -47,6 +48,7 @@ export const KINDS = [
   volumeExport,
   replica,
   replication,
+  setting,
   snapshot,
   withRecovery(virtualMachine),
   vmSnapshot,

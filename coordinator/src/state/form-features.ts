@@ -46,4 +46,6 @@ export const NEW_IN_FORM_18: NewFeatures = {
 }
 
 /** Features that need schema version 19. */
-export const NEW_IN_FORM_19: NewFeatures = {}
+export const NEW_IN_FORM_19: NewFeatures = {
+  cluster: ({ settings }) => settings && `cluster setting ${Object.keys(settings).join(', ')}`,
+}

@@ -38,6 +38,8 @@ export interface ClusterInfo {
   readonly transitEncryption?: 'Enabling' | 'Enabled' | 'Disabling' | 'Removing'
   /** The CPU model of new VMs that name none; absent for "host-model". */
   readonly defaultCpuModel?: string
+  /** Cluster settings that differ from their defaults and have no field of their own, by name. */
+  readonly settings?: Readonly<Record<string, boolean | number | string>>
 }
 
 /** Forms of stored records, see `record-forms.ts`. */

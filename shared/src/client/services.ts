@@ -57,6 +57,7 @@ export interface Services {
   readonly routers: Service<typeof api.RouterServiceService>
   readonly schedules: Service<typeof api.ScheduleServiceService>
   readonly securityGroups: Service<typeof api.SecurityGroupServiceService>
+  readonly settings: Service<typeof api.SettingServiceService>
   readonly snapshots: Service<typeof api.SnapshotServiceService>
   readonly storageClasses: Service<typeof api.StorageClassServiceService>
   readonly storagePools: Service<typeof api.StoragePoolServiceService>
@@ -89,6 +90,7 @@ const SERVICES: Readonly<Record<keyof Services, ServiceMethods>> = {
   routers: api.RouterServiceService,
   schedules: api.ScheduleServiceService,
   securityGroups: api.SecurityGroupServiceService,
+  settings: api.SettingServiceService,
   snapshots: api.SnapshotServiceService,
   storageClasses: api.StorageClassServiceService,
   storagePools: api.StoragePoolServiceService,

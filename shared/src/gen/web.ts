@@ -1092,6 +1092,21 @@ export const deleteRouter: Method<{ readonly name?: string; readonly dryRun?: bo
   answer: () => DeleteRouterResponseShape,
 }
 
+export const getSettings: Method<object, GetSettingsResponse> = {
+  path: '/keelson.v1.SettingService/GetSettings',
+  answer: () => GetSettingsResponseShape,
+}
+
+export const checkSettings: Method<{ readonly values?: Readonly<Record<string, string>> }, CheckSettingsResponse> = {
+  path: '/keelson.v1.SettingService/CheckSettings',
+  answer: () => CheckSettingsResponseShape,
+}
+
+export const updateSettings: Method<{ readonly values?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, UpdateSettingsResponse> = {
+  path: '/keelson.v1.SettingService/UpdateSettings',
+  answer: () => UpdateSettingsResponseShape,
+}
+
 export const createTenant: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly kubernetes?: object }, CreateTenantResponse> = {
   path: '/keelson.v1.TenantService/CreateTenant',
   answer: () => CreateTenantResponseShape,
@@ -2250,6 +2265,18 @@ export interface WatchRoutersResponse {
 
 export interface DeleteRouterResponse {
   readonly router?: model.Router
+}
+
+export interface GetSettingsResponse {
+  readonly settings: readonly model.Setting[]
+}
+
+export interface CheckSettingsResponse {
+  readonly settings: readonly model.Setting[]
+}
+
+export interface UpdateSettingsResponse {
+  readonly settings: readonly model.Setting[]
 }
 
 export interface CreateTenantResponse {
@@ -5375,6 +5402,27 @@ const WatchRoutersResponseShape: Shape = {
 
 const DeleteRouterResponseShape: Shape = {
   router: { maybe: () => RouterShape },
+}
+
+const GetSettingsResponseShape: Shape = {
+  settings: [() => SettingShape],
+}
+
+const SettingShape: Shape = {
+  name: '',
+  value: '',
+  defaultValue: '',
+  description: '',
+  accepts: '',
+  choices: [''],
+}
+
+const CheckSettingsResponseShape: Shape = {
+  settings: [() => SettingShape],
+}
+
+const UpdateSettingsResponseShape: Shape = {
+  settings: [() => SettingShape],
 }
 
 const CreateTenantResponseShape: Shape = {

@@ -8,6 +8,7 @@ import { joinToken } from './join-token/index.ts'
 import { oidc } from './oidc.ts'
 import { replication } from './replication/index.ts'
 import { restore } from './restore.ts'
+import { settings } from './settings.ts'
 import { status } from './status.ts'
 import { token } from './token/index.ts'
 import { transitEncryption } from './transit-encryption.ts'
@@ -24,6 +25,7 @@ export const cluster: VerbGroup = {
     verify,
     backup,
     restore,
+    settings,
     replication,
     transitEncryption,
     vmEngine,

@@ -4,7 +4,7 @@ import { contractOf } from '@keelson/shared/contract'
 import { isCode } from '@keelson/shared/errors'
 import { localName } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
-import { desiredPart } from '../../manifest/index.ts'
+import { desiredPart, exportSettings, type SettingTexts } from '../../manifest/index.ts'
 import { isResourceNoun, listAll } from '../../noun/index.ts'
 import { toYaml } from '../../output/index.ts'
 import { type AnyResource, subjectOf, type Values } from '../../resource/index.ts'
@@ -27,10 +27,13 @@ export const exportVerb = (nouns: readonly Noun[]): Verb =>
     name: 'export',
     summary: 'print resources as a manifest for apply',
     description:
-      'Prints names, tenants, labels and specs, including cloud-init user data. Leaves out ' +
+      'Prints names, tenants, labels and specs, including cloud-init user data, and the ' +
+      'cluster settings that differ from their defaults. Leaves out ' +
       'resources that Kubernetes manages or that are being deleted. An export is not a backup: ' +
       'it has no volume data, tokens or automatically assigned addresses.',
-    args: { kinds: optionalArguments('kinds to export, such as vm or network (default: all)') },
+    args: {
+      kinds: optionalArguments('kinds to export, such as vm, network or settings (default: all)'),
+    },
     flags: {
       selector: text('selector', 'only resources with matching labels', { short: 'l' }),
       tenant: text('name', 'only resources that this tenant owns', { complete: 'tenant' }),
@@ -50,16 +53,29 @@ export const exportVerb = (nouns: readonly Noun[]): Verb =>
       const names = [...found].flatMap(([{ kind }, items]) =>
         items.map((one) => subjectOf(kind, one)),
       )
-      const json = Object.fromEntries(
+      const resources = Object.fromEntries(
         [...found].map(([definition, items]) => [
           contractOf(definition.resource).items,
           items.map((item) => manifestOf(definition, item, names)),
         ]),
       )
+      const isFiltered = selector !== '' || tenant !== undefined
+      const settings = isFiltered ? {} : await settingsOf(session, kinds)
+      const settingNames = Object.keys(settings).map((name) => `setting/${name}`)
+      const json = settingNames.length > 0 ? { settings, ...resources } : resources
       const yaml = await toYaml(json)
-      await session.print({ json, names, human: () => yaml })
+      await session.print({ json, names: [...settingNames, ...names], human: () => yaml })
     },
   })
+
+async function settingsOf(session: Session, kinds: readonly string[]): Promise<SettingTexts> {
+  if (kinds.length > 0) return kinds.includes('settings') ? exportSettings(session) : {}
+  return exportSettings(session).catch((error: unknown) => {
+    // Tenants may not read settings, and coordinators before 0.4.0 do not serve them.
+    if (isCode(error, 'PERMISSION_DENIED') || isCode(error, 'UNIMPLEMENTED')) return {}
+    throw error
+  })
+}
 
 async function definitionsOf(
   nouns: readonly Noun[],
@@ -71,10 +87,11 @@ async function definitionsOf(
     if (isResourceNoun(content) && content.definition.manifest)
       known.set(noun.name, content.definition)
   }
-  const unknown = kinds.find((kind) => !known.has(kind))
+  const choices = [...known.keys(), 'settings']
+  const unknown = kinds.find((kind) => !choices.includes(kind))
   if (unknown !== undefined)
-    throw usageError(`cannot export "${unknown}"`, `kinds: ${[...known.keys()].join(', ')}`)
-  return kinds.length > 0 ? kinds.map((kind) => known.get(kind)!) : [...known.values()]
+    throw usageError(`cannot export "${unknown}"`, `kinds: ${choices.join(', ')}`)
+  return kinds.length > 0 ? kinds.flatMap((kind) => known.get(kind) ?? []) : [...known.values()]
 }
 
 async function exportable(

@@ -4,6 +4,7 @@
  */
 import { typeOf } from '@keelson/shared/fields'
 import type { AuditEntry } from '@keelson/shared/model'
+import { SETTINGS } from '../../kinds/index.ts'
 import type { Message } from '../tenancy/index.ts'
 
 /** The first of these that a request sets is its target. */
@@ -47,7 +48,7 @@ export function describeRequest(
   request: Message,
 ): Pick<AuditEntry, 'parameters' | 'target'> {
   const targetField = TARGET_FIELDS.find((key) => request[key] && typeof request[key] === 'string')
-  const parameters: string[] = []
+  const parameters = path.endsWith('/UpdateSettings') ? settingParameters(request) : []
   for (const key in request) {
     const text = key === targetField ? '' : valueText(path, key, request[key])
     if (text !== '') parameters.push(`${key}=${text}`)
@@ -56,6 +57,16 @@ export function describeRequest(
     target: targetField ? safeName(request[targetField] as string) : '',
     parameters: parameters.join(' ').slice(0, MAX_PARAMETERS_LENGTH),
   }
+}
+
+/** Settings hold no secrets, but an unknown name or an invalid value could be one. */
+function settingParameters({ values = {} }: Message): string[] {
+  return Object.values(SETTINGS).flatMap(({ name, type }) => {
+    const text = (values as Readonly<Record<string, string>>)[name]?.trim()
+    if (text === undefined) return []
+    const isValid = text === '' || type.parse(text) !== undefined
+    return `${name}=${isValid ? safeName(text) : '[redacted]'}`
+  })
 }
 
 /** Flags whose `false` is an instruction, not a default. */

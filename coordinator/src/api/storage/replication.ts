@@ -10,6 +10,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import {
   replicationSettings,
+  SETTINGS,
   transitEncryptionStatus,
   updateReplicationSettingsCommand,
 } from '../../kinds/index.ts'
@@ -53,7 +54,8 @@ export function replicationHandlers(
     async setTransitEncryption({ dryRun, enabled }, context) {
       const { submit, term } = changing(current, context)
       if (enabled === undefined) throw new KeelsonError('INVALID_ARGUMENT', 'enabled is required')
-      const { record } = await submit('SetTransitEncryption', { dryRun, enabled })
+      const values = { [SETTINGS.transitEncryption.name]: enabled }
+      const { record } = await submit('UpdateSettings', { dryRun, values })
       const status = transitEncryptionStatus(term.pipeline.state)
       const phase = record('cluster', 'info')?.transitEncryption ?? status.phase
       return { status: transitEncryptionCodec.write({ ...status, phase }) }

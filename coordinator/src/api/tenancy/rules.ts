@@ -208,6 +208,11 @@ export const RULES: Readonly<Record<string, Rule>> = {
   ListResyncs: 'closed',
   UpdateResync: 'closed',
 
+  // Cluster settings.
+  GetSettings: 'closed',
+  CheckSettings: 'closed',
+  UpdateSettings: 'closed',
+
   // What needs no token: a host that joins has one of its own, and the contract is public.
   Enroll: 'open',
   RenewCertificate: 'closed',

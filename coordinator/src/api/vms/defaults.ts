@@ -1,6 +1,7 @@
 /** The methods of VirtualMachineService for the defaults of new VMs. */
 import type { VirtualMachineServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { parseSetting, SETTINGS } from '../../kinds/index.ts'
 import { reader } from '../access.ts'
 import { changing } from '../changing.ts'
 import type { CurrentTerm } from '../term.ts'
@@ -13,14 +14,16 @@ export function vmDefaultsHandlers(
     async getVmDefaults(_request, context) {
       reader(context)
       const { pipeline } = current(context)
-      const cpuModel = pipeline.state.cluster.get('info')?.defaultCpuModel ?? 'host-model'
+      const cpuModel = SETTINGS.vmCpuModel.read(pipeline.state)
       await pipeline.settled()
       return { cpuModel }
     },
 
-    async setVmDefaults(request, context) {
-      await changing(current, context).submit('SetVmDefaults', request)
-      return { cpuModel: request.cpuModel }
+    async setVmDefaults({ cpuModel, dryRun }, context) {
+      const { submit } = changing(current, context)
+      const values = { [SETTINGS.vmCpuModel.name]: parseSetting(SETTINGS.vmCpuModel, cpuModel) }
+      await submit('UpdateSettings', { dryRun, values })
+      return { cpuModel }
     },
   }
 }

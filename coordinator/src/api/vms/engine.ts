@@ -1,7 +1,7 @@
 /** The methods of VirtualMachineService that concern the choice of engine. */
 import type { VirtualMachineServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { findMachine } from '../../kinds/index.ts'
+import { findMachine, parseSetting, SETTINGS } from '../../kinds/index.ts'
 import { engineOf, vmEngineStatus } from '../../state/index.ts'
 import { reader } from '../access.ts'
 import { changing } from '../changing.ts'
@@ -22,9 +22,10 @@ export function vmEngineHandlers(
       return { status: { ...status, engine } }
     },
 
-    async setVmEngine(request, context) {
+    async setVmEngine({ dryRun, setting }, context) {
       const { submit, term } = changing(current, context)
-      const { record } = await submit('SetVmEngine', request)
+      const values = { [SETTINGS.vmEngine.name]: parseSetting(SETTINGS.vmEngine, setting) }
+      const { record } = await submit('UpdateSettings', { dryRun, values })
       return { status: vmEngineStatus(term.pipeline.state, record('cluster', 'info')) }
     },
 

@@ -1,5 +1,5 @@
 import { DEFAULT_REPLICATION_SETTINGS, type ReplicationSettings } from '@keelson/shared/model'
-import { createDraft, REPLICATION_SETTINGS, type StateView } from '../../state/index.ts'
+import { createDraft, type Draft, REPLICATION_SETTINGS, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { differences } from '../common/lookup.ts'
 
@@ -16,11 +16,31 @@ export function decideUpdateReplicationSettings(
   { settings, stamp }: CommandOf<'UpdateReplicationSettings'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  const before = replicationSettings(state)
-  if (differences<Partial<ReplicationSettings>>(before, settings).length === 0)
-    return draft.decision({ name: REPLICATION_SETTINGS })
-  draft.put('settings', REPLICATION_SETTINGS, { ...before, ...settings })
-  const told = Object.entries(settings).map(([name, value]) => `${name} ${value}`)
-  draft.event('Normal', 'SettingsChanged', `settings/${REPLICATION_SETTINGS}`, told.join(', '))
+  writeFields(draft, settings)
   return draft.decision({ name: REPLICATION_SETTINGS })
+}
+
+interface StoredField<T> {
+  readonly default: T
+  read(state: StateView): T
+  write(draft: Draft, value: T): void
+}
+
+/** The default and the storage of a cluster setting that is a field of the replication record. */
+export function replicationField<K extends keyof ReplicationSettings>(
+  field: K,
+): StoredField<ReplicationSettings[K]> {
+  return {
+    default: DEFAULT_REPLICATION_SETTINGS[field],
+    read: (state) => replicationSettings(state)[field],
+    write: (draft, value) => writeFields(draft, { [field]: value }),
+  }
+}
+
+function writeFields(draft: Draft, fields: Partial<ReplicationSettings>): void {
+  const before = draft.get('settings', REPLICATION_SETTINGS) ?? DEFAULT_REPLICATION_SETTINGS
+  if (differences<Partial<ReplicationSettings>>(before, fields).length === 0) return
+  draft.put('settings', REPLICATION_SETTINGS, { ...before, ...fields })
+  const changes = Object.entries(fields).map(([name, value]) => `${name} ${value}`)
+  draft.event('Normal', 'SettingsChanged', `settings/${REPLICATION_SETTINGS}`, changes.join(', '))
 }

@@ -1,11 +1,10 @@
 /** Encryption in transit: a WireGuard mesh for DRBD and overlay traffic. */
 import { defineKind } from '../kind.ts'
 import { onNodes } from './on-nodes.ts'
-import { decideAdvanceTransitEncryption, decideSetTransitEncryption } from './rollout.ts'
+import { decideAdvanceTransitEncryption } from './rollout.ts'
 
 declare module '../common/command.ts' {
   interface Commands {
-    readonly SetTransitEncryption: { readonly enabled: boolean }
     readonly AdvanceTransitEncryption: object
   }
 }
@@ -14,7 +13,6 @@ declare module '../common/command.ts' {
 export const transitEncryption = defineKind({
   onNodes,
   decisions: {
-    SetTransitEncryption: decideSetTransitEncryption,
     AdvanceTransitEncryption: decideAdvanceTransitEncryption,
   },
 })

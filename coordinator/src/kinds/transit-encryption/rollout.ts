@@ -12,23 +12,21 @@ import { type Member, membersOf, meshOf, phaseOf, type TunnelRecord } from './me
 /** Each takes two writes. */
 const NODES_PER_TRANSACTION = 50
 
-/** Starts or reverses a rollout. */
-export function decideSetTransitEncryption(
-  state: StateView,
-  { enabled, stamp }: CommandOf<'SetTransitEncryption'>,
-): Decision {
-  const draft = createDraft(state, stamp)
+/** Whether encryption is enabled or being enabled. */
+export function isTransitEncryptionOn(state: StateView): boolean {
   const phase = phaseOf(state)
-  if (enabled && phase === 'Removing')
+  return phase === 'Enabling' || phase === 'Enabled'
+}
+
+/** Starts or reverses a rollout. */
+export function setTransitEncryption(draft: Draft, enabled: boolean): void {
+  if (enabled && phaseOf(draft.state) === 'Removing')
     forbid(
       'the nodes are still removing their WireGuard interfaces',
       'try again when keelson cluster transit-encryption show reports Disabled',
     )
-  if (enabled !== (phase === 'Enabling' || phase === 'Enabled')) {
-    if (enabled) checkCanEnable(state)
-    setPhase(draft, enabled ? 'Enabling' : 'Disabling')
-  }
-  return draft.decision({ name: '' })
+  if (enabled) checkCanEnable(draft.state)
+  setPhase(draft, enabled ? 'Enabling' : 'Disabling')
 }
 
 /** Takes the next step, if one is due. */
@@ -99,7 +97,7 @@ const EVENTS: Readonly<Record<TransitEncryptionPhase, string>> = {
 }
 
 function setPhase(draft: Draft, phase: TransitEncryptionPhase): void {
-  const { transitEncryption: _, ...info } = draft.state.cluster.get('info')!
+  const { transitEncryption: _, ...info } = draft.get('cluster', 'info')!
   draft.put('cluster', 'info', phase === 'Disabled' ? info : { ...info, transitEncryption: phase })
   draft.event('Normal', `TransitEncryption${phase}`, 'cluster/info', EVENTS[phase])
 }

@@ -14,35 +14,32 @@ import {
   fleetView,
   modelObstacle,
 } from '../../placement/index.ts'
-import { createDraft, type StateView, vmEngineStatus } from '../../state/index.ts'
-import type { CommandOf, Decision } from '../common/command.ts'
+import { type Draft, type StateView, vmEngineStatus } from '../../state/index.ts'
 import type { Origin } from '../common/lookup.ts'
 import { forbid, invalid } from '../common/refuse.ts'
 
 /** Stands for the newest model that all eligible nodes support. */
 const BASELINE = 'baseline'
 /** The model of VMs that name none, unless the cluster has another default. */
-const HOST_MODEL = 'host-model'
+export const HOST_MODEL = 'host-model'
+
+/** The CPU model of new VMs that name none. */
+export function defaultCpuModel(state: StateView): string {
+  return state.cluster.get('info')?.defaultCpuModel ?? HOST_MODEL
+}
 
 /** Sets the default CPU model; INVALID_ARGUMENT for one that no node supports. */
-export function decideSetVmDefaults(
-  state: StateView,
-  { cpuModel, stamp }: CommandOf<'SetVmDefaults'>,
-): Decision {
+export function setDefaultCpuModel(draft: Draft, cpuModel: string): void {
   const keywords = [BASELINE, HOST_MODEL, 'host-passthrough']
   const supports = (cpu: CpuKnowledge): boolean => modelObstacle(cpuModel, cpu) === null
-  if (!keywords.includes(cpuModel) && (cpuModel === '' || !cpusOf(state, NO_RULES).some(supports)))
+  if (!keywords.includes(cpuModel) && !cpusOf(draft.state, NO_RULES).some(supports))
     invalid(
-      `cpu_model: no node supports "${cpuModel.slice(0, 80)}"; use ${keywords.join(', ')} or a name such as EPYC-Milan`,
+      `no node supports the CPU model "${cpuModel}"; use ${keywords.join(', ')} or a name such as EPYC-Milan`,
     )
-  const draft = createDraft(state, stamp)
-  const { defaultCpuModel = HOST_MODEL, ...info } = state.cluster.get('info')!
-  if (cpuModel !== defaultCpuModel) {
-    const next = cpuModel === HOST_MODEL ? info : { ...info, defaultCpuModel: cpuModel }
-    draft.put('cluster', 'info', next)
-    draft.event('Normal', 'VmDefaultsChanged', 'cluster/info', `the CPU model is ${cpuModel}`)
-  }
-  return draft.decision({ name: '' })
+  const { defaultCpuModel: _, ...info } = draft.get('cluster', 'info')!
+  const next = cpuModel === HOST_MODEL ? info : { ...info, defaultCpuModel: cpuModel }
+  draft.put('cluster', 'info', next)
+  draft.event('Normal', 'VmDefaultsChanged', 'cluster/info', `the CPU model is ${cpuModel}`)
 }
 
 /** The model to store. Neither the cluster's default nor a new baseline changes an existing VM. */

@@ -4,22 +4,19 @@ import {
   boundEngine,
   type ClusterInfo,
   createDraft,
+  type Draft,
   type StateView,
   vmEngineStatus,
 } from '../../state/index.ts'
-import type { CommandOf, Decision, Stamp } from '../common/command.ts'
-import { forbid, invalid } from '../common/refuse.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
+import { forbid } from '../common/refuse.ts'
 import { LIBVIRT } from './libvirt.ts'
 
-const SETTINGS = ['auto', 'libvirt', 'KubeVirt'] as const
-
-/** Changes the setting; INVALID_ARGUMENT for an unknown one. */
-export function decideSetVmEngine(state: StateView, command: CommandOf<'SetVmEngine'>): Decision {
-  const setting = SETTINGS.find((one) => one.toLowerCase() === command.setting.toLowerCase())
-  if (!setting) invalid(`setting: the VM engine must be one of ${SETTINGS.join(', ')}`)
-  const { vmEngine: _, ...info } = state.cluster.get('info')!
+/** Chooses the engine of new VMs. */
+export function setVmEngine(draft: Draft, setting: 'auto' | 'libvirt' | 'KubeVirt'): void {
+  const { vmEngine: _, ...info } = draft.get('cluster', 'info')!
   const next = setting === 'auto' ? info : { ...info, vmEngine: setting }
-  return change(state, command.stamp, next, `the VM engine is set to ${setting}`)
+  change(draft, next, `the VM engine is set to ${setting}`)
 }
 
 /** Records what the Kubernetes layer has found. */
@@ -28,17 +25,16 @@ export function decideReportKubeVirt(
   { installed, stamp }: CommandOf<'ReportKubeVirt'>,
 ): Decision {
   const next = { ...state.cluster.get('info')!, kubevirtInstalled: installed }
-  return change(state, stamp, next, `KubeVirt is ${installed ? 'installed' : 'not installed'}`)
+  const draft = createDraft(state, stamp)
+  change(draft, next, `KubeVirt is ${installed ? 'installed' : 'not installed'}`)
+  return draft.decision({ name: '' })
 }
 
-function change(state: StateView, stamp: Stamp, next: ClusterInfo, cause: string): Decision {
-  const draft = createDraft(state, stamp)
-  if (!sameData(next, state.cluster.get('info'))) {
-    draft.put('cluster', 'info', next)
-    const message = `${cause}: new VMs run on ${vmEngineStatus(state, next).engine}`
-    draft.event('Normal', 'VmEngineSelected', 'cluster/info', message)
-  }
-  return draft.decision({ name: '' })
+function change(draft: Draft, next: ClusterInfo, cause: string): void {
+  if (sameData(next, draft.get('cluster', 'info'))) return
+  draft.put('cluster', 'info', next)
+  const message = `${cause}: new VMs run on ${vmEngineStatus(draft.state, next).engine}`
+  draft.event('Normal', 'VmEngineSelected', 'cluster/info', message)
 }
 
 /** An engine reports a VM before it starts it, so refusing the report prevents a second guest. */

@@ -1,5 +1,5 @@
-/** Durations as people write them. */
-import { usageError } from '../errors/index.ts'
+/** Parses and formats durations such as "1h30m". */
+import { KeelsonError } from '../errors/index.ts'
 
 const FACTORS_MS: Readonly<Record<string, number>> = {
   ms: 1,
@@ -17,6 +17,20 @@ export function parseDuration(text: string): number {
   if (/^\d+(\.\d+)?$/.test(text)) return Number(text) * 1_000
   const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/g)]
   if (parts.length === 0 || parts.map(([part]) => part).join('') !== text)
-    throw usageError(`"${text}" is not a duration; write 30s, 5m, 1h30m or 7d`)
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      `"${text}" is not a duration; write 30s, 5m, 1h30m or 7d`,
+    )
   return parts.reduce((sum, [, n, unit]) => sum + Number(n) * (FACTORS_MS[unit ?? ''] ?? 0), 0)
+}
+
+/** The exact text of a whole number of milliseconds, which `parseDuration` reads back. */
+export function formatDuration(durationMs: number): string {
+  let restMs = durationMs
+  let text = ''
+  for (const [unit, factorMs] of Object.entries(FACTORS_MS).reverse()) {
+    if (restMs >= factorMs) text += `${Math.floor(restMs / factorMs)}${unit}`
+    restMs %= factorMs
+  }
+  return text || '0s'
 }

@@ -1,0 +1,66 @@
+/** The page that shows and changes the cluster settings. */
+import type { Setting } from '@keelson/shared/model'
+import { ask, getSettings, updateSettings } from '@keelson/shared/web'
+import type { JSX } from 'preact'
+import { type Action, ActionButtons } from '../actions/index.ts'
+import { type Named, useAnswer } from '../data/index.ts'
+import { Answered, type Column, CopyCommand, Section, Table } from '../parts/index.ts'
+
+type Row = Setting & Named
+
+const CHANGE: Action<Row> = {
+  title: 'Change',
+  done: 'changed',
+  method: 'UpdateSettings',
+  isForOne: true,
+  fieldsOf: (rows) =>
+    rows.map(({ accepts, choices, defaultValue, value }) => ({
+      name: 'value',
+      label: 'Value',
+      kind: choices.length > 0 ? 'choice' : 'text',
+      options: choices,
+      initial: value,
+      required: true,
+      hint: `Accepts ${accepts} (default: ${defaultValue}).`,
+    })),
+  commandOf: ({ name }, { value = '' }) => `keelson cluster settings set ${name}=${value.trim()}`,
+  async run({ name }, { value = '' }, dryRun) {
+    const { settings } = await ask(updateSettings, { values: { [name]: value }, dryRun })
+    return `set to ${settings[0]?.value}`
+  },
+}
+
+const COLUMNS: readonly Column<Row>[] = [
+  ['Name', ({ name }) => name, 'strong'],
+  ['Value', ({ defaultValue, value }) => (value === defaultValue ? value : <b>{value}</b>)],
+  ['Default', ({ defaultValue }) => defaultValue],
+  ['Description', ({ description }) => description],
+  ['Actions', (row) => <ActionButtons actions={[CHANGE]} rows={[row]} noun="setting" small />],
+]
+
+export function Settings(): JSX.Element {
+  const answer = useAnswer(getSettings, {}, { on: ['cluster', 'settings'] })
+  return (
+    <div class="page">
+      <header class="title">
+        <h1>Settings</h1>
+        <span class="acts">
+          <CopyCommand command="keelson cluster settings show" />
+        </span>
+      </header>
+      <div class="grid">
+        <Answered of={answer}>
+          {({ settings }) => (
+            <Section title="Cluster settings">
+              <Table
+                caption="Cluster settings"
+                columns={COLUMNS}
+                rows={settings.map((setting) => ({ ...setting, meta: { name: setting.name } }))}
+              />
+            </Section>
+          )}
+        </Answered>
+      </div>
+    </div>
+  )
+}

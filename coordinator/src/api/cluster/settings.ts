@@ -1,0 +1,35 @@
+/** The handlers of SettingService. */
+import type { SettingServiceService } from '@keelson/shared/api'
+import { settingCodec } from '@keelson/shared/codec'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { currentSettings, parseSettings, presentSettings } from '../../kinds/index.ts'
+import { reader } from '../access.ts'
+import { changing } from '../changing.ts'
+import type { CurrentTerm } from '../term.ts'
+
+/** The handlers. */
+export function settingHandlers(
+  current: CurrentTerm,
+): ServiceHandlers<typeof SettingServiceService> {
+  return {
+    async getSettings(_request, context) {
+      reader(context)
+      const { pipeline } = current(context)
+      const values = currentSettings(pipeline.state)
+      await pipeline.settled()
+      return { settings: presentSettings(values).map(settingCodec.write) }
+    },
+
+    async checkSettings(request, context) {
+      reader(context)
+      return { settings: presentSettings(parseSettings(request.values)).map(settingCodec.write) }
+    },
+
+    async updateSettings(request, context) {
+      const { submit } = changing(current, context)
+      const values = parseSettings(request.values)
+      await submit('UpdateSettings', { values, dryRun: request.dryRun })
+      return { settings: presentSettings(values).map(settingCodec.write) }
+    },
+  }
+}

@@ -1,0 +1,75 @@
+/** The types of setting values, and their conversion from and to text. */
+import { formatDuration, parseDuration } from '@keelson/shared/model'
+
+/** A value as it is stored. */
+export type SettingValue = boolean | number | string
+
+/** The valid values of a setting. */
+export interface ValueType<T extends SettingValue> {
+  /** Completes "must be …". */
+  readonly accepts: string
+  readonly choices?: readonly string[]
+  /** Undefined for an invalid text. */
+  parse(text: string): T | undefined
+  format(value: T): string
+}
+
+/** "on" or "off". Also reads "true" and "false", because YAML 1.1 tools convert to those. */
+export const ON_OFF: ValueType<boolean> = {
+  accepts: 'on or off',
+  choices: ['on', 'off'],
+  parse(text) {
+    if (/^(on|true)$/i.test(text)) return true
+    return /^(off|false)$/i.test(text) ? false : undefined
+  },
+  format: (value) => (value ? 'on' : 'off'),
+}
+
+/** A whole number within inclusive limits. */
+export function wholeNumber(min: number, max: number): ValueType<number> {
+  return {
+    accepts: `a number from ${min} to ${max}`,
+    parse: (text) => (/^\d+$/.test(text) ? within(Number(text), min, max) : undefined),
+    format: String,
+  }
+}
+
+/** A duration within inclusive limits such as "30s", stored in milliseconds. */
+export function duration(min: string, max?: string): ValueType<number> {
+  const minMs = parseDuration(min)
+  const maxMs = max ? parseDuration(max) : Number.MAX_SAFE_INTEGER
+  return {
+    accepts: max ? `a duration from ${min} to ${max}` : `a duration of at least ${min}`,
+    parse(text) {
+      try {
+        return within(Math.round(parseDuration(text)), minMs, maxMs)
+      } catch {
+        return undefined
+      }
+    },
+    format: formatDuration,
+  }
+}
+
+/** One of several words, in any letter case. */
+export function oneOf<const T extends string>(...choices: readonly T[]): ValueType<T> {
+  return {
+    accepts: `one of ${choices.join(', ')}`,
+    choices,
+    parse: (text) => choices.find((choice) => choice.toLowerCase() === text.toLowerCase()),
+    format: String,
+  }
+}
+
+/** A short name, for a setting that checks it against the cluster. */
+export function identifier(accepts: string): ValueType<string> {
+  return {
+    accepts,
+    parse: (text) => (/^[\w.+-]{1,80}$/.test(text) ? text : undefined),
+    format: String,
+  }
+}
+
+function within(value: number, min: number, max: number): number | undefined {
+  return value >= min && value <= max ? value : undefined
+}
