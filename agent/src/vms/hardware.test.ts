@@ -189,3 +189,24 @@ it('keeps UEFI variables over a stop: on the node, or on a firmware volume', asy
   await apply(withVolume)
   expect(readFileSync(variables).includes(marker)).toBe(true)
 })
+
+it('gives hardware version 2 a generation ID and a queue per vCPU, also with hotplug', async () => {
+  const queues = (): number => new Set(monitor('info network').match(/index=\d+,type=tap/g)).size
+  const old = { vcpus: 2, memoryBytes: 2 ** 30, interfaces: [nic(1)] }
+  await apply(old)
+  expect(queues()).toBe(1)
+  const generationId = crypto.randomUUID()
+  const current = { ...old, hardwareVersion: 2, generationId, starts: 1 }
+  await apply(current)
+  expect(monitor('info vm-generation-id')).toContain(generationId)
+  expect(queues()).toBe(2)
+  await apply({ ...current, vcpus: 3, interfaces: [nic(1), nic(2)] })
+  expect(monitor('info cpus').match(/CPU #/g)).toHaveLength(3)
+  expect(queues()).toBe(3)
+})
+
+it('reports the CPU features of the running guest, not those of its next start', async () => {
+  expect((await apply({})).cpuFeatures).toContain('sse2')
+  expect((await apply({ cpuModel: 'Westmere' })).cpuFeatures).not.toContain('aes')
+  expect((await apply({ cpuModel: 'Westmere', starts: 1 })).cpuFeatures).toContain('aes')
+})

@@ -3,10 +3,10 @@ import type { ItemReport, VmBinding } from '@keelson/shared/node-items'
 import type { ItemPlan } from '../reconcile/index.ts'
 import { linkDisplay } from './display-link.ts'
 import type { Freezer } from './fs-freeze.ts'
-import type { DomainHost, Power } from './libvirt/index.ts'
+import { type DomainHost, type Power, queryGuestFeatures } from './libvirt/index.ts'
 import { type Arrivals, planMove } from './migration/index.ts'
 import type { PerformOptions } from './perform.ts'
-import { layoutOf, planMachine, planThaw } from './plan.ts'
+import { layoutOf, planCrash, planMachine, planThaw } from './plan.ts'
 import type { MachineStep, Situation } from './plan-context.ts'
 import { planWatchdog } from './plan-fencing.ts'
 import { findKernelBridges } from './ports.ts'
@@ -27,6 +27,8 @@ export interface Machine extends Claimant {
   isForeign?: boolean
   /** As of the last inspection. */
   binding?: VmBinding | undefined
+  /** The CPU features of the guest that started at that time. */
+  cpu?: { readonly startedAt: number; readonly features: readonly string[] }
 }
 
 /** What is the same for all machines of a host. */
@@ -96,7 +98,11 @@ export async function inspectVm(
     options.log.warn({ err, uid }, 'cannot link the VNC socket'),
   )
   const plan =
-    planWatchdog(situation) ?? planThaw(situation) ?? planMove(situation) ?? planMachine(situation)
+    planWatchdog(situation) ??
+    planCrash(situation) ??
+    planThaw(situation) ??
+    planMove(situation) ??
+    planMachine(situation)
   if (plan.step) {
     const step: VmStep = { type: plan.step.type, action: plan.step, situation }
     if (QUIET.has(step.type)) return { step }
@@ -114,9 +120,28 @@ export async function inspectVm(
   const waitMs = (hasAgent && addresses.size === 0) || lacksDiskSizes(situation) ? soonMs : usualMs
   const report = withHardware(reportOf(plan, desired.spec, notes.startedAt, addresses), situation)
   const relayReason = situation.journey?.relayReason ?? options.arrivals.relayReason(uid)
+  const cpuFeatures = await readCpuFeatures(machine, situation, options, signal)
   return {
-    report: { ...report, status: { ...report.status, relayReason } },
+    report: { ...report, status: { ...report.status, cpuFeatures, relayReason } },
     nextAt: Math.min(plan.nextAt ?? Number.POSITIVE_INFINITY, now + waitMs),
+  }
+}
+
+/** Asks libvirt once per start, and never during a migration. */
+async function readCpuFeatures(
+  machine: Machine,
+  { notes: { startedAt }, order, seen, uid }: Situation,
+  { libvirt, log }: InspectOptions,
+  signal: AbortSignal,
+): Promise<readonly string[] | undefined> {
+  if (order || startedAt === undefined || seen?.power.is !== 'Running') return undefined
+  if (machine.cpu?.startedAt === startedAt) return machine.cpu.features
+  try {
+    machine.cpu = { startedAt, features: await queryGuestFeatures(libvirt, uid, signal) }
+    return machine.cpu.features
+  } catch (err) {
+    log.warn({ err, uid }, "cannot read the guest's CPU features")
+    return undefined
   }
 }
 

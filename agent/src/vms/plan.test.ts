@@ -3,7 +3,7 @@ import type { End, Power } from './libvirt/domain-state.ts'
 import { renderDomain } from './libvirt/domain-xml.ts'
 import { assignLayout } from './libvirt/layout.ts'
 import { scoresOf, tellsOfKill } from './oom.ts'
-import { planMachine, planThaw } from './plan.ts'
+import { planCrash, planMachine, planThaw } from './plan.ts'
 import type { Situation } from './plan-context.ts'
 import { planWatchdog } from './plan-fencing.ts'
 import type { Notes } from './records.ts'
@@ -65,7 +65,9 @@ function plan(
     host,
     ...more,
   }
-  return planWatchdog(situation) ?? planThaw(situation) ?? planMachine(situation)
+  return (
+    planWatchdog(situation) ?? planCrash(situation) ?? planThaw(situation) ?? planMachine(situation)
+  )
 }
 const off = (why: End): Power => ({ is: 'Off', why })
 const ended = (why: string, isFailure: boolean, ends = 1): Notes => ({
@@ -211,4 +213,11 @@ it.each([
   [{ name: undefined }, 'name is missing'],
 ])('refuses %j', (change, problem) => {
   expect(() => readMachineSpec({ ...spec, ...change })).toThrow(problem)
+})
+
+it('records a KVM internal error as a failure before the power-off, but waits for a disk', () => {
+  const stopped: Power = { is: 'Paused', by: 'Kvm' }
+  expect(plan(stopped, STARTED).step).toMatchObject({ type: 'NoteEnd', isFailure: true })
+  expect(plan(stopped, ended('crashed', true)).step).toEqual({ type: 'SwitchOff' })
+  expect(plan({ is: 'Paused', by: 'Disk' }, STARTED).step).toEqual({ type: 'Resume' })
 })

@@ -39,6 +39,16 @@ export function planMachine(situation: Situation): MachinePlan {
   return planRun(situation, wanted, seen, mark.compute)
 }
 
+/** Powers off a guest that KVM has stopped, after which its run policy applies. */
+export function planCrash({ notes, seen }: Situation): MachinePlan | undefined {
+  if (!seen?.mark || seen.power.is !== 'Paused' || seen.power.by !== 'Kvm') return undefined
+  const why = 'crashed with a KVM internal error'
+  return {
+    ...pending('Stopping', why),
+    step: notes.ended ? { type: 'SwitchOff' } : { type: 'NoteEnd', why, isFailure: true },
+  }
+}
+
 /** A running guest has the last word. A stopped one may have run on another node since. */
 export function layoutOf(wanted: MachineSpec, { host, seen }: Situation): VmLayout {
   const known = [wanted.layout, seen?.layout].filter((one) => one !== undefined)

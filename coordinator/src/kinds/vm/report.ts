@@ -93,9 +93,15 @@ function tell(draft: Draft, before: VirtualMachine, after: VirtualMachine): void
   if (from !== '' && node === '') sayHalted(draft, subject, from)
   if (from !== '' && node !== '' && node !== from)
     draft.event('Normal', 'VirtualMachineMoved', subject, `from ${from} to ${node}`)
+  if (phase !== 'Failed' && hasCrashed(after) && !hasCrashed(before))
+    draft.event('Warning', 'VirtualMachineCrashed', subject, engine!.message)
   if (phase === before.status.phase || !engine) return
   if (phase === 'Running' && before.status.phase !== 'Migrating')
     draft.event('Normal', 'VirtualMachineRunning', subject, `on ${node}`)
   if (phase === 'Failed')
     draft.event('Warning', 'VirtualMachineFailed', subject, engine.message || 'the guest shut down')
+}
+
+function hasCrashed({ status }: VirtualMachine): boolean {
+  return status.engine?.message.startsWith('crashed') ?? false
 }
