@@ -13,6 +13,7 @@ import { recordLayout } from './layout.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { liveTarget } from './live.ts'
 import { arrivedOn, noteFailure, orderFor, rememberHolder, waitingMachines } from './live-moves.ts'
+import { recordRelay } from './migration-relay.ts'
 import { recordReport } from './report.ts'
 
 /** A VM is on its node, and on the target too during a live migration. */
@@ -70,7 +71,9 @@ function nodesOf(state: StateView, name: string): readonly string[] {
 
 function observed(draft: Draft, assignment: HostItem, report: Report<'machine'>): void {
   const { name, node } = assignment
-  const { addresses = [], generation, startedAt, state } = report.status
+  const { addresses = [], gaveUp, generation, relayReason, startedAt, state } = report.status
+  // The report of a failed migration can be repeated after the next one has begun.
+  if (relayReason !== undefined && gaveUp === undefined) recordRelay(draft, name, relayReason)
   const since = startedAt === undefined ? {} : { startedAt }
   const arrived = arrivedOn(draft, assignment, report)
   if (arrived !== undefined)
