@@ -29,6 +29,8 @@ export interface Flaws {
   readonly syncing?: readonly [node: string, bytes: number]
   /** The peer that gets its data from here, with the bytes to go. */
   readonly filling?: readonly [node: string, bytes: number]
+  /** The peer for which blocks are marked out of sync without a resync, with their bytes. */
+  readonly marked?: readonly [node: string, bytes: number] | undefined
   readonly connection?: string
   readonly quorum?: boolean
 }
@@ -61,7 +63,7 @@ export function replicationState(
         role: 'Secondary',
         disk: peer.role !== 'Diskful' ? 'Diskless' : isTarget ? 'Inconsistent' : 'UpToDate',
         replication: isSource || isTarget ? `${copies}${end[isSource ? 0 : 1]}` : 'Established',
-        outOfSyncBytes,
+        outOfSyncBytes: flaws.marked?.[0] === node ? flaws.marked[1] : outOfSyncBytes,
       }
     }),
   }

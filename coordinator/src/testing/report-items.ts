@@ -82,6 +82,7 @@ function flawed(state: StateView, node: string, name: string, text: Item['text']
   return replicationState(replica, {
     apart: new Map(peers.split('+').map((peer) => [peer, differing])),
     ...(text('quorum') !== '' && { quorum: text('quorum') === 'yes' }),
+    marked: bytes('marked'),
     ...(filling && { filling }),
     ...(syncing && { syncing }),
     ...(text('disk') !== '' && { disk: text('disk') }),

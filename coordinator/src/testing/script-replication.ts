@@ -6,6 +6,7 @@
  *     observed n1 volume/data=Ready,apart=n2:1MiB    it does not reach n2, and so much differs
  *     observed n1 volume/data=Ready,syncing=n2:1MiB  it gets its data from n2
  *     observed n2 volume/data=Ready,filling=n1:1MiB  it is where n1 gets its data from
+ *     observed n1 volume/data=Ready,marked=n2:1MiB   out of sync with n2, but no resync runs
  *     peers n1                                       how its document says to replicate
  *     disks n1 sda=OS sdb=FREE sdc=FOREIGN:ext4      whole disks, with what is on them
  *     reboot n1                                      what speaks against a reboot of the host

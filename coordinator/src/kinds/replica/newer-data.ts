@@ -1,6 +1,7 @@
 /** Which replicas may have what another one lacks, from the last words of every host. */
 import { formatSize, isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
 import { connectedReplicas, type StateView } from '../../state/index.ts'
+import { describeUnsentWrites } from './out-of-sync.ts'
 import { outvotes } from './reported-quorum.ts'
 
 /** A replica that went on without another one. */
@@ -19,6 +20,8 @@ export function newerThan(state: StateView, volume: Volume, own: Replica): reado
   return connectedReplicas(state, volume).flatMap((now) => {
     const other = { ...now, ...now.lastWords }
     if (now === own || !isDiskful(other)) return []
+    const unsent = describeUnsentWrites(state, volume, other, own)
+    if (unsent !== undefined) return { node: other.node, words: unsent }
     if (outvotes(state, volume, own, now)) return []
     if (!isLeftBehind(own) && wereConnected(own, other)) return []
     const { node, replication, reportedAt = 0 } = other

@@ -9,6 +9,7 @@ import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume } from '../common/lookup.ts'
 import { refuse } from '../common/refuse.ts'
 import { partedCopies } from './newer-data.ts'
+import { refuseWhileOutOfSync } from './out-of-sync.ts'
 import { copiesOf, requireStable } from './stable.ts'
 import { ON_VOLUME, putVolume, withStatus } from './volume.ts'
 
@@ -27,6 +28,7 @@ export function decideVerifyVolume(
   for (const { message, node, phase } of copies)
     if (phase !== 'Ready')
       refuse(volume, `cannot be verified: ${node} is ${phase}${message && `, ${message}`}`)
+  refuseWhileOutOfSync(state, volume)
   const parted = partedCopies(volume)
   if (parted) refuse(volume, `cannot be verified: ${parted[0]} is not connected to ${parted[1]}`)
   const words = `comparing ${copies.length} × ${formatSize(volume.spec.sizeBytes)}`

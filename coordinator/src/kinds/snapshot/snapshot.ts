@@ -31,6 +31,7 @@ import { invalid, occupied, refuse } from '../common/refuse.ts'
 import { refuseDuringMove, refuseDuringRestore, refuseDuringSnapshot } from '../replica/busy.ts'
 import { partedCopies, partedFromWriter } from '../replica/newer-data.ts'
 import { requireRoom } from '../replica/numbers.ts'
+import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
 import { restoreInProgress } from '../replica/snapshot-copies.ts'
 import { copiesOf } from '../replica/stable.ts'
 import { giveUpSnapshot, hostsOfWriters } from './moment.ts'
@@ -94,6 +95,7 @@ export function sourcesOf(state: StateView, volume: Volume, only?: Replica): rea
   const sources = only ? [only] : copiesOf(volume)
   if (sources.some(({ phase }) => phase !== 'Ready'))
     refuse(volume, `is ${volume.status.phase}, a snapshot needs every replica Ready`)
+  refuseWhileOutOfSync(state, volume)
   const parted = only ? partedFromWriter(volume, only.node) : partedCopies(volume)
   if (parted)
     refuse(volume, `may have diverging replicas: ${parted[0]} is not connected to ${parted[1]}`)

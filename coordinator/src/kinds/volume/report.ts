@@ -14,6 +14,7 @@ import { forgetCopy, isImageCopy } from '../image-copy/index.ts'
 import { replicaAdd } from '../replica/add.ts'
 import { volumeMove } from '../replica/move.ts'
 import { firstFree } from '../replica/numbers.ts'
+import { followOutOfSync } from '../replica/out-of-sync.ts'
 import { learnFrom, replicaWithReport } from '../replica/report.ts'
 import { followSplitBrain } from '../replica/split-brain.ts'
 import { withTransferReport } from '../replica/transfer.ts'
@@ -85,7 +86,7 @@ export function putReported(draft: Draft, volume: Volume, replicas: readonly Rep
   const reported = withStatus({ ...volume, spec: { ...volume.spec, sizeBytes } }, { replicas })
   const goOn = (one: Volume, life: OperationType<Volume>) =>
     follow(draft, life, withActualSize(one))
-  putVolume(draft, FOLLOWING.reduce(goOn, reported))
+  putVolume(draft, FOLLOWING.reduce(goOn, followOutOfSync(draft, reported)))
   if (sizeBytes > volume.spec.sizeBytes) touchHosts(draft, reported)
 }
 

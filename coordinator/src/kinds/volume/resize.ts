@@ -12,6 +12,7 @@ import { findVolume, stillDeleting } from '../common/lookup.ts'
 import { invalid, refuse } from '../common/refuse.ts'
 import { refuseDuringMove, refuseDuringSnapshot } from '../replica/busy.ts'
 import { requireGrowth } from '../replica/numbers.ts'
+import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
 import { ON_VOLUME, putVolume, touchHosts } from '../replica/volume.ts'
 
 /** Grows a volume; shrinking would cut off data and is refused. */
@@ -27,6 +28,7 @@ export function decideResizeVolume(state: StateView, command: CommandOf<'ResizeV
     )
   refuseDuringSnapshot(state, name)
   refuseDuringMove(volume, 'cannot grow')
+  refuseWhileOutOfSync(state, volume)
   const growthBytes = sizeBytes - volume.spec.sizeBytes
   for (const replica of volume.status.replicas)
     if (isDiskful(replica)) requireGrowth(state, replica, growthBytes)

@@ -99,8 +99,14 @@ export function phaseOfVolume(volume: Volume): contract.VolumePhase {
   const deleting = meta.deletionRequestedAt !== undefined
   const phase = volumePhase(deleting, countedReplicas(volume), spec.replicas)
   if ((phase === 'Ready' || phase === 'Degraded') && isRestoring(volume)) return 'Pending'
-  return phase === 'Ready' && status.discardingNode !== undefined ? 'Degraded' : phase
+  const replicasDiffer =
+    status.discardingNode !== undefined ||
+    status.conditions.some(({ type }) => type === OUT_OF_SYNC)
+  return phase === 'Ready' && replicasDiffer ? 'Degraded' : phase
 }
+
+/** The condition of a volume while one of its connected replicas has writes that another lacks. */
+export const OUT_OF_SYNC = 'OutOfSync'
 
 /** The condition of a volume while a backup is written to it. */
 export const RESTORING = 'Restoring'
