@@ -13,9 +13,12 @@ import { createRemoteRunner, remoteHost } from './remote.ts'
 import { openShells } from './shells.ts'
 
 /** The first two hosts of a lab, without any resource. */
-export async function createLabHarness(lab: Lab): Promise<ReplicationHarness> {
+export async function createLabHarness(
+  lab: Lab,
+  onWarning?: (message: string) => void,
+): Promise<ReplicationHarness> {
   const [first, second] = await Promise.all(
-    ['n1', 'n2'].map((name) => openReplicationHost(lab.host(name))),
+    ['n1', 'n2'].map((name) => openReplicationHost(lab.host(name), onWarning)),
   )
   if (first === undefined || second === undefined)
     throw new Error('the lab has less than two hosts')
@@ -38,6 +41,7 @@ export async function createLabHarness(lab: Lab): Promise<ReplicationHarness> {
 /** A real driver for the kernel of one lab node. */
 export async function openReplicationHost(
   guest: LabHost,
+  onWarning?: (message: string) => void,
 ): Promise<ReplicationHost & { close(): Promise<void> }> {
   const shells = await openShells(guest)
   await shells.ok('modprobe loop')
@@ -46,10 +50,10 @@ export async function openReplicationHost(
   const start = () =>
     createDrbdDriver({
       runner: createRemoteRunner(shells, stateDirectory),
-      host: remoteHost(guest.name, shells),
+      host: remoteHost(guest, shells),
       stateDirectory,
       deviceDirectory: join(base, 'volumes'),
-      warn: (message) => process.stderr.write(`${guest.name}: ${message}\n`),
+      warn: onWarning ?? ((message) => process.stderr.write(`${guest.name}: ${message}\n`)),
     })
   let driver = await start()
   return {

@@ -2,24 +2,24 @@
  * The DRBD driver in this process, the kernel it controls in a guest: commands, and the files they
  * read, travel to the guest, and its events come back.
  */
-import { readdir, readFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { readFile } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Command, CommandRunner, LineStream } from '@keelson/shared/exec'
 import type { DrbdHost } from '../../../agent/src/storage/drbd/index.ts'
 import { profileOf } from '../../../agent/src/storage/drbd/versions.ts'
+import type { LabHost } from '../index.ts'
 import type { GuestShells } from './shells.ts'
 
 /** Runs tools in the guest; configurations of `stateDirectory` are there before each run. */
 export function createRemoteRunner(shells: GuestShells, stateDirectory: string): CommandRunner {
-  let uploaded = ''
+  const makeDirectory = `[ -d ${quote(stateDirectory)} ] || mkdir -p ${quote(stateDirectory)}\n`
   return {
     async run(command) {
       command.signal?.throwIfAborted()
       const startedAt = Date.now()
-      const files = command.file === 'drbdadm' ? await uploadOf(stateDirectory) : uploaded
-      const upload = files === uploaded ? '' : files
-      uploaded = files
+      const [flag, path = ''] = command.args
+      const upload =
+        command.file === 'drbdadm' && flag === '-c' ? makeDirectory + (await uploadOf(path)) : ''
       const line = [command.file, ...command.args].map(quote).join(' ')
       const { exitCode, stdout, stderr } = await shells.sh(`${upload}${line}`)
       if ((command.acceptExitCodes ?? [0]).includes(exitCode))
@@ -30,7 +30,7 @@ export function createRemoteRunner(shells: GuestShells, stateDirectory: string):
 }
 
 /** The guest as the driver sees its host. */
-export function remoteHost(name: string, shells: GuestShells): DrbdHost {
+export function remoteHost({ address, name }: LabHost, shells: GuestShells): DrbdHost {
   return {
     name,
     async prepare() {
@@ -42,6 +42,8 @@ export function remoteHost(name: string, shells: GuestShells): DrbdHost {
       const { stdout } = await shells.sh(`find /proc/[0-9]*/fd -lname ${quote(devicePath)}`)
       return [...stdout.matchAll(/^\/proc\/(\d+)/gm)].map(([, pid]) => `open by process ${pid}`)
     },
+    // A virtio link reports no speed. This one makes the kernel check the resync options.
+    readLinkSpeeds: async () => new Map([[address, 10_000]]),
     follow: (args, onLine) => followRemotely(shells, args, onLine),
   }
 }
@@ -63,14 +65,12 @@ async function followRemotely(
   return { ended: ended.promise, stop }
 }
 
-async function uploadOf(directory: string): Promise<string> {
-  const files = (await readdir(directory)).filter((file) => /\.(conf|res|draft)$/.test(file))
-  const writes = files.map(async (file) => {
-    const path = join(directory, file)
-    const text = await readFile(path, 'utf8')
-    return `mkdir -p ${quote(dirname(path))}; printf %s ${quote(text)} >${quote(path)}\n`
-  })
-  return (await Promise.all(writes)).join('')
+/** Writes one configuration and its includes only: other volumes' files may be in use. */
+async function uploadOf(path: string): Promise<string> {
+  const text = await readFile(path, 'utf8')
+  const includes = text.match(/(?<=^include ").*(?=";$)/gm) ?? []
+  const others = await Promise.all(includes.map(uploadOf))
+  return `${others.join('')}printf %s ${quote(text)} >${quote(path)}\n`
 }
 
 function failureOf(command: Command, exitCode: number, stderr: string): KeelsonError {

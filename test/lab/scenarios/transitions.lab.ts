@@ -23,7 +23,7 @@ afterAll(() => lab?.[Symbol.asyncDispose]())
 it.each(RECORDINGS.map((path) => [basename(path), path]))(
   'DRBD 9 behaves as in %s',
   async (_, path) => {
-    const hosts = await Promise.all(lab.hosts.map(openReplicationHost))
+    const hosts = await Promise.all(lab.hosts.map((host) => openReplicationHost(host)))
     onTestFinished(async () => {
       for (const { name, sh } of lab.hosts) {
         rejoin(lab, name)

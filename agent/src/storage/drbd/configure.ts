@@ -11,7 +11,7 @@ import { checkMetadata, followDisk, isAttached } from './make-metadata.ts'
 import { isIsolatedPrimary } from './plan-role.ts'
 import { checkPort } from './port.ts'
 import type { ResourceRecord } from './records.ts'
-import { hashOf, withoutTwoPrimaries } from './render.ts'
+import { connectedPeers, hashOf, withoutTwoPrimaries } from './render.ts'
 
 /** How long a host that is back waits for the others; they may be off, too. */
 const PEERS_MS = 15_000
@@ -63,8 +63,10 @@ export async function configure(subject: Subject): Promise<void> {
  * Another host may have got the volume while this one was away, and without a coordinator only the
  * peers tell. Whoever uses it before they are there goes apart from them.
  */
-async function awaitPeers({ context, kernel, signal }: Subject): Promise<void> {
-  await context.watch.until(() => !!kernel()?.peers.every(isLinked), PEERS_MS, signal)
+export async function awaitPeers({ config, context, kernel, signal }: Subject): Promise<void> {
+  const count = connectedPeers(config).length
+  const areLinked = (): boolean => (kernel()?.peers.filter(isLinked).length ?? 0) >= count
+  await context.watch.until(areLinked, PEERS_MS, signal)
 }
 
 /** Raises DATA_LOSS if the disk could not be attached because its metadata is gone. */

@@ -5,6 +5,7 @@ import type { Clock } from '@keelson/shared/runtime'
 import type { ConfigFiles } from './config-files.ts'
 import type { ResourceConfig } from './driver.ts'
 import type { KernelResource, KernelWatch } from './kernel/index.ts'
+import type { LinkSpeeds } from './link-speeds.ts'
 import type { StepName } from './plan.ts'
 import type { RecordStore, ResourceRecord } from './records.ts'
 import { hashOf, renderResource } from './render.ts'
@@ -19,6 +20,7 @@ export interface DrbdContext {
   readonly profile: Profile
   /** What `uname -n` says. */
   readonly hostName: string
+  readonly linkSpeeds: LinkSpeeds
   readonly deviceDirectory: string
   readonly tools: DrbdTools
   /** The tools, for what must see the file systems on a device written out and standing still. */
@@ -114,9 +116,10 @@ export function renderNow(context: DrbdContext, config: ResourceConfig): Rendere
   const { profile, hostName, records } = context
   const sizeBytes = Math.max(config.sizeBytes, records.get(config.uid)?.sizeBytes ?? 0)
   const twoPrimaries = allowsTwoPrimaries(context, config)
+  const linkSpeedMbps = context.linkSpeeds.get(config.replication.address)
   const of = [
     { ...config, sizeBytes },
-    { profile, hostName, twoPrimaries },
+    { profile, hostName, twoPrimaries, linkSpeedMbps },
   ] as const
   const last = lastRendered.get(config.replication)
   if (last && sameData(last.of, of)) return last

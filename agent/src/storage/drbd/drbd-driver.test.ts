@@ -45,6 +45,7 @@ async function beginDriver(answer: () => Promise<void> = async () => undefined) 
     host: {
       name: 'n1',
       prepare: async () => profileOf('8.4.11', '9.22.0'),
+      readLinkSpeeds: async () => new Map(),
       findHolders: async () => [],
       async follow(_args, onLine) {
         following.resolve(onLine)

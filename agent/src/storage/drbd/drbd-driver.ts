@@ -16,6 +16,7 @@ import { endTwoPrimaries, removeRecorded } from './configure.ts'
 import { allowsTwoPrimaries, attemptOf, type DrbdContext, renderNow, subjectOf } from './context.ts'
 import type { ReplicationDriver, ResourceCallOptions, ResourceConfig } from './driver.ts'
 import { watchKernel } from './kernel/index.ts'
+import { watchLinkSpeeds } from './link-speeds.ts'
 import { backingBytes } from './metadata.ts'
 import { type DrbdHost, thisHost } from './module.ts'
 import { findLack, type Lack } from './plan.ts'
@@ -62,6 +63,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
   const tools = createDrbdTools(runner)
   const problem = hostInclude && (await writeHostInclude(hostInclude, stateDirectory))
   if (problem) warn(problem)
+  const links = await watchLinkSpeeds(clock, host.readLinkSpeeds, warn)
   const watch = watchKernel({
     tools,
     clock,
@@ -84,6 +86,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     get hostName() {
       return host.name
     },
+    linkSpeeds: links.speeds,
     deviceDirectory,
     tools,
     async toolsWhileStill(minor) {
@@ -106,12 +109,13 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
   }
   const suspensions = createSuspensions(context)
   await watch.until(() => watch.isComplete(), FIRST_ACCOUNT_MS)
-  return driverOf(context, suspensions)
+  return driverOf(context, suspensions, links.stop)
 }
 
 function driverOf(
   context: DrbdContext,
   suspensions: ReturnType<typeof createSuspensions>,
+  stopLinkWatch: () => void,
 ): ReplicationDriver {
   const { profile, records, watch } = context
   const queue = createKeyedQueue(Number.POSITIVE_INFINITY)
@@ -145,6 +149,7 @@ function driverOf(
     },
     suspend: (uids, leaseMs) => suspensions.begin(uids, leaseMs),
     async stop() {
+      stopLinkWatch()
       // What it began by itself could bring up a resource that somebody takes down afterwards.
       await Promise.all([sharing.stop(), endCare(), suspensions.end()])
       await watch.stop()

@@ -48,6 +48,8 @@ export interface ResourceState extends ReplicationState {
   readonly configHash: string
   /** `verifyToken` of the last comparison that began here; empty for none. */
   readonly verifyToken: string
+  /** The initial sync is not confirmed yet, even if the disk is UpToDate. */
+  readonly needsHandshake?: boolean
 }
 
 /** What replication on this host can do, read from the installed module and tools. */

@@ -8,6 +8,7 @@ import { hostname } from 'node:os'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type CommandRunner, followLines, type LineStream } from '@keelson/shared/exec'
 import { findHolders, ifExists } from '../pools/index.ts'
+import { type LinkSpeeds, readLinkSpeeds } from './link-speeds.ts'
 import { type Profile, parseAlgorithms, parseToolsVersion, profileOf } from './versions.ts'
 
 /** The host whose kernel is controlled; tests put another machine here. */
@@ -21,6 +22,7 @@ export interface DrbdHost {
   prepare(): Promise<Profile>
   /** Mounts and processes that keep a device open. */
   findHolders(devicePath: string): Promise<readonly string[]>
+  readLinkSpeeds(): Promise<LinkSpeeds>
   /** Starts `drbdsetup` as a source of lines. */
   follow(args: readonly string[], onLine: (line: string) => void): Promise<LineStream>
 }
@@ -34,6 +36,7 @@ export function thisHost(runner: CommandRunner): DrbdHost {
     },
     prepare: () => prepareModule(runner),
     findHolders,
+    readLinkSpeeds,
     follow: (args, onLine) => followLines({ file: 'drbdsetup', args }, onLine),
   }
 }

@@ -272,3 +272,38 @@ describe('an online verify', () => {
     )
   })
 })
+
+describe.each(['8.4.11', '9.3.3'])(
+  'an Inconsistent peer without a resync on DRBD %s',
+  (version) => {
+    const profile = profileOf(version, '9.22.0')
+    const peer = 'Connected Established Secondary Inconsistent'
+    const disputed = `Secondary UpToDate; ${peer}`
+
+    it('is reconnected before a promotion', () => {
+      const lack = findLack(situation(disputed, { primary: true }, { profile }))
+      expect(lack?.step).toBe('resolveDispute')
+    })
+
+    it('prevents a promotion and a resize until the next reconnect', () => {
+      const config = configFixture(1, { sizeBytes: 2 * SIZE }, { primary: true })
+      const isDue = (step: string): boolean => step !== 'resolveDispute'
+      expect(findLack(situation(disputed, {}, { config, profile, isDue }))).toBe(undefined)
+    })
+
+    it('is reconnected before a demotion if it has missed writes', () => {
+      const lack = findLack(situation(`Primary UpToDate; ${peer}`, {}, { profile }))
+      expect(lack?.step).toBe(profile.kind === 'Full' ? 'demote' : 'resolveDispute')
+    })
+  },
+)
+
+it('promotes beside an Inconsistent peer that a third node can resync', () => {
+  const state = `${HEALTHY}; Connected Established Secondary Inconsistent`
+  expect(findLack(situation(state, { primary: true }))?.step).toBe('promote')
+})
+
+it('confirms a skipped initial sync before a promotion, also after an agent restart', () => {
+  const record = { ...RECORD, needsHandshake: true }
+  expect(findLack(situation(HEALTHY, { primary: true }, { record }))?.step).toBe('confirmFirstSync')
+})

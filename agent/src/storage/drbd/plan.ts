@@ -4,7 +4,13 @@
  */
 import { isLinked } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
-import { hasStaleMarks, type KernelPeer, type KernelResource, ONLY_PEER } from './kernel/index.ts'
+import {
+  findDisputedPeer,
+  hasStaleMarks,
+  type KernelPeer,
+  type KernelResource,
+  ONLY_PEER,
+} from './kernel/index.ts'
 import { isTakenAsIs, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
 import { connectedPeers } from './render.ts'
@@ -23,6 +29,8 @@ export type StepName =
   | 'disconnect'
   | 'connect'
   | 'firstSync'
+  | 'confirmFirstSync'
+  | 'resolveDispute'
   | 'resize'
   | 'promote'
   | 'pauseSync'
@@ -61,6 +69,7 @@ export function findLack(situation: Situation): Lack | undefined {
     demotion ??
     findMissing(situation) ??
     findUnremembered(situation) ??
+    findHandshake(situation) ??
     findWrongRole(situation) ??
     findUnconnected(situation) ??
     findFirstSync(situation) ??
@@ -129,6 +138,19 @@ function findUnremembered(situation: Situation): Lack | undefined {
   return findNews(situation) && { step: 'remember', text }
 }
 
+/** Comes before a demotion, so that unsent writes are resynced before the peer can be promoted. */
+function findHandshake({ config, profile, record, kernel, isDue }: Situation): Lack | undefined {
+  if (record?.needsHandshake && kernel?.device?.disk === 'UpToDate')
+    return { step: 'confirmFirstSync', text: 'has not confirmed its initial sync' }
+  const peer = findDisputedPeer(kernel)
+  if (peer === undefined || !isDue('resolveDispute')) return undefined
+  // DRBD 9 still replicates to such a peer, so only a promotion needs the dispute resolved.
+  const awaitsPromotion = config.replication.primary && kernel?.role === 'Secondary'
+  if (profile.kind === 'Full' && !awaitsPromotion) return undefined
+  if (kernel?.role === 'Primary' && peer.role === 'Primary') return undefined
+  return { step: 'resolveDispute', text: 'has an Inconsistent peer, but no resync is running' }
+}
+
 function findWrongRole({ config, kernel }: Situation): Lack | undefined {
   if (config.replication.primary || kernel?.role !== 'Primary') return undefined
   return { step: 'demote', text: 'is primary, but is not to be used here' }
@@ -193,7 +215,7 @@ function findSize({ config, kernel, isDue }: Situation): Lack | undefined {
   if (device.sizeBytes >= config.sizeBytes) return undefined
   const others = diskfulPeers(config, kernel)
   const areReady = others.every((peer) => peer?.replication === 'Established')
-  if (!areReady || !isDue('resize')) return undefined
+  if (!areReady || findDisputedPeer(kernel) || !isDue('resize')) return undefined
   const text = `has ${device.sizeBytes} bytes rather than ${config.sizeBytes}`
   return { step: 'resize', text }
 }
@@ -201,6 +223,7 @@ function findSize({ config, kernel, isDue }: Situation): Lack | undefined {
 function findRole(situation: Situation): Lack | undefined {
   const { config, kernel, twoPrimaries, isDue } = situation
   if (!config.replication.primary || kernel?.role !== 'Secondary') return undefined
+  if (findDisputedPeer(kernel)) return undefined
   const { device, peers } = kernel
   const hasData =
     device?.disk === 'UpToDate' ||
@@ -230,7 +253,7 @@ function findCopying({ config, profile, record, kernel, isDue }: Situation): Lac
     peer?.disk === 'UpToDate' && (peer.replication === 'Established' || isVerifying(peer))
   if (kernel?.device?.disk !== 'UpToDate') return undefined
   // Stale marks would count as differences, so wait until a reconnect has cleared them.
-  if (known.some(hasStaleMarks)) return undefined
+  if (known.some((peer) => hasStaleMarks(kernel, peer))) return undefined
   if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined
   return { step: 'verify', text: 'has an online verify pending' }
 }

@@ -23,6 +23,8 @@ export interface ResourceRecord {
   readonly hasMetadata: boolean
   /** Its data was once the volume's: never again the state before a first sync. */
   readonly wasUpToDate: boolean
+  /** The initial sync was skipped on DRBD 8.4, and the peers have not reconnected since. */
+  readonly needsHandshake?: boolean
   /** The last comparison of all replicas that was begun. */
   readonly verifyToken: string
   /** Changes were given up as ordered; another order is needed to do it again. */

@@ -1,7 +1,9 @@
 /** Looks after the resources of a host and helps those that are stuck, less and less often. */
 import { errorChain } from '@keelson/shared/errors'
+import { sameData } from '@keelson/shared/model'
 import { createSteadyClock, type Timer } from '@keelson/shared/runtime'
 import type { DrbdContext } from './context.ts'
+import { reconnect } from './handshake.ts'
 import { findHealthProblems, type HealthHistory, type HealthProblem } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'
 
@@ -21,10 +23,13 @@ export function takeCare(
   let timer: Timer
   let looking: Promise<void> | undefined
   let ended = false
+  const check = (): ReturnType<typeof findHealthProblems> => {
+    const resources = records.all().flatMap(({ name }) => watch.find(name) ?? [])
+    return findHealthProblems(resources, history, clock.now())
+  }
   const look = async () => {
     const all = records.all()
-    const resources = all.map(({ name }) => watch.find(name)).filter((found) => found !== undefined)
-    const found = findHealthProblems(resources, history, clock.now())
+    const found = check()
     history = found.history
     for (const problem of found.problems) {
       const record = all.find(({ name }) => name === problem.resource)
@@ -32,7 +37,11 @@ export function takeCare(
       if (record === undefined || !attempts.isDue(key)) continue
       attempts.note(key)
       warn(`volume ${record.name} ${problem.text}`)
-      await run(record.uid, () => help(context, record, problem))
+      await run(record.uid, async () => {
+        // Roles may have changed while this waited, and with them the direction of a resync.
+        if (check().problems.some((one) => sameData(one, problem)))
+          await help(context, record, problem)
+      })
     }
   }
   const next = () => {
@@ -51,24 +60,16 @@ export function takeCare(
 }
 
 async function help(
-  { tools, files, findHolders, profile }: DrbdContext,
+  context: DrbdContext,
   { name, minor }: ResourceRecord,
-  { remedy, nodeId }: HealthProblem,
+  { remedy, nodeId = 0 }: HealthProblem,
 ): Promise<void> {
-  const adm = (command: string) => tools.adm(files.pathOf(name), [command, name])
+  const { tools, files, findHolders } = context
   if (remedy === 'restart') {
     // The kernel ends the forced errors when the last holder closes the device.
     if ((await findHolders(`/dev/drbd${minor}`)).length > 0) return
     await tools.setup(['down', name])
-    await adm('adjust')
+    await tools.adm(files.pathOf(name), ['adjust', name])
   }
-  if (remedy !== 'reconnect') return
-  if (profile.kind !== 'Full') {
-    await adm('disconnect')
-    await adm('connect')
-    return
-  }
-  // Only this connection, to keep quorum. A stuck peer may not answer a graceful disconnect.
-  await tools.setup(['disconnect', name, String(nodeId), '--force=yes'])
-  await tools.setup(['connect', name, String(nodeId)])
+  if (remedy === 'reconnect') await reconnect(context, name, nodeId)
 }

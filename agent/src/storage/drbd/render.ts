@@ -7,6 +7,7 @@ import type { DesiredPeer } from '@keelson/shared/model'
 import { pairSecret } from '@keelson/shared/pki'
 import type { ResourceConfig } from './driver.ts'
 import { OPTION_SECTIONS, type OptionSection, sortOptions } from './options.ts'
+import { resyncOptions } from './resync-rate.ts'
 import type { Profile } from './versions.ts'
 
 /** What depends on the host and the moment rather than on the volume. */
@@ -16,6 +17,8 @@ export interface RenderContext {
   readonly hostName: string
   /** Whether two hosts may be primary at the moment. */
   readonly twoPrimaries: boolean
+  /** Speed of the link that has the replication address, if it reports one. */
+  readonly linkSpeedMbps?: number | undefined
 }
 
 /** Where the disks of other hosts are does not matter here, and must not cause changes. */
@@ -81,6 +84,7 @@ const DEMOTE_STALE_PRIMARY: Options = { 'on-suspended-primary-outdated': 'force-
 function optionsOf(config: ResourceConfig, context: RenderContext): Record<OptionSection, Options> {
   const { replication } = config
   const wanted = sortOptions(replication.options)
+  const resync = resyncOptions(context.linkSpeedMbps)
   const suspends = replication.onNoQuorum === 'SuspendIO'
   const onNoData = { 'on-no-data-accessible': suspends ? 'suspend-io' : 'io-error' }
   const full = {
@@ -97,6 +101,7 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
     },
     net: {
       'verify-alg': 'crc32c',
+      ...resync.net,
       ...wanted.net,
       protocol: replication.protocol,
       'cram-hmac-alg': 'sha256',
@@ -109,6 +114,7 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
     disk: {
       'on-io-error': 'detach',
       ...(config.discardsZeros && WITHOUT_ZEROS),
+      ...resync.disk,
       ...wanted.disk,
       size: `${config.sizeBytes / 1024}k`,
     },

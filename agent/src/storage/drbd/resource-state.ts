@@ -45,6 +45,7 @@ function stateOf(
     minor,
     configHash,
     verifyToken,
+    ...(record.needsHandshake && { needsHandshake: true }),
     devicePath,
     kernelDevice: `/dev/drbd${minor}`,
     sizeBytes: device?.sizeBytes ?? record.sizeBytes,

@@ -5,6 +5,7 @@ import { ensureDeviceLink } from '../pools/index.ts'
 import { adjust } from './adjust.ts'
 import { configure, takeDown } from './configure.ts'
 import { attemptOf, type Subject } from './context.ts'
+import { confirmFirstSync, isUnwritten, resolveDispute } from './handshake.ts'
 import { requireClosed, rethrowWithHolders } from './in-use.ts'
 import { makeMetadata } from './make-metadata.ts'
 import { setSyncPaused, verify } from './peer-steps.ts'
@@ -34,6 +35,8 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   },
   connect: (subject) => patiently(subject, 'connect', () => connect(subject)),
   firstSync,
+  confirmFirstSync,
+  resolveDispute: (subject) => patiently(subject, 'resolveDispute', () => resolveDispute(subject)),
   resize: (subject) => patiently(subject, 'resize', () => resize(subject)),
   promote: (subject) => patiently(subject, 'promote', () => promote(subject)),
   pauseSync: (subject) => setSyncPaused(subject, true),
@@ -124,14 +127,6 @@ async function connect(subject: Subject): Promise<boolean> {
   return subject.settle((kernel) => !!kernel?.peers.length && kernel.peers.every(isLinked))
 }
 
-/** Whether nothing differs from the one peer; events do not tell once they stand alone. */
-async function isUnwritten({ config, context, signal }: Subject): Promise<boolean> {
-  const now = await context.tools.setup(['events2', '--now', '--statistics', config.name], {
-    signal,
-  })
-  return now.match(/(?<= out-of-sync:)\d+/g)?.join() === '0'
-}
-
 /** Gives up what was written here since the hosts went apart. */
 async function discard(subject: Subject): Promise<boolean> {
   const { config, kernel } = subject
@@ -153,6 +148,7 @@ async function firstSync(subject: Subject): Promise<void> {
   const { firstSync: wanted, primary, peers } = config.replication
   const isAlone = !peers.some((peer) => peer.role === 'Diskful')
   if (wanted === 'Skip' && context.profile.canSkipFirstSync && !isAlone) {
+    if (context.profile.kind !== 'Full') await subject.remember({ needsHandshake: true })
     const args = ['new-current-uuid', '--clear-bitmap', String(config.minor)]
     await context.tools.setup(args, { signal })
   } else {

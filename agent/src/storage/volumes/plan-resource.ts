@@ -227,6 +227,8 @@ function judge(
       ? { phase: 'Ready', message: problem }
       : { phase: 'Pending', message: problem || 'cannot reach a peer that has the data' }
   }
+  if (state.disk === 'UpToDate' && state.needsHandshake)
+    return { phase: 'Pending', message: 'confirming the initial sync with its peer' }
   if (state.disk === 'UpToDate') return { phase: 'Ready', message: problem }
   if (state.disk === 'Failed' || state.disk === 'Diskless')
     return { phase: 'Failed', message: `its disk is ${state.disk}` }

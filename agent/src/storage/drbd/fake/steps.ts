@@ -60,6 +60,8 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   connect: (place) => reconnect(place, mayFollow(place.situation) && isUnwritten(place)),
   disconnect: () => true,
   firstSync,
+  confirmFirstSync: repeatHandshake,
+  resolveDispute: repeatHandshake,
   resize,
   pauseSync: (place) => setPaused(place, true),
   resumeSync: (place) => setPaused(place, false),
@@ -235,6 +237,14 @@ function firstSync(place: Place): boolean {
   for (const link of linksOf(group, member)) compareEnds(group, link, false)
   settle(fabric, group)
   return true
+}
+
+/** Simulated peers share one state, so comparing their data is all that a handshake adds. */
+function repeatHandshake(place: Place): boolean {
+  const { fabric, group } = place
+  for (const link of linksOf(group, memberOf(place))) if (link.up) compareEnds(group, link, false)
+  settle(fabric, group)
+  return false
 }
 
 /** The device grows on all hosts at once, when the disks below have. */

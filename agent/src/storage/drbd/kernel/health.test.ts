@@ -64,7 +64,6 @@ describe('states that should not last', () => {
       1,
       'reconnect',
     ],
-    ['blocks that a verify found', resource({ outOfSyncBytes: 4096 }, { device }), 0, undefined],
     ['waiting for nobody', resource(waiting), 2, 'reconnect'],
     ['paused by hand', resource({ ...waiting, syncSuspended: ['user'] }), 0, undefined],
     ['forced errors', resource({}, { forcesIoFailures: true }), 1, 'restart'],
@@ -78,6 +77,21 @@ describe('states that should not last', () => {
     if (remedy === undefined) return expect(remediesAfter(lasting(state, 60))).toEqual([])
     expect(remediesAfter(lasting(state, minutes - 1))).toEqual([])
     expect(remediesAfter(lasting(state, minutes))).toEqual([remedy])
+  })
+  const written = { outOfSyncBytes: 4096, isUnverified: true, mayLackLocalWrites: true }
+  it.each<[string, string, Partial<KernelPeer>]>([
+    ['blocks that a verify found', 'Primary', { outOfSyncBytes: 4096 }],
+    ['writes that the primary lacks', 'Secondary', { ...written, role: 'Primary' }],
+    ['writes that the only peer lacks', 'Secondary', written],
+    ['such writes in a resync queue', 'Secondary', { ...written, syncSuspended: ['dependency'] }],
+    ['marks between two primaries', 'Primary', { ...written, role: 'Primary' }],
+    ['a stalled resync of two primaries', 'Primary', { ...copying, role: 'Primary' }],
+  ])('reports %s without a repair', (_, role, peer) => {
+    expect(remediesAfter(lasting(resource(peer, { device, role }), 60))).toEqual([undefined])
+  })
+  it('resyncs unsent writes from the primary that made them', () => {
+    const state = resource(written, { device, role: 'Primary' })
+    expect(remediesAfter(lasting(state, 1))).toEqual(['reconnect'])
   })
   it('progress, or another one that is copied first, is no problem', () => {
     const slow = Array.from({ length: 60 }, (_, minute) => [

@@ -2,6 +2,7 @@
  * States that DRBD does not get out of by itself, told from those that only take their time by how
  * long they last. Pure: what was seen before comes in, and goes out for the next look.
  */
+import { hasIdleMarks, hasStaleMarks } from './agreement.ts'
 import type { KernelPeer, KernelResource } from './state.ts'
 
 /** What helps: a new connection, or a resource that is taken down and brought up. */
@@ -80,15 +81,25 @@ function suspicionsOf(resource: KernelResource, isSomethingCopied: boolean): Sus
 }
 
 function suspicionOf(
-  { name: resource, device }: KernelResource,
+  kernel: KernelResource,
   peer: KernelPeer,
   isSomethingCopied: boolean,
 ): Suspicion | undefined {
+  const { name: resource, device } = kernel
   const { name, nodeId, connection, outOfSyncBytes, replication, syncSuspended } = peer
-  const toHelp = { remedy: 'reconnect', nodeId } as const
+  // Disconnecting two primaries would cause a split brain.
+  const isDualPrimary = kernel.role === 'Primary' && peer.role === 'Primary'
+  const toHelp = isDualPrimary ? {} : ({ remedy: 'reconnect', nodeId } as const)
   if (PASSING.has(connection)) {
     const text = `has a stalled connection to ${name}: ${connection}`
     return { resource, text, ...toHelp, patienceMs: MINUTE_MS }
+  }
+  if (device?.disk === 'UpToDate' && hasIdleMarks(peer)) {
+    const text = `has blocks marked out of sync with ${name}, but no resync is running`
+    if (hasStaleMarks(kernel, peer))
+      return { resource, text, ...toHelp, patienceMs: MINUTE_MS, progress: outOfSyncBytes }
+    const advice = 'it needs a manual repair, because a resync could overwrite the only good copy'
+    return { resource, text: `${text}: ${advice}`, patienceMs: MINUTE_MS }
   }
   if (syncSuspended.includes('dependency') && !isSomethingCopied) {
     const text = `has a resync with ${name} queued, but no other resync is running`
@@ -100,28 +111,9 @@ function suspicionOf(
     const tebibytes = Math.floor((device?.sizeBytes ?? 0) / 2 ** 40)
     return { resource, text, ...toHelp, patienceMs: (1 + tebibytes) * MINUTE_MS }
   }
-  if (device?.disk === 'UpToDate' && hasStaleMarks(peer)) {
-    const text = `has blocks marked out of sync with ${name}, but no resync is running`
-    return { resource, text, ...toHelp, patienceMs: MINUTE_MS, progress: outOfSyncBytes }
-  }
   if (!isCopying(peer)) return undefined
   const text = `has a stalled resync with ${name}`
   return { resource, text, ...toHelp, patienceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
-}
-
-/**
- * Whether an idle connection has blocks marked out of sync, as DRBD 9 leaves them after a resync
- * from a third node. Blocks that a verify marked do not count: a resync could copy the damaged one.
- */
-export function hasStaleMarks({
-  disk,
-  isUnverified,
-  outOfSyncBytes,
-  replication,
-}: KernelPeer): boolean {
-  return (
-    replication === 'Established' && disk === 'UpToDate' && outOfSyncBytes > 0 && !!isUnverified
-  )
 }
 
 function isCopying({ replication }: KernelPeer): boolean {

@@ -48,6 +48,8 @@ export interface KernelPeer {
   readonly isClient?: boolean
   /** No online verify has run on this connection, so no out-of-sync block is the result of one. */
   readonly isUnverified?: boolean
+  /** Out-of-sync blocks may be this node's own writes: no resync has run since it was Primary. */
+  readonly mayLackLocalWrites?: boolean
 }
 
 /** What 8.4 calls its one peer, if anything; it forgets the peer when it gives up a connection. */
@@ -102,7 +104,8 @@ export function createKernelState(): KernelState {
       if (!('object' in event)) return
       const key = keyOf(event)
       const known = resources.get(event.resource)?.get(key)
-      if (known === undefined) return
+      // The numbers of a resync that has ended since would look like unsent writes.
+      if (known === undefined || known.replication !== event.fields.replication) return
       const numbers = Object.entries(event.fields).filter(([name]) => NUMBERS.has(name))
       resources.get(event.resource)?.set(key, { ...known, ...Object.fromEntries(numbers) })
       built.delete(event.resource)
@@ -137,6 +140,7 @@ function applyTo(resources: Map<string, Objects>, event: StateEvent): void {
   else {
     const before = kind === 'change' ? objects.get(key) : undefined
     objects.set(key, { ...before, ...fields, ...verifyHistory(event) })
+    trackLocalWrites(objects, event)
   }
   resources.set(resource, objects)
 }
@@ -144,8 +148,26 @@ function applyTo(resources: Map<string, Objects>, event: StateEvent): void {
 /** The kernel does not tell why a block is out of sync, so this is derived from its events. */
 function verifyHistory({ kind, fields }: StateEvent): Fields {
   if (fields.replication?.startsWith('Verify')) return { unverified: 'no' }
-  const startsClean = kind === 'exists' && fields['out-of-sync'] === '0'
-  return startsClean || fields.replication === 'Off' ? { unverified: 'yes' } : {}
+  const isDrbd9 = (fields['conn-name'] ?? ONLY_PEER) !== ONLY_PEER
+  const isClean = fields['out-of-sync'] === '0'
+  // DRBD 8.4 keeps the marks of a verify across a reconnect.
+  const resetsMarks = fields.replication === 'Off' && (isClean || isDrbd9)
+  return (kind === 'exists' && isClean) || resetsMarks ? { unverified: 'yes' } : {}
+}
+
+/** Notes on each peer whether it is known to have all writes that were made on this node. */
+function trackLocalWrites(objects: Objects, event: StateEvent): void {
+  const { kind, fields } = event
+  const isPrimary = objects.get('resource ')?.role === 'Primary'
+  const isOverwritten = fields.disk === 'Inconsistent'
+  const isCaughtUp =
+    fields.replication?.startsWith('Sync') ||
+    (fields['out-of-sync'] === '0' && (kind === 'exists' || fields.replication === 'Established'))
+  for (const [key, peer] of objects) {
+    if (!key.startsWith('peer-device ')) continue
+    if (isPrimary || isOverwritten || (isCaughtUp && key === keyOf(event)))
+      objects.set(key, { ...peer, 'local-writes': isPrimary ? 'yes' : 'no' })
+  }
 }
 
 function build(name: string, objects: Objects): KernelResource {
@@ -189,6 +211,7 @@ function buildPeer(connection: Fields, device: Fields): KernelPeer {
     inFlight: count(device.pending) + count(device.unacked) + count(connection['ap-in-flight']),
     isClient: device['peer-client'] === 'yes',
     isUnverified: device.unverified === 'yes',
+    mayLackLocalWrites: device['local-writes'] !== 'no',
   }
 }
 

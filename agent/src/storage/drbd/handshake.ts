@@ -1,0 +1,78 @@
+/**
+ * Repeats DRBD's handshake, so that the peers compare their states again.
+ *
+ * DRBD 8.4 sends its state once more after each handshake. If the initial sync is skipped while
+ * that message is under way, its receiver considers the sender Inconsistent from then on. The
+ * message can arrive even after a promotion, and only closing the connection rules it out.
+ */
+import { isLinked } from '@keelson/shared/model'
+import { awaitPeers } from './configure.ts'
+import type { DrbdContext, Subject } from './context.ts'
+import { findDisputedPeer } from './kernel/index.ts'
+
+/** Replaces the connection on which the initial sync was skipped. */
+export async function confirmFirstSync(subject: Subject): Promise<void> {
+  const [peer] = subject.kernel()?.peers.filter(isLinked) ?? []
+  if (peer) await repeatHandshake(subject, peer.nodeId)
+  await subject.remember({ needsHandshake: false })
+}
+
+/** Reconnects to a disputed peer, unless DRBD starts the resync by itself within a moment. */
+export async function resolveDispute(subject: Subject): Promise<boolean> {
+  await subject.settle((kernel) => findDisputedPeer(kernel) === undefined)
+  const peer = findDisputedPeer(subject.kernel())
+  if (peer === undefined) return true
+  subject.context.warn(
+    `reconnecting volume ${subject.config.name}: its peer is Inconsistent, but no resync is running`,
+  )
+  await repeatHandshake(subject, peer.nodeId)
+  // Back off, in case the resync fails and leaves the same state.
+  return false
+}
+
+/** Drops and restores one connection. `whileDisconnected` runs in between. */
+export async function reconnect(
+  { files, profile, tools }: DrbdContext,
+  name: string,
+  nodeId: number,
+  whileDisconnected?: () => Promise<void>,
+): Promise<void> {
+  const isDrbd9 = profile.kind === 'Full'
+  // Only this connection, to keep quorum. A stuck peer may not answer a graceful disconnect.
+  if (isDrbd9) await tools.setup(['disconnect', name, String(nodeId), '--force=yes'])
+  else await tools.adm(files.pathOf(name), ['disconnect', name])
+  await whileDisconnected?.()
+  if (isDrbd9) await tools.setup(['connect', name, String(nodeId)])
+  else await tools.adm(files.pathOf(name), ['connect', name])
+}
+
+/** Whether no block differs from the only peer. Events do not tell after a disconnect. */
+export async function isUnwritten({ config, context, signal }: Subject): Promise<boolean> {
+  const now = await context.tools.setup(['events2', '--now', '--statistics', config.name], {
+    signal,
+  })
+  return now.match(/(?<= out-of-sync:)\d+/g)?.join() === '0'
+}
+
+async function repeatHandshake(subject: Subject, nodeId: number): Promise<void> {
+  await reconnect(subject.context, subject.config.name, nodeId, async () => {
+    await protectUnsentWrites(subject)
+    // Until its event arrives, the old connection would pass for the new one.
+    await subject.settle(
+      (kernel) =>
+        !kernel?.peers.some((peer) => peer.nodeId === nodeId && peer.replication !== 'Off'),
+    )
+  })
+  await awaitPeers(subject)
+}
+
+/**
+ * Gives unsent writes a data generation, as DRBD 8.4 itself does only on a Primary. This node then
+ * becomes the resync source. If the peer has written too, DRBD reports a split brain.
+ */
+async function protectUnsentWrites(subject: Subject): Promise<void> {
+  const { config, context, kernel } = subject
+  if (context.profile.kind === 'Full' || subject.record().needsHandshake) return
+  if (kernel()?.role === 'Primary' || (await isUnwritten(subject))) return
+  await context.tools.setup(['new-current-uuid', String(config.minor)])
+}

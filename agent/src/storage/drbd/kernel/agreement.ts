@@ -1,0 +1,36 @@
+/** Whether connected replicas agree on their state and data, as far as one node can tell. Pure. */
+import type { KernelPeer, KernelResource } from './state.ts'
+
+/**
+ * A connected peer that this node considers Inconsistent, although no resync is running and no
+ * third node could be its source. The peer may consider itself UpToDate. DRBD 8.4 sends it no
+ * writes, and does not start a new data generation for them.
+ */
+export function findDisputedPeer(kernel: KernelResource | undefined): KernelPeer | undefined {
+  if (kernel?.device?.disk !== 'UpToDate') return undefined
+  const maySupplyData = ({ disk, role }: KernelPeer): boolean =>
+    disk === 'UpToDate' || role === 'Primary'
+  return kernel.peers.find(
+    (peer) =>
+      peer.replication === 'Established' &&
+      peer.disk === 'Inconsistent' &&
+      !kernel.peers.some((other) => other !== peer && maySupplyData(other)),
+  )
+}
+
+/** Whether a connection to an UpToDate peer has blocks marked out of sync, and no resync. */
+export function hasIdleMarks({ disk, outOfSyncBytes, replication }: KernelPeer): boolean {
+  return replication === 'Established' && disk === 'UpToDate' && outOfSyncBytes > 0
+}
+
+/**
+ * Whether a reconnect can safely clear the marks of an idle connection. DRBD resyncs from whichever
+ * node is Primary, regardless of which one marked the blocks.
+ */
+export function hasStaleMarks(kernel: KernelResource, peer: KernelPeer): boolean {
+  // A block that a verify marked can be damaged on either side.
+  if (!hasIdleMarks(peer) || !peer.isUnverified) return false
+  if (kernel.role === 'Primary') return peer.role !== 'Primary'
+  // DRBD 9 leaves marks for writes that both sides got from a third node.
+  return !peer.mayLackLocalWrites || (peer.role !== 'Primary' && kernel.peers.length > 1)
+}
