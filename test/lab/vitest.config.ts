@@ -4,7 +4,7 @@ import { WAIT_MS } from './guest-shell.ts'
 const DRBD_9 = ['failover', 'quorum', 'random-faults', 'transitions'].map(
   (name) => `test/lab/scenarios/${name}.lab.ts`,
 )
-const DRBD_8 = ['test/lab/scenarios/suspend.lab.ts']
+const DRBD_8 = ['suspend', 'unsent-writes'].map((name) => `test/lab/scenarios/${name}.lab.ts`)
 
 export default defineConfig({
   test: {

@@ -1,0 +1,77 @@
+/** What the driver does about a write that DRBD 8.4 did not send to a connected peer. */
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest'
+import {
+  isHealthy,
+  type Pair,
+  reconcileUntil,
+  stateOf,
+  TEXT,
+  want,
+} from '../../../agent/src/storage/drbd/conformance/harness.ts'
+import { newVolume } from '../../../agent/src/storage/drbd/conformance/index.ts'
+import { createLabHarness } from '../drbd/harness.ts'
+import { delayTraffic, SLOW_LINK_OPTIONS } from '../drbd/slow-link.ts'
+import { type Lab, startLab } from '../index.ts'
+
+let lab: Lab
+let pair: Pair
+let warnings: string[]
+
+beforeAll(async () => {
+  lab = await startLab({ name: 'unsent-writes', hosts: 2 })
+})
+afterAll(() => lab?.[Symbol.asyncDispose]())
+
+beforeEach(async () => {
+  warnings = []
+  const h = await createLabHarness(lab, (message) => warnings.push(message))
+  pair = { h, wanted: await newVolume(h) }
+  const { firstSync: _, ...replication } = pair.wanted[0].replication
+  pair.wanted[0] = { ...pair.wanted[0], replication }
+  for (const node of [0, 1] as const) want(pair, node, {}, { options: SLOW_LINK_OPTIONS })
+  await reconcileUntil(pair, 'connected', () => peerOfN1()?.disk === 'Inconsistent')
+
+  // n2 sends its state when a resync is paused. It cannot arrive until n1 has skipped the sync.
+  const [n1, n2] = [lab.host('n1'), lab.host('n2')]
+  await delayTraffic(n2, 8_000)
+  await n2.ok('drbdsetup pause-sync 1001 && drbdsetup resume-sync 1001')
+  await n1.ok('drbdsetup new-current-uuid --clear-bitmap 1000')
+  await delayTraffic(n2, 0)
+  await n1.waitFor('drbdsetup dstate 1000 | grep -x UpToDate/Inconsistent')
+  await n1.ok('drbdsetup primary 1000')
+  await h.hosts[0].write(stateOf(pair, 0), 0, TEXT)
+})
+afterEach(() => pair.h.close())
+
+function peerOfN1(): { readonly disk: string; readonly outOfSyncBytes: number } | undefined {
+  return stateOf(pair, 0).peers[0]
+}
+
+async function readOnN2(): Promise<string> {
+  await reconcileUntil(pair, 'in sync', () => isHealthy(pair) && !peerOfN1()?.outOfSyncBytes)
+  want(pair, 1, {}, { primary: true })
+  await reconcileUntil(pair, 'primary', () => stateOf(pair, 1).role === 'Primary')
+  return pair.h.hosts[1].read(stateOf(pair, 1), 0, TEXT.length)
+}
+
+it('resyncs from the writer before it is demoted', async () => {
+  expect(await readOnN2()).toBe(TEXT)
+})
+
+it('resyncs from a writer that was demoted before the agent started', async () => {
+  await lab.host('n1').ok('drbdsetup secondary 1000')
+  await pair.h.hosts[0].restartAgent()
+  expect(await readOnN2()).toBe(TEXT)
+})
+
+it('keeps the write for a manual repair once the other node is primary', async () => {
+  await lab.host('n1').ok('drbdsetup secondary 1000')
+  await lab.host('n2').waitFor('drbdsetup primary 1001')
+  await expect.poll(() => warnings.join()).toContain('needs a manual repair')
+  // The coordinator relies on the marks being on the writer only.
+  expect(peerOfN1()).toMatchObject({ disk: 'UpToDate', outOfSyncBytes: 4096 })
+  expect(stateOf(pair, 1).peers[0]?.outOfSyncBytes).toBe(0)
+
+  await lab.host('n2').ok('drbdsetup secondary 1001 && drbdsetup invalidate 1001')
+  expect(await readOnN2()).toBe(TEXT)
+})
