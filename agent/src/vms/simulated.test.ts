@@ -2,8 +2,32 @@ import { createLogger } from '@keelson/shared/logging'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock, MINIMAL_VM } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import { startRunner } from '../reconcile/index.ts'
+import { type Standing, startRunner } from '../reconcile/index.ts'
 import { simulateMachines } from './simulated.ts'
+
+it('starts a VM only when its volume is Primary and has quorum', () => {
+  const standings = new Map<string, Standing>()
+  const runner = startRunner([simulateMachines], {
+    clock: createFakeClock(),
+    rng: seededRng(1),
+    log: createLogger({ process: 'agent', level: 'silent' }),
+    cluster: { isHeard: () => true, standings: () => standings, findApart: async () => undefined },
+    onChange: () => undefined,
+  })
+  const disks = [{ name: 'cd', volume: 'iso', bus: 'Virtio', isReadOnly: true }]
+  const uid = '00000000-0000-4000-8000-000000000001'
+  runner.offer([{ kind: 'machine', uid, intent: 'Present', spec: { ...MINIMAL_VM, disks } }])
+  for (const [isUsable, consent] of [
+    [false, 'Given'],
+    [true, 'Refused'],
+    [true, 'Given'],
+  ] as const) {
+    expect(runner.observed()[0]?.message).toContain('waiting for volume iso')
+    standings.set('iso', { consent, isUsable, sizeBytes: 1 })
+    runner.volumesChanged()
+  }
+  expect(runner.observed()).toMatchObject([{ status: { state: 'Running' } }])
+})
 
 it('has machines run at once or arrive a moment later, and refuses the same as real hosts', async () => {
   const clock = createFakeClock({ now: 7_000 })

@@ -1,8 +1,8 @@
-/** VMs on a simulated node. They are validated as on a real one, and start at once. */
+/** VMs on a simulated node. They are validated as on a real one, and wait for their volumes. */
 import { type ItemReport, type MachineState, VM_TUNING } from '@keelson/shared/node-items'
 import type { Timer } from '@keelson/shared/runtime'
 import type { BatchDriver, DriverContext } from '../reconcile/index.ts'
-import { type DesiredVm, readDesiredVm, specOf } from './spec.ts'
+import { type DesiredVm, readDesiredVm, specOf, volumesOf } from './spec.ts'
 import { MOVES, PAUSES, plainReport, TPM, WATCHDOG } from './status.ts'
 
 /** Duration of a live migration. */
@@ -15,8 +15,12 @@ interface Guest {
   arrival?: { readonly timer: Timer; isDone: boolean } | undefined
 }
 
+function isWaiting({ arrival, desired, startedAt }: Guest): boolean {
+  return startedAt === undefined && (arrival !== undefined || specOf(desired)?.isRunning === true)
+}
+
 /** The VM driver of a simulated node. */
-export function simulateMachines({ clock, wake }: DriverContext): BatchDriver<'machine'> {
+export function simulateMachines({ clock, cluster, wake }: DriverContext): BatchDriver<'machine'> {
   const guests = new Map<string, Guest>()
 
   function update(guest: Guest, desired: DesiredVm): void {
@@ -42,6 +46,17 @@ export function simulateMachines({ clock, wake }: DriverContext): BatchDriver<'m
     return arrival
   }
 
+  /** A volume that a real guest could not open on this node. */
+  function findUnusableVolume({ desired }: Guest): string | undefined {
+    const spec = specOf(desired)
+    if (!spec || !cluster) return undefined
+    const standings = cluster.standings()
+    return volumesOf(spec).find((name) => {
+      const standing = standings.get(name)
+      return !standing?.isUsable || standing.consent === 'Refused'
+    })
+  }
+
   function reportOf(guest: Guest): ItemReport<'machine'> {
     const { arrival, desired } = guest
     if (desired.refusal !== undefined) return plainReport('Failed', 'Failed', desired.refusal)
@@ -52,8 +67,9 @@ export function simulateMachines({ clock, wake }: DriverContext): BatchDriver<'m
       const generation = spec?.generation
       return { phase: 'Ready', message, status: { state, startedAt, generation, addresses: [] } }
     }
+    const unusable = isWaiting(guest) ? findUnusableVolume(guest) : undefined
     if (order?.role === 'Arrives') {
-      if (!arrival?.isDone)
+      if (!arrival?.isDone || unusable)
         return plainReport('Pending', 'Arriving', `migrating from ${order.peer.node}`)
       guest.startedAt ??= order.startedAt
       return running('Running')
@@ -61,6 +77,8 @@ export function simulateMachines({ clock, wake }: DriverContext): BatchDriver<'m
     if (!spec?.isRunning) return plainReport(spec ? 'Ready' : 'Absent', 'Stopped', '')
     if (order?.role === 'Waits' && guest.startedAt === undefined)
       return plainReport('Pending', 'Starting', `waiting for ${order.peer.node} to release the VM`)
+    if (unusable)
+      return plainReport('Pending', 'Starting', `waiting for volume ${unusable} on the VM's node`)
     if (order?.role !== 'Leaves') return running('Running')
     return running('Migrating', `migrating to ${order.peer.node}`)
   }
@@ -81,6 +99,9 @@ export function simulateMachines({ clock, wake }: DriverContext): BatchDriver<'m
       }
     },
     report: (item) => reportOf(guests.get(item.uid) ?? { desired: readDesiredVm(item) }),
+    volumesChanged() {
+      if ([...guests.values()].some(isWaiting)) wake()
+    },
     // Simulated guests do not write.
     pause: async () => ({ resume: async () => true }),
     async close() {
