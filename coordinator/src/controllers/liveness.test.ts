@@ -2,7 +2,7 @@ import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { createAdmission, createPipeline } from '../commit/index.ts'
-import { createClusterState } from '../state/index.ts'
+import { createClusterState, RECORD_FORMS } from '../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
 import { createStamps, initializeCluster, populate } from '../testing/index.ts'
 import { type LivenessParts, nodeJudge } from './liveness.ts'
@@ -39,6 +39,8 @@ async function start(presence: LivenessParts['presence'], nowOf = (now: number) 
 it('waits for as long as the setting node.offline-after says', async () => {
   const { clock, expelled, judge, names, pipeline } = await start(() => undefined)
   const admission = createAdmission({ clock, rng: seededRng(2) })
+  const forms = { written: RECORD_FORMS.newest, oldest: 1 }
+  await pipeline.submit(admission.plain('SetRecordForms', 'test', { forms }))
   const values = { 'node.offline-after': 20_000 }
   await pipeline.submit(admission.plain('UpdateSettings', 'user/ada', { values }))
   for (let second = 1; second <= 21; second++) {
