@@ -3,6 +3,7 @@
  * code of the real one; only the kernel below is simulated.
  */
 import { KeelsonError } from '@keelson/shared/errors'
+import { sameData } from '@keelson/shared/model'
 import { allowsTwoPrimaries, attemptOf, newRecord } from '../context.ts'
 import type { ReplicationDriver, ResourceConfig, ResourceState } from '../driver.ts'
 import { backingBytes } from '../metadata.ts'
@@ -115,7 +116,7 @@ function findView(fabric: Fabric, kernel: Kernel, uid: string) {
 }
 
 /** Of the last configuration that was asked about with the same wish for replication. */
-const fingerprints = new WeakMap<object, { readonly key: string; readonly hash: string }>()
+const fingerprints = new WeakMap<object, { readonly inputs: object; readonly hash: string }>()
 
 /** Simulations ask for it all the time, and seldom about anything new. */
 function fingerprintOf(
@@ -124,12 +125,11 @@ function fingerprintOf(
   config: ResourceConfig,
   twoPrimaries: boolean,
 ): string {
-  const { replication, ...rest } = config
-  const key = JSON.stringify([hostName, twoPrimaries, rest])
-  const known = fingerprints.get(replication)
-  if (known?.key === key) return known.hash
+  const inputs = [hostName, twoPrimaries, config]
+  const known = fingerprints.get(config.replication)
+  if (known && sameData(known.inputs, inputs)) return known.hash
   const hash = hashOf(renderResource(config, { profile, hostName, twoPrimaries }))
-  fingerprints.set(replication, { key, hash })
+  fingerprints.set(config.replication, { inputs, hash })
   return hash
 }
 

@@ -1,5 +1,5 @@
 /** A simulated kernel as the driver sees a real one. */
-import type { PeerState } from '@keelson/shared/model'
+import type { DesiredPeer } from '@keelson/shared/model'
 import type { KernelPeer, KernelResource } from '../kernel/index.ts'
 import { connectedPeers } from '../render.ts'
 import {
@@ -32,21 +32,23 @@ export function viewOf(fabric: Fabric, group: Group, member: Member): KernelReso
       lowerPending: 0,
       upperPending: 0,
     },
-    peers: connectedPeers(config).map(({ node, nodeId, role }) => ({
-      isClient: role !== 'Diskful',
-      // The one peer of 8.4 has neither a name nor a number.
-      ...(isFull ? { nodeId, name: node } : { nodeId: 0, name: 'peer' }),
-      ...viewPeer(fabric, group, member, node),
-    })),
+    peers: connectedPeers(config).map((peer) => viewPeer(fabric, group, member, peer)),
   }
 }
 
-type PeerView = Omit<PeerState, 'node'> & Pick<KernelPeer, 'syncSuspended' | 'inFlight'>
-
-function viewPeer(fabric: Fabric, group: Group, member: Member, node: string): PeerView {
+function viewPeer(fabric: Fabric, group: Group, member: Member, desired: DesiredPeer): KernelPeer {
+  const { node } = desired
+  const isClient = desired.role !== 'Diskful'
+  // The one peer of 8.4 has neither a name nor a number.
+  const isFull = fabric.profile.kind === 'Full'
+  const nodeId = isFull ? desired.nodeId : 0
+  const name = isFull ? node : 'peer'
   const link = linkBetween(group, member, node)
   if (!link?.up)
     return {
+      isClient,
+      nodeId,
+      name,
       role: 'Unknown',
       disk: 'DUnknown',
       replication: 'Off',
@@ -60,6 +62,9 @@ function viewPeer(fabric: Fabric, group: Group, member: Member, node: string): P
     [member, peer].some((end) => end === primary || waiting.has(end)),
   )
   return {
+    isClient,
+    nodeId,
+    name,
     connection: 'Connected',
     role: peer.primary ? 'Primary' : 'Secondary',
     disk: dataOf(peer)?.state ?? 'Diskless',
