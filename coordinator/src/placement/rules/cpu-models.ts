@@ -91,7 +91,7 @@ const BASELINES = [
   'Nehalem',
 ]
 
-/** The best model that all nodes support. Undefined for mixed vendors, where migration is unsafe. */
+/** The best model that all nodes support; none for mixed vendors, where migration is unsafe. */
 export function commonModel(hosts: readonly CpuKnowledge[]): string | undefined {
   const vendors = new Set(hosts.flatMap(({ vendor }) => vendor ?? []))
   if (hosts.length === 0 || vendors.size > 1) return undefined
