@@ -1,6 +1,7 @@
 /** Words of the contract as an operator says them, with their tones. */
 import type {
   Finding,
+  GuaranteeCheck,
   NodePhase,
   NodeSummary,
   OperationPhase,
@@ -77,4 +78,17 @@ export function hrefOf(subject: string): string | undefined {
   // "pool/n1/local" is shown with its node; "vm/shop/web" has its own page.
   const id = page === 'hosts' ? name : [name, ...rest].join('/')
   return page && id ? to(page, id) : undefined
+}
+
+/** The number of VMs and replicated volumes that a loss would stop. */
+export function stopCount({ breakCount, unprotectedCount = 0 }: GuaranteeCheck): number {
+  return breakCount + unprotectedCount
+}
+
+/** The worst outcome of these losses. Large clusters are checked only for capacity. */
+export function lossState(checks: readonly GuaranteeCheck[]): Said {
+  const stops = Math.max(0, ...checks.map(stopCount))
+  if (stops > 0) return ['bad', `stops ${stops}`]
+  if (checks.some((check) => check.manualFailoverCount)) return ['warn', 'needs manual fencing']
+  return ['ok', checks[0]?.manualFailoverCount === undefined ? 'enough capacity' : 'VMs fail over']
 }

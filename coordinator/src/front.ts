@@ -1,4 +1,5 @@
 /** What of a coordinator can be reached: its API, and the metrics if somebody wants them. */
+
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { assert, KeelsonError } from '@keelson/shared/errors'
@@ -28,6 +29,7 @@ import type { Opener } from './opener.ts'
 import { type Among, startAmongOthers } from './other-coordinators.ts'
 import type { CoordinatorParts } from './parts.ts'
 import type { ReadingHistory } from './readings/index.ts'
+import { startRegistration } from './registration.ts'
 import { addressOf, serverIdentity } from './server-identity.ts'
 import type { StateView } from './state/index.ts'
 import { openUploads } from './uploads/index.ts'
@@ -62,9 +64,13 @@ export async function openFront(
     leader,
     readings,
     recall,
+    register,
     ...source
   }: Pick<MetricsSource, 'commits' | 'term'> &
-    Pick<Opener, 'leader' | 'recall'> & { readonly ask: Ask; readonly readings: ReadingHistory },
+    Pick<Opener, 'leader' | 'recall' | 'register'> & {
+      readonly ask: Ask
+      readonly readings: ReadingHistory
+    },
 ): Promise<Front> {
   const { clock, data, options, rng, version } = parts
   const clusterId = state.cluster.get('info')?.clusterId
@@ -79,8 +85,10 @@ export async function openFront(
   await followBundle(keyring, parts)
   const trust = { certificates: identity.source, clientTrust, keyring }
   let among: Among | undefined
+  let coordinators: readonly string[] = []
   const server = listenerOf(parts, trust, termFor, {
     clusterId,
+    coordinators: () => coordinators,
     pages: await readPages(fileURLToPath(CONSOLE)),
     certificateFor: await browserCertificate(options, parts),
     divert: (head, lane, here) =>
@@ -141,6 +149,12 @@ export async function openFront(
     behindMs: server.behindMs,
     isLeading: () => source.term() !== undefined,
   })
+  const registration =
+    register &&
+    startRegistration(parts, register, (addresses) => {
+      coordinators = addresses
+      nodeSessions.announce(addresses)
+    })
   const authorityLoop = startAuthorityLoop(parts, {
     keyring,
     nodeSessions,
@@ -157,6 +171,7 @@ export async function openFront(
     async close() {
       identity.renewal.timer?.cancel()
       await authorityLoop.stop()
+      await registration?.stop()
       await among.stop()
       metrics?.close()
       await server.close(STOP_GRACE_MS)

@@ -98,7 +98,8 @@ export function listenerOf(
   { clock, log, options, port, rng }: CoordinatorParts,
   { certificates, clientTrust, keyring }: ListenerTrust,
   termFor: TermFor,
-  web: Omit<HttpApiOptions, 'checkReady'> & Pick<ServerOptions, 'certificateFor' | 'divert'>,
+  web: Omit<HttpApiOptions, 'checkReady'> &
+    Pick<ServerOptions, 'certificateFor' | 'coordinators' | 'divert'>,
 ): AuditedServer {
   const term = (): Term | undefined => termIfAny(termFor)
   const recorder = options.auditDays > 0 ? createRecorder({ clock, log, term }) : undefined
@@ -134,6 +135,7 @@ export function listenerOf(
     rng,
     certificateFor: web.certificateFor,
     divert: web.divert,
+    coordinators: web.coordinators,
     web: createHttpApi({
       ...web,
       checkReady: () => void termFor(),

@@ -11,6 +11,7 @@ import { markInterrupted } from './kinds/index.ts'
 import { markRestored } from './kinds/recovery/index.ts'
 import { RECORD_FORMS, recordKey } from './state/index.ts'
 import {
+  checkOneCluster,
   checkRestored,
   createEtcdClient,
   type EtcdOptions,
@@ -161,6 +162,7 @@ async function withEtcd(
 ): Promise<void> {
   const client = await createEtcdClient(etcd)
   try {
+    await checkOneCluster(client)
     const leader = await findLeader(client)
     if (leader !== undefined)
       throw new KeelsonError('FAILED_PRECONDITION', `the coordinator at ${leader} is running`, {

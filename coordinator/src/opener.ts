@@ -6,7 +6,14 @@ import type { CoordinatorParts } from './parts.ts'
 import { createRecall, type Recall } from './recalled.ts'
 import { addressOf } from './server-identity.ts'
 import { RECORD_FORMS } from './state/index.ts'
-import { createEtcdClient, openLmdbStore, shareStore } from './store/index.ts'
+import {
+  checkOneCluster,
+  createEtcdClient,
+  openLmdbStore,
+  type RegisteredCoordinator,
+  register,
+  shareStore,
+} from './store/index.ts'
 import type { TermsOptions } from './terms.ts'
 
 /** Opens the store, once or many times. */
@@ -17,6 +24,10 @@ export interface Opener {
   /** Address of the coordinator that leads; undefined if it is this one, or nobody is known to. */
   leader(): string | undefined
   readonly recall: Recall
+  /** Records this coordinator and returns all of them. Absent with the embedded store. */
+  readonly register?:
+    | ((own: Omit<RegisteredCoordinator, 'address'>) => Promise<readonly RegisteredCoordinator[]>)
+    | undefined
 }
 
 /** Opens the embedded store at once, and one that several share when it is this one's turn. */
@@ -43,7 +54,11 @@ export async function openerOf(parts: CoordinatorParts): Promise<Opener> {
     version: parts.version,
     recordForm: RECORD_FORMS.newest,
     copier: stateCopier(),
-    checkRecords: (get) => checkForms(get),
+    async checkRecords(get) {
+      // An existing cluster keeps serving, and reports separate etcd clusters as a finding.
+      if (isNew() || !(await get('cluster/info'))) await checkOneCluster(client)
+      await checkForms(get)
+    },
     onWaiting(name) {
       leader = name
       log.info({ leader }, 'standing by')
@@ -64,5 +79,11 @@ export async function openerOf(parts: CoordinatorParts): Promise<Opener> {
     throw new KeelsonError('DATA_LOSS', problem)
   }
   const recall = createRecall(shared, { clock, rng })
-  return { open, turnAt: () => turnAt, leader: () => leader, recall }
+  return {
+    open,
+    turnAt: () => turnAt,
+    leader: () => leader,
+    recall,
+    register: (own) => register(client, { ...own, address: name }),
+  }
 }

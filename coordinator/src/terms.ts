@@ -263,7 +263,11 @@ async function startTerm(
       rng,
       presence: dispatcher.presence,
       expel: dispatcher.expel,
-      coordinators: async () => (await store.status()).coordinators ?? [],
+      async coordinators() {
+        // A coordinator that is down must still be able to read the records when it returns.
+        const { coordinators = [], registered = [] } = await store.status()
+        return [...coordinators, ...registered]
+      },
       readings: options.readings,
       ask: options.ask,
       ...limits,

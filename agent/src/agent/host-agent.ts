@@ -4,6 +4,7 @@
  *   lock           held while an agent runs here
  *   identity.json  certificate, private key, authority
  *   machine.key    proves that a host which joins again is the same
+ *   coordinators   addresses learned from the cluster
  *   ledger.json    the last desired document
  *   storage/       the storage drivers' records
  *   drbd/          configurations and records of replicated devices
@@ -14,10 +15,12 @@
  *   disk-tasks/    what was done to disks, and must not be done again
  *   hardware-growth.json  which error counters of the hardware grew lately
  */
+
 import { chmod, mkdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { acquireFileLock, type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
+import { openAddressBook } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
 import { type Clock, createSteadyClock, type Rng } from '@keelson/shared/runtime'
 import { defaultNodeName, type RunOptions } from '../config/index.ts'
@@ -85,7 +88,12 @@ export async function startHostAgent(options: RunOptions, parts: HostParts): Pro
 }
 
 async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Promise<Agent> {
-  const { dataDirectory, deviceDirectory, labels, servers, sysroot } = options
+  const { dataDirectory, deviceDirectory, labels, sysroot } = options
+  const addressBook = openAddressBook(options.servers, join(dataDirectory, 'coordinators'), (err) =>
+    log.warn({ err }, "cannot save the coordinators' addresses"),
+  )
+  const coordinators = { addressBook, servers: options.servers }
+  const servers = [...options.servers, ...addressBook.learned()]
   const { libvirtUri, machinesDirectory, networksDirectory } = options
   const store = createIdentityStore(dataDirectory, rng)
   const identity = await store.load().catch((error) => {
@@ -118,7 +126,7 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
   const credentials = createCredentials({
     store,
     node,
-    servers,
+    ...coordinators,
     labels,
     joinToken: () => readJoinToken(options),
     heldCluster: () => ledger.current()?.clusterId ?? '',
@@ -126,7 +134,7 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
     rng,
     log,
   })
-  const transport = createGrpcTransport({ node, servers, credentials })
+  const transport = createGrpcTransport({ ...coordinators, node, credentials })
   let watch: InventoryWatch | undefined
   const transferAddress = options.replicationAddress ?? (await addressTowards(servers))
   const transfers = createTlsTransport({

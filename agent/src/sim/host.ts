@@ -2,8 +2,10 @@
  * One simulated host: the real session, ledger and reconciler with an identity of their own, over a
  * disk and a machine that do not exist. Its power can be cut.
  */
+
 import { chmod, mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { openAddressBook } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
 import { type HardwareInventory, RACK_LABEL } from '@keelson/shared/model'
 import type { Clock, KeyedQueue, Rng } from '@keelson/shared/runtime'
@@ -169,7 +171,9 @@ async function switchOn(
   const ledger = options.ephemeral
     ? createMemoryLedger(name)
     : await openFileLedger({ path: join(directory, 'ledger.json'), node: name })
+  const addressBook = openAddressBook(servers, join(directory, 'coordinators'))
   const credentials = createCredentials({
+    addressBook,
     store: createIdentityStore(directory, rng),
     node: name,
     servers,
@@ -180,7 +184,7 @@ async function switchOn(
     rng,
     log,
   })
-  const transport = createGrpcTransport({ node: name, servers, credentials })
+  const transport = createGrpcTransport({ addressBook, node: name, servers, credentials })
   const { cpuCount, memoryBytes } = hardware
   const useOf = inventGuestUse()
   const storage = createFakeStorage({

@@ -6,6 +6,7 @@ import {
   callStream,
   callUnary,
   createChannel,
+  openAddressBook,
   RECALL_HEADER,
   REVISION_HEADER,
   type ReportCodec,
@@ -49,6 +50,7 @@ export function createClient(target: Target, options: ClientOptions): Client {
   const { onRecall, signal, timeoutMs } = options
   const channel = createChannel({
     servers: target.servers,
+    addressBook: openAddressBook(target.servers, target.addressBookPath),
     authorityPem: target.authorityPem,
     ...(target.token === undefined ? {} : { token: target.token }),
     connectTimeoutMs: Math.min(timeoutMs, 5_000),
@@ -63,7 +65,7 @@ export function createClient(target: Target, options: ClientOptions): Client {
   }
   return {
     async call(method, request, timeoutMs = options.timeoutMs) {
-      const isRead = READS.test(method.path) && target.servers.length > 1
+      const isRead = READS.test(method.path) && channel.connections().length > 1
       const isPatient = !isRead || onRecall === undefined
       const firstMs = isPatient ? timeoutMs : Math.min(timeoutMs, LEADER_MS)
       try {

@@ -47,6 +47,7 @@ describe('where a context comes from', () => {
     expect(await target()).toEqual({
       servers: ['here:1', 'here:2'],
       authorityPem: 'CA of here',
+      addressBookPath: expect.stringMatching(/config.yaml.coordinators-\w{8}$/),
       authoritySource: { context: 'default', path: expect.stringMatching(/.keelson.config.yaml$/) },
       token: 'token of here',
       warnings: [],

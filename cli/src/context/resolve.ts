@@ -1,4 +1,5 @@
 /** Flags before environment before file: what a call needs to know of its cluster. */
+import { hash } from 'node:crypto'
 import { resolve } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { readText } from '../files/index.ts'
@@ -22,6 +23,8 @@ export interface ContextFlags {
 export interface Target {
   /** At least one. */
   readonly servers: readonly string[]
+  /** The file for learned addresses; absent unless `servers` came from a context. */
+  readonly addressBookPath?: string
   readonly authorityPem: string
   /** The context that `authorityPem` came from; absent if it was given directly. */
   readonly authoritySource?: { readonly path: string; readonly context: string }
@@ -66,6 +69,7 @@ export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Pr
   const leaks = file?.exposed && !given && token !== ''
   return {
     servers,
+    ...(!server && file && { addressBookPath: addressBookPath(file, servers) }),
     authorityPem,
     ...(!caPath &&
       file &&
@@ -75,6 +79,11 @@ export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Pr
       ? [`${file.path} holds a token and others can read it; run: chmod 600 ${file.path}`]
       : [],
   }
+}
+
+/** A context that is pointed at other servers starts with an empty address book. */
+function addressBookPath({ path }: ContextFile, servers: readonly string[]): string {
+  return `${path}.coordinators-${hash('sha256', servers.join()).slice(0, 8)}`
 }
 
 /** The addresses in --server or KEELSON_SERVER, if either is set. */

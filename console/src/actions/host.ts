@@ -8,6 +8,7 @@ import type { Action } from './action.ts'
 const CORDON: Action<Node> = {
   title: 'Cordon',
   done: 'is cordoned',
+  appliesTo: ({ spec }) => spec.schedulable,
   commandOf: ({ meta }) => cli('node cordon', [meta.name]),
   method: 'UpdateNode',
   async run({ meta: { name } }, _, dryRun) {
@@ -19,6 +20,7 @@ const CORDON: Action<Node> = {
 const UNCORDON: Action<Node> = {
   title: 'Uncordon',
   done: 'is uncordoned',
+  appliesTo: ({ spec }) => !spec.schedulable,
   commandOf: ({ meta }) => cli('node uncordon', [meta.name]),
   method: 'UpdateNode',
   async run({ meta: { name } }, _, dryRun) {
@@ -50,6 +52,9 @@ const CONFIRM_OFF: Action<Node> = {
     return `${many(releasedVolumes.length, 'volume')} can be used elsewhere, ${many(virtualMachines.length, 'VM')} can be moved${waitingVolumes.length > 0 ? waiting : ''}`
   },
 }
+
+/** The actions of the node table. */
+export const NODE_ACTIONS: readonly Action<Node>[] = [CORDON, UNCORDON]
 
 /** What makes sense for a host now. */
 export function hostActions({ spec, status }: Node): readonly Action<Node>[] {

@@ -1,4 +1,5 @@
 /** What several pages ask, with the same words, so that it is asked once. */
+import type { FailureTolerance } from '@keelson/shared/model'
 import { RACK_LABEL } from '@keelson/shared/model'
 import {
   getCapacity,
@@ -53,6 +54,13 @@ export function useLosses() {
       checks.filter(({ guarantee }) => guarantee.failureDomain === label)
     return { racks: ofKind(RACK_LABEL), hosts: ofKind('') }
   })
+}
+
+/** Whether data, VMs and the control plane survive the loss of a node; undefined until known. */
+export function useTolerance(): FailureTolerance | undefined {
+  const dependence = { on: ['node', 'volume', 'vm'], everyMs: READINGS_MS, isLater: true } as const
+  return useAnswer(getClusterStatus, { withFailureTolerance: true }, dependence).value?.status
+    ?.failureTolerance
 }
 
 /** Sizes of machines that people ask for, with how many more fit. */

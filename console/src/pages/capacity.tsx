@@ -1,10 +1,11 @@
 /** Where is room, and what happens if something is lost: counted and proven on a copy. */
+
 import type { NodeSummary } from '@keelson/shared/model'
 import { to } from '../address.ts'
 import { useLosses, useRacks, useRoom } from '../data/index.ts'
 import { count, percent } from '../format.ts'
 import { Answered, Bar, CopyCommand, Section, State } from '../parts/index.ts'
-import { hostState } from '../words.ts'
+import { hostState, lossState, stopCount } from '../words.ts'
 import { WhatIf } from './what-if.tsx'
 
 /** More hosts are told by those that may not go. */
@@ -76,14 +77,12 @@ function OneHost() {
   const losses = useLosses()
   const racks = useRacks().value?.domains ?? []
   const hosts = losses.value?.hosts ?? []
-  const broken = hosts.filter(({ holds }) => !holds)
+  const broken = hosts.filter((loss) => stopCount(loss) > 0)
   const breaksOf = new Map(broken.map((loss) => [loss.domains[0] ?? '', loss]))
-  const aside = broken.length > 0 ? `${count(broken.length)} not tolerated` : 'all tolerated'
+  const [tone, verdict] = lossState(hosts)
+  const aside = broken.length > 0 ? `${count(broken.length)} not tolerated` : verdict
   return (
-    <Section
-      title="If one node fails"
-      aside={losses.value && <State tone={broken.length > 0 ? 'bad' : 'ok'}>{aside}</State>}
-    >
+    <Section title="If one node fails" aside={losses.value && <State tone={tone}>{aside}</State>}>
       <Answered of={losses} computes>
         {() => (
           <div class="losses">
@@ -96,7 +95,12 @@ function OneHost() {
                 ).map((host) => {
                   const loss = breaksOf.get(host.name)
                   return (
-                    <Cell key={host.name} of={host} stops={loss?.breakCount} why={loss?.summary} />
+                    <Cell
+                      key={host.name}
+                      of={host}
+                      stops={loss && stopCount(loss)}
+                      why={loss?.summary}
+                    />
                   )
                 })}
               </div>
@@ -115,7 +119,7 @@ function OneHost() {
 function Cell({
   of: host,
   stops,
-  why = 'failure is tolerated',
+  why = 'its VMs fit on other nodes',
 }: {
   readonly of: NodeSummary
   readonly stops: number | undefined

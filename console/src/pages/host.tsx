@@ -1,12 +1,14 @@
 /** One host: what it is made of, as it looks from outside and inside, and what depends on it. */
+
 import { CONFORMANT, type Node, type NodeSummary, RACK_LABEL } from '@keelson/shared/model'
 import { CODE, getNode, serverNow, summarizeNodes } from '@keelson/shared/web'
+import type { JSX } from 'preact'
 import { ActionButtons, hostActions } from '../actions/index.ts'
 import { type Address, to } from '../address.ts'
 import { Charts } from '../charts/index.ts'
 import { useAnswer, useIdentity, whyNot } from '../data/index.ts'
 import { duration } from '../format.ts'
-import { Answered, CopyCommand, State, toast } from '../parts/index.ts'
+import { Answered, CopyCommand, lazy, State, toast } from '../parts/index.ts'
 import { hostState } from '../words.ts'
 import {
   Board,
@@ -23,7 +25,14 @@ import {
   usePools,
 } from './host/index.ts'
 
-export function Host({ path: [, name = ''], query }: Address) {
+const Nodes = lazy<Address>(async () => (await import('./nodes.tsx')).Nodes)
+
+/** Without a name in the address, shows the node table. */
+export function Host(address: Address): JSX.Element {
+  return address.path[1] ? <NodeDetail {...address} /> : <Nodes {...address} />
+}
+
+function NodeDetail({ path: [, name = ''], query }: Address) {
   const answer = useAnswer(getNode, { name }, { on: ['node'], everyMs: 30_000 })
   const hardware = useHardware(name)
   const node = answer.value?.node

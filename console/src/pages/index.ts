@@ -25,6 +25,21 @@ export const PAGES: readonly Page[] = [
     icon: 'M3 2h10v12H3zM3 6h10M3 10h10M5.5 4h0M5.5 8h0M5.5 12h0',
   },
   {
+    name: 'nodes',
+    title: 'Nodes',
+    view: lazy(async () => (await import('./nodes.tsx')).Nodes),
+    needs: 'ListNodes',
+    icon: 'M2 3h12v4H2zM2 9h12v4H2zM4.5 5h0M4.5 11h0',
+  },
+  {
+    name: 'coordinators',
+    subjects: ['coordinator', 'store'],
+    title: 'Control plane',
+    parent: 'nodes',
+    view: lazy(async () => (await import('./coordinators.tsx')).Coordinators),
+    needs: 'VerifyCluster',
+  },
+  {
     name: 'fabric',
     title: 'Fabric',
     key: 'f',

@@ -1,10 +1,12 @@
 /** The racks as they stand, coloured by what is asked, with the chosen host beside them. */
+
 import { byName, type DomainSummary, type GuaranteeCheck } from '@keelson/shared/model'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { type Address, setQuery } from '../address.ts'
 import { useLosses, useRacks } from '../data/index.ts'
 import { many } from '../format.ts'
 import { Answered, CopyCommand, Glyph, usePageKeys } from '../parts/index.ts'
+import { stopCount } from '../words.ts'
 import {
   Chosen,
   ChosenIn,
@@ -139,7 +141,7 @@ function AskLosses({ onAnswer }: { readonly onAnswer: (losses: LossCounts) => vo
   return null
 }
 
-const countOf = ({ breakCount, domains }: GuaranteeCheck) => [domains[0] ?? '', breakCount] as const
+const countOf = (check: GuaranteeCheck) => [check.domains[0] ?? '', stopCount(check)] as const
 
 function Scale({ of: { isOpen, scale, worry, write } }: { readonly of: Colouring }) {
   return (

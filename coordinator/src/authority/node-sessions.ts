@@ -1,4 +1,4 @@
-/** Keeps open agent sessions in step with revocations and the CA rotation. */
+/** Keeps open agent sessions in step with revocations, the CA rotation and the coordinators. */
 import type { KeelsonError } from '@keelson/shared/errors'
 import {
   certificateRevoked,
@@ -17,6 +17,8 @@ export interface NodeSession {
   readonly node: string
   /** Returns false if the notice has to wait. */
   offer(notice: TrustNotice): boolean
+  /** Returns false if the list has to wait. */
+  offerCoordinators(addresses: readonly string[]): boolean
   close(error: KeelsonError): void
 }
 
@@ -24,6 +26,8 @@ export interface NodeSession {
 export interface NodeSessions {
   add(session: NodeSession): Disposable
   closeRevoked(node: string): void
+  /** Sends the coordinators' addresses to the sessions that do not have this list yet. */
+  announce(addresses: readonly string[]): void
   /** Sends the next few notices. A cluster that has never rotated its CA sends none. */
   notify(state: StateView, authorities: Authorities): void
 }
@@ -32,21 +36,31 @@ export interface NodeSessions {
 export function createNodeSessions(): NodeSessions {
   const sessions = new Set<NodeSession>()
   let waiting = new Set<NodeSession>()
+  let uninformed = new Set<NodeSession>()
+  let coordinators: readonly string[] = []
   let announced: NodeTrust | undefined
   return {
     add(session) {
       sessions.add(session)
       waiting.add(session)
+      uninformed.add(session)
       return {
         [Symbol.dispose]() {
           sessions.delete(session)
           waiting.delete(session)
+          uninformed.delete(session)
         },
       }
     },
     closeRevoked(node) {
       for (const session of sessions)
         if (session.node === node) session.close(certificateRevoked(node))
+    },
+    announce(addresses) {
+      if (!sameData(coordinators, addresses)) uninformed = new Set(sessions)
+      coordinators = addresses
+      for (const session of uninformed)
+        if (session.offerCoordinators(addresses)) uninformed.delete(session)
     },
     notify(state, { nodeTrust: wanted, record }) {
       if (!record.next && !record.rotated) return

@@ -43,6 +43,8 @@ export interface RunOptions {
   readonly advertise: readonly string[]
   /** "host:port" of every coordinator, for those who read the context; empty for this one alone. */
   readonly servers: readonly string[]
+  /** The node that this coordinator runs on; empty to detect it. */
+  readonly node: string
   /** In a cluster with so many hosts or more a standby takes sessions, too. */
   readonly spreadFromHosts: number
   /** Where to write a CLI context with an admin token, if there is none yet; empty for nowhere. */
@@ -78,6 +80,7 @@ Flags of run:
                       only unless HOST is given (default: disabled)
   --advertise NAME    additional DNS name or IP address that clients use; may be repeated
   --servers HOST:PORT[,…]  addresses of all coordinators, written to the CLI context
+  --node NAME         with etcd: the node that this coordinator runs on (default: detected)
   --cli-context FILE  write a CLI context with an admin token, unless FILE has a valid one
   --store URL         etcd://HOST:PORT[,…][/PREFIX]: shared etcd for high availability with leader
                       election (default: an embedded store in --data)
@@ -148,6 +151,7 @@ export function parseInvocation(args: readonly string[]): Invocation {
       listen: checkListen(values.listen),
       metricsListen: metricsAddress(values['metrics-listen']),
       advertise: values.advertise,
+      node: values.node,
       servers: values.servers === '' ? [] : values.servers.split(','),
       spreadFromHosts: checkCount(values['spread-from'], '--spread-from'),
       cliContext: values['cli-context'],
@@ -184,6 +188,7 @@ function parse(args: readonly string[]) {
       'metrics-listen': { type: 'string', default: '' },
       advertise: { type: 'string', multiple: true, default: [] },
       servers: { type: 'string', default: '' },
+      node: { type: 'string', default: '' },
       'spread-from': { type: 'string', default: '1000' },
       'cli-context': { type: 'string', default: '' },
       'console-cert': { type: 'string' },

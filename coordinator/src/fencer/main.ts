@@ -1,7 +1,8 @@
 /** keelson-fencer: a separate process, so that the coordinator never holds BMC credentials. */
+import { join } from 'node:path'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
-import { adoptTransportLog, createChannel } from '@keelson/shared/grpc'
+import { adoptTransportLog, createChannel, openAddressBook } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
 import manifest from '../../package.json' with { type: 'json' }
 import { readConfig, readTextFile } from './config.ts'
@@ -21,13 +22,17 @@ try {
 }
 
 async function run(options: FencerOptions): Promise<void> {
-  const { logPretty, name, servers } = options
+  const { dataDirectory, logPretty, name, servers } = options
   const bmcs = await readConfig(options.configFile)
   const authorityPem = await readTextFile(options.caFile)
   const token = (await readTextFile(options.tokenFile)).trim()
   const log = createLogger({ process: 'fencer', ...(logPretty && { pretty: true }) })
   adoptTransportLog(log)
-  const channel = createChannel({ servers, authorityPem, token })
+  const path = dataDirectory ? join(dataDirectory, 'coordinators') : undefined
+  const addressBook = openAddressBook(servers, path, (err) =>
+    log.warn({ err }, "cannot save the coordinators' addresses"),
+  )
+  const channel = createChannel({ addressBook, servers, authorityPem, token })
   const stop = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort())
   log.info({ fencer: name, bmcs: bmcs.length, version: manifest.version }, 'started')

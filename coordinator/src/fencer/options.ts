@@ -17,6 +17,7 @@ Flags:
   --config FILE           BMC addresses and credentials (default ${DIRECTORY}/bmcs.yaml)
   --ca FILE               cluster CA certificate, PEM (default ${DIRECTORY}/ca.pem)
   --token-file FILE       API token with the role fencer (default ${DIRECTORY}/token)
+  --data DIR              existing directory for learned coordinator addresses (env STATE_DIRECTORY; default: not saved)
   --name NAME             name of this fencer; on a node, the node's name (default: the short host name)
   --log-pretty            log readable lines instead of JSON
 
@@ -27,6 +28,7 @@ Example:
 /** How the fencer runs. */
 export interface FencerOptions {
   readonly servers: readonly string[]
+  readonly dataDirectory: string | undefined
   readonly configFile: string
   readonly caFile: string
   readonly tokenFile: string
@@ -39,6 +41,7 @@ const FLAGS = {
   config: { type: 'string', default: `${DIRECTORY}/bmcs.yaml` },
   ca: { type: 'string', default: `${DIRECTORY}/ca.pem` },
   'token-file': { type: 'string', default: `${DIRECTORY}/token` },
+  data: { type: 'string' },
   name: { type: 'string' },
   'log-pretty': { type: 'boolean', default: false },
   help: { type: 'boolean', short: 'h' },
@@ -61,6 +64,7 @@ export function parseFencerOptions(
     const servers = values.server ?? env.KEELSON_SERVER ?? '127.0.0.1:7443'
     return {
       servers: servers.split(',').map((server) => server.trim()),
+      dataDirectory: values.data ?? env.STATE_DIRECTORY,
       configFile: values.config,
       caFile: values.ca,
       tokenFile: values['token-file'],

@@ -1,9 +1,9 @@
 /** Keeps a stream open to the leader, and runs the commands that arrive on it. */
-import { FencerServiceService } from '@keelson/shared/api'
+import { ClusterServiceService, FencerServiceService } from '@keelson/shared/api'
 import { bmcCommandCodec, bmcResultCodec, required } from '@keelson/shared/codec'
 import { errorChain } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
-import { type Channel, openSession } from '@keelson/shared/grpc'
+import { type Channel, callUnary, openSession } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
 import type { BmcCommand, BmcResult } from '@keelson/shared/model'
 import { sleep, systemClock } from '@keelson/shared/runtime'
@@ -11,6 +11,7 @@ import { runBmcCommand } from './command.ts'
 import type { Bmc } from './config.ts'
 
 const RECONNECT_MS = 1_000
+const DISCOVERY_MS = 5_000
 const REPEAT_WARNING_MS = 60_000
 
 /** What a running fencer consists of. */
@@ -46,6 +47,7 @@ export async function runFencer(parts: FencerParts, stop: AbortSignal): Promise<
 
 async function serve(parts: FencerParts, signal: AbortSignal): Promise<void> {
   const session = await openSession(parts.channel, FencerServiceService.serveBmcs, { signal })
+  void discoverCoordinators(parts.channel, signal)
   const bmcs = parts.bmcs.map(({ address, automatic, delaySeconds, node }) => ({
     node,
     address,
@@ -58,6 +60,16 @@ async function serve(parts: FencerParts, signal: AbortSignal): Promise<void> {
     void execute(parts, required(bmcCommandCodec).read(command, 'command'), signal).then((result) =>
       session.send({ result: bmcResultCodec.write(result) }).catch(() => undefined),
     )
+}
+
+/** The channel learns the coordinators' addresses from the response to any unary call. */
+async function discoverCoordinators(channel: Channel, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    await callUnary(channel, ClusterServiceService.getIdentity, {}, { signal }).catch(
+      () => undefined,
+    )
+    await sleep(systemClock, DISCOVERY_MS, signal).catch(() => undefined)
+  }
 }
 
 async function execute(

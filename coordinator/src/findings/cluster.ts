@@ -12,6 +12,9 @@ export interface Surroundings {
   readonly caExpiresAt: number
   /** Servers of the store, with what is wrong with them. */
   readonly members: readonly { readonly endpoint: string; readonly problem: string }[]
+  /** Set if the store's endpoints belong to more than one etcd cluster. */
+  readonly separateClusters?: string | undefined
+  readonly missingCoordinators?: readonly { readonly address: string }[]
   /** What the coordinator does by itself, with why that fails. */
   readonly controllers: readonly { readonly name: string; readonly lastError: string }[]
   /** Records that cannot be exchanged with their nodes. */
@@ -26,12 +29,36 @@ const BACKUP_DAYS = 7
 
 /** Unhealthy etcd members and controllers, an expiring CA and a missing backup. */
 export function clusterTroubles(state: StateView, around: Surroundings): readonly Trouble[] {
-  const { caExpiresAt, controllers, members, now } = around
+  const {
+    caExpiresAt,
+    controllers,
+    members,
+    missingCoordinators = [],
+    now,
+    separateClusters,
+  } = around
   const command = 'keelson cluster status'
   const days = Math.floor((caExpiresAt - now) / DAY_MS)
   const { createdAt = now, lastBackupAt } = state.cluster.get('info') ?? {}
   const backupDays = Math.floor((now - (lastBackupAt ?? createdAt)) / DAY_MS)
   return [
+    {
+      reason: 'StoreSplit',
+      urgency: 'Now',
+      one: 'The etcd members are separate clusters, so the state is not replicated',
+      many: '',
+      command: 'keelson cluster backup keelson.backup',
+      cases: separateClusters ? [{ subject: 'store/etcd', message: separateClusters }] : [],
+    },
+    {
+      reason: 'CoordinatorDown',
+      urgency: 'Now',
+      one: 'Coordinator {} is down',
+      many: '{} coordinators are down',
+      command: 'keelson cluster coordinator list',
+      effect: () => 'fewer standbys can take over if the leader fails',
+      cases: missingCoordinators.map(({ address }) => ({ subject: `coordinator/${address}` })),
+    },
     {
       reason: 'StoreMemberUnwell',
       urgency: 'Now',

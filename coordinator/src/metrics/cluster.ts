@@ -9,7 +9,7 @@ import {
   type PartHealth,
   RACK_LABEL,
 } from '@keelson/shared/model'
-import type { Term } from '../api/index.ts'
+import { locateControlPlane, type Term } from '../api/index.ts'
 import { findingsOf } from '../findings/index.ts'
 import { runningTransfers } from '../kinds/index.ts'
 import {
@@ -21,6 +21,7 @@ import {
   usedBy,
 } from '../state/index.ts'
 import { auditMetrics } from './audit.ts'
+import { availabilityMetrics } from './availability.ts'
 import { backupMetrics } from './backups.ts'
 import { gauge, type Metric, type Sample } from './exposition.ts'
 import { fencingMetrics } from './fencing.ts'
@@ -38,10 +39,13 @@ export async function clusterMetrics(
 ): Promise<readonly Metric[]> {
   const { controllers, pipeline, store } = term
   const status = await store.status()
+  const plane = locateControlPlane(pipeline.state, status)
   const findings = findingsOf(pipeline.state, {
     now: Date.now(),
     caExpiresAt: authorityExpiresAt,
     members: status.members ?? [],
+    missingCoordinators: plane.missing,
+    separateClusters: status.separateClusters,
     controllers: controllers.status(),
     syncFaults: term.dispatcher.faults(),
   })
@@ -50,6 +54,7 @@ export async function clusterMetrics(
     ...nodeMetrics(term, readings),
     ...transitEncryptionMetrics(term.pipeline.state),
     ...fencingMetrics(term),
+    ...availabilityMetrics(pipeline.state, plane),
     ...auditMetrics(term),
     ...storageMetrics(pipeline.state),
     ...resyncMetrics(term),

@@ -126,6 +126,7 @@ async function leaderMetrics(): Promise<string> {
   await session.receive({ type: 'heartbeat', ledgerGeneration: 0, readings: READINGS })
   const member = {
     endpoint: 'etcd-1:2379',
+    hosts: ['etcd-1'],
     version: '3.5',
     leader: true,
     sizeBytes: 1,

@@ -2,10 +2,12 @@
 export * from './backup.ts'
 export type { Copier } from './etcd/index.ts'
 export {
+  checkOneCluster,
   createEtcdClient,
   type EtcdOptions,
   findLeader,
   type OwnedStore,
+  register,
   type SharedStore,
   shareStore,
 } from './etcd/index.ts'

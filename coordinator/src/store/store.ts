@@ -81,11 +81,35 @@ export interface StoreStatus {
   /** Space left where the data is, if the engine can know. */
   readonly freeBytes?: number
   /** Servers that keep the data together, if there are several. */
-  readonly members?: readonly StoreMember[]
+  readonly members?: readonly EtcdEndpoint[]
+  /** The voting members of etcd, including those that are not among the configured endpoints. */
+  readonly voters?: readonly EtcdVoter[]
+  /** Set if the endpoints belong to more than one etcd cluster. */
+  readonly separateClusters?: string
+  /** Coordinators that have joined and were not forgotten, running or not. */
+  readonly registered?: readonly RegisteredCoordinator[]
   /** Coordinators that share it, with the one that asks. */
   readonly coordinators?: readonly CoordinatorMember[]
   /** Why the store acknowledges nothing any more, if it had to stop, with its causes. */
   readonly failure?: string
+}
+
+/** A configured etcd endpoint. */
+export interface EtcdEndpoint extends StoreMember {
+  /** Names and IP addresses of its server. */
+  readonly hosts: readonly string[]
+}
+
+/** A voting member of etcd. */
+export interface EtcdVoter extends Pick<EtcdEndpoint, 'endpoint' | 'hosts'> {
+  /** False for a member that no configured endpoint leads to, because it is not probed. */
+  readonly isDown: boolean
+}
+
+/** The durable record of a coordinator. Its `node` is the value of `--node`. */
+export interface RegisteredCoordinator extends Omit<CoordinatorMember, 'revision'> {
+  /** An agent on the same server reports the same boot ID, even from another container. */
+  readonly bootId: string
 }
 
 /**
@@ -145,6 +169,9 @@ export interface Store {
   compact(revision: number): Promise<void>
 
   status(): Promise<StoreStatus>
+
+  /** Removes a coordinator's registration. Only a shared store has this method. */
+  forgetCoordinator?(address: string): Promise<void>
 
   /** Finishes what was committed before, then lets go of everything. Closing again is allowed. */
   close(): Promise<void>

@@ -102,6 +102,8 @@ export const coordinatorMessageCodec: Codec<pb.SessionResponse, CoordinatorMessa
         return { type: 'poolKey', ...poolKeyQuestionCodec.read(message.value, `${path}.poolKey`) }
       case 'trust':
         return { type: 'trust', ...trustNoticeCodec.read(message.value, `${path}.trust`) }
+      case 'coordinators':
+        return { type: 'coordinators', addresses: message.value.addresses }
       case undefined:
         throw new KeelsonError('INVALID_ARGUMENT', `${path}: unknown message, newer coordinator`)
       default:
@@ -126,6 +128,8 @@ export const coordinatorMessageCodec: Codec<pb.SessionResponse, CoordinatorMessa
         return { message: { $case: 'poolKey', value: poolKeyQuestionCodec.write(message) } }
       case 'trust':
         return { message: { $case: 'trust', value: trustNoticeCodec.write(message) } }
+      case 'coordinators':
+        return { message: { $case: 'coordinators', value: { addresses: [...message.addresses] } } }
       default:
         return unreachable(message)
     }

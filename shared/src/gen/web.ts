@@ -77,7 +77,7 @@ export const getReadings: Method<{ readonly node?: string; readonly nameFilter?:
   answer: () => GetReadingsResponseShape,
 }
 
-export const drainNode: Method<{ readonly name?: string; readonly concurrency?: number; readonly dryRun?: boolean; readonly planId?: string; readonly bandwidthBytesPerSecond?: number }, DrainNodeResponse> = {
+export const drainNode: Method<{ readonly name?: string; readonly concurrency?: number; readonly dryRun?: boolean; readonly planId?: string; readonly bandwidthBytesPerSecond?: number; readonly keepReplicas?: boolean; readonly maintenanceSeconds?: number }, DrainNodeResponse> = {
   path: '/keelson.v1.NodeService/DrainNode',
   answer: () => DrainNodeResponseShape,
 }
@@ -112,12 +112,12 @@ export const setNodePower: Method<{ readonly name?: string; readonly action?: mo
   answer: () => SetNodePowerResponseShape,
 }
 
-export const checkReboot: Method<{ readonly name?: string }, CheckRebootResponse> = {
+export const checkReboot: Method<{ readonly name?: string; readonly moveVms?: boolean }, CheckRebootResponse> = {
   path: '/keelson.v1.NodeService/CheckReboot',
   answer: () => CheckRebootResponseShape,
 }
 
-export const planMaintenance: Method<{ readonly names?: readonly string[]; readonly labelSelector?: string; readonly drain?: boolean; readonly maxUnavailable?: number }, PlanMaintenanceResponse> = {
+export const planMaintenance: Method<{ readonly names?: readonly string[]; readonly labelSelector?: string; readonly drain?: boolean; readonly maxUnavailable?: number; readonly moveVms?: boolean }, PlanMaintenanceResponse> = {
   path: '/keelson.v1.NodeService/PlanMaintenance',
   answer: () => PlanMaintenanceResponseShape,
 }
@@ -597,9 +597,14 @@ export const deleteSchedule: Method<{ readonly name?: string; readonly dryRun?: 
   answer: () => DeleteScheduleResponseShape,
 }
 
-export const getClusterStatus: Method<object, GetClusterStatusResponse> = {
+export const getClusterStatus: Method<{ readonly withFailureTolerance?: boolean }, GetClusterStatusResponse> = {
   path: '/keelson.v1.ClusterService/GetClusterStatus',
   answer: () => GetClusterStatusResponseShape,
+}
+
+export const forgetCoordinator: Method<{ readonly address?: string; readonly dryRun?: boolean }, ForgetCoordinatorResponse> = {
+  path: '/keelson.v1.ClusterService/ForgetCoordinator',
+  answer: () => ForgetCoordinatorResponseShape,
 }
 
 export const verifyCluster: Method<object, VerifyClusterResponse> = {
@@ -1269,6 +1274,7 @@ export interface DrainNodeResponse {
   readonly expiresAt?: number
   readonly durationMs?: number
   readonly durationAssumed?: boolean
+  readonly maintenanceUntil?: number
 }
 
 export interface ReportEvictionResponse {
@@ -1780,6 +1786,9 @@ export interface DeleteScheduleResponse {
 
 export interface GetClusterStatusResponse {
   readonly status?: model.ClusterStatus
+}
+
+export interface ForgetCoordinatorResponse {
 }
 
 export interface VerifyClusterResponse {
@@ -2464,6 +2473,7 @@ const NodeStatusShape: Shape = {
   podUse: { maybe: () => PodUseShape },
   transferAddress: { maybe: '' },
   power: { maybe: () => NodePowerShape },
+  maintenanceUntil: { maybe: TIME },
   hypervisor: { maybe: () => NodeHypervisorShape },
 }
 
@@ -3194,6 +3204,7 @@ const DrainNodeResponseShape: Shape = {
   expiresAt: { maybe: TIME },
   durationMs: { maybe: 0 },
   durationAssumed: { maybe: false },
+  maintenanceUntil: { maybe: TIME },
 }
 
 const DrainStepShape: Shape = {
@@ -4425,6 +4436,8 @@ const ClusterStatusShape: Shape = {
   recordForm: 0,
   findings: { maybe: [() => FindingShape] },
   backups: { maybe: () => BackupSummaryShape },
+  missingCoordinators: { maybe: [() => CoordinatorMemberShape] },
+  failureTolerance: { maybe: () => FailureToleranceShape },
 }
 
 const ControllerStatusShape: Shape = {
@@ -4441,6 +4454,8 @@ const StoreMemberShape: Shape = {
   leader: false,
   sizeBytes: 0,
   problem: '',
+  node: { maybe: '' },
+  quotaBytes: { maybe: 0 },
 }
 
 const CoordinatorMemberShape: Shape = {
@@ -4448,6 +4463,7 @@ const CoordinatorMemberShape: Shape = {
   version: '',
   revision: 0,
   recordForm: 0,
+  node: { maybe: '' },
 }
 
 const FindingShape: Shape = {
@@ -4459,6 +4475,28 @@ const FindingShape: Shape = {
   count: 0,
   since: { maybe: TIME },
   command: '',
+}
+
+const FailureToleranceShape: Shape = {
+  data: () => ToleranceShape,
+  vms: () => ToleranceShape,
+  controlPlane: () => ToleranceShape,
+}
+
+const ToleranceShape: Shape = {
+  outcome: { after: 'FAILURE_OUTCOME_' },
+  gaps: [() => ToleranceGapShape],
+}
+
+const ToleranceGapShape: Shape = {
+  reason: '',
+  problem: '',
+  remedy: '',
+  subjects: [''],
+  count: 0,
+}
+
+const ForgetCoordinatorResponseShape: Shape = {
 }
 
 const VerifyClusterResponseShape: Shape = {
@@ -5216,6 +5254,8 @@ const GuaranteeCheckShape: Shape = {
   breaks: [() => ImpactShape],
   breakCount: 0,
   shortages: [() => ShortageShape],
+  manualFailoverCount: { maybe: 0 },
+  unprotectedCount: { maybe: 0 },
 }
 
 const GuaranteeShape: Shape = {

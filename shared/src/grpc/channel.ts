@@ -2,11 +2,13 @@
  * A client's connections to the coordinators of one cluster: always TLS, always verified against
  * the cluster's own authority, in the order given, with the one that answered last tried first.
  */
+
 import { isIP } from 'node:net'
 import { checkServerIdentity, createSecureContext, type SecureContext } from 'node:tls'
 import * as grpc from '@grpc/grpc-js'
 import { KeelsonError } from '../errors/index.ts'
 import { bundleFingerprints, parseBundle } from '../pki/index.ts'
+import type { AddressBook } from './address-book.ts'
 import type { CertificateSource } from './certificates.ts'
 import { type LimitOptions, transportLimits } from './limits.ts'
 import type { ReportCodec } from './status.ts'
@@ -15,11 +17,15 @@ import type { ReportCodec } from './status.ts'
 export const TRUSTED_CAS_HEADER = 'keelson-trusted-cas'
 /** A system-wide bundle would not fit in a header. Additions are usually at its end. */
 const MAX_REPORTED_CAS = 4
+/** A learned address may be unreachable from here, as behind NAT, and must not delay a failover. */
+const LEARNED_CONNECT_TIMEOUT_MS = 1_000
 
 /** Whom to call. */
 interface ServersOptions extends LimitOptions {
   /** "host:port", at least one. */
   readonly servers: readonly string[]
+  /** Makes the channel learn the other coordinators, and try them after `servers`. */
+  readonly addressBook?: AddressBook | undefined
   /** How long to wait for one server's handshake before the next is tried; 5 s unless told. */
   readonly connectTimeoutMs?: number
   /** Bearer token of a user. */
@@ -38,6 +44,8 @@ export type ChannelOptions = ServersOptions &
 export interface Connection {
   readonly address: string
   readonly client: grpc.Client
+  /** Overrides the channel's timeout. */
+  readonly connectTimeoutMs?: number
 }
 
 /** Servers to call. */
@@ -49,6 +57,7 @@ export interface Channel {
   /** Notes that this one does not serve, so that it is tried last. */
   avoid(connection: Connection): void
   readonly connectTimeoutMs: number
+  readonly addressBook?: AddressBook
   readonly reports: ReportCodec | undefined
   /** Cancels calls under way and closes every connection. */
   close(): void
@@ -56,9 +65,33 @@ export interface Channel {
 
 /** Makes a channel; it connects when first used. Raises INVALID_ARGUMENT without a server. */
 export function createChannel(options: ChannelOptions): Channel {
-  const { connectTimeoutMs, reports } = options
+  const { addressBook, connectTimeoutMs, reports } = options
   const connections = options.servers.map((address) => connection(address, options))
-  return channelOver(connections, { connectTimeoutMs, reports })
+  const channel = channelOver(connections, { connectTimeoutMs, reports })
+  return addressBook ? withLearned(channel, addressBook, options) : channel
+}
+
+function withLearned(channel: Channel, addressBook: AddressBook, options: ChannelOptions): Channel {
+  let isClosed = false
+  return {
+    ...channel,
+    addressBook,
+    connections() {
+      const wanted = [...options.servers, ...addressBook.learned()]
+      for (const address of wanted)
+        if (!isClosed && !channel.connections().some((one) => one.address === address))
+          // This appends the connection.
+          channel.avoid({
+            ...connection(address, options),
+            connectTimeoutMs: LEARNED_CONNECT_TIMEOUT_MS,
+          })
+      return channel.connections().filter(({ address }) => wanted.includes(address))
+    },
+    close() {
+      isClosed = true
+      channel.close()
+    },
+  }
 }
 
 /** A channel over connections that somebody else made. Raises INVALID_ARGUMENT without any. */

@@ -8,6 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import * as grpc from '@grpc/grpc-js'
 import { errorChain, KeelsonError } from '../errors/index.ts'
 import { LONGEST_TIMER_MS } from '../runtime/index.ts'
+import { COORDINATORS_HEADER } from './address-book.ts'
 import type { Channel, Connection } from './channel.ts'
 import { createDuplexSession, type DuplexSession } from './duplex.ts'
 import type { DuplexMethod, StreamMethod, UnaryMethod } from './methods.ts'
@@ -41,10 +42,11 @@ export function callUnary<Req, Res>(
       method.requestSerialize,
       method.responseDeserialize,
       request,
-      metadataOf(options),
+      metadataOf(channel, options),
       sentDeadline(deadline),
       (error, response) => (error ? reject(error) : resolve(response as Res)),
     )
+    call.on('metadata', (headers) => learnFrom(channel, headers))
     const { onHeaders } = options
     if (onHeaders)
       call.on('metadata', (headers) => onHeaders((name) => headers.get(name)[0]?.toString()))
@@ -75,7 +77,7 @@ export async function* callStream<Req, Res>(
         method.requestSerialize,
         method.responseDeserialize,
         request,
-        metadataOf(options),
+        metadataOf(channel, options),
         sentDeadline(deadline),
       )
       // The iterator reports errors; an error event without a listener would end the process.
@@ -109,7 +111,7 @@ export async function openSession<Out, In>(
       method.path,
       method.requestSerialize,
       method.responseDeserialize,
-      metadataOf(options),
+      metadataOf(channel, options),
       sentDeadline(deadline),
     )
     // An error event without a listener would end the process.
@@ -155,8 +157,7 @@ async function onFirstServer<T>(
   deadline: number,
   attempt: (connection: Connection) => Promise<T>,
 ): Promise<T> {
-  const canWait = Number.isFinite(deadline) && channel.connections().length > 1
-  const giveUpAt = canWait ? Math.min(deadline, Date.now() + FAILOVER_MS) : 0
+  const giveUpAt = Number.isFinite(deadline) ? Math.min(deadline, Date.now() + FAILOVER_MS) : 0
   for (;;) {
     try {
       return await onAnyServer(channel, options, deadline, attempt)
@@ -179,11 +180,12 @@ async function onAnyServer<T>(
   attempt: (connection: Connection) => Promise<T>,
 ): Promise<T> {
   const failures: KeelsonError[] = []
-  for (const connection of channel.connections()) {
+  const candidates = new Set(channel.connections())
+  for (const connection of candidates) {
     try {
       await connected(
         connection,
-        Math.min(deadline, Date.now() + channel.connectTimeoutMs),
+        Math.min(deadline, Date.now() + (connection.connectTimeoutMs ?? channel.connectTimeoutMs)),
         options,
       )
       const result = await attempt(connection)
@@ -194,6 +196,9 @@ async function onAnyServer<T>(
       const elsewhere = isServiceError(error) ? isUntouched(error) : known.code === 'UNAVAILABLE'
       if (!elsewhere) throw known
       failures.push(known)
+      // A standby's refusal names the other coordinators.
+      if (isServiceError(error)) learnFrom(channel, error.metadata)
+      for (const learned of channel.connections()) candidates.add(learned)
     }
   }
   const [first, ...more] = failures
@@ -275,9 +280,15 @@ function sentDeadline(deadline: number): grpc.CallOptions {
   return deadline - Date.now() < LONGEST_TIMER_MS - 1_000 ? { deadline } : {}
 }
 
-function metadataOf(options: CallOptions): grpc.Metadata {
+function learnFrom({ addressBook }: Channel, metadata: grpc.Metadata): void {
+  const [addresses] = metadata.get(COORDINATORS_HEADER)
+  if (addresses !== undefined) addressBook?.learn(addresses.toString().split(' '))
+}
+
+function metadataOf(channel: Channel, options: CallOptions): grpc.Metadata {
   const metadata = new grpc.Metadata()
   metadata.set(TRAILER_LIMIT_HEADER, String(MAX_TRAILER_BYTES))
+  if (channel.addressBook) metadata.set(COORDINATORS_HEADER, 'yes')
   for (const [name, value] of Object.entries(options.metadata ?? {})) metadata.set(name, value)
   return metadata
 }

@@ -3,6 +3,7 @@
 import { CODES, KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
 import type { CallHead, Lane } from '../port/index.ts'
+import { COORDINATORS_HEADER, isServerAddress } from './address-book.ts'
 import type { FittingAnswer } from './answers.ts'
 import type {
   Calls,
@@ -30,6 +31,7 @@ export interface Taking {
   readonly calls: Calls
   readonly log: Pick<Logger, 'error'>
   readonly reports?: ReportCodec
+  readonly coordinators?: (() => readonly string[]) | undefined
 }
 
 /** How a call comes; the request of a session is empty. */
@@ -46,8 +48,13 @@ export async function takeCall(
 ): Promise<void> {
   const { calls, reports } = taking
   const call = incoming(head, lane, way)
-  const end = (error?: KeelsonError) =>
-    lane.end(error && failureOf(error, reports, trailerLimit(call.header(TRAILER_LIMIT_HEADER))))
+  const addresses = addressHeader(taking, call)
+  function end(error?: KeelsonError): void {
+    const failure =
+      error && failureOf(error, reports, trailerLimit(call.header(TRAILER_LIMIT_HEADER)))
+    const hint = error?.code === 'UNAVAILABLE' && addresses
+    lane.end(failure && { ...failure, trailers: { ...failure.trailers, ...hint } })
+  }
   if (session) return hold(taking, session, { call, end, lane, method })
   let request: unknown
   try {
@@ -62,10 +69,21 @@ export async function takeCall(
       end,
     })
   try {
-    lane.answer((await calls.answer(unary!, request, call)).bytes)
+    const answer = await calls.answer(unary!, request, call)
+    if (addresses) lane.head(200, addresses)
+    lane.answer(answer.bytes)
   } catch (error) {
     end(KeelsonError.from(error))
   }
+}
+
+function addressHeader(
+  { coordinators }: Taking,
+  call: IncomingCall,
+): Record<string, string> | undefined {
+  if (call.header(COORDINATORS_HEADER) === undefined) return undefined
+  const addresses = coordinators?.().filter(isServerAddress).join(' ')
+  return addresses ? { [COORDINATORS_HEADER]: addresses } : undefined
 }
 
 interface Held {

@@ -45,6 +45,8 @@ export interface ServerOptions
   /** Who holds the connections; this thread unless told. */
   readonly port?: StartedPort | undefined
   readonly reports?: ReportCodec
+  /** The addresses of all coordinators, for clients that ask for them. */
+  readonly coordinators?: (() => readonly string[]) | undefined
   /** Sees each call of gRPC first: passes it on to another server, or has it taken `here`. */
   readonly divert?: ((head: CallHead, lane: Lane, here: () => void) => void) | undefined
   /** Makes who answers requests that are not gRPC; without it they are refused. */
@@ -99,7 +101,7 @@ export function createServer(options: ServerOptions): Server {
   const { keepalive = KEEPALIVE } = options
   const maxMessageBytes = options.maxMessageBytes ?? MESSAGE_LIMIT_BYTES
   const calls = createCalls(options)
-  const taking = { calls, log, ...(reports && { reports }) }
+  const taking = { calls, coordinators: options.coordinators, log, ...(reports && { reports }) }
   const methods = new Map<string, ServedMethod>()
   const offered: PortMethod[] = []
   const web = options.web?.({ ...taking, limits: { keepalive, maxMessageBytes }, methods })

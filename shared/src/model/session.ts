@@ -39,6 +39,7 @@ export type CoordinatorMessage =
   | ({ readonly type: 'screen' } & ScreenQuestion)
   | ({ readonly type: 'poolKey' } & PoolKeyQuestion)
   | ({ readonly type: 'trust' } & TrustNotice)
+  | { readonly type: 'coordinators'; readonly addresses: readonly string[] }
 
 /** What a report tells of the host, list by list. */
 export type ObservedLists = Omit<

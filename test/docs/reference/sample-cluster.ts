@@ -32,11 +32,14 @@ export function sampleTerm(): Term {
   addBackups(world)
   world.run('RecordNodePower', NODE, { node: NODE, power: { state: 'On' } })
   const presence = { connected: true, lastSeenAt: 0, readings: usageOf(world.state) }
-  const members = [{ endpoint: 'etcd', problem: '' }]
+  const members = [{ endpoint: 'etcd', hosts: [], problem: '', sizeBytes: 1, quotaBytes: 1 }]
+  const coordinators = [{ address: 'coordinator:7443' }]
   return {
     pipeline: { state: world.state },
     dispatcher: { presence: () => presence, faults: () => [] },
-    store: { status: async () => ({ sizeBytes: 1, freeBytes: 1, revision: 1, members }) },
+    store: {
+      status: async () => ({ sizeBytes: 1, freeBytes: 1, revision: 1, members, coordinators }),
+    },
     controllers: {
       status: () => [{ name: 'healing', passes: 1, lastError: '' }],
       resyncs: () => [{ state: 'Running', remainingBytes: 1 }],

@@ -5,7 +5,11 @@
  */
 import type { TrustNotice } from '@keelson/shared/agent-api'
 import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
-import { type CertificateSource, createCertificateSource } from '@keelson/shared/grpc'
+import {
+  type AddressBook,
+  type CertificateSource,
+  createCertificateSource,
+} from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
 import { sameData } from '@keelson/shared/model'
 import { BACKDATED_MS, parseJoinToken, renewalTime, validityOf } from '@keelson/shared/pki'
@@ -24,6 +28,7 @@ export interface CredentialsOptions {
   readonly store: IdentityStore
   readonly node: string
   readonly servers: readonly string[]
+  readonly addressBook?: AddressBook
   readonly labels: Readonly<Record<string, string>>
   /**
    * Text of the join token, read anew each time; undefined if there is none. That it raises
@@ -59,7 +64,11 @@ const RENEW_AFTER_MS = 24 * 3_600_000
 
 /** Starts to keep a host's credentials. */
 export function createCredentials(options: CredentialsOptions): Credentials {
-  const { clock, log, node, servers, store } = options
+  const { clock, log, node, store } = options
+  const servers = (): readonly string[] => [
+    ...options.servers,
+    ...(options.addressBook?.learned() ?? []),
+  ]
   const queue = createKeyedQueue(1)
   let identity: Identity | undefined
   let source: CertificateSource | undefined
@@ -113,7 +122,12 @@ export function createCredentials(options: CredentialsOptions): Credentials {
 
   async function replace(old: Identity, signal: AbortSignal): Promise<CertificateSource> {
     const machineKey = await store.machineKey()
-    const next = await renew(old, { isExpired: isExpired(old), machineKey, servers, signal })
+    const next = await renew(old, {
+      isExpired: isExpired(old),
+      machineKey,
+      servers: servers(),
+      signal,
+    })
     const renewed = await take(next)
     log.info({ until: endOf(next) }, 'certificate renewed')
     return renewed
@@ -126,7 +140,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
     const clusterId = options.heldCluster()
     const { labels } = options
     const host = { node, labels, machineKey, clusterId }
-    const next = await enroll({ ...host, servers, joinToken: token, signal })
+    const next = await enroll({ ...host, servers: servers(), joinToken: token, signal })
     isDisowned = false
     log.info({ node, clusterId: next.clusterId, until: endOf(next) }, 'joined the cluster')
     return take(next)
@@ -141,7 +155,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
     const handled = notice
     const isOutdated = handled !== undefined && !sameData(handled.wanted, trustOf(identity))
     if (isOutdated || isDue(identity, clock.now())) await replace(identity, signal)
-    if (isOutdated || handled?.wantsReport) await reportTrust(identity, servers, signal)
+    if (isOutdated || handled?.wantsReport) await reportTrust(identity, servers(), signal)
     if (notice === handled) notice = undefined
   }
 

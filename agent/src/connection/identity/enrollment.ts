@@ -7,6 +7,7 @@ import {
   callUnary,
   createCertificateSource,
   createChannel,
+  openAddressBook,
   type UnaryMethod,
 } from '@keelson/shared/grpc'
 import {
@@ -132,7 +133,7 @@ async function callOnce<Request, Response>(
   request: Request,
   signal: AbortSignal,
 ): Promise<Response> {
-  const channel = createChannel(options)
+  const channel = createChannel({ ...options, addressBook: openAddressBook(options.servers) })
   try {
     return await callUnary(channel, method, request, { signal })
   } finally {

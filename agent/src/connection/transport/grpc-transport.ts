@@ -4,6 +4,7 @@ import { AgentServiceService, type TrustNotice } from '@keelson/shared/agent-api
 import { agentMessageCodec, coordinatorMessageCodec } from '@keelson/shared/codec'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
+  type AddressBook,
   type CertificateSource,
   type Channel,
   callUnary,
@@ -27,6 +28,7 @@ export interface GrpcTransportOptions {
   readonly node: string
   /** "host:port" of the coordinators. */
   readonly servers: readonly string[]
+  readonly addressBook?: AddressBook
   readonly credentials: CredentialSource
 }
 
@@ -39,7 +41,7 @@ export interface GrpcTransport
 
 /** A transport to the coordinators of one cluster. */
 export function createGrpcTransport(options: GrpcTransportOptions): GrpcTransport {
-  const { credentials } = options
+  const { addressBook, credentials } = options
   const servers = inOwnOrder(options)
   let channel: Channel | undefined
   let shown: KeyPairPem | undefined
@@ -49,7 +51,7 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
     if (channel !== undefined && shown === source.current()) return channel
     channel?.close()
     shown = source.current()
-    channel = createChannel({ servers, certificates: source })
+    channel = createChannel({ addressBook, servers, certificates: source })
     return channel
   }
 
@@ -68,6 +70,8 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
         // A newer coordinator may say things that this agent does not know yet.
         if (response.message === undefined) continue
         if (response.message.$case === 'trust') credentials.follow(response.message.value)
+        else if (response.message.$case === 'coordinators')
+          addressBook?.learn(response.message.value.addresses)
         else yield coordinatorMessageCodec.read(response, 'message')
       }
     } catch (error) {

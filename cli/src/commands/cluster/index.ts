@@ -4,6 +4,7 @@ import type { VerbGroup } from '../../verb/index.ts'
 import { adopt } from './adopt/index.ts'
 import { backup } from './backup.ts'
 import { ca } from './ca/index.ts'
+import { coordinator } from './coordinator.ts'
 import { joinToken } from './join-token/index.ts'
 import { oidc } from './oidc.ts'
 import { replication } from './replication/index.ts'
@@ -23,6 +24,7 @@ export const cluster: VerbGroup = {
   verbs: [
     status,
     verify,
+    coordinator,
     backup,
     restore,
     settings,

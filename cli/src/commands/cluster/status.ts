@@ -3,7 +3,6 @@ import {
   ClusterServiceService,
   type ClusterStatus,
   type ControllerStatus,
-  type CoordinatorMember,
   type Finding,
   GetClusterStatusResponse,
   type StoreMember,
@@ -22,6 +21,8 @@ import {
 } from '../../output/index.ts'
 import { present } from '../../resource/index.ts'
 import { defineVerb } from '../../verb/index.ts'
+import { coordinatorColumns, coordinatorRows } from './coordinator.ts'
+import { describeTolerance } from './tolerance.ts'
 
 /** `cluster status`. */
 export const status = defineVerb({
@@ -30,7 +31,9 @@ export const status = defineVerb({
   examples: ['cluster status', 'cluster status -o json'],
   async run({ session }) {
     const client = await session.client()
-    const response = await client.call(ClusterServiceService.getClusterStatus, {})
+    const response = await client.call(ClusterServiceService.getClusterStatus, {
+      withFailureTolerance: true,
+    })
     const cluster = present(response.status, 'status')
     await session.print({
       json: GetClusterStatusResponse.toJSON(response),
@@ -87,26 +90,23 @@ function describeStatus(cluster: ClusterStatus, to: Description, nowMs: number):
   ])
   if (cluster.findings.length > 0)
     to.section('Needs attention:', (inner) => inner.table(FINDINGS, cluster.findings))
-  const { backups } = cluster
+  const { backups, failureTolerance } = cluster
+  if (failureTolerance)
+    to.section('Survives the loss of any one node:', (inner) =>
+      describeTolerance(failureTolerance, inner),
+    )
   if (backups)
     to.section('Backups of VMs and volumes:', (inner) => describeBackups(backups, inner, nowMs))
-  const behind = ({ revision }: CoordinatorMember) =>
-    revision === 0n ? 'all' : count(Math.max(0, Number(cluster.revision - revision)))
-  const isLeader = ({ address }: CoordinatorMember) => address === cluster.leader
-  const coordinators: Column<CoordinatorMember>[] = [
-    { title: 'ADDRESS', cell: ({ address }) => address },
-    { title: 'ROLE', cell: (member) => (isLeader(member) ? 'leader' : 'standby') },
-    { title: 'VERSION', cell: ({ version }) => version },
-    { title: 'FORM', cell: ({ recordForm }) => count(recordForm), right: true, wide: true },
-    { title: 'BEHIND', cell: (member) => (isLeader(member) ? '' : behind(member)), right: true },
-  ]
-  if (cluster.coordinators.length > 0)
-    to.section('Coordinators:', (inner) => inner.table(coordinators, cluster.coordinators))
+  const coordinators = coordinatorRows(cluster)
+  if (coordinators.length > 0)
+    to.section('Coordinators:', (inner) => inner.table(coordinatorColumns, coordinators))
   const members: Column<StoreMember>[] = [
     { title: 'ENDPOINT', cell: ({ endpoint }) => endpoint },
     { title: 'ROLE', cell: ({ leader, version }) => (leader ? 'leader' : version && 'follower') },
     { title: 'VERSION', cell: ({ version }) => version },
     { title: 'SIZE', cell: ({ sizeBytes, version }) => version && size(sizeBytes), right: true },
+    { title: 'QUOTA', cell: ({ quotaBytes }) => (quotaBytes ? size(quotaBytes) : ''), right: true },
+    { title: 'NODE', cell: ({ node }) => node ?? '' },
     {
       title: 'PROBLEM',
       cell: ({ problem }) => problem,

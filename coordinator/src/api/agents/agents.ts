@@ -45,6 +45,8 @@ export function agentHandlers(
         node,
         offer: (notice) =>
           stream.offer(coordinatorMessageCodec.write({ type: 'trust', ...notice })),
+        offerCoordinators: (addresses) =>
+          stream.offer(coordinatorMessageCodec.write({ type: 'coordinators', addresses })),
         close: (error) => stream.close(error),
       })
       const read = createAgentReader()

@@ -18,6 +18,7 @@ const TARGET_FIELDS: readonly string[] = [
   'node',
   'user',
   'id',
+  'address',
 ]
 const NAME_FIELDS: ReadonlySet<string> = new Set([
   ...TARGET_FIELDS,

@@ -3,12 +3,14 @@ import { clusterStatusCodec, violationCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
 import { findingsOf } from '../../findings/index.ts'
-import { backupCoverage, summarizeCoverage } from '../../kinds/index.ts'
+import { backupCoverage, failureTolerance, summarizeCoverage } from '../../kinds/index.ts'
 import { checkInvariants, countByPhase, type StateView, storedForms } from '../../state/index.ts'
 import { admin, reader } from '../access.ts'
+import { locateControlPlane } from '../control-plane.ts'
 import { backupHandlers } from './backup.ts'
 import { type CertificateApiOptions, certificateHandlers } from './certificates.ts'
 import { changeHandlers } from './changes.ts'
+import { forgetHandlers } from './coordinators.ts'
 import { createReported } from './reported-findings.ts'
 import { type SignInOptions, signInHandlers } from './sign-in.ts'
 import { type TokenApiOptions, tokenHandlers } from './tokens.ts'
@@ -33,13 +35,18 @@ export function clusterHandlers(
   const reported = createReported(clock)
 
   return {
-    async getClusterStatus(_request, context) {
+    async getClusterStatus({ withFailureTolerance }, context) {
       reader(context)
-      const { pipeline, store, controllers, dispatcher, isRecalled, servingSince } =
+      const { pipeline, store, controllers, dispatcher, isRecalled, servingSince, whole } =
         current(context)
       const { state } = pipeline
       const info = state.cluster.get('info')
-      const { coordinators = [], engine, members = [], sizeBytes } = await store.status()
+      const stored = await store.status()
+      const { engine, separateClusters, sizeBytes } = stored
+      const plane = locateControlPlane(state, stored)
+      const { members, missing: missingCoordinators, running: coordinators } = plane
+      const tolerance =
+        withFailureTolerance && !isRecalled && !whole && failureTolerance(state, plane)
       return {
         status: clusterStatusCodec.write({
           clusterId: info?.clusterId ?? '',
@@ -55,6 +62,8 @@ export function clusterHandlers(
           storeMembers: members,
           leader: isRecalled ? '' : options.address(),
           coordinators,
+          missingCoordinators,
+          ...(tolerance && { failureTolerance: tolerance }),
           recordForm: storedForms(info).written,
           ...(info?.lastBackupAt !== undefined && { lastBackupAt: info.lastBackupAt }),
           ...(state.table('dataBackupTarget').size > 0 && {
@@ -64,6 +73,8 @@ export function clusterHandlers(
             now: clock.now(),
             caExpiresAt: options.caExpiresAt(),
             members,
+            missingCoordinators,
+            separateClusters,
             syncFaults: dispatcher.faults(),
             controllers: controllers.status(),
           }),
@@ -77,8 +88,12 @@ export function clusterHandlers(
       await pipeline.settled()
       const found = checkInvariants(pipeline.state)
       const { violations, recordsChecked, revision } = await verifyStore(store, pipeline)
+      const { separateClusters: message } = await store.status()
+      const separate = message ? [{ rule: 'one-etcd-cluster', subject: 'store/etcd', message }] : []
       return {
-        violations: [...found, ...violations, ...reported.all()].map(violationCodec.write),
+        violations: [...found, ...separate, ...violations, ...reported.all()].map(
+          violationCodec.write,
+        ),
         recordsChecked: BigInt(recordsChecked),
         resourceVersion: BigInt(revision),
       }
@@ -91,6 +106,7 @@ export function clusterHandlers(
       return {}
     },
 
+    ...forgetHandlers(current),
     ...backupHandlers(current, clock),
     ...certificateHandlers(options),
     ...tokenHandlers(options),

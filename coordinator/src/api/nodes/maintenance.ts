@@ -1,4 +1,5 @@
 /** Questions about maintenance that has not begun. */
+
 import { setImmediate } from 'node:timers/promises'
 import type { NodeServiceService } from '@keelson/shared/api'
 import { int64 } from '@keelson/shared/codec'
@@ -8,6 +9,7 @@ import { parseSelector } from '@keelson/shared/model'
 import { type MaintenanceStep, planMaintenance } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { reader } from '../access.ts'
+import { readControlPlane } from '../control-plane.ts'
 import type { CurrentTerm } from '../term.ts'
 
 type Handlers = Required<ServiceHandlers<typeof NodeServiceService>>
@@ -34,7 +36,8 @@ export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planM
           'INVALID_ARGUMENT',
           `${nodes.length} nodes are selected, but a maintenance plan covers at most ${MAXIMUM_HOSTS}`,
         )
-      const wish = { nodes, isDrain: drain, maximumAway: maxUnavailable || 1 }
+      const controlPlane = await readControlPlane(current())
+      const wish = { nodes, controlPlane, isDrain: drain, maximumAway: maxUnavailable || 1 }
       const steps = []
       for (const step of planMaintenance(pipeline.state, admission.stamp('reader'), wish)) {
         if (step) steps.push(shown(step))

@@ -1,9 +1,16 @@
 import type { NodeServiceService } from '@keelson/shared/api'
 import { list, podUseCodec, taintCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { adoptedProfiles, nodes, type ProfileLibrary, whyNotReboot } from '../../kinds/index.ts'
+import {
+  adoptedProfiles,
+  controlPlaneBlockers,
+  nodes,
+  type ProfileLibrary,
+  whyNotReboot,
+} from '../../kinds/index.ts'
 import { reader } from '../access.ts'
 import { changing } from '../changing.ts'
+import { readControlPlane } from '../control-plane.ts'
 import { left, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 import { drainHandlers } from './drain.ts'
@@ -62,8 +69,12 @@ export function nodeHandlers(
     async checkReboot({ name }, context) {
       reader(context)
       // Never what was last known: somebody switches a host off because of the answer.
+      const plane = await readControlPlane(current())
       const { pipeline } = current()
-      const reasons = [...whyNotReboot(pipeline.state, name)]
+      const reasons = [
+        ...whyNotReboot(pipeline.state, name),
+        ...controlPlaneBlockers(pipeline.state, plane, name),
+      ]
       await pipeline.settled()
       return { safe: reasons.length === 0, reasons }
     },

@@ -1,4 +1,5 @@
 /** Power control: the methods for users, and the stream of each fencer. */
+
 import type { FencerServiceService, NodeServiceService } from '@keelson/shared/api'
 import {
   bmcCommandCodec,
@@ -9,10 +10,11 @@ import {
 } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkName } from '@keelson/shared/model'
-import { findNode, isOnline, nodes, whyNotReboot } from '../../kinds/index.ts'
+import { controlPlaneBlockers, findNode, isOnline, nodes, whyNotReboot } from '../../kinds/index.ts'
 import type { FencerSession } from '../../power/index.ts'
 import { admin, reader } from '../access.ts'
 import { changing } from '../changing.ts'
+import { readControlPlane } from '../control-plane.ts'
 import { shown } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
@@ -36,7 +38,12 @@ export function powerHandlers(
       const { state } = term.pipeline
       const action = nodePowerActionCodec.read(request.action, 'action')
       const isDisruptive = action !== 'On' && isOnline(state, name)
-      const warnings = isDisruptive ? [...whyNotReboot(state, name)] : []
+      const warnings = isDisruptive
+        ? [
+            ...whyNotReboot(state, name),
+            ...controlPlaneBlockers(state, await readControlPlane(term), name),
+          ]
+        : []
       await term.power.change({ node: name, action, actor, force, dryRun })
       const node = shown(term, nodes, findNode(state, name))
       await term.pipeline.settled()

@@ -1,13 +1,15 @@
 /** Proofs that failure domains may be lost. */
+
 import type { PlacementServiceService } from '@keelson/shared/api'
 import { guaranteeCheckCodec, guaranteeCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { GuaranteeCheck } from '@keelson/shared/model'
 import type { Ask } from '../../aside/index.ts'
-import { at } from '../../kinds/index.ts'
+import { at, withFailover } from '../../kinds/index.ts'
 import { checkOneGuarantee } from '../../placement/index.ts'
 import { reader } from '../access.ts'
+import { readControlPlane } from '../control-plane.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** Most guarantees in one call. */
@@ -23,7 +25,8 @@ export function guaranteeHandlers(
   return {
     async verifyGuarantees({ full, guarantees, tenant }, context) {
       reader(context)
-      const { pipeline } = current(context)
+      const term = current(context)
+      const { pipeline } = term
       if (guarantees.length > MOST_GUARANTEES)
         throw new KeelsonError(
           'INVALID_ARGUMENT',
@@ -35,12 +38,10 @@ export function guaranteeHandlers(
         return read
       })
       const question = { guarantees: asked, tenant }
-      const { answer: checks, revision } = await ask(
-        pipeline.state,
-        'guarantees',
-        question,
-        context.signal,
-      )
+      const { answer, revision } = await ask(pipeline.state, 'guarantees', question, context.signal)
+      // The counts cover all tenants.
+      const plane = tenant === '' && !term.isRecalled && (await readControlPlane(term))
+      const checks = plane ? answer.map((one) => withFailover(pipeline.state, plane, one)) : answer
       const response = {
         allHold: checks.every(({ holds }) => holds),
         checks: checks.map((check) => guaranteeCheckCodec.write(full ? check : cutCheck(check))),

@@ -111,6 +111,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   // The cluster: which one it is, that it answers, and how far it is.
   GetClusterStatus: { reach: 'seen', tell: statusForTenants },
   VerifyCluster: 'closed',
+  ForgetCoordinator: 'closed',
   ReportViolations: 'closed',
   BackupCluster: 'closed',
   GetCaBundle: 'open',

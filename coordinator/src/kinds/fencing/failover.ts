@@ -16,15 +16,26 @@ import { exceedsOfflineLimit, hasSurvivor } from './policy.ts'
 export function failoverVerdict(state: StateView, vm: VirtualMachine): FailoverVerdict | undefined {
   const { node } = vm.status
   if (node === '') return undefined
+  return verdictOnLoss(state, vm, [node], () => fitsElsewhere(state, vm))
+}
+
+/** The verdict if the VM's node fails together with the others in `lost`. */
+export function verdictOnLoss(
+  state: StateView,
+  vm: VirtualMachine,
+  lost: readonly string[],
+  hasCapacity: () => boolean,
+): FailoverVerdict {
+  const { node } = vm.status
   const immovable = whyNotMovable(vm)
   if (immovable) return no('NotMovable', immovable)
   const unreplicated = whyNotReplicated(state, vm)
   if (unreplicated) return no('NotReplicated', unreplicated)
-  if (!fitsElsewhere(state, vm))
+  if (!hasCapacity())
     return no('NoCapacity', 'no other node has the capacity and satisfies its placement rules')
-  const unfenced = whyNoFencing(state, node)
+  const unfenced = whyNoFencing(state, node, lost)
   if (!unfenced) return { automatic: true, reason: 'Fencing', message: `after ${node} is fenced` }
-  if (isProtectedByQuorum(state, vm))
+  if (isProtectedByQuorum(state, vm, lost))
     return { automatic: true, reason: 'Quorum', message: `after ${node} has lost DRBD quorum` }
   return no('NoFencing', `${unfenced}, and DRBD quorum does not protect the VM`)
 }
@@ -60,7 +71,7 @@ function fitsElsewhere(state: StateView, vm: VirtualMachine): boolean {
   }
 }
 
-function whyNoFencing(state: StateView, name: string): string | undefined {
+function whyNoFencing(state: StateView, name: string, lost: readonly string[]): string | undefined {
   const node = state.nodes.get(name)
   if (offWord(node)) return undefined
   const power = node?.status.power
@@ -68,24 +79,37 @@ function whyNoFencing(state: StateView, name: string): string | undefined {
   if (!power.automatic) return `automatic fencing is disabled for ${name}`
   if (power.poweredOnAt !== undefined) return `${name} is not fenced while it boots`
   if (power.problem !== '') return `${name} fails its fencing check`
-  return exceedsOfflineLimit(state, name) ? 'too many nodes are offline for fencing' : undefined
+  return exceedsOfflineLimit(state, ...lost) ? 'too many nodes are offline for fencing' : undefined
 }
 
-function isProtectedByQuorum(state: StateView, vm: VirtualMachine): boolean {
+function isProtectedByQuorum(
+  state: StateView,
+  vm: VirtualMachine,
+  lost: readonly string[],
+): boolean {
   const written = vm.spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
   return (
     hasSelfFencing(state, vm) &&
     written.length > 0 &&
-    written.every((name) => keepsQuorum(state, state.volumes.get(name), vm.status.node))
+    written.every((name) => keepsQuorum(state, state.volumes.get(name), lost))
   )
 }
 
-function keepsQuorum(state: StateView, volume: Volume | undefined, lost: string): boolean {
+function keepsQuorum(
+  state: StateView,
+  volume: Volume | undefined,
+  lost: readonly string[],
+): boolean {
   if (!volume || !needsQuorum(state, volume)) return false
   if (state.classes.get(volume.spec.storageClass)?.spec.replication?.protocol === 'A') return false
+  return keepsMajority(state, volume, lost)
+}
+
+/** Whether most of the volume's voters are Ready on online nodes other than `lost`. */
+export function keepsMajority(state: StateView, volume: Volume, lost: readonly string[]): boolean {
   const voters = votersOf(state, volume)
   const left = voters.filter(
-    ({ node, phase }) => node !== lost && phase === 'Ready' && isOnline(state, node),
+    ({ node, phase }) => !lost.includes(node) && phase === 'Ready' && isOnline(state, node),
   )
   return left.length * 2 > voters.length
 }

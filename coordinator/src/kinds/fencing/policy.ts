@@ -29,12 +29,12 @@ export function whyNotFence(state: StateView, node: Node, now: number): string |
 }
 
 /**
- * Whether more than one node and more than a third are offline, counting `node`. Fenced nodes count
+ * Whether more than one node and more than a third are offline, counting `lost`. Fenced nodes count
  * too, so that a fault which follows its workload cannot power off the whole cluster.
  */
-export function exceedsOfflineLimit(state: StateView, node: string): boolean {
+export function exceedsOfflineLimit(state: StateView, ...lost: readonly string[]): boolean {
   const counts = countByPhase(state.nodes)
-  const offline = (counts.get('Offline') ?? 0) + Number(isOnline(state, node))
+  const offline = (counts.get('Offline') ?? 0) + lost.filter((node) => isOnline(state, node)).length
   const total = state.nodes.size - (counts.get('Pending') ?? 0)
   return offline > 1 && offline * 3 > total
 }

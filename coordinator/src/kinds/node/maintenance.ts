@@ -1,7 +1,9 @@
 /** What maintenance of several hosts would be, asked before it begins: nothing is changed. */
+
 import { isDiskful, type Replica } from '@keelson/shared/model'
 import { prepareView } from '../../placement/index.ts'
 import type { ClusterState, StateView } from '../../state/index.ts'
+import { type ControlPlane, controlPlaneBlockers } from '../availability/index.ts'
 import type { Stamp } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
 import { closed, emptyTrial } from './drain-plan.ts'
@@ -17,6 +19,7 @@ export interface MaintenanceWish {
   readonly isDrain: boolean
   /** Most hosts away at once. */
   readonly maximumAway: number
+  readonly controlPlane?: ControlPlane
 }
 
 /** Hosts that have their turn together. */
@@ -85,7 +88,7 @@ const NOTHING = { reasons: [], exposedVolumes: [], copiedBytes: 0 } as const
 /** As many as may be away go together, as long as that does no harm. */
 function* planAbsences(
   trial: ClusterState,
-  { maximumAway, nodes }: MaintenanceWish,
+  { controlPlane, maximumAway, nodes }: MaintenanceWish,
   history: History,
 ): Generator<MaintenanceStep, void> {
   const waiting = new Set(nodes)
@@ -94,7 +97,10 @@ function* planAbsences(
     let refused: MaintenanceStep | undefined
     for (const node of waiting) {
       if (together.length === maximumAway) break
-      const reasons = whyNotReboot(trial, node)
+      const reasons = [
+        ...whyNotReboot(trial, node),
+        ...(controlPlane ? controlPlaneBlockers(trial, controlPlane, node) : []),
+      ]
       if (reasons.length > 0) {
         refused ??= { ...NOTHING, nodes: [node], reasons }
         continue

@@ -9,7 +9,7 @@ import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import { createGroupCommit, type Outcome } from '../group-commit.ts'
 import { checkKey, checkPrefix, type Page, type Store, type Transaction } from '../store.ts'
 import { type EtcdClient, isPassing } from './client.ts'
-import { listMembers } from './members.ts'
+import { readMembership } from './members.ts'
 import { FIRST_ON_A_PAGE, firstSpan, MOST_ON_A_PAGE, type Span, spanAfter } from './pages.ts'
 import { compacted, findMoment, readWriter } from './revisions.ts'
 import {
@@ -191,9 +191,9 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     async status() {
       // One that failed still tells why.
       if (isClosed) assertOpen()
-      const [{ count }, members] = await Promise.all([
+      const [{ count }, membership] = await Promise.all([
         rangeOf(layout.records, { rangeEnd: endOf(layout.records), countOnly: true }),
-        listMembers(client),
+        readMembership(client),
       ])
       return {
         engine: 'etcd',
@@ -201,8 +201,8 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
         revision: queue.revision,
         compactedRevision,
         keys: Number(count),
-        sizeBytes: Math.max(...members.map(({ sizeBytes }) => sizeBytes)),
-        members,
+        sizeBytes: Math.max(...membership.members.map(({ sizeBytes }) => sizeBytes)),
+        ...membership,
         ...(queue.failure && { failure: errorChain(queue.failure) }),
       }
     },

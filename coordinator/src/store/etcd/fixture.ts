@@ -36,6 +36,23 @@ export function startSecureEtcd(
   return startMember('https', [...server, ...clients], { tls: own })
 }
 
+/** Starts one cluster with a member on each of these loopback addresses. */
+export async function startEtcdCluster(hosts: readonly string[]): Promise<readonly TestEtcd[]> {
+  const port = await freePort()
+  const peerUrl = (host: string): string => `http://${host}:${port}`
+  const peers = hosts.map((host) => `${host}=${peerUrl(host)}`).join()
+  return Promise.all(
+    hosts.map((host) =>
+      startEtcd(
+        `--name=${host}`,
+        `--listen-peer-urls=${peerUrl(host)}`,
+        `--initial-advertise-peer-urls=${peerUrl(host)}`,
+        `--initial-cluster=${peers}`,
+      ),
+    ),
+  )
+}
+
 async function startMember(
   scheme: string,
   flags: readonly string[],

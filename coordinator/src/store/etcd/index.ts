@@ -2,4 +2,6 @@
 export { createEtcdClient, type EtcdOptions } from './client.ts'
 export { findLeader } from './election.ts'
 export { type OwnedStore, type SharedStore, shareStore } from './leader-store.ts'
+export { checkOneCluster } from './members.ts'
+export { register } from './registry.ts'
 export type { Copier } from './replica.ts'

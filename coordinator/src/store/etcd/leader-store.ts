@@ -10,6 +10,7 @@ import { announce, listCoordinators } from './coordinators.ts'
 import { campaign, type ElectionOptions, type Leadership } from './election.ts'
 import { openEtcdStore } from './etcd.ts'
 import { createLeaseLength } from './lease-length.ts'
+import { listRegistered, unregister } from './registry.ts'
 import { type Copier, type Replica, startReplica } from './replica.ts'
 
 /** A store that its owner may lose. */
@@ -73,6 +74,7 @@ export function shareStore<T>(client: EtcdClient, options: LeadingOptions<T>): S
     const history = keepShort(store, options)
     const { close, status } = store
     store.status = () => statusOf(status, client)
+    store.forgetCoordinator = (address) => unregister(client, address)
     store.close = async () => {
       history.cancel()
       await close()
@@ -138,8 +140,12 @@ export function shareStore<T>(client: EtcdClient, options: LeadingOptions<T>): S
 }
 
 async function statusOf(status: Store['status'], client: EtcdClient): Promise<StoreStatus> {
-  const [known, coordinators] = await Promise.all([status(), listCoordinators(client)])
-  return { ...known, coordinators }
+  const [known, coordinators, registered] = await Promise.all([
+    status(),
+    listCoordinators(client),
+    listRegistered(client),
+  ])
+  return { ...known, coordinators, registered }
 }
 
 async function checkStore(client: EtcdClient, options: LeadingOptions): Promise<void> {

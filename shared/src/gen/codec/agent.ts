@@ -28,6 +28,10 @@ export const trustNoticeCodec = to.record<pb.TrustNotice, model.TrustNotice>({
   wantsReport: to.bool,
 })
 
+export const coordinatorAddressesCodec = to.record<pb.CoordinatorAddresses, model.CoordinatorAddresses>({
+  addresses: to.texts,
+})
+
 export const consoleInputCodec = to.record<pb.ConsoleInput, model.ConsoleInput>({
   id: to.int64,
   machineUid: to.text,

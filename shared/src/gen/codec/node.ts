@@ -79,6 +79,7 @@ export const nodeStatusCodec = to.record<pb.NodeStatus, model.NodeStatus>({
   podUse: to.optional(podUseCodec),
   transferAddress: to.optional(to.text),
   power: to.optional(nodePowerCodec),
+  maintenanceUntil: to.optional(to.time),
   hypervisor: to.optional(nodeHypervisorCodec),
 })
 

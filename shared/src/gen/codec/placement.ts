@@ -119,6 +119,8 @@ export const guaranteeCheckCodec = to.record<pb.GuaranteeCheck, model.GuaranteeC
   breaks: to.list(impactCodec),
   breakCount: to.number,
   shortages: to.list(shortageCodec),
+  manualFailoverCount: to.optional(to.number),
+  unprotectedCount: to.optional(to.number),
 })
 
 export const whatIfResultCodec = to.record<pb.WhatIfResult, model.WhatIfResult>({

@@ -494,6 +494,8 @@ export interface Member {
   peerURLs: string[];
   /** Where clients reach it. */
   clientURLs: string[];
+  /** Whether it is a learner, which has no vote. */
+  isLearner: boolean;
 }
 
 /** Who wants to come in. */
@@ -3706,7 +3708,7 @@ export const MemberListResponse: MessageFns<MemberListResponse> = {
 };
 
 function createBaseMember(): Member {
-  return { ID: 0n, name: "", peerURLs: [], clientURLs: [] };
+  return { ID: 0n, name: "", peerURLs: [], clientURLs: [], isLearner: false };
 }
 
 export const Member: MessageFns<Member> = {
@@ -3725,6 +3727,9 @@ export const Member: MessageFns<Member> = {
     }
     for (const v of message.clientURLs) {
       writer.uint32(34).string(v!);
+    }
+    if (message.isLearner !== false) {
+      writer.uint32(40).bool(message.isLearner);
     }
     return writer;
   },
@@ -3774,6 +3779,14 @@ export const Member: MessageFns<Member> = {
             message.clientURLs.push(reader.string());
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isLearner = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3794,6 +3807,7 @@ export const Member: MessageFns<Member> = {
       clientURLs: globalThis.Array.isArray(object?.clientURLs)
         ? object.clientURLs.map((e: any) => globalThis.String(e))
         : [],
+      isLearner: isSet(object.isLearner) ? globalThis.Boolean(object.isLearner) : false,
     };
   },
 
@@ -3811,6 +3825,9 @@ export const Member: MessageFns<Member> = {
     if (message.clientURLs?.length) {
       obj.clientURLs = message.clientURLs;
     }
+    if (message.isLearner !== false) {
+      obj.isLearner = message.isLearner;
+    }
     return obj;
   },
 
@@ -3823,6 +3840,7 @@ export const Member: MessageFns<Member> = {
     message.name = object.name ?? "";
     message.peerURLs = object.peerURLs?.map((e) => e) || [];
     message.clientURLs = object.clientURLs?.map((e) => e) || [];
+    message.isLearner = object.isLearner ?? false;
     return message;
   },
 };

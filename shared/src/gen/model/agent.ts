@@ -35,6 +35,12 @@ export interface TrustNotice {
   readonly wantsReport: boolean
 }
 
+/** The coordinators of the cluster. */
+export interface CoordinatorAddresses {
+  /** "host:port" of each. */
+  readonly addresses: readonly string[]
+}
+
 /**
  * Something for the serial console of a machine. The first of an id opens it, and ends whoever had it
  * open before.

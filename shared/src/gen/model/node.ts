@@ -138,6 +138,11 @@ export interface NodeStatus {
   readonly transferAddress?: string
   /** Power and BMC state; absent if no fencer is configured for the node. */
   readonly power?: NodePower
+  /**
+   * Set while the node is in maintenance mode. Until this time, its replicas are not rebuilt on
+   * other nodes. The mode itself lasts until the node is restored or uncordoned.
+   */
+  readonly maintenanceUntil?: number
   /** What libvirt offers VMs; absent if the agent has not reported it. */
   readonly hypervisor?: NodeHypervisor
 }

@@ -203,6 +203,16 @@ export interface GuaranteeCheck {
   readonly breakCount: number
   /** Missing resources. */
   readonly shortages: readonly Shortage[]
+  /**
+   * VMs that have capacity elsewhere, but restart only after manual fencing. This does not affect
+   * `holds`. Set only by VerifyGuarantees.
+   */
+  readonly manualFailoverCount?: number
+  /**
+   * VMs outside the guarantee that stop, such as pinned or unreplicated ones. This does not affect
+   * `holds`. Set only by VerifyGuarantees.
+   */
+  readonly unprotectedCount?: number
 }
 
 /** What one step would do. */

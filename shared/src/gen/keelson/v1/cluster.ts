@@ -123,6 +123,66 @@ export function roleToJSON(object: Role): string {
   }
 }
 
+/** How a part of the cluster responds to a node failure. */
+export const FailureOutcome = {
+  /** FAILURE_OUTCOME_UNSPECIFIED - Not set. */
+  FAILURE_OUTCOME_UNSPECIFIED: 0,
+  /** FAILURE_OUTCOME_SURVIVES - It continues or recovers automatically. */
+  FAILURE_OUTCOME_SURVIVES: 1,
+  /** FAILURE_OUTCOME_MANUAL - It recovers after an administrator has confirmed that the node is off. */
+  FAILURE_OUTCOME_MANUAL: 2,
+  /** FAILURE_OUTCOME_STOPS - It stays unavailable until the node returns. */
+  FAILURE_OUTCOME_STOPS: 3,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type FailureOutcome = typeof FailureOutcome[keyof typeof FailureOutcome];
+
+export namespace FailureOutcome {
+  export type FAILURE_OUTCOME_UNSPECIFIED = typeof FailureOutcome.FAILURE_OUTCOME_UNSPECIFIED;
+  export type FAILURE_OUTCOME_SURVIVES = typeof FailureOutcome.FAILURE_OUTCOME_SURVIVES;
+  export type FAILURE_OUTCOME_MANUAL = typeof FailureOutcome.FAILURE_OUTCOME_MANUAL;
+  export type FAILURE_OUTCOME_STOPS = typeof FailureOutcome.FAILURE_OUTCOME_STOPS;
+  export type UNRECOGNIZED = typeof FailureOutcome.UNRECOGNIZED;
+}
+
+export function failureOutcomeFromJSON(object: any): FailureOutcome {
+  switch (object) {
+    case 0:
+    case "FAILURE_OUTCOME_UNSPECIFIED":
+      return FailureOutcome.FAILURE_OUTCOME_UNSPECIFIED;
+    case 1:
+    case "FAILURE_OUTCOME_SURVIVES":
+      return FailureOutcome.FAILURE_OUTCOME_SURVIVES;
+    case 2:
+    case "FAILURE_OUTCOME_MANUAL":
+      return FailureOutcome.FAILURE_OUTCOME_MANUAL;
+    case 3:
+    case "FAILURE_OUTCOME_STOPS":
+      return FailureOutcome.FAILURE_OUTCOME_STOPS;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return FailureOutcome.UNRECOGNIZED;
+  }
+}
+
+export function failureOutcomeToJSON(object: FailureOutcome): string {
+  switch (object) {
+    case FailureOutcome.FAILURE_OUTCOME_UNSPECIFIED:
+      return "FAILURE_OUTCOME_UNSPECIFIED";
+    case FailureOutcome.FAILURE_OUTCOME_SURVIVES:
+      return "FAILURE_OUTCOME_SURVIVES";
+    case FailureOutcome.FAILURE_OUTCOME_MANUAL:
+      return "FAILURE_OUTCOME_MANUAL";
+    case FailureOutcome.FAILURE_OUTCOME_STOPS:
+      return "FAILURE_OUTCOME_STOPS";
+    case FailureOutcome.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** How soon a problem needs attention. */
 export const Urgency = {
   /** URGENCY_UNSPECIFIED - Not set. */
@@ -219,12 +279,54 @@ export interface ClusterStatus {
   /** Problems that need attention, most urgent first. */
   findings: Finding[];
   /** Backup coverage of VMs and volumes; absent if the cluster has no backup target. */
-  backups?: BackupSummary | undefined;
+  backups?:
+    | BackupSummary
+    | undefined;
+  /** Coordinators that have joined the cluster but are not running, until they are forgotten. */
+  missingCoordinators: CoordinatorMember[];
+  /** Set on request, by the leader of a cluster with 1 to 200 nodes. */
+  failureTolerance?: FailureTolerance | undefined;
 }
 
 export interface ClusterStatus_CountsEntry {
   key: string;
   value: bigint;
+}
+
+/** The worst outcome if any one online node failed now. */
+export interface FailureTolerance {
+  /** Whether every volume keeps an up-to-date replica and its quorum. */
+  data:
+    | Tolerance
+    | undefined;
+  /** Whether every running VM restarts on another node. */
+  vms:
+    | Tolerance
+    | undefined;
+  /** Whether a coordinator and its store stay available. */
+  controlPlane: Tolerance | undefined;
+}
+
+/** The failure tolerance of one part of the cluster. */
+export interface Tolerance {
+  /** The worst outcome. */
+  outcome: FailureOutcome;
+  /** What is missing, worst first; empty if the part survives. */
+  gaps: ToleranceGap[];
+}
+
+/** One reason why a node failure is not survived. */
+export interface ToleranceGap {
+  /** Machine-readable reason, such as "NoFencing". */
+  reason: string;
+  /** What is missing. */
+  problem: string;
+  /** How to fix it. */
+  remedy: string;
+  /** Up to ten affected resources, such as "vm/web". */
+  subjects: string[];
+  /** Number of affected resources. */
+  count: number;
 }
 
 /** A problem that needs attention. Resources with the same problem share one finding. */
@@ -259,6 +361,8 @@ export interface CoordinatorMember {
   revision: bigint;
   /** Newest schema version that the coordinator supports. */
   recordForm: number;
+  /** The node that it runs on, if any. */
+  node?: string | undefined;
 }
 
 /** An etcd member. */
@@ -273,6 +377,12 @@ export interface StoreMember {
   sizeBytes: bigint;
   /** What is wrong with it; empty if nothing is. */
   problem: string;
+  /** The node that it runs on, if any. */
+  node?:
+    | string
+    | undefined;
+  /** Maximum database size in bytes; absent if unknown. */
+  quotaBytes?: bigint | undefined;
 }
 
 /** One reconcile loop of the coordinator. */
@@ -411,14 +521,28 @@ export interface WatchChangesResponse {
   kinds: string[];
 }
 
-/** No fields. */
+/** Optional parts of the status. */
 export interface GetClusterStatusRequest {
+  /** Also evaluate the failure of each node, which runs the scheduler. */
+  withFailureTolerance?: boolean | undefined;
 }
 
 /** The status. */
 export interface GetClusterStatusResponse {
   /** The status. */
   status: ClusterStatus | undefined;
+}
+
+/** The coordinator to forget. */
+export interface ForgetCoordinatorRequest {
+  /** "host:port", as in the cluster status. */
+  address: string;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+}
+
+/** No fields. */
+export interface ForgetCoordinatorResponse {
 }
 
 /** No fields. */
@@ -574,6 +698,8 @@ function createBaseClusterStatus(): ClusterStatus {
     recordForm: 0,
     findings: [],
     backups: undefined,
+    missingCoordinators: [],
+    failureTolerance: undefined,
   };
 }
 
@@ -635,6 +761,12 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     if (message.backups !== undefined) {
       BackupSummary.encode(message.backups, writer.uint32(162).fork()).join();
+    }
+    for (const v of message.missingCoordinators) {
+      CoordinatorMember.encode(v!, writer.uint32(242).fork()).join();
+    }
+    if (message.failureTolerance !== undefined) {
+      FailureTolerance.encode(message.failureTolerance, writer.uint32(250).fork()).join();
     }
     return writer;
   },
@@ -791,6 +923,22 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             message.backups = BackupSummary.decode(reader, reader.uint32());
             continue;
           }
+          case 30: {
+            if (tag !== 242) {
+              break;
+            }
+
+            message.missingCoordinators.push(CoordinatorMember.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 31: {
+            if (tag !== 250) {
+              break;
+            }
+
+            message.failureTolerance = FailureTolerance.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -877,6 +1025,16 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
         ? object.findings.map((e: any) => Finding.fromJSON(e))
         : [],
       backups: isSet(object.backups) ? BackupSummary.fromJSON(object.backups) : undefined,
+      missingCoordinators: globalThis.Array.isArray(object?.missingCoordinators)
+        ? object.missingCoordinators.map((e: any) => CoordinatorMember.fromJSON(e))
+        : globalThis.Array.isArray(object?.missing_coordinators)
+        ? object.missing_coordinators.map((e: any) => CoordinatorMember.fromJSON(e))
+        : [],
+      failureTolerance: isSet(object.failureTolerance)
+        ? FailureTolerance.fromJSON(object.failureTolerance)
+        : isSet(object.failure_tolerance)
+        ? FailureTolerance.fromJSON(object.failure_tolerance)
+        : undefined,
     };
   },
 
@@ -939,6 +1097,12 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     if (message.backups !== undefined) {
       obj.backups = BackupSummary.toJSON(message.backups);
     }
+    if (message.missingCoordinators?.length) {
+      obj.missingCoordinators = message.missingCoordinators.map((e) => CoordinatorMember.toJSON(e));
+    }
+    if (message.failureTolerance !== undefined) {
+      obj.failureTolerance = FailureTolerance.toJSON(message.failureTolerance);
+    }
     return obj;
   },
 
@@ -975,6 +1139,10 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     message.findings = object.findings?.map((e) => Finding.fromPartial(e)) || [];
     message.backups = (object.backups !== undefined && object.backups !== null)
       ? BackupSummary.fromPartial(object.backups)
+      : undefined;
+    message.missingCoordinators = object.missingCoordinators?.map((e) => CoordinatorMember.fromPartial(e)) || [];
+    message.failureTolerance = (object.failureTolerance !== undefined && object.failureTolerance !== null)
+      ? FailureTolerance.fromPartial(object.failureTolerance)
       : undefined;
     return message;
   },
@@ -1064,6 +1232,331 @@ export const ClusterStatus_CountsEntry: MessageFns<ClusterStatus_CountsEntry> = 
     const message = createBaseClusterStatus_CountsEntry();
     message.key = object.key ?? "";
     message.value = (object.value !== undefined && object.value !== null) ? BigInt(object.value) : 0n;
+    return message;
+  },
+};
+
+function createBaseFailureTolerance(): FailureTolerance {
+  return { data: undefined, vms: undefined, controlPlane: undefined };
+}
+
+export const FailureTolerance: MessageFns<FailureTolerance> = {
+  encode(message: FailureTolerance, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.data !== undefined) {
+      Tolerance.encode(message.data, writer.uint32(10).fork()).join();
+    }
+    if (message.vms !== undefined) {
+      Tolerance.encode(message.vms, writer.uint32(18).fork()).join();
+    }
+    if (message.controlPlane !== undefined) {
+      Tolerance.encode(message.controlPlane, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FailureTolerance {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFailureTolerance();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.data = Tolerance.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.vms = Tolerance.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.controlPlane = Tolerance.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): FailureTolerance {
+    return {
+      data: isSet(object.data) ? Tolerance.fromJSON(object.data) : undefined,
+      vms: isSet(object.vms) ? Tolerance.fromJSON(object.vms) : undefined,
+      controlPlane: isSet(object.controlPlane)
+        ? Tolerance.fromJSON(object.controlPlane)
+        : isSet(object.control_plane)
+        ? Tolerance.fromJSON(object.control_plane)
+        : undefined,
+    };
+  },
+
+  toJSON(message: FailureTolerance): unknown {
+    const obj: any = {};
+    if (message.data !== undefined) {
+      obj.data = Tolerance.toJSON(message.data);
+    }
+    if (message.vms !== undefined) {
+      obj.vms = Tolerance.toJSON(message.vms);
+    }
+    if (message.controlPlane !== undefined) {
+      obj.controlPlane = Tolerance.toJSON(message.controlPlane);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<FailureTolerance>, I>>(base?: I): FailureTolerance {
+    return FailureTolerance.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FailureTolerance>, I>>(object: I): FailureTolerance {
+    const message = createBaseFailureTolerance();
+    message.data = (object.data !== undefined && object.data !== null) ? Tolerance.fromPartial(object.data) : undefined;
+    message.vms = (object.vms !== undefined && object.vms !== null) ? Tolerance.fromPartial(object.vms) : undefined;
+    message.controlPlane = (object.controlPlane !== undefined && object.controlPlane !== null)
+      ? Tolerance.fromPartial(object.controlPlane)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseTolerance(): Tolerance {
+  return { outcome: 0, gaps: [] };
+}
+
+export const Tolerance: MessageFns<Tolerance> = {
+  encode(message: Tolerance, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.outcome !== 0) {
+      writer.uint32(8).int32(message.outcome);
+    }
+    for (const v of message.gaps) {
+      ToleranceGap.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Tolerance {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTolerance();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.outcome = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.gaps.push(ToleranceGap.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Tolerance {
+    return {
+      outcome: isSet(object.outcome) ? failureOutcomeFromJSON(object.outcome) : 0,
+      gaps: globalThis.Array.isArray(object?.gaps) ? object.gaps.map((e: any) => ToleranceGap.fromJSON(e)) : [],
+    };
+  },
+
+  toJSON(message: Tolerance): unknown {
+    const obj: any = {};
+    if (message.outcome !== 0) {
+      obj.outcome = failureOutcomeToJSON(message.outcome);
+    }
+    if (message.gaps?.length) {
+      obj.gaps = message.gaps.map((e) => ToleranceGap.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<Tolerance>, I>>(base?: I): Tolerance {
+    return Tolerance.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Tolerance>, I>>(object: I): Tolerance {
+    const message = createBaseTolerance();
+    message.outcome = object.outcome ?? 0;
+    message.gaps = object.gaps?.map((e) => ToleranceGap.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseToleranceGap(): ToleranceGap {
+  return { reason: "", problem: "", remedy: "", subjects: [], count: 0 };
+}
+
+export const ToleranceGap: MessageFns<ToleranceGap> = {
+  encode(message: ToleranceGap, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.reason !== "") {
+      writer.uint32(10).string(message.reason);
+    }
+    if (message.problem !== "") {
+      writer.uint32(18).string(message.problem);
+    }
+    if (message.remedy !== "") {
+      writer.uint32(26).string(message.remedy);
+    }
+    for (const v of message.subjects) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.count !== 0) {
+      writer.uint32(40).uint32(message.count);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ToleranceGap {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseToleranceGap();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.problem = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.remedy = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.subjects.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ToleranceGap {
+    return {
+      reason: isSet(object.reason) ? globalThis.String(object.reason) : "",
+      problem: isSet(object.problem) ? globalThis.String(object.problem) : "",
+      remedy: isSet(object.remedy) ? globalThis.String(object.remedy) : "",
+      subjects: globalThis.Array.isArray(object?.subjects) ? object.subjects.map((e: any) => globalThis.String(e)) : [],
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+    };
+  },
+
+  toJSON(message: ToleranceGap): unknown {
+    const obj: any = {};
+    if (message.reason !== "") {
+      obj.reason = message.reason;
+    }
+    if (message.problem !== "") {
+      obj.problem = message.problem;
+    }
+    if (message.remedy !== "") {
+      obj.remedy = message.remedy;
+    }
+    if (message.subjects?.length) {
+      obj.subjects = message.subjects;
+    }
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ToleranceGap>, I>>(base?: I): ToleranceGap {
+    return ToleranceGap.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ToleranceGap>, I>>(object: I): ToleranceGap {
+    const message = createBaseToleranceGap();
+    message.reason = object.reason ?? "";
+    message.problem = object.problem ?? "";
+    message.remedy = object.remedy ?? "";
+    message.subjects = object.subjects?.map((e) => e) || [];
+    message.count = object.count ?? 0;
     return message;
   },
 };
@@ -1250,7 +1743,7 @@ export const Finding: MessageFns<Finding> = {
 };
 
 function createBaseCoordinatorMember(): CoordinatorMember {
-  return { address: "", version: "", revision: 0n, recordForm: 0 };
+  return { address: "", version: "", revision: 0n, recordForm: 0, node: undefined };
 }
 
 export const CoordinatorMember: MessageFns<CoordinatorMember> = {
@@ -1269,6 +1762,9 @@ export const CoordinatorMember: MessageFns<CoordinatorMember> = {
     }
     if (message.recordForm !== 0) {
       writer.uint32(32).uint32(message.recordForm);
+    }
+    if (message.node !== undefined) {
+      writer.uint32(42).string(message.node);
     }
     return writer;
   },
@@ -1318,6 +1814,14 @@ export const CoordinatorMember: MessageFns<CoordinatorMember> = {
             message.recordForm = reader.uint32();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1340,6 +1844,7 @@ export const CoordinatorMember: MessageFns<CoordinatorMember> = {
         : isSet(object.record_form)
         ? globalThis.Number(object.record_form)
         : 0,
+      node: isSet(object.node) ? globalThis.String(object.node) : undefined,
     };
   },
 
@@ -1357,6 +1862,9 @@ export const CoordinatorMember: MessageFns<CoordinatorMember> = {
     if (message.recordForm !== 0) {
       obj.recordForm = Math.round(message.recordForm);
     }
+    if (message.node !== undefined) {
+      obj.node = message.node;
+    }
     return obj;
   },
 
@@ -1369,12 +1877,21 @@ export const CoordinatorMember: MessageFns<CoordinatorMember> = {
     message.version = object.version ?? "";
     message.revision = (object.revision !== undefined && object.revision !== null) ? BigInt(object.revision) : 0n;
     message.recordForm = object.recordForm ?? 0;
+    message.node = object.node ?? undefined;
     return message;
   },
 };
 
 function createBaseStoreMember(): StoreMember {
-  return { endpoint: "", version: "", leader: false, sizeBytes: 0n, problem: "" };
+  return {
+    endpoint: "",
+    version: "",
+    leader: false,
+    sizeBytes: 0n,
+    problem: "",
+    node: undefined,
+    quotaBytes: undefined,
+  };
 }
 
 export const StoreMember: MessageFns<StoreMember> = {
@@ -1396,6 +1913,15 @@ export const StoreMember: MessageFns<StoreMember> = {
     }
     if (message.problem !== "") {
       writer.uint32(42).string(message.problem);
+    }
+    if (message.node !== undefined) {
+      writer.uint32(50).string(message.node);
+    }
+    if (message.quotaBytes !== undefined) {
+      if (BigInt.asUintN(64, message.quotaBytes) !== message.quotaBytes) {
+        throw new globalThis.Error("value provided for field message.quotaBytes of type uint64 too large");
+      }
+      writer.uint32(56).uint64(message.quotaBytes);
     }
     return writer;
   },
@@ -1453,6 +1979,22 @@ export const StoreMember: MessageFns<StoreMember> = {
             message.problem = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.quotaBytes = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1476,6 +2018,12 @@ export const StoreMember: MessageFns<StoreMember> = {
         ? BigInt(object.size_bytes)
         : 0n,
       problem: isSet(object.problem) ? globalThis.String(object.problem) : "",
+      node: isSet(object.node) ? globalThis.String(object.node) : undefined,
+      quotaBytes: isSet(object.quotaBytes)
+        ? BigInt(object.quotaBytes)
+        : isSet(object.quota_bytes)
+        ? BigInt(object.quota_bytes)
+        : undefined,
     };
   },
 
@@ -1496,6 +2044,12 @@ export const StoreMember: MessageFns<StoreMember> = {
     if (message.problem !== "") {
       obj.problem = message.problem;
     }
+    if (message.node !== undefined) {
+      obj.node = message.node;
+    }
+    if (message.quotaBytes !== undefined) {
+      obj.quotaBytes = message.quotaBytes.toString();
+    }
     return obj;
   },
 
@@ -1509,6 +2063,10 @@ export const StoreMember: MessageFns<StoreMember> = {
     message.leader = object.leader ?? false;
     message.sizeBytes = (object.sizeBytes !== undefined && object.sizeBytes !== null) ? BigInt(object.sizeBytes) : 0n;
     message.problem = object.problem ?? "";
+    message.node = object.node ?? undefined;
+    message.quotaBytes = (object.quotaBytes !== undefined && object.quotaBytes !== null)
+      ? BigInt(object.quotaBytes)
+      : undefined;
     return message;
   },
 };
@@ -2834,11 +3392,14 @@ export const WatchChangesResponse: MessageFns<WatchChangesResponse> = {
 };
 
 function createBaseGetClusterStatusRequest(): GetClusterStatusRequest {
-  return {};
+  return { withFailureTolerance: undefined };
 }
 
 export const GetClusterStatusRequest: MessageFns<GetClusterStatusRequest> = {
-  encode(_: GetClusterStatusRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: GetClusterStatusRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.withFailureTolerance !== undefined) {
+      writer.uint32(8).bool(message.withFailureTolerance);
+    }
     return writer;
   },
 
@@ -2855,6 +3416,14 @@ export const GetClusterStatusRequest: MessageFns<GetClusterStatusRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.withFailureTolerance = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2867,20 +3436,30 @@ export const GetClusterStatusRequest: MessageFns<GetClusterStatusRequest> = {
     }
   },
 
-  fromJSON(_: any): GetClusterStatusRequest {
-    return {};
+  fromJSON(object: any): GetClusterStatusRequest {
+    return {
+      withFailureTolerance: isSet(object.withFailureTolerance)
+        ? globalThis.Boolean(object.withFailureTolerance)
+        : isSet(object.with_failure_tolerance)
+        ? globalThis.Boolean(object.with_failure_tolerance)
+        : undefined,
+    };
   },
 
-  toJSON(_: GetClusterStatusRequest): unknown {
+  toJSON(message: GetClusterStatusRequest): unknown {
     const obj: any = {};
+    if (message.withFailureTolerance !== undefined) {
+      obj.withFailureTolerance = message.withFailureTolerance;
+    }
     return obj;
   },
 
   create<I extends Exact<DeepPartial<GetClusterStatusRequest>, I>>(base?: I): GetClusterStatusRequest {
     return GetClusterStatusRequest.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<GetClusterStatusRequest>, I>>(_: I): GetClusterStatusRequest {
+  fromPartial<I extends Exact<DeepPartial<GetClusterStatusRequest>, I>>(object: I): GetClusterStatusRequest {
     const message = createBaseGetClusterStatusRequest();
+    message.withFailureTolerance = object.withFailureTolerance ?? undefined;
     return message;
   },
 };
@@ -2950,6 +3529,147 @@ export const GetClusterStatusResponse: MessageFns<GetClusterStatusResponse> = {
     message.status = (object.status !== undefined && object.status !== null)
       ? ClusterStatus.fromPartial(object.status)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseForgetCoordinatorRequest(): ForgetCoordinatorRequest {
+  return { address: "", dryRun: false };
+}
+
+export const ForgetCoordinatorRequest: MessageFns<ForgetCoordinatorRequest> = {
+  encode(message: ForgetCoordinatorRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(16).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetCoordinatorRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetCoordinatorRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ForgetCoordinatorRequest {
+    return {
+      address: isSet(object.address) ? globalThis.String(object.address) : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+    };
+  },
+
+  toJSON(message: ForgetCoordinatorRequest): unknown {
+    const obj: any = {};
+    if (message.address !== "") {
+      obj.address = message.address;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ForgetCoordinatorRequest>, I>>(base?: I): ForgetCoordinatorRequest {
+    return ForgetCoordinatorRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ForgetCoordinatorRequest>, I>>(object: I): ForgetCoordinatorRequest {
+    const message = createBaseForgetCoordinatorRequest();
+    message.address = object.address ?? "";
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseForgetCoordinatorResponse(): ForgetCoordinatorResponse {
+  return {};
+}
+
+export const ForgetCoordinatorResponse: MessageFns<ForgetCoordinatorResponse> = {
+  encode(_: ForgetCoordinatorResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetCoordinatorResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetCoordinatorResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): ForgetCoordinatorResponse {
+    return {};
+  },
+
+  toJSON(_: ForgetCoordinatorResponse): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ForgetCoordinatorResponse>, I>>(base?: I): ForgetCoordinatorResponse {
+    return ForgetCoordinatorResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ForgetCoordinatorResponse>, I>>(_: I): ForgetCoordinatorResponse {
+    const message = createBaseForgetCoordinatorResponse();
     return message;
   },
 };
@@ -4391,6 +5111,21 @@ export const ClusterServiceService = {
       Buffer.from(GetClusterStatusResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetClusterStatusResponse => GetClusterStatusResponse.decode(value),
   },
+  /**
+   * Removes the record of a coordinator that is permanently gone. NOT_FOUND for an unknown address,
+   * FAILED_PRECONDITION while the coordinator is running.
+   */
+  forgetCoordinator: {
+    path: "/keelson.v1.ClusterService/ForgetCoordinator" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ForgetCoordinatorRequest): Buffer =>
+      Buffer.from(ForgetCoordinatorRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ForgetCoordinatorRequest => ForgetCoordinatorRequest.decode(value),
+    responseSerialize: (value: ForgetCoordinatorResponse): Buffer =>
+      Buffer.from(ForgetCoordinatorResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ForgetCoordinatorResponse => ForgetCoordinatorResponse.decode(value),
+  },
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster: {
     path: "/keelson.v1.ClusterService/VerifyCluster" as const,
@@ -4619,6 +5354,11 @@ export const ClusterServiceService = {
 export interface ClusterServiceServer extends UntypedServiceImplementation {
   /** Returns the status. */
   getClusterStatus: handleUnaryCall<GetClusterStatusRequest, GetClusterStatusResponse>;
+  /**
+   * Removes the record of a coordinator that is permanently gone. NOT_FOUND for an unknown address,
+   * FAILED_PRECONDITION while the coordinator is running.
+   */
+  forgetCoordinator: handleUnaryCall<ForgetCoordinatorRequest, ForgetCoordinatorResponse>;
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster: handleUnaryCall<VerifyClusterRequest, VerifyClusterResponse>;
   /**
@@ -4687,6 +5427,25 @@ export interface ClusterServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetClusterStatusResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Removes the record of a coordinator that is permanently gone. NOT_FOUND for an unknown address,
+   * FAILED_PRECONDITION while the coordinator is running.
+   */
+  forgetCoordinator(
+    request: ForgetCoordinatorRequest,
+    callback: (error: ServiceError | null, response: ForgetCoordinatorResponse) => void,
+  ): ClientUnaryCall;
+  forgetCoordinator(
+    request: ForgetCoordinatorRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ForgetCoordinatorResponse) => void,
+  ): ClientUnaryCall;
+  forgetCoordinator(
+    request: ForgetCoordinatorRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ForgetCoordinatorResponse) => void,
   ): ClientUnaryCall;
   /** Checks the consistency of the cluster state and the store. */
   verifyCluster(

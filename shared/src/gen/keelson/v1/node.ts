@@ -313,6 +313,13 @@ export interface NodeStatus {
   power?:
     | NodePower
     | undefined;
+  /**
+   * Set while the node is in maintenance mode. Until this time, its replicas are not rebuilt on
+   * other nodes. The mode itself lasts until the node is restored or uncordoned.
+   */
+  maintenanceUntil?:
+    | Date
+    | undefined;
   /** What libvirt offers VMs; absent if the agent has not reported it. */
   hypervisor?: NodeHypervisor | undefined;
 }
@@ -501,7 +508,18 @@ export interface DrainNodeRequest {
     | string
     | undefined;
   /** Maximum bytes copied per second; absent or 0 for no limit. */
-  bandwidthBytesPerSecond?: bigint | undefined;
+  bandwidthBytesPerSecond?:
+    | bigint
+    | undefined;
+  /**
+   * Maintenance mode: move only VMs and NAT gateways, and leave the replicas in place. Coordinators
+   * before 0.4.0 ignore this; a dry run's `maintenance_until` shows that it is supported.
+   */
+  keepReplicas?:
+    | boolean
+    | undefined;
+  /** With keep_replicas: how long rebuilds are held back, at most 7 days; absent or 0 means 2 hours. */
+  maintenanceSeconds?: number | undefined;
 }
 
 /** Pod eviction progress of a node. */
@@ -558,7 +576,11 @@ export interface DrainNodeResponse {
     | bigint
     | undefined;
   /** Whether the estimate uses assumed speeds, for lack of recent moves. */
-  durationAssumed?: boolean | undefined;
+  durationAssumed?:
+    | boolean
+    | undefined;
+  /** With keep_replicas: the time until which the node's replicas are not rebuilt. */
+  maintenanceUntil?: Date | undefined;
 }
 
 /** One move of a drain. */
@@ -655,6 +677,8 @@ export interface SetNodePowerResponse {
 export interface CheckRebootRequest {
   /** Resource name. */
   name: string;
+  /** Check the node as it would be in maintenance mode, after its VMs have moved. */
+  moveVms?: boolean | undefined;
 }
 
 /** Nodes whose maintenance is planned. */
@@ -667,6 +691,8 @@ export interface PlanMaintenanceRequest {
   drain: boolean;
   /** Maximum number of unavailable nodes; 0 means 1. */
   maxUnavailable: number;
+  /** Without drain: each node first enters maintenance mode, which moves its VMs. */
+  moveVms?: boolean | undefined;
 }
 
 /** Maintenance steps, each evaluated after the preceding ones. */
@@ -1210,6 +1236,7 @@ function createBaseNodeStatus(): NodeStatus {
     podUse: undefined,
     transferAddress: undefined,
     power: undefined,
+    maintenanceUntil: undefined,
     hypervisor: undefined,
   };
 }
@@ -1278,6 +1305,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     }
     if (message.power !== undefined) {
       NodePower.encode(message.power, writer.uint32(202).fork()).join();
+    }
+    if (message.maintenanceUntil !== undefined) {
+      Timestamp.encode(toTimestamp(message.maintenanceUntil), writer.uint32(282).fork()).join();
     }
     if (message.hypervisor !== undefined) {
       NodeHypervisor.encode(message.hypervisor, writer.uint32(242).fork()).join();
@@ -1450,6 +1480,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             message.power = NodePower.decode(reader, reader.uint32());
             continue;
           }
+          case 35: {
+            if (tag !== 282) {
+              break;
+            }
+
+            message.maintenanceUntil = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
           case 30: {
             if (tag !== 242) {
               break;
@@ -1531,6 +1569,11 @@ export const NodeStatus: MessageFns<NodeStatus> = {
         ? globalThis.String(object.transfer_address)
         : undefined,
       power: isSet(object.power) ? NodePower.fromJSON(object.power) : undefined,
+      maintenanceUntil: isSet(object.maintenanceUntil)
+        ? fromJsonTimestamp(object.maintenanceUntil)
+        : isSet(object.maintenance_until)
+        ? fromJsonTimestamp(object.maintenance_until)
+        : undefined,
       hypervisor: isSet(object.hypervisor) ? NodeHypervisor.fromJSON(object.hypervisor) : undefined,
     };
   },
@@ -1594,6 +1637,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     if (message.power !== undefined) {
       obj.power = NodePower.toJSON(message.power);
     }
+    if (message.maintenanceUntil !== undefined) {
+      obj.maintenanceUntil = message.maintenanceUntil.toISOString();
+    }
     if (message.hypervisor !== undefined) {
       obj.hypervisor = NodeHypervisor.toJSON(message.hypervisor);
     }
@@ -1640,6 +1686,7 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     message.power = (object.power !== undefined && object.power !== null)
       ? NodePower.fromPartial(object.power)
       : undefined;
+    message.maintenanceUntil = object.maintenanceUntil ?? undefined;
     message.hypervisor = (object.hypervisor !== undefined && object.hypervisor !== null)
       ? NodeHypervisor.fromPartial(object.hypervisor)
       : undefined;
@@ -3264,7 +3311,15 @@ export const BaySummary: MessageFns<BaySummary> = {
 };
 
 function createBaseDrainNodeRequest(): DrainNodeRequest {
-  return { name: "", concurrency: 0, dryRun: false, planId: undefined, bandwidthBytesPerSecond: undefined };
+  return {
+    name: "",
+    concurrency: 0,
+    dryRun: false,
+    planId: undefined,
+    bandwidthBytesPerSecond: undefined,
+    keepReplicas: undefined,
+    maintenanceSeconds: undefined,
+  };
 }
 
 export const DrainNodeRequest: MessageFns<DrainNodeRequest> = {
@@ -3286,6 +3341,12 @@ export const DrainNodeRequest: MessageFns<DrainNodeRequest> = {
         throw new globalThis.Error("value provided for field message.bandwidthBytesPerSecond of type uint64 too large");
       }
       writer.uint32(40).uint64(message.bandwidthBytesPerSecond);
+    }
+    if (message.keepReplicas !== undefined) {
+      writer.uint32(80).bool(message.keepReplicas);
+    }
+    if (message.maintenanceSeconds !== undefined) {
+      writer.uint32(88).uint32(message.maintenanceSeconds);
     }
     return writer;
   },
@@ -3343,6 +3404,22 @@ export const DrainNodeRequest: MessageFns<DrainNodeRequest> = {
             message.bandwidthBytesPerSecond = reader.uint64() as bigint;
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.keepReplicas = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.maintenanceSeconds = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3374,6 +3451,16 @@ export const DrainNodeRequest: MessageFns<DrainNodeRequest> = {
         : isSet(object.bandwidth_bytes_per_second)
         ? BigInt(object.bandwidth_bytes_per_second)
         : undefined,
+      keepReplicas: isSet(object.keepReplicas)
+        ? globalThis.Boolean(object.keepReplicas)
+        : isSet(object.keep_replicas)
+        ? globalThis.Boolean(object.keep_replicas)
+        : undefined,
+      maintenanceSeconds: isSet(object.maintenanceSeconds)
+        ? globalThis.Number(object.maintenanceSeconds)
+        : isSet(object.maintenance_seconds)
+        ? globalThis.Number(object.maintenance_seconds)
+        : undefined,
     };
   },
 
@@ -3394,6 +3481,12 @@ export const DrainNodeRequest: MessageFns<DrainNodeRequest> = {
     if (message.bandwidthBytesPerSecond !== undefined) {
       obj.bandwidthBytesPerSecond = message.bandwidthBytesPerSecond.toString();
     }
+    if (message.keepReplicas !== undefined) {
+      obj.keepReplicas = message.keepReplicas;
+    }
+    if (message.maintenanceSeconds !== undefined) {
+      obj.maintenanceSeconds = Math.round(message.maintenanceSeconds);
+    }
     return obj;
   },
 
@@ -3410,6 +3503,8 @@ export const DrainNodeRequest: MessageFns<DrainNodeRequest> = {
       (object.bandwidthBytesPerSecond !== undefined && object.bandwidthBytesPerSecond !== null)
         ? BigInt(object.bandwidthBytesPerSecond)
         : undefined;
+    message.keepReplicas = object.keepReplicas ?? undefined;
+    message.maintenanceSeconds = object.maintenanceSeconds ?? undefined;
     return message;
   },
 };
@@ -3739,6 +3834,7 @@ function createBaseDrainNodeResponse(): DrainNodeResponse {
     expiresAt: undefined,
     durationMs: undefined,
     durationAssumed: undefined,
+    maintenanceUntil: undefined,
   };
 }
 
@@ -3773,6 +3869,9 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
     }
     if (message.durationAssumed !== undefined) {
       writer.uint32(64).bool(message.durationAssumed);
+    }
+    if (message.maintenanceUntil !== undefined) {
+      Timestamp.encode(toTimestamp(message.maintenanceUntil), writer.uint32(122).fork()).join();
     }
     return writer;
   },
@@ -3854,6 +3953,14 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
             message.durationAssumed = reader.bool();
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.maintenanceUntil = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3898,6 +4005,11 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
         : isSet(object.duration_assumed)
         ? globalThis.Boolean(object.duration_assumed)
         : undefined,
+      maintenanceUntil: isSet(object.maintenanceUntil)
+        ? fromJsonTimestamp(object.maintenanceUntil)
+        : isSet(object.maintenance_until)
+        ? fromJsonTimestamp(object.maintenance_until)
+        : undefined,
     };
   },
 
@@ -3927,6 +4039,9 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
     if (message.durationAssumed !== undefined) {
       obj.durationAssumed = message.durationAssumed;
     }
+    if (message.maintenanceUntil !== undefined) {
+      obj.maintenanceUntil = message.maintenanceUntil.toISOString();
+    }
     return obj;
   },
 
@@ -3945,6 +4060,7 @@ export const DrainNodeResponse: MessageFns<DrainNodeResponse> = {
       ? BigInt(object.durationMs)
       : undefined;
     message.durationAssumed = object.durationAssumed ?? undefined;
+    message.maintenanceUntil = object.maintenanceUntil ?? undefined;
     return message;
   },
 };
@@ -4877,13 +4993,16 @@ export const SetNodePowerResponse: MessageFns<SetNodePowerResponse> = {
 };
 
 function createBaseCheckRebootRequest(): CheckRebootRequest {
-  return { name: "" };
+  return { name: "", moveVms: undefined };
 }
 
 export const CheckRebootRequest: MessageFns<CheckRebootRequest> = {
   encode(message: CheckRebootRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
+    }
+    if (message.moveVms !== undefined) {
+      writer.uint32(16).bool(message.moveVms);
     }
     return writer;
   },
@@ -4909,6 +5028,14 @@ export const CheckRebootRequest: MessageFns<CheckRebootRequest> = {
             message.name = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.moveVms = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4922,13 +5049,23 @@ export const CheckRebootRequest: MessageFns<CheckRebootRequest> = {
   },
 
   fromJSON(object: any): CheckRebootRequest {
-    return { name: isSet(object.name) ? globalThis.String(object.name) : "" };
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      moveVms: isSet(object.moveVms)
+        ? globalThis.Boolean(object.moveVms)
+        : isSet(object.move_vms)
+        ? globalThis.Boolean(object.move_vms)
+        : undefined,
+    };
   },
 
   toJSON(message: CheckRebootRequest): unknown {
     const obj: any = {};
     if (message.name !== "") {
       obj.name = message.name;
+    }
+    if (message.moveVms !== undefined) {
+      obj.moveVms = message.moveVms;
     }
     return obj;
   },
@@ -4939,12 +5076,13 @@ export const CheckRebootRequest: MessageFns<CheckRebootRequest> = {
   fromPartial<I extends Exact<DeepPartial<CheckRebootRequest>, I>>(object: I): CheckRebootRequest {
     const message = createBaseCheckRebootRequest();
     message.name = object.name ?? "";
+    message.moveVms = object.moveVms ?? undefined;
     return message;
   },
 };
 
 function createBasePlanMaintenanceRequest(): PlanMaintenanceRequest {
-  return { names: [], labelSelector: "", drain: false, maxUnavailable: 0 };
+  return { names: [], labelSelector: "", drain: false, maxUnavailable: 0, moveVms: undefined };
 }
 
 export const PlanMaintenanceRequest: MessageFns<PlanMaintenanceRequest> = {
@@ -4960,6 +5098,9 @@ export const PlanMaintenanceRequest: MessageFns<PlanMaintenanceRequest> = {
     }
     if (message.maxUnavailable !== 0) {
       writer.uint32(32).uint32(message.maxUnavailable);
+    }
+    if (message.moveVms !== undefined) {
+      writer.uint32(40).bool(message.moveVms);
     }
     return writer;
   },
@@ -5009,6 +5150,14 @@ export const PlanMaintenanceRequest: MessageFns<PlanMaintenanceRequest> = {
             message.maxUnavailable = reader.uint32();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.moveVms = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5035,6 +5184,11 @@ export const PlanMaintenanceRequest: MessageFns<PlanMaintenanceRequest> = {
         : isSet(object.max_unavailable)
         ? globalThis.Number(object.max_unavailable)
         : 0,
+      moveVms: isSet(object.moveVms)
+        ? globalThis.Boolean(object.moveVms)
+        : isSet(object.move_vms)
+        ? globalThis.Boolean(object.move_vms)
+        : undefined,
     };
   },
 
@@ -5052,6 +5206,9 @@ export const PlanMaintenanceRequest: MessageFns<PlanMaintenanceRequest> = {
     if (message.maxUnavailable !== 0) {
       obj.maxUnavailable = Math.round(message.maxUnavailable);
     }
+    if (message.moveVms !== undefined) {
+      obj.moveVms = message.moveVms;
+    }
     return obj;
   },
 
@@ -5064,6 +5221,7 @@ export const PlanMaintenanceRequest: MessageFns<PlanMaintenanceRequest> = {
     message.labelSelector = object.labelSelector ?? "";
     message.drain = object.drain ?? false;
     message.maxUnavailable = object.maxUnavailable ?? 0;
+    message.moveVms = object.moveVms ?? undefined;
     return message;
   },
 };

@@ -887,6 +887,18 @@ export interface GuaranteeCheck {
   breakCount: number;
   /** Missing resources. */
   shortages: Shortage[];
+  /**
+   * VMs that have capacity elsewhere, but restart only after manual fencing. This does not affect
+   * `holds`. Set only by VerifyGuarantees.
+   */
+  manualFailoverCount?:
+    | number
+    | undefined;
+  /**
+   * VMs outside the guarantee that stop, such as pinned or unreplicated ones. This does not affect
+   * `holds`. Set only by VerifyGuarantees.
+   */
+  unprotectedCount?: number | undefined;
 }
 
 /** What to prove. */
@@ -4020,7 +4032,17 @@ export const Guarantee: MessageFns<Guarantee> = {
 };
 
 function createBaseGuaranteeCheck(): GuaranteeCheck {
-  return { guarantee: undefined, domains: [], holds: false, summary: "", breaks: [], breakCount: 0, shortages: [] };
+  return {
+    guarantee: undefined,
+    domains: [],
+    holds: false,
+    summary: "",
+    breaks: [],
+    breakCount: 0,
+    shortages: [],
+    manualFailoverCount: undefined,
+    unprotectedCount: undefined,
+  };
 }
 
 export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
@@ -4045,6 +4067,12 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
     }
     for (const v of message.shortages) {
       Shortage.encode(v!, writer.uint32(58).fork()).join();
+    }
+    if (message.manualFailoverCount !== undefined) {
+      writer.uint32(64).uint32(message.manualFailoverCount);
+    }
+    if (message.unprotectedCount !== undefined) {
+      writer.uint32(72).uint32(message.unprotectedCount);
     }
     return writer;
   },
@@ -4118,6 +4146,22 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
             message.shortages.push(Shortage.decode(reader, reader.uint32()));
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.manualFailoverCount = reader.uint32();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.unprotectedCount = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4145,6 +4189,16 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
       shortages: globalThis.Array.isArray(object?.shortages)
         ? object.shortages.map((e: any) => Shortage.fromJSON(e))
         : [],
+      manualFailoverCount: isSet(object.manualFailoverCount)
+        ? globalThis.Number(object.manualFailoverCount)
+        : isSet(object.manual_failover_count)
+        ? globalThis.Number(object.manual_failover_count)
+        : undefined,
+      unprotectedCount: isSet(object.unprotectedCount)
+        ? globalThis.Number(object.unprotectedCount)
+        : isSet(object.unprotected_count)
+        ? globalThis.Number(object.unprotected_count)
+        : undefined,
     };
   },
 
@@ -4171,6 +4225,12 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
     if (message.shortages?.length) {
       obj.shortages = message.shortages.map((e) => Shortage.toJSON(e));
     }
+    if (message.manualFailoverCount !== undefined) {
+      obj.manualFailoverCount = Math.round(message.manualFailoverCount);
+    }
+    if (message.unprotectedCount !== undefined) {
+      obj.unprotectedCount = Math.round(message.unprotectedCount);
+    }
     return obj;
   },
 
@@ -4188,6 +4248,8 @@ export const GuaranteeCheck: MessageFns<GuaranteeCheck> = {
     message.breaks = object.breaks?.map((e) => Impact.fromPartial(e)) || [];
     message.breakCount = object.breakCount ?? 0;
     message.shortages = object.shortages?.map((e) => Shortage.fromPartial(e)) || [];
+    message.manualFailoverCount = object.manualFailoverCount ?? undefined;
+    message.unprotectedCount = object.unprotectedCount ?? undefined;
     return message;
   },
 };

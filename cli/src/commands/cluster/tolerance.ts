@@ -1,0 +1,32 @@
+/** The part of `cluster status` that says what a node failure would do. */
+import { FailureOutcome, type FailureTolerance, type ToleranceGap } from '@keelson/shared/api'
+import type { Description, Tone } from '../../output/index.ts'
+
+const NAMED = 3
+
+const OUTCOMES: Readonly<Partial<Record<FailureOutcome, readonly [string, Tone]>>> = {
+  [FailureOutcome.FAILURE_OUTCOME_SURVIVES]: ['yes', 'good'],
+  [FailureOutcome.FAILURE_OUTCOME_MANUAL]: ['only with manual fencing', 'warning'],
+  [FailureOutcome.FAILURE_OUTCOME_STOPS]: ['no', 'bad'],
+}
+
+/** One verdict for each part, followed by what it lacks. */
+export function describeTolerance(
+  { controlPlane, data, vms }: FailureTolerance,
+  to: Description,
+): void {
+  for (const [part, tolerance] of Object.entries({
+    Data: data,
+    VMs: vms,
+    'Control plane': controlPlane,
+  })) {
+    const [verdict, tone] = (tolerance && OUTCOMES[tolerance.outcome]) ?? ['unknown', 'plain']
+    to.line(`${part}: ${verdict}`, tone)
+    for (const gap of tolerance?.gaps ?? []) to.line(`  ${gapText(gap)}`)
+  }
+}
+
+function gapText({ count, problem, remedy, subjects }: ToleranceGap): string {
+  const more = count > NAMED ? ` and ${count - NAMED} more` : ''
+  return `${subjects.slice(0, NAMED).join(', ')}${more}: ${problem}; ${remedy}`
+}

@@ -1,0 +1,116 @@
+/** The control plane: coordinators and etcd members. */
+import type { ClusterStatus, CoordinatorMember, StoreMember } from '@keelson/shared/model'
+import { getClusterStatus } from '@keelson/shared/web'
+import type { ComponentChildren, JSX } from 'preact'
+import { ActionButtons, FORGET_COORDINATOR } from '../actions/index.ts'
+import { to } from '../address.ts'
+import { useAnswer } from '../data/index.ts'
+import { bytes } from '../format.ts'
+import { Answered, type Column, CopyCommand, Section, State, Table } from '../parts/index.ts'
+
+/** Coordinators come and go without a change to any record. */
+const REFRESH_MS = 3_000
+
+interface Row extends Pick<CoordinatorMember, 'address' | 'node' | 'version'> {
+  readonly role: 'Leader' | 'Standby' | 'Down'
+}
+
+function nodeLink({ node }: Pick<Row, 'node'>): ComponentChildren {
+  return node ? <a href={to('hosts', node)}>{node}</a> : '–'
+}
+
+const COORDINATORS: readonly Column<Row>[] = [
+  ['Address', ({ address }) => address, 'strong'],
+  ['State', ({ role }) => <State tone={role === 'Down' ? 'bad' : 'ok'}>{role}</State>],
+  ['Node', nodeLink],
+  ['Version', ({ version }) => version],
+  [
+    '',
+    ({ address, role }) =>
+      role === 'Down' && (
+        <ActionButtons
+          actions={[FORGET_COORDINATOR]}
+          rows={[{ meta: { name: address } }]}
+          noun="coordinator"
+          small
+        />
+      ),
+    'row-actions',
+  ],
+]
+
+const MEMBERS: readonly Column<StoreMember>[] = [
+  ['Endpoint', ({ endpoint }) => endpoint, 'strong'],
+  [
+    'State',
+    ({ leader, problem }) =>
+      problem ? (
+        <State tone="bad">Unhealthy</State>
+      ) : (
+        <State tone="ok">{leader ? 'Leader' : 'Follower'}</State>
+      ),
+  ],
+  ['Node', nodeLink],
+  ['Version', ({ version }) => version || '–'],
+  ['Size', ({ sizeBytes, version }) => (version ? bytes(sizeBytes) : '–'), 'num'],
+  ['Quota', ({ quotaBytes }) => (quotaBytes ? bytes(quotaBytes) : '–'), 'num'],
+  ['Problem', ({ problem }) => problem || '–'],
+]
+
+function rowsOf({
+  coordinators,
+  leader,
+  missingCoordinators = [],
+  version,
+}: ClusterStatus): readonly Row[] {
+  const running = coordinators.length > 0 ? coordinators : [{ address: leader, version }]
+  return [
+    ...running.map((one): Row => ({ ...one, role: one.address === leader ? 'Leader' : 'Standby' })),
+    ...missingCoordinators.map((one): Row => ({ ...one, role: 'Down' })),
+  ]
+}
+
+export function Coordinators(): JSX.Element {
+  const answer = useAnswer(getClusterStatus, {}, { on: ['node'], everyMs: REFRESH_MS })
+  const split = answer.value?.status?.findings?.find(({ reason }) => reason === 'StoreSplit')
+  return (
+    <div class="page">
+      <header class="title">
+        <h1>Control plane</h1>
+        <span class="acts">
+          <CopyCommand command="keelson cluster coordinator list" />
+        </span>
+      </header>
+      {split && (
+        <p class="note warn">
+          {split.summary}: {split.effect}.
+        </p>
+      )}
+      <div class="grid">
+        <Section title="Coordinators">
+          <Answered of={answer}>
+            {({ status }) =>
+              status && (
+                <Table caption="Coordinators" columns={COORDINATORS} rows={rowsOf(status)} />
+              )
+            }
+          </Answered>
+        </Section>
+      </div>
+      <div class="grid">
+        <Section title="etcd members">
+          <Answered of={answer}>
+            {({ status }) => (
+              <Table
+                caption="etcd members"
+                columns={MEMBERS}
+                rows={status?.storeMembers ?? []}
+                empty="None. The coordinator uses its embedded store, so it has no standby."
+              />
+            )}
+          </Answered>
+        </Section>
+      </div>
+    </div>
+  )
+}

@@ -1,0 +1,50 @@
+/** All nodes as a table. */
+import { type Node, RACK_LABEL } from '@keelson/shared/model'
+import { getNode, listNodes } from '@keelson/shared/web'
+import { NODE_ACTIONS } from '../actions/index.ts'
+import { to } from '../address.ts'
+import { bytes } from '../format.ts'
+import type { Said } from '../words.ts'
+import { Conditions, resourcePage } from './listed/index.ts'
+
+function stateOf({ spec, status }: Node): Said {
+  if (status.phase === 'Offline') return ['bad', 'Offline']
+  if (status.phase === 'Pending') return ['work', 'Pending']
+  return spec.schedulable ? ['ok', 'Online'] : ['hold', 'Cordoned']
+}
+
+export const Nodes = resourcePage({
+  page: 'nodes',
+  title: 'Nodes',
+  noun: 'node',
+  command: 'node',
+  about: 'A node is a server that runs the Keelson agent. Add one with "keelson node enroll".',
+  source: { method: listNodes, on: ['node'], rowsOf: ({ nodes }) => nodes },
+  get: getNode,
+  rowOf: ({ node }) => node,
+  stateOf,
+  properties: [
+    ['Rack', ({ meta }) => meta.labels[RACK_LABEL] ?? meta.labels.rack ?? '–'],
+    ['Address', ({ status }) => status.address, 'status.address'],
+    [
+      'CPUs',
+      ({ status }) => (status.capacity?.cpuMillis ?? 0) / 1_000,
+      '-status.capacity.cpuMillis',
+    ],
+    [
+      'Memory',
+      ({ status }) => bytes(status.capacity?.memoryBytes ?? 0),
+      '-status.capacity.memoryBytes',
+    ],
+    ['Agent', ({ status }) => status.agentVersion, 'status.agentVersion'],
+  ],
+  actions: NODE_ACTIONS,
+  sections: ({ of }: { readonly of: Node }) => (
+    <>
+      <p>
+        <a href={to('hosts', of.meta.name)}>Hardware, VMs and replicas</a>
+      </p>
+      <Conditions of={of.status.conditions} />
+    </>
+  ),
+})

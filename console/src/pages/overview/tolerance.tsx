@@ -1,0 +1,89 @@
+/** What the loss of a node or a rack would do. */
+import type {
+  FailureOutcome,
+  FailureTolerance,
+  GuaranteeCheck,
+  ToleranceGap,
+} from '@keelson/shared/model'
+import type { JSX } from 'preact'
+import { to } from '../../address.ts'
+import { useLosses, useTolerance } from '../../data/index.ts'
+import { Answered, type Column, Section, State, Subject, Table } from '../../parts/index.ts'
+import { lossState, type Said, stopCount } from '../../words.ts'
+
+const SHOWN_RACKS = 4
+
+type Row = readonly [name: string, state: Said]
+
+const OUTCOMES: Readonly<Record<FailureOutcome, Said>> = {
+  Survives: ['ok', 'survived'],
+  Manual: ['warn', 'needs manual fencing'],
+  Stops: ['bad', 'not survived'],
+}
+
+const COLUMNS: readonly Column<Row>[] = [
+  ['Loss of', ([name]) => name],
+  ['', ([, [tone, word]]) => <State tone={tone}>{word}</State>],
+]
+
+function nodeRows({ controlPlane, data, vms }: FailureTolerance): readonly Row[] {
+  return [
+    ['any node: data', OUTCOMES[data.outcome]],
+    ['any node: VMs', OUTCOMES[vms.outcome]],
+    ['any node: control plane', OUTCOMES[controlPlane.outcome]],
+  ]
+}
+
+function rackRows(racks: readonly GuaranteeCheck[]): readonly Row[] {
+  return racks
+    .filter(({ domains }) => domains[0] !== '')
+    .toSorted((a, b) => stopCount(b) - stopCount(a))
+    .slice(0, SHOWN_RACKS)
+    .map((check) => [check.domains.join(' and '), lossState([check])])
+}
+
+function Gap({
+  of: {
+    count,
+    problem,
+    remedy,
+    subjects: [first = ''],
+  },
+}: {
+  readonly of: ToleranceGap
+}): JSX.Element {
+  return (
+    <p class="dim after">
+      <Subject of={first}>{first}</Subject>
+      {count > 1 && ` and ${count - 1} more`}: {problem}; {remedy}.
+    </p>
+  )
+}
+
+export function Losses(): JSX.Element {
+  const tolerance = useTolerance()
+  const parts = tolerance ? [tolerance.data, tolerance.vms, tolerance.controlPlane] : []
+  return (
+    <Section title="Failure tolerance" aside={<a href={to('capacity')}>Details</a>}>
+      <Answered of={useLosses()} computes>
+        {({ hosts, racks }) => {
+          const nodes: readonly Row[] = tolerance
+            ? nodeRows(tolerance)
+            : [['any node', lossState(hosts)]]
+          return (
+            <Table
+              caption="Tolerated failures"
+              columns={COLUMNS}
+              rows={[...nodes, ...rackRows(racks)]}
+            />
+          )
+        }}
+      </Answered>
+      {parts
+        .flatMap(({ gaps }) => gaps)
+        .map((gap) => (
+          <Gap key={gap.problem + gap.remedy} of={gap} />
+        ))}
+    </Section>
+  )
+}

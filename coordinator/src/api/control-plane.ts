@@ -1,0 +1,103 @@
+/** Finds the nodes that coordinators and etcd members run on, and the coordinators that are down. */
+import { existsSync, readFileSync } from 'node:fs'
+import { isIP } from 'node:net'
+import { hostname } from 'node:os'
+import type { CoordinatorMember, Node, StoreMember } from '@keelson/shared/model'
+import type { ControlPlane, ControlPlaneMember } from '../kinds/index.ts'
+import type { StateView } from '../state/index.ts'
+import type { StoreStatus } from '../store/index.ts'
+import type { Term } from './term.ts'
+
+const BOOT_ID_PATH = '/proc/sys/kernel/random/boot_id'
+/** The boot ID of this server; empty if unknown. */
+export const BOOT_ID: string = existsSync(BOOT_ID_PATH)
+  ? readFileSync(BOOT_ID_PATH, 'utf8').trim()
+  : ''
+
+const LOOPBACK = /^(localhost|::1|127\.[\d.]+)$/
+
+/** The control plane, with the lists that the cluster status shows. */
+export interface LocatedControlPlane extends ControlPlane {
+  readonly running: readonly CoordinatorMember[]
+  readonly missing: readonly CoordinatorMember[]
+  readonly members: readonly StoreMember[]
+}
+
+/** Probes the store, and locates its members. */
+export async function readControlPlane({ pipeline, store }: Term): Promise<LocatedControlPlane> {
+  return locateControlPlane(pipeline.state, await store.status())
+}
+
+/** The same for a status that was already read. */
+export function locateControlPlane(
+  state: StateView,
+  status: Pick<StoreStatus, 'coordinators' | 'members' | 'registered' | 'voters'>,
+): LocatedControlPlane {
+  const { coordinators: live = [], members = [], registered = [], voters = [] } = status
+  const localNode = nodeWithBootId(state, BOOT_ID)
+  function locate(coordinator: CoordinatorMember): CoordinatorMember {
+    const record = registered.find(({ address }) => address === coordinator.address)
+    const node =
+      record?.node ?? nodeWithBootId(state, record?.bootId) ?? nodeAt(state, [hostOf(coordinator)])
+    return { ...coordinator, ...(node && { node }) }
+  }
+  const running = live.map(locate)
+  const missing = registered
+    .filter(({ address }) => !live.some((one) => one.address === address))
+    .map(({ address, recordForm, version }) =>
+      locate({ address, recordForm, version, revision: 0 }),
+    )
+  const all = [...running, ...missing]
+  function nodeOf(hosts: readonly string[]): string | undefined {
+    const beside = all.find((one) => hosts.includes(hostOf(one)))?.node
+    return beside ?? (hosts.every((host) => LOOPBACK.test(host)) ? localNode : nodeAt(state, hosts))
+  }
+  const coordinators = all.map(
+    (one): ControlPlaneMember => ({
+      address: one.address,
+      server: one.node ?? hostOf(one),
+      isDown: missing.includes(one),
+    }),
+  )
+  const embedded = { address: '', server: localNode ?? hostname(), isDown: false }
+  return {
+    running,
+    missing,
+    members: members.map(({ hosts, ...member }) => {
+      const node = nodeOf(hosts)
+      return { ...member, ...(node && { node }) }
+    }),
+    coordinators: coordinators.length > 0 ? coordinators : [embedded],
+    voters: voters.map(({ endpoint, hosts, isDown }) => ({
+      address: endpoint,
+      server: nodeOf(hosts) ?? hosts[0] ?? endpoint,
+      isDown,
+    })),
+  }
+}
+
+function hostOf({ address }: CoordinatorMember): string {
+  return address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '')
+}
+
+function nodeWithBootId(state: StateView, bootId: string | undefined): string | undefined {
+  return bootId ? onlyNode(state, ({ status }) => status.bootId === bootId) : undefined
+}
+
+/** The node with one of these host names or IP addresses. */
+function nodeAt(state: StateView, hosts: readonly string[]): string | undefined {
+  const remote = hosts.filter((host) => !LOOPBACK.test(host))
+  const names = remote.flatMap((host) => (isIP(host) ? [] : [host, host.split('.')[0]!]))
+  const byAddress = onlyNode(state, ({ meta, status }) => {
+    const nics = state.inventory.get(`${meta.name}/nics`)
+    const links = nics?.name === 'nics' ? (nics.facts?.links ?? []) : []
+    const addresses = [status.address, ...links.flatMap(({ ipAddresses }) => ipAddresses ?? [])]
+    return addresses.some((address) => remote.includes(address))
+  })
+  return byAddress ?? names.find((name) => state.nodes.has(name))
+}
+
+function onlyNode(state: StateView, matches: (node: Node) => boolean): string | undefined {
+  const found = [...state.nodes.values()].filter(matches)
+  return found.length === 1 ? found[0]!.meta.name : undefined
+}

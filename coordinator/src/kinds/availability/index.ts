@@ -1,0 +1,7 @@
+/** What the failure or reboot of a node does to data, VMs and the control plane. */
+export {
+  type ControlPlane,
+  type ControlPlaneMember,
+  controlPlaneBlockers,
+} from './control-plane.ts'
+export { failureTolerance, withFailover } from './tolerance.ts'

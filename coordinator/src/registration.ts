@@ -1,0 +1,33 @@
+/** Keeps this coordinator in the durable list of coordinators, and follows that list. */
+
+import { type ReconcileLoop, startReconcileLoop } from '@keelson/shared/runtime'
+import { BOOT_ID } from './api/index.ts'
+import type { Opener } from './opener.ts'
+import type { CoordinatorParts } from './parts.ts'
+import { RECORD_FORMS } from './state/index.ts'
+
+const PERIOD_MS = 1_000
+
+/** Start it once the port is open, so that a coordinator that fails to start leaves no record. */
+export function startRegistration(
+  { clock, log, options, rng, version }: CoordinatorParts,
+  register: NonNullable<Opener['register']>,
+  onAddresses: (addresses: readonly string[]) => void,
+): ReconcileLoop {
+  const { node } = options
+  const own = {
+    bootId: BOOT_ID,
+    version,
+    recordForm: RECORD_FORMS.newest,
+    ...(node !== '' && { node }),
+  }
+  return startReconcileLoop({
+    name: 'registration',
+    clock,
+    rng,
+    periodMs: PERIOD_MS,
+    pass: async () => onAddresses((await register(own)).map(({ address }) => address)),
+    // The election already warns when etcd is unreachable.
+    onError: (err) => log.debug({ err }, 'cannot update the list of coordinators'),
+  })
+}

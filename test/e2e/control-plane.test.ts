@@ -1,0 +1,127 @@
+/** A cluster on three etcd members grows from one coordinator to three, and loses the first. */
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { freePort } from '@keelson/shared/testing'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import {
+  startEtcd,
+  startEtcdCluster,
+  type TestEtcd,
+} from '../../coordinator/src/store/etcd/fixture.ts'
+import { startFencer } from '../fencing/fencer.ts'
+import { access, type Program, start, temporaryDirectory } from '../programs/index.ts'
+import { execute, type Ran } from './cluster.ts'
+
+const HOSTS = ['127.0.0.11', '127.0.0.12', '127.0.0.13']
+const NODES = ['sim-a-01', 'sim-b-01', 'sim-c-01']
+/** Each attempt starts the CLI. */
+const SLOWLY = { interval: 2_000 }
+
+const stack = new AsyncDisposableStack()
+let directory: string
+let etcd: readonly TestEtcd[]
+let addresses: readonly string[]
+let first: Program
+let agents: Program
+
+const path = (name: string): string => join(directory, name)
+const keelson = (line: string): Promise<Ran> =>
+  execute('keelson', line.split(' '), { KEELSON_CONFIG: path('config.yaml') })
+const output = (line: string) => async (): Promise<string> => (await keelson(line)).stdout
+const learned = (file: string) => async (): Promise<readonly string[]> =>
+  (await readFile(path(file), 'utf8')).trim().split('\n')
+const owned = (program: Program): Program => stack.adopt(program, () => program.stop('SIGKILL'))
+const storeFlag = (members: readonly TestEtcd[]): string =>
+  `--store=etcd://${members.map(({ endpoint }) => endpoint)}`
+
+function startCoordinator(index: number): Program {
+  return owned(
+    start('keelson-coordinator', [
+      'run',
+      `--data=${path(`c${index}`)}`,
+      `--listen=${addresses[index]}`,
+      `--node=${NODES[index]}`,
+      `--cli-context=${index === 0 ? path('config.yaml') : ''}`,
+      '--log-level=error',
+      storeFlag(etcd),
+    ]),
+  )
+}
+
+function startAgents(): Program {
+  return owned(
+    start('keelson-sim-agent', [
+      'run',
+      '--count=3',
+      '--racks=3',
+      '--log-level=error',
+      `--server=${addresses[0]}`,
+      `--data=${path('sim')}`,
+      `--join-token-file=${path('token')}`,
+    ]),
+  )
+}
+
+beforeAll(async () => {
+  directory = stack.use(await temporaryDirectory()).path
+  etcd = (await startEtcdCluster(HOSTS)).map((member) => stack.use(member))
+  const port = await freePort()
+  addresses = HOSTS.map((host) => `${host}:${port}`)
+  first = startCoordinator(0)
+  const admin = await access(path('config.yaml'))
+  const { token } = (await keelson('cluster join-token create -o json')).json()
+  await writeFile(path('token'), token, { mode: 0o600 })
+  agents = startAgents()
+  owned(await startFencer(directory, admin, {}))
+})
+afterAll(() => stack.disposeAsync())
+
+it('refuses to start a new coordinator on separate etcd clusters', async () => {
+  await using stray = await startEtcd()
+  const flags = [`--data=${path('new')}`, '--listen=127.0.0.1:0', storeFlag([stray, ...etcd])]
+  const { code, stderr } = await execute('keelson-coordinator', ['run', ...flags], {})
+  expect(code).toBe(1)
+  expect(stderr).toContain(`${stray.endpoint} is not in the same etcd cluster as`)
+})
+
+it('announces new coordinators to connected clients', async () => {
+  await expect.poll(output('cluster status'), SLOWLY).toMatch(/nodes.online: +3/)
+  await expect
+    .poll(output('cluster status'), SLOWLY)
+    .toContain('node/sim-a-01: no coordinator would be left')
+  startCoordinator(1)
+  startCoordinator(2)
+  for (const file of ['coordinators', ...NODES.map((node) => `sim/${node}/coordinators`)])
+    await expect.poll(learned(file)).toEqual(addresses.slice(1))
+  await expect.poll(output('cluster status'), SLOWLY).toContain('Control plane: yes')
+  expect(await keelson(`node can-reboot sim-b-01 --server ${addresses[2]}`)).toMatchObject({
+    code: 0,
+  })
+  expect(await keelson(`cluster coordinator forget ${addresses[1]}`)).toMatchObject({ code: 4 })
+})
+
+it('keeps its clients, and protects the quorum, after the first server fails', async () => {
+  await Promise.all([first.stop('SIGKILL'), agents.stop('SIGKILL')])
+  etcd[0]!.signal('SIGKILL')
+  startAgents()
+  await expect
+    .poll(output('cluster status'), SLOWLY)
+    .toContain(`Coordinator ${addresses[0]} is down`)
+  // A pool becomes Ready only through its agent.
+  expect(await keelson('pool create p --node sim-b-01 --kind FILE_THIN --path /p')).toMatchObject({
+    code: 0,
+  })
+  const { code, stderr, stdout } = await keelson('node can-reboot sim-b-01')
+  expect(code).toBe(4)
+  expect(stdout + stderr).toMatch(/etcd would lose quorum, with \d of 3 members left; bring /)
+})
+
+it('forgets a coordinator until it starts again', async () => {
+  const forget = `cluster coordinator forget ${addresses[0]}`
+  expect(await keelson(`${forget} --dry-run`)).toMatchObject({ code: 0 })
+  expect(await output('cluster coordinator list')()).toMatch(/ down .* sim-a-01/)
+  expect(await keelson(forget)).toMatchObject({ code: 0 })
+  expect((await keelson(forget)).stderr).toContain('does not exist')
+  startCoordinator(0)
+  await expect.poll(output('cluster coordinator list'), SLOWLY).toMatch(/ standby .* sim-a-01/)
+})

@@ -1,0 +1,94 @@
+/** The answer to whether the cluster survives the loss of a node. */
+import type { FailureTolerance } from '@keelson/shared/model'
+import { expect, it } from 'vitest'
+import { BOOT_ID, locateControlPlane } from '../../coordinator/src/api/index.ts'
+import {
+  type ControlPlane,
+  controlPlaneBlockers,
+  failureTolerance,
+} from '../../coordinator/src/kinds/index.ts'
+import { helloOf } from '../../coordinator/src/testing/index.ts'
+import { startCluster, type TestCluster } from './cluster.ts'
+import { vm } from './examples.ts'
+
+const NODES = ['n0', 'n1', 'n2']
+
+function planeOn(servers: readonly string[], down = ''): ControlPlane {
+  const members = servers.map((server) => ({ address: server, server, isDown: server === down }))
+  return { coordinators: members, voters: members }
+}
+
+async function createVm(cluster: TestCluster, nodes: readonly string[]): Promise<string> {
+  const spec = { sizeBytes: 2 ** 20, replicas: nodes.length, nodes }
+  await cluster.call(
+    'CreateVirtualMachine',
+    vm('web', { disks: [{ name: 'root', newVolume: { spec } }] }),
+  )
+  await cluster.wait(15)
+  return cluster.state.virtualMachines.get('web')!.status.node
+}
+
+/** Data, VMs and the control plane. */
+function verdicts({ state }: TestCluster, plane = planeOn(NODES)): readonly string[] {
+  const { controlPlane, data, vms }: FailureTolerance = failureTolerance(state, plane)!
+  return [data, vms, controlPlane].map(({ gaps, outcome }) =>
+    [outcome, ...gaps.map(({ reason }) => reason)].join(' '),
+  )
+}
+
+it('needs quorum, capacity and a control plane on other nodes', async () => {
+  await using cluster = await startCluster({ capabilities: ['machine-watchdog'], nodeCount: 3 })
+  const home = await createVm(cluster, NODES)
+  const others = NODES.filter((node) => node !== home)
+  expect(verdicts(cluster)).toEqual(['Survives', 'Survives', 'Survives'])
+  expect(verdicts(cluster, planeOn([home]))).toEqual([
+    'Survives',
+    'Stops NoControlPlane',
+    'Stops NoCoordinator NoEtcdQuorum',
+  ])
+  for (const name of others) await cluster.call('UpdateNode', { name, schedulable: false })
+  expect(verdicts(cluster)[1]).toBe('Stops NoCapacity')
+  cluster.agents.find(({ node }) => node === others[0])!.disconnect()
+  await cluster.wait(10)
+  expect(verdicts(cluster, planeOn(NODES, others[0]))).toEqual([
+    'Stops NoVolumeQuorum',
+    'Stops NotReplicated',
+    'Stops NoEtcdQuorum',
+  ])
+  expect(controlPlaneBlockers(cluster.state, planeOn(NODES), home)).toEqual([
+    `etcd would lose quorum, with 1 of 3 members left; bring ${others[0]} back first`,
+  ])
+  expect(controlPlaneBlockers(cluster.state, planeOn([home]), home)).toEqual([])
+})
+
+it.each([
+  [['n0', 'n1'], ['Survives', 'Manual NoFencing'], { manualFailoverCount: 1 }],
+  [['n0'], ['Stops SingleReplica', 'Stops NotReplicated'], { unprotectedCount: 1 }],
+])(
+  'agrees with the placement check on DRBD 8.4 with replicas on %s',
+  async (nodes, expected, counts) => {
+    await using cluster = await startCluster({ drbd: 8 })
+    const home = await createVm(cluster, nodes)
+    expect(verdicts(cluster).slice(0, 2)).toEqual(expected)
+    expect(await cluster.call('VerifyGuarantees', { guarantees: [{}] })).toMatchObject({
+      checks: expect.arrayContaining([expect.objectContaining({ domains: [home], ...counts })]),
+    })
+  },
+)
+
+it('locates the control plane by boot ID, address and host name', async () => {
+  await using cluster = await startCluster()
+  const { admission, pipeline } = cluster.term()
+  const hello = { ...helloOf('n0'), bootId: BOOT_ID }
+  await pipeline.submit(admission.plain('RecordHello', 'test', { hello, address: '192.0.2.10' }))
+  expect(locateControlPlane(cluster.state, {}).coordinators).toMatchObject([{ server: 'n0' }])
+  const { voters } = locateControlPlane(cluster.state, {
+    registered: [{ address: 'pod-0:7443', bootId: BOOT_ID, version: '', recordForm: 1 }],
+    voters: ['pod-0', '192.0.2.10', 'localhost', 'n1.example.com', 'witness'].map((host) => ({
+      endpoint: host,
+      hosts: [host],
+      isDown: false,
+    })),
+  })
+  expect(voters.map(({ server }) => server)).toEqual(['n0', 'n0', 'n0', 'n1', 'witness'])
+})
