@@ -97,7 +97,7 @@ it('announces new coordinators to connected clients', async () => {
   expect(await keelson(`node can-reboot sim-b-01 --server ${addresses[2]}`)).toMatchObject({
     code: 0,
   })
-  expect(await keelson(`cluster coordinator forget ${addresses[1]}`)).toMatchObject({ code: 4 })
+  expect(await keelson(`cluster coordinator forget ${addresses[1]}`)).toMatchObject({ code: 6 })
 })
 
 it('keeps its clients, and protects the quorum, after the first server fails', async () => {

@@ -30,7 +30,8 @@ const VIEWER = {
 /** The handlers over a state that is durable at once. */
 function serve({ state }: Scene) {
   const pipeline = { state, settled: async () => undefined }
-  return placementHandlers(() => ({ pipeline }) as unknown as Term)
+  const store = { status: async () => ({}) }
+  return placementHandlers(() => ({ pipeline, store }) as unknown as Term)
 }
 
 function sceneOf(hosts: number): Scene {

@@ -38,7 +38,8 @@ const NODE = as({ kind: 'node', node: 'n1' })
 /** The handlers over a state that is durable at once. */
 function serve(state: ClusterState = stateOf(FOUR, STANDING)) {
   const pipeline = { state, settled: async () => undefined }
-  const handlers = placementHandlers(() => ({ pipeline }) as unknown as Term)
+  const store = { status: async () => ({}) }
+  const handlers = placementHandlers(() => ({ pipeline, store }) as unknown as Term)
   const whatIf = (...actions: WhatIfStep['action'][]) =>
     handlers.whatIf!({ steps: actions.map((action) => ({ action })), full: false }, VIEWER)
   return { handlers, state, whatIf }
