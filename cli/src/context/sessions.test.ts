@@ -25,6 +25,7 @@ it('keeps the sessions of two clusters apart, and the rest of the file', async (
   expect(await resolveTarget({}, terminal)).toEqual({
     servers: ['b:1'],
     authorityPem: 'ca-b',
+    addressBookPath: expect.stringContaining('config.yaml.coordinators-'),
     authoritySource: { context: 'b', path: expect.stringMatching(/config.yaml$/) },
     token: 'of-b',
     warnings: [],
