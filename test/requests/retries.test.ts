@@ -60,7 +60,7 @@ describe.each([
     await expect(rollBack('a b')).rejects.toThrow('request_id: use up to 63')
     await rollBack('a')
     await expect(rollBack('a', 'tuesday')).rejects.toThrow('another snapshot')
-    await expect(rollBack('b')).rejects.toThrow(/already rolling back|is being rolled back/)
+    await expect(rollBack('b')).rejects.toThrow(/is rolling back|is being rolled back/)
   })
 })
 

@@ -1,6 +1,6 @@
 /** Tasks and events below every page: what runs now stays in sight, the rest opens. */
 
-import type { Operation } from '@keelson/shared/model'
+import type { Operation, OperationWait } from '@keelson/shared/model'
 import { listOperations } from '@keelson/shared/web'
 import { useAnswer, useEvents } from '../data/index.ts'
 import { ago, clock, many, words } from '../format.ts'
@@ -72,6 +72,23 @@ function Progress({ of: { progressPercent } }: { readonly of: Operation }) {
   return <Bar parts={[[progressPercent / 100, '']]} label={`${progressPercent} %`} size="short" />
 }
 
+const STALLED = ['warn', 'Stalled'] as const
+
+function Waiting({
+  of: { reason, remedy, since },
+}: {
+  readonly of: OperationWait
+}): preact.JSX.Element {
+  return (
+    <>
+      <div>
+        Waiting for {reason} (since {ago(since)})
+      </div>
+      {remedy && <div>Next step: {remedy}</div>}
+    </>
+  )
+}
+
 function Tasks() {
   const question = { orderBy: '-meta.createdAt', pageSize: 100 }
   const of = useAnswer(listOperations, question, { on: ['operation'] }).value?.operations
@@ -82,7 +99,7 @@ function Tasks() {
       <caption class="unseen">Tasks</caption>
       <tbody>
         {of.map((task) => {
-          const [tone, word] = OPERATION_PHASES[task.phase]
+          const [tone, word] = task.waiting?.stalled ? STALLED : OPERATION_PHASES[task.phase]
           return (
             <tr key={task.meta.name}>
               <td>
@@ -94,7 +111,10 @@ function Tasks() {
               <td>
                 <Progress of={task} />
               </td>
-              <td class="dim">{task.message}</td>
+              <td class="dim">
+                {task.message}
+                {task.waiting && <Waiting of={task.waiting} />}
+              </td>
               <td class="num faint">{ago(task.meta.createdAt)}</td>
             </tr>
           )

@@ -9,7 +9,12 @@ export interface BackupParts extends IsolationParts {
   readonly admission: Admission
 }
 
-type Step = 'AdvanceBackupTarget' | 'AdvanceBackup' | 'AdvanceRestore' | 'SweepSnapshots'
+type Step =
+  | 'AdvanceBackupTarget'
+  | 'AdvanceOperation'
+  | 'PruneBackup'
+  | 'CleanUpRestore'
+  | 'SweepSnapshots'
 
 /** Takes every step that is due. */
 export async function advanceBackups(parts: BackupParts): Promise<void> {
@@ -21,14 +26,16 @@ export async function advanceBackups(parts: BackupParts): Promise<void> {
         pipeline.submit(admission.plain(type, 'controller/backups', { name })),
       ),
     )
+  const { endedRestores, operations, toPrune } = activeBackups(state)
   await Promise.all([
     ...submitEach(
       'AdvanceBackupTarget',
       'backup-target',
       state.table('dataBackupTarget').sortedIds(),
     ),
-    ...submitEach('AdvanceBackup', 'backup', activeBackups(state)),
-    ...submitEach('AdvanceRestore', 'operation', state.table('dataBackupRestore').sortedIds()),
+    ...submitEach('AdvanceOperation', 'operation', operations),
+    ...submitEach('PruneBackup', 'backup', toPrune),
+    ...submitEach('CleanUpRestore', 'operation', endedRestores),
     ...submitEach('SweepSnapshots', 'volume', volumesToSweep(state)),
   ])
 }

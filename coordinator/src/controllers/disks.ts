@@ -12,8 +12,8 @@ export interface DiskParts extends IsolationParts {
 
 const ACTOR = 'controller/disks'
 
-/** Tasks forgotten per transaction; each removes a record and may touch a host. */
-const TASKS_PER_COMMAND = 50
+/** Tasks forgotten per transaction; each removes a record, and may touch a node and end a wipe. */
+const TASKS_PER_COMMAND = 25
 
 /** Empties pools before their disks fail, and forgets what hosts were asked to do long ago. */
 export async function careForDisks(parts: DiskParts): Promise<void> {

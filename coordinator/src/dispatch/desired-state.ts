@@ -123,7 +123,7 @@ function desiredReplica(state: StateView, volume: Volume, replica: Replica): Des
   const replication = desiredReplication(state, volume, replica)
   const filesystem = filesystemOf(state, volume, replica)
   return {
-    volumeUid: contentUidOf(volume),
+    volumeUid: replica.staleContentUid ?? contentUidOf(volume),
     volume: flatName(volume.meta.name),
     poolUid: state.pools.get(poolId(replica.node, replica.pool))?.meta.uid ?? '',
     role: replica.role,

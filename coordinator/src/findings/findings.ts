@@ -10,6 +10,7 @@ import { clusterTroubles, type Surroundings } from './cluster.ts'
 import { invalidRecords } from './invalid-records.ts'
 import { networkTroubles } from './networks.ts'
 import { hostTroubles } from './nodes.ts'
+import { operationTroubles } from './operations.ts'
 import { recoveryTroubles } from './recovery.ts'
 import { poolTroubles, storageTroubles } from './storage.ts'
 import { syncTrouble } from './sync.ts'
@@ -43,6 +44,7 @@ export function findingsOf(state: StateView, around: Surroundings): readonly Fin
     ...hostTroubles(state),
     ...storageTroubles(state),
     ...machineTroubles(state),
+    ...operationTroubles(state),
     ...networkTroubles(state),
     ...clusterTroubles(state, around),
     ...backupTroubles(state, around.now),

@@ -1,29 +1,21 @@
-import {
-  finishOperation,
-  OPERATION_KINDS,
-  type Operation,
-  type OperationEnd,
-  type OperationKind,
-} from '@keelson/shared/model'
-import type { Draft } from '../state/index.ts'
+/** Creates, updates and ends the records of operations. */
+import type { Operation, OperationEnd, OperationKind } from '@keelson/shared/model'
+import { finishOperation, OPERATION_KINDS } from '@keelson/shared/model'
+import type { Draft, StateView } from '../state/index.ts'
+import { storedForms } from '../state/index.ts'
 
-/** Tells an operation's uid from that of the thing made with it. */
+/** Distinguishes an operation's UID from that of the object created with it. */
 const SUFFIX = '-op'
 
-/**
- * Starts an operation and returns its name; names in order are operations in order of time. A
- * second one in the same decision needs a fresh uid of its own.
- */
-export function startOperation(
-  draft: Draft,
+/** A running operation that is not stored yet. Names sort by start time. */
+export function newOperation(
   kind: OperationKind,
   subject: string,
-  message: string,
-  uid = draft.stamp.uid,
-): string {
-  const { now } = draft.stamp
+  uid: string,
+  now: number,
+): Operation {
   const name = `op-${now.toString(36)}-${uid.slice(0, 6)}`
-  draft.put('operation', name, {
+  return {
     meta: {
       name,
       uid: `${uid}${SUFFIX}`,
@@ -36,17 +28,34 @@ export function startOperation(
     subject,
     phase: 'Running',
     progressPercent: 0,
-    message,
-  })
-  return name
+    message: '',
+  }
 }
 
-/** The fresh uid that the operation began with, for what it makes only later. */
-export function uidToMake({ meta }: Operation): string {
+/** Starts an operation and returns its name. A second one in a decision needs its own `uid`. */
+export function startOperation(
+  draft: Draft,
+  kind: OperationKind,
+  subject: string,
+  message: string,
+  uid: string = draft.stamp.uid,
+): string {
+  const operation = { ...newOperation(kind, subject, uid, draft.stamp.now), message }
+  draft.put('operation', operation.meta.name, operation)
+  return operation.meta.name
+}
+
+/** Whether exports and disk wipes get operation records. Coordinators before 0.4.0 reject them. */
+export function canStoreTaskOperations(state: StateView): boolean {
+  return storedForms(state.cluster.get('info')).written >= 19
+}
+
+/** The UID that the operation was started with. */
+export function startUidOf({ meta }: Operation): string {
   return meta.uid.slice(0, -SUFFIX.length)
 }
 
-/** The operation of that kind on that subject, unless it has ended, be it in this decision. */
+/** The running operation of a kind on a subject, unless this decision has ended it. */
 export function runningOperation(
   draft: Draft,
   kind: OperationKind,
@@ -57,7 +66,27 @@ export function runningOperation(
   return operation?.phase === 'Running' ? operation : undefined
 }
 
-/** Whatever runs on something fails with it. */
+/** Updates a running operation if anything has changed. The percentage never decreases. */
+export function recordProgress(
+  draft: Draft,
+  name: string,
+  progress: Partial<Pick<Operation, 'message' | 'progressPercent'>>,
+): void {
+  const operation = draft.get('operation', name)
+  if (operation?.phase !== 'Running') return
+  const { message = operation.message, progressPercent = 0 } = progress
+  if (progressPercent > operation.progressPercent) {
+    const waiting = operation.waiting && { ...operation.waiting, since: draft.stamp.now }
+    draft.put('operation', name, {
+      ...operation,
+      message,
+      progressPercent,
+      ...(waiting && { waiting }),
+    })
+  } else if (message !== operation.message) draft.put('operation', name, { ...operation, message })
+}
+
+/** Fails all operations on a subject that is being removed. */
 export function failOperations(draft: Draft, subject: string, message: string): void {
   for (const kind of OPERATION_KINDS) {
     const operation = runningOperation(draft, kind, subject)
@@ -65,18 +94,16 @@ export function failOperations(draft: Draft, subject: string, message: string): 
   }
 }
 
-/** Ends an operation and says so in an event. */
+/** Ends a stored operation with an event. Within one decision, the last call counts. */
 export function endOperation(
   draft: Draft,
   operation: Operation,
   phase: OperationEnd,
   message: string,
 ): void {
-  draft.put(
-    'operation',
-    operation.meta.name,
-    finishOperation(operation, phase, message, draft.stamp.now),
-  )
+  const { name } = operation.meta
+  if (!draft.get('operation', name)) return
+  draft.put('operation', name, finishOperation(operation, phase, message, draft.stamp.now))
   const type = phase === 'Failed' ? 'Warning' : 'Normal'
   draft.event(type, `${operation.kind}${phase}`, operation.subject, message)
 }

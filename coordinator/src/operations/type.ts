@@ -1,67 +1,95 @@
 /**
- * Every kind of operation has a life: its stages, with a table of what follows each and by which
- * step. A stage is never stored. It shows in the record that the operation is about, so that a
- * coordinator that starts anew goes on where the last one was.
+ * The interface that every kind of operation implements.
  *
- * What an operation is about may go, with a host or because somebody deletes it. That ends the
- * operation at any stage and is in no table.
+ * An operation is a state machine. Its stage and claims are derived from the record that it works
+ * on, so a new leader continues where the last one stopped, and no lock can leak. Deleting that
+ * record ends the operation at any stage.
  */
 import type { Operation, OperationEnd, OperationKind } from '@keelson/shared/model'
-import type { Draft } from '../state/index.ts'
-import { endOperation } from './records.ts'
+import type { Draft, StateView } from '../state/index.ts'
+import type { Activity } from './conflicts.ts'
 
-/** The record after a step, with what the operation says if that ends it; undefined: not due. */
+/** The record after a step, with the final message if the step ends it; undefined if not due. */
 export type StepResult<T> = readonly [record: T, message?: string] | undefined
 
-/** Takes a step if it is due. Only one that somebody asks for refuses: FAILED_PRECONDITION. */
+/** Takes a transition if it is due. Only a cancellation may raise FAILED_PRECONDITION. */
 export type Step<T> = (draft: Draft, record: T, operation: Operation) => StepResult<T>
 
-/** One kind of operation, from its begin to its end. */
+/** An operation's use of one object. `CONFLICTS` lists the requests that it excludes. */
+export interface Claim {
+  /** Such as "volume/data". */
+  readonly subject: string
+  readonly activity: Activity
+  /** The cause in a refusal, such as "a replica is moving from n1 to n2". */
+  readonly description: string
+}
+
+/** Something that an operation needs in order to continue. */
+export interface Wait {
+  /** Completes "waiting for". It must not contain progress figures. */
+  readonly reason: string
+  /** The node that has to act. If it is lost, the runner calls `onNodeLost`. */
+  readonly node?: string
+  /** A safe way to end the wait, if that takes an administrator. */
+  readonly remedy?: string
+  /** The normal time without progress, on top of a general allowance. Infinite for a pause. */
+  readonly expectedMs?: number
+}
+
+/** A node that an operation can no longer count on. */
+export interface NodeLoss {
+  readonly node: string
+  /** After `offline` the node may return. After `deleted` the caller removes its replicas. */
+  readonly cause: 'offline' | 'deleted'
+  /** Such as "node n2 is offline". */
+  readonly message: string
+}
+
+/** What an operation does about a lost node. It waits only if nothing can replace the node. */
+export type Reaction<T> =
+  | { readonly action: 'continue'; readonly record: T }
+  | { readonly action: 'succeed' | 'fail'; readonly record: T; readonly message: string }
+  | { readonly action: 'wait'; readonly wait?: Wait }
+
+/** Reacts to a lost node. */
+export type NodeLossHandler<T> = (draft: Draft, record: T, loss: NodeLoss) => Reaction<T>
+
+/** One kind of operation, which works on a record of type `T`. */
 export interface OperationType<T, Stage extends string = string> {
   readonly kind: OperationKind
-  /** The record it is about. */
+  /** Undefined once the record is being deleted. */
   find(draft: Pick<Draft, 'get'>, operation: Operation): T | undefined
-  /** Not called for a step that has put it by itself. */
+  /** Called when a step or reaction returns a different record. */
   put(draft: Draft, record: T): void
   stageOf(record: T): Stage
-  /** The first step that is due is taken; one to `Cancelled` when somebody asks for it. */
+  /** The transitions of each stage. The first that is due is taken; `Cancelled` only on request. */
   readonly stages: Readonly<Record<Stage, { readonly [Next in Stage | OperationEnd]?: Step<T> }>>
-  /** Work that is too large for the transaction of a report. Runs after each periodic step. */
+  /** Among the objects of its subject's kind, an operation may claim only the subject. */
+  claims(record: T, state: StateView): readonly Claim[]
+  /** Everything that the stage waits for, the most informative first. */
+  waitingFor(state: StateView, record: T): readonly Wait[]
+  readonly onNodeLost: Readonly<Record<Stage, NodeLossHandler<T>>>
+  /** How long a node may be offline before it is lost. The default is the healing delay. */
+  nodeTimeoutMs?(record: T, node: string): number | undefined
+  /** The subject is unusable meanwhile, so a node that is confirmed off is lost at once. */
+  readonly blocksWorkload?: true
+  /** Cleans up when the operation yields to a request. */
+  onPreempted?(draft: Draft, record: T, message: string): T
+  /** The names of ended operations that keep their claims until they are cleaned up. */
+  awaitingCleanup?(state: StateView): readonly string[]
+  /** Work within a stage. Runs after each periodic step, never in the transaction of a report. */
   advance?(draft: Draft, record: T, operation: Operation): void
-  /** How much of the work is done. */
-  percentOf?(record: T, state: Draft['state']): number
-  /** Whether it fails when that host is lost. */
-  needs?(record: T, node: string): boolean
-  /** Why it cannot be cancelled at a stage that `Cancelled` does not follow. */
+  percentOf?(record: T, state: StateView): number
+  /** The refusal at a stage without a `Cancelled` transition. */
   whyNotCancellable?(record: T, operation: Operation): string
 }
 
-/** Any life, for code that treats all alike. */
-// biome-ignore lint/suspicious/noExplicitAny: each has a record of its own.
+/** An operation type with any record. */
+// biome-ignore lint/suspicious/noExplicitAny: each type has its own record.
 export type AnyOperationType = OperationType<any>
 
-/** A step that is taken elsewhere: by the report that makes it due, or when a user asks. */
-export const elsewhere = () => undefined
+/** Declares a transition that a node's report or a user's command takes. */
+export const externalStep = (): undefined => undefined
 
-/** Takes the next step if one is due; the record as that leaves it, for the caller to put. */
-export function takeStep<T>(
-  draft: Draft,
-  life: OperationType<T>,
-  operation: Operation,
-  record: T,
-): T {
-  for (const [next, step] of Object.entries(life.stages[life.stageOf(record)] ?? {})) {
-    const taken = next === 'Cancelled' ? undefined : step?.(draft, record, operation)
-    if (!taken) continue
-    const [after, message = ''] = taken
-    if (next === 'Succeeded' || next === 'Failed') endOperation(draft, operation, next, message)
-    return after
-  }
-  // Progress never goes back. A step that was not due may have said what it waits for.
-  const { name } = operation.meta
-  const told = draft.get('operation', name) ?? operation
-  const progressPercent = life.percentOf?.(record, draft.state) ?? 0
-  if (progressPercent > told.progressPercent)
-    draft.put('operation', name, { ...told, progressPercent })
-  return record
-}
+/** The reaction of a stage whose child operations, or healing, deal with the node. */
+export const keepWaiting = (): Reaction<never> => ({ action: 'wait' })

@@ -93,6 +93,8 @@ export interface StateView {
   readonly lastEventSequence: number
   /** The running operation of that kind on that subject. */
   runningOperation(kind: OperationKind, subject: string): Operation | undefined
+  /** All running operations, in no particular order. */
+  runningOperations(): Operation[]
 }
 
 /** A state that can be written to; held by the commit pipeline alone. */
@@ -215,6 +217,7 @@ function stateOf(indexes: Indexes, origin: StateView | undefined): ClusterState 
       const id = running.size > 0 ? running.get(runningKey({ kind, subject })) : undefined
       return id === undefined ? undefined : tables.operation.get(id)
     },
+    runningOperations: () => Array.from(running.values(), (id) => tables.operation.get(id)!),
     apply(writes, atRevision) {
       assert(origin?.journal.position === begunAt, 'the origin of a trial has changed')
       for (const write of writes) {

@@ -47,5 +47,11 @@ export const NEW_IN_FORM_18: NewFeatures = {
 
 /** Features that need schema version 19. */
 export const NEW_IN_FORM_19: NewFeatures = {
+  operation: ({ kind }) =>
+    kind === 'VolumeExport' || kind === 'DiskWipe' ? `operation of the kind ${kind}` : undefined,
+  volume: ({ status }) =>
+    status.replicas.some((one) => one.staleContentUid)
+      ? 'rollback without one of its nodes'
+      : undefined,
   cluster: ({ settings }) => settings && `cluster setting ${Object.keys(settings).join(', ')}`,
 }

@@ -156,6 +156,10 @@ function indexOf(kept: Kept): WritableHostIndex {
     else volumeByUid.delete(uid)
     for (const replica of volume.status.replicas) {
       volumesOn.update(replica.node, name, sign)
+      if (replica.staleContentUid !== undefined) {
+        if (sign > 0) volumeByUid.set(replica.staleContentUid, name)
+        else volumeByUid.delete(replica.staleContentUid)
+      }
       if (replica.role === 'Diskful') {
         const promisedBytes = volume.spec.sizeBytes
         const { allocatedBytes, sizeBytes } = replica

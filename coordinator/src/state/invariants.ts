@@ -104,6 +104,8 @@ function subjectExists(state: StateView, { kind, meta, subject: about }: Operati
   // A pool that goes meanwhile is empty.
   if (kind === 'Rebalance' || kind === 'PoolDrain') return state.rebalances.has(meta.name)
   if (kind === 'NodeDrain') return state.rebalances.has(meta.name) && state.nodes.has(name)
+  // The wipe of a deleted node fails on its next pass.
+  if (kind === 'DiskWipe') return true
   if (about.startsWith('vm/')) return state.virtualMachines.has(name)
   if (about.startsWith('backup/')) return state.table('dataBackup').has(name)
   if (kind === 'BackupRestore') return state.table('dataBackupRestore').has(meta.name)

@@ -32,8 +32,12 @@ export function advance(world: World, name: string): string[] {
   const stamp = world.stamp(`advance ${world.state.operations.get(name)?.subject}`)
   const decision = world.decide({ type: 'AdvanceOperation', stamp, name })
   if (decision.writes.length === 0) return []
-  const { kind, subject } = world.state.operations.get(name)!
-  return [`then ${kind} ${subject}`, ...showDecision(decision, world.state).split('\n').slice(1)]
+  const { kind, subject, waiting } = world.state.operations.get(name)!
+  const wait = waiting && decision.writes.length === 1 ? ` waits for ${waiting.reason}` : ''
+  return [
+    `then ${kind} ${subject}${wait}`,
+    ...showDecision(decision, world.state).split('\n').slice(1),
+  ]
 }
 
 /** The parts of a text with commas. */

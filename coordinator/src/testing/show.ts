@@ -102,8 +102,8 @@ const TABLES: Readonly<Record<string, (state: StateView) => string[]>> = {
   machines: (state) => inOrder(state.virtualMachines).flatMap(showMachine),
   operations: (state) =>
     inOrder(state.operations).map(
-      ({ kind, subject, phase, progressPercent, message }) =>
-        `${kind} ${subject} ${phase} ${progressPercent} %: ${message}`,
+      ({ kind, subject, phase, progressPercent, message, waiting }) =>
+        `${kind} ${subject} ${phase} ${progressPercent} %: ${message}${waiting ? `\n  waiting for ${waiting.reason}${waiting.remedy && `; ${waiting.remedy}`}` : ''}`,
     ),
   events: (state) => inOrder(state.events).map((e) => `${e.sequence} ${showEvent(e)}`),
   tokens: (state) => [

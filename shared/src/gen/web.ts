@@ -5135,6 +5135,15 @@ const OperationShape: Shape = {
   progressPercent: 0,
   message: '',
   finishedAt: { maybe: TIME },
+  waiting: { maybe: () => OperationWaitShape },
+}
+
+const OperationWaitShape: Shape = {
+  reason: '',
+  node: '',
+  since: TIME,
+  remedy: '',
+  stalled: false,
 }
 
 const GetOperationResponseShape: Shape = {

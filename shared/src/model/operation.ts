@@ -23,6 +23,8 @@ export const OPERATION_KINDS = Object.keys({
   BackupRestore: 0,
   VirtualMachineRollback: 0,
   VirtualMachineClone: 0,
+  VolumeExport: 0,
+  DiskWipe: 0,
 } satisfies Record<OperationKind, 0>) as readonly OperationKind[]
 
 /** Name of what an operation is about. */
@@ -40,5 +42,6 @@ export function finishOperation(
   const { meta, phase: before } = operation
   assert(before === 'Running', `operation ${meta.name}: ${before} → ${phase}`)
   const progressPercent = phase === 'Succeeded' ? 100 : operation.progressPercent
-  return { ...operation, phase, message, progressPercent, finishedAt: now }
+  const { waiting: _, ...rest } = operation
+  return { ...rest, phase, message, progressPercent, finishedAt: now }
 }

@@ -18,6 +18,14 @@ export function isRunning({ phase }: Operation): boolean {
   return phase === OperationPhase.OPERATION_PHASE_RUNNING
 }
 
+/** The message, followed by what the operation waits for, for how long, and the way out. */
+function statusLine({ message, waiting }: Operation, nowMs: number): string {
+  if (!waiting) return message
+  const { reason, remedy, since, stalled } = waiting
+  const wait = `${stalled ? 'stalled, ' : ''}waiting ${age(since, nowMs)} for ${reason}`
+  return [message, wait, remedy].filter(Boolean).join('; ')
+}
+
 function kindOf({ kind }: Operation): string {
   return word(operationKindToJSON(kind), 'OPERATION_KIND_')
 }
@@ -35,7 +43,7 @@ export const operationKind: Kind<Operation> = {
     { title: 'DONE', cell: ({ progressPercent }) => `${progressPercent}%`, right: true },
     ...metaColumns<Operation>(nowMs),
     { title: 'ENDED', cell: ({ finishedAt }) => age(finishedAt, nowMs), wide: true },
-    { title: 'MESSAGE', cell: ({ message }) => message },
+    { title: 'MESSAGE', cell: (operation) => statusLine(operation, nowMs) },
   ],
   describe(item, to, nowMs) {
     const phase = operationPhase(item)
@@ -46,6 +54,9 @@ export const operationKind: Kind<Operation> = {
       ['Phase', phase, toneOf(phase)],
       ['Done', `${item.progressPercent}%`],
       ['Message', item.message],
+      ['Waiting for', item.waiting?.reason ?? ''],
+      ['Waiting since', timeAndAge(item.waiting?.since, nowMs)],
+      ['Next step', item.waiting?.remedy ?? ''],
       ...lifeFields(item.meta, nowMs),
       ['Ended', timeAndAge(item.finishedAt, nowMs)],
     ])

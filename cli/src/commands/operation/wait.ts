@@ -31,13 +31,17 @@ export async function waitForOperation(session: Session, name: string): Promise<
         yield { ...step, item: step.operation }
     },
     standing: (item) => ({
-      summary: `${operationPhase(item)} ${item.progressPercent}%: ${item.message}`,
+      summary: `${operationPhase(item)} ${item.progressPercent}%: ${item.message}${adviceOf(item)}`,
       troubles: [],
     }),
     verdict,
   }
   const { givenTimeoutMs: timeoutMs = PATIENCE_MS, progress, terminal } = session
   return waitFor(wait, { timeoutMs, progress, clock: terminal.clock, signal: terminal.signal })
+}
+
+function adviceOf({ waiting }: Operation): string {
+  return waiting?.remedy ? `; waiting for ${waiting.reason}; ${waiting.remedy}` : ''
 }
 
 function verdict(operation: Operation): 'done' | 'waiting' | KeelsonError {

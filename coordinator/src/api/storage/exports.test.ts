@@ -107,7 +107,7 @@ it('gives way to a move of the volume', async () => {
   const { error, node } = await startDownload()
   await cluster.ask('MoveReplica', { volume: 'shop/data', fromNode: node })
   await expectNothingLeft()
-  expect(await error).toContain('a replica is being moved')
+  expect(await error).toContain('interrupted by a move of the replica')
 })
 
 it('fails an image whose node stays offline, and returns its quota', async () => {

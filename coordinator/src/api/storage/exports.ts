@@ -49,18 +49,20 @@ export function exportHandlers(
       void relayStatus(commits, uid)
         .catch((error) => writer.abort(error))
         .catch(() => undefined)
+      let isComplete = false
       try {
         let sentBytes = 0n
         for await (const response of readable) {
-          yield response
           sentBytes += BigInt(response.data.length)
-          if (sentBytes > 0n && sentBytes === response.sizeBytes) return
+          isComplete = sentBytes > 0n && sentBytes === response.sizeBytes
+          yield response
+          if (isComplete) return
         }
       } finally {
         ended.abort()
         downloads.delete(uid)
         // If this fails, the node's next chunk finds no client, which also ends the export.
-        await submit('EndExport', { uid }).catch(() => undefined)
+        await submit('EndExport', { uid, isComplete }).catch(() => undefined)
       }
     },
   }

@@ -2,6 +2,7 @@
 import { type RepositoryAccess, repositoryAccess } from '@keelson/shared/backup-format'
 import { formatSize } from '@keelson/shared/model'
 import type { BackupTask } from '@keelson/shared/node-items'
+import { copyTimeMs, type Wait } from '../../operations/index.ts'
 import { createTally, type Draft, type StateView } from '../../state/index.ts'
 import { derivedUid } from '../common/compose.ts'
 import { isOnline } from '../common/lookup.ts'
@@ -9,7 +10,10 @@ import { offlineMs } from '../replica/snapshot-copies.ts'
 import type { BackupJob, BackupRecord } from './records.ts'
 
 /** Long enough for an agent upgrade or a reboot. */
-const OFFLINE_TIMEOUT_MS = 600_000
+export const JOB_NODE_TIMEOUT_MS = 600_000
+
+/** A node runs only a few jobs at a time, so a job may be queued for hours. */
+const QUEUE_TIME_MS = 6 * 3_600_000
 
 /** Why `chooseNode` found none. */
 export const NO_NODE = 'no online node has restic; install it with apt-get install restic'
@@ -92,19 +96,35 @@ export function endJobs(draft: Draft, owner: string): void {
   }
 }
 
-/** Why work on a node is given up; undefined while the node is worth waiting for. */
-export function nodeFailure(draft: Draft, node: string): string | undefined {
-  return offlineMs(draft, node) > OFFLINE_TIMEOUT_MS ? `node ${node} is offline` : undefined
+/** The error of the first job that has failed. */
+export function jobError(jobs: readonly BackupJob[]): string | undefined {
+  const failed = jobs.find(({ phase }) => phase === 'Failed')
+  return failed && `on ${failed.node}: ${failed.message}`
 }
 
-/** Why the first failed job has failed. */
+/** What an operation needs from its unfinished jobs. */
+export function jobWaits(jobs: readonly BackupJob[]): readonly Wait[] {
+  return jobs
+    .filter(({ phase }) => phase !== 'Ready')
+    .map(({ node, spec, status: { totalBytes } }) => ({
+      reason: `the ${spec.task.type.toLowerCase()} job on ${node}`,
+      node,
+      expectedMs: totalBytes ? copyTimeMs(totalBytes) : QUEUE_TIME_MS,
+    }))
+}
+
+/** The wait of an operation that cannot start a job, because deletions run alone. */
+export const REPOSITORY_WAIT: Wait = {
+  reason: 'its turn on the backup repository',
+  expectedMs: QUEUE_TIME_MS,
+}
+
+/** Why a scan or deletion has failed. These jobs have no operation to notice a lost node. */
 export function failureOf(draft: Draft, jobs: readonly BackupJob[]): string | undefined {
-  for (const { message, node, phase } of jobs) {
-    if (phase === 'Failed') return `on ${node}: ${message}`
-    const failure = phase !== 'Ready' && nodeFailure(draft, node)
-    if (failure) return failure
-  }
-  return undefined
+  const lost = jobs.find(
+    ({ node, phase }) => phase !== 'Ready' && offlineMs(draft, node) > JOB_NODE_TIMEOUT_MS,
+  )
+  return jobError(jobs) ?? (lost && `node ${lost.node} is offline`)
 }
 
 /** The progress of an operation. */
@@ -126,13 +146,4 @@ export function progressOf(state: StateView, verb: string, jobs: readonly Backup
       ? `waiting for node ${offline.node}, which is offline`
       : amount || pending[0]?.message || verb,
   }
-}
-
-/** Updates a running operation, unless nothing has changed. */
-export function recordProgress(draft: Draft, name: string, progress: Progress): void {
-  const operation = draft.get('operation', name)!
-  const { message } = progress
-  const progressPercent = Math.max(progress.progressPercent, operation.progressPercent)
-  if (message !== operation.message || progressPercent !== operation.progressPercent)
-    draft.put('operation', name, { ...operation, message, progressPercent })
 }

@@ -1,7 +1,8 @@
 /** Creates, changes and deletes backup targets. */
 import { type BackupTarget, sameData } from '@keelson/shared/model'
+import { requireNoConflict } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
-import { backupsIn, findTarget, operationUsing } from '../backup/lookup.ts'
+import { backupsIn, findTarget } from '../backup/lookup.ts'
 import { pruneOwner } from '../backup/prune.ts'
 import { endJobs } from '../backup-job/jobs.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
@@ -85,14 +86,7 @@ export function decideDeleteTarget(
   const target = found(state.table('dataBackupTarget').get(name), 'backup-target', name)
   const draft = createDraft(state, stamp)
   if (target.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
-  for (const backup of backupsIn(state, name)) {
-    const operation = operationUsing(state, backup)
-    if (operation)
-      occupied(
-        `backup target "${name}" is in use for backup "${backup.meta.name}"`,
-        `wait for operation ${operation}, or cancel it`,
-      )
-  }
+  requireNoConflict(state, `backup-target/${name}`, 'delete', 'cannot be deleted')
   endJobs(draft, target.meta.uid)
   const meta = { ...target.meta, deletionRequestedAt: stamp.now }
   draft.put('dataBackupTarget', name, { ...target, meta })

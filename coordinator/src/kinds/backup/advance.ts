@@ -1,38 +1,38 @@
 /** What the backup controller does for each backup. */
-import { type Operation, subjectName } from '@keelson/shared/model'
 import { createDraft, createSelection, type StateView } from '../../state/index.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { isInProgress, subjectOf } from './lookup.ts'
 import { advancePrune, needsPrune } from './prune.ts'
-import { advanceUpload } from './upload.ts'
-import { advanceVerify } from './verify.ts'
+import { endedRestores } from './restore-steps.ts'
 
-const unsettled = createSelection((one: BackupRecord) => isInProgress(one) || needsPrune(one))
-const verifications = createSelection(
-  ({ kind, phase }: Operation) => kind === 'BackupVerify' && phase === 'Running',
-)
+const prunable = createSelection((backup: BackupRecord) => needsPrune(backup))
 
-/** The backups that are being created, verified or removed. */
-export function activeBackups(state: StateView): readonly string[] {
-  return [
-    ...unsettled(state.table('dataBackup')).map(({ meta }) => meta.name),
-    ...verifications(state.operations).map(subjectName),
-  ]
+/** The work of the backup controller, by name. */
+export interface ActiveBackups {
+  /** Running backup, verify and restore operations. */
+  readonly operations: readonly string[]
+  /** Failed and deleted backups whose data is still in their target. */
+  readonly toPrune: readonly string[]
+  readonly endedRestores: readonly string[]
 }
 
-/** Takes the next step of a backup. Writes nothing if none is due. */
-export function decideAdvanceBackup(
+/** Everything that may have a step due. */
+export function activeBackups(state: StateView): ActiveBackups {
+  const running = state.runningOperations().filter(({ kind }) => kind.startsWith('Backup'))
+  return {
+    operations: running.map(({ meta }) => meta.name).sort(),
+    toPrune: prunable(state.table('dataBackup')).map(({ meta }) => meta.name),
+    endedRestores: endedRestores(state),
+  }
+}
+
+/** Takes the next step of removing a backup's data. Writes nothing if none is due. */
+export function decidePruneBackup(
   state: StateView,
-  { name, stamp }: CommandOf<'AdvanceBackup'>,
+  { name, stamp }: CommandOf<'PruneBackup'>,
 ): Decision {
   const draft = createDraft(state, stamp)
   const backup = state.table('dataBackup').get(name)
-  if (!backup) return draft.decision({ name })
-  const creation = state.runningOperation('BackupCreate', subjectOf(backup))
-  const verification = state.runningOperation('BackupVerify', subjectOf(backup))
-  if (creation) advanceUpload(draft, backup, creation)
-  else if (verification) advanceVerify(draft, backup, verification)
-  else if (needsPrune(backup)) advancePrune(draft, backup)
+  if (backup && needsPrune(backup)) advancePrune(draft, backup)
   return draft.decision({ name })
 }

@@ -1,10 +1,9 @@
-import { endOperation, runningOperation } from '../../operations/index.ts'
+import { endOperation, requireNoConflict, runningOperation } from '../../operations/index.ts'
 import { createDraft, type StateView } from '../../state/index.ts'
 import { endJobs } from '../backup-job/jobs.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
-import { occupied } from '../common/refuse.ts'
-import { findTarget, putBackup, requireWritable, restoreOf, subjectOf } from './lookup.ts'
+import { findTarget, putBackup, requireWritable, subjectOf } from './lookup.ts'
 import { removeBackup } from './prune.ts'
 
 /** Cancels the backup's upload or verification, and marks it for `prune.ts`. */
@@ -16,9 +15,7 @@ export function decideDeleteBackup(
   const draft = createDraft(state, stamp)
   if (backup.status.phase === 'Deleting') return draft.decision({ name })
   if (backup.hasData) requireWritable(findTarget(state, backup.spec.target))
-  const restore = restoreOf(state, backup)
-  if (restore)
-    occupied(`backup "${name}" is being restored`, `wait for operation ${restore}, or cancel it`)
+  requireNoConflict(state, subjectOf(backup), 'delete', 'cannot be deleted')
   for (const kind of ['BackupCreate', 'BackupVerify'] as const) {
     const operation = runningOperation(draft, kind, subjectOf(backup))
     if (operation) endOperation(draft, operation, 'Cancelled', 'the backup was deleted')

@@ -2,12 +2,12 @@
 import type { BackupSpec } from '@keelson/shared/model'
 import type { Labels } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
-import { decideAdvanceBackup } from './advance.ts'
+import { decidePruneBackup } from './advance.ts'
 import { decideCreateBackup } from './create.ts'
 import { decideDeleteBackup } from './delete.ts'
 import { backups, tenancy } from './resource.ts'
 import { decideRestoreBackup } from './restore.ts'
-import { decideAdvanceRestore } from './restore-steps.ts'
+import { decideCleanUpRestore } from './restore-steps.ts'
 import { decideSweepSnapshots } from './sweep.ts'
 import { decideVerifyBackup } from './verify.ts'
 
@@ -33,9 +33,9 @@ declare module '../common/command.ts' {
     }
     readonly VerifyBackup: { readonly name: string }
     readonly DeleteBackup: { readonly name: string }
-    readonly AdvanceBackup: { readonly name: string }
+    readonly PruneBackup: { readonly name: string }
     /** `name` is that of the restore's operation. */
-    readonly AdvanceRestore: { readonly name: string }
+    readonly CleanUpRestore: { readonly name: string }
     /** `name` is that of a volume. */
     readonly SweepSnapshots: { readonly name: string }
   }
@@ -55,8 +55,8 @@ export const backup = defineKind({
     RestoreBackup: decideRestoreBackup,
     VerifyBackup: decideVerifyBackup,
     DeleteBackup: decideDeleteBackup,
-    AdvanceBackup: decideAdvanceBackup,
-    AdvanceRestore: decideAdvanceRestore,
+    PruneBackup: decidePruneBackup,
+    CleanUpRestore: decideCleanUpRestore,
     SweepSnapshots: decideSweepSnapshots,
   },
 })

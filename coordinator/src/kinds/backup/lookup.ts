@@ -1,5 +1,6 @@
 /** Reads and updates the records of backups and targets. */
 import { type BackupStatus, type BackupTarget, sameData } from '@keelson/shared/model'
+import type { Claim } from '../../operations/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
 import { found, stillDeleting } from '../common/lookup.ts'
@@ -50,20 +51,13 @@ export function subjectOf({ meta }: BackupRecord): string {
   return `backup/${meta.name}`
 }
 
-/** A running operation that restores the backup. */
-export function restoreOf(state: StateView, { meta }: BackupRecord): string | undefined {
-  return [...state.table('dataBackupRestore').values()].find(
-    ({ backup, operation }) =>
-      backup === meta.name && state.operations.get(operation)?.phase === 'Running',
-  )?.operation
-}
-
-/** A running operation that creates, verifies or restores the backup. */
-export function operationUsing(state: StateView, backup: BackupRecord): string | undefined {
-  const own =
-    state.runningOperation('BackupCreate', subjectOf(backup)) ??
-    state.runningOperation('BackupVerify', subjectOf(backup))
-  return own?.meta.name ?? restoreOf(state, backup)
+/** The claim of an operation on the target of its backup. */
+export function targetClaim({ meta, spec }: BackupRecord): Claim {
+  return {
+    subject: `backup-target/${spec.target}`,
+    activity: 'reading',
+    description: `it is in use for backup "${meta.name}"`,
+  }
 }
 
 /** Stores a backup with changes to its status, unless that is what is stored. */

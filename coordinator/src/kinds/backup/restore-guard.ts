@@ -1,8 +1,8 @@
 /** Keeps users away from volumes that hold only a part of their backup so far. */
 import { sameData } from '@keelson/shared/model'
+import { requireNoConflict } from '../../operations/index.ts'
 import type { StateView, Write } from '../../state/index.ts'
 import type { Command } from '../common/command.ts'
-import { refuseDuringRestore } from '../replica/busy.ts'
 import { volumeOf } from '../volume/writers.ts'
 
 /** FAILED_PRECONDITION if a user's command would use or change such a volume, or its VM. */
@@ -14,8 +14,8 @@ export function protectRestores(
   if (state.table('dataBackupRestore').size === 0) return
   const isAttachment = command.type === 'AttachVolume' || command.type === 'DetachVolume'
   const names = isAttachment ? [command.volume] : writes.flatMap((one) => affectedBy(state, one))
-  for (const volume of names.flatMap((name) => state.volumes.get(name) ?? []))
-    refuseDuringRestore(volume)
+  for (const name of names)
+    requireNoConflict(state, `volume/${name}`, 'update', 'cannot be used or changed')
 }
 
 function affectedBy(state: StateView, { id, kind, value }: Write): readonly string[] {

@@ -3,17 +3,24 @@
  * If the operation ends in any other way, the new objects are deleted: they hold partial data.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import { isRestoring, type Operation, RESTORING, type Volume } from '@keelson/shared/model'
-import { elsewhere, endOperation, type OperationType } from '../../operations/index.ts'
+import { isRestoring, RESTORING, type Volume } from '@keelson/shared/model'
+import {
+  type Claim,
+  type OperationType,
+  recordProgress,
+  type StepResult,
+  type Wait,
+} from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import { INTERRUPTED } from '../backup-job/interrupted.ts'
 import {
   endJobs,
-  failureOf,
+  JOB_NODE_TIMEOUT_MS,
+  jobError,
   jobsOf,
-  nodeFailure,
+  jobWaits,
   progressOf,
-  recordProgress,
+  REPOSITORY_WAIT,
   repositoryOf,
   startJob,
 } from '../backup-job/jobs.ts'
@@ -22,38 +29,91 @@ import type { CommandOf, Decision } from '../common/command.ts'
 import { include } from '../common/compose.ts'
 import { isOnline } from '../common/lookup.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
-import { putVolume, withStatus } from '../replica/volume.ts'
+import { putVolume, volumeClaim, withStatus } from '../replica/volume.ts'
+import { replicaWaits } from '../replica/waits.ts'
 import { holdToQuotas } from '../tenant/quota.ts'
 import { decideUpdateVirtualMachine } from '../vm/change.ts'
 import { decideDeleteVirtualMachine } from '../vm/delete.ts'
 import { decideAttachVolume, detachFrom } from '../volume/attach.ts'
 import { markDeleting } from '../volume/volume.ts'
-import { putBackup } from './lookup.ts'
+import { putBackup, targetClaim } from './lookup.ts'
 import { isPruning } from './prune.ts'
 import { recordDamage } from './verify.ts'
 
-/** The backup controller takes the steps, and cleans up after a cancellation. */
+/** The state machine of a restore. `decideCleanUpRestore` undoes one that did not succeed. */
 export const backupRestore: OperationType<RestoreRecord, 'Running'> = {
   kind: 'BackupRestore',
   find: (draft, { meta }) => draft.get('dataBackupRestore', meta.name),
   put: (draft, restore) => draft.put('dataBackupRestore', restore.operation, restore),
   stageOf: () => 'Running',
   stages: {
-    Running: { Succeeded: elsewhere, Failed: elsewhere, Cancelled: (_, restore) => [restore] },
+    Running: {
+      Failed: failOnError,
+      Succeeded: finishWhenWritten,
+      Cancelled: (_, restore) => [restore],
+    },
   },
+  claims,
+  awaitingCleanup: endedRestores,
+  waitingFor,
+  onNodeLost: {
+    Running(_, restore, { cause, message, node }) {
+      const isPeer = restore.volumes.every((one) => one.node !== node)
+      return isPeer && cause === 'deleted'
+        ? { action: 'continue', record: restore }
+        : { action: 'fail', record: restore, message }
+    },
+  },
+  nodeTimeoutMs: () => JOB_NODE_TIMEOUT_MS,
+  advance: startWrites,
 }
 
-/** Takes the next step of a restore. Writes nothing if none is due. */
-export function decideAdvanceRestore(
+/** The volumes stay claimed after a failure, because they hold partial data. */
+function claims(restore: RestoreRecord, state: StateView): readonly Claim[] {
+  const volumes = restore.volumes
+    .flatMap(({ name }) => state.volumes.get(name) ?? [])
+    .filter(isRestoring)
+    .map((volume) => volumeClaim(volume, 'restoring', 'it is being restored from a backup'))
+  const backup = state.table('dataBackup').get(restore.backup)
+  if (!backup || state.operations.get(restore.operation)?.phase !== 'Running') return volumes
+  const description = 'it is being restored'
+  return [
+    ...volumes,
+    targetClaim(backup),
+    { subject: `backup/${restore.backup}`, activity: 'reading', description },
+  ]
+}
+
+/** A job starts when all replicas are Ready. From then on, only the writing node matters. */
+function waitingFor(state: StateView, { operation, volumes }: RestoreRecord): readonly Wait[] {
+  return volumes.flatMap(({ disk, name, node }) => {
+    const job = state.table('dataBackupJob').get(`${operation}/${disk}`)
+    const volume = state.volumes.get(name)
+    if (!job) return [...(volume ? replicaWaits(state, volume) : []), REPOSITORY_WAIT]
+    if (job.phase !== 'Ready') return jobWaits([job])
+    const isClosed = volume && isOnline(state, node) && !isUsedOn(volume, node)
+    return isClosed ? [] : { reason: `${node} to close volume "${name}"`, node }
+  })
+}
+
+/** The operations of failed and cancelled restores whose volumes still exist. */
+export function endedRestores(state: StateView): readonly string[] {
+  return state
+    .table('dataBackupRestore')
+    .sortedIds()
+    .filter((name) => state.operations.get(name)?.phase !== 'Running')
+}
+
+/** Deletes what a failed or cancelled restore has created, once its nodes have closed it. */
+export function decideCleanUpRestore(
   state: StateView,
-  { name, stamp }: CommandOf<'AdvanceRestore'>,
+  { name, stamp }: CommandOf<'CleanUpRestore'>,
 ): Decision {
   const draft = createDraft(state, stamp)
   const restore = state.table('dataBackupRestore').get(name)
-  const operation = state.operations.get(name)
-  if (restore?.isInterrupted) abandon(draft, restore, operation)
-  else if (restore && operation?.phase === 'Running') advance(draft, restore, operation)
-  else if (restore) undo(draft, restore)
+  if (!restore || state.operations.get(name)?.phase === 'Running') return draft.decision({ name })
+  if (restore.isInterrupted) release(draft, restore)
+  else undo(draft, restore)
   return draft.decision({ name })
 }
 
@@ -64,24 +124,27 @@ function volumeOf(draft: Draft, { name, uid }: RestoredVolume): Volume | undefin
   return isAlive && isRestoring(volume) ? volume : undefined
 }
 
-function advance(draft: Draft, restore: RestoreRecord, operation: Operation): void {
-  const { state } = draft
-  const backup = state.table('dataBackup').get(restore.backup)!
-  const jobs = jobsOf(state, restore.operation)
+function failOnError(draft: Draft, restore: RestoreRecord): StepResult<RestoreRecord> {
+  if (restore.isInterrupted) {
+    // The volumes may be complete and in use by now, so they are neither written nor deleted.
+    release(draft, restore)
+    return [
+      restore,
+      `${INTERRUPTED}; unless it had completed, delete its volumes and restore again`,
+    ]
+  }
+  const jobs = jobsOf(draft.state, restore.operation)
   const failure =
-    restore.volumes.map((one) => volumeFailure(draft, one)).find(Boolean) ?? failureOf(draft, jobs)
-  if (failure) {
-    recordDamage(draft, backup, jobs)
-    endOperation(draft, operation, 'Failed', failure)
-    return undo(draft, restore)
-  }
-  if (jobs.filter(({ phase }) => phase === 'Ready').length === restore.volumes.length) {
-    const areOnline = restore.volumes.every(({ node }) => isOnline(state, node))
-    if (areOnline && detachAll(draft, restore)) finish(draft, restore, backup, operation)
-    return
-  }
+    restore.volumes.map((one) => volumeFailure(draft, one)).find(Boolean) ?? jobError(jobs)
+  if (!failure) return undefined
+  recordDamage(draft, draft.get('dataBackup', restore.backup)!, jobs)
+  return [restore, failure]
+}
+
+function startWrites(draft: Draft, restore: RestoreRecord): void {
+  const backup = draft.get('dataBackup', restore.backup)!
   const delay = restore.volumes.map((one) => startWrite(draft, restore, backup, one)).find(Boolean)
-  const progress = progressOf(state, 'restoring', jobs)
+  const progress = progressOf(draft.state, 'restoring', jobsOf(draft.state, restore.operation))
   recordProgress(draft, restore.operation, { ...progress, message: delay ?? progress.message })
 }
 
@@ -92,7 +155,7 @@ function volumeFailure(draft: Draft, restored: RestoredVolume): string | undefin
   const replica = volume.status.replicas.find((one) => one.node === node)
   if (!replica || replica.phase === 'Deleting')
     return `volume "${name}" lost its replica on ${node}`
-  return nodeFailure(draft, node)
+  return undefined
 }
 
 /** Starts the volume's job if it has none. Returns what it still waits for. */
@@ -148,19 +211,20 @@ function detachAll(draft: Draft, { volumes }: RestoreRecord): boolean {
   return areClosed
 }
 
-function finish(
-  draft: Draft,
-  restore: RestoreRecord,
-  backup: BackupRecord,
-  operation: Operation,
-): void {
+function finishWhenWritten(draft: Draft, restore: RestoreRecord): StepResult<RestoreRecord> {
+  const { state } = draft
+  const written = jobsOf(state, restore.operation).filter(({ phase }) => phase === 'Ready')
+  const areOnline = restore.volumes.every(({ node }) => isOnline(state, node))
+  if (written.length < restore.volumes.length || !areOnline || !detachAll(draft, restore))
+    return undefined
+  const backup = draft.get('dataBackup', restore.backup)!
   release(draft, restore)
   // One good disk says nothing about the others.
   if (restore.volumes.length === backup.status.disks.length)
     putBackup(draft, backup, { restoredAt: draft.stamp.now, damaged: false, message: '' })
   const refusal = startVm(draft, restore)
   const stopped = refusal ? `, but the VM cannot start: ${refusal}` : ''
-  endOperation(draft, operation, 'Succeeded', `restored backup "${restore.backup}"${stopped}`)
+  return [restore, `restored backup "${restore.backup}"${stopped}`]
 }
 
 function release(draft: Draft, restore: RestoreRecord): void {
@@ -170,13 +234,6 @@ function release(draft: Draft, restore: RestoreRecord): void {
   }
   endJobs(draft, restore.operation)
   draft.remove('dataBackupRestore', restore.operation)
-}
-
-/** The volumes may be complete and in use by now, so they are neither written nor deleted. */
-function abandon(draft: Draft, restore: RestoreRecord, operation: Operation | undefined): void {
-  release(draft, restore)
-  const message = `${INTERRUPTED}; unless it had completed, delete its volumes and restore again`
-  if (operation?.phase === 'Running') endOperation(draft, operation, 'Failed', message)
 }
 
 function startVm(draft: Draft, { vm }: RestoreRecord): string | undefined {

@@ -5,21 +5,24 @@
 import { formatSize, type Operation, subjectName } from '@keelson/shared/model'
 import type { BackupTask } from '@keelson/shared/node-items'
 import {
-  elsewhere,
+  copyTimeMs,
   endOperation,
   type OperationType,
+  recordProgress,
   type StepResult,
+  type Wait,
 } from '../../operations/index.ts'
-import type { Draft } from '../../state/index.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 import { INTERRUPTED } from '../backup-job/interrupted.ts'
 import {
   chooseNode,
   endJobs,
-  failureOf,
+  JOB_NODE_TIMEOUT_MS,
+  jobError,
   jobsOf,
-  nodeFailure,
+  jobWaits,
   progressOf,
-  recordProgress,
+  REPOSITORY_WAIT,
   repositoryOf,
   startJob,
 } from '../backup-job/jobs.ts'
@@ -29,14 +32,14 @@ import { copyOn } from '../replica/snapshot-copies.ts'
 import { hostsOfWriters } from '../snapshot/moment.ts'
 import { baseOf, endChain } from './base.ts'
 import { reasonToGiveWay } from './give-way.ts'
-import { putBackup } from './lookup.ts'
+import { putBackup, targetClaim } from './lookup.ts'
 import { manifestOf, summarize } from './manifest.ts'
 import { isPruning } from './prune.ts'
 
 /** A pending snapshot blocks moves and later backups, but a full copy can take hours. */
 const SNAPSHOT_TIMEOUT_HOURS = 6
 
-/** The backup controller takes the other steps. */
+/** The state machine of a backup. */
 export const backupCreate: OperationType<BackupRecord, 'Running'> = {
   kind: 'BackupCreate',
   find: (draft, operation) => draft.get('dataBackup', subjectName(operation)),
@@ -44,11 +47,47 @@ export const backupCreate: OperationType<BackupRecord, 'Running'> = {
   stageOf: () => 'Running',
   stages: {
     Running: {
-      Succeeded: elsewhere,
-      Failed: elsewhere,
+      Failed: failOnError,
+      Succeeded: finishWhenCommitted,
       Cancelled: (draft, backup) => abandon(draft, backup, 'cancelled'),
     },
   },
+  // Its snapshots claim the volumes while they are taken.
+  claims: (backup) => [targetClaim(backup)],
+  waitingFor,
+  onNodeLost: {
+    Running(draft, backup, { message }) {
+      abandon(draft, backup, message)
+      return { action: 'fail', record: backup, message }
+    },
+  },
+  nodeTimeoutMs: () => JOB_NODE_TIMEOUT_MS,
+  advance: advanceUpload,
+}
+
+function waitingFor(state: StateView, backup: BackupRecord): readonly Wait[] {
+  const unstarted = backup.status.disks
+    .filter((_, index) => !state.table('dataBackupJob').has(jobId(backup, index)))
+    .map(
+      ({ node, sizeBytes, volume }): Wait =>
+        backup.status.phase === 'Pending'
+          ? {
+              reason: `the snapshot of volume "${volume}"`,
+              node,
+              expectedMs: copyTimeMs(sizeBytes),
+            }
+          : { ...REPOSITORY_WAIT, node },
+    )
+  return [...jobWaits(jobsOf(state, backup.meta.uid)), ...unstarted, REPOSITORY_WAIT]
+}
+
+function failOnError(draft: Draft, backup: BackupRecord): StepResult<BackupRecord> {
+  // The deletion of the source also fails the snapshot, but counts as a cancellation.
+  if (!backup.isInterrupted && reasonToGiveWay(draft, backup)) return undefined
+  const failure = backup.isInterrupted
+    ? INTERRUPTED
+    : (jobError(jobsOf(draft.state, backup.meta.uid)) ?? snapshotFailure(draft, backup))
+  return failure ? abandon(draft, backup, failure) : undefined
 }
 
 function abandon(draft: Draft, backup: BackupRecord, message: string): StepResult<BackupRecord> {
@@ -59,25 +98,18 @@ function abandon(draft: Draft, backup: BackupRecord, message: string): StepResul
   )
   if (isDamaged) endChain(draft, backup)
   putBackup(draft, backup, { phase: 'Failed', message })
-  return [backup]
+  return [backup, message]
 }
 
-/** Takes the next step of a backup in progress, if one is due. */
-export function advanceUpload(draft: Draft, backup: BackupRecord, operation: Operation): void {
+/** Starts the jobs that are due, and reports their progress. */
+function advanceUpload(draft: Draft, backup: BackupRecord, operation: Operation): void {
   const { state } = draft
   const jobs = jobsOf(state, backup.meta.uid)
   const commit = draft.get('dataBackupJob', jobId(backup, 'commit'))
-  const reason = commit?.phase !== 'Ready' && reasonToGiveWay(draft, backup)
+  const reason = reasonToGiveWay(draft, backup)
   if (reason) {
     abandon(draft, backup, reason)
     return endOperation(draft, operation, 'Cancelled', reason)
-  }
-  const failure = backup.isInterrupted
-    ? INTERRUPTED
-    : (failureOf(draft, jobs) ?? snapshotFailure(draft, backup))
-  if (failure) {
-    abandon(draft, backup, failure)
-    return endOperation(draft, operation, 'Failed', failure)
   }
   const areTaken = backup.uploads.every(
     ({ snapshot }) => state.snapshots.get(snapshot)?.status.phase === 'Ready',
@@ -86,7 +118,6 @@ export function advanceUpload(draft: Draft, backup: BackupRecord, operation: Ope
   if (isPruning(state, backup))
     return putBackup(draft, backup, { phase: 'Running', message: 'waiting for a deletion' })
   const uploaded = backup.uploads.flatMap((_, index) => finishedUpload(draft, backup, index) ?? [])
-  if (commit?.phase === 'Ready') return complete(draft, backup, uploaded, operation)
   if (uploaded.length < backup.uploads.length) startUploads(draft, backup, uploaded.length > 0)
   else if (!commit) startCommit(draft, backup, uploaded)
   const progress = progressOf(state, 'uploading', jobs)
@@ -122,9 +153,7 @@ function snapshotFailure(draft: Draft, backup: BackupRecord): string | undefined
     const isPrimary = hostsOfWriters(draft.get('volume', volume)!).includes(node)
     if (isAwaited && isPrimary && !isOnline(draft.state, node))
       return `${failed}: node ${node} is offline`
-    const failure =
-      copy.phase === 'Failed' ? `${failed} on ${node}: ${copy.message}` : nodeFailure(draft, node)
-    if (failure) return failure
+    if (copy.phase === 'Failed') return `${failed} on ${node}: ${copy.message}`
   }
   return undefined
 }
@@ -169,12 +198,9 @@ function startCommit(draft: Draft, backup: BackupRecord, uploaded: readonly Back
   startJob(draft, job, { type: 'Commit', repository, manifest: manifestOf(backup, chains) })
 }
 
-function complete(
-  draft: Draft,
-  backup: BackupRecord,
-  uploaded: readonly BackupJob[],
-  operation: Operation,
-): void {
+function finishWhenCommitted(draft: Draft, backup: BackupRecord): StepResult<BackupRecord> {
+  if (draft.get('dataBackupJob', jobId(backup, 'commit'))?.phase !== 'Ready') return undefined
+  const uploaded = backup.uploads.flatMap((_, index) => finishedUpload(draft, backup, index) ?? [])
   const disks = uploaded.map(({ status }, index) => ({
     ...backup.status.disks[index]!,
     ...summarize(status.layers!),
@@ -187,5 +213,5 @@ function complete(
   const completedAt = draft.stamp.now
   putBackup(draft, { ...backup, uploads }, { phase: 'Ready', message: '', disks, completedAt })
   const bytes = disks.reduce((sum, { layerBytes }) => sum + layerBytes, 0)
-  endOperation(draft, operation, 'Succeeded', `backed up ${formatSize(bytes)}`)
+  return [backup, `backed up ${formatSize(bytes)}`]
 }

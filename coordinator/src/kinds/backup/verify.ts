@@ -1,9 +1,9 @@
 /** Verifies a backup by reading all its layers, and records damage. */
 import type { Operation } from '@keelson/shared/model'
 import {
-  elsewhere,
   endOperation,
   type OperationType,
+  recordProgress,
   type StepResult,
   startOperation,
 } from '../../operations/index.ts'
@@ -11,11 +11,12 @@ import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import {
   chooseNode,
   endJobs,
-  failureOf,
+  jobError,
   jobsOf,
+  jobWaits,
   NO_NODE,
   progressOf,
-  recordProgress,
+  REPOSITORY_WAIT,
   repositoryOf,
   startJob,
 } from '../backup-job/jobs.ts'
@@ -26,11 +27,35 @@ import { findReadyBackup, putBackup, subjectOf } from './lookup.ts'
 import { isPruning } from './prune.ts'
 import { backupCreate } from './upload.ts'
 
-/** The backup controller takes the other steps. */
+/** The state machine of a backup verification. */
 export const backupVerify: OperationType<BackupRecord, 'Running'> = {
   ...backupCreate,
   kind: 'BackupVerify',
-  stages: { Running: { Succeeded: elsewhere, Failed: elsewhere, Cancelled: cancel } },
+  stages: { Running: { Failed: failOnError, Succeeded: finishWhenVerified, Cancelled: cancel } },
+  waitingFor: (state, { meta }) => [...jobWaits(jobsOf(state, meta.uid)), REPOSITORY_WAIT],
+  onNodeLost: {
+    Running(draft, backup, { message }) {
+      endJobs(draft, backup.meta.uid)
+      return { action: 'fail', record: backup, message }
+    },
+  },
+  advance: advanceVerify,
+}
+
+function failOnError(draft: Draft, backup: BackupRecord): StepResult<BackupRecord> {
+  const jobs = jobsOf(draft.state, backup.meta.uid)
+  const failure = jobError(jobs)
+  if (!failure) return undefined
+  endJobs(draft, backup.meta.uid)
+  recordDamage(draft, backup, jobs)
+  return [backup, failure]
+}
+
+function finishWhenVerified(draft: Draft, backup: BackupRecord): StepResult<BackupRecord> {
+  if (jobsOf(draft.state, backup.meta.uid)[0]?.phase !== 'Ready') return undefined
+  endJobs(draft, backup.meta.uid)
+  putBackup(draft, backup, { verifiedAt: draft.stamp.now, damaged: false, message: '' })
+  return [backup, 'all checksums match']
 }
 
 function cancel(draft: Draft, backup: BackupRecord): StepResult<BackupRecord> {
@@ -52,18 +77,10 @@ export function decideVerifyBackup(
   return draft.decision({ name, operation })
 }
 
-/** Takes the next step of a verification, if one is due. */
-export function advanceVerify(draft: Draft, backup: BackupRecord, operation: Operation): void {
-  const { stamp, state } = draft
-  const jobs = jobsOf(state, backup.meta.uid)
-  if (jobs.length === 0) return startVerify(draft, backup, operation)
-  const failure = failureOf(draft, jobs)
-  if (!failure && jobs[0]!.phase !== 'Ready')
-    return recordProgress(draft, operation.meta.name, progressOf(state, 'verifying', jobs))
-  endJobs(draft, backup.meta.uid)
-  if (failure) recordDamage(draft, backup, jobs)
-  else putBackup(draft, backup, { verifiedAt: stamp.now, damaged: false, message: '' })
-  endOperation(draft, operation, failure ? 'Failed' : 'Succeeded', failure ?? 'all checksums match')
+function advanceVerify(draft: Draft, backup: BackupRecord, operation: Operation): void {
+  const jobs = jobsOf(draft.state, backup.meta.uid)
+  if (jobs.length === 0) startVerify(draft, backup, operation)
+  else recordProgress(draft, operation.meta.name, progressOf(draft.state, 'verifying', jobs))
 }
 
 function startVerify(draft: Draft, backup: BackupRecord, operation: Operation): void {

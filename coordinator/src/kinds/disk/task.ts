@@ -5,6 +5,11 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ObservedDiskTask, PhysicalDisk } from '@keelson/shared/model'
 import {
+  canStoreTaskOperations,
+  requireNoConflict,
+  startOperation,
+} from '../../operations/index.ts'
+import {
   createDraft,
   type DiskTask,
   type Draft,
@@ -16,6 +21,7 @@ import type { CommandOf, Decision } from '../common/command.ts'
 import { findPool } from '../common/lookup.ts'
 import { describeDisk, disksOf, findDisk, poolsOnDisk } from './lookup.ts'
 import { actionOf, problemOf, stablePath, useOf } from './plan.ts'
+import { diskSubject, followWipe } from './wipe.ts'
 
 /** How long it is remembered how a task ended. */
 const REMEMBERED_MS = 10 * 60_000
@@ -53,6 +59,9 @@ export function decideStartDiskTask(
     const what = `${disk.kernelName} (${describeDisk(disk)})`
     const content = disk.signature || disk.usage || 'unknown contents'
     draft.event('Warning', 'DiskWipeAsked', `node/${node}`, `${what} loses ${content}`)
+    followWipe(draft, task)
+    if (canStoreTaskOperations(state))
+      startOperation(draft, 'DiskWipe', diskSubject(task), `wiping ${what}`)
   }
   return draft.decision({ name: node, diskTask: id })
 }
@@ -87,6 +96,7 @@ export function recordDiskTask(draft: Draft, node: string, item: ObservedDiskTas
   const name = disk ? `${disk.kernelName} (${describeDisk(disk)})` : task.diskUid
   if (phase === 'Ready') draft.event('Normal', 'DiskWiped', subject, `${name} is empty`)
   else draft.event('Warning', 'DiskNotWiped', subject, `${name}: ${message}`)
+  followWipe(draft, task)
 }
 
 /** Ids of the tasks that nobody asks for any more. */
@@ -105,6 +115,7 @@ export function decideForgetDiskTasks(
   for (const id of tasks) {
     const task = state.diskTasks.get(id)
     if (!task) continue
+    followWipe(draft, task)
     draft.remove('diskTask', id)
     if (state.nodes.has(task.node)) draft.touchNode(task.node)
   }
@@ -141,6 +152,7 @@ export function decideAdoptDisk(
     )
   if (pool.status.phase === 'Deleting') refuse(`pool "${id}" is being deleted`)
   if (owners[0]) refuse(`disk ${disk.kernelName} of ${node} is part of pool ${owners[0]}`)
+  requireNoConflict(state, diskSubject({ node, diskUid: disk.uid }), 'update', 'cannot join a pool')
   const problem = problemOf(disk, false)
   if (problem !== '')
     refuse(

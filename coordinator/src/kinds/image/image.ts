@@ -1,8 +1,9 @@
 import { formatSize, type Image, isHidden } from '@keelson/shared/model'
+import { requireNoConflict } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume, found, isOnline, isThere, newMeta } from '../common/lookup.ts'
-import { forbid, invalid, occupied } from '../common/refuse.ts'
+import { forbid, invalid } from '../common/refuse.ts'
 import { SANDBOX } from '../image-copy/index.ts'
 import { refuseWithSnapshots } from '../replica/busy.ts'
 import { boundOf } from '../tenant/quota.ts'
@@ -105,15 +106,7 @@ export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteIm
   const image = found(state.table('image').get(name), 'image', name)
   const draft = createDraft(state, stamp)
   if (image.status.phase === 'Deleting') return draft.decision({ name })
-  const waiting = [...state.operations.values()].find(({ kind, phase, subject }) => {
-    if (kind !== 'VolumeClone' || phase !== 'Running') return false
-    return state.volumes.get(subject.slice('volume/'.length))?.spec.image === name
-  })
-  if (waiting)
-    occupied(
-      `image "${name}" is being copied to ${waiting.subject}`,
-      'wait for the copy, or cancel its operation',
-    )
+  requireNoConflict(state, `image/${name}`, 'delete', 'cannot be deleted')
   const copies = image.status.copies.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
   for (const { meta } of copies)
     if (![...state.hosts.snapshotsOf(meta.name)].every(isHidden))

@@ -11,7 +11,7 @@ import {
   type MoveStatus,
   type Node,
 } from '@keelson/shared/model'
-import { startOperation } from '../../operations/index.ts'
+import { requireNoConflict, startOperation } from '../../operations/index.ts'
 import {
   createDraft,
   type Draft,
@@ -21,7 +21,7 @@ import {
 } from '../../state/index.ts'
 import type { CommandOf, Decision, DrainPlan } from '../common/command.ts'
 import { findNode, findPool } from '../common/lookup.ts'
-import { forbid, occupied } from '../common/refuse.ts'
+import { forbid } from '../common/refuse.ts'
 import { drainPlanId, type Emptied, nameOfEmptied, toldOf } from '../rebalance/emptied.ts'
 import { endDrain } from '../rebalance/life.ts'
 import { putRebalance } from '../rebalance/progress.ts'
@@ -88,11 +88,7 @@ function empty(
   // Somebody who approved a plan and heard no answer asks again.
   if (running && approved && state.rebalances.get(running.meta.name)?.approved === approved.id)
     return { operation: running.meta.name, drain: approved }
-  if (running && approved)
-    occupied(
-      `${subject} is already being drained: ${running.message}`,
-      'wait for the drain, or cancel its operation',
-    )
+  if (approved) requireNoConflict(state, subject, 'plan', 'cannot start this plan')
   const changed = approved && whatChanged(state, stamp, emptied, approved, hasPods)
   if (changed !== undefined)
     forbid(`${subject} has changed since this was planned: ${changed}`, 'plan again')

@@ -21,23 +21,19 @@ import {
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
-import { failOperations, runningOperation } from '../../operations/index.ts'
+import { failOperations, notifyNodeDeleted } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision, Losses } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
 import { refuseProtected } from '../common/protection.ts'
 import { isImageCopy } from '../image-copy/index.ts'
-import { failWithHost } from '../operation/advance.ts'
-import { endDrain } from '../rebalance/life.ts'
-import { giveUp } from '../replica/move.ts'
 import { hasNewest } from '../replica/newer-data.ts'
 import { restoreInProgress, withAdoptedCopies } from '../replica/snapshot-copies.ts'
 import { copiesOf } from '../replica/stable.ts'
-import { putVolume, touchHosts, withStatus } from '../replica/volume.ts'
+import { putVolume, volumeSubject, withoutAttachment, withStatus } from '../replica/volume.ts'
 import { dropSnapshots } from '../snapshot/moment.ts'
 import { markSnapshotDeleting, putSnapshot } from '../snapshot/records.ts'
-import { beginAnew } from '../snapshot/rollback.ts'
-import { endMove } from '../vm/move.ts'
+import { recreateIfEmptied } from '../snapshot/rollback.ts'
 import { wantsPlace } from '../vm/phase.ts'
 import { NOWHERE, placeAgain, withoutPlace, withPlace } from '../vm/place.ts'
 import { putReported } from '../volume/report.ts'
@@ -110,7 +106,7 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
     )
   if (acceptDataLoss) for (const id of lost) refuseProtected('volume', state.volumes.get(id))
   refuseMachines(state, name)
-  endDrain(draft, `node/${name}`, 'Failed', `${name} is lost`)
+  notifyNodeDeleted(draft, `node/${name}`, name)
   draft.put('node', name, { ...node, meta: { ...node.meta, deletionRequestedAt: stamp.now } })
   const message = [
     'permanently lost',
@@ -200,9 +196,9 @@ function keepsCopy(state: StateView, name: string, node: string): boolean {
 function displace(draft: Draft, before: VirtualMachine, lost: string): void {
   const { state, stamp } = draft
   const { name } = before.meta
-  const { node, standbyNode, targetNode } = before.status
-  const isCutOff = targetNode !== '' && [node, targetNode].includes(lost)
-  const machine = isCutOff ? endMove(draft, before, 'Failed', `${lost} is lost`) : before
+  const { node, standbyNode } = before.status
+  notifyNodeDeleted(draft, `vm/${name}`, lost)
+  const machine = draft.get('virtualMachine', name)!
   if (node !== lost) {
     const standby = standbyNode === lost ? '' : standbyNode
     const status = { ...machine.status, standbyNode: standby }
@@ -221,8 +217,12 @@ function displace(draft: Draft, before: VirtualMachine, lost: string): void {
 
 /** What other hosts have of a snapshot stays one; a moment that is being taken is given up. */
 export function forgetSnapshot(draft: Draft, before: Snapshot, node: string): void {
-  if (isMomentOpen(before)) dropSnapshots(draft, before)
   const { name } = before.meta
+  notifyNodeDeleted(
+    draft,
+    `snapshot/${isMomentOpen(before) ? before.status.moment?.snapshots[0] : name}`,
+    node,
+  )
   const current = draft.get('snapshot', name)!
   const { meta, spec, status } = restoreInProgress(draft.state, current)
     ? current
@@ -242,25 +242,25 @@ export function forgetSnapshot(draft: Draft, before: Snapshot, node: string): vo
  * The volume goes on with its other copies. Without any it goes too; what others have of its
  * snapshots first.
  */
-function forgetReplica(draft: Draft, volume: Volume, node: string): void {
-  if (abortOfflineMove(draft, volume, `${node} is lost`)) return
-  const next = withoutHost(draft, volume, node)
+function forgetReplica(draft: Draft, before: Volume, node: string): void {
+  const volume = notifyVolumeOperations(draft, before, node)
+  // The partial copy of the undone move must not count, so the next transaction looks again.
+  if (isMovingOffline(before)) return
+  const next = withoutHost(volume, node)
   if (!hasCopyLeft(draft.state, volume, next)) {
     if (!dropAllSnapshots(draft, volume)) loseVolume(draft, next, node)
     return
   }
   for (const other of next.status.replicas) draft.touchNode(other.node)
   draft.event('Warning', 'ReplicaLost', `volume/${volume.meta.name}`, `with ${node}`)
-  const isEmptied = !next.status.replicas.some(({ phase }) => phase === 'Deleting')
-  if (isBeingEmptied(volume)) return isEmptied ? beginAnew(draft, next) : putVolume(draft, next)
+  if (isBeingEmptied(volume)) return putVolume(draft, recreateIfEmptied(draft, next))
   putReported(draft, next, next.status.replicas)
 }
 
-/** Undoes an offline move, so that its partial copy never counts. Returns false without one. */
-export function abortOfflineMove(draft: Draft, volume: Volume, why: string): boolean {
-  if (!isMovingOffline(volume)) return false
-  putVolume(draft, giveUp(draft, volume, why))
-  return true
+/** The volume after its operations have reacted to the permanent loss of its replica on a node. */
+export function notifyVolumeOperations(draft: Draft, volume: Volume, node: string): Volume {
+  notifyNodeDeleted(draft, volumeSubject(volume), node)
+  return draft.get('volume', volume.meta.name)!
 }
 
 /**
@@ -269,7 +269,9 @@ export function abortOfflineMove(draft: Draft, volume: Volume, why: string): boo
  */
 export function hasCopyLeft(state: StateView, volume: Volume, next: Volume): boolean {
   const isGoing = isBeingEmptied(volume) || volume.meta.deletionRequestedAt !== undefined
-  const left = isGoing ? next.status.replicas.filter(isDiskful) : copiesOf(next)
+  const left = isGoing
+    ? next.status.replicas.filter((one) => isDiskful(one) && !one.staleContentUid)
+    : copiesOf(next)
   if (!awaitsFirstSync(state, volume)) return left.length > 0
   // Replicas without the snapshot start empty, and must not become the volume.
   const snapshot = state.snapshots.get(sourceOf(volume))
@@ -287,34 +289,22 @@ function awaitsFirstSync(state: StateView, volume: Volume): boolean {
 /** Asks every host to drop what it has of the volume's snapshots; whether there are any. */
 export function dropAllSnapshots(draft: Draft, volume: Volume): boolean {
   const { state } = draft
-  const { meta, status } = volume
-  const names = [...state.hosts.snapshotsOf(meta.name)]
+  const names = [...state.hosts.snapshotsOf(volume.meta.name)]
   for (const name of names) {
     const snapshot = state.snapshots.get(name)!
     if (snapshot.meta.deletionRequestedAt === undefined) dropSnapshots(draft, snapshot)
   }
-  // The volume waits for its snapshots to go, but a move has failed with the node already.
-  if (
-    names.length > 0 &&
-    status.move &&
-    !runningOperation(draft, 'VolumeMove', `volume/${meta.name}`)
-  )
-    putVolume(draft, withStatus(volume, { move: undefined }))
   return names.length > 0
 }
 
-/** The volume without anything about the host: its replica, its leave, a move from or to it. */
-export function withoutHost(draft: Draft, volume: Volume, node: string): Volume {
-  const { attachments = [], discardingNode, move, replicas } = volume.status
-  const left = attachments.filter((one) => one.node !== node)
-  const isMoving = move?.fromNode === node || move?.toNode === node
-  failWithHost(draft, volume, node)
-  if (isMoving) touchHosts(draft, volume)
-  return withStatus(volume, {
+/** The volume without the node's replica and attachment. */
+export function withoutHost(volume: Volume, node: string): Volume {
+  const { discardingNode, replicas } = volume.status
+  // Changes can be discarded only in favor of another replica.
+  const hasWinner = copiesOf(volume).some((one) => one.node !== node && one.node !== discardingNode)
+  return withStatus(withoutAttachment(volume, node), {
     replicas: replicas.filter((replica) => replica.node !== node),
-    move: isMoving ? undefined : move,
-    attachments: left.length > 0 ? left : undefined,
-    discardingNode: discardingNode === node ? undefined : discardingNode,
+    discardingNode: discardingNode === node || !hasWinner ? undefined : discardingNode,
   })
 }
 

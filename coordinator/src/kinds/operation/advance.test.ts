@@ -1,12 +1,12 @@
 import { OPERATION_KINDS } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { LIVES } from './advance.ts'
+import { OPERATION_TYPES } from './types.ts'
 
 const ENDS = ['Succeeded', 'Failed', 'Cancelled']
 
 describe('the table of every operation', () => {
   it.each(OPERATION_KINDS)('%s leads from the first stage to an end', (kind) => {
-    const { stages } = LIVES[kind]
+    const { stages } = OPERATION_TYPES[kind]
     const known = Object.keys(stages)
     const reached = new Set(known.slice(0, 1))
     for (const stage of reached)

@@ -8,6 +8,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import {
   isDiskful,
   isLocked,
+  isMovingOffline,
   type Replica,
   type StoragePool,
   type Volume,
@@ -18,11 +19,11 @@ import { refuseProtected } from '../common/protection.ts'
 import { inUse } from '../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import {
-  abortOfflineMove,
   dropAllSnapshots,
   forgetSnapshot,
   hasCopyLeft,
   isLastCopy,
+  notifyVolumeOperations,
   snapshotsLostWith,
   withoutHost,
 } from '../node/forget.ts'
@@ -132,9 +133,10 @@ export function decideForgetPool(
  * What is left of the replica on its host has no data and no pool. With its last copy the volume
  * goes, after its snapshots.
  */
-function emptyReplica(draft: Draft, volume: Volume, replica: Replica): void {
+function emptyReplica(draft: Draft, before: Volume, replica: Replica): void {
   const { node, pool } = replica
-  if (abortOfflineMove(draft, volume, `pool ${node}/${pool} is lost`)) return
+  const volume = notifyVolumeOperations(draft, before, node)
+  if (isMovingOffline(before)) return
   const left: Replica = {
     ...replica,
     role: 'Diskless',
@@ -143,7 +145,7 @@ function emptyReplica(draft: Draft, volume: Volume, replica: Replica): void {
     sizeBytes: 0,
     allocatedBytes: 0,
   }
-  const others = withoutHost(draft, volume, node)
+  const others = withoutHost(volume, node)
   const next = withStatus(others, { replicas: [...others.status.replicas, left] })
   if (!hasCopyLeft(draft.state, volume, next)) {
     if (dropAllSnapshots(draft, volume)) return

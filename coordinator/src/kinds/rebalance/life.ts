@@ -1,16 +1,22 @@
 /** From the first move of a plan to the last: it makes the cluster better, or empties something. */
-import type { OperationEnd } from '@keelson/shared/model'
+import type { MoveStatus, OperationEnd } from '@keelson/shared/model'
 import {
-  elsewhere,
+  claimsOn,
   endOperation,
+  externalStep,
+  keepWaiting,
+  type NodeLoss,
   type OperationType,
+  type Reaction,
   runningOperation,
   type Step,
   type StepResult,
+  type Wait,
+  waitsOfChild,
 } from '../../operations/index.ts'
-import type { Draft, RebalanceRecord } from '../../state/index.ts'
-import { emptiedBy, leftOn } from './emptied.ts'
-import { openMoves, summaryOf } from './progress.ts'
+import type { Draft, RebalanceRecord, StateView } from '../../state/index.ts'
+import { emptiedBy, leftOn, nameOfEmptied } from './emptied.ts'
+import { openMoves, putRebalance, summaryOf } from './progress.ts'
 
 /** Ends the drain of "node/n1" or "pool/n1/fast", if one runs; what is under way may end. */
 export function endDrain(draft: Draft, subject: string, end: OperationEnd, message: string): void {
@@ -37,22 +43,91 @@ const cancelled: Step<RebalanceRecord> = (draft, record) => [withoutWaiting(draf
 export const rebalancing: OperationType<RebalanceRecord, RebalanceRecord['phase'] | 'Evicting'> = {
   kind: 'Rebalance',
   find: (draft, { meta }) => draft.get('rebalance', meta.name),
-  put: (draft, record) => draft.put('rebalance', record.operation, record),
+  put: putRebalance,
   stageOf: ({ eviction, phase }) => (eviction && phase !== 'Done' ? 'Evicting' : phase),
   stages: {
     // Pods hold the volumes that are to move.
-    Evicting: { Running: elsewhere, Paused: elsewhere, Cancelled: cancelled },
+    Evicting: {
+      Failed: externalStep,
+      Running: externalStep,
+      Paused: externalStep,
+      Cancelled: cancelled,
+    },
     Running: {
       Failed: over(false),
       Succeeded: over(true),
-      Pausing: elsewhere,
-      Paused: elsewhere,
+      Pausing: externalStep,
+      Paused: externalStep,
       Cancelled: cancelled,
     },
-    Pausing: { Paused: isAtRest, Running: elsewhere, Cancelled: cancelled },
-    Paused: { Running: elsewhere, Cancelled: cancelled },
+    Pausing: { Paused: isAtRest, Running: externalStep, Cancelled: cancelled },
+    Paused: { Running: externalStep, Cancelled: cancelled },
     Done: {},
   },
+  claims(record) {
+    const emptied = emptiedBy(record)
+    if (!emptied)
+      return [
+        {
+          subject: 'cluster',
+          activity: 'running-plan',
+          description: `rebalance "${record.operation}" is in progress`,
+        },
+      ]
+    const subject = `${emptied.pool === undefined ? 'node' : 'pool'}/${nameOfEmptied(emptied)}`
+    return [{ subject, activity: 'running-plan', description: 'it is already being drained' }]
+  },
+  waitingFor,
+  onNodeLost: {
+    Evicting: onNodeLost,
+    Running: onNodeLost,
+    Pausing: onNodeLost,
+    Paused: onNodeLost,
+    Done: keepWaiting,
+  },
+}
+
+/** A drain is a plan that empties a node. */
+export const nodeDrain: typeof rebalancing = { ...rebalancing, kind: 'NodeDrain' }
+
+/** The drain of one pool. */
+export const poolDrain: typeof rebalancing = { ...rebalancing, kind: 'PoolDrain' }
+
+function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] {
+  const { eviction, moves, operation, phase, plan } = record
+  const node = emptiedBy(record)?.node
+  if (eviction && node) return [{ reason: `the pods to leave ${node}`, node }]
+  const expectedMs = Number.POSITIVE_INFINITY
+  if (phase === 'Paused')
+    return [
+      {
+        reason: 'the plan to be resumed',
+        remedy: `keelson placement rebalance resume ${operation}`,
+        expectedMs,
+      },
+    ]
+  const subjectsIn = (wanted: MoveStatus['phase']): string[] =>
+    plan.moves.filter((_, index) => moves[index]?.phase === wanted).map(({ subject }) => subject)
+  const subjects = [...subjectsIn('Running'), ...subjectsIn('Waiting').slice(0, 1)]
+  const children = subjects.flatMap((subject) =>
+    waitsOfChild(claimsOn(state, subject)[0]?.operation),
+  )
+  return [...children, { reason: 'its limits to allow the next move', expectedMs }]
+}
+
+/** The moves deal with lost nodes themselves. The plan fails only with the node that it drains. */
+function onNodeLost(
+  draft: Draft,
+  record: RebalanceRecord,
+  { cause, message, node }: NodeLoss,
+): Reaction<RebalanceRecord> {
+  const isOver = emptiedBy(record)?.node === node && (cause === 'deleted' || record.eviction)
+  if (!isOver) return { action: 'wait' }
+  const ended = withoutWaiting(draft, record)
+  const moves = ended.moves.map(
+    (move): MoveStatus => (move.phase === 'Running' ? { ...move, phase: 'Failed', message } : move),
+  )
+  return { action: 'fail', record: { ...ended, moves }, message }
 }
 
 function isAtRest(_: Draft, record: RebalanceRecord): StepResult<RebalanceRecord> {

@@ -174,7 +174,7 @@ describe('limits', () => {
     const made = world(TWO)
     made.run('MoveReplica', 'b', { volume: 'b', fromNode: 'n0', toNode: 'n2', toPool: '' })
     const record = rebalance([move(1, 'b', { fromNode: 'n1', toNode: 'n3' })])
-    expect(fates(made, record)).toEqual(['1 waits: its replica on n0 is moving to n2'])
+    expect(fates(made, record)).toEqual(['1 waits: a replica is moving from n0 to n2'])
   })
 })
 

@@ -10,9 +10,11 @@ import {
   RACK_LABEL,
   type Volume,
 } from '@keelson/shared/model'
+import { findConflict } from '../../operations/index.ts'
 import { fleetView } from '../../placement/index.ts'
 import type { RebalanceRecord, StateView } from '../../state/index.ts'
-import { openSnapshot, pendingExpendableSnapshots } from '../replica/busy.ts'
+import { isOnline } from '../common/lookup.ts'
+import { pendingExpendableSnapshots } from '../replica/busy.ts'
 import { hasOnlySnapshotsOn } from '../replica/move-start.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
 import { bandwidthAt, payOff } from './bandwidth.ts'
@@ -72,19 +74,16 @@ function whyBefore({ after }: Move, statuses: ReadonlyMap<number, MoveStatus>): 
 /** A machine, or one replica of a volume, moves at a time, whoever asked for it. */
 function whyUnderWay(state: StateView, move: Move): string | undefined {
   if (move.kind !== 'Replica') {
-    const { disks = [], targetNode } = state.virtualMachines.get(nameOf(move))?.status ?? {}
-    if (targetNode) return `it is migrating to ${targetNode}`
+    const conflict = findConflict(state, move.subject, 'migrate')
+    if (conflict) return conflict.description
+    const disks = state.virtualMachines.get(nameOf(move))?.status.disks ?? []
     const [open] = disks.flatMap(({ volume }) => pendingExpendableSnapshots(state, volume))
     return open && `waits until snapshot ${open} is taken`
   }
   const volume = state.volumes.get(nameOf(move))
   if (volume && move.after.length > 0 && isBeingReleased(state, volume, move.fromNode))
     return `waiting for ${move.fromNode} to release it`
-  const snapshot = openSnapshot(state, nameOf(move))
-  if (snapshot !== undefined) return `waits until snapshot ${snapshot} is taken`
-  const other = volume?.status.move
-  if (other?.toNode === '') return `its snapshots are moving off ${other.fromNode}`
-  return other && `its replica on ${other.fromNode} is moving to ${other.toNode}`
+  return findConflict(state, move.subject, 'place-replica')?.description
 }
 
 /** Whether a node still uses a volume whose VMs are now on other nodes. */
@@ -92,7 +91,9 @@ function isBeingReleased(state: StateView, volume: Volume, node: string): boolea
   const nodes = [...state.hosts.machinesOf(volume.meta.name)].flatMap(
     (name) => state.virtualMachines.get(name)?.status.node || [],
   )
-  return isUsedOn(volume, node) && nodes.length > 0 && !nodes.includes(node)
+  return (
+    isOnline(state, node) && isUsedOn(volume, node) && nodes.length > 0 && !nodes.includes(node)
+  )
 }
 
 /** Why a move gains nothing any more, if it does not. */
@@ -109,6 +110,9 @@ function whyPointless(state: StateView, { plan }: RebalanceRecord, move: Move): 
     // On the host of a tie-breaker the copy takes its place.
     const there = volume.status.replicas.find((replica) => replica.node === toNode)
     if (there && there.role !== 'TieBreaker') return `${subject} already has a replica on ${toNode}`
+    // A move changes the votes, which a failover needs as proof that the node has lost quorum.
+    const lost = volume.status.attachments?.find(({ node }) => !isOnline(state, node))
+    if (lost) return `${subject} is attached on ${lost.node}, which is offline`
     if (volume.spec.rules?.pinned) return `${subject} is now pinned`
   } else {
     const machine = state.virtualMachines.get(name)

@@ -5,12 +5,12 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { MoveStatus, RebalanceLimits } from '@keelson/shared/model'
-import { startOperation } from '../../operations/index.ts'
+import { requireNoConflict, startOperation } from '../../operations/index.ts'
 import { effectivePolicy } from '../../placement/index.ts'
 import { createDraft, type RebalanceRecord, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision, Stamp } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
-import { forbid, invalid, occupied } from '../common/refuse.ts'
+import { forbid, invalid } from '../common/refuse.ts'
 import { nextMoves } from './next-moves.ts'
 import { openMoves, putRebalance } from './progress.ts'
 import { beginMove } from './step.ts'
@@ -27,12 +27,7 @@ export function decideApplyRebalance(
   state: StateView,
   { dryRun = false, limits, plan, stamp }: CommandOf<'ApplyRebalance'>,
 ): Decision {
-  const other = state.runningOperation('Rebalance', SUBJECT)
-  if (other)
-    occupied(
-      `rebalance "${other.meta.name}" is in progress: ${other.message}`,
-      'wait for it, or cancel its operation',
-    )
+  requireNoConflict(state, SUBJECT, 'plan', 'cannot start another rebalance')
   if (plan.moves.length === 0) forbid(`plan "${plan.id}" has no moves: ${plan.summary}`)
   if (plan.moves.length > MAXIMUM_MOVES)
     invalid(

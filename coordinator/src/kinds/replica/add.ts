@@ -1,20 +1,26 @@
 /**
- * A volume gets one replica more, or one less. A new one counts at once as wanted, and its
- * operation ends when all are equal; while it runs, it is the newest replica with data, and
- * cancelling takes it away again. One is taken away only while another one is healthy and knows
- * everything.
+ * Adds and removes replicas. A new replica counts toward `spec.replicas` at once, and its operation
+ * ends when it has synced.
  */
-
 import { KeelsonError } from '@keelson/shared/errors'
 import {
+  isBeingEmptied,
   isDiskful,
+  isJoining,
   type PlacementReport,
   type Replica,
   type Volume,
   volumePhase,
   wasMade,
 } from '@keelson/shared/model'
-import { type OperationType, type StepResult, startOperation } from '../../operations/index.ts'
+import {
+  type NodeLoss,
+  type OperationType,
+  preemptOperations,
+  type Reaction,
+  type StepResult,
+  startOperation,
+} from '../../operations/index.ts'
 import { demandOfVolume, volumeWarnings } from '../../placement/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
@@ -26,11 +32,21 @@ import { placeAdded } from './move-place.ts'
 import { moveSnapshots } from './move-start.ts'
 import { whereAre, withNewCopy } from './numbers.ts'
 import { withParity } from './parity.ts'
+import { hasSynced, retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
 import { copiedPercent } from './report.ts'
 import { isUsedOn } from './silent-host.ts'
 import { snapshotsOn } from './snapshot-copies.ts'
-import { copiesOf, phasesOf, requireIdle, requireKeeper, requireStable } from './stable.ts'
-import { ON_VOLUME, putVolume, touchHosts, withLeaving, withStatus } from './volume.ts'
+import { copiesOf, isComplete, phasesOf, requireInitialized } from './stable.ts'
+import {
+  ON_VOLUME,
+  putVolume,
+  requireAvailable,
+  touchHosts,
+  volumeClaim,
+  volumeSubject,
+  withStatus,
+} from './volume.ts'
+import { replicaWaits, syncWait } from './waits.ts'
 
 /** Most copies of one volume. */
 const MAXIMUM_COPIES = 8
@@ -45,12 +61,14 @@ export function decideAddReplica(state: StateView, command: CommandOf<'AddReplic
 export function addReplica(
   draft: Draft,
   command: Omit<CommandOf<'AddReplica'>, 'type'>,
+  intent: 'place-replica' | 'heal' = 'place-replica',
 ): { readonly operation: string; readonly report: PlacementReport } {
   const { state } = draft
   const volume = findVolume(state, command.volume)
   const { name } = volume.meta
   const copies = copiesOf(volume)
-  requireStable(state, volume, 'cannot get another replica')
+  requireAvailable(state, volume, intent, 'cannot get another replica')
+  requireInitialized(volume, 'cannot get another replica')
   if (copies.some(({ drbdNodeId }) => drbdNodeId === undefined))
     refuse(
       volume,
@@ -69,7 +87,8 @@ export function addReplica(
   const more = withStatus(volume, { replicas: all })
   // A vote that becomes superfluous stays until the new copy is there.
   const next = copies.length % 2 === 1 ? withParity(draft, more) : more
-  putWanted(draft, next, copies.length + 1)
+  putWanted(draft, next, Math.max(volume.spec.replicas, copies.length + 1))
+  preemptOperations(draft, volumeSubject(volume), intent, `a new replica on ${added.node}`)
   const hosts = copiesOf(next).map(({ node }) => node)
   const warnings = volumeWarnings(state, name, demandOfVolume(volume), hosts)
   return { operation, report: tellWarnings(draft, `volume/${name}`, report, warnings) }
@@ -82,52 +101,92 @@ function putWanted(draft: Draft, volume: Volume, replicas: number): void {
   touchHosts(draft, volume)
 }
 
-/** The new replica is made equal; until then it can be taken away again. */
+/** The state machine of a replica add. */
 export const replicaAdd: OperationType<Volume, 'Copying'> = {
   ...ON_VOLUME,
   kind: 'ReplicaAdd',
   stageOf: () => 'Copying',
-  stages: { Copying: { Failed: cannotBeMade, Succeeded: isEqual, Cancelled: takeAway } },
+  stages: {
+    Copying: { Failed: failIfNotCreated, Succeeded: finishWhenSynced, Cancelled: cancelAdd },
+  },
+  claims: (volume) => [volumeClaim(volume, 'adding-replica', 'another replica is being added')],
+  waitingFor: replicaWaits,
+  onNodeLost: { Copying: onNodeLost },
   percentOf: (volume) => copiedPercent(addedReplica(volume)),
-  needs: (volume, node) => addedReplica(volume)?.node === node,
 }
 
-/** The replica that a running operation adds: the newest with data. */
+/** The newest data replica. In a store from before 0.4.0, a move or rollback may run as well. */
 function addedReplica(volume: Volume): Replica | undefined {
-  return copiesOf(volume).at(-1)
+  if (isBeingEmptied(volume)) return undefined
+  return copiesOf(volume).findLast(({ node }) => node !== volume.status.move?.toNode)
 }
 
-function cannotBeMade(draft: Draft, volume: Volume): StepResult<Volume> {
+function failIfNotCreated(draft: Draft, volume: Volume): StepResult<Volume> {
   const added = addedReplica(volume)
   if (added?.phase !== 'Failed' || wasMade(added)) return undefined
-  return [withoutAdded(draft, volume), `${added.node}: ${added.message}`]
+  if (whyNotRemovable(draft.state, volume, added, { isNew: true })) return undefined
+  return [undoAdd(draft, volume, added), `${added.node}: ${added.message}`]
 }
 
-function isEqual(draft: Draft, volume: Volume): StepResult<Volume> {
+function finishWhenSynced(draft: Draft, volume: Volume): StepResult<Volume> {
   const added = addedReplica(volume)
-  if (added?.phase !== 'Ready' || added.sizeBytes < volume.spec.sizeBytes) return undefined
+  if (!added || !isComplete(volume, added)) return undefined
   if (volumePhase(false, volume.status.replicas) !== 'Ready') return undefined
-  const next = withParity(draft, volume)
-  if (next !== volume) touchHosts(draft, next)
-  return [next, `added on ${whereAre([added])}`]
+  return [adjustTiebreaker(draft, volume), `added on ${whereAre([added])}`]
 }
 
-/** FAILED_PRECONDITION while the new replica is used already. */
-function takeAway(draft: Draft, volume: Volume): StepResult<Volume> {
+function cancelAdd(draft: Draft, volume: Volume): StepResult<Volume> {
   const added = addedReplica(volume)
   if (!added) return [volume]
   if (isUsedOn(volume, added.node)) inUse(volume, `is used on ${added.node} already`)
-  return [withoutAdded(draft, volume)]
+  return [undoAdd(draft, volume, added)]
 }
 
-function withoutAdded(draft: Draft, volume: Volume): Volume {
+function onNodeLost(
+  draft: Draft,
+  volume: Volume,
+  { cause, message, node }: NodeLoss,
+): Reaction<Volume> {
+  const { state } = draft
   const added = addedReplica(volume)
-  const next = withParity(
-    draft,
-    withLeaving(volume, (one) => one === added),
-  )
-  touchHosts(draft, next)
-  return { ...next, spec: { ...volume.spec, replicas: copiesOf(next).length } }
+  if (!added) return { action: 'fail', record: volume, message }
+  const sources = copiesOf(volume).filter((one) => one.node !== node && hasSynced(one))
+  if (cause === 'deleted')
+    return added.node === node || sources.length === 0
+      ? { action: 'fail', record: volume, message }
+      : { action: 'continue', record: volume }
+  if (added.node === node) {
+    const wait = waitToRetire(state, volume, added, { isNew: true })
+    if (wait) return { action: 'wait', wait }
+    // `spec.replicas` stays, so healing chooses another node.
+    const record = adjustTiebreaker(draft, retireReplica(draft, volume, added, { isNew: true }))
+    return {
+      action: 'fail',
+      record,
+      message: `${message}; the replica is added on another node when one is free`,
+    }
+  }
+  if (!isOnline(state, added.node) || !sources.some((one) => isOnline(state, one.node)))
+    return { action: 'wait' }
+  if (!isComplete(volume, added)) return { action: 'wait', wait: syncWait(volume, added) }
+  return {
+    action: 'succeed',
+    record: adjustTiebreaker(draft, volume),
+    message: `added on ${whereAre([added])}`,
+  }
+}
+
+function undoAdd(draft: Draft, volume: Volume, added: Replica): Volume {
+  const next = adjustTiebreaker(draft, retireReplica(draft, volume, added, { isNew: true }))
+  const replicas = copiesOf(next).filter((one) => !isJoining(next, one)).length
+  return { ...next, spec: { ...next.spec, replicas } }
+}
+
+function adjustTiebreaker(draft: Draft, volume: Volume): Volume {
+  // The target of an overlapping move would count as a replica.
+  const next = volume.status.move ? volume : withParity(draft, volume)
+  if (next !== volume) touchHosts(draft, next)
+  return next
 }
 
 /** Takes a replica away. */
@@ -146,13 +205,19 @@ export function decideRemoveReplica(
     })
   if (leaving.phase === 'Deleting') return draft.decision({ name })
   refuseRemoval(state, volume, leaving)
-  const fewer = withLeaving(volume, (one) => one === leaving)
+  const fewer = retireReplica(draft, volume, leaving)
   // Whoever takes the vote away wants none.
   const next = isDiskful(leaving)
     ? withParity(draft, fewer)
     : { ...fewer, spec: { ...fewer.spec, tieBreakerMode: 'Never' as const } }
   putWanted(draft, next, Math.min(volume.spec.replicas, copiesOf(next).length))
   draft.event('Normal', 'ReplicaRemoved', `volume/${name}`, `from ${whereAre([leaving])}`)
+  preemptOperations(
+    draft,
+    volumeSubject(volume),
+    'remove-replica',
+    `the removal of the replica on ${node}`,
+  )
   if (isDiskful(leaving) && isOnline(state, node) && snapshotsOn(state, volume, node).length > 0)
     moveSnapshots(draft, draft.get('volume', name)!, { fromNode: node, toNode: '' })
   return draft.decision({ name })
@@ -162,11 +227,10 @@ function refuseRemoval(state: StateView, volume: Volume, leaving: Replica): void
   const { node } = leaving
   if (leaving.role === 'Diskless')
     refuse(volume, `has no data on ${node}`, `detach it from ${node}`)
-  requireIdle(state, volume, `cannot lose its replica on ${node}`)
+  requireAvailable(state, volume, 'remove-replica', `cannot lose its replica on ${node}`)
   if (isUsedOn(volume, node)) inUse(volume, `is used on ${node}`, 'detach it first')
   if (!isDiskful(leaving)) return
   const machine = machineBesideIt(state, volume, node)
   if (machine !== undefined)
     refuse(volume, `is used by VM "${machine}" on ${node}, which requires a local replica`)
-  requireKeeper(state, volume, leaving)
 }

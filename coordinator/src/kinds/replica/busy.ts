@@ -1,33 +1,9 @@
-/** What a volume is in the middle of, and must not be disturbed in. */
-import { KeelsonError } from '@keelson/shared/errors'
-import type { Volume } from '@keelson/shared/model'
-import { isExpendable, isMomentOpen, isRestoring, wasTaken } from '@keelson/shared/model'
+/** The VMs, attachments and snapshots that depend on a volume. */
+import { isExpendable, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { found, isOnline } from '../common/lookup.ts'
 import { inUse } from '../common/refuse.ts'
 import { restoreInProgress } from './snapshot-copies.ts'
-
-/**
- * FAILED_PRECONDITION while a snapshot of the volume is being taken. The hosts do that in their own
- * time: copies would differ if the volume grew or changed meanwhile.
- */
-export function refuseDuringSnapshot(state: StateView, name: string): void {
-  const id = openSnapshot(state, name)
-  if (id === undefined) return
-  throw new KeelsonError('FAILED_PRECONDITION', `snapshot "${id}" of the volume is being taken`, {
-    reason: 'in-use',
-    details: ['wait for the snapshot, or cancel its operation'],
-  })
-}
-
-/** A snapshot of the volume that is being taken. */
-export function openSnapshot(state: StateView, name: string): string | undefined {
-  return [...state.hosts.snapshotsOf(name)].find((id) => {
-    const snapshot = state.snapshots.get(id)!
-    const { phase, replicas } = snapshot.status
-    return phase !== 'Deleting' && !(replicas.every(wasTaken) && !isMomentOpen(snapshot))
-  })
-}
 
 /** The volume's snapshots that a schedule or backup is taking. A drain waits for them. */
 export function pendingExpendableSnapshots(state: StateView, name: string): readonly string[] {
@@ -35,33 +11,6 @@ export function pendingExpendableSnapshots(state: StateView, name: string): read
     const snapshot = state.snapshots.get(id)!
     return isExpendable(snapshot) && snapshot.status.phase === 'Pending'
   })
-}
-
-/**
- * A replica that is being added would be made in another size than the one it is to replace.
- * FAILED_PRECONDITION with where it goes.
- */
-export function refuseDuringMove({ meta, status }: Volume, problem: string): void {
-  const { move } = status
-  if (!move) return
-  const { fromNode, operation, toNode } = move
-  inUse(
-    { meta },
-    toNode === ''
-      ? `${problem}: its snapshots are moving off ${fromNode}`
-      : `${problem}: a replica is moving from ${fromNode} to ${toNode}`,
-    `wait for operation ${operation}, or cancel it`,
-  )
-}
-
-/** FAILED_PRECONDITION while a backup is written to the volume. */
-export function refuseDuringRestore(volume: Volume): void {
-  if (isRestoring(volume))
-    inUse(
-      volume,
-      'is being restored from a backup',
-      'wait for the restore, or cancel its operation',
-    )
 }
 
 /** The snapshots that keep a volume from being deleted. Expendable ones do only while in use. */

@@ -9,7 +9,7 @@ import {
   type Snapshot,
   type Volume,
 } from '@keelson/shared/model'
-import { startOperation } from '../../operations/index.ts'
+import { preemptOperations, startOperation } from '../../operations/index.ts'
 import { demandOfVolume, promisableBytes, volumeWarnings } from '../../placement/index.ts'
 import { createDraft, type Draft, poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
@@ -18,6 +18,7 @@ import { inUse, refuse } from '../common/refuse.ts'
 import { tellWarnings } from '../common/warn.ts'
 import { attachedUser } from './busy.ts'
 import { type MoveRequest, placeMoved, summaryReport, type TargetNeeds } from './move-place.ts'
+import { findMovableReplica } from './move-source.ts'
 import {
   freeNodeId,
   newReplica,
@@ -28,9 +29,9 @@ import {
 } from './numbers.ts'
 import { machineNeeds, requireOfflineMove } from './offline-move.ts'
 import { reserveCopies, snapshotsOn } from './snapshot-copies.ts'
-import { copiesOf, movable, requireIdle } from './stable.ts'
+import { copiesOf } from './stable.ts'
 import { snapshotsToTransfer, targetProblem, withTransfer } from './transfer.ts'
-import { putVolume, touchHosts, withStatus } from './volume.ts'
+import { putVolume, requireAvailable, touchHosts, volumeSubject, withStatus } from './volume.ts'
 
 /** A move that has started. */
 export interface StartedMove {
@@ -47,14 +48,24 @@ export function decideMoveReplica(state: StateView, command: CommandOf<'MoveRepl
 
 /** The same within a larger decision; a refusal comes before the first write. */
 export function moveReplica(draft: Draft, request: MoveRequest): StartedMove {
+  const { fromNode } = request
+  const volume = findVolume(draft.state, request.volume)
+  requireAvailable(draft.state, volume, 'place-replica', `cannot move the replica on ${fromNode}`)
+  const started = startMove(draft, volume, request)
+  preemptOperations(
+    draft,
+    volumeSubject(volume),
+    'place-replica',
+    `a move of the replica on ${fromNode}`,
+  )
+  return started
+}
+
+function startMove(draft: Draft, volume: Volume, request: MoveRequest): StartedMove {
   const { state } = draft
   const { fromNode, isTargetNamed = false } = request
-  const volume = findVolume(state, request.volume)
-  if (hasOnlySnapshotsOn(state, volume, fromNode)) {
-    requireIdle(state, volume, `cannot move its snapshots off ${fromNode}`)
-    return moveSnapshots(draft, volume, request)
-  }
-  const leaving = movable(state, volume, fromNode)
+  if (hasOnlySnapshotsOn(state, volume, fromNode)) return moveSnapshots(draft, volume, request)
+  const leaving = findMovableReplica(state, volume, fromNode)
   if (leaving.drbdNodeId === undefined) requireOfflineMove(state, volume, leaving, isTargetNamed)
   // The replica of an offline node is replaced from its peers. Its snapshots wait for its return.
   if (!isOnline(state, fromNode)) return beginMove(draft, volume, leaving, request)

@@ -1,13 +1,13 @@
 /**
- * A replica moves: it is added in the new place, made equal there, and only then dropped in the old
- * one. Until the drop everything can be taken back; at no time is there one copy less. Where the
- * old host is gone, its replica stays as a note for it: it is to drop it when it comes back.
+ * The operation that moves a replica. `status.move` is set while it runs.
  *
- * Snapshots and unreplicated volumes are copied by a transfer (`transfer.ts`) before the drop. A
- * move without `toNode` takes only snapshots off a node.
+ *   Copying    the target replica syncs, and does not count yet; can be cancelled
+ *   Dropping   the source node deletes its replica
  *
- * `status.move` is there as long as the operation runs.
+ * Snapshots and unreplicated volumes are copied by a transfer (`transfer.ts`). A move without
+ * `toNode` takes only snapshots off a node. Healing is a move whose source is offline.
  */
+
 import {
   isDiskful,
   type Operation,
@@ -18,17 +18,30 @@ import {
   wasMade,
 } from '@keelson/shared/model'
 import {
-  endOperation,
+  type Claim,
+  copyTimeMs,
   type OperationType,
-  runningOperation,
+  recordProgress,
   type StepResult,
+  type Wait,
 } from '../../operations/index.ts'
-import { type Draft, parkedNode, type StateView } from '../../state/index.ts'
+import type { Draft, StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
 import { forbid, inUse } from '../common/refuse.ts'
 import { attachedUser, machineBesideIt } from './busy.ts'
+import {
+  endsOf,
+  keepBothEnds,
+  movesByReplication,
+  retireSource,
+  successMessage,
+  undoMove,
+  withoutMove,
+} from './move-ends.ts'
+import { onLossWhileCopying, onLossWhileDropping } from './move-node-loss.ts'
+import { waitToRetire, whyNotRemovable } from './removal.ts'
 import { copiedPercent } from './report.ts'
-import { isGoneForLong, isHostLost, isUsedOn, mayStillWrite } from './silent-host.ts'
+import { isGoneForLong, isHostLost, isUsedOn } from './silent-host.ts'
 import {
   adoptCopies,
   areCopiesSettled,
@@ -36,11 +49,12 @@ import {
   offlineMs,
   reserveCopies,
 } from './snapshot-copies.ts'
-import { isSuperseded } from './stable.ts'
+import { copiesOf, isComplete } from './stable.ts'
 import { isTransferred, transferFailure, transferProgress } from './transfer.ts'
-import { ON_VOLUME, touchHosts, withLeaving, withoutAttachment, withStatus } from './volume.ts'
+import { findReplica, ON_VOLUME, touchHosts, volumeClaim, withStatus } from './volume.ts'
+import { deletionWait, replicaWaits } from './waits.ts'
 
-/** The new replica is made equal, and the volume counts without it; then the old one is dropped. */
+/** The state machine of a move. */
 export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
   ...ON_VOLUME,
   kind: 'VolumeMove',
@@ -52,8 +66,20 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
     return isKept ? 'Copying' : 'Dropping'
   },
   stages: {
-    Copying: { Failed: hasFailed, Succeeded: isReplaced, Dropping: isEqual, Cancelled: takeBack },
-    Dropping: { Succeeded: hasLetGo },
+    Copying: {
+      Failed: failIfImpossible,
+      Succeeded: replaceOfflineSource,
+      Dropping: dropSource,
+      Cancelled: cancelMove,
+    },
+    Dropping: { Succeeded: finishWhenDropped },
+  },
+  claims,
+  waitingFor,
+  onNodeLost: { Copying: onLossWhileCopying, Dropping: onLossWhileDropping },
+  nodeTimeoutMs({ status }, node) {
+    const { source, target } = status.move?.transfer ?? {}
+    return node === source?.node || node === target?.node ? TRANSFER_TIMEOUT_MS : undefined
   },
   advance,
   percentOf(volume, state) {
@@ -64,9 +90,69 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
     const isSyncing = joined?.replication !== undefined && joined.phase !== 'Ready'
     return isSyncing ? Math.min(transferred, copiedPercent(joined)) : transferred
   },
-  needs: ({ status: { move } }, node) => move?.fromNode === node || move?.toNode === node,
   whyNotCancellable: ({ meta, status }) =>
     `the replica of volume "${meta.name}" on ${status.move?.fromNode} is already being removed`,
+}
+
+function claims(volume: Volume, state: StateView): readonly Claim[] {
+  const { fromNode, offline, toNode, transfer } = volume.status.move!
+  const description =
+    toNode === ''
+      ? `its snapshots are moving off ${fromNode}`
+      : `a replica is moving from ${fromNode} to ${toNode}`
+  const snapshots = (transfer?.snapshotUids ?? []).map(
+    (uid): Claim => ({
+      subject: `snapshot/${state.hosts.snapshotByUid(uid)}`,
+      activity: 'reading',
+      description: `it is being transferred to ${transfer?.target.node}`,
+    }),
+  )
+  return [
+    volumeClaim(volume, 'moving', description),
+    ...(offline ? [volumeClaim(volume, 'moving-offline', description)] : []),
+    ...snapshots,
+  ]
+}
+
+function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
+  const { fromNode, transfer } = volume.status.move!
+  const replicas = replicaWaits(state, volume)
+  const source = findReplica(volume, fromNode)
+  if (volumeMove.stageOf(volume) === 'Dropping') {
+    if (source?.phase === 'Deleting') return [deletionWait(source), ...replicas]
+    return [...replicas, { reason: `${fromNode} to delete its snapshots`, node: fromNode }]
+  }
+  const ends = transfer && !isTransferred(state, volume) ? [transfer.target, transfer.source] : []
+  const transfers = ends.map(
+    ({ node }): Wait => ({
+      reason: `the transfer from ${fromNode} to ${transfer?.target.node}`,
+      node,
+      expectedMs: copyTimeMs(volume.spec.sizeBytes),
+    }),
+  )
+  if (!movesByReplication(volume)) return [...transfers, ...replicas]
+  const others = replicas.filter(({ node }) => node !== fromNode)
+  return [...transfers, ...others, ...sourceWaits(state, volume)]
+}
+
+/** The source matters only once the target is complete, or if it has the only data to sync from. */
+function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
+  const { source, target } = endsOf(volume)
+  const { node } = source
+  if (!isOnline(state, node)) {
+    const wait = waitToRetire(state, volume, source)
+    if (wait) return [wait]
+    return isComplete(volume, target) ? [{ reason: `node ${node}`, node }] : []
+  }
+  const vm = [...state.hosts.machinesOf(volume.meta.name)]
+    .sort()
+    .find((name) => state.virtualMachines.get(name)?.status.node === node)
+  if (!vm && !isUsedOn(volume, node))
+    return [{ reason: `the replicas to catch up with ${node}`, node }]
+  const remedy = vm
+    ? `keelson vm move ${vm}`
+    : `keelson volume detach ${volume.meta.name} --node ${node}`
+  return [{ reason: `the volume to be detached from ${node}`, node, remedy }]
 }
 
 /** Updates the next batch of snapshots, and says what the move is waiting for. */
@@ -85,196 +171,134 @@ function advance(draft: Draft, volume: Volume, operation: Operation): void {
   const message =
     transferProgress(state, volume)?.message ??
     (user && `copied; waiting for a detach, because the volume ${user.problem}`)
-  if (message !== undefined && message !== operation.message)
-    draft.put('operation', operation.meta.name, { ...operation, message })
+  if (message !== undefined) recordProgress(draft, operation.meta.name, { message })
 }
 
-/** Whether DRBD has a part in the move. */
-function movesByReplication({ status: { move } }: Volume): boolean {
-  return move?.toNode !== '' && !move?.offline
+/** The user of the source replica, once the target is complete. */
+function blockingUser(state: StateView, volume: Volume): ReturnType<typeof attachedUser> {
+  const { source, target } = endsOf(volume)
+  if (!isComplete(volume, target) || !isOnline(state, source.node)) return undefined
+  return attachedUser(state, volume, source.node)
 }
 
-/** The user of the old replica, once the new one is complete. */
-function blockingUser(state: StateView, volume: Volume) {
-  const { joined, leaving } = endsOf(volume)
-  if (!isMade(volume, joined) || !isOnline(state, leaving.node)) return undefined
-  return attachedUser(state, volume, leaving.node)
+/** A VM that requires the source as its local replica. */
+function vmRequiringSource(state: StateView, volume: Volume): string | undefined {
+  const { source } = endsOf(volume)
+  return isDiskful(source) ? machineBesideIt(state, volume, source.node) : undefined
 }
 
-function hasFailed(draft: Draft, volume: Volume): StepResult<Volume> {
-  const why = transferFailure(draft, volume)
-  if (why === undefined) return movesByReplication(volume) ? isPointless(draft, volume) : undefined
-  const { toNode = '' } = volume.status.move ?? {}
-  return isUsedOn(volume, toNode) ? undefined : [withoutJoined(draft, volume), why]
+function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
+  const { state } = draft
+  const { fromNode, toNode } = volume.status.move!
+  const target = findReplica(volume, toNode)
+  // Before 0.4.0, cancelling a concurrent replica add removed the target.
+  if (toNode !== '' && (!target || target.phase === 'Deleting'))
+    return [withoutMove(draft, volume), `the new replica on ${toNode} was removed`]
+  if (movesByReplication(volume) && isSourceNeeded(state, volume))
+    return [
+      keepBothEnds(draft, volume),
+      `${toNode} replaces a lost replica, so the one on ${fromNode} stays; move it again`,
+    ]
+  const why =
+    transferFailure(draft, volume) ??
+    (movesByReplication(volume) ? whyPointless(state, volume) : undefined)
+  if (why === undefined || (target && whyNotRemovable(state, volume, target, { isNew: true })))
+    return undefined
+  return [undoMove(draft, volume), why]
 }
 
-/** While there are both. */
-function endsOf({ status: { move, replicas } }: Volume) {
-  const on = (name = '') => replicas.find(({ node }) => node === name)!
-  return { joined: on(move?.toNode), leaving: on(move?.fromNode) }
+/** Whether the volume would have too few replicas without its healthy source. */
+function isSourceNeeded(state: StateView, volume: Volume): boolean {
+  const { source, target } = endsOf(volume)
+  const isHealthy = isDiskful(source) && source.phase === 'Ready' && isOnline(state, source.node)
+  return isHealthy && isComplete(volume, target) && copiesOf(volume).length <= volume.spec.replicas
 }
 
-/** The new replica cannot be made, or the old one has been put to use meanwhile. */
-function isPointless(draft: Draft, volume: Volume): StepResult<Volume> {
-  const { joined, leaving } = endsOf(volume)
-  if (isUsedOn(volume, joined.node)) return undefined
-  if (joined.phase === 'Failed' && !wasMade(joined))
-    return [withoutJoined(draft, volume), `${joined.node}: ${joined.message}`]
-  const user = !volume.status.move?.awaitsDetach && blockingUser(draft.state, volume)
-  if (user && machineBesideIt(draft.state, volume, joined.node) === undefined)
-    return [withoutJoined(draft, volume), `the volume ${user.problem} now; ${user.remedy}`]
-  const needing = isDispensable(draft, volume) && machineNeeding(draft.state, volume)
-  if (!needing || machineBesideIt(draft.state, volume, joined.node) !== undefined) return undefined
-  const why = `VM "${needing}" now runs on ${leaving.node} and requires the local replica`
-  return [withoutJoined(draft, volume), why]
+/** The target cannot be created, or the source has been put to use meanwhile. */
+function whyPointless(state: StateView, volume: Volume): string | undefined {
+  const { source, target } = endsOf(volume)
+  if (target.phase === 'Failed' && !wasMade(target)) return `${target.node}: ${target.message}`
+  if (machineBesideIt(state, volume, target.node) !== undefined) return undefined
+  const user = !volume.status.move?.awaitsDetach && blockingUser(state, volume)
+  if (user) return `the volume ${user.problem} now; ${user.remedy}`
+  const vm = isSourceRedundant(state, volume) && vmRequiringSource(state, volume)
+  return vm ? `VM "${vm}" now runs on ${source.node} and requires the local replica` : undefined
 }
 
-/** So that a copy is never dropped while another is missing, all that stay are Ready as well. */
-function isEqual(draft: Draft, volume: Volume): StepResult<Volume> {
+function dropSource(draft: Draft, volume: Volume): StepResult<Volume> {
   const { state } = draft
   if (!isTransferOver(draft, volume)) return undefined
   if (
     movesByReplication(volume) &&
-    (!isDispensable(draft, volume) || machineNeeding(state, volume))
+    (!isSourceRedundant(state, volume) || vmRequiringSource(state, volume))
   )
     return undefined
   touchHosts(draft, volume)
   const { transfer: _, ...move } = volume.status.move!
-  return [withStatus(move.toNode === '' ? volume : withoutSource(volume), { move })]
+  return [withStatus(move.toNode === '' ? volume : retireSource(draft, volume), { move })]
 }
 
 /**
- * A failed transfer undoes the move, unless the new replica is in use already. In that case the
- * replica moves alone, and the remaining snapshots stay on the source node.
+ * A failed transfer undoes the move, unless the target has to stay. In that case the replica moves
+ * alone, and the remaining snapshots stay on the source node.
  */
 function isTransferOver(draft: Draft, volume: Volume): boolean {
   if (isTransferred(draft.state, volume)) return true
   return movesByReplication(volume) && transferFailure(draft, volume) !== undefined
 }
 
-/** Drops the old replica. A target outside the volume's list of nodes replaces the source there. */
-function withoutSource(volume: Volume): Volume {
-  const { joined, leaving } = endsOf(volume)
-  const { meta, spec } = volume
-  const next = withLeaving(volume, (one) => one === leaving)
-  if (!spec.nodes.includes(leaving.node) || spec.nodes.includes(joined.node)) return next
-  const nodes = spec.nodes.map((node) => (node === leaving.node ? joined.node : node)).sort()
-  return { ...next, meta: { ...meta, generation: meta.generation + 1 }, spec: { ...spec, nodes } }
+/** Whether all other replicas are Ready and connected, and the source node can drop its own. */
+function isSourceRedundant(state: StateView, volume: Volume): boolean {
+  const { source, target } = endsOf(volume)
+  if (isHostLost(state, volume, source.node) || isUsedOn(volume, source.node)) return false
+  const others = volume.status.replicas.filter((replica) => replica !== source)
+  return (
+    isComplete(volume, target) &&
+    volumePhase(false, others) === 'Ready' &&
+    !whyNotRemovable(state, volume, source)
+  )
 }
 
-/** Whether the volume can do without the old replica, whose host is there to drop it. */
-function isDispensable({ state }: Draft, volume: Volume): boolean {
-  const { joined, leaving } = endsOf(volume)
-  if (isHostLost(state, volume, leaving.node) || isUsedOn(volume, leaving.node)) return false
-  if (!isMade(volume, joined)) return false
-  // Connected and Ready: nobody may have gone on without the others.
-  const kept = volume.status.replicas.filter((replica) => replica !== leaving)
-  // Those that stay may be equal with each other, and lack what was written here without them.
-  return volumePhase(false, kept) === 'Ready' && isSuperseded(state, volume, leaving)
-}
-
-function isMade({ spec }: Volume, joined: Replica): boolean {
-  return joined.phase === 'Ready' && (!isDiskful(joined) || joined.sizeBytes >= spec.sizeBytes)
-}
-
-/** A machine that must run beside the data that leaves. */
-function machineNeeding(state: StateView, volume: Volume): string | undefined {
-  const { leaving } = endsOf(volume)
-  return isDiskful(leaving) ? machineBesideIt(state, volume, leaving.node) : undefined
-}
-
-/**
- * The old host is gone and need not come back. Others may be gone as well: whoever is there has to
- * be Ready.
- */
-function isReplaced(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
-  const { state } = draft
+/** Other nodes may be offline too. The replicas of all online nodes have to be Ready. */
+function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> {
+  const { stamp, state } = draft
   if (!movesByReplication(volume) || !isTransferOver(draft, volume)) return undefined
-  const { joined, leaving } = endsOf(volume)
-  const { node: from } = leaving
-  if (!isHostLost(state, volume, from) || !isMade(volume, joined)) return undefined
-  if (!isGivenUp(draft, volume, leaving)) {
-    tellWaiting(draft, operation, volume)
+  const { source, target } = endsOf(volume)
+  const { discardingNode, replicas } = volume.status
+  if (!isHostLost(state, volume, source.node) || !isComplete(volume, target)) return undefined
+  // A writer without quorum is suspended, and resumes if its node returns soon.
+  const mayResume =
+    isUsedOn(volume, source.node) &&
+    discardingNode !== source.node &&
+    !isGoneForLong(state, source.node, stamp.now)
+  const isSettled = ({ node, phase }: Replica): boolean =>
+    phase === 'Ready' || phase === 'Deleting' || isHostLost(state, volume, node)
+  if (mayResume || !replicas.every(isSettled) || whyNotRemovable(state, volume, source))
     return undefined
-  }
-  const isSettled = ({ node, phase }: Replica) =>
-    node === from || phase === 'Ready' || phase === 'Deleting' || isHostLost(state, volume, node)
-  if (!volume.status.replicas.every(isSettled)) return undefined
-  touchHosts(draft, volume)
-  const next = withoutAttachment(withoutSource(volume), from)
   return [
-    withStatus(next, { move: undefined }),
-    `rebuilt on ${joined.node}; ${from} removes its replica when it returns`,
+    withoutMove(draft, retireSource(draft, volume)),
+    `rebuilt on ${target.node}; ${source.node} removes its replica when it returns`,
   ]
 }
 
-/**
- * Whether a lost host need not come back. Who used the volume there is held back without a
- * majority, and goes on if the host is back soon.
- */
-function isGivenUp({ stamp, state }: Draft, volume: Volume, leaving: Replica): boolean {
-  const { node } = leaving
-  if (!isSuperseded(state, volume, leaving)) return false
-  if (volume.status.discardingNode === node) return true
-  if (isDiskful(leaving) && mayStillWrite(state, volume, node)) return false
-  return !isUsedOn(volume, node) || isGoneForLong(state, node, stamp.now)
-}
-
-/** Says what the move waits for, and how to go on without it. */
-function tellWaiting({ put, state }: Draft, operation: Operation, volume: Volume): void {
-  const { joined, leaving } = endsOf(volume)
-  const { node } = leaving
-  const isSafe = isSuperseded(state, volume, leaving)
-  const why = isSafe ? 'may still write its replica' : `has changes that ${joined.node} lacks`
-  const remedy = `if it never comes back: keelson node delete ${node} --lost`
-  const message = `waiting for ${node}, which is offline and ${why}; ${remedy}`
-  if (operation.message !== message)
-    put('operation', operation.meta.name, { ...operation, message })
-}
-
-function hasLetGo(draft: Draft, volume: Volume): StepResult<Volume> {
+function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
   const move = volume.status.move!
-  const { fromNode, offline, toNode } = move
-  const { joined, leaving } = endsOf(volume)
-  if (toNode !== '' && leaving) return undefined
-  if (offline && joined.phase === 'Pending') return undefined
+  const { source, target } = endsOf(volume)
+  if (move.toNode !== '' && source) return undefined
+  if (move.offline && target.phase === 'Pending') return undefined
   if (!areCopiesSettled(draft, volume, move)) return undefined
   // Copies that a failed transfer left unfinished are deleted when the move ends.
   if (move.transferPool !== undefined) touchHosts(draft, volume)
-  const message =
-    toNode === '' ? `moved the snapshots off ${fromNode}` : `moved from ${fromNode} to ${toNode}`
-  return [withStatus(volume, { move: undefined }), message]
+  return [withStatus(volume, { move: undefined }), successMessage(move)]
 }
 
-/** FAILED_PRECONDITION once the new replica, or what runs beside it, is in use. */
-function takeBack(draft: Draft, volume: Volume): StepResult<Volume> {
-  if (!movesByReplication(volume)) return [withoutJoined(draft, volume)]
-  const { node } = endsOf(volume).joined
-  if (isUsedOn(volume, node)) inUse(volume, `is used on ${node} already`)
-  const needing = machineBesideIt(draft.state, volume, node)
-  if (needing === undefined) return [withoutJoined(draft, volume)]
-  forbid(
-    `VM "${needing}" runs on ${node} and requires the new local replica of volume "${volume.meta.name}"`,
-  )
-}
-
-/** Ends a move whose new host is gone; the volume as it is while it is used there. */
-export function giveUp(draft: Draft, volume: Volume, why: string): Volume {
-  const operation = runningOperation(draft, 'VolumeMove', `volume/${volume.meta.name}`)
-  if (!operation || isUsedOn(volume, endsOf(volume).joined.node)) return volume
-  endOperation(draft, operation, 'Failed', why)
-  return withoutJoined(draft, volume)
-}
-
-/**
- * What was kept aside meanwhile is old. It counts again once its host is in touch with the others,
- * like one that gives up its changes, though it has none.
- */
-function withoutJoined(draft: Draft, volume: Volume): Volume {
-  const { move, discardingNode } = volume.status
-  touchHosts(draft, volume)
-  return withStatus(
-    withLeaving(volume, ({ node }) => node === move?.toNode),
-    { move: undefined, discardingNode: parkedNode(draft.state, volume) ?? discardingNode },
-  )
+function cancelMove(draft: Draft, volume: Volume): StepResult<Volume> {
+  const { toNode } = volume.status.move!
+  if (isUsedOn(volume, toNode)) inUse(volume, `is used on ${toNode} already`)
+  const vm = movesByReplication(volume) && machineBesideIt(draft.state, volume, toNode)
+  if (vm)
+    forbid(
+      `VM "${vm}" runs on ${toNode} and requires the new local replica of volume "${volume.meta.name}"`,
+    )
+  return [undoMove(draft, volume)]
 }

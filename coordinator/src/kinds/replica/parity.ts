@@ -1,11 +1,12 @@
 /** A tie-breaker comes and goes with the number of copies: an even number wants one. */
 import type { Replica, Volume } from '@keelson/shared/model'
+import { claimsOn } from '../../operations/index.ts'
 import { betterTieBreaker, demandOfVolume, placeTieBreaker } from '../../placement/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
 import { freeNodeId, newTieBreaker } from './numbers.ts'
 import { isUsedOn } from './silent-host.ts'
 import { copiesOf } from './stable.ts'
-import { withStatus } from './volume.ts'
+import { volumeSubject, withStatus } from './volume.ts'
 
 /** The volume with a tie-breaker where its copies want one and there is a host, else without. */
 export function withParity(draft: Draft, volume: Volume): Volume {
@@ -48,7 +49,9 @@ export function voteToMove(
   const vote = volume?.status.replicas.find(
     ({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting',
   )
-  if (!volume || !vote || volume.status.phase !== 'Ready' || volume.status.move) return undefined
+  if (!volume || !vote || volume.status.phase !== 'Ready') return undefined
   const toNode = betterTieBreaker(state, volume)
-  return toNode === '' ? undefined : { volume: name, fromNode: vote.node, toNode }
+  // This move is optional, so it preempts no operation.
+  if (toNode === '' || claimsOn(state, volumeSubject(volume)).length > 0) return undefined
+  return { volume: name, fromNode: vote.node, toNode }
 }

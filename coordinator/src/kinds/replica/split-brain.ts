@@ -10,6 +10,7 @@ import {
   setCondition,
   type Volume,
 } from '@keelson/shared/model'
+import { preemptOperations } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume } from '../common/lookup.ts'
@@ -17,8 +18,8 @@ import { inUse, refuse } from '../common/refuse.ts'
 import { isConnected, outOfSyncBytes } from './newer-data.ts'
 import { isQuorate } from './reported-quorum.ts'
 import { isUsedOn } from './silent-host.ts'
-import { copiesOf, requireIdle } from './stable.ts'
-import { putVolume, touchHosts, withStatus } from './volume.ts'
+import { copiesOf } from './stable.ts'
+import { putVolume, requireAvailable, touchHosts, volumeSubject, withStatus } from './volume.ts'
 
 const CONDITION = 'SplitBrain'
 
@@ -30,7 +31,7 @@ export function decideResolveSplitBrain(
   const volume = findVolume(state, name)
   const draft = createDraft(state, stamp)
   if (volume.status.discardingNode === discardNode) return draft.decision({ name })
-  requireIdle(state, volume, 'cannot discard changes')
+  requireAvailable(state, volume, 'remove-replica', 'cannot discard changes')
   const copies = copiesOf(volume)
   const loser = copies.find(({ node }) => node === discardNode)
   if (!loser)
@@ -67,6 +68,12 @@ export function decideResolveSplitBrain(
   const told = withCondition(volume, 'ChangesGivenUp', message, stamp.now)
   putVolume(draft, withStatus(told, { discardingNode: discardNode }))
   touchHosts(draft, volume)
+  preemptOperations(
+    draft,
+    volumeSubject(volume),
+    'remove-replica',
+    `discarding the changes on ${discardNode}`,
+  )
   draft.event('Warning', 'SplitBrainResolved', `volume/${name}`, message)
   return draft.decision({ name })
 }

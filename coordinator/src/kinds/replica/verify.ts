@@ -3,15 +3,29 @@
  * hosts are given and give back when they are done; nothing is changed on any of them.
  */
 import { formatSize, type ObservedReplica, type Volume } from '@keelson/shared/model'
-import { type OperationType, type StepResult, startOperation } from '../../operations/index.ts'
+import {
+  copyTimeMs,
+  findConflict,
+  type OperationType,
+  type StepResult,
+  startOperation,
+} from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { findVolume } from '../common/lookup.ts'
+import { findVolume, isOnline } from '../common/lookup.ts'
 import { refuse } from '../common/refuse.ts'
 import { partedCopies } from './newer-data.ts'
 import { refuseWhileOutOfSync } from './out-of-sync.ts'
-import { copiesOf, requireStable } from './stable.ts'
-import { ON_VOLUME, putVolume, withStatus } from './volume.ts'
+import { copiesOf, requireInitialized } from './stable.ts'
+import {
+  ON_VOLUME,
+  putVolume,
+  requireAvailable,
+  touchHosts,
+  volumeClaim,
+  volumeSubject,
+  withStatus,
+} from './volume.ts'
 
 /** Begins to compare; a comparison under way is the one asked for. */
 export function decideVerifyVolume(
@@ -22,7 +36,8 @@ export function decideVerifyVolume(
   const draft = createDraft(state, stamp)
   const running = state.runningOperation('VolumeVerify', `volume/${name}`)
   if (running) return draft.decision({ name, operation: running.meta.name })
-  requireStable(state, volume, 'cannot be verified')
+  requireAvailable(state, volume, 'verify', 'cannot be verified')
+  requireInitialized(volume, 'cannot be verified')
   const copies = copiesOf(volume)
   if (copies.length < 2) refuse(volume, 'has one replica: there is nothing to compare')
   for (const { message, node, phase } of copies)
@@ -39,14 +54,56 @@ export function decideVerifyVolume(
   return draft.decision({ name, operation })
 }
 
-/** Ends by itself once every host is done. */
+/** The state machine of a verify. It has a result only if the replicas stay the same throughout. */
 export const volumeVerify: OperationType<Volume, 'Comparing'> = {
   ...ON_VOLUME,
   kind: 'VolumeVerify',
   stageOf: () => 'Comparing',
-  stages: { Comparing: { Succeeded: allCompared } },
-  whyNotCancellable: (_, { subject }) =>
-    `the online verify of ${subject} cannot be cancelled; wait for it to finish`,
+  stages: {
+    Comparing: {
+      Failed: failIfReplicasChanged,
+      Succeeded: allCompared,
+      Cancelled: (draft, volume) => [stopVerify(draft, volume)],
+    },
+  },
+  claims: (volume) => [volumeClaim(volume, 'verifying', 'its replicas are being verified')],
+  waitingFor: (state, volume) =>
+    copiesOf(volume)
+      .filter(
+        ({ node }) =>
+          !volume.status.verification?.comparedNodes.includes(node) || !isOnline(state, node),
+      )
+      .map(({ node }) => ({
+        reason: `${node} to compare its replica`,
+        node,
+        expectedMs: copyTimeMs(volume.spec.sizeBytes),
+      })),
+  onNodeLost: {
+    Comparing(draft, volume, { message, node }) {
+      if (copiesOf(volume).every((one) => one.node !== node))
+        return { action: 'continue', record: volume }
+      return {
+        action: 'fail',
+        record: stopVerify(draft, volume),
+        message: `${message}, so its replica was not compared`,
+      }
+    },
+  },
+  onPreempted: stopVerify,
+}
+
+function stopVerify(draft: Draft, volume: Volume): Volume {
+  touchHosts(draft, volume)
+  return withStatus(volume, { verification: undefined })
+}
+
+/** Coordinators before 0.4.0 changed the replicas without preempting the verify. */
+function failIfReplicasChanged(draft: Draft, volume: Volume): StepResult<Volume> {
+  const hasChanged =
+    copiesOf(volume).length < 2 || findConflict(draft.state, volumeSubject(volume), 'heal')
+  return hasChanged
+    ? [stopVerify(draft, volume), 'the replicas changed before all were compared']
+    : undefined
 }
 
 /** The volume with what a host has found. */

@@ -12,9 +12,17 @@ import {
   type VolumeSpec,
   type VolumeStatus,
 } from '@keelson/shared/model'
-import { type OperationType, runningOperation, takeStep } from '../../operations/index.ts'
+import {
+  type Activity,
+  type Claim,
+  type Intent,
+  type OperationType,
+  requireNoConflict,
+  runningOperation,
+  takeStep,
+} from '../../operations/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
-import { found } from '../common/lookup.ts'
+import { found, stillDeleting } from '../common/lookup.ts'
 
 /** Where operations on volumes find them: nothing goes on with one that is being deleted. */
 export const ON_VOLUME: Pick<OperationType<Volume>, 'find' | 'put'> = {
@@ -25,11 +33,37 @@ export const ON_VOLUME: Pick<OperationType<Volume>, 'find' | 'put'> = {
   put: putVolume,
 }
 
+/** The subject of a volume in operations, claims and events. */
+export function volumeSubject({ meta }: Volume): string {
+  return `volume/${meta.name}`
+}
+
+/** An operation's claim on a volume. */
+export function volumeClaim(volume: Volume, activity: Activity, description: string): Claim {
+  return { subject: volumeSubject(volume), activity, description }
+}
+
+/** Raises FAILED_PRECONDITION if the volume is being deleted, or a claim refuses the intent. */
+export function requireAvailable(
+  state: StateView,
+  volume: Volume,
+  intent: Intent,
+  problem: string,
+): void {
+  if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', volume.meta.name)
+  requireNoConflict(state, volumeSubject(volume), intent, problem)
+}
+
+/** The volume's replica, tiebreaker or client on a node. */
+export function findReplica({ status }: Volume, node: string): Replica | undefined {
+  return status.replicas.find((replica) => replica.node === node)
+}
+
 /** The volume after the next step of its operation of that kind, if one runs and is due. */
-export function follow(draft: Draft, life: OperationType<Volume>, volume: Volume): Volume {
-  const operation = runningOperation(draft, life.kind, `volume/${volume.meta.name}`)
-  return operation && life.find(draft, operation)
-    ? takeStep(draft, life, operation, volume)
+export function follow(draft: Draft, type: OperationType<Volume>, volume: Volume): Volume {
+  const operation = runningOperation(draft, type.kind, `volume/${volume.meta.name}`)
+  return operation && type.find(draft, operation)
+    ? takeStep(draft, type, operation, volume)
     : volume
 }
 
@@ -50,7 +84,7 @@ export function withoutAttachment(volume: Volume, node: string): Volume {
   return withStatus(volume, { attachments: left.length > 0 ? left : undefined })
 }
 
-/** The volume with the replicas that are meant on their way out. */
+/** Marks replicas for deletion, unchecked. Use `retireReplica` if the volume keeps its data. */
 export function withLeaving(volume: Volume, isMeant: (replica: Replica) => boolean): Volume {
   const replicas = volume.status.replicas.map((one) =>
     isMeant(one) ? { ...one, phase: 'Deleting' as const } : one,

@@ -27,14 +27,21 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import {
+  type Claim,
+  copyTimeMs,
   endOperation,
+  keepWaiting,
+  type NodeLoss,
   type OperationType,
+  type Reaction,
   runningOperation,
   type StepResult,
+  type Wait,
 } from '../../operations/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
 import { partedCopies, partedFromWriter } from '../replica/newer-data.ts'
+import { volumeClaim } from '../replica/volume.ts'
 import { provesEquality } from './equality.ts'
 import { markSnapshotDeleting, putSnapshot } from './records.ts'
 
@@ -116,6 +123,69 @@ export const snapshotCreate: OperationType<Snapshot, SnapshotStage> = {
     Releasing: { Failed: isSpoilt, Succeeded: isOver, Cancelled: drop },
     Taken: {},
   },
+  claims: (snapshot, state) => membersOf(state, snapshot).flatMap((one) => claimsOf(state, one)),
+  waitingFor,
+  onNodeLost: {
+    Holding: failWithNode,
+    Taking: failWithNode,
+    Releasing: failWithNode,
+    Taken: keepWaiting,
+  },
+  nodeTimeoutMs: () => QUIET_TIMEOUT_MS,
+  blocksWorkload: true,
+  onPreempted(draft, snapshot) {
+    dropSnapshots(draft, snapshot)
+    return snapshot
+  },
+}
+
+function membersOf(state: StateView, snapshot: Snapshot): readonly Snapshot[] {
+  return (
+    snapshot.status.moment?.snapshots.flatMap((name) => state.snapshots.get(name) ?? []) ?? [
+      snapshot,
+    ]
+  )
+}
+
+function claimsOf(state: StateView, snapshot: Snapshot): readonly Claim[] {
+  const volume = state.volumes.get(snapshot.spec.volume)
+  if (!volume || snapshot.status.phase === 'Deleting') return []
+  const claim = volumeClaim(
+    volume,
+    'snapshotting',
+    `snapshot "${snapshot.meta.name}" of the volume is being taken`,
+  )
+  // A guest needs no attachment for an unreplicated disk, and could write between two snapshots.
+  const isExposed = isMomentOpen(snapshot) && volume.status.replicas[0]?.drbdNodeId === undefined
+  return isExposed ? [claim, { ...claim, activity: 'excluding-guests' }] : [claim]
+}
+
+function waitingFor(state: StateView, snapshot: Snapshot): readonly Wait[] {
+  const { moment, sizeBytes } = snapshot.status
+  const members = membersOf(state, snapshot)
+  if (!moment || moment.stage === 'Taking')
+    return replicasOf(members)
+      .filter(({ phase }) => phase !== 'Ready')
+      .map(({ node }) => ({
+        reason: `${node} to take the snapshot`,
+        node,
+        expectedMs: copyTimeMs(sizeBytes / 100),
+      }))
+  const verb = moment.stage === 'Holding' ? 'suspend' : 'resume'
+  return members
+    .flatMap(({ spec }) => holdersOf(state.volumes.get(spec.volume)!, moment))
+    .filter((node) => !moment.heldMs[node])
+    .map((node) => ({ reason: `${node} to ${verb} writes`, node }))
+}
+
+function failWithNode(
+  draft: Draft,
+  snapshot: Snapshot,
+  { cause, message, node }: NodeLoss,
+): Reaction<Snapshot> {
+  dropSnapshots(draft, snapshot)
+  const offline = `cannot take the snapshot on ${node}: the node is offline`
+  return { action: 'fail', record: snapshot, message: cause === 'offline' ? offline : message }
 }
 
 function isSpoilt(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
@@ -216,16 +286,11 @@ function whyNotOneMoment(draft: Draft, taking: Taking): string | undefined {
   return `${slow ?? holders.join(', ')} has not answered within ${MOMENT_TIMEOUT_MS / 1000} s`
 }
 
-/** Where nobody writes it can wait for a host, but not for ever: the volumes are held up too. */
-function whyNotWaiting({ stamp, state }: Draft, { snapshots }: Taking): string | undefined {
-  const isOverdue = stamp.now - snapshots[0]!.meta.createdAt > QUIET_TIMEOUT_MS
-  for (const { message, node, phase } of replicasOf(snapshots)) {
-    if (phase === 'Failed' && isOverdue) return `${node}: ${message}`
-    const { offlineSince = stamp.now } = state.nodes.get(node)?.status ?? {}
-    if (phase !== 'Ready' && stamp.now - offlineSince > QUIET_TIMEOUT_MS)
-      return `cannot take the snapshot on ${node}: the node is offline`
-  }
-  return undefined
+/** Without writers a node may retry a failed snapshot, but the volumes are blocked meanwhile. */
+function whyNotWaiting({ stamp }: Draft, { snapshots }: Taking): string | undefined {
+  if (stamp.now - snapshots[0]!.meta.createdAt <= QUIET_TIMEOUT_MS) return undefined
+  const failed = replicasOf(snapshots).find(({ phase }) => phase === 'Failed')
+  return failed && `${failed.node}: ${failed.message}`
 }
 
 function putMoment(

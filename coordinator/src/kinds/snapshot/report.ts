@@ -7,7 +7,7 @@ import {
   sameData,
   wasTaken,
 } from '@keelson/shared/model'
-import { runningOperation, takeStep } from '../../operations/index.ts'
+import { recordProgress, runningOperation, takeStep } from '../../operations/index.ts'
 import type { Draft } from '../../state/index.ts'
 import { isUnwantedCopy } from '../replica/snapshot-copies.ts'
 import { snapshotCreate, touchHolders } from './moment.ts'
@@ -69,6 +69,5 @@ function followSnapshot(draft: Draft, snapshot: Snapshot): void {
   const progressPercent = sizeBytes === 0 ? 0 : Math.floor((copied * 100) / sizeBytes)
   const failed = replicas.find((replica) => replica.phase === 'Failed')
   const message = failed ? `${failed.node}: ${failed.message}` : operation.message
-  if (progressPercent === operation.progressPercent && message === operation.message) return
-  draft.put('operation', operation.meta.name, { ...operation, progressPercent, message })
+  recordProgress(draft, operation.meta.name, { progressPercent, message })
 }

@@ -14,32 +14,44 @@ import {
   type Replica,
   type Snapshot,
   snapshotCopies,
+  sourceOf,
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
 import {
-  elsewhere,
+  externalStep,
+  type NodeLoss,
   type OperationType,
+  offlineWait,
+  preemptOperations,
+  type Reaction,
   type StepResult,
   startOperation,
-  uidToMake,
+  startUidOf,
+  type Wait,
 } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { findSnapshot, findVolume, found, stillDeleting } from '../common/lookup.ts'
+import { derivedUid } from '../common/compose.ts'
+import { findSnapshot, findVolume, found, isOnline } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../common/request-id.ts'
-import { refuseDuringMove, refuseDuringSnapshot } from '../replica/busy.ts'
 import { withSnapshotHoldersFirst } from '../replica/numbers.ts'
+import { hasSynced, retireReplica, waitForAgent, waitToRetire } from '../replica/removal.ts'
 import { copiesOf } from '../replica/stable.ts'
 import {
+  findReplica,
   ON_VOLUME,
   putVolume,
+  requireAvailable,
   touchHosts,
+  volumeClaim,
+  volumeSubject,
   withActualSize,
   withLeaving,
   withStatus,
 } from '../replica/volume.ts'
+import { deletionWait, replicaWaits } from '../replica/waits.ts'
 import { renewGenerationIds } from '../vm/generation-id.ts'
 
 /** Begins to return a volume to a snapshot; what was written since is lost. */
@@ -61,28 +73,126 @@ export function decideRollbackSnapshot(
   const message = `rolling back to ${name}, taken ${new Date(snapshot.meta.createdAt).toISOString()}`
   const operation = startOperation(draft, 'VolumeRollback', subject, message)
   recordRequest(draft, operation, requestId, snapshot)
-  const leaving = { snapshot: name, operation, leavingUid: contentUidOf(volume) }
-  putVolume(
-    draft,
-    withStatus(
-      withLeaving(volume, () => true),
-      { rollback: leaving },
-    ),
-  )
-  touchHosts(draft, volume)
+  const started = withStatus(volume, { rollback: { snapshot: name, operation } })
+  putVolume(draft, startEmptying(draft, started))
+  preemptOperations(draft, subject, 'rollback', `a rollback to snapshot "${name}"`)
   renewGenerationIds(draft, volume.meta.name)
   draft.event('Normal', 'VolumeRollback', subject, message)
   return draft.decision({ name: volume.meta.name, operation })
 }
 
-/** Every host lets go of its replica; when the last one has, all are made anew of the snapshot. */
+/** The volume is unusable during a rollback, so a node without data is not waited for long. */
+const DISKLESS_TIMEOUT_MS = 30_000
+
+/** Every node deletes its replica. Then all replicas are recreated from the snapshot. */
 export const volumeRollback: OperationType<Volume, 'Emptying' | 'Making'> = {
   ...ON_VOLUME,
   kind: 'VolumeRollback',
   stageOf: (volume) => (isBeingEmptied(volume) ? 'Emptying' : 'Making'),
-  stages: { Emptying: { Making: elsewhere }, Making: { Succeeded: isMade } },
+  stages: {
+    Emptying: { Making: externalStep },
+    Making: { Succeeded: finishWhenRecreated, Emptying: externalStep },
+  },
+  claims(volume) {
+    const description = `it is rolling back to snapshot "${sourceOf(volume)}"`
+    const claim = volumeClaim(volume, 'rolling-back', description)
+    return isBeingEmptied(volume) ? [claim, { ...claim, activity: 'excluding-guests' }] : [claim]
+  },
+  waitingFor: (state, volume) =>
+    isBeingEmptied(volume)
+      ? volume.status.replicas.filter(isEmptying).map(deletionWait)
+      : replicaWaits(state, volume),
+  onNodeLost: { Emptying: onLossWhileEmptying, Making: onLossWhileMaking },
+  nodeTimeoutMs: (volume, node) =>
+    findReplica(volume, node)?.role === 'Diskful' ? undefined : DISKLESS_TIMEOUT_MS,
+  blocksWorkload: true,
   whyNotCancellable: (_, { message, subject }) =>
     `${subject} is ${message}; this can no longer be cancelled`,
+}
+
+function onLossWhileEmptying(
+  draft: Draft,
+  volume: Volume,
+  { cause, node }: NodeLoss,
+): Reaction<Volume> {
+  if (cause === 'deleted') return { action: 'continue', record: volume }
+  const wait = waitForSnapshot(draft.state, volume, node)
+  if (wait) return { action: 'wait', wait }
+  draft.event(
+    'Warning',
+    'ReplicaRemoved',
+    volumeSubject(volume),
+    `from ${node}, which is offline during a rollback`,
+  )
+  const next = leaveBehind(volume, (replica) => replica.node === node)
+  return { action: 'continue', record: recreateIfEmptied(draft, next) }
+}
+
+function onLossWhileMaking(
+  draft: Draft,
+  volume: Volume,
+  { cause, message, node }: NodeLoss,
+): Reaction<Volume> {
+  const { state } = draft
+  const lost = findReplica(volume, node)!
+  const others = copiesOf(volume).filter((one) => one !== lost)
+  const isDispensable = !isDiskful(lost) || lost.phase === 'Deleting' || others.some(hasSynced)
+  if (cause === 'deleted') {
+    if (isDispensable || !volume.status.initialized) return { action: 'continue', record: volume }
+    if (otherSnapshotHolders(state, volume, node).length === 0) {
+      touchHosts(draft, volume)
+      return { action: 'fail', record: withStatus(volume, { rollback: undefined }), message }
+    }
+    return { action: 'continue', record: startEmptying(draft, volume) }
+  }
+  if (isDispensable && !waitToRetire(state, volume, lost))
+    return { action: 'continue', record: retireReplica(draft, volume, lost) }
+  const wait = waitForAgent(state, volume, node) ?? waitForSnapshot(state, volume, node)
+  // The others may have been syncing from the lost node, so they start over from the snapshot.
+  return wait
+    ? { action: 'wait', wait }
+    : { action: 'continue', record: startEmptying(draft, volume) }
+}
+
+/** A rollback needs one online replica whose pool has the snapshot. */
+function waitForSnapshot(state: StateView, volume: Volume, node: string): Wait | undefined {
+  if (findReplica(volume, node)?.role !== 'Diskful') return undefined
+  if (otherSnapshotHolders(state, volume, node).some((one) => isOnline(state, one.node)))
+    return undefined
+  return offlineWait(node, `is needed because no online replica has snapshot "${sourceOf(volume)}"`)
+}
+
+function otherSnapshotHolders(state: StateView, volume: Volume, node: string): readonly Replica[] {
+  const snapshot = state.snapshots.get(sourceOf(volume))
+  const members = isBeingEmptied(volume) ? volume.status.replicas : copiesOf(volume)
+  return members.filter(
+    (one) =>
+      one.node !== node && !one.staleContentUid && snapshot && hasSnapshotCopy(snapshot, one),
+  )
+}
+
+/** Tells all nodes to delete the current content. Replicas that were leaving are not recreated. */
+function startEmptying(draft: Draft, volume: Volume): Volume {
+  touchHosts(draft, volume)
+  const next = leaveBehind(
+    volume,
+    ({ node, phase, role }) =>
+      phase === 'Deleting' && (role !== 'Diskless' || !isOnline(draft.state, node)),
+  )
+  return withLeaving(next, () => true)
+}
+
+/** Takes replicas out of the rollback. Their nodes delete the old content when they return. */
+function leaveBehind(volume: Volume, isMeant: (replica: Replica) => boolean): Volume {
+  const leavingUid = contentUidOf(volume)
+  const replicas = volume.status.replicas.map((one) =>
+    isMeant(one) ? { staleContentUid: leavingUid, ...one } : one,
+  )
+  return withStatus(volume, { replicas, rollback: { ...volume.status.rollback!, leavingUid } })
+}
+
+function isEmptying({ phase, staleContentUid }: Replica): boolean {
+  return phase === 'Deleting' && staleContentUid === undefined
 }
 
 /** FAILED_PRECONDITION unless the volume can be rolled back, once `stopping` has released it. */
@@ -98,11 +208,8 @@ export function refuseRollback(
       `cannot roll back volume "${meta.name}" to snapshot "${snapshot.meta.name}": ${problem}`,
       ...details,
     )
-  if (meta.deletionRequestedAt !== undefined) stillDeleting('volume', meta.name)
-  if (status.rollback) refuse(`it is already rolling back to "${status.rollback.snapshot}"`)
+  requireAvailable(state, volume, 'rollback', 'cannot be rolled back')
   if (snapshot.status.phase !== 'Ready') refuse(`the snapshot is ${snapshot.status.phase}`)
-  refuseDuringMove(volume, 'cannot be rolled back')
-  refuseDuringSnapshot(state, meta.name)
   const user = hostInUse(volume)
   const released = stopping?.status.node || stopping?.status.lastNode
   if (user !== undefined && user !== released)
@@ -112,15 +219,15 @@ export function refuseRollback(
     .sort()
     .find((name) => state.virtualMachines.get(name)?.spec.runPolicy !== 'Halted')
   if (machine !== undefined) refuse(`VM "${machine}" uses it`, 'stop the VM first')
-  if (status.verification && status.verification.finishedAt === undefined)
-    refuse('its replicas are being verified', 'wait for the verification, or cancel it')
   if (status.actualSizeBytes !== spec.sizeBytes)
     refuse(`it is growing to ${formatSize(spec.sizeBytes)}`, 'wait for the resize to finish')
   const offline = status.replicas.find(
-    ({ node }) => state.nodes.get(node)?.status.phase !== 'Online',
+    ({ node, phase }) => phase !== 'Deleting' && !isOnline(state, node),
   )
   if (offline) refuse(`its replica on node ${offline.node} is offline`)
-  const leaving = status.replicas.find((one) => isDiskful(one) && one.phase === 'Deleting')
+  const leaving = status.replicas.find(
+    (one) => isDiskful(one) && one.phase === 'Deleting' && isOnline(state, one.node),
+  )
   if (leaving) refuse(`its replica on ${leaving.node} is still being deleted`, 'try again then')
   if (copiesOf(volume).some((replica) => hasSnapshotCopy(snapshot, replica))) return
   const holder = snapshotCopies(snapshot)[0]?.node
@@ -144,26 +251,36 @@ export function hostInUse({ status }: Volume): string | undefined {
 export function emptyReplica(draft: Draft, volume: Volume, node: string): void {
   const replicas = volume.status.replicas.flatMap((one) => {
     if (one.node !== node) return one
-    return one.role === 'Diskless' ? [] : anew(one)
+    return one.role === 'Diskless' ? [] : blankReplica(one)
   })
   const next = withStatus(volume, { replicas })
   draft.touchNode(node)
-  if (replicas.some(({ phase }) => phase === 'Deleting')) putVolume(draft, next)
-  else beginAnew(draft, next)
+  putVolume(draft, recreateIfEmptied(draft, next))
 }
 
-/** Every host has let go: all replicas are made of the snapshot. */
-export function beginAnew(draft: Draft, volume: Volume): void {
-  const { operation: name = '', snapshot = '' } = volume.status.rollback ?? {}
-  const contentUid = uidToMake(found(draft.get('operation', name), 'operation', name))
-  const past = { initialized: undefined, verification: undefined, discardingNode: undefined }
-  const replicas = withSnapshotHoldersFirst(volume.status.replicas, draft.get('snapshot', snapshot))
-  putVolume(draft, withStatus(volume, { ...past, contentUid, replicas }))
+/** Starts to create the replicas from the snapshot, once all nodes have deleted the old ones. */
+export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
+  const { replicas: all, rollback } = volume.status
+  if (all.some(isEmptying)) return volume
+  const { operation: name = '', snapshot = '' } = rollback ?? {}
+  // A rollback that starts over needs another UID each time.
+  const contentUid = derivedUid(
+    startUidOf(found(draft.get('operation', name), 'operation', name)),
+    contentUidOf(volume),
+  )
+  const emptied = all.filter(({ phase }) => phase !== 'Deleting')
+  const leftBehind = all.filter(({ phase }) => phase === 'Deleting')
+  const replicas = [
+    ...withSnapshotHoldersFirst(emptied, draft.get('snapshot', snapshot)),
+    ...leftBehind,
+  ]
+  const reset = { initialized: undefined, verification: undefined, discardingNode: undefined }
   touchHosts(draft, volume)
+  return withStatus(volume, { ...reset, contentUid, replicas })
 }
 
 /** The replica as it was before it was made. */
-function anew({ drbdMinor, drbdNodeId, drbdPort, node, pool, role }: Replica): Replica {
+function blankReplica({ drbdMinor, drbdNodeId, drbdPort, node, pool, role }: Replica): Replica {
   return {
     node,
     pool,
@@ -180,7 +297,7 @@ function anew({ drbdMinor, drbdNodeId, drbdPort, node, pool, role }: Replica): R
   }
 }
 
-function isMade(draft: Draft, volume: Volume): StepResult<Volume> {
+function finishWhenRecreated(draft: Draft, volume: Volume): StepResult<Volume> {
   const copies = copiesOf(volume)
   if (copies.length === 0 || !copies.every(({ phase }) => phase === 'Ready')) return undefined
   touchHosts(draft, volume)

@@ -9,7 +9,7 @@ import {
   type SnapshotMoment,
   type Volume,
 } from '@keelson/shared/model'
-import { startOperation } from '../../operations/index.ts'
+import { requireNoConflict, startOperation } from '../../operations/index.ts'
 import {
   createDraft,
   type Draft,
@@ -19,21 +19,14 @@ import {
 } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { idFor } from '../common/ids.ts'
-import {
-  conflicting,
-  findSnapshot,
-  findVolume,
-  isThere,
-  newMeta,
-  stillDeleting,
-} from '../common/lookup.ts'
+import { conflicting, findSnapshot, findVolume, isThere, newMeta } from '../common/lookup.ts'
 import { invalid, occupied, refuse } from '../common/refuse.ts'
-import { refuseDuringMove, refuseDuringRestore, refuseDuringSnapshot } from '../replica/busy.ts'
 import { partedCopies, partedFromWriter } from '../replica/newer-data.ts'
 import { requireRoom } from '../replica/numbers.ts'
 import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
 import { restoreInProgress } from '../replica/snapshot-copies.ts'
 import { copiesOf } from '../replica/stable.ts'
+import { requireAvailable } from '../replica/volume.ts'
 import { giveUpSnapshot, hostsOfWriters } from './moment.ts'
 
 /** Takes a snapshot on every host with data of the volume. */
@@ -86,12 +79,7 @@ function groupMemberId(state: StateView, group: string, { meta }: Volume): strin
 
 /** The replicas to take a snapshot of, or why none can be taken now. A backup needs `only` one. */
 export function sourcesOf(state: StateView, volume: Volume, only?: Replica): readonly Replica[] {
-  const { name } = volume.meta
-  if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', name)
-  refuseDuringRestore(volume)
-  refuseDuringMove(volume, 'cannot have a snapshot taken')
-  const { rollback } = volume.status
-  if (rollback) refuse(volume, `is rolling back to snapshot "${rollback.snapshot}"`)
+  requireAvailable(state, volume, 'snapshot', 'cannot have a snapshot taken')
   const sources = only ? [only] : copiesOf(volume)
   if (sources.some(({ phase }) => phase !== 'Ready'))
     refuse(volume, `is ${volume.status.phase}, a snapshot needs every replica Ready`)
@@ -192,7 +180,8 @@ function requireHold(state: StateView, items: readonly Wanted[]): void {
   for (const { sources, volume } of items) {
     const { name } = volume.meta
     const writers = hostsOfWriters(volume)
-    if (writers.length > 0) refuseDuringSnapshot(state, name)
+    if (writers.length > 0)
+      requireAvailable(state, volume, 'freeze', 'cannot have a snapshot taken')
     const lost = writers.find((node) => state.nodes.get(node)?.status.phase !== 'Online')
     if (lost !== undefined)
       refuse(volume, `is attached on ${lost}, which is offline: writes cannot be suspended`)
@@ -237,12 +226,7 @@ export function decideDeleteSnapshot(
 /** FAILED_PRECONDITION while a transfer, restore or rollback reads the snapshot. */
 export function refuseWhileRead(state: StateView, snapshot: Snapshot): void {
   const { name } = snapshot.meta
-  const transfer = state.volumes.get(snapshot.spec.volume)?.status.move?.transfer
-  if (transfer?.snapshotUids.includes(snapshot.meta.uid))
-    occupied(
-      `snapshot "${name}" is being transferred to ${transfer.target.node}`,
-      `wait for operation ${transfer.id}, or cancel it`,
-    )
+  requireNoConflict(state, `snapshot/${name}`, 'delete', 'cannot be deleted')
   const reader = restoreInProgress(state, snapshot)
   if (reader)
     occupied(

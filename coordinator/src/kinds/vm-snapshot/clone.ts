@@ -6,6 +6,7 @@ import {
   checkScopedName,
   hiddenName,
   localName,
+  type Operation,
   plural,
   subjectName,
   type VirtualMachine,
@@ -16,7 +17,13 @@ import {
   type Volume,
   wasMade,
 } from '@keelson/shared/model'
-import { type OperationType, type StepResult, startOperation } from '../../operations/index.ts'
+import {
+  keepWaiting,
+  type OperationType,
+  type StepResult,
+  startOperation,
+  waitsOfChild,
+} from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { derivedUid, include } from '../common/compose.ts'
@@ -24,6 +31,7 @@ import { idFor } from '../common/ids.ts'
 import { conflicting, findMachine, stillDeleting } from '../common/lookup.ts'
 import { forbid, invalid } from '../common/refuse.ts'
 import { refuseCopyName } from '../image-copy/index.ts'
+import { volumeSubject } from '../replica/volume.ts'
 import { MOST_NEW_VOLUMES } from '../vm/admit.ts'
 import { endDeletion } from '../vm/delete.ts'
 import { createVmFromVolumes } from '../vm/from-volumes.ts'
@@ -128,6 +136,10 @@ export const vmClone: OperationType<VirtualMachine, 'Copying'> = {
   put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
   stageOf: () => 'Copying',
   stages: { Copying: { Succeeded: finish, Failed: failWithoutSource, Cancelled: cancel } },
+  claims: () => [],
+  waitingFor: (state, vm) =>
+    volumesOf(state, vm).flatMap((volume) => waitsOfChild(copyOperation(state, volume))),
+  onNodeLost: { Copying: keepWaiting },
   percentOf(vm, state) {
     const volumes = volumesOf(state, vm)
     return Math.floor((100 * volumes.filter(isMade).length) / volumes.length)
@@ -141,10 +153,14 @@ function volumesOf(state: StateView, { spec }: VirtualMachine): Volume[] {
 
 /** The volumes whose own operation still runs. */
 function unfinished(state: StateView, vm: VirtualMachine): Volume[] {
-  return volumesOf(state, vm).filter(
-    ({ meta }) =>
-      state.runningOperation('VolumeClone', `volume/${meta.name}`) ??
-      state.runningOperation('SnapshotRestore', `volume/${meta.name}`),
+  return volumesOf(state, vm).filter((volume) => copyOperation(state, volume))
+}
+
+function copyOperation(state: StateView, volume: Volume): Operation | undefined {
+  const subject = volumeSubject(volume)
+  return (
+    state.runningOperation('VolumeClone', subject) ??
+    state.runningOperation('SnapshotRestore', subject)
   )
 }
 

@@ -8,15 +8,15 @@ import type {
   VmSnapshotDisk,
   Volume,
 } from '@keelson/shared/model'
+import { requireNoConflict } from '../../operations/index.ts'
 import { type Draft, poolId, type StateView } from '../../state/index.ts'
 import type { Labels } from '../common/command.ts'
 import { derivedUid } from '../common/compose.ts'
 import { conflicting, findNode, findVolume, stillDeleting } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
-import { refuseDuringSnapshot } from '../replica/busy.ts'
 import { requireRoom } from '../replica/numbers.ts'
+import { requireAvailable } from '../replica/volume.ts'
 import { needsCoordination, sourcesOf, takeSnapshots, type Wanted } from '../snapshot/snapshot.ts'
-import { refuseDuringRollback } from '../vm/busy.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
 import { wantsPlace } from '../vm/phase.ts'
 import { isReplicated } from '../volume/attach.ts'
@@ -66,13 +66,13 @@ export function snapshotVmDisks(
   onlyReplica?: (volume: Volume) => Replica,
 ): DiskSnapshots {
   const { stamp, state } = draft
-  checkVm(vm)
+  checkVm(state, vm)
   const items = writableDisks(vm.spec).map((disk) => {
     const volume = findVolume(state, volumeOf(disk))
     const uid = derivedUid(stamp.uid, `snapshot/${volume.meta.uid}`)
     const name = nameOf(disk, uid)
     if (draft.get('snapshot', name)) conflicting('snapshot', name, ['it was taken earlier'])
-    refuseDuringSnapshot(state, volume.meta.name)
+    requireAvailable(state, volume, 'freeze', 'cannot have a snapshot taken')
     return { disk, name, uid, volume, sources: sourcesOf(state, volume, onlyReplica?.(volume)) }
   })
   const isCoordinated = needsCoordination(items)
@@ -93,11 +93,10 @@ function refuse({ meta }: VirtualMachine, problem: string, ...details: string[])
   forbid(`cannot take a snapshot of VM "${meta.name}": ${problem}`, ...details)
 }
 
-function checkVm(vm: VirtualMachine): void {
-  const { meta, spec, status } = vm
+function checkVm(state: StateView, vm: VirtualMachine): void {
+  const { meta, spec } = vm
   if (meta.deletionRequestedAt !== undefined) stillDeleting('VM', meta.name)
-  refuseDuringRollback(vm)
-  if (status.targetNode !== '') refuse(vm, 'it is migrating', 'wait for the migration to finish')
+  requireNoConflict(state, `vm/${meta.name}`, 'snapshot', 'cannot have a snapshot taken')
   const count = writableDisks(spec).length
   if (count === 0) refuse(vm, 'it has no writable disk')
   if (count > MAX_DISKS) refuse(vm, `it has ${count} writable disks, and the limit is ${MAX_DISKS}`)

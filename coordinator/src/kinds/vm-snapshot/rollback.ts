@@ -15,7 +15,15 @@ import {
   type VirtualMachineSpec,
   type VmSnapshot,
 } from '@keelson/shared/model'
-import { type OperationType, type StepResult, startOperation } from '../../operations/index.ts'
+import {
+  keepWaiting,
+  type OperationType,
+  recordProgress,
+  requireNoConflict,
+  type StepResult,
+  startOperation,
+  waitsOfChild,
+} from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision, Stamp } from '../common/command.ts'
 import { derivedUid, include } from '../common/compose.ts'
@@ -26,11 +34,9 @@ import { occupied } from '../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../common/request-id.ts'
 import { decideRollbackSnapshot, hostInUse, refuseRollback } from '../snapshot/rollback.ts'
 import { holdToQuotas } from '../tenant/quota.ts'
-import { refuseDuringRollback } from '../vm/busy.ts'
 import { decideUpdateVirtualMachine } from '../vm/change.ts'
 import { asExistingVolume } from '../vm/from-volumes.ts'
 import { wantsPlace } from '../vm/phase.ts'
-import { refuseMachine } from '../vm/place.ts'
 import { volumeOf } from '../volume/writers.ts'
 import { findVmSnapshot, requireUsable } from './status.ts'
 
@@ -50,11 +56,9 @@ export function decideRollbackVm(
   if (retried) return draft.decision({ name, operation: retried })
   if (requestId === '' && vm.status.rollback?.snapshot === command.snapshot)
     return draft.decision({ name, operation: vm.status.rollback.operation })
-  refuseDuringRollback(vm)
+  requireNoConflict(state, `vm/${name}`, 'rollback', 'cannot be rolled back')
   refuseElsewhere('VM', vm.meta, stamp, 'edit')
   requireUsable(state, snapshot, vm)
-  if (vm.status.targetNode !== '')
-    refuseMachine(name, 'is migrating', 'wait for the migration to finish')
   if (wantsPlace(vm.spec) && vm.status.phase !== 'Stopped' && !restart)
     occupied(
       `cannot roll back VM "${name}" while it is ${vm.status.phase}`,
@@ -94,6 +98,40 @@ export const vmRollback: OperationType<VirtualMachine, 'Stopping' | 'Restoring'>
     Stopping: { Failed: abandon, Restoring: restore, Cancelled: (draft, vm) => end(draft, vm, '') },
     Restoring: { Failed: failOnLostDisk, Succeeded: finish },
   },
+  claims({ meta, status: { rollback } }) {
+    // The rollback's own updates of the VM are decided without this field.
+    if (!rollback) return []
+    return [
+      {
+        subject: `vm/${meta.name}`,
+        activity: 'rolling-back-vm',
+        description: `it is being rolled back to snapshot "${rollback.snapshot}"`,
+      },
+      {
+        subject: `vm-snapshot/${rollback.snapshot}`,
+        activity: 'reading',
+        description: 'it is in use by a rollback',
+      },
+    ]
+  },
+  waitingFor(state, { status: { disks, lastNode = '', node, rollback } }) {
+    if (!rollback?.restoring)
+      return [{ reason: 'the VM to stop and release its disks', node: node || lastNode }]
+    return disks.flatMap(({ volume }) =>
+      waitsOfChild(state.runningOperation('VolumeRollback', `volume/${volume}`)),
+    )
+  },
+  onNodeLost: {
+    Stopping(draft, vm, loss) {
+      // Deleting the node releases the disks.
+      if (loss.cause === 'deleted') return { action: 'wait' }
+      const [record, message = ''] = end(draft, vm, `${loss.message}; no disk was changed`)!
+      return { action: 'fail', record, message }
+    },
+    Restoring: keepWaiting,
+  },
+  nodeTimeoutMs: () => STOP_TIMEOUT_MS,
+  blocksWorkload: true,
   whyNotCancellable: ({ meta }) =>
     `the disks of VM "${meta.name}" are being replaced; this can no longer be cancelled`,
 }
@@ -166,7 +204,7 @@ function restore(
   }
   const restored = draft.get('virtualMachine', vm.meta.name)!
   const message = `rolling the disks back to ${rollback.snapshot}`
-  draft.put('operation', operation.meta.name, { ...operation, message, progressPercent: 50 })
+  recordProgress(draft, operation.meta.name, { message, progressPercent: 50 })
   return [{ ...restored, status: { ...restored.status, rollback } }]
 }
 

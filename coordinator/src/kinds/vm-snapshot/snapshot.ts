@@ -6,11 +6,11 @@ import {
   type VmSnapshot,
   vmDiskSnapshotName,
 } from '@keelson/shared/model'
+import { requireNoConflict } from '../../operations/index.ts'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { idFor } from '../common/ids.ts'
 import { conflicting, findMachine, findVolume, isThere, newMeta } from '../common/lookup.ts'
-import { occupied } from '../common/refuse.ts'
 import { refuseWhileRead } from '../snapshot/snapshot.ts'
 import { volumeOf } from '../volume/writers.ts'
 import { snapshotVmDisks } from './disks.ts'
@@ -69,12 +69,7 @@ export function decideDeleteVmSnapshot(
   const snapshot = findVmSnapshot(state, name)
   const draft = createDraft(state, stamp)
   if (snapshot.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
-  const rollback = state.virtualMachines.get(snapshot.spec.virtualMachine)?.status.rollback
-  if (rollback?.snapshot === name)
-    occupied(
-      `VM snapshot "${name}" is in use by a rollback`,
-      `wait for operation ${rollback.operation}`,
-    )
+  requireNoConflict(state, `vm-snapshot/${name}`, 'delete', 'cannot be deleted')
   for (const member of volumeSnapshotsOf(state, snapshot)) refuseWhileRead(state, member)
   markVmSnapshotDeleting(draft, snapshot)
   draft.event('Normal', 'VmSnapshotDeleting', `vm-snapshot/${name}`, 'deletion requested')

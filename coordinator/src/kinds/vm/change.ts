@@ -7,6 +7,7 @@ import {
   type VirtualMachineDisk,
   type VirtualMachineSpec,
 } from '@keelson/shared/model'
+import { requireNoConflict } from '../../operations/index.ts'
 import { checkRules, demandOfMachine, type MachinePlacement } from '../../placement/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import { checkCloudInitContent } from '../cloud-init/index.ts'
@@ -17,17 +18,12 @@ import { notPlaceable } from '../common/refuse.ts'
 import { keepFloatingIps } from '../network/floating-ips.ts'
 import { plugIn, withObserved } from '../network/plug.ts'
 import { volumeOf } from '../volume/writers.ts'
-import {
-  refuseDuringRollback,
-  refuseStartDuringRollback,
-  refuseStartDuringSnapshot,
-} from './busy.ts'
 import { canGo, endDeletion } from './delete.ts'
 import { checkHotplug, detachRemovedDisks } from './hotplug.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { tellCosts } from './move.ts'
 import { isOnHost, machinePhase, wantsPlace } from './phase.ts'
-import { placeAgain, refuseMachine, withoutPlace, withPlace, withTruth } from './place.ts'
+import { placeAgain, withoutPlace, withPlace, withTruth } from './place.ts'
 import { withPower } from './power.ts'
 import { heldAfterResize, roomWithGuest } from './room.ts'
 import { refuseUnsupported } from './unsupported.ts'
@@ -44,15 +40,21 @@ export function decideUpdateVirtualMachine(
   const { name, stamp } = command
   const before = findMachine(state, name)
   refuseOutdated(before, command.expectedResourceVersion)
-  if (command.spec || command.runPolicy) refuseDuringRollback(before)
+  if (command.spec || command.runPolicy)
+    requireNoConflict(state, `vm/${name}`, 'update', 'cannot be changed')
   const kubernetes = changedOrigin(before, command)
   const labels: Record<string, string> = { ...before.meta.labels, ...command.setLabels }
   for (const key of command.removeLabels) delete labels[key]
   checkLabels(labels)
   const spec = changedSpec(state, before, command)
   if (before.status.node === '' && wantsPlace(spec)) {
-    refuseStartDuringSnapshot(state, before)
-    refuseStartDuringRollback(state, name, spec)
+    for (const disk of spec.disks)
+      requireNoConflict(
+        state,
+        `volume/${volumeOf(disk)}`,
+        'start-vm',
+        `cannot be used to start VM "${name}"`,
+      )
   }
   const draft = createDraft(state, stamp)
   const changed = !sameData(spec, before.spec)
@@ -172,16 +174,11 @@ function placementFor(
   machine: VirtualMachine,
   explain: boolean,
 ): MachinePlacement | undefined {
-  const { lastNode = '', node, targetNode } = before.status
+  const { lastNode = '', node } = before.status
   if (!wantsPlace(machine.spec) || machine.meta.deletionRequestedAt !== undefined) return undefined
   if (node !== '') {
     if (sameData(machine.spec.compute, before.spec.compute)) return undefined
-    if (targetNode !== '')
-      refuseMachine(
-        before.meta.name,
-        `is migrating from ${node} to ${targetNode}`,
-        'change its resources after the migration',
-      )
+    requireNoConflict(state, `vm/${before.meta.name}`, 'resize', 'cannot be resized')
     return placeAgain(state, machine, { nodes: [node] }, explain)
   }
   const { nodes } = machine.spec.rules

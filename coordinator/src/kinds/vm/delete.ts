@@ -6,7 +6,7 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import type { VirtualMachine } from '@keelson/shared/model'
-import { failOperations } from '../../operations/index.ts'
+import { failOperations, requireNoConflict } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { refuseElsewhere } from '../common/elsewhere.ts'
@@ -16,7 +16,6 @@ import { releaseFloatingIps } from '../network/floating-ips.ts'
 import { blockingSnapshots, refuseAttached, refuseWithSnapshots } from '../replica/busy.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
 import { markDeleting } from '../volume/volume.ts'
-import { refuseDuringRollback } from './busy.ts'
 import { detachRemovedDisks } from './hotplug.ts'
 import { withTruth } from './place.ts'
 import { newVolumesOf } from './volumes.ts'
@@ -31,7 +30,7 @@ export function decideDeleteVirtualMachine(
   refuseProtected('VM', machine)
   const help = `if its cluster is gone: keelson vm delete ${name} --force`
   if (!force) refuseElsewhere('VM', machine.meta, stamp, 'delete', help)
-  if (!force) refuseDuringRollback(machine)
+  if (!force) requireNoConflict(state, `vm/${name}`, 'delete', 'cannot be deleted')
   const draft = createDraft(state, stamp)
   const volumes = keepVolumes ? [] : volumesOfItsOwn(machine)
   for (const volume of volumes) {

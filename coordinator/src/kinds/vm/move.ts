@@ -11,9 +11,11 @@ import {
   type VirtualMachine,
 } from '@keelson/shared/model'
 import {
-  elsewhere,
   endOperation,
+  externalStep,
+  keepWaiting,
   type OperationType,
+  requireNoConflict,
   runningOperation,
   startOperation,
 } from '../../operations/index.ts'
@@ -99,6 +101,7 @@ export function moveMachine(
   const { node } = machine.status
   const isOutvoted = asked.isOutvoted === true && !whyNotOutvoted(state, machine)
   const isEnded = isOutvoted || offWord(state.nodes.get(node)) !== undefined
+  requireNoConflict(state, `vm/${name}`, 'migrate', 'cannot be moved')
   refuseToMove(machine, toNode, isEnded)
   const isRun = isRunThere(machine) && !isEnded
   const obstacle = isRun ? whyNotLive(state, machine) : undefined
@@ -187,10 +190,8 @@ function refuseToMove(
 ): void {
   const refuse = (problem: string, ...details: string[]) =>
     refuseMachine(meta.name, problem, ...details)
-  const { node, targetNode } = status
+  const { node } = status
   if (meta.deletionRequestedAt !== undefined) stillDeleting('VM', meta.name)
-  if (targetNode !== '')
-    refuse(`is migrating from ${node} to ${targetNode}`, 'wait for its operation, or cancel it')
   if (!wantsPlace(spec))
     refuse(
       node === ''
@@ -297,7 +298,7 @@ export function asArrived(machine: VirtualMachine): VirtualMachine {
 }
 
 /** From one host to another. The reports of its engine end it, or the loss of one of them. */
-export const machineMove: OperationType<VirtualMachine, 'Migrating' | 'Arrived'> = {
+export const vmMigration: OperationType<VirtualMachine, 'Migrating' | 'Arrived'> = {
   kind: 'VirtualMachineMove',
   find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
   put: (draft, machine) => draft.put('virtualMachine', machine.meta.name, machine),
@@ -306,17 +307,36 @@ export const machineMove: OperationType<VirtualMachine, 'Migrating' | 'Arrived'>
   percentOf: ({ status }) => Number(/^(\d+) % of /.exec(status.engine?.message ?? '')?.[1] ?? 0),
   stages: {
     Migrating: {
-      Succeeded: elsewhere,
-      Failed({ stamp, state }, machine) {
-        const { node, targetNode } = machine.status
-        const lost = [targetNode, node].find((host) => offWord(state.nodes.get(host)))
-        if (lost === undefined) return undefined
-        return [withTruth(state, withoutTarget(machine), stamp.now), `${lost} is off`]
-      },
+      Succeeded: externalStep,
+      Failed: externalStep,
       Cancelled: ({ stamp, state }, machine) => [
         withTruth(state, withoutTarget(machine), stamp.now),
       ],
     },
     Arrived: {},
   },
+  claims: ({ meta, status }) => [
+    {
+      subject: `vm/${meta.name}`,
+      activity: 'migrating',
+      description: `it is migrating from ${status.node} to ${status.targetNode}`,
+    },
+  ],
+  waitingFor: (_, { status }) =>
+    [status.targetNode, status.node].map((node) => ({
+      reason: `the VM to arrive on ${status.targetNode}`,
+      node,
+    })),
+  onNodeLost: {
+    // This starts no second guest: a failover has its own proof that the source has stopped.
+    Migrating({ stamp, state }, vm, { message, node }) {
+      if (node !== vm.status.node && node !== vm.status.targetNode)
+        return { action: 'continue', record: vm }
+      return { action: 'fail', record: withTruth(state, withoutTarget(vm), stamp.now), message }
+    },
+    Arrived: keepWaiting,
+  },
+  // The migration must not delay a failover.
+  nodeTimeoutMs: () => OUTVOTED_MS,
+  blocksWorkload: true,
 }

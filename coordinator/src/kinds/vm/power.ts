@@ -1,5 +1,6 @@
 /** Guests that are started, stopped and restarted while their machines keep place and policy. */
 import type { VirtualMachine, VirtualMachineSpec } from '@keelson/shared/model'
+import { requireNoConflict } from '../../operations/index.ts'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { refuseElsewhere } from '../common/elsewhere.ts'
@@ -15,6 +16,7 @@ export function decidePowerVirtualMachine(state: StateView, command: Asked): Dec
   const { action, name, seenStarts, stamp } = command
   const machine = findMachine(state, name)
   refusePower(machine, command)
+  requireNoConflict(state, `vm/${name}`, 'power', `cannot ${action.toLowerCase()}`)
   const draft = createDraft(state, stamp)
   const { poweredOn = false, starts = 0 } = machine.status
   const isDone = {
@@ -35,7 +37,7 @@ export function decidePowerVirtualMachine(state: StateView, command: Asked): Dec
 
 function refusePower({ meta, spec, status }: VirtualMachine, { action, stamp }: Asked): void {
   const { name } = meta
-  const { engine, node, targetNode } = status
+  const { engine, node } = status
   const verb = action.toLowerCase()
   if (meta.deletionRequestedAt !== undefined) stillDeleting('VM', name)
   refuseElsewhere('VM', meta, stamp, 'edit')
@@ -43,12 +45,6 @@ function refusePower({ meta, spec, status }: VirtualMachine, { action, stamp }: 
   if (action !== 'Restart' && spec.runPolicy !== 'Manual')
     refuseMachine(name, `has the run policy ${spec.runPolicy}`, `keelson vm ${verb} ${name}`)
   if (!engine || node === '') refuseMachine(name, 'is not running on any node')
-  if (targetNode !== '')
-    refuseMachine(
-      name,
-      `is migrating from ${node} to ${targetNode}`,
-      'wait for the migration to finish',
-    )
   // The others are not started again by KubeVirt when their guest is taken away.
   if (engine.name !== LIBVIRT && spec.runPolicy !== 'Always')
     refuseMachine(name, `is ${spec.runPolicy} in ${engine.name}`, `use "virtctl ${verb}"`)

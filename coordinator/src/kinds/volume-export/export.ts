@@ -1,18 +1,77 @@
 /** Starting, advancing and ending exports. */
-import { hiddenName, type Image, type Volume } from '@keelson/shared/model'
+import {
+  formatSize,
+  hiddenName,
+  type Image,
+  type Operation,
+  type Volume,
+} from '@keelson/shared/model'
+import {
+  advanceOperation,
+  canStoreTaskOperations,
+  copyTimeMs,
+  endOperation,
+  externalStep,
+  type NodeLoss,
+  newOperation,
+  type OperationType,
+  type Reaction,
+  recordProgress,
+  runningOperation,
+  type StepResult,
+  startOperation,
+  startUidOf,
+} from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume, found, isOnline } from '../common/lookup.ts'
-import { inUse, refuse } from '../common/refuse.ts'
-import { offlineMs } from '../replica/snapshot-copies.ts'
+import { refuse } from '../common/refuse.ts'
+import { requireAvailable, volumeSubject } from '../replica/volume.ts'
 import { giveUpSnapshot } from '../snapshot/moment.ts'
 import { sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'
+import { NODE_LOSS_POLICY } from '../volume/heal.ts'
 import type { VolumeExport } from './record.ts'
 
 /** An export survives a restart of the agent. */
 const MAX_OFFLINE_MS = 60_000
 /** Allows for a full-copy snapshot, and for a slow client: nodes report progress every 5 %. */
 const MAX_IDLE_HOURS = 6
+/** Gives the export's operation another name and UID than that of its snapshot. */
+const OPERATION_PREFIX = 'x'
+
+/** The state machine of an export. The node's report or the client ends the stage Sending. */
+export const volumeExportOperation: OperationType<VolumeExport, 'Snapshotting' | 'Sending'> = {
+  kind: 'VolumeExport',
+  find: (draft, operation) =>
+    draft.get('volumeExport', startUidOf(operation).slice(OPERATION_PREFIX.length)),
+  put: (draft, record) => draft.put('volumeExport', record.uid, record),
+  stageOf: ({ phase }) => (phase === 'Snapshotting' ? phase : 'Sending'),
+  stages: {
+    Snapshotting: { Failed: failWithSnapshot, Sending: startSending, Cancelled: cancelExport },
+    Sending: { Failed: failWithSnapshot, Succeeded: externalStep, Cancelled: cancelExport },
+  },
+  claims: ({ volume }) => [
+    {
+      subject: `volume/${volume}`,
+      activity: 'exporting',
+      description: 'it is already being exported or copied to an image',
+    },
+  ],
+  waitingFor(_, { node, phase, sizeBytes }) {
+    const reason = phase === 'Sending' ? `${node} to send the volume` : 'a snapshot of the volume'
+    return [{ reason, node, expectedMs: copyTimeMs(sizeBytes) }]
+  },
+  onNodeLost: { Snapshotting: onNodeLost, Sending: onNodeLost },
+  nodeTimeoutMs: () => MAX_OFFLINE_MS,
+  onPreempted: markFailed,
+}
+
+/** An export that started before all coordinators had 0.4.0 runs without a stored operation. */
+function operationOf(draft: Draft, { uid, volume }: VolumeExport): Operation {
+  const unstored = newOperation('VolumeExport', `volume/${volume}`, OPERATION_PREFIX + uid, 0)
+  const running = runningOperation(draft, 'VolumeExport', unstored.subject)
+  return running?.meta.uid === unstored.meta.uid ? running : unstored
+}
 
 /** Takes the snapshot. The export and the snapshot get the command's UID. */
 export function startExport(draft: Draft, volume: Volume, image?: string): VolumeExport {
@@ -20,9 +79,7 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
   const { uid } = draft.stamp
   const { name } = volume.meta
   // Their snapshots have no quota.
-  for (const other of state.table('volumeExport').values())
-    if (other.volume === name && other.phase !== 'Failed')
-      inUse(volume, 'is already being exported or copied to an image', 'wait for that to finish')
+  requireAvailable(state, volume, 'export', 'cannot be exported')
   const sources = sourcesOf(state, volume)
   const sender = sources.find(
     ({ node }) =>
@@ -43,6 +100,14 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
     ...(image !== undefined && { image }),
   }
   draft.put('volumeExport', uid, record)
+  if (canStoreTaskOperations(state))
+    startOperation(
+      draft,
+      'VolumeExport',
+      volumeSubject(volume),
+      record.message,
+      OPERATION_PREFIX + uid,
+    )
   return record
 }
 
@@ -57,7 +122,7 @@ export function decideExportVolume(
   return draft.decision({ name: uid })
 }
 
-/** Tells the node once the snapshot is ready, and fails an export that cannot finish. */
+/** Advances an export, fails one that has been idle too long, and removes a failed one. */
 export function decideAdvanceExport(
   state: StateView,
   { idleMs, stamp, uid }: CommandOf<'AdvanceExport'>,
@@ -65,40 +130,53 @@ export function decideAdvanceExport(
   const draft = createDraft(state, stamp)
   const record = state.table('volumeExport').get(uid)
   if (!record) return draft.decision({ name: uid })
-  const obstacle = findObstacle(draft, record)
-  const isTaken = state.snapshots.get(record.snapshot)?.status.phase === 'Ready'
   if (record.phase === 'Failed') endExport(draft, uid)
-  else if (obstacle) failExport(draft, record, obstacle)
-  else if (record.phase === 'Snapshotting' && isTaken) {
-    reportProgress(draft, { ...record, phase: 'Sending' }, 'waiting for the node')
-    draft.touchNode(record.node)
-  } else if (idleMs >= MAX_IDLE_HOURS * 3_600_000)
+  else advanceOperation(draft, operationOf(draft, record), NODE_LOSS_POLICY)
+  if (idleMs >= MAX_IDLE_HOURS * 3_600_000 && draft.get('volumeExport', uid) === record)
     failExport(draft, record, `no progress for ${MAX_IDLE_HOURS} hours (${record.message})`)
   return draft.decision({ name: uid })
 }
 
-function findObstacle(
-  draft: Draft,
-  { node, snapshot: name, volume }: VolumeExport,
-): string | undefined {
-  const snapshot = draft.get('snapshot', name)
-  const copies = snapshot?.status.replicas ?? []
-  if (!copies.some((copy) => copy.node === node && copy.phase !== 'Deleting'))
-    return 'its snapshot failed or was cancelled; keelson operation list shows why'
+function failWithSnapshot(draft: Draft, record: VolumeExport): StepResult<VolumeExport> {
+  const copies = draft.get('snapshot', record.snapshot)?.status.replicas ?? []
   const failed = copies.find(({ phase }) => phase === 'Failed')
-  if (failed) return `its snapshot failed: ${failed.message}`
-  if (draft.get('volume', volume)?.status.move)
-    return 'a replica is being moved; try again afterward'
-  return offlineMs(draft, node) > MAX_OFFLINE_MS ? `node ${node} is offline` : undefined
+  if (!failed && copies.some(({ node, phase }) => node === record.node && phase !== 'Deleting'))
+    return undefined
+  const cause = failed
+    ? `its snapshot failed: ${failed.message}`
+    : 'its snapshot failed or was cancelled; keelson operation list shows why'
+  return [markFailed(draft, record, cause), cause]
+}
+
+function startSending(draft: Draft, record: VolumeExport): StepResult<VolumeExport> {
+  if (draft.get('snapshot', record.snapshot)?.status.phase !== 'Ready') return undefined
+  reportProgress(draft, { ...record, phase: 'Sending' }, 'waiting for the node')
+  draft.touchNode(record.node)
+  return [record]
+}
+
+function cancelExport(draft: Draft, record: VolumeExport): StepResult<VolumeExport> {
+  return [markFailed(draft, record, `cancelled by ${draft.stamp.actor}`)]
+}
+
+function onNodeLost(
+  draft: Draft,
+  record: VolumeExport,
+  { message, node }: NodeLoss,
+): Reaction<VolumeExport> {
+  if (node !== record.node) return { action: 'continue', record }
+  return { action: 'fail', record: markFailed(draft, record, message), message }
 }
 
 /** Ends a download, whether it is complete or not. */
 export function decideEndExport(
   state: StateView,
-  { stamp, uid }: CommandOf<'EndExport'>,
+  { isComplete, stamp, uid }: CommandOf<'EndExport'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  endExport(draft, uid)
+  const record = draft.get('volumeExport', uid)
+  if (record && isComplete) completeExport(draft, record)
+  else endExport(draft, uid)
   return draft.decision({ name: uid })
 }
 
@@ -117,7 +195,7 @@ export function decideCompleteImage(
     `image/${record.image}`,
     `copied from volume/${record.volume}`,
   )
-  endExport(draft, uid)
+  completeExport(draft, record)
   return draft.decision({ name: uid })
 }
 
@@ -125,22 +203,45 @@ export function decideCompleteImage(
 export function reportProgress(draft: Draft, record: VolumeExport, message: string): void {
   draft.put('volumeExport', record.uid, { ...record, message })
   updateImage(draft, record, { message })
+  recordProgress(draft, operationOf(draft, record).meta.name, { message })
 }
 
-/** Stops an export and records why. A failed image takes no quota. */
+/** Stops an export and records why. */
 export function failExport(draft: Draft, record: VolumeExport, cause: string): void {
+  draft.put('volumeExport', record.uid, markFailed(draft, record, cause))
+  endOperation(draft, operationOf(draft, record), 'Failed', cause)
+}
+
+/** A failed image takes no quota. */
+function markFailed(draft: Draft, record: VolumeExport, cause: string): VolumeExport {
   const message = `cannot copy volume "${record.volume}": ${cause}`
-  draft.put('volumeExport', record.uid, { ...record, phase: 'Failed', message })
   updateImage(draft, record, { phase: 'Failed', message, sizeBytes: 0 })
   if (draft.state.nodes.has(record.node)) draft.touchNode(record.node)
   if (record.image) draft.event('Warning', 'ImageFailed', `image/${record.image}`, message)
-  else draft.event('Warning', 'VolumeExportFailed', `volume/${record.volume}`, cause)
+  return { ...record, phase: 'Failed', message }
+}
+
+/** Ends an export whose data has arrived. */
+export function completeExport(draft: Draft, record: VolumeExport): void {
+  endOperation(
+    draft,
+    operationOf(draft, record),
+    'Succeeded',
+    `exported ${formatSize(record.sizeBytes)}`,
+  )
+  endExport(draft, record.uid)
 }
 
 /** Removes an export, if there is one, and its snapshot. */
 export function endExport(draft: Draft, uid: string): void {
   const record = draft.get('volumeExport', uid)
   if (!record) return
+  endOperation(
+    draft,
+    operationOf(draft, record),
+    'Cancelled',
+    record.image ? 'the image was deleted' : 'the client stopped the download',
+  )
   draft.remove('volumeExport', uid)
   if (draft.state.nodes.has(record.node)) draft.touchNode(record.node)
   const snapshot = draft.get('snapshot', record.snapshot)

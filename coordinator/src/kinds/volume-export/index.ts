@@ -2,11 +2,11 @@
 import type { DirectOnNodes } from '../common/on-nodes.ts'
 import { defineKind } from '../kind.ts'
 import {
+  completeExport,
   decideAdvanceExport,
   decideCompleteImage,
   decideEndExport,
   decideExportVolume,
-  endExport,
   failExport,
   reportProgress,
 } from './export.ts'
@@ -16,7 +16,7 @@ declare module '../common/command.ts' {
     readonly ExportVolume: { readonly name: string }
     /** `idleMs` is the time since the export last made progress. */
     readonly AdvanceExport: { readonly uid: string; readonly idleMs: number }
-    readonly EndExport: { readonly uid: string }
+    readonly EndExport: { readonly uid: string; readonly isComplete?: boolean }
     readonly CompleteImage: { readonly uid: string; readonly sha256: string }
   }
 }
@@ -39,7 +39,7 @@ const onNodes: DirectOnNodes<'volumeExport'> = {
     else if (phase === 'Pending') {
       if (message !== '' && message !== record.message) reportProgress(draft, record, message)
     } else if (record.image) failExport(draft, record, 'the coordinator has lost the copy')
-    else endExport(draft, uid)
+    else completeExport(draft, record)
   },
   // AdvanceExport fails the exports of a node that is gone.
   forgetNode: () => undefined,

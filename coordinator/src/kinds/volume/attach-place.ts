@@ -8,7 +8,7 @@ import { inUse, refuse } from '../common/refuse.ts'
 import { isConnected, isLeftBehind, newerThan } from '../replica/newer-data.ts'
 import { freeNodeId, newReplica } from '../replica/numbers.ts'
 import { copiesOf } from '../replica/stable.ts'
-import { withStatus } from '../replica/volume.ts'
+import { requireAvailable, withStatus } from '../replica/volume.ts'
 
 /** Hosts that know of one volume, those included that have not let go yet. */
 const MAXIMUM_HOSTS = 12
@@ -123,7 +123,7 @@ function refuseUnready(volume: Volume, { message, node, phase }: Replica): never
 
 /** The volume with a replica that reaches the data of others. */
 function addClient(state: StateView, volume: Volume, node: string): Volume {
-  const { move, replicas } = volume.status
+  const { replicas } = volume.status
   const places = replicas.filter(isDiskful).map((one) => one.node)
   for (const name of [node, ...places]) {
     const profile = replicationOf(state.nodes.get(name))
@@ -137,7 +137,7 @@ function addClient(state: StateView, volume: Volume, node: string): Volume {
       `attach it on ${places.join(' or ')}, or move a replica to ${node} first`,
     )
   }
-  if (move) refuse(volume, 'is being moved', `wait for operation ${move.operation}, or cancel it`)
+  requireAvailable(state, volume, 'add-client', `cannot be attached on ${node}`)
   if (replicas.length >= MAXIMUM_HOSTS)
     refuse(
       volume,

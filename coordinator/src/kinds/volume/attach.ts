@@ -6,12 +6,18 @@
  * A volume without replication is used where it is, and has no attachments.
  */
 import { type Attachment, DETACHING_FROM, type Replica, type Volume } from '@keelson/shared/model'
+import { findConflict, requireNoConflict } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findNode, findVolume, isOnline, stillDeleting } from '../common/lookup.ts'
 import { inUse, refuse } from '../common/refuse.ts'
-import { openSnapshot, refuseDuringMove, refuseDuringSnapshot } from '../replica/busy.ts'
-import { putVolume, withLeaving, withStatus } from '../replica/volume.ts'
+import {
+  putVolume,
+  requireAvailable,
+  volumeSubject,
+  withLeaving,
+  withStatus,
+} from '../replica/volume.ts'
 import { refuseSharing, usableReplica } from './attach-place.ts'
 import { lacksQuorumOn, requireQuorumOverride } from './attach-quorum.ts'
 import { isStopped, refuseSilent, requireUnused } from './users.ts'
@@ -26,6 +32,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   const draft = createDraft(state, stamp)
   if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', name)
   if (!isReplicated(volume)) {
+    requireAvailable(state, volume, 'open', 'cannot be attached')
     requireLocal(volume, node)
     return draft.decision({ name })
   }
@@ -37,7 +44,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     cancelDetach(draft, name, node)
     return draft.decision({ name })
   }
-  refuseChanging(state, volume)
+  requireAvailable(state, volume, 'attach', 'cannot be attached')
   if (!isOnline(state, node)) refuse(volume, `cannot be attached on ${node}, which is not online`)
   const writer = sharedMs === 0 && writerElsewhere(state, name, node)
   if (writer)
@@ -73,7 +80,6 @@ export function isReplicated({ status }: Volume): boolean {
 }
 
 function requireLocal(volume: Volume, node: string): void {
-  if (volume.status.move?.offline) refuseDuringMove(volume, 'cannot be attached')
   const places = volume.status.replicas.map((replica) => replica.node)
   if (places.includes(node)) return
   refuse(
@@ -81,13 +87,6 @@ function requireLocal(volume: Volume, node: string): void {
     `is not replicated, and can be used on ${places.join(', ')} only`,
     'give it a class that always replicates, or use it there',
   )
-}
-
-/** Nothing changes hands while its replicas or its content change. */
-function refuseChanging(state: StateView, volume: Volume): void {
-  const { rollback } = volume.status
-  if (rollback) refuse(volume, `is rolling back to snapshot "${rollback.snapshot}"`)
-  refuseDuringSnapshot(state, volume.meta.name)
 }
 
 /**
@@ -117,7 +116,7 @@ export function decideDetachVolume(
   const attached = volume.status.attachments?.some(isMeant) ?? false
   const client = volume.status.replicas.some((one) => isIdleClient(one) && isMeant(one))
   if (!attached && !client) return draft.decision({ name })
-  refuseDuringSnapshot(state, name)
+  requireNoConflict(state, volumeSubject(volume), 'detach', 'cannot be detached')
   const silent = volume.status.attachments?.find(
     (one) => isMeant(one) && !isOnline(state, one.node) && !isStopped(state, volume, one.node),
   )
@@ -130,7 +129,7 @@ export function decideDetachVolume(
 export function detachFrom(draft: Draft, name: string, node: string): void {
   const volume = draft.get('volume', name)
   const isAttached = volume?.status.attachments?.some((one) => one.node === node)
-  if (isAttached && !openSnapshot(draft.state, name))
+  if (isAttached && !findConflict(draft.state, `volume/${name}`, 'detach'))
     detach(draft, volume!, (one) => one.node === node)
 }
 
@@ -173,7 +172,8 @@ export function decideExpireAttachments(
   for (const name of volumes) {
     const volume = state.volumes.get(name)
     const over = expiredAttachment(volume, stamp.now)
-    if (!volume || !over || openSnapshot(state, name) || !isOnline(state, over.node)) continue
+    if (!volume || !over || !isOnline(state, over.node)) continue
+    if (findConflict(state, volumeSubject(volume), 'detach')) continue
     detach(draft, volume, ({ node }) => node === over.node)
     const message = `the dual-primary period on ${over.node} has expired; close the device there`
     draft.event('Warning', 'VolumeSharingOver', `volume/${name}`, message)

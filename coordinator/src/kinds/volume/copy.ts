@@ -10,14 +10,21 @@ import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
   formatSize,
   hiddenName,
-  isDiskful,
   type Operation,
   type Replica,
   type Snapshot,
   snapshotCopies,
   type Volume,
 } from '@keelson/shared/model'
-import { type OperationType, type StepResult, startOperation } from '../../operations/index.ts'
+import {
+  copyTimeMs,
+  type NodeLoss,
+  type OperationType,
+  type Reaction,
+  recordProgress,
+  type StepResult,
+  startOperation,
+} from '../../operations/index.ts'
 import { demandOfVolume, placeTieBreaker } from '../../placement/index.ts'
 import { createDraft, type Draft, poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
@@ -42,7 +49,16 @@ import {
   withNewCopy,
   withSnapshotHoldersFirst,
 } from '../replica/numbers.ts'
-import { completeVolumeSpec, ON_VOLUME, putVolume } from '../replica/volume.ts'
+import { hasSynced, retireReplica, waitToRetire } from '../replica/removal.ts'
+import { copiesOf } from '../replica/stable.ts'
+import {
+  completeVolumeSpec,
+  findReplica,
+  ON_VOLUME,
+  putVolume,
+  volumeClaim,
+} from '../replica/volume.ts'
+import { replicaWaits } from '../replica/waits.ts'
 import { dropSnapshots } from '../snapshot/moment.ts'
 import { sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'
 import { prepareSource } from './image-source.ts'
@@ -138,6 +154,27 @@ export const volumeClone: OperationType<Volume, 'Copying'> = {
   kind: 'VolumeClone',
   stageOf: () => 'Copying',
   stages: { Copying: { Succeeded: isCopied, Failed: hasNoSource, Cancelled: deleteAgain } },
+  claims(volume) {
+    const own = volumeClaim(volume, 'populating', 'it is still being created')
+    const { image } = volume.spec
+    if (image === undefined) return [own]
+    return [
+      own,
+      {
+        subject: `image/${image}`,
+        activity: 'reading',
+        description: `it is being copied to ${own.subject}`,
+      },
+    ]
+  },
+  waitingFor(state, volume) {
+    const { image, sizeBytes, sourceSnapshot } = volume.spec
+    const waits = replicaWaits(state, volume)
+    if (state.snapshots.get(sourceSnapshot)?.status.phase === 'Ready') return waits
+    const reason = image === undefined ? 'a snapshot of the source' : `image "${image}"`
+    return [{ reason, expectedMs: copyTimeMs(sizeBytes) }, ...waits]
+  },
+  onNodeLost: { Copying: continueWithoutNode },
 }
 
 function isCopied(draft: Draft, volume: Volume): StepResult<Volume> {
@@ -152,9 +189,8 @@ function hasNoSource(draft: Draft, volume: Volume, operation: Operation): StepRe
   const snapshot = draft.state.snapshots.get(sourceSnapshot)
   if (snapshot && snapshot.status.phase !== 'Deleting') return undefined
   if (image !== undefined) {
-    const message = snapshot ? operation.message : prepareSource(draft, volume, image)
-    if (message !== operation.message)
-      draft.put('operation', operation.meta.name, { ...operation, message })
+    if (!snapshot)
+      recordProgress(draft, operation.meta.name, { message: prepareSource(draft, volume, image) })
     return undefined
   }
   // A VM cannot lose a disk. If the VM is a clone, its own operation deletes both.
@@ -169,6 +205,36 @@ export const snapshotRestore: OperationType<Volume, 'Copying'> = {
   kind: 'SnapshotRestore',
   stageOf: () => 'Copying',
   stages: { Copying: { Succeeded: isRestored, Cancelled: deleteAgain } },
+  claims: (volume) => [
+    volumeClaim(
+      volume,
+      'populating',
+      `it is still being restored from ${volume.spec.sourceSnapshot}`,
+    ),
+  ],
+  waitingFor: replicaWaits,
+  onNodeLost: { Copying: continueWithoutNode },
+}
+
+/** The other replicas finish the copy if they have its data. Healing then adds the missing one. */
+function continueWithoutNode(
+  draft: Draft,
+  volume: Volume,
+  { cause, message, node }: NodeLoss,
+): Reaction<Volume> {
+  if (cause === 'deleted') {
+    const hasSource =
+      !volume.status.initialized ||
+      copiesOf(volume).some((one) => one.node !== node && hasSynced(one))
+    return hasSource
+      ? { action: 'continue', record: volume }
+      : { action: 'fail', record: volume, message }
+  }
+  const lost = findReplica(volume, node)!
+  const wait = waitToRetire(draft.state, volume, lost)
+  return wait
+    ? { action: 'wait', wait }
+    : { action: 'continue', record: retireReplica(draft, volume, lost) }
 }
 
 function isRestored(_: Draft, volume: Volume): StepResult<Volume> {
@@ -177,8 +243,9 @@ function isRestored(_: Draft, volume: Volume): StepResult<Volume> {
 }
 
 /** Whether all that a volume is to begin with is copied. */
-export function isMade({ status }: Volume): boolean {
-  return status.replicas.filter(isDiskful).every(({ phase }) => phase === 'Ready')
+export function isMade(volume: Volume): boolean {
+  const copies = copiesOf(volume)
+  return copies.length > 0 && copies.every(({ phase }) => phase === 'Ready')
 }
 
 /** Takes a volume that is being made away; FAILED_PRECONDITION if it is used by now. */

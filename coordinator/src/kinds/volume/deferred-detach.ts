@@ -3,11 +3,11 @@
  * pending detach, which tells the attachment apart from one that a user made.
  */
 import { DETACHING_FROM, setCondition } from '@keelson/shared/model'
+import { findConflict } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { hostItemId } from '../common/host-item.ts'
 import { isOnline } from '../common/lookup.ts'
-import { openSnapshot } from '../replica/busy.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'
 import { cancelDetach, detachFrom } from './attach.ts'
 
@@ -31,7 +31,7 @@ function obstacleOf(
   node: string,
   reason: Release,
 ): string | undefined {
-  if (openSnapshot(state, name)) return 'waiting for a snapshot'
+  if (findConflict(state, `volume/${name}`, 'detach')) return 'waiting for a snapshot'
   if (reason === 'VmLeft') return undefined
   if (!isOnline(state, node)) return 'waiting for the node, which is offline'
   const isShared = state.volumes.get(name)?.status.attachments?.length === 2

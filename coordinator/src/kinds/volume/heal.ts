@@ -4,14 +4,8 @@
  * failed, and nothing is copied around.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import {
-  isDiskful,
-  isJoining,
-  type Node,
-  plural,
-  setCondition,
-  type Volume,
-} from '@keelson/shared/model'
+import { type Node, plural, setCondition, type Volume } from '@keelson/shared/model'
+import { findConflict, type NodeLossPolicy, preemptOperations } from '../../operations/index.ts'
 import {
   countByPhase,
   createDraft,
@@ -20,18 +14,25 @@ import {
   type StateView,
 } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
+import { found, offWord } from '../common/lookup.ts'
 import { refuse } from '../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { addReplica } from '../replica/add.ts'
-import { openSnapshot } from '../replica/busy.ts'
-import { giveUp } from '../replica/move.ts'
 import { beginMove } from '../replica/move-start.ts'
 import { whereAre } from '../replica/numbers.ts'
 import { withParity } from '../replica/parity.ts'
-import { isGoneForLong, isHostLost, isOff, mayStillWrite } from '../replica/silent-host.ts'
-import { copiesOf, requireIdle, requireKeeper } from '../replica/stable.ts'
-import { HEALED, putVolume, touchHosts, withoutAttachment, withStatus } from '../replica/volume.ts'
+import { requireRemovable } from '../replica/removal.ts'
+import { isGoneForLong, isHostLost, isOff } from '../replica/silent-host.ts'
+import { copiesOf } from '../replica/stable.ts'
+import {
+  findReplica,
+  HEALED,
+  putVolume,
+  touchHosts,
+  volumeSubject,
+  withoutAttachment,
+  withStatus,
+} from '../replica/volume.ts'
 import { replicationSettings } from '../replication/settings.ts'
 
 /** Hosts that have been silent for so long that what was on them is replaced. */
@@ -49,6 +50,18 @@ export function whyNotHealing(state: StateView): string | undefined {
   const [all, away] = [state.nodes.size - (counts.get('Pending') ?? 0), counts.get('Offline') ?? 0]
   if (away * 100 <= all * most) return undefined
   return `${away} of ${all} nodes are offline, more than ${most} %`
+}
+
+/** How long a node may be offline before it is replaced. Infinite while healing is off or held. */
+export function healingDelayMs(state: StateView, _node: string): number {
+  const { heal, healAfterMs } = replicationSettings(state)
+  return heal && whyNotHealing(state) === undefined ? healAfterMs : Number.POSITIVE_INFINITY
+}
+
+/** Operations give up on a node when healing does. */
+export const NODE_LOSS_POLICY: NodeLossPolicy = {
+  healingDelayMs,
+  isConfirmedOff: (state, node) => offWord(state.nodes.get(node)) !== undefined,
 }
 
 /** Whether the host has not been told yet what is done about it. */
@@ -85,7 +98,7 @@ export function decideJudgeLostNode(
 
 /** "to be made anew elsewhere: 12 replicas; without another copy: a, b, c". */
 function countsOf(state: StateView, node: string): string {
-  const replaced = lostReplicas(state, node).length
+  const replaced = replaceableVolumes(state, node).length
   const alone = [...state.hosts.volumesOn(node)].sort().filter((name) => {
     const copies = copiesOf(state.volumes.get(name)!)
     return copies.length === 1 && copies[0]!.node === node && !isImageCopy(name)
@@ -97,17 +110,20 @@ function countsOf(state: StateView, node: string): string {
   ].join('; ')
 }
 
-/**
- * Volumes whose replica on the host is to be replaced and is not yet on its way, and those that
- * were on their way to the host.
- */
+/** The volumes to heal for a lost node. An operation that refuses healing reacts first. */
 export function lostReplicas(state: StateView, node: string): readonly string[] {
+  return replaceableVolumes(state, node).filter((name) => canHeal(state, name))
+}
+
+function canHeal(state: StateView, name: string): boolean {
+  return !findConflict(state, `volume/${name}`, 'heal')
+}
+
+/** The volumes that have a replica or tiebreaker on the node, and data on another. */
+function replaceableVolumes(state: StateView, node: string): readonly string[] {
   return [...state.hosts.volumesOn(node)].sort().filter((name) => {
     const volume = state.volumes.get(name)!
-    const { move, replicas, rollback } = volume.status
-    if (volume.meta.deletionRequestedAt !== undefined || rollback) return false
-    if (move) return replicas.some((one) => one.node === node && isJoining(volume, one))
-    const own = replicas.find((replica) => replica.node === node)
+    const own = findReplica(volume, node)
     if (!own || own.phase === 'Deleting' || own.role === 'Diskless') return false
     return copiesOf(volume).some((copy) => copy.node !== node)
   })
@@ -118,16 +134,16 @@ export function lostReplicas(state: StateView, node: string): readonly string[] 
  * beside an even number, because a copy has taken its place or no host was there for it.
  */
 export function shortVolumes(state: StateView): readonly string[] {
-  return short(state.volumes).map(({ meta }) => meta.name)
+  return short(state.volumes)
+    .map(({ meta }) => meta.name)
+    .filter((name) => canHeal(state, name))
 }
 
 const short = createSelection(isShort)
 const offline = createSelection(({ status }: Node) => status.phase === 'Offline')
 
 function isShort(volume: Volume): boolean {
-  const { move, phase, rollback } = volume.status
-  if (phase === 'Deleting' || move || rollback) return false
-  return lacksCopy(volume) || lacksVote(volume)
+  return volume.status.phase !== 'Deleting' && (lacksCopy(volume) || lacksVote(volume))
 }
 
 function lacksCopy(volume: Volume): boolean {
@@ -155,10 +171,8 @@ export function decideHealVolume(
   try {
     const operation =
       node === ''
-        ? addReplica(draft, { stamp, volume: name, node: '', pool: '' }).operation
-        : volume.status.move
-          ? takeBack(draft, volume, node)
-          : replace(draft, volume, node)
+        ? addReplica(draft, { stamp, volume: name, node: '', pool: '' }, 'heal').operation
+        : replace(draft, volume, node)
     const healing = found(draft.get('volume', name), 'volume', name)
     const conditions = healing.status.conditions.filter(({ type }) => type !== HEALED)
     putVolume(draft, withStatus(healing, { conditions }))
@@ -172,7 +186,9 @@ export function decideHealVolume(
 /** A vote needs no copying; where no host can have one, the volume goes without. */
 function addVote(draft: Draft, volume: Volume): Decision {
   const { name } = volume.meta
-  const next = openSnapshot(draft.state, name) ? volume : withParity(draft, volume)
+  const next = findConflict(draft.state, volumeSubject(volume), 'add-tiebreaker')
+    ? volume
+    : withParity(draft, volume)
   if (next === volume) return draft.decision({ name })
   putVolume(draft, next)
   touchHosts(draft, next)
@@ -182,19 +198,11 @@ function addVote(draft: Draft, volume: Volume): Decision {
 
 /** What was true when this was asked for may not be any more. */
 function isMeant(state: StateView, volume: string, node: string, now: number): boolean {
+  if (!canHeal(state, volume)) return false
   if (node === '') return isShort(state.volumes.get(volume)!)
   if (whyNotHealing(state) !== undefined) return false
   const isLost = lostNodes(state, now).some(({ meta }) => meta.name === node)
-  return isLost && lostReplicas(state, node).includes(volume)
-}
-
-/** Ends a move whose new host is gone by now; the next look finds another one. */
-function takeBack(draft: Draft, volume: Volume, node: string): string {
-  requireLost(draft.state, volume, node)
-  const next = giveUp(draft, volume, `${node} is gone`)
-  if (next === volume) refuse(volume, `keeps its replica on ${node}, where it is in use`)
-  putVolume(draft, next)
-  return volume.status.move?.operation ?? ''
+  return isLost && replaceableVolumes(state, node).includes(volume)
 }
 
 function requireLost(state: StateView, volume: Volume, node: string): void {
@@ -208,21 +216,19 @@ function requireLost(state: StateView, volume: Volume, node: string): void {
 function replace(draft: Draft, volume: Volume, node: string): string {
   const { state, stamp } = draft
   const own = volume.status.replicas.find((replica) => replica.node === node)!
-  requireIdle(state, volume, `keeps its replica on ${node}`)
   requireLost(state, volume, node)
-  if (isDiskful(own)) {
-    requireKeeper(state, volume, own)
-    // Without a majority a host that nobody sees may go on writing: its changes are not given up.
-    if (mayStillWrite(state, volume, node))
-      refuse(
-        volume,
-        `keeps its replica on ${node}, where it was in use and may still be written; if ${node} is powered off: keelson node confirm-off ${node}`,
-      )
-  }
+  requireRemovable(state, volume, own)
   const request = { stamp, volume: volume.meta.name, fromNode: node, toNode: '', toPool: '' }
   // One that takes no part while it is replaced can have no leave; a host that is off needs none.
   const freed = isOff(state, volume, node) ? withoutAttachment(volume, node) : volume
-  return beginMove(draft, freed, own, request).operation
+  const { operation } = beginMove(draft, freed, own, request)
+  preemptOperations(
+    draft,
+    volumeSubject(volume),
+    'heal',
+    `the replacement of the replica on ${node}`,
+  )
+  return operation
 }
 
 function noteWhyNot(

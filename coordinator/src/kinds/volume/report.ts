@@ -1,6 +1,7 @@
 /** What a host says of its replicas, and the operations that a report completes. */
 
 import {
+  contentUidOf,
   isBeingEmptied,
   type ObservedReplica,
   type Replica,
@@ -30,10 +31,11 @@ export function recordReplica(draft: Draft, node: string, report: ObservedReplic
   const volume = name === undefined ? undefined : draft.get('volume', name)
   const replica = volume?.status.replicas.find((candidate) => candidate.node === node)
   if (!volume || !replica) return
+  if (report.volumeUid !== (replica.staleContentUid ?? contentUidOf(volume))) return
   const [progressed, item] = withTransferReport(volume, node, report)
   if (replica.phase === 'Deleting') {
     if (item.phase !== 'Absent') return tellDelay(draft, volume, replica, item)
-    const letGo = isBeingEmptied(volume) ? emptyReplica : dropReplica
+    const letGo = isBeingEmptied(volume) && !replica.staleContentUid ? emptyReplica : dropReplica
     return letGo(draft, volume, node)
   }
   if (isBeingEmptied(volume)) return
@@ -84,8 +86,8 @@ export function putReported(draft: Draft, volume: Volume, replicas: readonly Rep
   // A cancelled growth may have reached a host before the cancellation: what has grown stays grown.
   const sizeBytes = Math.max(volume.spec.sizeBytes, ...replicas.map((replica) => replica.sizeBytes))
   const reported = withStatus({ ...volume, spec: { ...volume.spec, sizeBytes } }, { replicas })
-  const goOn = (one: Volume, life: OperationType<Volume>) =>
-    follow(draft, life, withActualSize(one))
+  const goOn = (one: Volume, type: OperationType<Volume>) =>
+    follow(draft, type, withActualSize(one))
   putVolume(draft, FOLLOWING.reduce(goOn, followOutOfSync(draft, reported)))
   if (sizeBytes > volume.spec.sizeBytes) touchHosts(draft, reported)
 }

@@ -1,8 +1,10 @@
 /** A volume grows on all its hosts; that can be taken back until the first has grown. */
 import { formatSize, isDiskful, type Volume } from '@keelson/shared/model'
 import {
-  endOperation,
+  type NodeLoss,
   type OperationType,
+  preemptOperations,
+  type Reaction,
   type StepResult,
   startOperation,
 } from '../../operations/index.ts'
@@ -10,10 +12,20 @@ import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume, stillDeleting } from '../common/lookup.ts'
 import { invalid, refuse } from '../common/refuse.ts'
-import { refuseDuringMove, refuseDuringSnapshot } from '../replica/busy.ts'
 import { requireGrowth } from '../replica/numbers.ts'
 import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
-import { ON_VOLUME, putVolume, touchHosts } from '../replica/volume.ts'
+import { waitToRetire } from '../replica/removal.ts'
+import {
+  findReplica,
+  ON_VOLUME,
+  putVolume,
+  requireAvailable,
+  touchHosts,
+  volumeClaim,
+  volumeSubject,
+  withActualSize,
+} from '../replica/volume.ts'
+import { replicaWaits } from '../replica/waits.ts'
 
 /** Grows a volume; shrinking would cut off data and is refused. */
 export function decideResizeVolume(state: StateView, command: CommandOf<'ResizeVolume'>): Decision {
@@ -26,8 +38,7 @@ export function decideResizeVolume(state: StateView, command: CommandOf<'ResizeV
     invalid(
       `volume "${name}" has ${formatSize(volume.spec.sizeBytes)}, it cannot shrink to ${formatSize(sizeBytes)}`,
     )
-  refuseDuringSnapshot(state, name)
-  refuseDuringMove(volume, 'cannot grow')
+  requireAvailable(state, volume, 'resize', 'cannot grow')
   refuseWhileOutOfSync(state, volume)
   const growthBytes = sizeBytes - volume.spec.sizeBytes
   for (const replica of volume.status.replicas)
@@ -35,9 +46,7 @@ export function decideResizeVolume(state: StateView, command: CommandOf<'ResizeV
   const meta = { ...volume.meta, generation: volume.meta.generation + 1 }
   putVolume(draft, { ...volume, meta, spec: { ...volume.spec, sizeBytes } })
   touchHosts(draft, volume)
-  const earlier = state.runningOperation('VolumeResize', `volume/${name}`)
-  if (earlier)
-    endOperation(draft, earlier, 'Cancelled', `superseded by a resize to ${formatSize(sizeBytes)}`)
+  preemptOperations(draft, volumeSubject(volume), 'resize', `a resize to ${formatSize(sizeBytes)}`)
   const message = `growing from ${formatSize(volume.spec.sizeBytes)} to ${formatSize(sizeBytes)}`
   const operation = startOperation(draft, 'VolumeResize', `volume/${name}`, message)
   return draft.decision({ name, operation })
@@ -49,9 +58,25 @@ export const volumeResize: OperationType<Volume, 'Growing'> = {
   kind: 'VolumeResize',
   stageOf: () => 'Growing',
   stages: { Growing: { Succeeded: hasGrown, Cancelled: shrinkBack } },
+  claims: (volume) => [
+    volumeClaim(volume, 'resizing', `it is growing to ${formatSize(volume.spec.sizeBytes)}`),
+  ],
+  waitingFor: replicaWaits,
+  onNodeLost: { Growing: waitForHealing },
 }
 
-function hasGrown(_: Draft, volume: Volume): StepResult<Volume> {
+/** Healing runs during a resize, and creates the replacement in the new size. */
+function waitForHealing({ state }: Draft, volume: Volume, { node }: NodeLoss): Reaction<Volume> {
+  const reason = `the replica on ${node}, which is offline, to be replaced`
+  const remedy = `if no node is free, bring ${node} back or run: keelson volume replica remove ${volume.meta.name} --node ${node}`
+  return {
+    action: 'wait',
+    wait: waitToRetire(state, volume, findReplica(volume, node)!) ?? { reason, node, remedy },
+  }
+}
+
+function hasGrown(_: Draft, before: Volume): StepResult<Volume> {
+  const volume = withActualSize(before)
   const { actualSizeBytes } = volume.status
   if (actualSizeBytes < volume.spec.sizeBytes) return undefined
   return [volume, `grown to ${formatSize(actualSizeBytes)}`]

@@ -2,10 +2,24 @@
 import { type ObjectMeta } from './common.ts'
 
 /** What an operation does. */
-export type OperationKind = 'SnapshotCreate' | 'SnapshotRestore' | 'VolumeResize' | 'VolumeMove' | 'Rebalance' | 'ReplicaAdd' | 'VolumeVerify' | 'VolumeRollback' | 'VolumeClone' | 'NodeDrain' | 'PoolDrain' | 'VirtualMachineMove' | 'BackupCreate' | 'BackupVerify' | 'BackupRestore' | 'VirtualMachineRollback' | 'VirtualMachineClone'
+export type OperationKind = 'SnapshotCreate' | 'SnapshotRestore' | 'VolumeResize' | 'VolumeMove' | 'Rebalance' | 'ReplicaAdd' | 'VolumeVerify' | 'VolumeRollback' | 'VolumeClone' | 'NodeDrain' | 'PoolDrain' | 'VirtualMachineMove' | 'BackupCreate' | 'BackupVerify' | 'BackupRestore' | 'VirtualMachineRollback' | 'VirtualMachineClone' | 'VolumeExport' | 'DiskWipe'
 
 /** Lifecycle phase of an operation. */
 export type OperationPhase = 'Running' | 'Succeeded' | 'Failed' | 'Cancelled'
+
+/** What an operation is waiting for. */
+export interface OperationWait {
+  /** Completes "waiting for", such as "node n2, which is offline". */
+  readonly reason: string
+  /** Node that has to act; empty if there is none. */
+  readonly node: string
+  /** When the wait began, or the operation last made progress. */
+  readonly since: number
+  /** A safe way to end the wait; empty while no action is needed. */
+  readonly remedy: string
+  /** Whether the wait has taken longer than expected. The cluster status then lists a problem. */
+  readonly stalled: boolean
+}
 
 /** A long-running operation on one resource. The last 1000 finished ones are kept. */
 export interface Operation {
@@ -23,4 +37,6 @@ export interface Operation {
   readonly message: string
   /** When it ended; absent while running. */
   readonly finishedAt?: number
+  /** What a running operation is waiting for. Absent in its first seconds and after it has ended. */
+  readonly waiting?: OperationWait
 }

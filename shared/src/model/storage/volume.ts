@@ -8,6 +8,8 @@ export interface Replica extends contract.Replica {
    * Only for decisions; users are not told.
    */
   readonly lastWords?: Pick<Replica, 'replication' | 'reportedAt'>
+  /** The content that the node has to delete when it returns, because it missed a rollback. */
+  readonly staleContentUid?: string
 }
 
 /** A transfer fails when one of its nodes has been unreachable for this long. */

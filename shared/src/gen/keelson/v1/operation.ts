@@ -45,7 +45,7 @@ export const OperationKind = {
   OPERATION_KIND_REBALANCE: 5,
   /** OPERATION_KIND_REPLICA_ADD - Adds a replica to a volume. Cancelling takes it away again. */
   OPERATION_KIND_REPLICA_ADD: 6,
-  /** OPERATION_KIND_VOLUME_VERIFY - Compares the replicas of a volume. Cannot be cancelled. */
+  /** OPERATION_KIND_VOLUME_VERIFY - Compares the replicas of a volume. Fails if the replicas change. Can be cancelled. */
   OPERATION_KIND_VOLUME_VERIFY: 7,
   /** OPERATION_KIND_VOLUME_ROLLBACK - Rolls a volume back to a snapshot. Cannot be cancelled. */
   OPERATION_KIND_VOLUME_ROLLBACK: 8,
@@ -67,6 +67,10 @@ export const OperationKind = {
   OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK: 30,
   /** OPERATION_KIND_VIRTUAL_MACHINE_CLONE - Copies the disks of a cloned VM. Cancelling removes the clone. */
   OPERATION_KIND_VIRTUAL_MACHINE_CLONE: 31,
+  /** OPERATION_KIND_VOLUME_EXPORT - Reads a volume for a download or a new image. Cancelling fails the download or image. */
+  OPERATION_KIND_VOLUME_EXPORT: 32,
+  /** OPERATION_KIND_DISK_WIPE - Erases a disk. Cannot be cancelled. */
+  OPERATION_KIND_DISK_WIPE: 33,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -91,6 +95,8 @@ export namespace OperationKind {
   export type OPERATION_KIND_BACKUP_RESTORE = typeof OperationKind.OPERATION_KIND_BACKUP_RESTORE;
   export type OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK;
   export type OPERATION_KIND_VIRTUAL_MACHINE_CLONE = typeof OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE;
+  export type OPERATION_KIND_VOLUME_EXPORT = typeof OperationKind.OPERATION_KIND_VOLUME_EXPORT;
+  export type OPERATION_KIND_DISK_WIPE = typeof OperationKind.OPERATION_KIND_DISK_WIPE;
   export type UNRECOGNIZED = typeof OperationKind.UNRECOGNIZED;
 }
 
@@ -150,6 +156,12 @@ export function operationKindFromJSON(object: any): OperationKind {
     case 31:
     case "OPERATION_KIND_VIRTUAL_MACHINE_CLONE":
       return OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE;
+    case 32:
+    case "OPERATION_KIND_VOLUME_EXPORT":
+      return OperationKind.OPERATION_KIND_VOLUME_EXPORT;
+    case 33:
+    case "OPERATION_KIND_DISK_WIPE":
+      return OperationKind.OPERATION_KIND_DISK_WIPE;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -195,6 +207,10 @@ export function operationKindToJSON(object: OperationKind): string {
       return "OPERATION_KIND_VIRTUAL_MACHINE_ROLLBACK";
     case OperationKind.OPERATION_KIND_VIRTUAL_MACHINE_CLONE:
       return "OPERATION_KIND_VIRTUAL_MACHINE_CLONE";
+    case OperationKind.OPERATION_KIND_VOLUME_EXPORT:
+      return "OPERATION_KIND_VOLUME_EXPORT";
+    case OperationKind.OPERATION_KIND_DISK_WIPE:
+      return "OPERATION_KIND_DISK_WIPE";
     case OperationKind.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
@@ -286,7 +302,27 @@ export interface Operation {
   /** Progress or result message. */
   message: string;
   /** When it ended; absent while running. */
-  finishedAt?: Date | undefined;
+  finishedAt?:
+    | Date
+    | undefined;
+  /** What a running operation is waiting for. Absent in its first seconds and after it has ended. */
+  waiting?: OperationWait | undefined;
+}
+
+/** What an operation is waiting for. */
+export interface OperationWait {
+  /** Completes "waiting for", such as "node n2, which is offline". */
+  reason: string;
+  /** Node that has to act; empty if there is none. */
+  node: string;
+  /** When the wait began, or the operation last made progress. */
+  since:
+    | Date
+    | undefined;
+  /** A safe way to end the wait; empty while no action is needed. */
+  remedy: string;
+  /** Whether the wait has taken longer than expected. The cluster status then lists a problem. */
+  stalled: boolean;
 }
 
 /** Filter and page of a listing. */
@@ -376,7 +412,16 @@ export interface CancelOperationResponse {
 }
 
 function createBaseOperation(): Operation {
-  return { meta: undefined, kind: 0, subject: "", phase: 0, progressPercent: 0, message: "", finishedAt: undefined };
+  return {
+    meta: undefined,
+    kind: 0,
+    subject: "",
+    phase: 0,
+    progressPercent: 0,
+    message: "",
+    finishedAt: undefined,
+    waiting: undefined,
+  };
 }
 
 export const Operation: MessageFns<Operation> = {
@@ -401,6 +446,9 @@ export const Operation: MessageFns<Operation> = {
     }
     if (message.finishedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.finishedAt), writer.uint32(58).fork()).join();
+    }
+    if (message.waiting !== undefined) {
+      OperationWait.encode(message.waiting, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -474,6 +522,14 @@ export const Operation: MessageFns<Operation> = {
             message.finishedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.waiting = OperationWait.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -503,6 +559,7 @@ export const Operation: MessageFns<Operation> = {
         : isSet(object.finished_at)
         ? fromJsonTimestamp(object.finished_at)
         : undefined,
+      waiting: isSet(object.waiting) ? OperationWait.fromJSON(object.waiting) : undefined,
     };
   },
 
@@ -529,6 +586,9 @@ export const Operation: MessageFns<Operation> = {
     if (message.finishedAt !== undefined) {
       obj.finishedAt = message.finishedAt.toISOString();
     }
+    if (message.waiting !== undefined) {
+      obj.waiting = OperationWait.toJSON(message.waiting);
+    }
     return obj;
   },
 
@@ -546,6 +606,142 @@ export const Operation: MessageFns<Operation> = {
     message.progressPercent = object.progressPercent ?? 0;
     message.message = object.message ?? "";
     message.finishedAt = object.finishedAt ?? undefined;
+    message.waiting = (object.waiting !== undefined && object.waiting !== null)
+      ? OperationWait.fromPartial(object.waiting)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseOperationWait(): OperationWait {
+  return { reason: "", node: "", since: undefined, remedy: "", stalled: false };
+}
+
+export const OperationWait: MessageFns<OperationWait> = {
+  encode(message: OperationWait, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.reason !== "") {
+      writer.uint32(10).string(message.reason);
+    }
+    if (message.node !== "") {
+      writer.uint32(18).string(message.node);
+    }
+    if (message.since !== undefined) {
+      Timestamp.encode(toTimestamp(message.since), writer.uint32(26).fork()).join();
+    }
+    if (message.remedy !== "") {
+      writer.uint32(34).string(message.remedy);
+    }
+    if (message.stalled !== false) {
+      writer.uint32(40).bool(message.stalled);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OperationWait {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOperationWait();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.since = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.remedy = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.stalled = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): OperationWait {
+    return {
+      reason: isSet(object.reason) ? globalThis.String(object.reason) : "",
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      since: isSet(object.since) ? fromJsonTimestamp(object.since) : undefined,
+      remedy: isSet(object.remedy) ? globalThis.String(object.remedy) : "",
+      stalled: isSet(object.stalled) ? globalThis.Boolean(object.stalled) : false,
+    };
+  },
+
+  toJSON(message: OperationWait): unknown {
+    const obj: any = {};
+    if (message.reason !== "") {
+      obj.reason = message.reason;
+    }
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.since !== undefined) {
+      obj.since = message.since.toISOString();
+    }
+    if (message.remedy !== "") {
+      obj.remedy = message.remedy;
+    }
+    if (message.stalled !== false) {
+      obj.stalled = message.stalled;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<OperationWait>, I>>(base?: I): OperationWait {
+    return OperationWait.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<OperationWait>, I>>(object: I): OperationWait {
+    const message = createBaseOperationWait();
+    message.reason = object.reason ?? "";
+    message.node = object.node ?? "";
+    message.since = object.since ?? undefined;
+    message.remedy = object.remedy ?? "";
+    message.stalled = object.stalled ?? false;
     return message;
   },
 };

@@ -1,0 +1,91 @@
+/** The conflict table: which requests are possible on an object while an operation uses it. */
+
+/** What a command or controller wants to do with an object. */
+export type Intent =
+  /** Add or move a replica as planned work. */
+  | 'place-replica'
+  /** Remove a replica, or discard its changes. */
+  | 'remove-replica'
+  /** Replace a lost replica. */
+  | 'heal'
+  | 'add-tiebreaker'
+  | 'add-client'
+  | 'resize'
+  | 'rollback'
+  | 'snapshot'
+  /** Suspend writes for a snapshot. */
+  | 'freeze'
+  | 'verify'
+  | 'export'
+  | 'attach'
+  | 'detach'
+  /** Attach an unreplicated volume. */
+  | 'open'
+  /** Start a VM that has the volume as a disk. */
+  | 'start-vm'
+  | 'migrate'
+  /** Start, stop or restart a guest without changing its run policy. */
+  | 'power'
+  /** Start a drain or rebalance. */
+  | 'plan'
+  /** Any change by a user to the object's spec or use. */
+  | 'update'
+  | 'delete'
+
+/** One row of the table. An intent that it does not list runs alongside the operation. */
+export interface ConflictRule {
+  readonly refuses: readonly Intent[]
+  /** These fail the operation. */
+  readonly yieldsTo?: readonly Intent[]
+  /** This cancels the operation, and takes over its work. */
+  readonly supersededBy?: Intent
+}
+
+const REPLICA_CHANGES = ['place-replica', 'remove-replica', 'heal'] as const
+const DATA_OPERATIONS = ['resize', 'rollback', 'snapshot', 'verify'] as const
+
+/** An activity that refuses `heal` must end or drop the replica in its `onNodeLost`. */
+const TABLE = {
+  // Volumes
+  moving: { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'add-tiebreaker', 'add-client'] },
+  'moving-offline': { refuses: ['open'] },
+  'adding-replica': { refuses: [...REPLICA_CHANGES, 'rollback', 'verify'] },
+  populating: { refuses: ['place-replica', 'heal', 'rollback', 'verify'] },
+  restoring: { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'update'] },
+  'rolling-back': { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'add-tiebreaker', 'attach'] },
+  'excluding-guests': { refuses: ['start-vm'] },
+  resizing: {
+    refuses: ['place-replica', 'rollback', 'snapshot', 'verify'],
+    supersededBy: 'resize',
+  },
+  snapshotting: {
+    refuses: [
+      'place-replica',
+      'remove-replica',
+      'add-tiebreaker',
+      'resize',
+      'rollback',
+      'freeze',
+      'verify',
+      'attach',
+      'detach',
+    ],
+    yieldsTo: ['heal'],
+  },
+  verifying: { refuses: [], yieldsTo: [...REPLICA_CHANGES, 'resize', 'rollback'] },
+  exporting: { refuses: ['export'], yieldsTo: REPLICA_CHANGES },
+  // VMs
+  migrating: { refuses: ['migrate', 'rollback', 'snapshot', 'resize', 'power'] },
+  'rolling-back-vm': { refuses: ['migrate', 'rollback', 'snapshot', 'update', 'delete'] },
+  // Snapshots, VM snapshots, images, backups and backup targets
+  reading: { refuses: ['delete'] },
+  // The cluster, nodes, pools and disks
+  'running-plan': { refuses: ['plan'] },
+  wiping: { refuses: ['update'] },
+} as const satisfies Record<string, ConflictRule>
+
+/** What an operation does with an object that it claims. */
+export type Activity = keyof typeof TABLE
+
+/** The rule for each activity. */
+export const CONFLICTS: Readonly<Record<Activity, ConflictRule>> = TABLE

@@ -1,0 +1,88 @@
+/** Model agents. Unlike `faithfulReport`, a replica syncs only from a reachable, current peer. */
+import {
+  type DesiredItem,
+  type DesiredReplica,
+  type ObservedItem,
+  type ObservedReplica,
+  type ObservedState,
+  type Replica,
+  wasMade,
+} from '@keelson/shared/model'
+import { deriveDesiredState } from '../../dispatch/index.ts'
+import { isOnline } from '../../kinds/index.ts'
+import type { StateView } from '../../state/index.ts'
+import { replicationState } from '../replicated.ts'
+import { faithfulReport } from '../report.ts'
+
+/** The next report of a node. It depends only on the state, so it survives a leader change. */
+export function nextReport(state: StateView, node: string): ObservedState {
+  const desired = deriveDesiredState(state, node)
+  const report = faithfulReport(state, node, desired)
+  return {
+    ...report,
+    replicas: report.replicas.map((item, index) =>
+      withDrbdState(state, node, desired.replicas[index]!, item),
+    ),
+    items: (report.items ?? []).map((item, index) =>
+      withResult(state, node, desired.items![index]!, item),
+    ),
+    diskTasks: (desired.diskTasks ?? []).map(({ id }) => ({ id, phase: 'Ready', message: '' })),
+  }
+}
+
+/** Whether a replica last reported that it has all data. */
+export function isUpToDate(replica: Replica): boolean {
+  return replica.replication ? replica.replication.disk === 'UpToDate' : wasMade(replica)
+}
+
+function withDrbdState(
+  state: StateView,
+  node: string,
+  desired: DesiredReplica,
+  item: ObservedReplica,
+): ObservedReplica {
+  if (!desired.replication || desired.intent === 'Absent') return item
+  const { firstSync, parked, peers } = desired.replication
+  const { replicas } = state.volumes.get(desired.volume)!.status
+  const replicaOn = (name: string): Replica => replicas.find((one) => one.node === name)!
+  const own = replicaOn(node)
+  const dataPeers = peers
+    .filter(({ role }) => role === 'Diskful')
+    .map((peer) => replicaOn(peer.node))
+  const reachable = dataPeers.filter((peer) => isOnline(state, peer.node) && wasMade(peer))
+  const reachesAll = reachable.length === dataPeers.length
+  const hasData =
+    isUpToDate({ ...own, ...own.lastWords }) ||
+    (wasMade(own) && (reachable.some(isUpToDate) || (firstSync && reachesAll)))
+  const apart = new Map(
+    peers.filter((peer) => !isOnline(state, peer.node)).map((peer) => [peer.node, 0]),
+  )
+  const isSyncing = desired.role === 'Diskful' && !parked && !hasData
+  const replication = replicationState(
+    desired,
+    isSyncing ? { apart, disk: 'Inconsistent' } : { apart },
+  )!
+  const { verifiedToken: _, ...unverified } = item
+  return { ...(reachesAll ? item : unverified), replication }
+}
+
+const LAYER = { id: '0'.repeat(64), lengthBytes: 1024, sha256: '0'.repeat(64) }
+
+function withResult(
+  state: StateView,
+  node: string,
+  { intent, kind, uid }: DesiredItem,
+  item: ObservedItem,
+): ObservedItem {
+  if (intent === 'Absent') return item
+  if (kind === 'backupJob') return { ...item, status: { layers: [LAYER], repositories: 0 } }
+  const vm = [...state.virtualMachines.values()].find(({ meta }) => meta.uid === uid)?.status
+  if (vm?.targetNode !== node) return item
+  const isShared = vm.disks.every(({ volume }) =>
+    state.volumes.get(volume)!.status.attachments?.some((one) => one.node === node),
+  )
+  return {
+    ...item,
+    status: { state: isShared && isOnline(state, vm.node) ? 'Running' : 'Stopped' },
+  }
+}

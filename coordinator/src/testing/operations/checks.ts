@@ -1,0 +1,73 @@
+/** What must hold while operations meet faults, stated independently of the code under test. */
+import { contentUidOf, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+import { expect } from 'vitest'
+import { isOnline } from '../../kinds/index.ts'
+import type { StateView } from '../../state/index.ts'
+import { isUpToDate } from './agents.ts'
+import type { CommandCheck } from './cluster.ts'
+
+function dataReplicas({ status }: Volume): readonly Replica[] {
+  return status.replicas.filter((one) => isDiskful(one) && one.phase !== 'Deleting')
+}
+
+function healthyReplicas(state: StateView, volume: Volume): readonly Replica[] {
+  return dataReplicas(volume).filter((one) => isOnline(state, one.node) && isUpToDate(one))
+}
+
+/** An up-to-date replica goes only if a healthy one stays, and a healthy one only if enough do. */
+export const keepsData: CommandCheck = (state, { type }) => {
+  const volumes = [...state.volumes.values()]
+  return () => {
+    for (const before of volumes) {
+      const after = state.volumes.get(before.meta.name)
+      if (!after || after === before || after.status.phase === 'Deleting' || after.status.rollback)
+        continue
+      if (contentUidOf(after) !== contentUidOf(before)) continue
+      const kept = dataReplicas(after).map(({ node }) => node)
+      // A transferred copy is not the volume's data until the move switches over.
+      const transferred = before.status.move?.offline && before.status.move.toNode
+      for (const { node } of dataReplicas(before).filter(isUpToDate)) {
+        if (
+          kept.includes(node) ||
+          node === transferred ||
+          state.nodes.get(node)?.meta.deletionRequestedAt
+        )
+          continue
+        // DRBD 8.4 has disconnected the source of a move, which rejoins when the move ends.
+        const rejoining = Number(after.status.discardingNode !== undefined)
+        const needed = isOnline(state, node) ? after.spec.replicas - rejoining : 1
+        expect(
+          healthyReplicas(state, after).length,
+          `${type} removes the replica on ${node}`,
+        ).toBeGreaterThanOrEqual(needed)
+      }
+    }
+  }
+}
+
+/** Waits that only a user or Kubernetes can end. */
+const USER_WAITS = /to be detached|to be resumed|pods to leave/
+
+/** Every operation has ended or waits for something irreplaceable, and redundancy is back. */
+export function expectRecovered(state: StateView): void {
+  const volumes = [...state.volumes.values()].filter(({ status }) => status.phase !== 'Deleting')
+  const stranded = volumes.filter((volume) =>
+    healthyReplicas(state, volume).every(({ node }) => node === volume.status.discardingNode),
+  )
+  for (const { kind, waiting } of state.runningOperations()) {
+    const label = `${kind} waits for ${waiting?.reason}`
+    expect(waiting?.remedy ?? '', label).toContain('keelson ')
+    const { node, reason } = waiting!
+    if (USER_WAITS.test(reason) && (node === '' || isOnline(state, node))) continue
+    const hasOnlyData = stranded.some(({ status }) =>
+      status.replicas.some((one) => one.node === node && isDiskful(one)),
+    )
+    expect(hasOnlyData && !isOnline(state, node), label).toBe(true)
+  }
+  for (const volume of volumes.filter((one) => !stranded.includes(one))) {
+    const { meta, spec, status } = volume
+    const label = `${meta.name}: ${status.replicas.map((one) => `${one.node} ${one.role} ${one.phase}`)}; ${status.conditions.map(({ message }) => message)}`
+    expect(status.phase, label).toBe('Ready')
+    if (!status.move) expect(healthyReplicas(state, volume), label).toHaveLength(spec.replicas)
+  }
+}

@@ -1,0 +1,187 @@
+/** A cluster whose agents and controllers take turns, so a test can stop it between any two. */
+import { assert, KeelsonError } from '@keelson/shared/errors'
+import { replay } from '@keelson/shared/testing'
+import {
+  activeBackups,
+  type Command,
+  decide,
+  isOnline,
+  needsRefresh,
+  outvotedMachines,
+  SHARED_MS,
+  steppedOperations,
+  strandedMachines,
+  volumesToAttach,
+  volumesToShare,
+  watchOperations,
+} from '../../kinds/index.ts'
+import {
+  checkInvariants,
+  createClusterState,
+  parseRecordKey,
+  RECORD_FORMS,
+  RECORD_KINDS,
+  type StateView,
+  storedForms,
+  type Write,
+} from '../../state/index.ts'
+import { untoldCarriers } from '../carriers.ts'
+import { createDecideScript } from '../script-verbs.ts'
+import { healing } from '../walk-commands.ts'
+import { createStamps, type Fields, made, type World } from '../world.ts'
+import { nextReport } from './agents.ts'
+
+/** What a leader leaves behind: the encoded records by store key, and the time. */
+export interface StoredCluster {
+  readonly now: number
+  readonly records: Readonly<Record<string, string>>
+}
+
+/** Looks at the state before a command. The result checks the state after it. */
+export type CommandCheck = (state: StateView, command: Command) => () => void
+
+/** A cluster under one leader. */
+export interface ModelCluster extends World {
+  /** Runs golden script commands, none of which may fail. */
+  script(...lines: string[]): Promise<void>
+  /** Returns the refusal, if the command is refused. */
+  attempt<T extends Command['type']>(type: T, fields: Fields<T>): KeelsonError | undefined
+  /** Runs agents and controllers until nothing changes, and yields after each change. */
+  steps(): Generator<void>
+  settle(): void
+  /** Lets this much time pass, and settles. */
+  wait(minutes: number): void
+  save(): StoredCluster
+}
+
+const MAX_ROUNDS = 40
+
+/** Encodes a world's records as the store has them. */
+export function saveCluster({ now, state }: Pick<World, 'now' | 'state'>): StoredCluster {
+  const { written } = storedForms(state.cluster.get('info'))
+  const records = RECORD_KINDS.filter((kind) => kind !== 'event').flatMap((kind) =>
+    [...state.table(kind).entries()].map(([id, value]) => [
+      `${kind}/${id}`,
+      RECORD_FORMS.encode({ kind, value }, written),
+    ]),
+  )
+  return { now: now(), records: Object.fromEntries(records) }
+}
+
+function loadWorld({ now, records }: StoredCluster, check?: CommandCheck): World {
+  const state = createClusterState()
+  const writes = Object.entries(records).map(([key, text]) => {
+    const { id, kind } = parseRecordKey(key)
+    return { kind, id, value: RECORD_FORMS.decode(kind, id, text) } as Write
+  })
+  state.apply(writes, 1)
+  const stamps = createStamps()
+  stamps.advance(now - stamps.now())
+  const world: World = {
+    ...stamps,
+    state,
+    // Each leader hands out other UIDs.
+    stamp: (subject, actor) => stamps.stamp(`${now} ${subject}`, actor),
+    decide(command) {
+      const decision = decide(state, command)
+      if (decision.writes.length === 0 || command.dryRun) return decision
+      const strayed = watchOperations(state, command)
+      const verify = check?.(state, command)
+      state.apply(decision.writes, state.revision + 1)
+      stamps.advance(10)
+      const broken = [...checkInvariants(state), ...strayed()]
+      assert(broken.length === 0, `${command.type} breaks ${JSON.stringify(broken)}`)
+      verify?.()
+      return decision
+    },
+    run: (type, subject, fields) => world.decide(made(world, type, subject, fields)).outcome,
+  }
+  return world
+}
+
+/** Starts a new leader on a store. */
+export function loadCluster(stored: StoredCluster, check?: CommandCheck): ModelCluster {
+  const world = loadWorld(stored, check)
+  const { state } = world
+  const refusalOf = (command: Command): KeelsonError | undefined => {
+    try {
+      world.decide(command)
+      return undefined
+    } catch (error) {
+      if (error instanceof KeelsonError && error.code !== 'INTERNAL') return error
+      throw error
+    }
+  }
+  const cluster: ModelCluster = {
+    ...world,
+    async script(...lines) {
+      const output = await replay(`${lines.join('\n')}\n----\n`, createDecideScript(world))
+      assert(!/^error/m.test(output), output)
+    },
+    attempt: (type, fields) => refusalOf(made(world, type, '', fields)),
+    *steps() {
+      for (let round = 0, start = 0; start < state.revision; round++) {
+        assert(round < MAX_ROUNDS, 'the cluster settles')
+        start = state.revision
+        for (const command of oneRound(world)) {
+          const before = state.revision
+          const refusal = refusalOf({
+            ...command,
+            stamp: { ...command.stamp, actor: 'controller/test' },
+          })
+          if (refusal && !RETRIED.has(command.type)) throw refusal
+          if (state.revision > before) yield
+        }
+      }
+    },
+    settle: () => void [...cluster.steps()],
+    wait(minutes) {
+      world.advance(minutes * 60_000)
+      cluster.settle()
+    },
+    save: () => saveCluster(world),
+  }
+  return cluster
+}
+
+/** The real controllers expect refusals of these, and try again. */
+const RETRIED: ReadonlySet<Command['type']> = new Set([
+  'AttachVolume',
+  'MoveVirtualMachine',
+] as const)
+
+function* oneRound(world: World): Generator<Command> {
+  const { state } = world
+  const command = <T extends Command['type']>(type: T, fields: Fields<T>): Command =>
+    made(world, type, '', fields)
+  yield command('RefreshVolumes', {
+    volumes: state.volumes.sortedIds().filter((name) => needsRefresh(state, name)),
+  })
+  for (const node of state.nodes.sortedIds())
+    if (isOnline(state, node))
+      yield command('RecordObserved', { node, observed: nextReport(state, node) })
+  for (const name of steppedOperations(state)) yield command('AdvanceOperation', { name })
+  for (const operation of state.rebalances.sortedIds())
+    yield command('AdvanceRebalance', { operation })
+  for (const uid of state.table('volumeExport').sortedIds())
+    yield command('AdvanceExport', { uid, idleMs: 0 })
+  for (const name of state.table('dataBackupTarget').sortedIds())
+    yield command('AdvanceBackupTarget', { name })
+  for (const name of activeBackups(state).endedRestores) yield command('CleanUpRestore', { name })
+  yield* healing(world)
+  if (state.virtualMachines.size === 0) return
+  yield command('RefreshVirtualMachines', { machines: state.virtualMachines.sortedIds() })
+  yield command('FinishDetaches', { volumes: state.volumes.sortedIds() })
+  for (const name of state.table('vmSnapshot').sortedIds())
+    yield command('RefreshVmSnapshot', { name })
+  for (const name of [...strandedMachines(state), ...outvotedMachines(state)])
+    yield command('MoveVirtualMachine', { name, toNode: '', isOutvoted: true })
+  yield command('TellCarriers', { carriers: untoldCarriers(state) })
+  for (const item of [...state.table('hostItem').values()]) {
+    const { node } = item
+    for (const volume of volumesToAttach(state, item))
+      yield command('AttachVolume', { volume, node, sharedMs: 0, force: false })
+    for (const volume of volumesToShare(state, item, world.now()))
+      yield command('AttachVolume', { volume, node, sharedMs: SHARED_MS, force: false })
+  }
+}

@@ -1,0 +1,244 @@
+/** How to start each kind of operation. The compiler demands a scenario for a new kind. */
+import { EVICTS_LABEL, type OperationKind } from '@keelson/shared/model'
+import { RECORD_FORMS } from '../../state/index.ts'
+import { createWorld } from '../world.ts'
+import { loadCluster, type ModelCluster, saveCluster } from './cluster.ts'
+
+/** A golden script command, or code. */
+export type ScenarioStep = string | ((cluster: ModelCluster) => unknown)
+
+/** The nodes of the volume `v`. The nodes d, e and f start empty. */
+export type Layout =
+  /** Data on a and b, and a tiebreaker on c. */
+  | 'two replicas'
+  | 'three replicas'
+  /** Data on a and b. */
+  | 'DRBD 8.4'
+  | 'unreplicated'
+
+/** One way to run an operation. */
+export interface Scenario {
+  readonly layout?: Layout
+  readonly variant?: string
+  /** The cluster settles after each. */
+  readonly prepare?: readonly ScenarioStep[]
+  readonly start: readonly ScenarioStep[]
+}
+
+const CAPABILITIES = 'file,drbd,kvm,machine,machine-watchdog,machine-move,backupJob,volumeExport'
+const SNAPSHOT = 'snapshot create s --volume v'
+const ATTACH = 'volume attach v --node a'
+const MOVE = 'volume move v --from a --to d'
+const VM: readonly ScenarioStep[] = [
+  'vm create web --volumes v --nodes a',
+  'vm update web --nodes a,b,c,d,e',
+]
+
+function createTarget({ run }: ModelCluster): void {
+  const spec = {
+    location: '/backups',
+    region: '',
+    bandwidthBytesPerSecond: 0,
+    maxJobsPerNode: 1,
+    readOnly: false,
+  }
+  run('CreateBackupTarget', 't', { name: 't', labels: {}, spec })
+  run('SetBackupTargetSecrets', 't', {
+    name: 't',
+    recoveryKey: '0'.repeat(64),
+    accessKeyId: '',
+    secretAccessKey: '',
+  })
+}
+
+function createBackup({ run, state }: ModelCluster): void {
+  run('CreateBackup', 'b', {
+    name: state.table('dataBackup').has('b') ? 'second' : 'b',
+    labels: {},
+    target: 't',
+    volume: 'v',
+    virtualMachine: '',
+    full: false,
+  })
+}
+
+function restoreBackup({ run }: ModelCluster): void {
+  run('RestoreBackup', 'b', {
+    backup: 'b',
+    name: 'restored',
+    disk: '',
+    storageClass: '',
+    pool: '',
+    replicas: 0,
+    start: false,
+    labels: {},
+  })
+}
+
+function applyPlan({ decide, run, stamp }: ModelCluster): void {
+  const { drain } = decide({
+    type: 'DrainNode',
+    stamp: stamp('plan'),
+    node: 'a',
+    concurrency: 0,
+    dryRun: true,
+  }).outcome
+  const { copiedBytes, moves } = drain!
+  run('ApplyRebalance', 'plan', {
+    plan: {
+      id: 'plan',
+      objective: 'Spread',
+      moves,
+      copiedBytes,
+      imbalanceBefore: 0,
+      imbalanceAfter: 0,
+      resourceVersion: 0,
+      summary: '',
+    },
+    limits: {
+      movesPerNode: 0,
+      movesPerDomain: 0,
+      failureDomain: '',
+      bandwidthBytesPerSecond: 0,
+      windows: [],
+    },
+  })
+}
+
+function inLayouts(layouts: readonly Layout[], scenario: Scenario): [Scenario, ...Scenario[]] {
+  return [scenario, ...layouts.map((layout) => ({ ...scenario, layout }))]
+}
+
+/** The scenarios of each kind. The default layout is two replicas. */
+export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Scenario[]]>> = {
+  SnapshotCreate: [
+    ...inLayouts(['unreplicated'], { start: ['snapshot create new --volume v'] }),
+    { variant: 'attached', prepare: [ATTACH], start: [SNAPSHOT] },
+  ],
+  SnapshotRestore: [{ prepare: [SNAPSHOT], start: ['snapshot restore s --volume copy'] }],
+  VolumeResize: [{ start: ['volume resize v --size 2GiB'] }],
+  VolumeClone: [{ start: ['volume clone v --to clone'] }],
+  ReplicaAdd: inLayouts(['three replicas'], { start: ['replica add v --node e'] }),
+  VolumeVerify: [{ start: ['volume verify v'] }],
+  VolumeMove: [
+    ...inLayouts(['three replicas', 'DRBD 8.4', 'unreplicated'], { start: [MOVE] }),
+    { variant: 'attached', prepare: [ATTACH], start: [MOVE] },
+    { variant: 'tiebreaker', start: ['volume move v --from c --to d'] },
+    {
+      variant: 'last copy of a snapshot',
+      prepare: [SNAPSHOT, 'volume move v --from b --to e'],
+      start: [MOVE],
+    },
+  ],
+  VolumeRollback: inLayouts(['three replicas', 'unreplicated'], {
+    prepare: [SNAPSHOT],
+    start: ['snapshot rollback s'],
+  }),
+  Rebalance: [
+    { start: [applyPlan] },
+    {
+      variant: 'paused',
+      start: [applyPlan, 'rebalance', ({ run }) => run('PauseRebalance', '', { operation: '' })],
+    },
+  ],
+  NodeDrain: [
+    { start: ['node drain a'] },
+    { variant: 'with a VM', prepare: VM, start: ['node drain a'] },
+    {
+      variant: 'with pods',
+      prepare: [`node label a ${EVICTS_LABEL}=true`],
+      start: ['node drain a'],
+    },
+  ],
+  PoolDrain: [
+    { start: [({ run }) => run('DrainPool', 'p', { node: 'a', pool: 'p', concurrency: 0 })] },
+  ],
+  VirtualMachineMove: [{ prepare: VM, start: ['vm move web --to b'] }],
+  BackupCreate: [{ prepare: [createTarget], start: [createBackup] }],
+  BackupVerify: [
+    {
+      prepare: [createTarget, createBackup],
+      start: [({ run }) => run('VerifyBackup', 'b', { name: 'b' })],
+    },
+  ],
+  BackupRestore: [{ prepare: [createTarget, createBackup], start: [restoreBackup] }],
+  VirtualMachineRollback: [
+    {
+      prepare: [
+        ...VM,
+        ({ run }) =>
+          run('CreateVmSnapshot', 'old', { name: 'old', labels: {}, virtualMachine: 'web' }),
+      ],
+      start: [
+        ({ run }) =>
+          run('RollbackVirtualMachine', 'web', {
+            name: 'web',
+            snapshot: 'old',
+            restart: true,
+            requestId: '',
+          }),
+      ],
+    },
+  ],
+  VirtualMachineClone: [
+    {
+      prepare: VM,
+      start: [
+        ({ run }) =>
+          run('CloneVirtualMachine', 'twin', {
+            virtualMachine: 'web',
+            snapshot: '',
+            name: 'twin',
+            labels: {},
+            start: false,
+          }),
+      ],
+    },
+  ],
+  VolumeExport: [{ start: [({ run }) => run('ExportVolume', 'v', { name: 'v' })] }],
+  DiskWipe: [
+    {
+      prepare: ['disks a sdb=FOREIGN:ext4'],
+      start: [
+        ({ run }) =>
+          run('StartDiskTask', 'sdb', { node: 'a', disk: 'sdb', task: 'Wipe', periodMs: 120_000 }),
+      ],
+    },
+  ],
+}
+
+/** Runs steps without letting agents or controllers act in between. */
+export async function runSteps(
+  cluster: ModelCluster,
+  steps: readonly ScenarioStep[],
+): Promise<void> {
+  for (const step of steps) await (typeof step === 'string' ? cluster.script(step) : step(cluster))
+}
+
+/** A settled cluster of six nodes in which the scenario can start. */
+export async function prepareCluster({
+  layout = 'two replicas',
+  prepare = [],
+}: Omit<Scenario, 'start'>): Promise<ModelCluster> {
+  const cluster = loadCluster(saveCluster(createWorld()))
+  cluster.run('SetRecordForms', '', { forms: { oldest: 1, written: RECORD_FORMS.newest } })
+  const join = (node: string): string[] => [
+    `node ${node} --transfers --capabilities ${CAPABILITIES}`,
+    `drbd ${node} ${layout === 'DRBD 8.4' ? 8 : 9}`,
+  ]
+  const pools = [...'abcdef'].map((node) => `pool ${node} p LVM_THIN 100GiB`)
+  const replicas = layout === 'unreplicated' ? 1 : layout === 'three replicas' ? 3 : 2
+  await cluster.script(
+    ...[...'abc'].flatMap(join),
+    ...pools.slice(0, replicas),
+    `volume create v --replicas ${replicas}`,
+    ...[...'def'].flatMap(join),
+    ...pools.slice(replicas),
+  )
+  cluster.settle()
+  for (const step of prepare) {
+    await runSteps(cluster, [step])
+    cluster.settle()
+  }
+  return cluster
+}
