@@ -89,6 +89,7 @@ const BASELINES = [
   'SandyBridge',
   'Westmere',
   'Nehalem',
+  'qemu64',
 ]
 
 /** The best model that all nodes support; none for mixed vendors, where migration is unsafe. */
