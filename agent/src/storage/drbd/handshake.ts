@@ -67,12 +67,12 @@ async function repeatHandshake(subject: Subject, nodeId: number): Promise<void> 
 }
 
 /**
- * Gives unsent writes a data generation, as DRBD 8.4 itself does only on a Primary. This node then
- * becomes the resync source. If the peer has written too, DRBD reports a split brain.
+ * Gives unsent writes a data generation, which DRBD 8.4 does not when it loses an Inconsistent peer.
+ * This node then becomes the resync source. If the peer has written too, DRBD reports a split brain.
  */
 async function protectUnsentWrites(subject: Subject): Promise<void> {
   const { config, context, kernel } = subject
   if (context.profile.kind === 'Full' || subject.record().needsHandshake) return
-  if (kernel()?.role === 'Primary' || (await isUnwritten(subject))) return
+  if (kernel()?.role !== 'Primary' && (await isUnwritten(subject))) return
   await context.tools.setup(['new-current-uuid', String(config.minor)])
 }
