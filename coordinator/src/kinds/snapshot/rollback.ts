@@ -33,6 +33,7 @@ import {
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { derivedUid } from '../common/compose.ts'
+import { renewGenerationIds } from '../common/generation-id.ts'
 import { findSnapshot, findVolume, found, isOnline } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../common/request-id.ts'
@@ -52,7 +53,6 @@ import {
   withStatus,
 } from '../replica/volume.ts'
 import { deletionWait, replicaWaits } from '../replica/waits.ts'
-import { renewGenerationIds } from '../vm/generation-id.ts'
 
 /** Begins to return a volume to a snapshot; what was written since is lost. */
 export function decideRollbackSnapshot(

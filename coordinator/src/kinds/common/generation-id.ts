@@ -1,6 +1,6 @@
 /** The VM generation ID, by which a guest detects that its disks were rolled back or copied. */
 import type { Draft, StateView, VmRecord } from '../../state/index.ts'
-import { derivedUid } from '../common/compose.ts'
+import { derivedUid } from './compose.ts'
 
 /** Undefined for a VM of hardware version 1, which has no such device. */
 export function generationIdOf(state: StateView, vm: VmRecord): string | undefined {
