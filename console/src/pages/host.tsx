@@ -7,7 +7,7 @@ import { ActionButtons, hostActions } from '../actions/index.ts'
 import { type Address, to } from '../address.ts'
 import { Charts } from '../charts/index.ts'
 import { useAnswer, useIdentity, whyNot } from '../data/index.ts'
-import { duration } from '../format.ts'
+import { duration, moment } from '../format.ts'
 import { Answered, CopyCommand, lazy, State, toast } from '../parts/index.ts'
 import { hostState } from '../words.ts'
 import {
@@ -109,10 +109,11 @@ function Title({
   const rack = node?.meta.labels[RACK_LABEL] ?? node?.meta.labels.rack ?? ''
   const summary = useSummary(name, rack)
   const [tone, word] = summary ? hostState(summary) : []
-  const { offlineSince, phase } = node?.status ?? {}
+  const { maintenanceUntil, offlineSince, phase } = node?.status ?? {}
   const uptime = hardware?.readings?.uptimeSeconds
   const facts = [
     hardware?.system?.product,
+    maintenanceUntil !== undefined && `maintenance until ${moment(maintenanceUntil)} UTC`,
     phase === 'Offline' &&
       'unreachable for ' +
         `${offlineSince === undefined ? 'some time' : duration(serverNow() - offlineSince)}, ` +

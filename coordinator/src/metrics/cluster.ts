@@ -191,6 +191,11 @@ function nodeMetrics(
       each(({ status }) => Number(status.phase === 'Online')),
     ),
     gauge(
+      'node_maintenance',
+      'Whether the node is in maintenance mode.',
+      each(({ status }) => Number(status.maintenanceUntil !== undefined)),
+    ),
+    gauge(
       'node_schedulable',
       'Whether the node is schedulable.',
       each(({ spec }) => Number(spec.schedulable)),
