@@ -137,7 +137,7 @@ async function migrateWithAgents(pair: Pair, isRelayed: boolean): Promise<Sample
   return sample
 }
 
-/** With the same kind of certificates, DH parameters and number of connections as the agents. */
+/** With the agents' kind of certificates and DH parameters, and QEMU's default of two channels. */
 async function migrateWithVirsh(pair: Pair): Promise<Sample> {
   const [from, to] = sourceAndTarget(pair)
   const credentials = createMigrationCredentials()
@@ -157,8 +157,7 @@ async function migrateWithVirsh(pair: Pair): Promise<Sample> {
       `tcp://${to.place.address}`,
     ],
     ['--live', '--persistent', '--undefinesource'],
-    ['--tls', '--tls-destination', MIGRATION_SERVER_NAME],
-    ['--parallel', '--parallel-connections', '4'],
+    ['--parallel', '--tls', '--tls-destination', MIGRATION_SERVER_NAME],
   ]
   return measure(pair, () => promisify(execFile)('virsh', args.flat()))
 }

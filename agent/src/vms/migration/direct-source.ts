@@ -31,8 +31,11 @@ export interface DirectRoute {
   disconnect(): Promise<void>
 }
 
-/** Each multifd connection has a thread that encrypts or decrypts, on both nodes. */
-const CONNECTIONS = 4
+/**
+ * More are unsafe with QEMU 7.2 and 10.0. When one channel fails, the others exit without waking the
+ * migration thread. During the switchover, that deadlock freezes the guest on the source.
+ */
+const MULTIFD_CHANNELS = 1
 /** Allows for two lost SYN packets. */
 const PROBE_TIMEOUT_MS = 5_000
 const LEASE_TIMEOUT_MS = 120_000
@@ -75,7 +78,7 @@ async function negotiate(
     return {
       flags: [
         ['--tls', '--tls-destination', MIGRATION_SERVER_NAME],
-        ['--parallel', '--parallel-connections', String(CONNECTIONS)],
+        ['--parallel', '--parallel-connections', String(MULTIFD_CHANNELS)],
         ['--migrateuri', `tcp://${endpoint}`, '--listen-address', peer.address],
       ].flat(),
       release: lease.release,

@@ -136,6 +136,16 @@ async function sendSlowly(from: MovingHost, to: MovingHost): Promise<void> {
   await expect.poll(() => from.told()?.message).toMatch(/^\d+ % of /)
 }
 
+/** Returns when the guest is paused for the switchover, with most of its memory still to send. */
+async function sendUntilSwitchover(from: MovingHost, to: MovingHost): Promise<void> {
+  const tc = (args: string): void => void from.libvirt.run('tc', ...args.split(' '))
+  tc('qdisc add dev cluster root tbf rate 8mbit burst 64k latency 100ms')
+  onTestFinished(() => tc('qdisc delete dev cluster root'))
+  await sendSlowly(from, to)
+  from.libvirt.virsh('migrate-setmaxdowntime', uid, '2000000')
+  await expect.poll(from.state).toMatch(/^paused/)
+}
+
 /** Expects the migration to fail, and the source's QEMU to run on. */
 async function expectToStay(from: MovingHost, to: MovingHost, pid: string): Promise<void> {
   expect(await follow(from, to)).toBe(from)
@@ -252,12 +262,13 @@ describe('a direct migration', () => {
   })
   beforeEach(() => goesOn())
 
-  it('uses several TLS connections between the QEMUs, and leaves no keys behind', async () => {
+  it('uses TLS and multifd between the QEMUs, and leaves no keys behind', async () => {
     const [from, to] = sourceAndTarget()
     await sendSlowly(from, to)
     expect(relayReasonOf(from)).toBeUndefined()
     const sockets = from.libvirt.run('ss', '-Htnp', 'dst', to.place.address)
-    expect(sockets.match(/"qemu-system/g)).toHaveLength(5)
+    // The main connection and the multifd channel.
+    expect(sockets.match(/"qemu-system/g)).toHaveLength(2)
     const settings = from.libvirt.virsh('qemu-monitor-command', uid, 'query-migrate-parameters')
     expect(JSON.parse(settings).return['tls-creds']).toMatch(/migrate_tls/)
     await expect.poll(() => two.hosts.flatMap(certificatesOf)).toEqual([])
@@ -345,17 +356,30 @@ describe('a direct migration', () => {
     await expectToStay(from, to, pid)
   })
 
-  it('ends without waiting for TCP if the target goes silent', async () => {
+  it('resumes the guest on the source if the target dies during the switchover', async () => {
     const [from, to] = sourceAndTarget()
     const pid = from.libvirt.pidOf(uid)
-    await sendSlowly(from, to)
+    await sendUntilSwitchover(from, to)
+    to.libvirt.killMachine(uid)
+    await expectToStay(from, to, pid)
+  })
+
+  it('does not wait for TCP if the target goes silent during the switchover', async () => {
+    const [from, to] = sourceAndTarget()
+    const pid = from.libvirt.pidOf(uid)
+    await sendUntilSwitchover(from, to)
     to.libvirt.run('ip', 'route', 'add', 'blackhole', from.place.address)
-    limitSpeed(from, 10_000)
     await expect.poll(() => from.told()?.message).toMatch(/^migration to n\d failed/)
     await goesOn()
     to.libvirt.run('ip', 'route', 'delete', 'blackhole', from.place.address)
     await expectToStay(from, to, pid)
+  })
+
+  it('succeeds after all those failures', async () => {
+    const [from, to] = sourceAndTarget()
     send(from, to)
+    await expect.poll(() => from.told()?.status).toMatchObject({ movedTo: to.place.node })
+    expect(relayReasonOf(from)).toBeUndefined()
     expect(await follow(from, to)).toBe(to)
   })
 })
