@@ -1,4 +1,4 @@
-/** Three lab nodes with a thin LVM pool each, and what the DRBD 9 scenarios do to them. */
+/** Lab nodes with a thin LVM pool each, and what the DRBD 9 scenarios do to them. */
 import { expect } from 'vitest'
 import { type LabCluster, startLabCluster } from '../cluster.ts'
 import { type Lab, startLab } from '../index.ts'
@@ -26,9 +26,9 @@ export interface StorageCluster extends AsyncDisposable {
 }
 
 /** Starts the lab of that name, with the pool `fast` and the classes `ext4` and `pair`. */
-export async function startStorageCluster(name: string): Promise<StorageCluster> {
+export async function startStorageCluster(name: string, hosts = 3): Promise<StorageCluster> {
   await using stack = new AsyncDisposableStack()
-  const lab = stack.use(await startLab({ name }))
+  const lab = stack.use(await startLab({ name, hosts }))
   const cluster = stack.use(await startLabCluster(lab))
   const keelson = (command: string) => cluster.ask(...command.split(' '), '--timeout', '5m')
   for (const host of lab.hosts)
