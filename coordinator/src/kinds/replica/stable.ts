@@ -29,7 +29,11 @@ export function phasesOf(replicas: readonly Replica[]): string {
     .join('; ')
 }
 
-/** Whether a replica is Ready and has the volume's full size. */
-export function isComplete({ spec }: Volume, replica: Replica): boolean {
-  return replica.phase === 'Ready' && (!isDiskful(replica) || replica.sizeBytes >= spec.sizeBytes)
+/**
+ * Whether a replica is Ready and has the volume's current size. It cannot wait for a resize:
+ * DRBD grows a volume only after the offline replica that this one replaces has been removed.
+ */
+export function isComplete({ spec, status }: Volume, replica: Replica): boolean {
+  const sizeBytes = status.actualSizeBytes || spec.sizeBytes
+  return replica.phase === 'Ready' && (!isDiskful(replica) || replica.sizeBytes >= sizeBytes)
 }
