@@ -207,6 +207,26 @@ it('keeps the reported layout, and gives new VMs a machine type that every node 
   await expect(move).rejects.toThrow('machine types up to pc-q35-7.2')
 })
 
+it('warns once about a relayed migration, and gives the reason in its result', async () => {
+  const messages = (reason: string): string[] =>
+    [...cluster.state.events.values()].flatMap((one) => (one.reason === reason ? one.message : []))
+  await create('web', { cpuModel: 'baseline' }, {})
+  await reportRunning('web', {})
+  await cluster.ask('MoveVirtualMachine', { name: 'web' })
+  const { node, targetNode } = vm('web').status
+  const carriers = [{ kind: 'machine' as const, name: 'web', node: targetNode }]
+  await cluster.term.pipeline.submit(
+    cluster.term.admission.plain('TellCarriers', 'test', { carriers }),
+  )
+  await reportRunning('web', { gaveUp: 'op-earlier', relayReason: 'outdated' })
+  const relayed = { state: 'Migrating', relayReason: 'port closed' } as const
+  await reportRunning('web', relayed)
+  await reportRunning('web', { ...relayed, movedTo: targetNode })
+  const route = `from ${node} to ${targetNode} (relayed by the agents: port closed)`
+  expect(messages('VirtualMachineMigrationRelayed')).toEqual([`migrating ${route}`])
+  expect(messages('VirtualMachineMoveSucceeded')).toEqual([`moved ${route}`])
+})
+
 it('gives a UEFI VM a firmware volume, also if its predecessor has left one', async () => {
   const uefi = { firmware: 'FIRMWARE_UEFI' }
   await create('web', uefi, withDisk({}))

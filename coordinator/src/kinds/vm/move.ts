@@ -27,6 +27,7 @@ import { findMachine, findNode, isOnline, offWord, stillDeleting } from '../comm
 import { notPlaceable } from '../common/refuse.ts'
 import { tellWarnings } from '../common/warn.ts'
 import { unfitHosts, whyNotLive } from './live.ts'
+import { relayRemark } from './migration-relay.ts'
 import { OUTVOTED_MS, whyNotOutvoted } from './outvoted.ts'
 import { hasGuest, isRunThere, wantsPlace } from './phase.ts'
 import { placeAgain, placeThere, refuseMachine, withPlace, withTruth } from './place.ts'
@@ -281,7 +282,8 @@ function whyFailed(
 function arrived(draft: Draft, machine: VirtualMachine): VirtualMachine {
   const { stamp, state } = draft
   const { node: from, targetNode: to } = machine.status
-  endMove(draft, machine, 'Succeeded', `moved from ${from} to ${to}`)
+  const remark = relayRemark(draft, machine.meta.name)
+  endMove(draft, machine, 'Succeeded', `moved from ${from} to ${to}${remark}`)
   const there = asArrived(machine)
   const { standbyNode = '' } = placeThere(state, there, to) ?? {}
   const { reserved } = there.status
