@@ -130,6 +130,24 @@ describe('the preflight', () => {
   })
 })
 
+it.each<[string, Presence, string, Step[]]>([
+  ['', 'away', 'ok', ['revoke', 'token']],
+  ['', 'online', 'fails', ['token']],
+  ['', 'unknown', 'fails', ['token']],
+  ['c1', 'away', 'ok', ['token']],
+])('a reinstalled server of cluster "%s" whose node is %s', (cluster, presence, result, steps) => {
+  const wish = {
+    ...membership,
+    presence,
+    reinstalled: true,
+    unit: '',
+    settings: '',
+    installPackages: false,
+  }
+  expect(preflight(survey({ cluster }), wish).at(-1)).toMatchObject({ name: 'name', result })
+  expect(stepsToJoin(survey({ cluster }), wish)).toEqual(['agent', 'service', ...steps, 'start'])
+})
+
 describe('the steps to a member', () => {
   const wish = { ...membership, unit: 'unit', settings: 'new', installPackages: true }
   const base64 = (text: string) => Buffer.from(text).toString('base64')

@@ -18,6 +18,8 @@ export type Presence = 'unknown' | 'away' | 'online'
 export interface Membership {
   readonly clusterId: string
   readonly presence: Presence
+  /** The user says that the server is the offline node of that name. */
+  readonly reinstalled?: boolean
   readonly agent: PackedAgent
   /** As `uname -m` names what the executable is for. */
   readonly machine: string
@@ -91,7 +93,12 @@ export function preflight(survey: Survey, membership: Membership): Check[] {
     foreign
       ? check('agent', 'fails', `member ${agent.node} of another cluster, ${agent.clusterId}`)
       : check('agent', 'ok', agentText(survey, membership.presence)),
-    check('name', ...(agent.clusterId === '' ? NAMES[membership.presence] : OWN_NAME)),
+    check(
+      'name',
+      ...(agent.clusterId === ''
+        ? (membership.reinstalled ? REINSTALLED : NAMES)[membership.presence]
+        : OWN_NAME),
+    ),
   ]
 }
 
@@ -101,9 +108,15 @@ const NAMES: Readonly<Record<Presence, readonly [result: Check['result'], text: 
   unknown: ['ok', 'free'],
   away: [
     'warning',
-    'used by an offline node; if that is a different server, choose another with --name',
+    'used by an offline node; pass --reinstalled if this is that server, or choose another with --name',
   ],
   online: ['fails', 'used by another node, which is online; choose another with --name'],
+}
+
+const REINSTALLED: typeof NAMES = {
+  unknown: ['fails', 'no node has this name; pass the former name with --name'],
+  away: ['ok', 'takes over the offline node, with its pools and replicas'],
+  online: ['fails', 'that node is online, so this is a different server'],
 }
 
 function agentText({ agent }: Survey, presence: Presence): string {

@@ -6,13 +6,14 @@ import type { Membership } from './preflight.ts'
 import type { Survey } from './survey.ts'
 
 /** One step; each can be repeated, and is left out when its work is there. */
-export type Step = 'packages' | 'agent' | 'service' | 'token' | 'start'
+export type Step = 'packages' | 'agent' | 'service' | 'revoke' | 'token' | 'start'
 
 /** What each step does, for people. */
 export const STEP_TEXTS: Readonly<Record<Step, string>> = {
   packages: 'install missing Debian packages',
   agent: 'send the agent',
   service: 'write unit and settings',
+  revoke: 'revoke the certificate of the previous installation',
   token: 'install a join token',
   start: 'start the agent and wait until the node is online',
 }
@@ -36,6 +37,7 @@ export function stepsToJoin({ agent, missingPackages }: Survey, wish: Wish): Ste
   if (wish.installPackages && missingPackages.length > 0) steps.push('packages')
   if (lacks(agent.digest, wish.agent.digest)) steps.push('agent')
   if (lacks(agent.unit, wish.unit) || lacks(agent.settings, wish.settings)) steps.push('service')
+  if (wish.reinstalled && !isMember && wish.presence === 'away') steps.push('revoke')
   if (!isMember || wish.presence !== 'online') steps.push('token')
   return steps.length === 0 && agent.isRunning ? [] : [...steps, 'start']
 }

@@ -73,6 +73,7 @@ function desiredDiskTasks(state: StateView, node: string): DesiredDiskTask[] {
 }
 
 function desiredPools(state: StateView, node: string): DesiredPool[] {
+  const wiped = state.hostKeys.get(node)?.wipedPoolUids ?? []
   return [...state.hosts.poolsOn(node)].sort().map((id) => {
     const { meta, spec, status } = state.pools.get(id)!
     const { disks, encryption, kind, path, wipe } = spec
@@ -83,7 +84,7 @@ function desiredPools(state: StateView, node: string): DesiredPool[] {
       path,
       intent: status.phase === 'Deleting' ? 'Absent' : 'Present',
       ...(disks && !encryption && { disks }),
-      ...(wipe !== undefined && { wipe }),
+      ...(wipe !== undefined && !wiped.includes(meta.uid) && { wipe }),
     }
     if (!encryption) return pool
     // An older agent sees neither a path nor disks, so it cannot create a plain pool instead.

@@ -47,6 +47,9 @@ export const NEW_IN_FORM_18: NewFeatures = {
 
 /** Features that need schema version 19. */
 export const NEW_IN_FORM_19: NewFeatures = {
+  machine: ({ wipedPoolUids }) => wipedPoolUids && 'readmitted node with a wiped pool',
+  node: ({ status }) =>
+    status.maintenanceUntil === undefined ? undefined : 'node in maintenance mode',
   operation: ({ kind }) =>
     kind === 'VolumeExport' || kind === 'DiskWipe' ? `operation of the kind ${kind}` : undefined,
   volume: ({ status }) =>

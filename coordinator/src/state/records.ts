@@ -83,6 +83,8 @@ export interface HostKey {
   readonly certificateGeneration?: number
   /** Present from a revocation until the node is readmitted. */
   readonly revokedAt?: number
+  /** Pools that were created with `wipe` before the last readmission, and must not wipe again. */
+  readonly wipedPoolUids?: readonly string[]
   /** The agent's last report; absent before the first CA rotation. */
   readonly trust?: NodeTrust
 }

@@ -71,6 +71,7 @@ export const enroll = defineVerb({
     profile: text('name', 'hardware profile to assign to the node', { complete: 'profile' }),
     ...login,
     installPackages: toggle('install missing Debian packages: lvm2, drbd-utils, …'),
+    reinstalled: toggle('rejoin as the offline node of this name, and keep its pools and replicas'),
     coordinator: texts(
       'host:port',
       'coordinator addresses for the agent (default: those that the CLI uses)',
@@ -82,6 +83,7 @@ export const enroll = defineVerb({
     'node enroll ssh://root@10.0.0.5 --dry-run',
     'node enroll 10.0.0.5 --install-packages --label topology.kubernetes.io/rack=a',
     'node enroll ssh://admin@10.0.0.5:2222 --name n7 --identity-file ~/.ssh/rack',
+    'node enroll 10.0.0.5 --name n2 --reinstalled --install-packages',
     'node enroll 10.0.0.5 --profile dell-r660-10nvme',
   ],
   async run({ args, flags, session }) {
@@ -102,10 +104,10 @@ export const enroll = defineVerb({
       const survey = await surveyHost(host, servers, () => session.terminal.clock.now())
       const node = checkName('node', survey.agent.node || flags.name || nodeNameOf(survey.hostName))
       const settings = renderSettings({ servers, node, labels: flags.label })
-      const { installPackages } = flags
+      const { installPackages, reinstalled } = flags
       const machine = MACHINES[process.arch] ?? process.arch
       const known = await findNode(client, node)
-      const membership = { clusterId, agent, machine, presence: presenceOf(known) }
+      const membership = { clusterId, agent, machine, reinstalled, presence: presenceOf(known) }
       const wish = { ...membership, unit: await readUnit(), settings, installPackages }
       const member = survey.agent.clusterId === clusterId ? known : undefined
       const checks = [
@@ -155,6 +157,15 @@ async function carryOut(
     packages: () => installPackages(session, host, survey.missingPackages),
     agent: () => deliverAgent(session, host, wish.agent),
     service: () => writeService(host, wish),
+    async revoke() {
+      // The earlier steps take minutes, in which the real owner of the name may have returned.
+      if (presenceOf(await findNode(client, node)) === 'online')
+        throw new KeelsonError(
+          'FAILED_PRECONDITION',
+          `node/${node} has come online, so it is not replaced`,
+        )
+      await client.call(ClusterServiceService.revokeNodeCertificate, { node, dryRun: false })
+    },
     async token() {
       const request = { validForSeconds: TOKEN_SECONDS, uses: 1, node }
       const { token } = await client.call(ClusterServiceService.createJoinToken, request)

@@ -38,7 +38,15 @@ export function readmitNode(
 ): Decision {
   const { revokedAt: _, ...key } = found(state.hostKeys.get(node), 'node', node)
   const draft = createDraft(state, stamp)
-  draft.put('machine', node, { ...key, machineKeySha256 })
+  // A reinstalled agent does not remember its pools, and its disks may have other names.
+  const wipedPoolUids = [...state.hosts.poolsOn(node)]
+    .sort()
+    .map((id) => state.pools.get(id)!)
+    .filter(({ spec }) => spec.wipe)
+    .map(({ meta }) => meta.uid)
+  const hasWiped = wipedPoolUids.length > 0
+  draft.put('machine', node, { ...key, machineKeySha256, ...(hasWiped && { wipedPoolUids }) })
+  if (hasWiped) draft.touchNode(node)
   if (token.usesLeft) draft.put('joinToken', token.id, { ...token, usesLeft: token.usesLeft - 1 })
   draft.event('Normal', 'NodeReadmitted', `node/${node}`, `joined with token ${token.id}`)
   return draft.decision({ name: node })
