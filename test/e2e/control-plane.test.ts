@@ -94,9 +94,11 @@ it('announces new coordinators to connected clients', async () => {
   for (const file of ['coordinators', ...NODES.map((node) => `sim/${node}/coordinators`)])
     await expect.poll(learned(file)).toEqual(addresses.slice(1))
   await expect.poll(output('cluster status'), SLOWLY).toContain('Control plane: yes')
-  expect(await keelson(`node can-reboot sim-b-01 --server ${addresses[2]}`)).toMatchObject({
-    code: 0,
-  })
+  await expect
+    .poll(() => keelson(`node can-reboot sim-b-01 --server ${addresses[2]}`), SLOWLY)
+    .toMatchObject({
+      code: 0,
+    })
   expect(await keelson(`cluster coordinator forget ${addresses[1]}`)).toMatchObject({ code: 6 })
 })
 

@@ -1,4 +1,4 @@
-/** Finds the nodes that coordinators and etcd members run on, and the coordinators that are down. */
+/** Finds the nodes that coordinators and etcd members run on, and missing coordinators. */
 import { existsSync, readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { hostname } from 'node:os'

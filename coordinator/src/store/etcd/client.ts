@@ -49,6 +49,7 @@ export interface EtcdClient {
   callEach<Req, Res>(
     method: UnaryMethod<Req, Res>,
     request: Req,
+    timeoutMs?: number,
   ): Promise<readonly { readonly endpoint: string; readonly answer: Res | KeelsonError }[]>
   /** Largest size of the file of an endpoint's member, if it tells; read now and then. */
   quotaOf(endpoint: string): Promise<number | undefined>
@@ -119,14 +120,14 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
           throw error
         }
       }),
-    callEach: (method, request) =>
+    callEach: (method, request, timeoutMs = CONNECT_TIMEOUT_MS) =>
       asUser((metadata) =>
         Promise.all(
           connections.map(async (connection) => {
-            const only = channelOver([connection], { connectTimeoutMs: CONNECT_TIMEOUT_MS })
+            const only = channelOver([connection], { connectTimeoutMs: timeoutMs })
             const answer = await callUnary(only, method, request, {
               metadata,
-              timeoutMs: CONNECT_TIMEOUT_MS,
+              timeoutMs,
             }).catch((error) => KeelsonError.from(error))
             return { endpoint: connection.address, answer }
           }),

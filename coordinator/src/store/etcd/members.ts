@@ -15,6 +15,8 @@ import type { EtcdClient } from './client.ts'
 /** Share of the quota from which a database is reported. */
 const FULL = 0.8
 const LOOKUP_MS = 500
+/** A slow endpoint must not slip through the check at the first start. */
+const FIRST_PROBE_MS = 10_000
 
 /** What one endpoint says about itself and its cluster. */
 interface Probe {
@@ -50,17 +52,19 @@ export async function readMembership(client: EtcdClient): Promise<Membership> {
       const endpoint = known?.endpoint ?? (member.name || member.peerURLs.join())
       return { endpoint, hosts: known?.hosts ?? (await hostsOf(member.peerURLs)), isDown }
     })
+  // Without a member list, no quorum can be vouched for.
+  const unknown = members.map(({ endpoint, hosts }) => ({ endpoint, hosts, isDown: true }))
   const separateClusters = findSeparate(probes)
   return {
     members,
-    voters: await Promise.all(voters),
+    voters: all.length > 0 ? await Promise.all(voters) : unknown,
     ...(separateClusters && { separateClusters }),
   }
 }
 
 /** Throws FAILED_PRECONDITION if the endpoints that answer belong to separate etcd clusters. */
 export async function checkOneCluster(client: EtcdClient): Promise<void> {
-  const problem = findSeparate(await probeEndpoints(client))
+  const problem = findSeparate(await probeEndpoints(client, FIRST_PROBE_MS))
   if (problem === undefined) return
   throw new KeelsonError('FAILED_PRECONDITION', problem, {
     details: [
@@ -70,10 +74,10 @@ export async function checkOneCluster(client: EtcdClient): Promise<void> {
   })
 }
 
-async function probeEndpoints(client: EtcdClient): Promise<readonly Probe[]> {
+async function probeEndpoints(client: EtcdClient, timeoutMs?: number): Promise<readonly Probe[]> {
   const [statuses, lists] = await Promise.all([
-    client.callEach(MaintenanceService.status, {}),
-    client.callEach(ClusterService.memberList, {}),
+    client.callEach(MaintenanceService.status, {}, timeoutMs),
+    client.callEach(ClusterService.memberList, {}, timeoutMs),
   ])
   return statuses.map(({ answer: status, endpoint }, index) => {
     const list = lists[index]!.answer
