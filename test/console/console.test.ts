@@ -13,6 +13,8 @@ import { startPrometheus } from './prometheus.ts'
 const PAGES = [
   'overview',
   'racks',
+  'nodes',
+  'coordinators',
   'fabric',
   'hosts/sim-c-03',
   'volumes',

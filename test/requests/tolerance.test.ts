@@ -58,6 +58,8 @@ it('needs quorum, capacity and a control plane on other nodes', async () => {
   expect(controlPlaneBlockers(cluster.state, planeOn(NODES), home)).toEqual([
     `etcd would lose quorum, with 1 of 3 members left; bring ${others[0]} back first`,
   ])
+  // A late probe of the node's own member must not make the reboot look harmless.
+  expect(controlPlaneBlockers(cluster.state, planeOn(NODES, home), home)).toHaveLength(1)
   expect(controlPlaneBlockers(cluster.state, planeOn([home]), home)).toEqual([])
 })
 

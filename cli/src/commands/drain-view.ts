@@ -14,6 +14,7 @@ export interface Drain {
   /** Of a dry run that can be carried out as it is. */
   readonly planId?: string | undefined
   readonly expiresAt?: Date | undefined
+  readonly maintenanceUntil?: Date | undefined
   readonly durationMs?: bigint | undefined
   readonly durationAssumed?: boolean | undefined
 }
@@ -36,6 +37,8 @@ export function drainView(subject: string, drain: Drain, json: unknown, dryRun: 
         const basis = drain.durationAssumed ? 'at assumed speeds' : 'based on recent moves'
         to.line(`Estimated duration: ${duration(Number(drain.durationMs))}, ${basis}.`)
       }
+      if (drain.maintenanceUntil)
+        to.line(`Replicas stay, and are not rebuilt before ${timestamp(drain.maintenanceUntil)}.`)
       if (dryRun) to.line('Dry run: nothing was changed.')
       if (planId !== undefined)
         to.line(`--plan ${planId} runs exactly this plan; it expires at ${timestamp(expiresAt)}.`)
@@ -48,12 +51,13 @@ export function drainView(subject: string, drain: Drain, json: unknown, dryRun: 
 export async function finishDrain(
   session: Session,
   subject: string,
-  { blockers, operation }: Drain,
+  { blockers, maintenanceUntil, operation }: Drain,
   waits: boolean,
 ): Promise<void> {
   if (waits && operation !== '') {
     await waitForOperation(session, operation)
-    if (blockers.length === 0) session.progress.note(`${subject} is empty`)
+    if (blockers.length === 0)
+      session.progress.note(`${subject} is ${maintenanceUntil ? 'in maintenance mode' : 'empty'}`)
   }
   if (blockers.length === 0) return
   const name = subject.slice(subject.indexOf('/') + 1)

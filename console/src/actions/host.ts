@@ -1,7 +1,7 @@
 /** What can be done to hosts, by what they are. */
 import type { Node } from '@keelson/shared/model'
-import { ask, confirmNodeOff, updateNode } from '@keelson/shared/web'
-import { many } from '../format.ts'
+import { ask, confirmNodeOff, drainNode, restoreNode, updateNode } from '@keelson/shared/web'
+import { many, moment } from '../format.ts'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
 
@@ -20,12 +20,45 @@ const CORDON: Action<Node> = {
 const UNCORDON: Action<Node> = {
   title: 'Uncordon',
   done: 'is uncordoned',
-  appliesTo: ({ spec }) => !spec.schedulable,
+  appliesTo: ({ spec, status }) => !spec.schedulable && status.maintenanceUntil === undefined,
   commandOf: ({ meta }) => cli('node uncordon', [meta.name]),
   method: 'UpdateNode',
   async run({ meta: { name } }, _, dryRun) {
     await ask(updateNode, { name, schedulable: true, dryRun })
     return 'New VMs and replicas can be placed on the node again.'
+  },
+}
+
+const START_MAINTENANCE: Action<Node> = {
+  title: 'Start maintenance',
+  done: 'is entering maintenance mode',
+  method: 'DrainNode',
+  isForOne: true,
+  appliesTo: ({ status }) => status.phase === 'Online' && status.maintenanceUntil === undefined,
+  commandOf: ({ meta }) => `${cli('node drain', [meta.name])} --keep-replicas`,
+  async run({ meta: { name } }, _, dryRun) {
+    const {
+      blockers,
+      maintenanceUntil = 0,
+      steps,
+    } = await ask(drainNode, { name, keepReplicas: true, dryRun })
+    return [
+      `${many(steps.length, 'VM')} to move.`,
+      `Replicas stay, and are not rebuilt before ${moment(maintenanceUntil)} UTC.`,
+      ...blockers.map(({ reason, subject }) => `${subject} cannot move: ${reason}.`),
+    ].join(' ')
+  },
+}
+
+const END_MAINTENANCE: Action<Node> = {
+  title: 'End maintenance',
+  done: 'is back in service',
+  method: 'RestoreNode',
+  appliesTo: ({ status }) => status.maintenanceUntil !== undefined,
+  commandOf: ({ meta }) => cli('node restore', [meta.name]),
+  async run({ meta: { name } }, _, dryRun) {
+    await ask(restoreNode, { name, dryRun })
+    return 'The node becomes schedulable. VMs do not move back automatically.'
   },
 }
 
@@ -54,10 +87,15 @@ const CONFIRM_OFF: Action<Node> = {
 }
 
 /** The actions of the node table. */
-export const NODE_ACTIONS: readonly Action<Node>[] = [CORDON, UNCORDON]
+export const NODE_ACTIONS: readonly Action<Node>[] = [
+  CORDON,
+  UNCORDON,
+  START_MAINTENANCE,
+  END_MAINTENANCE,
+]
 
 /** What makes sense for a host now. */
-export function hostActions({ spec, status }: Node): readonly Action<Node>[] {
+export function hostActions({ status }: Node): readonly Action<Node>[] {
   const isSilent = status.phase === 'Offline' && status.confirmedOff === undefined
-  return [...(isSilent ? [CONFIRM_OFF] : []), spec.schedulable ? CORDON : UNCORDON]
+  return [...(isSilent ? [CONFIRM_OFF] : []), ...NODE_ACTIONS]
 }

@@ -10,6 +10,7 @@ import { Conditions, resourcePage } from './listed/index.ts'
 function stateOf({ spec, status }: Node): Said {
   if (status.phase === 'Offline') return ['bad', 'Offline']
   if (status.phase === 'Pending') return ['work', 'Pending']
+  if (status.maintenanceUntil !== undefined) return ['hold', 'Maintenance']
   return spec.schedulable ? ['ok', 'Online'] : ['hold', 'Cordoned']
 }
 

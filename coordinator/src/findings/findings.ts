@@ -8,6 +8,7 @@ import type { StateView } from '../state/index.ts'
 import { backupTroubles } from './backups.ts'
 import { clusterTroubles, type Surroundings } from './cluster.ts'
 import { invalidRecords } from './invalid-records.ts'
+import { overdueMaintenance } from './maintenance.ts'
 import { networkTroubles } from './networks.ts'
 import { hostTroubles } from './nodes.ts'
 import { operationTroubles } from './operations.ts'
@@ -50,6 +51,7 @@ export function findingsOf(state: StateView, around: Surroundings): readonly Fin
     ...backupTroubles(state, around.now),
     ...tenantTroubles(state),
     ...recoveryTroubles(state),
+    overdueMaintenance(state, around.now),
     invalidRecords(state),
     syncTrouble(around.syncFaults ?? []),
   ]

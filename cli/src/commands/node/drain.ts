@@ -1,4 +1,5 @@
 import {
+  type DrainNodeRequest,
   DrainNodeResponse,
   NodeServiceService,
   PlanMaintenanceResponse,
@@ -11,11 +12,13 @@ import { outcomeView, rowView } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
+  durationMs,
   mutating,
   optionalArguments,
   type Session,
   sizeBytes,
   text,
+  toggle,
   waiting,
   wholeNumber,
 } from '../../verb/index.ts'
@@ -23,12 +26,13 @@ import { drainView, finishDrain } from '../drain-view.ts'
 import { setSchedulable } from './cordon.ts'
 import { nodesOrRack } from './host-of.ts'
 import { nodeKind } from './kind.ts'
+import { supportsMaintenance } from './maintenance-mode.ts'
 import { describeSteps, refuseSteps } from './maintenance-view.ts'
 
 /** `node drain`. */
 export const drain = defineVerb({
   name: 'drain',
-  summary: 'cordon a node and move its VMs and replicas away (maintenance mode)',
+  summary: 'cordon a node and move its VMs and replicas away, or only its VMs (maintenance mode)',
   description:
     'Kubernetes pods are evicted first. Each replica is recreated and synchronized elsewhere ' +
     'before it is removed. The drain runs in the background and survives a coordinator ' +
@@ -37,6 +41,10 @@ export const drain = defineVerb({
   args: { nodes: optionalArguments('names of the nodes', 'node') },
   flags: {
     rack: text('name', 'select all nodes in this rack'),
+    keepReplicas: toggle('maintenance mode: move only VMs and NAT gateways'),
+    for: durationMs(
+      'with --keep-replicas: how long replicas wait for the node before they are rebuilt (default: 2h)',
+    ),
     plan: text('id', 'run exactly the plan with this ID from a dry run, or fail'),
     bandwidth: sizeBytes('bandwidth limit in bytes per second, such as 100MiB'),
     concurrency: wholeNumber('count', 'maximum concurrent moves per node (default: 2)', [1, 64]),
@@ -44,6 +52,7 @@ export const drain = defineVerb({
     ...waiting,
   },
   examples: [
+    'node drain n1 --keep-replicas --for 4h',
     'node drain n1 --dry-run',
     'node drain n1 --plan drain-3f2a91c0',
     'node drain n1 --bandwidth 100MiB --timeout 4h',
@@ -54,7 +63,8 @@ export const drain = defineVerb({
     const names = await nodesOrRack(session, args.nodes, rack)
     if (names.length > 1 && flags.plan !== undefined)
       throw usageError(`--plan applies to one node, but ${names.length} are selected`)
-    if (names.length > 1 && dryRun) return planDrains(session, names)
+    const mode = await modeOf(session, names, flags)
+    if (names.length > 1 && dryRun) return planDrains(session, names, flags.keepReplicas)
     const client = await session.client()
     // None of them takes what leaves another.
     if (names.length > 1) for (const name of names) await setSchedulable(client, name, false, false)
@@ -64,6 +74,7 @@ export const drain = defineVerb({
         name,
         concurrency,
         dryRun,
+        ...mode,
         planId: flags.plan,
         bandwidthBytesPerSecond: flags.bandwidth,
       }
@@ -87,6 +98,20 @@ export const drain = defineVerb({
   },
 })
 
+/** The request's fields for maintenance mode; none for a full drain. */
+async function modeOf(
+  session: Session,
+  [name = '']: readonly string[],
+  flags: { readonly keepReplicas: boolean; readonly for: number | undefined },
+): Promise<Pick<DrainNodeRequest, 'keepReplicas' | 'maintenanceSeconds'>> {
+  if (!flags.keepReplicas && flags.for !== undefined)
+    throw usageError('--for requires --keep-replicas')
+  if (!flags.keepReplicas) return {}
+  if (!(await supportsMaintenance(await session.client(), name)))
+    throw new KeelsonError('UNIMPLEMENTED', '--keep-replicas needs coordinator 0.4.0 or later')
+  return { keepReplicas: true, maintenanceSeconds: Math.ceil((flags.for ?? 0) / 1_000) }
+}
+
 interface Drained {
   readonly name: string
   readonly drain: DrainNodeResponse
@@ -104,9 +129,16 @@ function together(views: readonly View[]): View {
   }
 }
 
-async function planDrains(session: Session, names: readonly string[]): Promise<void> {
+async function planDrains(
+  session: Session,
+  names: readonly string[],
+  moveVms: boolean,
+): Promise<void> {
   const client = await session.client()
-  const request = { names: [...names], labelSelector: '', drain: true, maxUnavailable: 1 }
+  const mode = moveVms
+    ? { drain: false, moveVms, maxUnavailable: names.length }
+    : { drain: true, maxUnavailable: 1 }
+  const request = { names: [...names], labelSelector: '', ...mode }
   const response = await client.call(NodeServiceService.planMaintenance, request)
   await session.print({
     json: PlanMaintenanceResponse.toJSON(response),
@@ -126,7 +158,8 @@ export const restore = defineVerb({
   name: 'restore',
   summary: 'return a drained node to service',
   description:
-    'Ends the drain. VMs and replicas do not move back automatically; use placement rebalance.',
+    'Ends the drain or maintenance mode. VMs and replicas do not move back automatically; use ' +
+    'placement rebalance.',
   args: { name: argument('name of the node', 'node') },
   flags: mutating,
   examples: ['node restore n1', 'node restore n1 --dry-run'],

@@ -14,6 +14,7 @@ import {
   type Description,
   size,
   timeAndAge,
+  timestamp,
   toneOf,
   word,
   yesNo,
@@ -70,6 +71,11 @@ export const nodeKind: Kind<Node> = {
       ['Confirmed off', wordOf(status?.confirmedOff, nowMs), 'warning'],
       ...powerFields(status?.power),
       ['Schedulable', yesNo(spec?.schedulable), spec?.schedulable ? 'plain' : 'warning'],
+      [
+        'Maintenance until',
+        status?.maintenanceUntil ? timestamp(status.maintenanceUntil) : '',
+        'warning',
+      ],
       ['Taints', (spec?.taints ?? []).map(taintOf).join(', '), 'warning'],
       ['Hardware profile', spec?.profile ?? ''],
       ['Simulated', status?.simulated ? 'yes: no real hardware' : '', 'warning'],
@@ -126,7 +132,8 @@ function describeReplication(to: Description, replication: NodeReplication | und
 }
 
 /** Whether new work may come: "tainted" if only some may. */
-function schedulable({ spec }: Node): string {
+function schedulable({ spec, status }: Node): string {
+  if (status?.maintenanceUntil) return 'maintenance'
   return spec?.schedulable && spec.taints.length > 0 ? 'tainted' : yesNo(spec?.schedulable)
 }
 

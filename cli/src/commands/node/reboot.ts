@@ -47,13 +47,13 @@ export const reboot = defineVerb({
   args: { nodes: optionalArguments('names of the nodes', 'node') },
   flags: {
     all: toggle('select all nodes'),
-    rolling: toggle('reboot several nodes in turn, each once it is safe'),
+    rolling: toggle('reboot nodes in turn, each in maintenance mode, which moves its VMs away'),
     maxUnavailable: wholeNumber(
       'count',
       'with --rolling: maximum number of unavailable nodes (default: 1)',
       [1, 100],
     ),
-    drain: toggle('drain each node before rebooting it'),
+    drain: toggle('move the replicas away too before each reboot'),
     ...login,
     ...mutating,
   },
@@ -74,10 +74,12 @@ export const reboot = defineVerb({
         '--rolling reboots them one after the other',
       )
     const client = await session.client()
+    const moveVms = flags.rolling && !flags.drain
     const fleet = createFleet({
       client,
       clock,
       isDraining: flags.drain,
+      moveVms,
       restart: (node, bootId, whyNot) =>
         onHost(session, node, flags, async (host) => {
           const reasons = await whyNot()
@@ -87,7 +89,9 @@ export const reboot = defineVerb({
     })
     const checks = checkHosts(await lookAtAll(session, names, fleet, flags))
     if (flags.dryRun) {
-      const plan = flags.drain ? undefined : await planReboots(client, names, maxUnavailable)
+      const plan = flags.drain
+        ? undefined
+        : await planReboots(client, names, maxUnavailable, moveVms)
       await session.print(checksView(checks, plan))
     }
     if (!flags.dryRun)
@@ -110,8 +114,9 @@ async function planReboots(
   client: Client,
   names: readonly string[],
   maxUnavailable: number,
+  moveVms: boolean,
 ): Promise<PlanMaintenanceResponse | undefined> {
-  const request = { names: [...names], labelSelector: '', drain: false, maxUnavailable }
+  const request = { names: [...names], labelSelector: '', drain: false, maxUnavailable, moveVms }
   try {
     return await client.call(NodeServiceService.planMaintenance, request)
   } catch (error) {
@@ -139,7 +144,7 @@ async function lookAtAll(
   session: Session,
   names: readonly string[],
   fleet: Fleet,
-  flags: Login & { readonly drain: boolean },
+  flags: Login & { readonly drain: boolean; readonly rolling: boolean },
 ): Promise<readonly Found[]> {
   const client = await session.client()
   const found: Found[] = []
@@ -154,8 +159,10 @@ async function lookAtAll(
       const request = { name, concurrency: 0, dryRun: true }
       const { blockers } = await client.call(NodeServiceService.drainNode, request)
       reasons = blockers.map(({ reason, subject }) => `${subject} cannot be moved: ${reason}`)
-    } else if (isNext)
-      reasons = (await client.call(NodeServiceService.checkReboot, { name })).reasons
+    } else if (isNext) {
+      const moveVms = flags.rolling && (await findNode(client, name))?.spec?.schedulable
+      reasons = (await client.call(NodeServiceService.checkReboot, { name, moveVms })).reasons
+    }
     found.push({ name, sight, unreachable, reasons })
   }
   session.progress.clear()

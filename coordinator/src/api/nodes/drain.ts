@@ -1,14 +1,21 @@
 /** The methods of NodeService that drain a node. */
 
-import type { NodeServiceService } from '@keelson/shared/api'
+import type { DrainNodeRequest, NodeServiceService } from '@keelson/shared/api'
 import { int64 } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { type ApprovedPlan, type DrainPace, type DrainPlan, drainTime } from '../../kinds/index.ts'
+import {
+  type ApprovedPlan,
+  type DrainPace,
+  type DrainPlan,
+  drainTime,
+  nodes,
+} from '../../kinds/index.ts'
 import { changing } from '../changing.ts'
 import { busyVolumes } from '../in-use.ts'
 import { createPlanBook, type Kept, type PlanBook } from '../plan-book.ts'
 import { drainAnswer } from '../present.ts'
+import { left } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 /** What a program says of pods is for people, and stays short. */
@@ -20,17 +27,26 @@ export function drainHandlers(
 ): Pick<ServiceHandlers<typeof NodeServiceService>, 'drainNode' | 'reportEviction'> {
   const drains = createPlanBook<ShownDrain>()
   return {
-    async drainNode({ bandwidthBytesPerSecond, concurrency, dryRun, name, planId }, context) {
+    async drainNode(request, context) {
+      const { bandwidthBytesPerSecond, concurrency, dryRun, name, planId } = request
       const { submit, term } = changing(current, context)
       const { now, uid } = term.admission.stamp('reader')
       const approved = planId === undefined ? undefined : findDrain(drains, name, planId, now)
       const bandwidth = int64.read(bandwidthBytesPerSecond ?? 0n, 'bandwidth_bytes_per_second')
       const pace = { concurrency, bandwidthBytesPerSecond: bandwidth }
-      const drain = { node: name, dryRun, busy: await busyVolumes(term, name), ...pace }
-      const { outcome } = await submit('DrainNode', approved ? { ...drain, approved } : drain)
-      const answer = { ...drainAnswer(outcome, dryRun), ...timeOf(term, outcome.drain, pace) }
+      const mode = modeOf(request, approved)
+      const drain = { node: name, dryRun, busy: await busyVolumes(term, name), ...pace, ...mode }
+      const committed = await submit('DrainNode', approved ? { ...drain, approved } : drain)
+      const { outcome } = committed
+      const answer = {
+        ...drainAnswer(outcome, dryRun),
+        ...timeOf(term, outcome.drain, pace),
+        ...(mode && {
+          maintenanceUntil: left(term, nodes, name, committed).status?.maintenanceUntil,
+        }),
+      }
       if (!dryRun || !outcome.drain) return answer
-      const plan = { ...outcome.drain, id: `drain-${uid.slice(0, 8)}`, node: name }
+      const plan = { ...outcome.drain, id: `drain-${uid.slice(0, 8)}`, node: name, mode }
       const { expiresAt, id } = approved ?? drains.keep(plan, now)
       return { ...answer, planId: id, expiresAt: new Date(expiresAt) }
     },
@@ -53,6 +69,19 @@ function timeOf({ pipeline }: Term, drain: DrainPlan | undefined, pace: DrainPac
 /** How a host would be emptied, as it was shown. */
 interface ShownDrain extends ApprovedPlan {
   readonly node: string
+  /** Undefined for a full drain. */
+  readonly mode: { readonly maintenanceSeconds: number } | undefined
+}
+
+/** An approved plan keeps the mode of its dry run. */
+function modeOf(
+  { keepReplicas, maintenanceSeconds = 0 }: DrainNodeRequest,
+  approved: ShownDrain | undefined,
+): ShownDrain['mode'] {
+  if (keepReplicas) return { maintenanceSeconds }
+  if (maintenanceSeconds > 0)
+    throw new KeelsonError('INVALID_ARGUMENT', 'maintenance_seconds requires keep_replicas')
+  return approved?.mode
 }
 
 function findDrain(

@@ -20,7 +20,10 @@ const MAXIMUM_HOSTS = 200
 /** PlanMaintenance. */
 export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planMaintenance'> {
   return {
-    async planMaintenance({ drain, labelSelector, maxUnavailable, names }, context) {
+    async planMaintenance(
+      { drain, labelSelector, maxUnavailable, moveVms = false, names },
+      context,
+    ) {
       reader(context)
       // Never what was last known: somebody switches hosts off because of the answer.
       const { admission, pipeline } = current()
@@ -37,7 +40,13 @@ export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planM
           `${nodes.length} nodes are selected, but a maintenance plan covers at most ${MAXIMUM_HOSTS}`,
         )
       const controlPlane = await readControlPlane(current())
-      const wish = { nodes, controlPlane, isDrain: drain, maximumAway: maxUnavailable || 1 }
+      const wish = {
+        nodes,
+        controlPlane,
+        isDrain: drain,
+        moveVms,
+        maximumAway: maxUnavailable || 1,
+      }
       const steps = []
       for (const step of planMaintenance(pipeline.state, admission.stamp('reader'), wish)) {
         if (step) steps.push(shown(step))

@@ -7,6 +7,7 @@ import {
   nodes,
   type ProfileLibrary,
   whyNotReboot,
+  whyNotRebootInMaintenance,
 } from '../../kinds/index.ts'
 import { reader } from '../access.ts'
 import { changing } from '../changing.ts'
@@ -66,15 +67,16 @@ export function nodeHandlers(
       }
     },
 
-    async checkReboot({ name }, context) {
+    async checkReboot({ moveVms, name }, context) {
       reader(context)
       // Never what was last known: somebody switches a host off because of the answer.
       const plane = await readControlPlane(current())
-      const { pipeline } = current()
-      const reasons = [
-        ...whyNotReboot(pipeline.state, name),
-        ...controlPlaneBlockers(pipeline.state, plane, name),
-      ]
+      const { admission, pipeline } = current()
+      const { state } = pipeline
+      const workloads = moveVms
+        ? whyNotRebootInMaintenance(state, admission.stamp('reader'), name)
+        : whyNotReboot(state, name)
+      const reasons = [...workloads, ...controlPlaneBlockers(state, plane, name)]
       await pipeline.settled()
       return { safe: reasons.length === 0, reasons }
     },

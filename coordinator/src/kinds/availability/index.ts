@@ -3,5 +3,5 @@ export {
   type ControlPlane,
   type ControlPlaneMember,
   controlPlaneBlockers,
-} from './control-plane.ts'
+} from '../node/control-plane.ts'
 export { failureTolerance, withFailover } from './tolerance.ts'

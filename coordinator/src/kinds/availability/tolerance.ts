@@ -14,11 +14,12 @@ import { isOnline } from '../common/lookup.ts'
 import { keepsMajority, verdictOnLoss } from '../fencing/failover.ts'
 import { hasSurvivor } from '../fencing/policy.ts'
 import { isImageCopy } from '../image-copy/index.ts'
+import { type ControlPlane, outagesWithout } from '../node/control-plane.ts'
 import { wantsPlace } from '../vm/phase.ts'
-import { type ControlPlane, outagesWithout } from './control-plane.ts'
 
 /** The evaluation visits every VM and volume on the main thread. */
 const MAX_NODES = 200
+const MAX_VMS_AND_VOLUMES = 5_000
 const MAX_SUBJECTS = 10
 
 type Cause = Pick<ToleranceGap, 'problem' | 'reason' | 'remedy'>
@@ -43,12 +44,12 @@ const CAUSES = {
 
 type Reason = keyof typeof CAUSES
 
-/** The worst outcome if any one server failed now; undefined without nodes or with too many. */
+/** The worst outcome if any one server failed now; undefined for an empty or large cluster. */
 export function failureTolerance(
   state: StateView,
   plane: ControlPlane,
 ): FailureTolerance | undefined {
-  if (state.nodes.size === 0 || state.nodes.size > MAX_NODES) return undefined
+  if (state.nodes.size === 0 || isTooLarge(state)) return undefined
   const view = fleetView(state)
   const { checks } = verifyLoss(view.fleet, placedRules(view), '')
   const online = state.nodes.sortedIds().filter((node) => isOnline(state, node))
@@ -71,7 +72,7 @@ export function withFailover(
   plane: ControlPlane,
   check: GuaranteeCheck,
 ): GuaranteeCheck {
-  if (state.nodes.size > MAX_NODES || check.domains.length !== 1) return check
+  if (isTooLarge(state) || check.domains.length !== 1) return check
   const label = check.guarantee.failureDomain
   const lost = fleetView(state)
     .fleet.hosts.filter(
@@ -89,6 +90,10 @@ export function withFailover(
   if (exposed.some(({ reason }) => reason === 'NoControlPlane'))
     parts.push('but the control plane fails too, so nothing restarts until it returns')
   return { ...check, summary: parts.join('; '), manualFailoverCount, unprotectedCount }
+}
+
+function isTooLarge({ nodes, virtualMachines, volumes }: StateView): boolean {
+  return nodes.size > MAX_NODES || virtualMachines.size + volumes.size > MAX_VMS_AND_VOLUMES
 }
 
 function exposure(subject: string, reason: Reason): Exposure {

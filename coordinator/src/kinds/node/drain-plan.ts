@@ -46,7 +46,11 @@ export function planDrain(
 }
 
 /** A trial in which nothing new comes; FAILED_PRECONDITION if the host is not there. */
-function emptyingTrial(state: StateView, emptied: Emptied, isEvicted: boolean): ClusterState {
+export function emptyingTrial(
+  state: StateView,
+  emptied: Emptied,
+  isEvicted: boolean,
+): ClusterState {
   const { node } = emptied
   if (state.nodes.get(node)?.status.phase !== 'Online')
     throw new KeelsonError(
@@ -111,9 +115,9 @@ export function emptyTrial(
   emptied: Emptied,
   busy: BusyVolumes = {},
 ): DrainPlan {
-  const { node, pool } = emptied
+  const { node, pool, vmsOnly } = emptied
   // A whole host is planned as one; out of a pool each volume finds its own way.
-  const steps = pool === undefined ? [{ type: 'DrainNode', node } as const] : []
+  const steps = pool === undefined && !vmsOnly ? [{ type: 'DrainNode', node } as const] : []
   const [played] = playSteps(worldOfView(fleetView(trial)), steps)
   const planned = new Map(played?.moves.map((move) => [move.subject, move]))
   const moves: Move[] = []
@@ -149,7 +153,9 @@ function letGo(trial: ClusterState, move: Move): readonly string[] {
   const disks = trial.virtualMachines.get(nameOf(move))?.status.disks ?? []
   const names = disks.flatMap(({ volume }) => {
     const record = trial.volumes.get(volume)
-    const others = [...trial.hosts.machinesOf(volume)].filter((name) => name !== nameOf(move))
+    const others = [...trial.hosts.machinesOf(volume)].filter(
+      (name) => trial.virtualMachines.get(name)?.status.node === move.fromNode,
+    )
     return record && isUsedOn(record, move.fromNode) && others.length === 0 ? volume : []
   })
   trial.apply(names.map(unusedOn(trial, move.fromNode)), trial.revision)

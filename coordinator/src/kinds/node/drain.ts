@@ -4,6 +4,7 @@
  * follows its moves and stops beginning them when it is cancelled. What cannot leave is told at
  * once.
  */
+
 import {
   closureOf,
   EVICTS_LABEL,
@@ -22,19 +23,26 @@ import {
 import type { CommandOf, Decision, DrainPlan } from '../common/command.ts'
 import { findNode, findPool } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
-import { drainPlanId, type Emptied, nameOfEmptied, toldOf } from '../rebalance/emptied.ts'
+import {
+  drainPlanId,
+  type Emptied,
+  emptiedBy,
+  nameOfEmptied,
+  toldOf,
+} from '../rebalance/emptied.ts'
 import { endDrain } from '../rebalance/life.ts'
 import { putRebalance } from '../rebalance/progress.ts'
 import { MAXIMUM_MOVES } from '../rebalance/rebalance.ts'
 import { anywhere, planDrain, whatChanged } from './drain-plan.ts'
 import { DEFAULT_CONCURRENCY } from './drain-time.ts'
+import { enterMaintenance, withoutMaintenance } from './maintenance-mode.ts'
 
 /** Moves in one domain are limited by those of its hosts. */
 const NO_LIMIT = 1_000_000
 
 /** Takes a host out of scheduling and begins to empty it; one drain of a host at a time. */
 export function decideDrainNode(state: StateView, command: CommandOf<'DrainNode'>): Decision {
-  const { node: name, stamp } = command
+  const { maintenanceSeconds, node: name, stamp } = command
   const node = findNode(state, name)
   const draft = createDraft(state, stamp)
   if (node.spec.schedulable) {
@@ -43,7 +51,9 @@ export function decideDrainNode(state: StateView, command: CommandOf<'DrainNode'
     draft.event('Normal', 'NodeCordoned', `node/${name}`, 'marked unschedulable')
   }
   const subject = `node/${name}`
-  return draft.decision({ name, ...empty(draft, { node: name }, subject, command) })
+  const vmsOnly = maintenanceSeconds !== undefined
+  if (vmsOnly) enterMaintenance(draft, name, maintenanceSeconds)
+  return draft.decision({ name, ...empty(draft, { node: name, vmsOnly }, subject, command) })
 }
 
 /** Closes a pool to new volumes and begins to empty it; one drain of a pool at a time. */
@@ -89,6 +99,8 @@ function empty(
   if (running && approved && state.rebalances.get(running.meta.name)?.approved === approved.id)
     return { operation: running.meta.name, drain: approved }
   if (approved) requireNoConflict(state, subject, 'plan', 'cannot start this plan')
+  if (running && state.rebalances.get(running.meta.name)?.plan.id !== drainPlanId(emptied))
+    requireNoConflict(state, subject, 'plan', 'cannot switch between a drain and maintenance mode')
   const changed = approved && whatChanged(state, stamp, emptied, approved, hasPods)
   if (changed !== undefined)
     forbid(`${subject} has changed since this was planned: ${changed}`, 'plan again')
@@ -121,7 +133,7 @@ function empty(
 const NOTHING_YET: DrainPlan = { blockers: [], copiedBytes: 0, moves: [] }
 
 /** Whether somebody evicts the pods of the host. */
-function isEvicted({ meta }: Node): boolean {
+export function isEvicted({ meta }: Node): boolean {
   return EVICTS_LABEL in meta.labels
 }
 
@@ -142,7 +154,7 @@ export function decideReportEviction(
       putRebalance(draft, { ...record, eviction: told })
     return draft.decision({ name, operation: record.operation })
   }
-  const emptied = { node: name }
+  const emptied = emptiedBy(record)!
   const planned = record.approved ? {} : movesOf(planDrain(state, stamp, emptied), emptied)
   putRebalance(draft, { ...record, ...planned })
   draft.event(
@@ -194,7 +206,10 @@ export function decideRestoreNode(
   const draft = createDraft(state, stamp)
   endDrain(draft, `node/${name}`, 'Cancelled', `${name} is back in service`)
   if (!node.spec.schedulable) {
-    draft.put('node', name, { ...node, spec: { ...node.spec, schedulable: true } })
+    draft.put('node', name, {
+      ...withoutMaintenance(node),
+      spec: { ...node.spec, schedulable: true },
+    })
     draft.event('Normal', 'NodeUncordoned', `node/${name}`, 'marked schedulable')
   }
   return draft.decision({ name })

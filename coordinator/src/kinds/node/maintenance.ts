@@ -3,10 +3,11 @@
 import { isDiskful, type Replica } from '@keelson/shared/model'
 import { prepareView } from '../../placement/index.ts'
 import type { ClusterState, StateView } from '../../state/index.ts'
-import { type ControlPlane, controlPlaneBlockers } from '../availability/index.ts'
 import type { Stamp } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
-import { closed, emptyTrial } from './drain-plan.ts'
+import { type ControlPlane, controlPlaneBlockers } from './control-plane.ts'
+import { isEvicted } from './drain.ts'
+import { closed, emptyingTrial, emptyTrial } from './drain-plan.ts'
 import { drainTime, median } from './drain-time.ts'
 import { whyNotReboot } from './reboot-check.ts'
 import { copyState } from './state-copy.ts'
@@ -19,6 +20,8 @@ export interface MaintenanceWish {
   readonly isDrain: boolean
   /** Most hosts away at once. */
   readonly maximumAway: number
+  /** Without a drain: each node first enters maintenance mode. */
+  readonly moveVms?: boolean
   readonly controlPlane?: ControlPlane
 }
 
@@ -51,7 +54,22 @@ export function* planMaintenance(
   const trial = yield* copyState(state)
   yield* wish.isDrain
     ? planDrains(trial, stamp, nodes, state)
-    : planAbsences(trial, { ...wish, nodes }, history)
+    : planAbsences(trial, stamp, { ...wish, nodes }, history)
+}
+
+/** The reasons against a reboot that would remain after the node has entered maintenance mode. */
+export function whyNotRebootInMaintenance(
+  state: StateView,
+  stamp: Stamp,
+  name: string,
+): readonly string[] {
+  const node = findNode(state, name)
+  if (node.status.phase !== 'Online') return whyNotReboot(state, name)
+  const emptied = { node: name, vmsOnly: true }
+  const trial = emptyingTrial(state, emptied, isEvicted(node))
+  const { blockers } = emptyTrial(trial, stamp, emptied)
+  if (blockers.length === 0) return whyNotReboot(trial, name)
+  return blockers.map(({ reason, subject }) => `${subject} cannot be moved: ${reason}`)
 }
 
 /** How such things went lately; what is not known is undefined. */
@@ -88,7 +106,8 @@ const NOTHING = { reasons: [], exposedVolumes: [], copiedBytes: 0 } as const
 /** As many as may be away go together, as long as that does no harm. */
 function* planAbsences(
   trial: ClusterState,
-  { controlPlane, maximumAway, nodes }: MaintenanceWish,
+  stamp: Stamp,
+  { controlPlane, maximumAway, moveVms, nodes }: MaintenanceWish,
   history: History,
 ): Generator<MaintenanceStep, void> {
   const waiting = new Set(nodes)
@@ -98,7 +117,7 @@ function* planAbsences(
     for (const node of waiting) {
       if (together.length === maximumAway) break
       const reasons = [
-        ...whyNotReboot(trial, node),
+        ...(moveVms ? whyNotRebootInMaintenance(trial, stamp, node) : whyNotReboot(trial, node)),
         ...(controlPlane ? controlPlaneBlockers(trial, controlPlane, node) : []),
       ]
       if (reasons.length > 0) {

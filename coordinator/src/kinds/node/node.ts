@@ -20,6 +20,7 @@ import { endDrain } from '../rebalance/life.ts'
 import { checkCanEncrypt } from '../transit-encryption/checks.ts'
 import { REPLACED } from '../volume/heal.ts'
 import { forgetHardware } from './hardware.ts'
+import { withoutMaintenance } from './maintenance-mode.ts'
 import { isRevoked, readmitNode } from './revocation.ts'
 
 /** Lets a host in for a join token. The certificate is signed only after this is durable. */
@@ -40,7 +41,11 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
       'ALREADY_EXISTS',
       `another server has already joined as node "${name}"`,
       {
-        details: [`if that server is permanently gone: keelson node delete ${name}`],
+        details: [
+          `if this is that server, reinstalled, it keeps its data with: keelson node enroll ADDRESS --name ${name} --reinstalled`,
+          `without SSH: keelson node revoke ${name}, then join with a new token from keelson cluster join-token create --node ${name}`,
+          `if that server is permanently gone: keelson node delete ${name}`,
+        ],
       },
     )
   if (again) return draft.decision({ name })
@@ -247,10 +252,12 @@ export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNod
     return draft.decision({ name })
   const { taints: _, ...others } = node.spec
   draft.put('node', name, {
-    ...node,
+    ...(schedulable ? withoutMaintenance(node) : node),
     meta: { ...node.meta, labels, generation: node.meta.generation + 1 },
     spec: { ...others, profile, schedulable, ...(taints.length > 0 && { taints }) },
   })
+  if (schedulable && node.status.maintenanceUntil !== undefined)
+    endDrain(draft, `node/${name}`, 'Cancelled', `${name} is back in service`)
   if (schedulable !== node.spec.schedulable)
     draft.event(
       'Normal',

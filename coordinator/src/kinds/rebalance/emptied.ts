@@ -11,17 +11,22 @@ export interface Emptied {
   readonly node: string
   /** Absent for the whole host. */
   readonly pool?: string | undefined
+  /** Maintenance mode: the replicas stay. */
+  readonly vmsOnly?: boolean
 }
 
 const PREFIX = 'drain/'
+const MAINTENANCE_PREFIX = 'maintenance/'
 
 /** Id of the plan that empties something; tells a drain from other rebalances. */
 export function drainPlanId(emptied: Emptied): string {
-  return `${PREFIX}${nameOfEmptied(emptied)}`
+  return `${emptied.vmsOnly ? MAINTENANCE_PREFIX : PREFIX}${nameOfEmptied(emptied)}`
 }
 
 /** What a rebalance empties; undefined for one that does something else. */
 export function emptiedBy({ plan }: Pick<RebalanceRecord, 'plan'>): Emptied | undefined {
+  if (plan.id.startsWith(MAINTENANCE_PREFIX))
+    return { node: plan.id.slice(MAINTENANCE_PREFIX.length), vmsOnly: true }
   if (!plan.id.startsWith(PREFIX)) return undefined
   const [node = '', pool] = plan.id.slice(PREFIX.length).split('/')
   return { node, pool }
@@ -38,13 +43,14 @@ export function nameOfEmptied({ node, pool }: Emptied): string {
  * are there. Cached images and scratch volumes do not: they are deleted when their node or pool is
  * cordoned.
  */
-export function thingsOn(state: StateView, { node, pool }: Emptied): readonly string[] {
+export function thingsOn(state: StateView, { node, pool, vmsOnly }: Emptied): readonly string[] {
   const machines = [...(pool === undefined ? state.hosts.machinesOn(node) : [])]
     .filter((name) => {
       const status = state.virtualMachines.get(name)?.status
       return status?.node === node || status?.targetNode === node
     })
     .map((name) => `vm/${name}`)
+  if (vmsOnly) return machines.sort()
   const withReplica = [...state.hosts.volumesOn(node)].filter((name) =>
     state.volumes.get(name)?.status.replicas.some((replica) => {
       if (replica.node !== node || replica.phase === 'Deleting') return false
@@ -70,7 +76,11 @@ export function leftOn(
 ): { readonly isEmpty: boolean; readonly message: string } {
   const name = nameOfEmptied(emptied)
   const left = thingsOn(state, emptied)
-  if (left.length === 0) return { isEmpty: true, message: `${name} is empty` }
+  if (left.length === 0)
+    return {
+      isEmpty: true,
+      message: emptied.vmsOnly ? `${name} has no VMs left` : `${name} is empty`,
+    }
   const why = new Map(plan.moves.map(({ subject }, index) => [subject, moves[index]?.message]))
   return { isEmpty: false, message: `still on ${name}: ${toldOf(left, (one) => why.get(one))}` }
 }

@@ -30,7 +30,8 @@ export function witnessOf(state: StateView, { status }: Volume, node: string): s
 
 /** Whether the host has been silent for so long that it is not waited for. */
 export function isGoneForLong(state: StateView, node: string, now: number): boolean {
-  const { offlineSince = now, phase } = state.nodes.get(node)?.status ?? {}
+  const { maintenanceUntil = now, offlineSince = now, phase } = state.nodes.get(node)?.status ?? {}
+  if (now < maintenanceUntil) return false
   return phase === 'Offline' && now - offlineSince >= replicationSettings(state).healAfterMs
 }
 

@@ -10,7 +10,9 @@ import type { RouterRecord } from '../network/records.ts'
  * with the fewest. Empty if no host that is there reaches the network.
  */
 export function exitNodeFor(state: StateView, network: string, before = ''): string {
-  const able = reachingHosts(state, network).filter((node) => isOnline(state, node))
+  const online = reachingHosts(state, network).filter((node) => isOnline(state, node))
+  const inService = online.filter((node) => isInService(state, node))
+  const able = inService.length > 0 ? inService : online
   if (able.includes(before)) return before
   const load = new Map<string, number>()
   for (const { status } of state.table('router').values())
@@ -38,7 +40,12 @@ export function decideMoveExits(
     if (!router || exitNode === undefined) continue
     draft.put('router', name, { ...router, status: { ...router.status, exitNode } })
     const from = router.status.exitNode || 'no node'
-    draft.event('Warning', 'RouterExitMoved', `router/${name}`, `from ${from} to ${exitNode}`)
+    draft.event(
+      isOnline(state, router.status.exitNode) ? 'Normal' : 'Warning',
+      'RouterExitMoved',
+      `router/${name}`,
+      `from ${from} to ${exitNode}`,
+    )
   }
   return draft.decision({ name: '' })
 }
@@ -47,7 +54,11 @@ export function decideMoveExits(
 function nextExitNode(state: StateView, { meta, spec, status }: RouterRecord): string | undefined {
   const { exitNode } = status
   if (!spec.exit || meta.deletionRequestedAt !== undefined) return undefined
-  if (exitNode !== '' && isOnline(state, exitNode)) return undefined
+  if (exitNode !== '' && isInService(state, exitNode)) return undefined
   const next = exitNodeFor(state, spec.exit.network, exitNode)
   return next === '' || next === exitNode ? undefined : next
+}
+
+function isInService(state: StateView, node: string): boolean {
+  return isOnline(state, node) && state.nodes.get(node)?.status.maintenanceUntil === undefined
 }

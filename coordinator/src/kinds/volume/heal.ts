@@ -53,9 +53,13 @@ export function whyNotHealing(state: StateView): string | undefined {
 }
 
 /** How long a node may be offline before it is replaced. Infinite while healing is off or held. */
-export function healingDelayMs(state: StateView, _node: string): number {
+export function healingDelayMs(state: StateView, node: string): number {
+  const { maintenanceUntil = 0, offlineSince = maintenanceUntil } =
+    state.nodes.get(node)?.status ?? {}
   const { heal, healAfterMs } = replicationSettings(state)
-  return heal && whyNotHealing(state) === undefined ? healAfterMs : Number.POSITIVE_INFINITY
+  return heal && whyNotHealing(state) === undefined
+    ? Math.max(healAfterMs, maintenanceUntil - offlineSince)
+    : Number.POSITIVE_INFINITY
 }
 
 /** Operations give up on a node when healing does. */

@@ -76,11 +76,12 @@ function seen(status: DeepPartial<NonNullable<Node['status']>>): void {
 
 const duty = () => node.meta!.labels[REBOOT_LABEL]?.split('.').at(-1)
 
-function fleetOf({ isDraining = false }: { isDraining?: boolean } = {}) {
+function fleetOf({ isDraining = false, moveVms = false } = {}) {
   return createFleet({
     client,
     clock: systemClock,
     isDraining,
+    moveVms,
     async restart(name, bootId, whyNot) {
       const found = await whyNot()
       if (found.length === 0) log.push(`restart ${name} ${bootId}`)
@@ -101,6 +102,21 @@ describe('a host of the cluster', () => {
     await fleet.forget(['n1'])
     expect(duty()).toBeUndefined()
     expect(log).toEqual(['restart n1 b0-1', 'restore'])
+  })
+
+  it.each([
+    ['enters maintenance mode', new Date(0), ['keepReplicas true']],
+    ['is not drained by a coordinator without maintenance mode', undefined, []],
+  ])('%s', async (_, maintenanceUntil, drains) => {
+    cluster.services.nodes = {
+      ...cluster.services.nodes,
+      async drainNode({ dryRun, keepReplicas }) {
+        if (!dryRun) log.push(`keepReplicas ${keepReplicas}`)
+        return { operation: '', blockers, steps: [], copyBytes: 0n, maintenanceUntil }
+      },
+    }
+    await fleetOf({ moveVms: true }).begin('n1')
+    expect(log).toEqual(drains)
   })
 
   it('stays cordoned if it was before', async () => {

@@ -1,4 +1,5 @@
 /** The hosts of a rolling reboot as the coordinator knows them. */
+
 import {
   type Node,
   NodePhase,
@@ -17,6 +18,7 @@ import {
   volumesOn,
   watchHealth,
 } from '../agent-health.ts'
+import { supportsMaintenance } from '../maintenance-mode.ts'
 import { formatMark, type Mark, markOf, REBOOT_LABEL } from './mark.ts'
 import type { Fleet } from './run.ts'
 
@@ -26,6 +28,8 @@ export interface FleetOptions {
   readonly clock: Clock
   /** Whether hosts are emptied before. */
   readonly isDraining: boolean
+  /** Whether nodes enter maintenance mode first, except those that were already cordoned. */
+  readonly moveVms?: boolean
   /**
    * Restarts the machine of a node if it runs that boot; does nothing if it runs another. Asks
    * `whyNot` when everything is ready, and only returns the reasons if there are any.
@@ -44,7 +48,13 @@ export interface ClusterFleet extends Fleet {
 }
 
 /** Makes one. It remembers which volumes were ready before, and which operations empty hosts. */
-export function createFleet({ client, clock, isDraining, restart }: FleetOptions): ClusterFleet {
+export function createFleet({
+  client,
+  clock,
+  isDraining,
+  moveVms,
+  restart,
+}: FleetOptions): ClusterFleet {
   const { checkReboot } = NodeServiceService
   const drains = new Map<string, string>()
   const volumesBefore = new Map<string, ReadyVolumes>()
@@ -114,8 +124,10 @@ export function createFleet({ client, clock, isDraining, restart }: FleetOptions
         )
       const duty = node.spec?.schedulable || mark?.duty === 'uncordon' ? 'uncordon' : 'keep'
       await update(name, { bootId, beganAt: clock.now(), duty }, false)
-      if (!isDraining) return
-      const request = { name, concurrency: 0, dryRun: false }
+      const keepReplicas =
+        moveVms && duty === 'uncordon' && (await supportsMaintenance(client, name))
+      if (!isDraining && !keepReplicas) return
+      const request = { name, concurrency: 0, dryRun: false, keepReplicas }
       const { blockers, operation } = await client.call(NodeServiceService.drainNode, request)
       // What cannot leave is told by the end of an operation, too; one may run since a while.
       if (operation === '' && blockers.length > 0)

@@ -30,7 +30,6 @@ export function outagesWithout(
 ): readonly Outage[] {
   const isLost = ({ server }: ControlPlaneMember): boolean => lost.includes(server)
   const remains = (member: ControlPlaneMember): boolean => !member.isDown && !isLost(member)
-  const stops = (member: ControlPlaneMember): boolean => !member.isDown && isLost(member)
   function remedy(members: readonly ControlPlaneMember[], otherwise: string): string {
     const down = members.filter((member) => member.isDown && !isLost(member))
     return down.length > 0
@@ -38,14 +37,14 @@ export function outagesWithout(
       : otherwise
   }
   const outages: Outage[] = []
-  if (coordinators.some(stops) && !coordinators.some(remains))
+  if (coordinators.some(isLost) && !coordinators.some(remains))
     outages.push({
       reason: 'NoCoordinator',
       problem: 'no coordinator would be left',
       remedy: remedy(coordinators, 'run coordinators on three servers, with etcd'),
     })
   const votes = voters.filter(remains).length
-  if (voters.some(stops) && votes * 2 <= voters.length)
+  if (voters.some(isLost) && votes * 2 <= voters.length)
     outages.push({
       reason: 'NoEtcdQuorum',
       problem: `etcd would lose quorum, with ${votes} of ${voters.length} members left`,

@@ -1,0 +1,97 @@
+/** Maintenance mode moves VMs and gateways, and keeps replicas where they are. */
+import { expect, it } from 'vitest'
+import { startCluster, type TestCluster } from './cluster.ts'
+import { createRoutedVm, vm } from './examples.ts'
+
+const nodeOfVm = ({ state }: TestCluster): string => state.virtualMachines.get('web')!.status.node
+const replicas = ({ state }: TestCluster): readonly string[] =>
+  state.volumes
+    .get('web-root')!
+    .status.replicas.filter(({ phase, role }) => role === 'Diskful' && phase !== 'Deleting')
+    .map(({ node }) => node)
+    .sort()
+
+async function createVm(cluster: TestCluster, fields: object = {}): Promise<string> {
+  const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: 2 ** 20, replicas: 3 } } }]
+  await cluster.call('CreateVirtualMachine', vm('web', { disks, ...fields }))
+  await cluster.wait(15)
+  return nodeOfVm(cluster)
+}
+
+it('makes each of three nodes safe to reboot in turn', async () => {
+  await using cluster = await startCluster({ nodeCount: 3 })
+  const { call, wait } = cluster
+  const home = await createVm(cluster)
+  expect(await call('CheckReboot', { name: home })).toMatchObject({ safe: false })
+  expect(await call('PlanMaintenance', { names: [home], moveVms: true })).toMatchObject({
+    steps: [{ reasons: [] }],
+  })
+  for (const name of ['n0', 'n1', 'n2']) {
+    expect(await call('CheckReboot', { name, moveVms: true })).toMatchObject({ reasons: [] })
+    const { planId } = (await call('DrainNode', { name, keepReplicas: true, dryRun: true })) as {
+      planId: string
+    }
+    expect(await call('DrainNode', { name, planId })).toMatchObject({
+      blockers: [],
+      maintenanceUntil: expect.any(Date),
+    })
+    await wait(15)
+    expect(await call('CheckReboot', { name })).toMatchObject({ reasons: [] })
+    await call('RestoreNode', { name })
+    expect(cluster.state.nodes.get(name)!.status.maintenanceUntil).toBeUndefined()
+  }
+  const drains = [...cluster.state.operations.values()].filter(({ kind }) => kind === 'NodeDrain')
+  expect(new Set(drains.map(({ phase }) => phase))).toEqual(new Set(['Succeeded']))
+  expect(replicas(cluster)).toEqual(['n0', 'n1', 'n2'])
+  expect(cluster.problems).toEqual([])
+})
+
+it('rebuilds replicas only after the stated time, also under a new leader', async () => {
+  await using cluster = await startCluster()
+  const name = await createVm(cluster)
+  const before = replicas(cluster)
+  await cluster.call('DrainNode', { name, keepReplicas: true, maintenanceSeconds: 150 })
+  await cluster.wait(15)
+  await cluster.restart(await cluster.records())
+  const others = cluster.agents.filter(({ node }) => node !== name)
+  await cluster.connect(others)
+  for (const agent of others) agent.losePeer(name)
+  await cluster.wait(120)
+  expect(replicas(cluster)).toEqual(before)
+  await cluster.wait(45)
+  expect(replicas(cluster)).toEqual(others.map(({ node }) => node))
+  const overdue = expect.objectContaining({ reason: 'MaintenanceOverdue' })
+  expect(await cluster.findings()).toContainEqual(overdue)
+  await cluster.call('UpdateNode', { name, schedulable: true })
+  expect(await cluster.findings()).not.toContainEqual(overdue)
+})
+
+it('moves a NAT gateway', async () => {
+  await using cluster = await startCluster()
+  await createRoutedVm(cluster)
+  const gateway = (): string => cluster.state.table('router').get('edge')!.status.exitNode
+  const name = gateway()
+  await cluster.call('DrainNode', { name, keepReplicas: true })
+  await cluster.wait(2)
+  expect(['', name]).not.toContain(gateway())
+})
+
+it('names a VM that cannot move, and refuses conflicting requests', async () => {
+  await using cluster = await startCluster()
+  const { call, submit } = cluster
+  const name = await createVm(cluster, { evictionPolicy: 'EVICTION_POLICY_BLOCK' })
+  const request = { name, keepReplicas: true }
+  expect(await call('CheckReboot', { name, moveVms: true })).toMatchObject({
+    reasons: [expect.stringContaining('vm/web cannot be moved')],
+  })
+  expect(await call('DrainNode', request)).toMatchObject({ blockers: [{ subject: 'vm/web' }] })
+  await expect(call('DrainNode', { ...request, maintenanceSeconds: 10 ** 6 })).rejects.toThrow(
+    'at most 7 days',
+  )
+  await expect(call('DrainNode', { name, maintenanceSeconds: 1 })).rejects.toThrow(
+    'requires keep_replicas',
+  )
+  const other = replicas(cluster).find((node) => node !== name)
+  await submit('DrainNode', { name: other })
+  await expect(submit('DrainNode', { ...request, name: other })).rejects.toThrow('cannot switch')
+})
