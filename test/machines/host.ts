@@ -45,6 +45,10 @@ export async function startGuestCluster(
   }
   const pool = await poolDirectory(cluster, 'pool')
   await keelson(`pool create main --node ${cluster.node} --kind FILE_THIN --path ${pool}`)
+  await until('libvirt', async () => {
+    const { json } = await keelson(`node show ${cluster.node} -o json`)
+    return json().node.status.capabilities.includes('machine') || undefined
+  })
   return {
     ...cluster,
     libvirt,

@@ -433,5 +433,7 @@ it('changes the generation ID with a rollback or clone, but not with an edit or 
   await run('CreateSnapshot', { name: 'data', volume: 'web-data' })
   await run('RollbackSnapshot', { snapshot: 'data' })
   expect(seen.add(idOf()).size).toBe(4)
+  await run('CloneVirtualMachine', { snapshot: 'monday', name: 'older' })
+  expect(seen.add(idOf('older')).size).toBe(5)
   expect(seen).not.toContain(undefined)
 })

@@ -1,12 +1,13 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { KeelsonError } from '@keelson/shared/errors'
 import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
 import { createLogger } from '@keelson/shared/logging'
 import type { NodeHypervisor } from '@keelson/shared/model'
 import { systemClock } from '@keelson/shared/runtime'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { createHypervisorProbe } from './hypervisor.ts'
+import { createHypervisorProbe, domainTypeOf } from './hypervisor.ts'
 import { runTestGuest } from './kvm-probe.ts'
 import type { Libvirt } from './libvirt/index.ts'
 
@@ -43,7 +44,10 @@ it('runs the test guest to its end in QEMU, and leaves no file', async () => {
 })
 
 it('offers KVM only after the test guest has run, and rarely repeats a failed test', async () => {
-  const run = vi.fn().mockRejectedValueOnce(new Error('KVM internal error'))
+  const details = ['EFER=0000000000000000']
+  const run = vi
+    .fn()
+    .mockRejectedValueOnce(new KeelsonError('DEADLINE_EXCEEDED', 'stalled', { details }))
   const probe = probeOf('kvm', run)
   const broken = { accelerator: 'qemu', problem: expect.stringContaining('test guest') }
   expect([await probe(), await probe()]).toMatchObject([broken, broken])
@@ -67,4 +71,11 @@ it.each([
 it('points to the permissions of a device that libvirt does not use', async () => {
   symlinkSync('/dev/null', join(root, 'dev/kvm'))
   expect((await probeOf('qemu')()).problem).toContain('group kvm')
+})
+
+it('does not switch to emulation when the test fails for another reason', async () => {
+  const probe = probeOf('kvm', vi.fn().mockRejectedValueOnce(new Error('ENOMEM')))
+  const report = await probe()
+  expect([report.accelerator, domainTypeOf(report)]).toEqual(['', 'kvm'])
+  expect((await probe()).accelerator).toBe('kvm')
 })

@@ -5,7 +5,7 @@ import { isCode } from '@keelson/shared/errors'
 import { type CommandRunner, findTool } from '@keelson/shared/exec'
 import type { NodeHypervisor } from '@keelson/shared/model'
 import type { DriverContext } from '../reconcile/index.ts'
-import { runTestGuest } from './kvm-probe.ts'
+import { isKvmFault, runTestGuest } from './kvm-probe.ts'
 import { type Libvirt, queryCpuCapabilities } from './libvirt/index.ts'
 
 /** What the probe needs of its node. */
@@ -17,8 +17,19 @@ export interface ProbeHost {
 
 /** A failing test guest delays the node's VM operations, so it is not repeated often. */
 const RETEST_MS = 600_000
-const BROKEN_KVM =
-  'KVM cannot run a test guest; if the node is a VM, enable nested virtualization for it'
+
+type Verdict = Pick<NodeHypervisor, 'accelerator' | 'problem'>
+
+const WORKING: Verdict = { accelerator: 'kvm', problem: '' }
+const BROKEN: Verdict = {
+  accelerator: 'qemu',
+  problem: 'KVM cannot run a test guest; if the node is a VM, enable nested virtualization for it',
+}
+/** The node gets no new VMs, but its own stay on KVM: a timeout or a full /run proves nothing. */
+const UNTESTED: Verdict = {
+  accelerator: '',
+  problem: "the KVM test guest did not finish; see the agent's log",
+}
 
 /** Returns a function that describes the hypervisor, and throws if libvirt cannot run VMs. */
 export function createHypervisorProbe(
@@ -26,37 +37,40 @@ export function createHypervisorProbe(
   { runDirectory, runner, sysroot }: ProbeHost,
   { clock, log, signal }: Pick<DriverContext, 'clock' | 'log' | 'signal'>,
 ): () => Promise<NodeHypervisor> {
-  let hasPassed = false
+  let tested = UNTESTED
   let retestAt = 0
 
-  async function testKvm(): Promise<boolean> {
-    if (hasPassed || clock.now() < retestAt) return hasPassed
+  async function testKvm(): Promise<Verdict> {
+    if (tested === WORKING || clock.now() < retestAt) return tested
     try {
       await runTestGuest('kvm', runDirectory, runner, signal)
-      hasPassed = true
+      tested = WORKING
     } catch (err) {
       signal.throwIfAborted()
-      log.warn({ err }, 'KVM cannot run a test guest')
-      retestAt = clock.now() + RETEST_MS
+      log.warn({ err }, 'the KVM test guest failed')
+      if (isKvmFault(err)) tested = BROKEN
+      if (tested === BROKEN) retestAt = clock.now() + RETEST_MS
     }
-    return hasPassed
-  }
-
-  async function findKvmProblem(): Promise<string> {
-    if ((await libvirt.virtualization(signal)) !== 'kvm') return explainMissingKvm(sysroot)
-    return (await testKvm()) ? '' : BROKEN_KVM
+    return tested
   }
 
   return async () => {
-    const problem = await findKvmProblem()
-    const accelerator = problem === '' ? 'kvm' : 'qemu'
-    const cpus = await queryCpuCapabilities(libvirt, accelerator, signal).catch((err) => {
+    const verdict =
+      (await libvirt.virtualization(signal)) === 'kvm'
+        ? await testKvm()
+        : { accelerator: 'qemu', problem: await explainMissingKvm(sysroot) }
+    const cpus = await queryCpuCapabilities(libvirt, domainTypeOf(verdict), signal).catch((err) => {
       if (!isCode(err, 'FAILED_PRECONDITION')) throw err
       log.warn({ err }, 'libvirt cannot describe the CPU')
       return { cpuModels: [], cpuFeatures: [] }
     })
-    return { accelerator, problem, ...cpus }
+    return { ...verdict, ...cpus }
   }
+}
+
+/** How the node's VMs are defined. */
+export function domainTypeOf({ accelerator }: Verdict): 'kvm' | 'qemu' {
+  return accelerator === 'qemu' ? 'qemu' : 'kvm'
 }
 
 /** The remedy for a failed probe. The texts are fixed, because a change reconnects the agent. */

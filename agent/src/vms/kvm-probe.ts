@@ -1,6 +1,7 @@
 /** Checks that KVM runs guest code on the CPU. Some clouds offer a /dev/kvm that does not. */
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { KeelsonError } from '@keelson/shared/errors'
 import { type CommandRunner, findTool } from '@keelson/shared/exec'
 
 const QEMU = 'qemu-system-x86_64'
@@ -44,4 +45,9 @@ export async function runTestGuest(
   } finally {
     await rm(path, { force: true })
   }
+}
+
+/** Whether the test failed because KVM stopped the guest, after which QEMU dumps its registers. */
+export function isKvmFault(error: unknown): boolean {
+  return error instanceof KeelsonError && error.details.some((line) => line.startsWith('EFER='))
 }

@@ -4,7 +4,12 @@ import { findTool, type LineStream } from '@keelson/shared/exec'
 import { type NodeHypervisor, sameData } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
 import type { DriverContext } from '../reconcile/index.ts'
-import { createHypervisorProbe, explainLibvirtFailure, type ProbeHost } from './hypervisor.ts'
+import {
+  createHypervisorProbe,
+  domainTypeOf,
+  explainLibvirtFailure,
+  type ProbeHost,
+} from './hypervisor.ts'
 import type { Machine } from './inspect.ts'
 import type { VmServices } from './services.ts'
 
@@ -75,7 +80,7 @@ export function createLibvirtMonitor(
       })
     if (!hypervisor.isAvailable || clock.now() - probedAt >= PROBE_MS) {
       const report = await probe()
-      hypervisor.virtualization = report.accelerator === 'kvm' ? 'kvm' : 'qemu'
+      hypervisor.virtualization = domainTypeOf(report)
       hypervisor.machineTypes = await libvirt.machineTypes(signal)
       hypervisor.hasTpm = (await findTool('swtpm_setup')) !== undefined
       hypervisor.report = report

@@ -22,6 +22,7 @@ export {
   compileMachine,
   compileVolume,
   cpuOf,
+  EMULATION_LABEL,
   idOf,
   modelObstacle,
   type PlacedThing,

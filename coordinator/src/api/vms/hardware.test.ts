@@ -302,8 +302,9 @@ describe('a node with /dev/kvm', () => {
 })
 
 it('takes CPU models from libvirt, whatever the kernel flags suggest', async () => {
-  for (const node of ['n0', 'n1', 'n2'])
+  for (const node of ['n0', 'n1'])
     await reportHypervisor(node, { cpuModels: ['IvyBridge', 'Westmere', 'qemu64'] })
+  await reportHypervisor('n2', { accelerator: 'qemu', cpuModels: ['qemu64'] })
   await reportHypervisor('n3', { cpuModels: ['Nehalem', 'Westmere'] })
   await create('web', { cpuModel: 'baseline' }, {})
   await create('old', { cpuModel: 'qemu64' })

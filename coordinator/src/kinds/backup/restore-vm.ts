@@ -15,6 +15,7 @@ import { idFor } from '../common/ids.ts'
 import { addressOf, freeRanges, overlaps } from '../network/subnets.ts'
 import { admitMachineSpec } from '../vm/admit.ts'
 import { asExistingVolume } from '../vm/from-volumes.ts'
+import { withHardwareVersion } from '../vm/layout.ts'
 import { decideCreateVirtualMachine } from '../vm/machine.ts'
 import { volumeOf } from '../volume/writers.ts'
 import {
@@ -67,7 +68,8 @@ export function createRestoredVm(
       volumeUids: disks.map((disk) => derivedUid(draft.stamp.uid, `disk/${disk.name}`)),
     }),
   )
-  const vm = inSavedForm(draft.get('virtualMachine', name)!, saved.spec)
+  const created = inSavedForm(draft.get('virtualMachine', name)!, saved.spec)
+  const vm = withHardwareVersion(created, saved.hardwareVersion)
   draft.put('virtualMachine', name, vm)
   labelVolumes(context, vm)
   restoreRouting(context, saved, isRecovery, isReplacement ? name : undefined)

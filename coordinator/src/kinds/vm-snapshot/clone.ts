@@ -24,7 +24,7 @@ import {
   startOperation,
   waitsOfChild,
 } from '../../operations/index.ts'
-import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import { createDraft, type Draft, type StateView, type VmRecord } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { derivedUid, include } from '../common/compose.ts'
 import { idFor } from '../common/ids.ts'
@@ -35,10 +35,11 @@ import { volumeSubject } from '../replica/volume.ts'
 import { MOST_NEW_VOLUMES } from '../vm/admit.ts'
 import { endDeletion } from '../vm/delete.ts'
 import { createVmFromVolumes } from '../vm/from-volumes.ts'
+import { withHardwareVersion } from '../vm/layout.ts'
 import { decideCloneFromHidden, decideRestoreSnapshot, isMade } from '../volume/copy.ts'
 import { volumeOf } from '../volume/writers.ts'
 import { savedSpec, snapshotVmDisks, writableDisks } from './disks.ts'
-import { findVmSnapshot, requireUsable } from './status.ts'
+import { findVmSnapshot, requireUsable, type VmSnapshotRecord } from './status.ts'
 
 type Clone = CommandOf<'CloneVirtualMachine'>
 
@@ -74,13 +75,13 @@ export function decideCloneVm(state: StateView, command: Clone): Decision {
   const vm = draft.get('virtualMachine', name)!
   const { machineType } = source.status
   const status = { ...vm.status, sourceUid, ...(machineType && { machineType }) }
-  draft.put('virtualMachine', name, { ...vm, status })
+  draft.put('virtualMachine', name, withHardwareVersion({ ...vm, status }, source.hardwareVersion))
   const message = `copying ${plural(count, 'disk')} of ${source.meta.name}`
   const operation = startOperation(draft, 'VirtualMachineClone', subject, message)
   return draft.decision({ name, operation })
 }
 
-function findSource(state: StateView, command: Clone): VirtualMachine | VmSnapshot {
+function findSource(state: StateView, command: Clone): VmRecord | VmSnapshotRecord {
   const vm = command.virtualMachine === '' ? undefined : findMachine(state, command.virtualMachine)
   if (command.snapshot === '') return vm ?? invalid('name a VM or a VM snapshot to clone')
   const snapshot = findVmSnapshot(state, command.snapshot)

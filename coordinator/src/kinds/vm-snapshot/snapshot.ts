@@ -7,7 +7,7 @@ import {
   vmDiskSnapshotName,
 } from '@keelson/shared/model'
 import { requireNoConflict } from '../../operations/index.ts'
-import { createDraft, type StateView } from '../../state/index.ts'
+import { createDraft, type StateView, type VmRecord } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { idFor } from '../common/ids.ts'
 import { conflicting, findMachine, findVolume, isThere, newMeta } from '../common/lookup.ts'
@@ -38,7 +38,9 @@ export function decideCreateVmSnapshot(
   const members = disks.map(({ snapshot }) => draft.get('snapshot', snapshot)!)
   for (const one of members)
     draft.put('snapshot', one.meta.name, { ...one, status: { ...one.status, vmSnapshot: name } })
+  const { hardwareVersion }: VmRecord = vm
   draft.put('vmSnapshot', name, {
+    ...(hardwareVersion && { hardwareVersion }),
     meta: newMeta(name, labels, stamp, { tenant: vm.meta.tenant ?? '' }),
     spec: { virtualMachine },
     status: {

@@ -7,7 +7,7 @@ import {
   type VmSnapshot,
   type VmSnapshotStatus,
 } from '@keelson/shared/model'
-import { createDraft, type Draft, type StateView } from '../../state/index.ts'
+import { createDraft, type Draft, type StateView, type VmRecord } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
@@ -113,3 +113,6 @@ export function markVmSnapshotDeleting(draft: Draft, snapshot: VmSnapshot): void
     status: { ...snapshot.status, phase: 'Deleting', message: '' },
   })
 }
+
+/** A VM snapshot as it is stored, with the hardware version that its clones get. */
+export type VmSnapshotRecord = VmSnapshot & Pick<VmRecord, 'hardwareVersion'>

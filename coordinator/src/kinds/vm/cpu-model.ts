@@ -11,6 +11,7 @@ import {
   type CpuKnowledge,
   commonModel,
   cpuOf,
+  EMULATION_LABEL,
   fleetView,
   modelObstacle,
 } from '../../placement/index.ts'
@@ -82,8 +83,9 @@ function cpusOf(
   return [...state.nodes.values()].flatMap(({ meta: { labels, name }, status }) => {
     const isNamed = nodes.length === 0 || nodes.includes(name)
     if (!isNamed || excludedNodes.includes(name) || !selects(labels)) return []
+    const accelerator = isLibvirt ? status.hypervisor?.accelerator : undefined
+    if (accelerator === 'qemu' && labels[EMULATION_LABEL] !== 'true') return []
     const cpu = cpuOf(view, view.fleet.hostRow(name), isLibvirt)
-    const lacksLibvirt = isLibvirt && status.hypervisor?.accelerator === ''
-    return cpu.usableModels || (cpu.flags && !lacksLibvirt) ? cpu : []
+    return cpu.usableModels || (cpu.flags && accelerator !== '') ? cpu : []
   })
 }

@@ -4,7 +4,7 @@ import type { Subject } from '../contract.ts'
 import type { FleetView } from '../view/index.ts'
 
 /** Label of nodes that may emulate guests, which is ten times slower than KVM. */
-const EMULATION_LABEL = 'machine.keelson.io/emulation'
+export const EMULATION_LABEL = 'machine.keelson.io/emulation'
 
 /** Whether the node's own libvirt would run the VM. KubeVirt brings another one. */
 export function usesLibvirt(state: StateView, { kubernetes, name }: Subject): boolean {

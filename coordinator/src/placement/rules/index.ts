@@ -6,6 +6,7 @@ export { compileVolume, domainRule, volumeRules, withClass } from './compile-vol
 export * from './compiled.ts'
 export * from './contradictions.ts'
 export { type CpuKnowledge, commonModel, cpuOf, modelObstacle } from './cpu-models.ts'
+export { EMULATION_LABEL } from './hypervisor.ts'
 export { standingMachineRules } from './machine-rules.ts'
 export { whyMtuTooLarge } from './mtu.ts'
 export { idOf, neighbourRules, type PlacedThing, shortLabel, type Thing } from './neighbours.ts'

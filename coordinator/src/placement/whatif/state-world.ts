@@ -1,6 +1,6 @@
 /** The cluster's records as a world to play in. */
 import type { Flavor, Node, PlacementPolicy, VirtualMachine, Volume } from '@keelson/shared/model'
-import { policyId, poolId, type StateView } from '../../state/index.ts'
+import { engineOf, policyId, poolId, type StateView } from '../../state/index.ts'
 import { machineReport, volumeReport } from '../explain/index.ts'
 import type { MachineRules, PlacedRules, VolumeRoom, VolumeVotes } from '../guarantee/index.ts'
 import { newestPolicy } from '../policy/index.ts'
@@ -95,12 +95,14 @@ function machineRules(view: FleetView, record: VirtualMachine, share: MaskShare)
   const replicated = reached.every((volume) =>
     state.volumes.get(volume)?.status.replicas.some(({ drbdMinor }) => drbdMinor !== undefined),
   )
-  const own = view.bound.has(`vm/${name}`) || spec.compute.numaPolicy !== 'Any' || !replicated
+  const hasAssignments = spec.compute.numaPolicy !== 'Any' || spec.compute.devices.length > 0
+  const own = view.bound.has(`vm/${name}`) || hasAssignments || !replicated
   const networks = spec.interfaces.map(({ network, reservedBitsPerSecond: rate = 0 }) => [
     network,
     rate > 0,
   ])
-  const alike = [spec.compute, spec.rules, networks, meta.tenant, reached.length > 0]
+  const engine = engineOf(state, record)
+  const alike = [engine, spec.compute, spec.rules, networks, meta.tenant, reached.length > 0]
   const compiled = () =>
     compileMachine(
       view,

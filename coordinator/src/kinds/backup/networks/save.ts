@@ -6,12 +6,11 @@ import type {
   RouterSpec,
   SecurityGroup,
   SecurityGroupSpec,
-  VirtualMachine,
   VirtualMachineInterface,
   VirtualMachineSpec,
 } from '@keelson/shared/model'
 import { parseSelector } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
+import type { StateView, VmRecord } from '../../../state/index.ts'
 import type { Labels } from '../../common/command.ts'
 
 /** An object as a manifest for `apply` would describe it. Names are IDs. */
@@ -25,6 +24,8 @@ export interface Saved<Spec> {
 
 /** A VM with the addresses it had, and the network objects around it. */
 export interface SavedVm extends Saved<VirtualMachineSpec> {
+  /** Absent for version 1. */
+  readonly hardwareVersion?: number
   readonly addresses: readonly Pick<VirtualMachineInterface, 'macAddress' | 'ipAddresses'>[]
   readonly networks: readonly Saved<NetworkSpec>[]
   readonly routers: readonly Saved<RouterSpec>[]
@@ -38,7 +39,7 @@ export function save<Spec>({ meta, spec }: { meta: ObjectMeta; spec: Spec }): Sa
 }
 
 /** Saves a VM with its networks, and with the objects that route or filter its traffic. */
-export function saveVm(state: StateView, vm: VirtualMachine): SavedVm {
+export function saveVm(state: StateView, vm: VmRecord): SavedVm {
   const attached = vm.spec.interfaces.map(({ network }) => network)
   const routers = [...state.table('router').values()].filter(
     ({ meta, spec }) =>
@@ -50,6 +51,7 @@ export function saveVm(state: StateView, vm: VirtualMachine): SavedVm {
   const groups = [...state.table('securityGroup').values()].filter(selectsVm)
   return {
     ...save(vm),
+    ...(vm.hardwareVersion && { hardwareVersion: vm.hardwareVersion }),
     addresses: vm.status.interfaces.map(({ ipAddresses, macAddress }) => ({
       macAddress,
       ipAddresses,
