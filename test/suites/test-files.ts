@@ -20,7 +20,7 @@ const RULES = [
   {
     part: 'guests',
     path: /^test\/machines\/|^agent\/src\/vms\/libvirt\/virsh\./,
-    fixture: /\b(createTestHost|createLibvirtHost|createTwoHosts|makeGuestImage)\(/,
+    fixture: /\b(createTestHost|createLibvirtHost|createTwoHosts|makeGuestImage|runTestGuest)\(/,
   },
   {
     part: 'switches',
