@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { type CommandRunner, missingTool } from '@keelson/shared/exec'
 import { createLogger } from '@keelson/shared/logging'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -11,7 +12,9 @@ import { readCapabilities, readHostFacts } from './facts.ts'
 import { startHostAgent } from './host-agent.ts'
 
 const log = createLogger({ process: 'agent', level: 'silent' })
-const parts = { clock: systemClock, rng: systemRng, log }
+/** With real tools, the agent would load and offer DRBD wherever the kernel has it. */
+const runner: CommandRunner = { run: ({ file }) => Promise.reject(missingTool(file)) }
+const parts = { clock: systemClock, rng: systemRng, log, runner }
 
 let root: string
 let coordinator: TestCoordinator
@@ -29,6 +32,7 @@ afterEach(async () => {
 
 function optionsOf(more: readonly string[] = [], token = coordinator.token) {
   const flags = ['--data', join(root, 'agent'), '--device-dir', join(root, 'devices')]
+  flags.push('--libvirt-uri', `qemu+unix:///system?socket=${join(root, 'no-libvirt')}`)
   // An empty tree: what this machine has does not matter here.
   const args = ['run', ...flags, '--sysroot', root, '--server', coordinator.address, ...more]
   const env = { KEELSON_JOIN_TOKEN: token }

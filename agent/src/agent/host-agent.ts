@@ -56,6 +56,8 @@ export interface HostParts {
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Logger
+  /** Runs the node's tools (default: as local processes). */
+  readonly runner?: CommandRunner
 }
 
 /** A killed agent's lock needs a moment to go. */
@@ -87,7 +89,8 @@ export async function startHostAgent(options: RunOptions, parts: HostParts): Pro
   }
 }
 
-async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Promise<Agent> {
+async function assemble(options: RunOptions, parts: HostParts): Promise<Agent> {
+  const { clock, rng, log } = parts
   const { dataDirectory, deviceDirectory, labels, sysroot } = options
   const addressBook = openAddressBook(options.servers, join(dataDirectory, 'coordinators'), (err) =>
     log.warn({ err }, "cannot save the coordinators' addresses"),
@@ -109,7 +112,7 @@ async function assemble(options: RunOptions, { clock, rng, log }: HostParts): Pr
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has not joined a cluster`, {
       details: JOIN_ADVICE,
     })
-  const runner = createHostRunner(options, clock, log)
+  const runner = parts.runner ?? createHostRunner(options, clock, log)
   await prepareNode(options, runner, log)
   const places = { runner, clock, dataDirectory, deviceDirectory }
   const wireguard = await openWireguard(ledger, { ...places, node, servers, sysroot })
