@@ -78,7 +78,8 @@ it('are drawn after a failover, and after a restart of all coordinators', async 
   // What it would have written, had it run last week.
   await first.stop()
   const history = createReadingHistory(readingsOf(0), systemRng)
-  const begin = Math.floor(Date.now() / DAY_MS) * DAY_MS - 6 * DAY_MS
+  // This day stays within the last seven even if midnight passes during the test.
+  const begin = Math.floor(Date.now() / DAY_MS) * DAY_MS - 5 * DAY_MS
   const told = Array.from({ length: 96 }, (_, quarter) => quarter / 4)
   for (const [quarter, value] of told.entries())
     await history.record(begin + quarter * QUARTER_MS, () => [

@@ -7,7 +7,8 @@ import {
   type TenantResources,
 } from '@keelson/shared/api'
 import type { CallContext } from '@keelson/shared/grpc'
-import { seededRng, systemClock } from '@keelson/shared/runtime'
+import { seededRng } from '@keelson/shared/runtime'
+import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { createAdmission, createPipeline } from '../commit/index.ts'
 import { countUse, makeTenants } from '../controllers/tenants.ts'
@@ -37,15 +38,17 @@ async function start() {
   const pipeline = createPipeline({ store, state, checked: true, onFailure: () => undefined })
   await pipeline.submit(initializeCluster(scene))
   for (const command of populate(scene)) await pipeline.submit(command)
-  const admission = createAdmission({ clock: systemClock, rng: seededRng(1) })
+  const clock = createFakeClock()
+  const admission = createAdmission({ clock, rng: seededRng(1) })
   const { newest } = RECORD_FORMS
   const forms = { written: newest, oldest: newest }
   await pipeline.submit(admission.plain('SetRecordForms', 'controller/record-forms', { forms }))
   await makeTenants({ admission, pipeline })
   const current = () => ({ pipeline, admission }) as unknown as Term
   const tenants = tenantHandlers(current)
-  const volumes = withReturnedQuota(volumeHandlers(current), current, systemClock)
+  const volumes = withReturnedQuota(volumeHandlers(current), current, clock)
   return {
+    clock,
     tenants: tenants as Required<typeof tenants>,
     volumes: volumes as Required<typeof volumes>,
     count: () => countUse({ admission, pipeline }, signal),
@@ -95,7 +98,7 @@ it('holds whoever asks to one quota, and asks back what Kubernetes does not use'
 })
 
 it('tells what was used by day, in pages', async () => {
-  const { count, tenants, volumes } = await start()
+  const { clock, count, tenants, volumes } = await start()
   for (const name of ['shop', 'bank']) await tenants.createTenant(tenant(name, {}), ADMIN)
   for (const [name, owner] of [
     ['a', 'shop'],
@@ -103,7 +106,7 @@ it('tells what was used by day, in pages', async () => {
   ] as const)
     await volumes.createVolume({ ...volume(name, 1n), tenant: owner }, ADMIN)
   await count()
-  await new Promise((resolve) => setTimeout(resolve, 5))
+  await clock.advance(60_000)
   await count()
   const ask = (fields: DeepPartial<ListTenantUsageRequest>) =>
     tenants.listTenantUsage(ListTenantUsageRequest.fromPartial(fields), ADMIN)
