@@ -77,7 +77,7 @@ function reactOrWait<T>(
       : (type.nodeTimeoutMs?.(record, node) ?? policy.healingDelayMs(state, node))
     const loss = lossOf(draft, node, timeoutMs)
     if (!loss) {
-      urgent ??= wait.remedy ? wait : boundedOfflineWait(node, timeoutMs)
+      urgent ??= wait.remedy ? wait : boundedOfflineWait(node, timeoutMs, !!type.blocksWorkload)
       continue
     }
     const reaction = react(draft, type, operation, record, loss)

@@ -24,12 +24,14 @@ export function offlineWait(node: string, why?: string): Wait {
 }
 
 /** The wait for an offline node that will count as lost after `timeoutMs`. */
-export function boundedOfflineWait(node: string, timeoutMs: number): Wait {
-  if (!Number.isFinite(timeoutMs)) return offlineWait(node)
+export function boundedOfflineWait(node: string, timeoutMs: number, endsWhenOff: boolean): Wait {
+  const shortcut = endsWhenOff ? `; if it is powered off: keelson node confirm-off ${node}` : ''
+  const wait = offlineWait(node)
+  if (!Number.isFinite(timeoutMs)) return { ...wait, remedy: wait.remedy + shortcut }
   const period =
     timeoutMs < 120_000 ? `${timeoutMs / 1_000} s` : `${Math.round(timeoutMs / 60_000)} min`
   const remedy = `bring ${node} back, or wait: it counts as lost after ${period} offline`
-  return { ...offlineWait(node), remedy }
+  return { ...wait, remedy: remedy + shortcut }
 }
 
 /** Whether the wait is for a node that is offline or deleted. */

@@ -82,3 +82,27 @@ describe('operation list and cancel', () => {
     expect(tried.stdout).toBe('operation/op-1 would be cancelled\n')
   })
 })
+
+it.each(['list', 'show op-1'])('operation %s shows the wait and the way out', async (command) => {
+  const waiting = {
+    reason: 'node n2, which is offline',
+    node: 'n2',
+    since: new Date(0),
+    remedy: 'bring n2 back',
+    stalled: true,
+  }
+  const operation = { ...sampleOperation(), waiting }
+  cluster.services = {
+    operations: {
+      getOperation: async () => ({ operation }),
+      listOperations: async () => ({
+        operations: [operation],
+        nextPageToken: '',
+        resourceVersion: 1n,
+      }),
+    },
+  }
+  const { stdout } = await cluster.run(`operation ${command}`)
+  expect(stdout).toMatch(/node n2, which is offline.*bring n2 back/s)
+  expect(stdout).toMatch(/stalled, waiting \d+\w+ for|Waiting since: +19/)
+})

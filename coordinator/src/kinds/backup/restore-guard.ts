@@ -1,11 +1,11 @@
-/** Keeps users away from volumes that hold only a part of their backup so far. */
+/** Finds the volumes that a user's command affects, and checks them for the claim of a restore. */
 import { sameData } from '@keelson/shared/model'
 import { requireNoConflict } from '../../operations/index.ts'
 import type { StateView, Write } from '../../state/index.ts'
 import type { Command } from '../common/command.ts'
 import { volumeOf } from '../volume/writers.ts'
 
-/** FAILED_PRECONDITION if a user's command would use or change such a volume, or its VM. */
+/** FAILED_PRECONDITION if a user's command would use or change a claimed volume, or its VM. */
 export function protectRestores(
   state: StateView,
   command: Command,

@@ -7,7 +7,11 @@ import { OPERATION_KINDS, type OperationKind } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { recordOfOperation, stageOfOperation } from '../../operations/index.ts'
 import { needsQuorum } from '../../state/index.ts'
-import { expectRecovered, keepsData } from '../../testing/operations/checks.ts'
+import {
+  expectRecovered,
+  keepsData,
+  keepsDataAndNotifiesNodes,
+} from '../../testing/operations/checks.ts'
 import {
   loadCluster,
   prepareCluster,
@@ -19,6 +23,7 @@ import {
 import { OPERATION_TYPES } from './types.ts'
 
 const IS_FULL = process.env.OPERATION_MATRIX === 'full'
+const check = IS_FULL ? keepsDataAndNotifiesNodes : keepsData
 const FATES = ['stays offline', 'returns soon', 'returns late', 'is deleted'] as const
 
 /** The store between two steps of an operation. */
@@ -82,12 +87,12 @@ async function runFault(
   { operation, stored }: Checkpoint,
   { cancels, changesLeader, fate, node }: Fault,
 ): Promise<void> {
-  let cluster = loadCluster(stored, keepsData)
+  let cluster = loadCluster(stored, check)
   cluster.run('SetNodePhase', node, { node, phase: 'Offline', reason: 'no heartbeat' })
   const refusal = cancels && cluster.attempt('CancelOperation', { name: operation })
   if (refusal) expect(refusal.code).toBe('FAILED_PRECONDITION')
   cluster.settle()
-  if (changesLeader) cluster = loadCluster(cluster.save(), keepsData)
+  if (changesLeader) cluster = loadCluster(cluster.save(), check)
   const { state } = cluster
   const recover = (): void => {
     cluster.wait(60)

@@ -6,8 +6,7 @@
 
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { ItemSpec } from '@keelson/shared/node-items'
-import { type StateView, tunnelAddressOf } from '../../state/index.ts'
-import type { Draft } from '../common/draft.ts'
+import { type Draft, type StateView, tunnelAddressOf } from '../../state/index.ts'
 import { type HostItem, hostItemId } from '../common/host-item.ts'
 import { isOnline, offWord } from '../common/lookup.ts'
 import type { Report } from '../common/on-nodes.ts'

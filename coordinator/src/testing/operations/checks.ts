@@ -1,6 +1,7 @@
 /** What must hold while operations meet faults, stated independently of the code under test. */
 import { contentUidOf, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { expect } from 'vitest'
+import { deriveDesiredState } from '../../dispatch/index.ts'
 import { isOnline } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { isUpToDate } from './agents.ts'
@@ -45,6 +46,23 @@ export const keepsData: CommandCheck = (state, { type }) => {
   }
 }
 
+/** The same, and a node's desired state changes only with its generation. Much slower. */
+export const keepsDataAndNotifiesNodes: CommandCheck = (state, command) => {
+  const checkData = keepsData(state, command)
+  const before = state.nodes.sortedIds().map((node) => deriveDesiredState(state, node))
+  return () => {
+    checkData()
+    for (const { generation, node, replicas, snapshots } of before) {
+      if (!state.nodes.has(node) || state.generations.get(node)?.generation !== generation) continue
+      const after = deriveDesiredState(state, node)
+      expect(
+        JSON.stringify([after.replicas, after.snapshots]),
+        `${command.type} changes ${node}`,
+      ).toBe(JSON.stringify([replicas, snapshots]))
+    }
+  }
+}
+
 /** Waits that only a user or Kubernetes can end. */
 const USER_WAITS = /to be detached|to be resumed|pods to leave/
 
@@ -67,7 +85,12 @@ export function expectRecovered(state: StateView): void {
   for (const volume of volumes.filter((one) => !stranded.includes(one))) {
     const { meta, spec, status } = volume
     const label = `${meta.name}: ${status.replicas.map((one) => `${one.node} ${one.role} ${one.phase}`)}; ${status.conditions.map(({ message }) => message)}`
+    const healthy = healthyReplicas(state, volume)
+    const hasFreeNode = state.nodes
+      .sortedIds()
+      .some((node) => isOnline(state, node) && healthy.every((one) => one.node !== node))
+    if (!hasFreeNode && status.phase === 'Degraded') continue
     expect(status.phase, label).toBe('Ready')
-    if (!status.move) expect(healthyReplicas(state, volume), label).toHaveLength(spec.replicas)
+    if (!status.move) expect(healthy, label).toHaveLength(spec.replicas)
   }
 }

@@ -11,6 +11,8 @@ export type ScenarioStep = string | ((cluster: ModelCluster) => unknown)
 export type Layout =
   /** Data on a and b, and a tiebreaker on c. */
   | 'two replicas'
+  /** The same without d, e and f. */
+  | 'three nodes'
   | 'three replicas'
   /** Data on a and b. */
   | 'DRBD 8.4'
@@ -116,13 +118,17 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
     { variant: 'attached', prepare: [ATTACH], start: [SNAPSHOT] },
   ],
   SnapshotRestore: [{ prepare: [SNAPSHOT], start: ['snapshot restore s --volume copy'] }],
-  VolumeResize: [{ start: ['volume resize v --size 2GiB'] }],
+  VolumeResize: inLayouts(['three nodes'], { start: ['volume resize v --size 2GiB'] }),
   VolumeClone: [{ start: ['volume clone v --to clone'] }],
-  ReplicaAdd: inLayouts(['three replicas'], { start: ['replica add v --node e'] }),
+  ReplicaAdd: [
+    ...inLayouts(['three replicas'], { start: ['replica add v --node e'] }),
+    { layout: 'three nodes', start: ['replica add v --node c'] },
+  ],
   VolumeVerify: [{ start: ['volume verify v'] }],
   VolumeMove: [
     ...inLayouts(['three replicas', 'DRBD 8.4', 'unreplicated'], { start: [MOVE] }),
     { variant: 'attached', prepare: [ATTACH], start: [MOVE] },
+    { layout: 'three nodes', start: ['volume move v --from a --to c'] },
     { variant: 'tiebreaker', start: ['volume move v --from c --to d'] },
     {
       variant: 'last copy of a snapshot',
@@ -130,7 +136,7 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
       start: [MOVE],
     },
   ],
-  VolumeRollback: inLayouts(['three replicas', 'unreplicated'], {
+  VolumeRollback: inLayouts(['three nodes', 'three replicas', 'unreplicated'], {
     prepare: [SNAPSHOT],
     start: ['snapshot rollback s'],
   }),
@@ -215,7 +221,7 @@ export async function runSteps(
   for (const step of steps) await (typeof step === 'string' ? cluster.script(step) : step(cluster))
 }
 
-/** A settled cluster of six nodes in which the scenario can start. */
+/** A settled cluster in which the scenario can start. */
 export async function prepareCluster({
   layout = 'two replicas',
   prepare = [],
@@ -226,13 +232,14 @@ export async function prepareCluster({
     `node ${node} --transfers --capabilities ${CAPABILITIES}`,
     `drbd ${node} ${layout === 'DRBD 8.4' ? 8 : 9}`,
   ]
-  const pools = [...'abcdef'].map((node) => `pool ${node} p LVM_THIN 100GiB`)
+  const spare = layout === 'three nodes' ? '' : 'def'
+  const pools = [...'abc', ...spare].map((node) => `pool ${node} p LVM_THIN 100GiB`)
   const replicas = layout === 'unreplicated' ? 1 : layout === 'three replicas' ? 3 : 2
   await cluster.script(
     ...[...'abc'].flatMap(join),
     ...pools.slice(0, replicas),
     `volume create v --replicas ${replicas}`,
-    ...[...'def'].flatMap(join),
+    ...[...spare].flatMap(join),
     ...pools.slice(replicas),
   )
   cluster.settle()

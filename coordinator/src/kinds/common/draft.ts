@@ -1,3 +1,0 @@
-/** Former location of these exports. */
-export { createDraft, type Draft } from '../../state/index.ts'
-export type { Decision } from './command.ts'
