@@ -34,6 +34,7 @@ head -c 16777216 /dev/urandom >/fill/0
 for i in $(seq 63); do cp /fill/0 /fill/$i; done
 echo filled | dd of=$(disk data) bs=4096 seek=1 conv=fsync
 `
+const FILL_TIMEOUT_MS = 900_000
 const TICKS_PER_SECOND = 100
 /** Lets the work that follows a migration finish before the next is measured. */
 const SETTLE_MS = 2_000
@@ -99,6 +100,7 @@ async function startPair(): Promise<Pair> {
     await until(
       'the guest fills its memory',
       () => readFileSync(data).includes('filled') || undefined,
+      FILL_TIMEOUT_MS,
     )
     return { ...two, uid, [Symbol.asyncDispose]: two.stop }
   } catch (error) {

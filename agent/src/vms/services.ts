@@ -26,7 +26,7 @@ export interface MachinesHost {
   readonly libvirtUri: string
   /** What libvirt keeps of machines: /var/lib/libvirt. */
   readonly libvirtDirectory: string
-  /** Root of libvirt's file system, for tests that give it a mount namespace. Default: `sysroot`. */
+  /** Root of libvirt's file system, for tests with a mount namespace. Default: `sysroot`. */
   readonly libvirtRoot?: string
   /** Socket of the database of Open vSwitch. */
   readonly switchSocket: string

@@ -25,14 +25,14 @@ export interface DirectRoute {
   /** Removes the certificates, which QEMU no longer needs once it has connected. */
   release(): Promise<void>
   /**
-   * Resets QEMU's connections. Cancelling does not interrupt its multifd threads, so a silent target
+   * Resets QEMU's connections. Cancelling does not interrupt its multifd threads, so a lost target
    * would block the migration, and a guest paused for the switchover, until TCP gives up.
    */
   disconnect(): Promise<void>
 }
 
 /**
- * More are unsafe with QEMU 7.2 and 10.0. When one channel fails, the others exit without waking the
+ * More are unsafe in QEMU 7.2 and 10.0. When one channel fails, the others exit without waking the
  * migration thread. During the switchover, that deadlock freezes the guest on the source.
  */
 const MULTIFD_CHANNELS = 1

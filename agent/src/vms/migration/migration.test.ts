@@ -9,7 +9,12 @@ import { createMigrationCredentials, MIGRATION_SERVER_NAME } from '@keelson/shar
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { seedPath } from '../cloud-init/index.ts'
 import type { MachineSpec } from '../spec.ts'
-import { createTwoHosts, type MovingHost, type TwoHosts } from '../testing/index.ts'
+import {
+  createTwoHosts,
+  issueIdentities,
+  type MovingHost,
+  type TwoHosts,
+} from '../testing/index.ts'
 import { openTlsDirectory } from './tls-directory.ts'
 
 /** Agents find QEMU by this UID in /proc, which also lists the guests of other test files. */
@@ -144,6 +149,13 @@ async function sendUntilSwitchover(from: MovingHost, to: MovingHost): Promise<vo
   await sendSlowly(from, to)
   from.libvirt.virsh('migrate-setmaxdowntime', uid, '2000000')
   await expect.poll(from.state).toMatch(/^paused/)
+}
+
+async function expectDirect(from: MovingHost, to: MovingHost): Promise<void> {
+  send(from, to)
+  await expect.poll(() => from.told()?.status).toMatchObject({ movedTo: to.place.node })
+  expect(relayReasonOf(from)).toBeUndefined()
+  expect(await follow(from, to)).toBe(to)
 }
 
 /** Expects the migration to fail, and the source's QEMU to run on. */
@@ -299,6 +311,15 @@ describe('a direct migration', () => {
     from.libvirt.virsh('destroy', 'other')
   })
 
+  it('works during and after a replacement of the cluster CA', async () => {
+    const [from, to] = sourceAndTarget()
+    await sendSlowly(from, to)
+    await issueIdentities(directory)
+    limitSpeed(from, 10_000)
+    expect(await follow(from, to)).toBe(to)
+    await expectDirect(to, from)
+  })
+
   it('runs in both directions at once', async () => {
     const [from, to] = sourceAndTarget()
     const other = crypto.randomUUID()
@@ -375,11 +396,5 @@ describe('a direct migration', () => {
     await expectToStay(from, to, pid)
   })
 
-  it('succeeds after all those failures', async () => {
-    const [from, to] = sourceAndTarget()
-    send(from, to)
-    await expect.poll(() => from.told()?.status).toMatchObject({ movedTo: to.place.node })
-    expect(relayReasonOf(from)).toBeUndefined()
-    expect(await follow(from, to)).toBe(to)
-  })
+  it('succeeds after all those failures', () => expectDirect(...sourceAndTarget()))
 })

@@ -1,5 +1,5 @@
 /**
- * Outgoing live migrations. libvirt's calls pass through both agents, and so does the guest's memory
+ * Outgoing live migrations. libvirt's calls pass through both agents, and so does guest memory
  * if QEMU cannot send it directly. The target resumes the guest only after this node confirms that
  * its own instance is gone; otherwise a lost response could leave two running.
  */

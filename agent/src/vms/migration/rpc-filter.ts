@@ -36,8 +36,8 @@ interface Head {
 }
 
 /**
- * Throws PERMISSION_DENIED at the first call that is not part of a migration, before libvirt has all
- * of it. QEMU may open a port only with `allowsDirect`.
+ * Throws PERMISSION_DENIED at the first call that is not part of a migration, before libvirt has
+ * all of it. QEMU may open a port only with `allowsDirect`.
  */
 export function createGate(allowsDirect = false): Look {
   return followHeads(({ procedure, program }) => {

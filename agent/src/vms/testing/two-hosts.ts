@@ -66,6 +66,27 @@ export interface TwoHosts {
 const CLUSTER = 'cluster-1'
 const LOOK_MS = 4
 
+/** Gives both nodes certificates from a new cluster CA, which is then the only one they trust. */
+export async function issueIdentities(directory: string): Promise<void> {
+  const options = { clock: systemClock, rng: systemRng }
+  const authority = await loadAuthority(
+    await createAuthority({ name: 'test', ...options }),
+    options,
+  )
+  for (const node of ['n1', 'n2']) {
+    const { csrPem, privateKeyPem } = createSigningRequest(node)
+    const request = { nodeName: node, nodeUid: `uid-${node}`, clusterId: CLUSTER }
+    await createIdentityStore(join(directory, node), systemRng).save({
+      node,
+      clusterId: CLUSTER,
+      joinTokenId: '',
+      privateKeyPem,
+      authorityPem: authority.certificatePem,
+      certificatePem: await signAgentCertificate(authority, csrPem, request),
+    })
+  }
+}
+
 /** Makes both; `directory` is theirs. */
 export async function createTwoHosts(directory: string, uid: string): Promise<TwoHosts> {
   const place = (...names: string[]) => join(directory, ...names)
@@ -80,24 +101,10 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
     symlinkSync(device, place('devices', name))
     return device
   })
-  const options = { clock: systemClock, rng: systemRng }
-  const authority = await loadAuthority(
-    await createAuthority({ name: 'test', ...options }),
-    options,
-  )
+  await issueIdentities(directory)
 
   async function createHost(node: string, number: number): Promise<MovingHost> {
     const root = place(node)
-    const { csrPem, privateKeyPem } = createSigningRequest(node)
-    const request = { nodeName: node, nodeUid: `uid-${node}`, clusterId: CLUSTER }
-    await createIdentityStore(root, systemRng).save({
-      node,
-      clusterId: CLUSTER,
-      joinTokenId: '',
-      privateKeyPem,
-      authorityPem: authority.certificatePem,
-      certificatePem: await signAgentCertificate(authority, csrPem, request),
-    })
     const vswitch = await createTestSwitch()
     await vswitch.start('server')
     vswitch.vsctl('--no-wait', 'init')
