@@ -2,14 +2,13 @@
 
 /** What a command or controller wants to do with an object. */
 export type Intent =
-  /** Add or move a replica as planned work. */
-  | 'place-replica'
+  | 'add-replica'
+  | 'move-replica'
   /** Remove a replica, or discard its changes. */
   | 'remove-replica'
   /** Replace a lost replica. */
   | 'heal'
   | 'add-tiebreaker'
-  | 'add-client'
   | 'resize'
   | 'rollback'
   | 'snapshot'
@@ -41,26 +40,27 @@ export interface ConflictRule {
   readonly supersededBy?: Intent
 }
 
-const REPLICA_CHANGES = ['place-replica', 'remove-replica', 'heal'] as const
+const REPLICA_CHANGES = ['add-replica', 'move-replica', 'remove-replica', 'heal'] as const
 const DATA_OPERATIONS = ['resize', 'rollback', 'snapshot', 'verify'] as const
 
 /** An activity that refuses `heal` must end or drop the replica in its `onNodeLost`. */
 const TABLE = {
   // Volumes
-  moving: { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'add-tiebreaker', 'add-client'] },
+  moving: { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'add-tiebreaker'] },
   'moving-offline': { refuses: ['open'] },
   'adding-replica': { refuses: [...REPLICA_CHANGES, 'rollback', 'verify'] },
-  populating: { refuses: ['place-replica', 'heal', 'rollback', 'verify'] },
+  populating: { refuses: ['add-replica', 'move-replica', 'heal', 'rollback', 'verify'] },
   restoring: { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'update'] },
   'rolling-back': { refuses: [...REPLICA_CHANGES, ...DATA_OPERATIONS, 'add-tiebreaker', 'attach'] },
   'excluding-guests': { refuses: ['start-vm'] },
   resizing: {
-    refuses: ['place-replica', 'rollback', 'snapshot', 'verify'],
+    refuses: ['add-replica', 'move-replica', 'rollback', 'snapshot', 'verify'],
     supersededBy: 'resize',
   },
   snapshotting: {
     refuses: [
-      'place-replica',
+      'add-replica',
+      'move-replica',
       'remove-replica',
       'add-tiebreaker',
       'resize',
@@ -73,7 +73,7 @@ const TABLE = {
     yieldsTo: ['heal'],
   },
   verifying: { refuses: [], yieldsTo: [...REPLICA_CHANGES, 'resize', 'rollback'] },
-  exporting: { refuses: ['export'], yieldsTo: REPLICA_CHANGES },
+  exporting: { refuses: ['export'], yieldsTo: ['move-replica'] },
   // VMs
   migrating: { refuses: ['migrate', 'rollback', 'snapshot', 'resize', 'power'] },
   'rolling-back-vm': { refuses: ['migrate', 'rollback', 'snapshot', 'update', 'delete'] },

@@ -170,6 +170,13 @@ const FIELDS: Readonly<Record<string, (value: never, reach: Reach) => unknown>> 
     typeof text === 'string' ? withLocalNames(discreet(text, reach), reach) : text,
   moment: momentTold,
   placementReport: () => undefined,
+  waiting: redactWait,
+}
+
+/** Remedies are for administrators. Other fields with this name stay as they are. */
+function redactWait(wait: { readonly reason?: string } | undefined, reach: Reach): unknown {
+  if (wait?.reason === undefined) return wait
+  return { ...wait, reason: withLocalNames(discreet(wait.reason, reach), reach), remedy: '' }
 }
 
 /** What a list can be asked for by fields. */

@@ -49,7 +49,8 @@ export function lossesWith(state: StateView, node: string): Losses {
     if (isImageCopy(name)) continue
     const volume = state.volumes.get(name)!
     const own = volume.status.replicas.find((replica) => replica.node === node)!
-    if (!isDiskful(own) || own.phase === 'Deleting') continue
+    if (!isDiskful(own) || (own.phase === 'Deleting' && !endsRollback(state, volume, node)))
+      continue
     ;(isLastCopy(state, volume, own) ? lost : degraded).push(name)
   }
   return { lost: [...lost, ...snapshotsLostWith(state, lost, node)], degraded }
@@ -57,8 +58,14 @@ export function lossesWith(state: StateView, node: string): Losses {
 
 /** Whether no other replica has the newest data. */
 export function isLastCopy(state: StateView, volume: Volume, replica: Replica): boolean {
+  if (endsRollback(state, volume, replica.node)) return true
   if (isMovingOffline(volume)) return !isJoining(volume, replica)
   return replica.sizeBytes > 0 && !hasNewest(state, volume, replica)
+}
+
+/** Whether a rollback has no other replica to recreate the volume from. */
+function endsRollback(state: StateView, volume: Volume, node: string): boolean {
+  return !!volume.status.rollback && !hasCopyLeft(state, volume, withoutHost(volume, node))
 }
 
 /** "snapshot/NAME" for each one whose last copy is on a node or pool, unless its volume is lost. */

@@ -11,6 +11,12 @@ export const operations = defineResource({
   codec: operationCodec,
   selects: ({ subject = '' }) =>
     subject === '' ? undefined : (operation) => isAbout(operation, subject),
+  // A leader before 0.4.0 leaves the wait in place when it ends an operation.
+  present(operation) {
+    const { waiting, ...ended } = operation
+    return waiting && operation.phase !== 'Running' ? ended : operation
+  },
+  derived: ['waiting'],
   newestFirst: true,
 })
 

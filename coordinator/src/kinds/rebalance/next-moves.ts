@@ -16,7 +16,7 @@ import type { RebalanceRecord, StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
 import { pendingExpendableSnapshots } from '../replica/busy.ts'
 import { hasOnlySnapshotsOn } from '../replica/move-start.ts'
-import { isUsedOn } from '../replica/silent-host.ts'
+import { isOff, isUsedOn } from '../replica/silent-host.ts'
 import { bandwidthAt, payOff } from './bandwidth.ts'
 
 /** A move with what holds it. */
@@ -83,7 +83,7 @@ function whyUnderWay(state: StateView, move: Move): string | undefined {
   const volume = state.volumes.get(nameOf(move))
   if (volume && move.after.length > 0 && isBeingReleased(state, volume, move.fromNode))
     return `waiting for ${move.fromNode} to release it`
-  return findConflict(state, move.subject, 'place-replica')?.description
+  return findConflict(state, move.subject, 'move-replica')?.description
 }
 
 /** Whether a node still uses a volume whose VMs are now on other nodes. */
@@ -111,7 +111,9 @@ function whyPointless(state: StateView, { plan }: RebalanceRecord, move: Move): 
     const there = volume.status.replicas.find((replica) => replica.node === toNode)
     if (there && there.role !== 'TieBreaker') return `${subject} already has a replica on ${toNode}`
     // A move changes the votes, which a failover needs as proof that the node has lost quorum.
-    const lost = volume.status.attachments?.find(({ node }) => !isOnline(state, node))
+    const lost = volume.status.attachments?.find(
+      ({ node }) => !isOnline(state, node) && !isOff(state, volume, node),
+    )
     if (lost) return `${subject} is attached on ${lost.node}, which is offline`
     if (volume.spec.rules?.pinned) return `${subject} is now pinned`
   } else {

@@ -6,7 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import {
   isBeingEmptied,
   isDiskful,
-  isJoining,
+  type Operation,
   type PlacementReport,
   type Replica,
   type Volume,
@@ -51,6 +51,9 @@ import { replicaWaits, syncWait } from './waits.ts'
 /** Most copies of one volume. */
 const MAXIMUM_COPIES = 8
 
+/** Marks an add that replaces a missing replica, and so has not raised `spec.replicas`. */
+const REPLACEMENT_LABEL = 'keelson.io/replacement'
+
 /** Adds a replica; the operation ends when it is equal. */
 export function decideAddReplica(state: StateView, command: CommandOf<'AddReplica'>): Decision {
   const draft = createDraft(state, command.stamp)
@@ -61,7 +64,7 @@ export function decideAddReplica(state: StateView, command: CommandOf<'AddReplic
 export function addReplica(
   draft: Draft,
   command: Omit<CommandOf<'AddReplica'>, 'type'>,
-  intent: 'place-replica' | 'heal' = 'place-replica',
+  intent: 'add-replica' | 'heal' = 'add-replica',
 ): { readonly operation: string; readonly report: PlacementReport } {
   const { state } = draft
   const volume = findVolume(state, command.volume)
@@ -84,6 +87,11 @@ export function addReplica(
   const { copy: added, replicas: all } = withNewCopy(state, replicas, place)
   const message = `adding a replica on ${whereAre([added])}`
   const operation = startOperation(draft, 'ReplicaAdd', `volume/${name}`, message)
+  if (copies.length < volume.spec.replicas) {
+    const started = draft.get('operation', operation)!
+    const meta = { ...started.meta, labels: { [REPLACEMENT_LABEL]: 'true' } }
+    draft.put('operation', operation, { ...started, meta })
+  }
   const more = withStatus(volume, { replicas: all })
   // A vote that becomes superfluous stays until the new copy is there.
   const next = copies.length % 2 === 1 ? withParity(draft, more) : more
@@ -121,11 +129,11 @@ function addedReplica(volume: Volume): Replica | undefined {
   return copiesOf(volume).findLast(({ node }) => node !== volume.status.move?.toNode)
 }
 
-function failIfNotCreated(draft: Draft, volume: Volume): StepResult<Volume> {
+function failIfNotCreated(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
   const added = addedReplica(volume)
   if (added?.phase !== 'Failed' || wasMade(added)) return undefined
   if (whyNotRemovable(draft.state, volume, added, { isNew: true })) return undefined
-  return [undoAdd(draft, volume, added), `${added.node}: ${added.message}`]
+  return [undoAdd(draft, volume, added, operation), `${added.node}: ${added.message}`]
 }
 
 function finishWhenSynced(draft: Draft, volume: Volume): StepResult<Volume> {
@@ -135,11 +143,11 @@ function finishWhenSynced(draft: Draft, volume: Volume): StepResult<Volume> {
   return [adjustTiebreaker(draft, volume), `added on ${whereAre([added])}`]
 }
 
-function cancelAdd(draft: Draft, volume: Volume): StepResult<Volume> {
+function cancelAdd(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
   const added = addedReplica(volume)
   if (!added) return [volume]
   if (isUsedOn(volume, added.node)) inUse(volume, `is used on ${added.node} already`)
-  return [undoAdd(draft, volume, added)]
+  return [undoAdd(draft, volume, added, operation)]
 }
 
 function onNodeLost(
@@ -176,10 +184,10 @@ function onNodeLost(
   }
 }
 
-function undoAdd(draft: Draft, volume: Volume, added: Replica): Volume {
+function undoAdd(draft: Draft, volume: Volume, added: Replica, { meta }: Operation): Volume {
   const next = adjustTiebreaker(draft, retireReplica(draft, volume, added, { isNew: true }))
-  const replicas = copiesOf(next).filter((one) => !isJoining(next, one)).length
-  return { ...next, spec: { ...next.spec, replicas } }
+  if (REPLACEMENT_LABEL in meta.labels) return next
+  return { ...next, spec: { ...next.spec, replicas: next.spec.replicas - 1 } }
 }
 
 function adjustTiebreaker(draft: Draft, volume: Volume): Volume {

@@ -8,6 +8,7 @@ import {
   endsOf,
   keepBothEnds,
   movesByReplication,
+  retireSource,
   successMessage,
   undoMove,
   withoutMove,
@@ -22,7 +23,9 @@ import { syncWait } from './waits.ts'
 /** The reaction while the source still counts. */
 export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss): Reaction<Volume> {
   const { cause, message, node } = loss
-  const { fromNode, toNode } = volume.status.move!
+  const { fromNode, toNode, transfer } = volume.status.move!
+  if (toNode === '' && node !== fromNode && node !== transfer?.target.node)
+    return { action: 'continue', record: volume }
   if (!movesByReplication(volume))
     return { action: 'fail', record: undoMove(draft, volume), message }
   if (cause === 'deleted') {
@@ -31,15 +34,25 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
   }
   // `replaceOfflineSource` finishes the move as soon as that is safe.
   if (node === fromNode) return { action: 'wait' }
-  const { target } = endsOf(volume)
+  const { source, target } = endsOf(volume)
   const lost = findReplica(volume, node)
   const wait = lost && waitToRetire(draft.state, volume, lost, { isNew: lost === target })
   if (wait) return { action: 'wait', wait }
   if (lost && lost !== target && isDiskful(target))
     return replaceLostPeer(draft, volume, lost, loss)
-  // The target is lost, or the move of a tiebreaker makes way for healing.
+  if (isOnline(draft.state, toNode) && !whyNotRemovable(draft.state, volume, source))
+    return finishTiebreakerMove(draft, volume)
+  // The target is lost, or the move of a tiebreaker that is in use makes way for healing.
   if (whyNotRemovable(draft.state, volume, target, { isNew: true })) return { action: 'wait' }
   return { action: 'fail', record: undoMove(draft, volume), message }
+}
+
+/** A tiebreaker has no data, so its move does not need the lost replica. */
+function finishTiebreakerMove(draft: Draft, volume: Volume): Reaction<Volume> {
+  const { target } = endsOf(volume)
+  if (!isComplete(volume, target)) return { action: 'wait', wait: syncWait(volume, target) }
+  const record = withoutMove(draft, retireSource(draft, volume))
+  return { action: 'succeed', record, message: successMessage(volume.status.move!) }
 }
 
 /** Redundancy comes first: the target takes the place of the lost replica, and the source stays. */

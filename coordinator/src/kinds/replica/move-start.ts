@@ -50,12 +50,12 @@ export function decideMoveReplica(state: StateView, command: CommandOf<'MoveRepl
 export function moveReplica(draft: Draft, request: MoveRequest): StartedMove {
   const { fromNode } = request
   const volume = findVolume(draft.state, request.volume)
-  requireAvailable(draft.state, volume, 'place-replica', `cannot move the replica on ${fromNode}`)
+  requireAvailable(draft.state, volume, 'move-replica', `cannot move the replica on ${fromNode}`)
   const started = startMove(draft, volume, request)
   preemptOperations(
     draft,
     volumeSubject(volume),
-    'place-replica',
+    'move-replica',
     `a move of the replica on ${fromNode}`,
   )
   return started

@@ -130,7 +130,7 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
       expectedMs: copyTimeMs(volume.spec.sizeBytes),
     }),
   )
-  if (!movesByReplication(volume)) return [...transfers, ...replicas]
+  if (!movesByReplication(volume)) return transfers
   const others = replicas.filter(({ node }) => node !== fromNode)
   return [...transfers, ...others, ...sourceWaits(state, volume)]
 }

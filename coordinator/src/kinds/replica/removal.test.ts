@@ -66,3 +66,62 @@ it('has a node that missed two rollbacks delete the content that it still has', 
   settle()
   expect(deriveDesiredState(state, 'b').replicas).toEqual([])
 })
+
+it('asks before it deletes the last node that a rollback can use', async () => {
+  const { script, wait } = await prepareCluster({ prepare: ['snapshot create s --volume v'] })
+  await script(
+    'snapshot rollback s',
+    'node offline a',
+    'clock 61',
+    'advance',
+    'node offline b',
+    'drbd a 9',
+  )
+  wait(61)
+  await expect(script('node lose b')).rejects.toThrow('only node "b" has the newest data of v')
+})
+
+it.each([
+  ['a user', ['replica add v --node d', 'node offline b', 'node lose b', 'heal']],
+  ['healing', ['node offline b', 'node lose b', 'heal']],
+])('keeps the replica count when an add by %s is cancelled after a loss', async (_, lines) => {
+  const cluster = await prepareCluster({})
+  await cluster.script(...lines, 'operation cancel volume/v')
+  cluster.settle()
+  expect(dataNodes(cluster)).toHaveLength(2)
+})
+
+it('finishes the move of a lost tiebreaker while a data replica is lost too', async () => {
+  const { script, settle, state } = await prepareCluster({
+    prepare: ['node offline b', 'node offline c'],
+  })
+  await script('clock 61', 'volume move v --from c', 'advance')
+  settle()
+  expect([...state.operations.values()].map(({ phase }) => phase)).toEqual([
+    'Succeeded',
+    'Succeeded',
+  ])
+})
+
+it('lets a volume fail over to a node without a replica during a move', async () => {
+  const cluster = await prepareCluster({ prepare: [...COPIED, 'node offline a'] })
+  await cluster.script('volume attach v --node e')
+  cluster.wait(61)
+  expect(cluster.state.volumes.get('v')!.status).toMatchObject({
+    phase: 'Ready',
+    attachments: [{ node: 'e' }],
+  })
+})
+
+it('rolls a volume back after its dead primary was replaced', async () => {
+  const { script, settle, state, wait } = await prepareCluster({
+    prepare: ['snapshot create s --volume v', 'volume attach v --node a', 'node offline a'],
+  })
+  wait(61)
+  await script('snapshot rollback s')
+  settle()
+  expect([...state.operations.values()].at(-1)).toMatchObject({
+    kind: 'VolumeRollback',
+    phase: 'Succeeded',
+  })
+})

@@ -138,8 +138,13 @@ function canStartFromSnapshot(
   others: readonly Replica[],
 ): boolean {
   const snapshot = state.snapshots.get(sourceOf(volume))
-  if (!snapshot || volume.status.initialized || copiesOf(volume).some(hasSynced)) return false
-  return others.some((one) => isOnline(state, one.node) && hasSnapshotCopy(snapshot, one))
+  if (volume.status.initialized || copiesOf(volume).some(hasSynced)) return false
+  // Any node can download an image.
+  const awaitsImage = !snapshot && volume.spec.image !== undefined && !volume.status.rollback
+  return others.some(
+    (one) =>
+      isOnline(state, one.node) && (awaitsImage || (snapshot && hasSnapshotCopy(snapshot, one))),
+  )
 }
 
 function isHealthy(state: StateView, { status }: Volume, { node, phase }: Replica): boolean {

@@ -159,7 +159,14 @@ function waitForSnapshot(state: StateView, volume: Volume, node: string): Wait |
   if (findReplica(volume, node)?.role !== 'Diskful') return undefined
   if (otherSnapshotHolders(state, volume, node).some((one) => isOnline(state, one.node)))
     return undefined
-  return offlineWait(node, `is needed because no online replica has snapshot "${sourceOf(volume)}"`)
+  const name = sourceOf(volume)
+  const wait = offlineWait(node, `is needed because no online replica has snapshot "${name}"`)
+  const copies = state.snapshots.get(name)?.status.replicas ?? []
+  if (!copies.some((copy) => copy.phase === 'Ready' && isOnline(state, copy.node))) return wait
+  return {
+    ...wait,
+    remedy: `bring ${node} back, or restore the snapshot to a new volume with keelson snapshot restore`,
+  }
 }
 
 function otherSnapshotHolders(state: StateView, volume: Volume, node: string): readonly Replica[] {
@@ -210,7 +217,7 @@ export function refuseRollback(
     )
   requireAvailable(state, volume, 'rollback', 'cannot be rolled back')
   if (snapshot.status.phase !== 'Ready') refuse(`the snapshot is ${snapshot.status.phase}`)
-  const user = hostInUse(volume)
+  const user = hostInUse(state, volume)
   const released = stopping?.status.node || stopping?.status.lastNode
   if (user !== undefined && user !== released)
     refuse(`it is in use on ${user}`, `detach it from ${user} first`)
@@ -239,8 +246,11 @@ export function refuseRollback(
 }
 
 /** A host where the volume is used, or was and has not let go of it yet. */
-export function hostInUse({ status }: Volume): string | undefined {
-  const primary = status.replicas.find(({ replication }) => replication?.role === 'Primary')
+export function hostInUse(state: StateView, { status }: Volume): string | undefined {
+  const primary = status.replicas.find(
+    ({ node, phase, replication }) =>
+      replication?.role === 'Primary' && (phase !== 'Deleting' || isOnline(state, node)),
+  )
   return status.attachments?.[0]?.node ?? primary?.node
 }
 

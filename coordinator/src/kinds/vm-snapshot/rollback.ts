@@ -183,7 +183,9 @@ function isReleased(state: StateView, { meta, status }: VirtualMachine): boolean
   const assignment = hostItemId(lastNode, { kind: 'machine', name: meta.name })
   if (node !== '' || state.table('hostItem').has(assignment)) return false
   const disks = state.table('vmSnapshot').get(rollback!.snapshot)?.status.disks ?? []
-  return !disks.flatMap(({ volume }) => state.volumes.get(volume) ?? []).some(hostInUse)
+  return !disks
+    .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+    .some((volume) => hostInUse(state, volume))
 }
 
 function restore(

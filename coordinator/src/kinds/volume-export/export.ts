@@ -25,7 +25,7 @@ import {
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume, found, isOnline } from '../common/lookup.ts'
-import { refuse } from '../common/refuse.ts'
+import { inUse, refuse } from '../common/refuse.ts'
 import { requireAvailable, volumeSubject } from '../replica/volume.ts'
 import { giveUpSnapshot } from '../snapshot/moment.ts'
 import { sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'
@@ -80,6 +80,10 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
   const { name } = volume.meta
   // Their snapshots have no quota.
   requireAvailable(state, volume, 'export', 'cannot be exported')
+  // An export without a stored operation has no claim.
+  for (const other of state.table('volumeExport').values())
+    if (other.volume === name && other.phase !== 'Failed')
+      inUse(volume, 'is already being exported or copied to an image', 'wait for that to finish')
   const sources = sourcesOf(state, volume)
   const sender = sources.find(
     ({ node }) =>

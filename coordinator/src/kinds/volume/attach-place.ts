@@ -8,7 +8,7 @@ import { inUse, refuse } from '../common/refuse.ts'
 import { isConnected, isLeftBehind, newerThan } from '../replica/newer-data.ts'
 import { freeNodeId, newReplica } from '../replica/numbers.ts'
 import { copiesOf } from '../replica/stable.ts'
-import { requireAvailable, withStatus } from '../replica/volume.ts'
+import { withStatus } from '../replica/volume.ts'
 
 /** Hosts that know of one volume, those included that have not let go yet. */
 const MAXIMUM_HOSTS = 12
@@ -137,7 +137,6 @@ function addClient(state: StateView, volume: Volume, node: string): Volume {
       `attach it on ${places.join(' or ')}, or move a replica to ${node} first`,
     )
   }
-  requireAvailable(state, volume, 'add-client', `cannot be attached on ${node}`)
   if (replicas.length >= MAXIMUM_HOSTS)
     refuse(
       volume,

@@ -9,6 +9,7 @@ import {
 import { brokenVolumeRules } from '../../placement/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
+import { isOnline } from '../common/lookup.ts'
 import { isCopyInTheWay } from '../image-copy/index.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'
 import { markDeleting } from './volume.ts'
@@ -58,11 +59,19 @@ export function needsRefresh(state: StateView, name: string): boolean {
 /** The volume with its verdict; the same one if nothing is new. While copies change it stays. */
 function withVerdict(draft: Draft, volume: Volume): Volume {
   const { meta, status } = volume
-  const copies = status.replicas.filter(isDiskful)
-  const isChanging = status.move !== undefined || copies.some(({ phase }) => phase === 'Deleting')
+  // An offline node may never confirm the deletion of its replica.
+  const replicas = status.replicas.filter(
+    ({ node, phase }) => phase !== 'Deleting' || isOnline(draft.state, node),
+  )
+  const copies = replicas.filter(isDiskful)
+  const isChanging =
+    (status.move ?? status.rollback) !== undefined ||
+    copies.some(({ phase }) => phase === 'Deleting')
   if (meta.deletionRequestedAt !== undefined || isChanging) return volume
   const before = status.conditions.find(({ type }) => type === COMPLIANT)
-  const broken = brokenVolumeRules(draft.state, volume).map(({ why }) => why)
+  const broken = brokenVolumeRules(draft.state, { ...volume, status: { ...status, replicas } }).map(
+    ({ why }) => why,
+  )
   const message = broken.join('; ')
   const verdict =
     message === ''
