@@ -14,19 +14,20 @@ import {
 } from '../../../agent/src/storage/drbd/conformance/harness.ts'
 import { newVolume } from '../../../agent/src/storage/drbd/conformance/index.ts'
 import { createLabHarness } from '../drbd/harness.ts'
-import { delayTraffic, SLOW_LINK_OPTIONS } from '../drbd/slow-link.ts'
+import { delayStateMessages, SLOW_LINK_OPTIONS } from '../drbd/slow-link.ts'
 import { WAIT_MS } from '../guest-shell.ts'
-import { type LabHost, startLab } from '../index.ts'
+import { startLab } from '../index.ts'
 
 const VOLUMES = Number(process.env.VOLUMES ?? 20)
 const BATCH_SIZE = 5
+const ZERO_DISKS = 'for file in /run/disk.*; do fallocate --punch-hole --length 1G $file; done'
 const NODES = [0, 1] as const
-/** Delay of the packets that n1 and n2 send, for one batch each. */
+/** Delay of the last handshake message from n1 and from n2, for one batch each. */
 const DELAYS_MS = [
-  [400, 0],
-  [0, 400],
-  [200, 200],
-  [30, 10],
+  [0, 2_000],
+  [0, 4_000],
+  [1_000, 300],
+  [100, 1_000],
 ] as const
 
 it(`keeps the first write to ${VOLUMES} new volumes`, { timeout: VOLUMES * WAIT_MS }, async () => {
@@ -36,13 +37,15 @@ it(`keeps the first write to ${VOLUMES} new volumes`, { timeout: VOLUMES * WAIT_
   await Promise.all(lab.hosts.map((host) => host.ok('udevadm control --exit')))
   const h = await createLabHarness(lab)
   started.defer(h.close)
+  const delays = await Promise.all(lab.hosts.map(delayStateMessages))
   const slots: Pair[] = []
   while (slots.length < BATCH_SIZE) slots.push({ h, wanted: await newVolume(h) })
 
   const differing: string[] = []
   for (let first = 0; first < VOLUMES; first += BATCH_SIZE) {
     const delaysMs = DELAYS_MS[(first / BATCH_SIZE) % DELAYS_MS.length]!
-    await Promise.all(NODES.map((node) => prepareNode(lab.hosts[node]!, delaysMs[node])))
+    await Promise.all(NODES.map((node) => delays[node]!.set(delaysMs[node])))
+    await Promise.all(lab.hosts.map((host) => host.ok(ZERO_DISKS)))
     const batch = slots.slice(0, VOLUMES - first).map(async (slot, index) => {
       const number = first + index
       const text = `first write to volume ${number}`
@@ -53,13 +56,8 @@ it(`keeps the first write to ${VOLUMES} new volumes`, { timeout: VOLUMES * WAIT_
     await Promise.all(batch)
   }
   expect(differing).toEqual([])
+  expect(await delays[1]!.count()).toBeGreaterThan(0)
 })
-
-/** Zeroes the backing devices, and delays the node's replication traffic. */
-async function prepareNode(host: LabHost, delayMs: number): Promise<void> {
-  await host.ok('for file in /run/disk.*; do fallocate --punch-hole --length 1G $file; done')
-  await delayTraffic(host, delayMs)
-}
 
 /** A new volume on the backing devices of `slot`. */
 function volumeIn(slot: Pair, number: number): Pair {

@@ -10,7 +10,7 @@ import {
 } from '../../../agent/src/storage/drbd/conformance/harness.ts'
 import { newVolume } from '../../../agent/src/storage/drbd/conformance/index.ts'
 import { createLabHarness } from '../drbd/harness.ts'
-import { delayTraffic, SLOW_LINK_OPTIONS } from '../drbd/slow-link.ts'
+import { delayStateMessages, SLOW_LINK_OPTIONS } from '../drbd/slow-link.ts'
 import { type Lab, startLab } from '../index.ts'
 
 let lab: Lab
@@ -19,6 +19,8 @@ let warnings: string[]
 
 beforeAll(async () => {
   lab = await startLab({ name: 'unsent-writes', hosts: 2 })
+  const delay = await delayStateMessages(lab.host('n2'))
+  await delay.set(15_000)
 })
 afterAll(() => lab?.[Symbol.asyncDispose]())
 
@@ -29,14 +31,11 @@ beforeEach(async () => {
   const { firstSync: _, ...replication } = pair.wanted[0].replication
   pair.wanted[0] = { ...pair.wanted[0], replication }
   for (const node of [0, 1] as const) want(pair, node, {}, { options: SLOW_LINK_OPTIONS })
-  await reconcileUntil(pair, 'connected', () => peerOfN1()?.disk === 'Inconsistent')
 
-  // n2 sends its state when a resync is paused. It cannot arrive until n1 has skipped the sync.
-  const [n1, n2] = [lab.host('n1'), lab.host('n2')]
-  await delayTraffic(n2, 8_000)
-  await n2.ok('drbdsetup pause-sync 1001 && drbdsetup resume-sync 1001')
+  // Skip the initial sync while the last message of n2's handshake is under way.
+  const n1 = lab.host('n1')
+  await reconcileUntil(pair, 'connected', () => peerOfN1()?.disk === 'Inconsistent')
   await n1.ok('drbdsetup new-current-uuid --clear-bitmap 1000')
-  await delayTraffic(n2, 0)
   await n1.waitFor('drbdsetup dstate 1000 | grep -x UpToDate/Inconsistent')
   await n1.ok('drbdsetup primary 1000')
   await h.hosts[0].write(stateOf(pair, 0), 0, TEXT)

@@ -67,8 +67,8 @@ async function repeatHandshake(subject: Subject, nodeId: number): Promise<void> 
 }
 
 /**
- * Gives unsent writes a data generation, which DRBD 8.4 does not when it loses an Inconsistent peer.
- * This node then becomes the resync source. If the peer has written too, DRBD reports a split brain.
+ * Starts a data generation for unsent writes, which DRBD 8.4 omits for an Inconsistent peer. This
+ * node then becomes the resync source. If the peer has written too, DRBD reports a split brain.
  */
 async function protectUnsentWrites(subject: Subject): Promise<void> {
   const { config, context, kernel } = subject
