@@ -1,7 +1,6 @@
 /** Finds the nodes that coordinators and etcd members run on, and missing coordinators. */
 import { existsSync, readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
-import { hostname } from 'node:os'
 import type { CoordinatorMember, Node, StoreMember } from '@keelson/shared/model'
 import type { ControlPlane, ControlPlaneMember } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
@@ -59,7 +58,7 @@ export function locateControlPlane(
       isDown: missing.includes(one),
     }),
   )
-  const embedded = { address: '', server: localNode ?? hostname(), isDown: false }
+  const embedded = { address: '', server: localNode ?? 'coordinator', isDown: false }
   return {
     running,
     missing,

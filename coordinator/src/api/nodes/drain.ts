@@ -42,7 +42,7 @@ export function drainHandlers(
         ...drainAnswer(outcome, dryRun),
         ...timeOf(term, outcome.drain, pace),
         ...(mode && {
-          maintenanceUntil: left(term, nodes, name, committed).status?.maintenanceUntil,
+          maintenanceUntil: left(term, nodes, name, committed)?.status?.maintenanceUntil,
         }),
       }
       if (!dryRun || !outcome.drain) return answer
