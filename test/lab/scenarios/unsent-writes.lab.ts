@@ -72,5 +72,9 @@ it('keeps the write for a manual repair once the other node is primary', async (
   expect(stateOf(pair, 1).peers[0]?.outOfSyncBytes).toBe(0)
 
   await lab.host('n2').ok('drbdsetup secondary 1001 && drbdsetup invalidate 1001')
+  // The delayed message has left this TCP connection very slow, so let the driver make a new one.
+  const ends = pair.wanted.map(({ port, replication }) => `ipv4:${replication.address}:${port}`)
+  await lab.host('n1').waitFor('drbdsetup cstate 1000 | grep -Ex "SyncSource|Connected"')
+  await lab.host('n1').ok(`drbdsetup disconnect ${ends.join(' ')}`)
   expect(await readOnN2()).toBe(TEXT)
 })
