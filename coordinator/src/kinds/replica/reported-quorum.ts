@@ -1,5 +1,5 @@
 /** Which replicas have DRBD quorum, according to the reports of their nodes. */
-import { isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
+import { isDiskful, isJoining, isLinked, type Replica, type Volume } from '@keelson/shared/model'
 import { needsQuorum, type StateView, votersOf } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
 
@@ -26,7 +26,8 @@ export function mayWriteAlone(state: StateView, volume: Volume, replica: Replica
  * Whether quorum proves that `own` has every write that `other` acknowledged: `own` is up to date
  * in a partition with quorum, and `other` is outside it and needed a majority to write.
  */
-export function outvotes(state: StateView, volume: Volume, own: Replica, other: Replica): boolean {
+export function outvotes(state: StateView, current: Volume, own: Replica, other: Replica): boolean {
+  const volume = withoutUnknownTarget(current, other)
   const policy = state.classes.get(volume.spec.storageClass)?.spec.replication
   if (policy?.protocol === 'A' || !needsQuorum(state, volume) || !isQuorate(state, own))
     return false
@@ -39,6 +40,18 @@ export function outvotes(state: StateView, volume: Volume, own: Replica, other: 
   const confirms = (one: Replica): boolean =>
     one !== other && !reaches(one, other) && (!isDiskful(one) || isQuorate(state, one))
   return partition.length * 2 > voters.length && partition.every(confirms)
+}
+
+/**
+ * The volume without a move's target that the replica has not heard of, such as its replacement.
+ * Counting votes without it is safe, because majorities overlap when one voter is added.
+ */
+function withoutUnknownTarget(volume: Volume, replica: Replica): Volume {
+  const { replication } = { ...replica, ...replica.lastWords }
+  const isKnown = ({ node }: Replica): boolean =>
+    node === replica.node || (replication?.peers.some((peer) => peer.node === node) ?? false)
+  const replicas = volume.status.replicas.filter((one) => !isJoining(volume, one) || isKnown(one))
+  return { ...volume, status: { ...volume.status, replicas } }
 }
 
 function reaches({ replication }: Replica, { node }: Replica): boolean {
