@@ -104,8 +104,8 @@ pictures: node_modules/.installed ## Retake the screenshots of the web console
 golden: node_modules/.installed ## Rewrite golden outputs; read the diff before you commit it
 	UPDATE_GOLDEN=1 vitest run
 
-sim: node_modules/.installed ## Simulate whole clusters [SEED=n] [SEEDS=count]
-	node test/sim/main.ts $(if $(SEED),--seed $(SEED),--seeds $(SEEDS))
+sim: node_modules/.installed ## Simulate whole clusters [SEED=n] [SEEDS=count] [FAULT_SECONDS=120]
+	node --max-semi-space-size=64 test/sim/main.ts $(if $(SEED),--seed $(SEED),--seeds $(SEEDS)) --fault-seconds $(or $(FAULT_SECONDS),120)
 
 torture: node_modules/.installed ## kill -9 coordinator and agent at random while creating volumes [ROUNDS=200]
 	node test/torture/main.ts --rounds $(or $(ROUNDS),200)

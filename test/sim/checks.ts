@@ -32,7 +32,7 @@ export function checkWorld(world: World, expectations: Expectations): string[] {
       problems.push(`${kind} ${name} was acknowledged and is not there`)
     if (!found) continue
     if ('disks' in found.status) problems.push(...checkMachine(found as VirtualMachine))
-    else if (found.status.phase !== 'Ready')
+    else if (found.status.phase !== 'Ready' && !lacksOnlyNodes(world, found))
       problems.push(`${kind} ${name} is ${found.status.phase}: ${whyNot(found.status)}`)
     else if (kind === 'volume')
       problems.push(...checkVolume(found as Volume, expectation.sizeBytes))
@@ -63,6 +63,14 @@ function gaveUp(state: StateView, subject: string): boolean {
       phase === 'Failed' &&
       (kind === 'SnapshotCreate' || kind === 'VolumeClone'),
   )
+}
+
+/** Whether a volume wants more replicas than there are nodes left, and has one on each. */
+function lacksOnlyNodes({ hosts }: World, found: { readonly spec: object }): boolean {
+  if (!('replicas' in found.spec)) return false
+  const { spec, status } = found as Volume
+  const ready = status.replicas.filter((one) => isDiskful(one) && one.phase === 'Ready')
+  return spec.replicas > hosts.length && ready.length === hosts.length
 }
 
 function tableOf(state: StateView, kind: Expectation['kind']) {

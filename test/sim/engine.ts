@@ -15,12 +15,13 @@ export async function runEngine(world: World, signal: AbortSignal): Promise<void
   const { clock, rng } = world
   /** Host of each guest. */
   const guests = new Map<string, string>()
+  const isAlive = (node: string): boolean => world.hosts.some(({ name }) => name === node)
   try {
     for (;;) {
       await sleep(clock, 500 + rng.next() * 2_000, signal)
       for (const machine of machinesOf(world)) {
         const { name } = machine.meta
-        const told = carryOn(rng, guests, machine)
+        const told = carryOn(rng, guests, isAlive, machine)
         await request(world, ({ admission }) =>
           reportVirtualMachineCommand(admission, ACTOR, name, told),
         )
@@ -33,18 +34,15 @@ export async function runEngine(world: World, signal: AbortSignal): Promise<void
 
 /** Every second one, as the coordinator knows them; none while there is no coordinator. */
 function machinesOf(world: World): VirtualMachine[] {
-  try {
-    const machines = world.coordinator()?.().pipeline.state.virtualMachines
-    return [...(machines?.values() ?? [])].filter(({ meta }) => /[02468]$/.test(meta.name))
-  } catch {
-    return []
-  }
+  const machines = world.state()?.virtualMachines.values() ?? []
+  return [...machines].filter(({ meta }) => /[02468]$/.test(meta.name))
 }
 
 /** One step towards what the record asks for, and what the engine says then. */
 function carryOn(
   rng: Rng,
   guests: Map<string, string>,
+  isAlive: (node: string) => boolean,
   { meta, spec, status }: VirtualMachine,
 ): EngineReport | undefined {
   const { name } = meta
@@ -62,13 +60,15 @@ function carryOn(
     return meta.deletionRequestedAt === undefined ? say('Stopped') : undefined
   }
   const { node, targetNode } = status
+  // A guest on a destroyed node starts again once the VM has another node.
+  if (guests.get(name) !== node && !isAlive(guests.get(name) ?? node)) guests.delete(name)
   if (!guests.has(name)) {
     if (node === '') return say('Stopped')
     if (dice < 0.3) return say('Starting')
     guests.set(name, node)
   } else if (targetNode !== '') {
     if (dice < 0.3) return say('Migrating')
-    if (dice < 0.4) return say('Running', `no connection to ${targetNode}`)
+    if (dice < 0.4 || !isAlive(targetNode)) return say('Running', `no connection to ${targetNode}`)
     guests.set(name, targetNode)
   }
   return say('Running')

@@ -88,7 +88,7 @@ export async function runFaults(world: World, signal: AbortSignal): Promise<void
 }
 
 /** Somebody stands in front of the host; the coordinator may not have missed it yet. */
-async function confirmOff(world: World, node: string): Promise<void> {
+export async function confirmOff(world: World, node: string): Promise<void> {
   const why = 'no light is on'
   const isSaid = await request(world, ({ admission }) =>
     admission.plain('ConfirmNodeOff', 'user/sim', { node, why }),

@@ -62,6 +62,8 @@ export interface SimulatedHost {
   crash(): void
   /** The host loses power: the agent and every device are gone, the disk stays. */
   reboot(): void
+  /** The node loses power and never starts again. */
+  destroy(): void
   /** Its bridges: "name port port". */
   bridges(): Promise<string[]>
   /** What the agent is doing, for the story of a failed run. */
@@ -97,6 +99,7 @@ export function createHost(options: HostOptions): SimulatedHost {
   /** What each snapshot held when it was taken, by uid. */
   const taken = new Map<string, FakeContent>()
   let boots = 1
+  let isDestroyed = false
   let writes = 0
   let running: Running | undefined
 
@@ -114,7 +117,7 @@ export function createHost(options: HostOptions): SimulatedHost {
         machineKeySha256: `machine of ${name}`,
       }),
     start() {
-      if (running) return
+      if (running || isDestroyed) return
       const own: Running = { alive: true } as Running
       const driver = createFakeStorage({ disk, clock, beforeCall: fault, afterCall })
       function afterCall({ method, uid }: FakeCall): Promise<void> {
@@ -205,6 +208,12 @@ export function createHost(options: HostOptions): SimulatedHost {
       network.disconnect(name)
       mark()
       note(`agent of ${name} crashed`)
+    },
+    destroy() {
+      host.crash()
+      replicated.powerOff()
+      isDestroyed = true
+      note(`${name} is destroyed`)
     },
     reboot() {
       host.crash()

@@ -6,9 +6,11 @@ const { values } = parseArgs({
   options: {
     seed: { type: 'string' },
     seeds: { type: 'string', default: '100' },
+    'fault-seconds': { type: 'string', default: '120' },
     from: { type: 'string', default: '1' },
   },
 })
+const faultSeconds = Number(values['fault-seconds'])
 const one = values.seed !== undefined
 const first = Number(values.seed ?? values.from)
 const count = one ? 1 : Number(values.seeds)
@@ -16,11 +18,13 @@ let failed = 0
 let acknowledged = 0
 let crashes = 0
 let losses = 0
+let deadNodes = 0
 let writes = 0
 for (let seed = first; seed < first + count; seed++) {
-  const verdict = await simulate(seed)
+  const verdict = await simulate(seed, faultSeconds * 1_000)
   acknowledged += verdict.acknowledged
   crashes += verdict.crashes
+  if (verdict.deadNode) deadNodes++
   losses += verdict.losses
   writes += verdict.writes
   if (verdict.problems.length === 0 && !one) continue
@@ -28,9 +32,11 @@ for (let seed = first; seed < first + count; seed++) {
   for (const problem of verdict.problems) process.stdout.write(`  PROBLEM ${problem}\n`)
   if (verdict.problems.length === 0) continue
   failed++
-  process.stdout.write(`seed ${seed} fails; see it again with: make sim SEED=${seed}\n`)
+  process.stdout.write(
+    `seed ${seed} fails; see it again with: make sim SEED=${seed} FAULT_SECONDS=${faultSeconds}\n`,
+  )
 }
 process.stdout.write(
-  `simulated ${count} seeds: ${acknowledged} acknowledged creations, ${crashes} coordinator crashes, ${writes} acknowledged writes, ${losses} lost snapshots, ${failed} failed\n`,
+  `simulated ${count} seeds: ${acknowledged} acknowledged creations, ${crashes} coordinator crashes, ${deadNodes} destroyed nodes, ${writes} acknowledged writes, ${losses} lost snapshots, ${failed} failed\n`,
 )
 process.exitCode = failed === 0 ? 0 : 1

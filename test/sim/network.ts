@@ -73,7 +73,7 @@ export function createNetwork(options: NetworkOptions): Network {
       address: `${node}:1`,
       offer(message) {
         if (!connections.has(connection)) return false
-        toAgent(() => down.push(structuredClone(message)))
+        toAgent(() => down.push(copyOf(message)))
         return true
       },
       close: (error) => connection.end(error),
@@ -84,7 +84,7 @@ export function createNetwork(options: NetworkOptions): Network {
       async send(message) {
         if (!connections.has(connection))
           throw new KeelsonError('UNAVAILABLE', 'the connection is gone')
-        const copy = structuredClone(message)
+        const copy = copyOf(message)
         toCoordinator(() => connections.has(connection) && receive(copy))
       },
       close: () => connection.end(new KeelsonError('CANCELLED', 'the agent ended the session')),
@@ -97,6 +97,16 @@ export function createNetwork(options: NetworkOptions): Network {
   }
 
   return network
+}
+
+/** A deep copy, several times faster than `structuredClone` for plain data. */
+function copyOf<T>(value: T): T {
+  if (typeof value !== 'object' || value === null) return value
+  if (Array.isArray(value)) return value.map(copyOf) as T
+  if (Object.getPrototypeOf(value) !== Object.prototype) return structuredClone(value)
+  const copy = { ...value }
+  for (const key in copy) if (typeof copy[key] === 'object') copy[key] = copyOf(copy[key])
+  return copy
 }
 
 /** One direction of a connection: random delays that never overtake each other. */

@@ -9,8 +9,10 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { checkBridges } from './bridges.ts'
 import { checkLosses, checkWorld } from './checks.ts'
 import { runEngine } from './engine.ts'
-import { heal, type Loss, loseSnapshots, runFaults } from './faults.ts'
+import { confirmOff, heal, type Loss, loseSnapshots, runFaults } from './faults.ts'
 import { TOKEN_HASH, TOKEN_ID } from './host.ts'
+import { deleteLostNode, destroyNode } from './node-loss.ts'
+import { checkRecovery, watchReplicaRemovals } from './node-loss-checks.ts'
 import { type Expectations, request } from './request.ts'
 import { createUsers } from './users.ts'
 import { runClient } from './workload.ts'
@@ -23,6 +25,8 @@ export interface Verdict {
   readonly trace: readonly string[]
   readonly acknowledged: number
   readonly crashes: number
+  /** The node that never returned, if any. */
+  readonly deadNode: string | undefined
   /** Snapshots that were lost on purpose. */
   readonly losses: number
   /** Writes to replicated volumes. */
@@ -33,17 +37,22 @@ const CLIENTS = 3
 /** Virtual time under faults, and after healing. */
 const CHAOS_MS = 120_000
 const CALM_MS = 300_000
+/** After each step of the administrator who removes a destroyed node. */
+const RECOVERY_MS = 120_000
+/** In the other seeds, all nodes return. */
+const NODE_LOSS_CHANCE = 0.8
 /** For the last snapshots to be taken. */
 const SNAPSHOT_MS = 10_000
 /** After snapshots were lost: without a coordinator, and with one. */
 const LOSS_MS = 60_000
 
-/** Simulates the world of a seed. */
-export async function simulate(seed: number): Promise<Verdict> {
+/** Simulates the world of a seed. A shorter `chaosMs` gives a smaller cluster and a faster run. */
+export async function simulate(seed: number, chaosMs = CHAOS_MS): Promise<Verdict> {
   const world = createWorld(seed)
   const expectations: Expectations = new Map()
   const problems: string[] = []
   let losses: readonly Loss[] = []
+  let deadNode: string | undefined
   const abort = new AbortController()
   const ending = new AbortController()
   const fail = (error: unknown) => {
@@ -62,7 +71,12 @@ export async function simulate(seed: number): Promise<Verdict> {
     users.run(abort.signal).catch(fail)
     runEngine(world, ending.signal).catch(fail)
     const faults = runFaults(world, abort.signal).catch(fail)
-    await world.clock.run(CHAOS_MS)
+    if (world.rng.next() < NODE_LOSS_CHANCE)
+      world.clock.after(chaosMs * (0.2 + 0.8 * world.rng.next()), () => {
+        deadNode = destroyNode(world)
+        watchReplicaRemovals(world, deadNode, (problem) => problems.push(problem))
+      })
+    await world.clock.run(chaosMs)
     abort.abort(new KeelsonError('CANCELLED', 'the end of chaos'))
     faults
       .then(() => heal(world))
@@ -72,13 +86,15 @@ export async function simulate(seed: number): Promise<Verdict> {
     for (const client of clients) client.then(() => waiting--)
     await world.clock.run(CALM_MS)
     if (waiting > 0) problems.push(`${waiting} clients still wait for an answer`)
+    if (deadNode) problems.push(...(await recover(world, expectations, deadNode, fail)))
     problems.push(...checkWorld(world, expectations), ...users.problems())
     problems.push(...(await checkBridges(world)))
     losses = await loseEverywhere(world, expectations, fail)
     problems.push(...checkLosses(world, losses))
   }
   ending.abort(new KeelsonError('CANCELLED', 'the end'))
-  const { trace, incarnation } = world
+  const { incarnation } = world
+  const trace = world.history()
   const end = world.close()
   await world.clock.run(10_000)
   await end
@@ -87,10 +103,30 @@ export async function simulate(seed: number): Promise<Verdict> {
     problems,
     trace,
     acknowledged: expectations.size,
+    deadNode,
     crashes: incarnation,
     losses: losses.length,
     writes: users.acknowledged(),
   }
+}
+
+/** Checks the cluster before anyone helps and after `node confirm-off`, then deletes the node. */
+async function recover(
+  world: World,
+  expectations: Expectations,
+  name: string,
+  fail: (error: unknown) => void,
+): Promise<string[]> {
+  const problems = checkRecovery(world, { name, isConfirmedOff: false })
+  if (world.rng.next() < 0.5) {
+    confirmOff(world, name).catch(fail)
+    await world.clock.run(RECOVERY_MS)
+    problems.push(...checkRecovery(world, { name, isConfirmedOff: true }))
+  }
+  deleteLostNode(world, expectations, name).catch(fail)
+  await world.clock.run(RECOVERY_MS)
+  if (world.state()?.nodes.has(name)) problems.push(`${name} could not be deleted`)
+  return problems
 }
 
 /** Every host takes snapshots, loses one, and has to say so, first to itself and then to others. */
@@ -124,7 +160,7 @@ async function setUpWorld(world: World): Promise<void> {
       { validForMs: 3_600_000, uses: 0, node: '' },
     ),
   )
-  // Hosts are away for a minute at most, so that what was on them is replaced before.
+  // Short enough that nodes which return after a minute have been replaced too.
   const settings = { healAfterMs: 15_000, healMaximumOfflinePercent: 50 }
   await request(world, ({ admission }) =>
     admission.plain('UpdateReplicationSettings', 'user/sim', { settings }),

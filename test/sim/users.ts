@@ -114,20 +114,16 @@ async function changeHands(world: World): Promise<void> {
 }
 
 async function detachAll(world: World): Promise<void> {
-  /** Undefined while no coordinator serves. */
-  const used = () => {
-    try {
-      const { volumes } = world.coordinator()?.().pipeline.state ?? {}
-      return volumes && [...volumes.values()].filter(({ status }) => status.attachments?.length)
-    } catch {
-      return undefined
-    }
-  }
-  while (used()?.length !== 0) {
-    for (const { meta } of used() ?? [])
-      await request(world, ({ admission }) =>
-        admission.plain('DetachVolume', ACTOR, { volume: meta.name, node: '' }),
-      )
+  for (;;) {
+    const state = world.state()
+    const attached = [...(state?.volumes.values() ?? [])].flatMap(({ meta, status }) =>
+      world.hosts
+        .filter(({ name }) => status.attachments?.some(({ node }) => node === name))
+        .map(({ name }) => ({ volume: meta.name, node: name })),
+    )
+    if (state && attached.length === 0) return
+    for (const attachment of attached)
+      await request(world, ({ admission }) => admission.plain('DetachVolume', ACTOR, attachment))
     await sleep(world.clock, 1_000)
   }
 }
@@ -144,8 +140,8 @@ function compare(
   if (!isReplicated(volume)) return []
   const { name } = volume.meta
   const contents = volume.status.replicas.filter(isDiskful).map(({ node }) => {
-    const host = world.hosts.find((one) => one.name === node)!
-    const found = [...host.disk.pools.values()].flatMap(({ volumes }) =>
+    const host = world.hosts.find((one) => one.name === node)
+    const found = [...(host?.disk.pools.values() ?? [])].flatMap(({ volumes }) =>
       [...volumes.values()].filter((one) => one.name === name),
     )
     return { node, uid: found[0]?.uid ?? '', content: found[0]?.content ?? new Map() }

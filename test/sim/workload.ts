@@ -93,6 +93,7 @@ async function step(
   }
   if (volume && dice < 0.62) return clone(world, expectations, volume.name, fresh)
   if (volume && dice < 0.7) return move(world, volume.name)
+  if (volume && dice > 0.94) return tendReplicas(world, volume.name)
   if (dice < 0.71) return rebalance(world)
   if (dice < 0.72) return maintain(world)
   if (dice < 0.76) {
@@ -129,6 +130,23 @@ async function move(world: World, volume: string): Promise<void> {
   await request(world, ({ admission, pipeline }) => {
     const { move: under } = findVolume(pipeline.state, volume).status
     return admission.plain('CancelOperation', ACTOR, { name: under?.operation ?? 'none' })
+  })
+}
+
+/** Verifies the replicas, or adds one and sometimes cancels that. */
+async function tendReplicas(world: World, volume: string): Promise<void> {
+  const { clock, rng } = world
+  const dice = rng.next()
+  await request(world, ({ admission }) =>
+    dice < 0.3
+      ? admission.plain('VerifyVolume', ACTOR, { volume })
+      : admission.plain('AddReplica', ACTOR, { volume, node: '', pool: '' }),
+  )
+  if (dice < 0.8) return
+  await sleep(clock, rng.next() * 2_000)
+  await request(world, ({ admission, pipeline }) => {
+    const operation = pipeline.state.runningOperation('ReplicaAdd', `volume/${volume}`)
+    return admission.plain('CancelOperation', ACTOR, { name: operation?.meta.name ?? 'none' })
   })
 }
 

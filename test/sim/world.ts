@@ -10,6 +10,7 @@ import {
 } from '@keelson/agent/storage/drbd'
 import { createFakeTransferNetwork } from '@keelson/agent/storage/transfer'
 import type { CurrentTerm } from '@keelson/coordinator/api'
+import type { StateView } from '@keelson/coordinator/state'
 import { createMemoryDisk, type MemoryDisk, openMemoryStore } from '@keelson/coordinator/store'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createLogger } from '@keelson/shared/logging'
@@ -27,9 +28,12 @@ export interface World {
   /** What connects the hosts' replicas. */
   readonly replication: FakeReplicationNetwork
   readonly disk: MemoryDisk
-  readonly hosts: readonly SimulatedHost[]
-  /** What happened, newest last; printed when something goes wrong. */
-  readonly trace: string[]
+  /** The nodes that have not been destroyed. */
+  hosts: readonly SimulatedHost[]
+  /** The cluster state; undefined while no coordinator serves. */
+  state(): StateView | undefined
+  /** The notes and the cluster's events, oldest first. */
+  history(): string[]
   /** The present term; undefined while no coordinator runs. */
   coordinator(): CurrentTerm | undefined
   /** Counts coordinator processes: a reply of an earlier one never reached anybody. */
@@ -51,7 +55,7 @@ export function createWorld(seed: number): World {
   const rng = seededRng(seed)
   const clock = createVirtualClock(START_MS)
   const disk = createMemoryDisk()
-  const trace: string[] = []
+  const notes: { time: number; text: string }[] = []
   const log = createLogger({ process: 'coordinator', level: 'silent' })
   let terms: Terms | undefined
   let incarnation = 0
@@ -72,15 +76,32 @@ export function createWorld(seed: number): World {
     network,
     replication,
     disk,
-    trace,
+    history() {
+      const events = [...(world.state()?.events.values() ?? [])].map(
+        ({ message, reason, subject, time }) => ({
+          time,
+          text: `  ${reason} ${subject}: ${message}`,
+        }),
+      )
+      return [...notes, ...events]
+        .sort((a, b) => a.time - b.time)
+        .map(({ text, time }) => `${String(time - START_MS).padStart(8)} ms  ${text}`)
+    },
     hosts: [],
     storeFaults: 0,
     get incarnation() {
       return incarnation
     },
     coordinator: () => terms?.current,
+    state() {
+      try {
+        return terms?.current().pipeline.state
+      } catch {
+        return undefined
+      }
+    },
     note(what) {
-      trace.push(`${String(Math.round(clock.now() - START_MS)).padStart(8)} ms  ${what}`)
+      notes.push({ time: clock.now(), text: what })
     },
     async startCoordinator() {
       if (terms) return
