@@ -1,4 +1,5 @@
 /** VMs that share a replicated read-only volume stay on the node that has it attached. */
+import { inspect } from 'node:util'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { vm } from './examples.ts'
@@ -47,6 +48,18 @@ it('keeps the attachment until the last VM has stopped', async () => {
     await cluster.wait(4)
     expect(attachments()).toEqual(expected)
   }
+})
+
+it('restarts one under an enforced guarantee, but promises no failover', async () => {
+  const guarantees = [{ failureDomain: '', losses: 1, mode: 'GUARANTEE_MODE_ENFORCE' }]
+  await cluster.call('SetPolicy', { policy: { scope: 'POLICY_SCOPE_CLUSTER', guarantees } })
+  for (const runPolicy of ['RUN_POLICY_HALTED', 'RUN_POLICY_ALWAYS']) {
+    await cluster.call('UpdateVirtualMachine', { name: 'two', runPolicy })
+    await cluster.wait(4)
+  }
+  expect(nodeOf('two')).toBe(nodeOf('one'))
+  const verdict = await cluster.call('VerifyGuarantees', {})
+  expect(inspect(verdict, { depth: null })).toMatch(REASON)
 })
 
 it('fails them over to the same node', async () => {

@@ -30,6 +30,7 @@ export {
   SHARED,
   SWITCH_LABEL,
   sharedVolumeCheck,
+  sharesVolume,
   standingMachineRules,
   type Thing,
   whyMtuTooLarge,

@@ -1,6 +1,7 @@
 /** Predicts whether a VM would restart elsewhere if its node failed now. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { FailoverVerdict, VirtualMachine, Volume } from '@keelson/shared/model'
+import { sharesVolume } from '../../placement/index.ts'
 import { needsQuorum, type StateView, votersOf } from '../../state/index.ts'
 import { isOnline, offWord } from '../common/lookup.ts'
 import { hasSelfFencing } from '../vm/outvoted.ts'
@@ -31,6 +32,11 @@ export function verdictOnLoss(
   if (immovable) return no('NotMovable', immovable)
   const unreplicated = whyNotReplicated(state, vm)
   if (unreplicated) return no('NotReplicated', unreplicated)
+  if (sharesVolume(state, vm.meta.name))
+    return no(
+      'NoCapacity',
+      'it shares a volume with other VMs, and restarts only if it fits on the node that the first of them gets',
+    )
   if (!hasCapacity())
     return no('NoCapacity', 'no other node has the capacity and satisfies its placement rules')
   const unfenced = whyNoFencing(state, node, lost)

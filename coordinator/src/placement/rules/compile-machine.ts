@@ -27,7 +27,7 @@ import { usesLibvirt } from './hypervisor.ts'
 import { movingMachineRules, standingMachineRules } from './machine-rules.ts'
 import { neighbourRules, type PlacedThing } from './neighbours.ts'
 import { versionsOf } from './networks.ts'
-import { failsOverToSharedVolume, sharedVolumeRule } from './shared-volumes.ts'
+import { sharedVolumeRule, sharesVolume } from './shared-volumes.ts'
 import { machineIsolation, onItsHosts } from './tenant-rules.ts'
 
 /** The rules about hosts for a machine, in the order they are checked. */
@@ -119,9 +119,7 @@ export function compileMachine(
     volumes: volumes.map((volume) => volume.request),
     attached: data.attached,
     locality: data.locality,
-    standby: failsOverToSharedVolume(view.state, name, demand.volumes)
-      ? 'None'
-      : standbyMode(view, demand, volumes),
+    standby: sharesVolume(view.state, name) ? 'None' : standbyMode(view, demand, volumes),
     numa: numaRequest(compute, cpuOvercommitPercent),
     preference: preferences?.byHost,
     seed,

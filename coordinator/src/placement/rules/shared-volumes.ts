@@ -7,7 +7,7 @@ import type { StateView } from '../../state/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
 
 /** The other VMs that use a replicated volume. Those on offline nodes must not block a failover. */
-export function vmsSharing(state: StateView, vm: string, volume: string): VirtualMachine[] {
+function vmsSharing(state: StateView, vm: string, volume: string): VirtualMachine[] {
   const replicas = state.volumes.get(volume)?.status.replicas ?? []
   if (replicas.every(({ drbdMinor }) => drbdMinor === undefined)) return []
   return [...state.hosts.machinesOf(volume)]
@@ -46,13 +46,8 @@ export function sharedVolumeRule(
   return check && { name: 'shared-volume', check: (row) => check(fleet.hosts[row]!.name) ?? null }
 }
 
-/** Whether a VM has lost its node, and has to join the VMs that share its volumes. */
-export function failsOverToSharedVolume(
-  state: StateView,
-  vm: string,
-  volumes: readonly string[],
-): boolean {
-  const node = state.virtualMachines.get(vm)?.status.node ?? ''
-  if (state.nodes.get(node)?.status.phase !== 'Offline') return false
-  return volumes.some((volume) => vmsSharing(state, vm, volume).length > 0)
+/** Whether an existing VM is tied to another one, so that no node can be reserved for it alone. */
+export function sharesVolume(state: StateView, vm: string): boolean {
+  const disks = state.virtualMachines.get(vm)?.status.disks ?? []
+  return disks.some(({ volume }) => vmsSharing(state, vm, volume).length > 0)
 }

@@ -4,7 +4,7 @@ import { engineOf, policyId, poolId, type StateView } from '../../state/index.ts
 import { machineReport, volumeReport } from '../explain/index.ts'
 import type { MachineRules, PlacedRules, VolumeRoom, VolumeVotes } from '../guarantee/index.ts'
 import { newestPolicy } from '../policy/index.ts'
-import { compileMachine, compileVolume, vmsSharing } from '../rules/index.ts'
+import { compileMachine, compileVolume, sharesVolume } from '../rules/index.ts'
 import { createFleetView, demandOfMachine, demandOfVolume, type FleetView } from '../view/index.ts'
 import { type Overlay, overlayState } from './overlay.ts'
 import { newHosts } from './profiles.ts'
@@ -88,15 +88,13 @@ function machineRules(view: FleetView, record: VirtualMachine, share: MaskShare)
   const volumes = status.disks.map(({ volume }) => volume)
   const lone = volumes.some(isLone)
   // What has one replica is only where its data is: that is a matter of locality, not of the mask.
-  // VMs that share a volume fail over together, so they do not hold each other in place.
-  const reached = volumes.filter(
-    (volume) => !isLone(volume) && vmsSharing(state, name, volume).length === 0,
-  )
+  const reached = volumes.filter((volume) => !isLone(volume))
   const replicated = reached.every((volume) =>
     state.volumes.get(volume)?.status.replicas.some(({ drbdMinor }) => drbdMinor !== undefined),
   )
   const hasAssignments = spec.compute.numaPolicy !== 'Any' || spec.compute.devices.length > 0
-  const own = view.bound.has(`vm/${name}`) || hasAssignments || !replicated
+  const own =
+    view.bound.has(`vm/${name}`) || hasAssignments || !replicated || sharesVolume(state, name)
   const networks = spec.interfaces.map(({ network, reservedBitsPerSecond: rate = 0 }) => [
     network,
     rate > 0,
