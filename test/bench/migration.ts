@@ -25,7 +25,7 @@ import { nextNumber, SPEC } from './machines.ts'
 import { median, timed } from './measure.ts'
 
 const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 7)
-const MEMORY_BYTES = 1280 * 2 ** 20
+const MEMORY_BYTES = 1408 * 2 ** 20
 /** QEMU skips pages of zeros, but does not notice repeated ones. */
 const FILL_MEMORY = `#!/bin/sh
 set -e

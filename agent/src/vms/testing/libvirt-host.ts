@@ -46,12 +46,12 @@ cgroup_device_acl = ["/dev/null", "/dev/full", "/dev/zero", "/dev/random", "/dev
 
 /**
  * Without KVM, QEMU before 9.0 misses writes of a guest that is being copied, but only in memory
- * whose size is a multiple of 256 KiB. Guests of 128, 384 or 1280 MiB get 8 KiB less.
+ * whose size is a multiple of 256 KiB. Guests of 128, 384 or 1408 MiB get 8 KiB less.
  */
 const SOUND_EMULATOR = `#!/bin/bash
 args=()
 for arg; do
-  for mib in 128 384 1280; do
+  for mib in 128 384 1408; do
     kib=$((mib * 1024 - 8))
     [ "$arg" != $mib ] || arg=\${kib}k
     arg=\${arg/size=$((mib * 1024))k/size=\${kib}k}
