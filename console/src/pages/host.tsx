@@ -17,6 +17,7 @@ import {
   Front,
   Happened,
   type Hardware,
+  Hypervisor,
   Machines,
   Pools,
   Power,
@@ -50,6 +51,7 @@ function NodeDetail({ path: [, name = ''], query }: Address) {
         />
         <RebootAnswer host={name} />
       </div>
+      {node && <Hypervisor of={node} />}
       {node && <Power of={node} />}
       <div class="grid host-b">
         <Board of={hardware} />

@@ -196,6 +196,11 @@ function nodeMetrics(
       each(({ status }) => Number(status.maintenanceUntil !== undefined)),
     ),
     gauge(
+      'node_kvm_usable',
+      "Whether the node's libvirt can run VMs on KVM.",
+      each(({ status: { hypervisor } }) => hypervisor && Number(hypervisor.accelerator === 'kvm')),
+    ),
+    gauge(
       'node_schedulable',
       'Whether the node is schedulable.',
       each(({ spec }) => Number(spec.schedulable)),

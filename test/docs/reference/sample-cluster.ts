@@ -25,7 +25,8 @@ export function sampleTerm(): Term {
   const world = createPopulatedWorld()
   addStorage(world)
   addImage(world)
-  world.run('RecordHello', NODE, { hello: helloOf(NODE), address: '10.0.0.1' })
+  const hypervisor = { accelerator: 'kvm', problem: '', cpuModels: [], cpuFeatures: [] }
+  world.run('RecordHello', NODE, { hello: { ...helloOf(NODE), hypervisor }, address: '10.0.0.1' })
   addNetworks(world)
   addTenantAndVm(world)
   addFailingHardware(world)
